@@ -80,13 +80,13 @@ func (f *Finder) Dir() string {
 	dir := f.defaultDir
 	maxPods := 0
 	for mounted, pods := range f.podsByDir {
-		better := pods > maxPods || (pods == maxPods && mounted < dir)
+		better := pods > maxPods || (pods == maxPods && mounted < dir) // the name breaks a tie
 		if mounted != Usual && better {
 			dir = mounted
 			maxPods = pods
 		}
 	}
-	if f.defaultDir == Usual && f.podsByDir[Usual] >= maxPods {
+	if f.defaultDir == Usual && f.podsByDir[Usual] >= maxPods { // as the default, /var/lib/kubelet wins a tie
 		return Usual
 	}
 	return dir

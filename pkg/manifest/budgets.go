@@ -38,6 +38,7 @@ func asNodePools(document []byte) []byte {
 	if kjson.UnmarshalCaseSensitivePreserveInts(document, &root) != nil {
 		return document
 	}
+	// A bare list of budgets is wrapped in a block.
 	if items, isList := root.([]any); isList && len(items) > 0 {
 		if first, _ := items[0].(map[string]any); first["kind"] == nil && (first["nodes"] != nil || first["schedule"] != nil) {
 			root = map[string]any{"budgets": items}

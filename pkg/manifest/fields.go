@@ -66,33 +66,43 @@ func findUnknownFields(value any, path string, t reflect.Type) []unknownField {
 			}
 		}
 	case map[string]any:
-		keys := slices.Sorted(maps.Keys(value))
+		if t.Kind() == reflect.Struct {
+			return findUnknownStructFields(value, path, t)
+		}
 		if t.Kind() == reflect.Map {
-			for _, key := range keys {
+			for _, key := range slices.Sorted(maps.Keys(value)) {
 				out = append(out, findUnknownFields(value[key], path+"["+key+"]", t.Elem())...)
 			}
 		}
-		if t.Kind() != reflect.Struct {
-			break
-		}
-		fields := jsonFieldsOf(t)
-		for _, key := range keys {
-			fieldPath := strings.TrimPrefix(path+"."+key, ".")
-			if fieldType, known := fields[key]; known {
-				out = append(out, findUnknownFields(value[key], fieldPath, fieldType)...)
-				continue
-			}
-			f := unknownField{Path: fieldPath}
-			// A similar field is not suggested if the object already has it.
-			if near := workload.Nearest(slices.Sorted(maps.Keys(fields)), key); len(near) > 0 && value[near[0]] == nil {
-				f.Suggestion = near[0]
-			} else if len(near) == 0 {
-				f.Suggestion = nestedPathOf(fields, key)
-			}
-			out = append(out, f)
+	}
+	return out
+}
+
+// findUnknownStructFields returns the fields of a JSON object, at any depth, that the struct type t does not define.
+func findUnknownStructFields(object map[string]any, path string, t reflect.Type) (out []unknownField) {
+	fields := jsonFieldsOf(t)
+	for _, key := range slices.Sorted(maps.Keys(object)) {
+		fieldPath := strings.TrimPrefix(path+"."+key, ".")
+		if fieldType, known := fields[key]; known {
+			out = append(out, findUnknownFields(object[key], fieldPath, fieldType)...)
+		} else {
+			out = append(out, unknownField{Path: fieldPath, Suggestion: suggestField(object, key, fields)})
 		}
 	}
 	return out
+}
+
+// suggestField returns the known field that an unknown key of an object probably means, or "". It does not suggest a similar field that the
+// object already has.
+func suggestField(object map[string]any, key string, fields map[string]reflect.Type) string {
+	similar := workload.Nearest(slices.Sorted(maps.Keys(fields)), key)
+	if len(similar) == 0 {
+		return nestedPathOf(fields, key)
+	}
+	if object[similar[0]] != nil {
+		return ""
+	}
+	return similar[0]
 }
 
 // nestedPathOf returns the path of a key that was written one level too high, such as resources.limits for limits. It returns "" unless

@@ -77,10 +77,12 @@ func plural(kind string) string {
 // maxNamedFiles is how many files are named.
 const maxNamedFiles = 3
 
-// Parse reads the objects of a text: documents of YAML, or objects of JSON one after the other. Lists are taken apart. If the text
-// is not valid as it is, the objects are those of its blocks, as in a Markdown file or a terminal's log.
+// Parse reads the objects in a text of YAML documents or consecutive JSON objects, and expands lists. If the text as a whole is invalid, it
+// reads the blocks of YAML or JSON in it, as in a Markdown file or a terminal log.
 func Parse(data []byte, file string) ([]Object, error) { return parse(data, file, nil) }
 
+// parse implements [Parse]. complete, if not nil, converts partial documents to whole objects. The error of a block that has no key of an
+// object, such as kind, is marked as unrelated.
 func parse(data []byte, file string, complete completion) ([]Object, error) {
 	if _, err := Text(data); err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
@@ -187,8 +189,13 @@ func (o Object) flatten(nested bool) ([]Object, error) {
 	case len(head.Items) > maxObjects:
 		return nil, o.Wrap(fmt.Errorf("%s of %d items, more than %d", o.Kind, len(head.Items), maxObjects))
 	}
+	return o.flattenItems(head.Items)
+}
+
+// flattenItems returns the items of the list o as objects. An item without a kind gets that of a typed list, such as Pod for a PodList.
+func (o Object) flattenItems(items []json.RawMessage) ([]Object, error) {
 	var objects []Object
-	for i, item := range head.Items {
+	for i, item := range items {
 		if kind := strings.TrimSuffix(o.Kind, "List"); kind != "" {
 			item = withKind(item, o.APIVersion, kind)
 		}
@@ -251,7 +258,7 @@ func splitDocuments(text []byte) [][]byte {
 	}
 	for rawLine := range bytes.Lines(text) {
 		line := bytes.TrimSpace(rawLine)
-		if rest, ok := bytes.CutPrefix(rawLine, []byte("---")); ok && (len(rest) == 0 || bytes.IndexByte([]byte(" \t\r\n"), rest[0]) >= 0) {
+		if rest, isSeparator := cutDocumentSeparator(rawLine); isSeparator {
 			endDocument()
 			documentStart = offset
 			rest = bytes.TrimSpace(rest)
@@ -265,6 +272,12 @@ func splitDocuments(text []byte) [][]byte {
 	offset = len(text)
 	endDocument()
 	return out
+}
+
+// cutDocumentSeparator reports whether a line starts with the YAML document separator "---", and returns the text after it.
+func cutDocumentSeparator(line []byte) (rest []byte, isSeparator bool) {
+	rest, hasDashes := bytes.CutPrefix(line, []byte("---"))
+	return rest, hasDashes && (len(rest) == 0 || bytes.IndexByte([]byte(" \t\r\n"), rest[0]) >= 0)
 }
 
 // splitJSON splits a stream of JSON values into its values. It returns nil if the text is not valid JSON.

@@ -29,6 +29,7 @@ func Read(in io.Reader, names []string, recursive bool) ([]Object, error) {
 // completion turns a document that is only a part of an object into whole ones, and returns any other as it is.
 type completion func(document []byte) []byte
 
+// read implements [Read]. complete, if not nil, converts partial documents to whole objects.
 func read(in io.Reader, names []string, recursive bool, complete completion) ([]Object, error) {
 	var objects []Object
 	for i, name := range names {

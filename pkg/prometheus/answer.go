@@ -127,7 +127,7 @@ func parseAnswer(data []byte) (series []Series, warning string, err error) {
 		} `json:"data"`
 	}
 	if err := json.Unmarshal(data, &answer); err != nil {
-		if answer.Status == "error" {
+		if answer.Status == "error" { // the fields that were decoded still explain the failure
 			return nil, "", &ServerError{answer.ErrorType, answer.Error}
 		}
 		return nil, "", errNotPrometheus(data, err)

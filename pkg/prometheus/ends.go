@@ -32,32 +32,18 @@ func (e End) Killed() bool { return e.Reason == "OOMKilled" || e.OOM }
 // because each start creates a new one.
 func (h *History) Ends(pod types.NamespacedName, container string) []End {
 	id := key{pod, container}
-	var out []End
-	var lastStart time.Time // the latest start
 	restarts := h.Growths(Restarts, pod, container)
 	if first, _ := h.initialRestarts(id); first.By > 0 {
 		restarts = slices.Insert(restarts, 0, first)
 	}
-	for _, g := range restarts {
-		const maxPlausibleRestarts = 1e6
-		if g.By < 1 || g.By > maxPlausibleRestarts {
-			continue
-		}
-		terminations := h.terminationsOf(id, g)
-		if i := len(out) - 1; i >= 0 && sameExactTime(out[i], terminations[len(terminations)-1]) {
-			// The container had already terminated again at the previous scrape, so that termination got this one's status.
-			out[i] = End{After: out[i].At.Add(-h.Step), At: out[i].At, Count: out[i].Count, ExitCode: -1, Restarted: true}
-		}
-		out = append(out, terminations...)
-		lastStart = g.Until
-	}
+	out, lastStart := h.endsByRestarts(id, restarts)
 	if len(restarts) == 0 {
 		out = h.endsByCgroups(pod, container)
-		for _, e := range out {
-			lastStart = e.At
+		if len(out) > 0 {
+			lastStart = out[len(out)-1].At
 		}
 	}
-	if e, ok := h.finalTermination(id); ok && e.At.After(lastStart) {
+	if e, ok := h.finalTermination(id); ok && e.At.After(lastStart) { // an earlier one is already counted as a restart
 		out = append(out, e)
 	}
 	for _, g := range h.Growths(OOMEvents, pod, container) {
@@ -67,6 +53,25 @@ func (h *History) Ends(pod types.NamespacedName, container string) []End {
 	}
 	slices.SortStableFunc(out, func(left, right End) int { return left.At.Compare(right.At) })
 	return out
+}
+
+// endsByRestarts returns the terminations that caused the increases of a container's restart counter, and the time of the last increase.
+func (h *History) endsByRestarts(id key, restarts []Growth) (out []End, lastStart time.Time) {
+	const maxPlausibleRestarts = 1e6
+	for _, g := range restarts {
+		if g.By < 1 || g.By > maxPlausibleRestarts {
+			continue
+		}
+		terminations := h.terminationsOf(id, g)
+		if i := len(out) - 1; i >= 0 && sameExactTime(out[i], terminations[len(terminations)-1]) {
+			// The container had already terminated again at the previous scrape, so the previous entry was read from this termination's
+			// status. Its own reason and exact time are unknown.
+			out[i] = End{After: out[i].At.Add(-h.Step), At: out[i].At, Count: out[i].Count, ExitCode: -1, Restarted: true}
+		}
+		out = append(out, terminations...)
+		lastStart = g.Until
+	}
+	return out, lastStart
 }
 
 // sameExactTime reports whether both terminations have a reported time, and it is the same.
@@ -79,7 +84,8 @@ func sameExactTime(left, right End) bool {
 func (h *History) terminationsOf(id key, g Growth) []End {
 	e := End{After: g.From, At: g.Until, Count: int(g.By), ExitCode: -1, Restarted: true}
 	if code, ok := h.valueAt(LastExitCode, id, g.Until); ok {
-		e.ExitCode = int(min(max(code, -1), 1<<30))
+		const maxExitCode = 1 << 30 // bounds an untrusted value
+		e.ExitCode = int(min(max(code, -1), maxExitCode))
 	}
 	var sameReason bool
 	e.Reason, sameReason = h.lastReason(id, g, e.ExitCode)
@@ -99,8 +105,8 @@ func (h *History) terminationsOf(id key, g Growth) []End {
 // usualCodes go with reasons that have one.
 var usualCodes = map[string]int{"OOMKilled": 137, "Completed": 0}
 
-// lastReason returns the reason of the last termination in g, and whether all of them can have had that reason. A step in which the reason
-// changed also has the old one. The old one scores lower, because it was set before, is unset afterwards, or contradicts the exit code.
+// lastReason returns the reason of the last termination in an increase of the restart counter. sameReason is false if more than one reason
+// was reported during the increase. A step in which the reason changed has both the old and the new one, so each reason is scored.
 func (h *History) lastReason(at key, g Growth, exitCode int) (reason string, sameReason bool) {
 	tracks := h.tracks[LastReason][at]
 	isSetAt := func(t Track, moment time.Time) bool {
@@ -119,17 +125,7 @@ func (h *History) lastReason(at key, g Growth, exitCode int) (reason string, sam
 		if !now {
 			continue
 		}
-		score := 2
-		if !before {
-			score++
-		}
-		if after {
-			score += 2
-		}
-		if usual, ok := usualCodes[t.Of]; ok && exitCode >= 0 && exitCode != usual {
-			score = 1
-		}
-		if score > bestScore {
+		if score := newReasonScore(t.Of, exitCode, before, after); score > bestScore {
 			bestScore = score
 			reason = t.Of
 		}
@@ -140,8 +136,24 @@ func (h *History) lastReason(at key, g Growth, exitCode int) (reason string, sam
 	return reason, len(candidates) < 2
 }
 
-// finalTermination returns the termination of a container that was not restarted. A brief terminated state does not count: every restart and pod
-// deletion has one.
+// newReasonScore rates how likely a reason that is set in a step is the new one, from 1 to 5. A reason that contradicts the exit code is
+// the least likely. Otherwise, staying set in the next step counts most, followed by not being set in the previous one.
+func newReasonScore(reason string, exitCode int, setBefore, setAfter bool) int {
+	if usual, ok := usualCodes[reason]; ok && exitCode >= 0 && exitCode != usual {
+		return 1
+	}
+	score := 2
+	if !setBefore {
+		score++
+	}
+	if setAfter {
+		score += 2
+	}
+	return score
+}
+
+// finalTermination returns the failure of a container that was not restarted. Unless it is an OOM kill, a brief terminated state does not
+// count, because every restart and pod deletion has one.
 func (h *History) finalTermination(id key) (End, bool) {
 	var last End
 	for _, t := range h.tracks[EndedReason][id] {
@@ -149,7 +161,7 @@ func (h *History) finalTermination(id key) (End, bool) {
 		if len(points) == 0 || t.Of == "Completed" {
 			continue
 		}
-		first := len(points) - 1
+		first := len(points) - 1 // moves back to the start of the last sequence of samples without a gap
 		for first > 0 && points[first].At().Sub(points[first-1].At()) <= h.Silence() {
 			first--
 		}
@@ -192,11 +204,12 @@ func (h *History) endsByCgroups(pod types.NamespacedName, container string) []En
 	slices.SortFunc(tracks, func(left, right Track) int { return left.Points[0].At().Compare(right.Points[0].At()) })
 	var out []End
 	for i, t := range tracks[min(1, len(tracks)):] {
-		if path.Dir(t.Of) != path.Dir(tracks[i].Of) {
+		previous := tracks[i]
+		if path.Dir(t.Of) != path.Dir(previous.Of) {
 			continue // a recreated pod of the same name
 		}
 		// The kubelet keeps reporting a terminated container, which ran only while its CPU counter rose.
-		ran := tracks[i].Points
+		ran := previous.Points
 		for len(ran) > 1 && ran[len(ran)-1].Value == ran[len(ran)-2].Value {
 			ran = ran[:len(ran)-1]
 		}

@@ -7,9 +7,9 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// initialRestarts returns the restarts within the window that the first sample of a container's restart counter already includes. A late
-// first sample alone does not date them, because retention or an outage may have cut the series. undated reports that further restarts may
-// have been in the window.
+// initialRestarts returns the restarts within the window that the first sample of a container's restart counter already includes. A counter
+// that starts late does not prove that they were in the window, because retention or an outage may have cut the series. undated is true if
+// the counter includes other restarts that may have been in the window.
 func (h *History) initialRestarts(id key) (g Growth, undated bool) {
 	tracks := h.tracks[Restarts][id]
 	if len(tracks) == 0 {
@@ -26,15 +26,15 @@ func (h *History) initialRestarts(id key) (g Growth, undated bool) {
 	startsLate := p.At().After(h.From.Add(h.Step))
 	mayBeNewPod := !createdKnown && startsLate && !h.Partial
 	switch {
-	case finishedKnown && finished.Before(h.From):
+	case finishedKnown && finished.Before(h.From): // even the last restart was before the window
 		return Growth{}, false
-	case createdKnown && !created.Before(h.From):
+	case createdKnown && !created.Before(h.From): // the pod was created in the window, so all restarts were in it
 		g.From = slices.MinFunc([]time.Time{created, p.At().Add(-time.Second)}, time.Time.Compare)
 		return g, false
-	case mayBeNewPod && h.looksLikeNewPod(id, p, finished):
+	case mayBeNewPod && h.looksLikeNewPod(id, p, finished): // all restarts were in the step before the sample
 		g.From = p.At().Add(-h.Step)
 		return g, false
-	case finishedKnown && !h.wasInBackOff(id, first, finished):
+	case finishedKnown && !h.wasInBackOff(id, first, finished): // only the last restart is known to be in the window
 		g.From = finished.Add(-time.Second)
 		g.By = 1
 		return g, startsLate && p.Value > 1
@@ -52,7 +52,9 @@ func (h *History) looksLikeNewPod(at key, first Point, finished time.Time) bool 
 			cgroups++
 		}
 	}
-	return first.Value <= quickRestarts+h.Step.Minutes() && (cgroups > 1 || finished.After(first.At().Add(-h.Silence())))
+	fitsBackOff := first.Value <= quickRestarts+h.Step.Minutes()
+	justRestarted := cgroups > 1 || finished.After(first.At().Add(-h.Silence())) // each start creates a cgroup
+	return fitsBackOff && justRestarted
 }
 
 // wasInBackOff reports whether the termination at finished belongs to the next increase of the restart counter, which means that the

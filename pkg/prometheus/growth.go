@@ -43,20 +43,29 @@ func (h *History) Growths(metric string, pod types.NamespacedName, container str
 		if i, _ := slices.BinarySearch(sampleTimes, first.Millis); i > 0 { // a new cgroup, which counted from 0 after the previous sample
 			out = append(out, Growth{time.UnixMilli(sampleTimes[i-1]).UTC(), first.At(), first.Value, t.Of, true})
 		}
-		began := time.Time{}
-		if first.At().After(h.From.Add(h.Silence())) {
-			began = first.At()
-		}
-		for i, p := range t.Points[1:] {
-			by := p.Value - t.Points[i].Value
-			if by < 0 {
-				by = p.Value
-				began = p.At()
-			}
-			out = append(out, Growth{t.Points[i].At(), p.At(), by, t.Of, !began.IsZero() && t.Points[i].At().Before(began.Add(startUp))})
-		}
+		out = append(out, h.growthsOfTrack(t)...)
 	}
 	slices.SortStableFunc(out, func(left, right Growth) int { return left.Until.Compare(right.Until) })
+	return out
+}
+
+// growthsOfTrack returns the increases between consecutive samples of one counter. It marks those in the first minutes of a run as
+// Starting. A run starts when the counter is reset, or when it first appears well after the start of the window.
+func (h *History) growthsOfTrack(t Track) (out []Growth) {
+	var runStart time.Time
+	if first := t.Points[0].At(); first.After(h.From.Add(h.Silence())) {
+		runStart = first
+	}
+	for i, p := range t.Points[1:] {
+		previous := t.Points[i]
+		by := p.Value - previous.Value
+		if by < 0 { // the counter was reset
+			by = p.Value
+			runStart = p.At()
+		}
+		starting := !runStart.IsZero() && previous.At().Before(runStart.Add(startUp))
+		out = append(out, Growth{From: previous.At(), Until: p.At(), By: by, Of: t.Of, Starting: starting})
+	}
 	return out
 }
 

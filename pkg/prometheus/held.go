@@ -15,9 +15,10 @@ func (h *History) Highest(metric string, pod types.NamespacedName, container str
 	found := false
 	laterRun := container != "" && from.After(h.From)
 	for _, t := range h.tracks[metric][key{pod, container}] {
-		if laterRun && t.Of != "" && t.Points[0].At().Before(from) {
+		if laterRun && t.Of != "" && t.Points[0].At().Before(from) { // the cgroup of an earlier run
 			continue
 		}
+		// Without cgroup paths, all runs share a series. Skip its first minutes if the range is long enough.
 		if laterRun && t.Of == "" && until.Sub(from) > 2*h.Silence() {
 			from = from.Add(h.Silence())
 		}
@@ -139,17 +140,7 @@ func (l Life) Leak() (perHour float64, ok bool) {
 	}
 	begin := first.Add(last.Sub(first) / 4)
 	width := last.Sub(begin) / leakParts
-	var minima [leakParts]float64
-	var seen [leakParts]bool
-	for _, p := range l.Points {
-		if since := p.At().Sub(begin); since >= 0 {
-			i := min(int(since/max(width, 1)), leakParts-1)
-			if !seen[i] || p.Value < minima[i] {
-				minima[i] = p.Value
-				seen[i] = true
-			}
-		}
-	}
+	minima, seen := l.minimaOfParts(begin, width)
 	for i := range minima {
 		if !seen[i] || (i > 0 && minima[i] <= minima[i-1]) {
 			return 0, false
@@ -162,4 +153,18 @@ func (l Life) Leak() (perHour float64, ok bool) {
 		return 0, false
 	}
 	return grown / (width * (leakParts - 1)).Hours(), true
+}
+
+// minimaOfParts returns the lowest value in each of the periods of the given width that follow begin, and which periods have a sample.
+func (l Life) minimaOfParts(begin time.Time, width time.Duration) (minima [leakParts]float64, seen [leakParts]bool) {
+	for _, p := range l.Points {
+		if since := p.At().Sub(begin); since >= 0 {
+			i := min(int(since/max(width, 1)), leakParts-1)
+			if !seen[i] || p.Value < minima[i] {
+				minima[i] = p.Value
+				seen[i] = true
+			}
+		}
+	}
+	return minima, seen
 }

@@ -79,26 +79,46 @@ func ReadOf(file func(string) ([]byte, error), since time.Duration, until time.T
 	if err := json.Unmarshal(data, &h.Index); err != nil {
 		return nil, fmt.Errorf("%s: %w", IndexFile, err)
 	}
-	step := 0
-	for _, q := range h.Queries {
-		step = max(step, q.StepSeconds)
-	}
-	h.Step = time.Duration(min(step, 1<<30)) * time.Second
-	if h.Step <= 0 || !h.Until.After(h.From) || h.Until.Sub(h.From)/h.Step > 1e6 {
-		return nil, fmt.Errorf("%s has no time range", IndexFile)
-	}
-	if !until.IsZero() && until.Before(h.Until) {
-		h.Until = until
-	}
-	if since > 0 && h.Until.Add(-max(since, h.Step)).After(h.From) {
-		h.From = h.Until.Add(-max(since, h.Step))
-	}
-	if h.Until.Sub(h.From) < h.Step {
-		return nil, fmt.Errorf("the stored data begin at %s, after the requested time range", h.From.Format(time.RFC3339))
+	if err := h.narrowWindow(since, until); err != nil {
+		return nil, err
 	}
 	all, unread := h.readSeries(file)
 	all, ambiguous := withoutOtherClusters(all, live, h.Step)
 	h.Partial = unread != nil || ambiguous != nil
+	h.setTracks(all)
+	h.interval = h.scrapeInterval()
+	return h, errors.Join(unread, ambiguous)
+}
+
+// narrowWindow sets the step to the longest of any query, and limits the stored window to the duration since before until. It fails if the
+// stored window is invalid, or if less than one step remains.
+func (h *History) narrowWindow(since time.Duration, until time.Time) error {
+	const (
+		maxStepSeconds = 1 << 30
+		maxStoredSteps = 1e6
+	)
+	step := 0
+	for _, q := range h.Queries {
+		step = max(step, q.StepSeconds)
+	}
+	h.Step = time.Duration(min(step, maxStepSeconds)) * time.Second
+	if h.Step <= 0 || !h.Until.After(h.From) || h.Until.Sub(h.From)/h.Step > maxStoredSteps {
+		return fmt.Errorf("%s has no time range", IndexFile)
+	}
+	if !until.IsZero() && until.Before(h.Until) {
+		h.Until = until
+	}
+	if from := h.Until.Add(-max(since, h.Step)); since > 0 && from.After(h.From) {
+		h.From = from
+	}
+	if h.Until.Sub(h.From) < h.Step {
+		return fmt.Errorf("the stored data begin at %s, after the requested time range", h.From.Format(time.RFC3339))
+	}
+	return nil
+}
+
+// setTracks groups the series by metric and container into tracks, whose points are sorted by time.
+func (h *History) setTracks(all []podSeries) {
 	found := map[string]map[key]map[string][]Point{}
 	for _, s := range all {
 		h.addSeries(found, s)
@@ -115,8 +135,6 @@ func ReadOf(file func(string) ([]byte, error), since time.Duration, until time.T
 			}
 		}
 	}
-	h.interval = h.scrapeInterval()
-	return h, errors.Join(unread, ambiguous)
 }
 
 func isCounter(metric string) bool { return strings.HasSuffix(metric, "_total") }
@@ -184,15 +202,7 @@ func (h *History) addSeries(found map[string]map[key]map[string][]Point, s podSe
 	if q.Metric == Created {
 		id.container = "" // a container label here would name kube-state-metrics itself
 	}
-	track := s.Labels["id"]
-	if label, ok := trackLabel[q.Metric]; ok {
-		track = s.Labels[label]
-		if i := slices.IndexFunc(reasons, func(reason string) bool { return strings.EqualFold(reason, track) }); i >= 0 {
-			track = reasons[i]
-		}
-	} else if isKubeStateMetric {
-		track = s.Labels["uid"] // distinguishes successive pods with the same name
-	}
+	track := trackNameOf(s, isKubeStateMetric)
 	if q.Metric == PodInfo {
 		h.infos[id.pod] = append(h.infos[id.pod], podInfo{s.Labels["uid"], s.Labels["node"], s.Labels["created_by_kind"], s.Labels["created_by_name"], s.Points[0], s.Points[len(s.Points)-1]})
 	}
@@ -203,6 +213,22 @@ func (h *History) addSeries(found map[string]map[key]map[string][]Point, s podSe
 		found[q.Metric][id] = map[string][]Point{}
 	}
 	found[q.Metric][id][track] = append(found[q.Metric][id][track], s.Points...)
+}
+
+// trackNameOf returns the label value that distinguishes a series from others of its metric and container: a reason, a resource, a pod's
+// UID or a cgroup path. A known reason is returned as Kubernetes spells it.
+func trackNameOf(s podSeries, isKubeStateMetric bool) string {
+	if label, ok := trackLabel[s.query.Metric]; ok {
+		value := s.Labels[label]
+		if i := slices.IndexFunc(reasons, func(reason string) bool { return strings.EqualFold(reason, value) }); i >= 0 {
+			return reasons[i]
+		}
+		return value
+	}
+	if isKubeStateMetric {
+		return s.Labels["uid"] // distinguishes successive pods with the same name
+	}
+	return s.Labels["id"]
 }
 
 // sortAndDeduplicate sorts points by time, and keeps the highest of those with the same time. Such duplicates come from two servers that

@@ -46,12 +46,16 @@ type Key struct {
 // Compare returns the innermost values that differ. Items of a list are matched by name, or by index if both lists are equally long.
 func Compare(old, next map[string]any) []Key { return compareMaps(nil, old, next) }
 
+// compareValues returns the innermost values at or below path that differ. It descends into maps, and into lists whose items can be paired.
 func compareValues(path Path, old, next any) []Key {
 	oldMap, oldIsMap := old.(map[string]any)
 	nextMap, nextIsMap := next.(map[string]any)
-	addedOrRemovedMap := (old == nil && len(nextMap) > 0) || (next == nil && len(oldMap) > 0)
-	if (oldIsMap && nextIsMap) || addedOrRemovedMap {
-		if keys := compareMaps(path, oldMap, nextMap); len(keys) > 0 || !addedOrRemovedMap {
+	if oldIsMap && nextIsMap {
+		return compareMaps(path, oldMap, nextMap)
+	}
+	// A map that was added or removed is reported field by field, or as a whole if no field shows the difference.
+	if (old == nil && len(nextMap) > 0) || (next == nil && len(oldMap) > 0) {
+		if keys := compareMaps(path, oldMap, nextMap); len(keys) > 0 {
 			return keys
 		}
 	}

@@ -46,13 +46,14 @@ func (m *Manifest) Role() Role {
 		return NodeClass
 	case unmodelled:
 		return Unmodelled
-	case m.Advice != "", setsResources("", m.Fields()["spec"]):
+	case m.Advice != "", setsResources("", m.Fields()["spec"]): // only an object that stands for others has advice
 		return Unrendered
 	}
 	return Ignored
 }
 
-// setsResources reports whether the value of a key has containers, or CPU or memory requests or limits, at any depth.
+// setsResources reports whether a JSON value contains, at any depth, a list of containers or a CPU or memory request or limit. key is the
+// name of the field that holds the value.
 func setsResources(key string, value any) bool {
 	switch value := value.(type) {
 	case []any:

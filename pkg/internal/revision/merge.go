@@ -23,6 +23,7 @@ func Merge(base, head, stored map[string]any) map[string]any {
 	return merged
 }
 
+// mergeValues applies the change from base to head to one stored value. Maps and lists are merged, and any other value is replaced by head.
 func mergeValues(base, head, stored any) any {
 	switch head := head.(type) {
 	case map[string]any:
@@ -32,14 +33,16 @@ func mergeValues(base, head, stored any) any {
 	case []any:
 		return mergeLists(ListAt(base), head, ListAt(stored))
 	case string:
-		if nothingSubstituted := IsUnknown(base) && withoutSubstitution(base) == TextAt(stored); nothingSubstituted {
+		// If the cluster stores the base's ${...} as it is, no variable is substituted in the head's text either.
+		if IsUnknown(base) && withoutSubstitution(base) == TextAt(stored) {
 			return withoutSubstitution(head)
 		}
 	}
 	return head
 }
 
-// mergeLists merges the items of the same name. Any other list is replaced as a whole.
+// mergeLists applies the changes from base to head to a stored list. If all items have names, it merges the items of the same name, and
+// returns them in the head's order, followed by those that are only stored. Otherwise the head's list replaces the stored one.
 func mergeLists(base, head, stored []any) []any {
 	baseItems, baseNamed := itemsByName(base)
 	headItems, headNamed := itemsByName(head)
@@ -52,14 +55,14 @@ func mergeLists(base, head, stored []any) []any {
 	for _, item := range slices.Concat(head, stored) {
 		if step := itemStep(item); merged[step] != nil {
 			list = append(list, merged[step])
-			delete(merged, step)
+			delete(merged, step) // an item that is in both lists is added once
 		}
 	}
 	return list
 }
 
-// withKnownItems returns the head's list with its unknown (${...}) items resolved from the stored list, where the base has a corresponding
-// item.
+// withKnownItems returns the head's list with its unknown (${...}) items resolved. An item that the base also has is replaced by the stored
+// item at the base's index. A changed item is merged with the stored item at its own index, if all three lists are equally long.
 func withKnownItems(base, head, stored []any) []any {
 	if len(base) != len(stored) || !IsUnknown(head) {
 		return head

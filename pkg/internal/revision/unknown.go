@@ -27,8 +27,8 @@ func (k Key) IsUnknown() bool {
 	return IsUnknown(k.New) || (k.New != nil && IsUnknown(k.Path.String()))
 }
 
-// withoutSubstitution returns a value as the cluster would store it if no variable is substituted. Only a digest changes: ${sha256:...}
-// loses the ${...} that marks its text as having a variable.
+// withoutSubstitution returns a value as the cluster would store it if no variable is substituted. The digest of a text with a variable is
+// written as ${sha256:...}, and becomes a plain sha256:... digest. Any other value is returned unchanged.
 func withoutSubstitution(value any) any {
 	if digest, wrapped := strings.CutPrefix(TextAt(value), "${sha256:"); wrapped {
 		return "sha256:" + strings.TrimSuffix(digest, "}")
@@ -43,6 +43,8 @@ var freeTextFields = []string{"command", "args", "value", "image"}
 // there is none.
 func FillUnknown(object, stored map[string]any) map[string]any { return fillMap(nil, object, stored) }
 
+// fillMap returns a copy of the object at path in which unknown (${...}) keys and values are replaced by stored ones. It omits an unknown
+// value that has no stored counterpart.
 func fillMap(path Path, object, stored map[string]any) map[string]any {
 	filled := map[string]any{}
 	for key, value := range object {
@@ -55,6 +57,7 @@ func fillMap(path Path, object, stored map[string]any) map[string]any {
 	return filled
 }
 
+// copyMissing copies the stored fields that object lacks to the map into.
 func copyMissing(into, object, stored map[string]any) {
 	for key, value := range stored {
 		if object[key] == nil {
@@ -63,6 +66,8 @@ func copyMissing(into, object, stored map[string]any) {
 	}
 }
 
+// fillValue returns the value at path with its unknown (${...}) parts replaced by stored ones. Free text in a container, such as its
+// command, is kept, because a ${...} there is often meant for a shell.
 func fillValue(path Path, value, stored any) any {
 	isFreeText := path.Has("containers", "initContainers") && slices.Contains(freeTextFields, path.Last())
 	if isFreeText || !IsUnknown(value) {

@@ -49,6 +49,7 @@ type podState struct {
 	valid               bool
 }
 
+// readPod reads the memory usage, peak and OOM count of a pod's cgroup.
 func readPod(g cgroup.Group) podState {
 	current, errCurrent := g.MemoryCurrent()
 	peak, errPeak := g.MemoryPeak()
@@ -105,8 +106,8 @@ func (r *Recorder) AddNode(s NodeSample) Seen {
 	r.nodes[s.Node] = nodeState{s.Uptime, s.Pods}
 
 	processes := s.processes()
-	alive := map[string]bool{}
-	started := map[string]bool{}
+	runningContainers := map[string]bool{}
+	podsWithNewRun := map[string]bool{}
 	for _, id := range slices.Sorted(maps.Keys(containers)) {
 		g := containers[id]
 		run := r.find(id)
@@ -115,17 +116,13 @@ func (r *Recorder) AddNode(s NodeSample) Seen {
 		if empty := err == nil && tasks == 0; empty || !measured { // it has not started yet, or has ended
 			continue
 		}
-		if run == nil || run.Source != FromNode {
-			run = r.begin(id, FromNode, s.Uptime)
-			run.node = s.Node
-			run.podUID = g.pod
-			started[g.pod] = true
-			run.startKnown = slices.Contains(before.pods, g.pod) && s.Uptime-before.uptime <= lateStart
+		if run == nil || run.Source != FromNode { // the node is the best source, so it replaces any other
+			run = r.beginOnNode(id, g.pod, s, before)
+			podsWithNewRun[g.pod] = true
+			seen.NewProgram = true
 		}
-		alive[id] = true
-		run.gone = false
-		run.Exact = false
-		run.pod = pods[g.pod]
+		runningContainers[id] = true
+		run.markRunning(pods[g.pod])
 		if run.addSample(s.Uptime, sample) {
 			run.readLimits(g.Group)
 			run.readPeak(g.Group)
@@ -135,36 +132,76 @@ func (r *Recorder) AddNode(s NodeSample) Seen {
 		seen.Tasks += tasks
 		seen.Youngest = min(seen.Youngest, s.Uptime-run.first)
 	}
+
 	for _, run := range r.runs {
-		if followed := run.node == s.Node && slices.Contains(s.Pods, run.podUID); !followed || run.gone || alive[run.ContainerID] {
-			continue
-		}
-		run.Exact = run.readPeak(containers[run.ContainerID].Group)
-		run.gone = true
-		if !run.Exact && !started[run.podUID] {
-			run.inferPeakFromPod(pods[run.podUID])
+		if s.covers(run) && !run.gone && !runningContainers[run.ContainerID] {
+			run.markGone(containers[run.ContainerID].Group, pods[run.podUID], podsWithNewRun[run.podUID])
 		}
 	}
-	seen.NewProgram = seen.NewProgram || len(started) > 0
 	return seen
+}
+
+// covers reports whether the sample was taken of the run's node and pod.
+func (s NodeSample) covers(run *recording) bool {
+	return run.node == s.Node && slices.Contains(s.Pods, run.podUID)
+}
+
+// beginOnNode starts recording a container that first appears in sample s. Its start counts as seen if the node's previous sample included
+// its pod and was taken shortly before.
+func (r *Recorder) beginOnNode(id, podUID string, s NodeSample, previous nodeState) *recording {
+	run := r.begin(id, FromNode, s.Uptime)
+	run.node = s.Node
+	run.podUID = podUID
+	run.startKnown = slices.Contains(previous.pods, podUID) && s.Uptime-previous.uptime <= lateStart
+	return run
+}
+
+// markRunning records that the container is running, so its peak is not final yet. It saves the current state of the pod's cgroup.
+func (r *recording) markRunning(pod podState) {
+	r.gone = false
+	r.Exact = false
+	r.pod = pod
+}
+
+// markGone records that the container has ended, and reads its final peak from its cgroup. If that fails, it infers the peak from the pod's
+// cgroup, unless a new run in the pod has also contributed to that.
+func (r *recording) markGone(container cgroup.Group, pod podState, podHasNewRun bool) {
+	r.Exact = r.readPeak(container)
+	r.gone = true
+	if !r.Exact && !podHasNewRun {
+		r.inferPeakFromPod(pod)
+	}
 }
 
 // sample reads the container's memory usage and CPU counters. It returns false if they are unreadable or invalid.
 func (g containerGroup) sample() (Sample, bool) {
 	total, errTotal := g.MemoryCurrent()
 	stat, errStat := g.MemoryStat()
-	held, ok := stat.Held()
-	s := Sample{Held: min(held.Bytes, total), Total: total} // memory.stat can be up to 2 s old
+	held, hasHeld := stat.Held()
+	// memory.stat can be up to 2 s old, so the held memory is kept between the current total and that total without reclaimable memory.
+	s := Sample{Held: min(held.Bytes, total), Total: total}
 	if file, known := stat.File(); known {
-		s.Held = max(s.Held, total-min(total, file+reclaimableSlab(stat)))
+		reclaimable := file + reclaimableSlab(stat)
+		s.Held = max(s.Held, total-min(total, reclaimable))
 	}
+	s.CPU = g.readCPU()
+	return s, errTotal == nil && errStat == nil && hasHeld && s.valid()
+}
+
+// readCPU returns the container's CPU counters, or nil if they are unreadable. The quota may be set on a child cgroup named "container", so
+// it prefers the child's counters if the parent has no quota or was throttled less often.
+func (g containerGroup) readCPU() (cpu *CPU) {
 	for _, level := range []cgroup.Group{g.Group, g.Child("container")} {
 		stat, err := level.CPUStat()
-		if c := stat.Counters(); err == nil && c.HasUsage && (s.CPU == nil || c.Throttled > s.CPU.Throttled || s.CPU.Periods == 0) {
-			s.CPU = &CPU{UsageUsec: c.UsageUsec, Periods: c.Periods, Throttled: c.Throttled, ThrottledUsec: c.ThrottledUsec}
+		c := stat.Counters()
+		if err != nil || !c.HasUsage {
+			continue
+		}
+		if cpu == nil || c.Throttled > cpu.Throttled || cpu.Periods == 0 {
+			cpu = &CPU{UsageUsec: c.UsageUsec, Periods: c.Periods, Throttled: c.Throttled, ThrottledUsec: c.ThrottledUsec}
 		}
 	}
-	return s, errTotal == nil && errStat == nil && ok && s.valid()
+	return cpu
 }
 
 func reclaimableSlab(stat cgroup.MemoryStat) uint64 {
@@ -172,6 +209,8 @@ func reclaimableSlab(stat cgroup.MemoryStat) uint64 {
 	return bytes
 }
 
+// readLimits records the memory limit and CPU quota of a container's cgroup. A limit on its child cgroup "container" takes precedence.
+// Unlimited and implausibly large values are ignored.
 func (r *recording) readLimits(g cgroup.Group) {
 	for _, level := range []cgroup.Group{g, g.Child("container")} {
 		if limit, err := level.MemoryMax(); err == nil && !limit.Max && limit.Bytes <= maxAmount {
@@ -184,7 +223,7 @@ func (r *recording) readLimits(g cgroup.Group) {
 	}
 }
 
-// readPeak reports whether the cgroup has memory.peak.
+// readPeak raises the run's peak to the cgroup's memory.peak. It returns false if that file is unreadable or invalid.
 func (r *recording) readPeak(g cgroup.Group) bool {
 	peak, err := g.MemoryPeak()
 	if err != nil || peak > maxAmount {
@@ -194,7 +233,8 @@ func (r *recording) readPeak(g cgroup.Group) bool {
 	return true
 }
 
-// raisePeak raises the run's peak to a cgroup peak that includes page cache, minus the most page cache that any sample had.
+// raisePeak updates the run's peak from a cgroup's peak, if that is higher. The cgroup's peak includes page cache, so it first subtracts
+// the largest page cache of any sample.
 func (r *recording) raisePeak(peak uint64) {
 	var cache uint64
 	for _, s := range r.Samples {
@@ -219,7 +259,7 @@ func (r *recording) inferPeakFromPod(after podState) {
 	case after.ooms > r.pod.ooms: // the kernel reclaims the page cache before it kills
 		r.Peak = max(r.Peak, upperBound)
 		r.Exact = true
-	case after.peak > r.pod.peak:
+	case after.peak > r.pod.peak: // the pod reached a new peak after the last sample
 		r.raisePeak(upperBound)
 		r.Exact = true
 	default:
@@ -228,7 +268,8 @@ func (r *recording) inferPeakFromPod(after podState) {
 	}
 }
 
-// hasNewProgram reports whether a process is new or has changed its name, and its command line has not been read yet.
+// hasNewProgram reports whether a process is new or has changed its name, and its command line has not been read yet. It returns false if
+// the run has no earlier processes to compare with.
 func (r *recording) hasNewProgram(list []Process) bool {
 	return slices.ContainsFunc(list, func(p Process) bool {
 		_, known := r.commands[processKey{p.PID, p.Name}]
@@ -246,7 +287,7 @@ func (s NodeSample) processes() map[string][]Process {
 			continue
 		}
 		p, hasMemory := parseStatus(string(status))
-		_, group, _ := strings.Cut(string(s.Files[folder+"/cgroup"]), "0::")
+		_, group, _ := strings.Cut(string(s.Files[folder+"/cgroup"]), "0::") // the line of the cgroup v2 hierarchy
 		group, _, _ = strings.Cut(group, "\n")
 		if line, read := s.Files[folder+"/cmdline"]; read {
 			p.Command = Reduce(string(line))
@@ -262,6 +303,7 @@ func (s NodeSample) processes() map[string][]Process {
 // isRuntimeInit reports whether a process is runc before it executes the container's command or an exec probe.
 func isRuntimeInit(name string) bool { return strings.HasPrefix(name, "runc:[") }
 
+// parseStatus parses the content of /proc/PID/status. hasMemory is false for a process without resident memory.
 func parseStatus(status string) (p Process, hasMemory bool) {
 	sizes := map[string]*uint64{"VmRSS": &p.RSS, "RssAnon": &p.Anon, "RssShmem": &p.Shmem, "VmSize": &p.Virtual}
 	for line := range strings.Lines(status) {
@@ -274,15 +316,16 @@ func parseStatus(status string) (p Process, hasMemory bool) {
 			p.Parent, _ = strconv.Atoi(value)
 		case "Threads":
 			p.Threads, _ = strconv.Atoi(value)
-		case "SigCgt":
+		case "SigCgt": // the mask of caught signals identifies the Go runtime
 			mask, err := strconv.ParseUint(value, 16, 64)
 			p.Go = err == nil && program.CatchesLikeGo(mask)
 		default:
-			if kb, err := strconv.ParseUint(strings.TrimSuffix(value, " kB"), 10, 40); err == nil && sizes[key] != nil {
+			const maxBits = 40 // rejects implausibly large sizes
+			if kb, err := strconv.ParseUint(strings.TrimSuffix(value, " kB"), 10, maxBits); err == nil && sizes[key] != nil {
 				*sizes[key] = kb << 10
 			}
 		}
 	}
-	p.Go = p.Go && p.Threads > 1
+	p.Go = p.Go && p.Threads > 1 // the Go runtime always starts several threads
 	return p, p.RSS > 0
 }

@@ -127,8 +127,8 @@ func downsample(samples []Sample) []Sample {
 	return append(out, samples[len(samples)-latest:]...)
 }
 
-// addProcesses records the command lines of the processes at the latest sample. It stores the process list only if memory usage is within
-// 5% of its highest value.
+// addProcesses records the command lines of the largest processes at the latest sample. It stores the process list only if memory usage is
+// within 5% of its highest value.
 func (r *recording) addProcesses(list []Process) {
 	list = slices.DeleteFunc(list, func(p Process) bool { return !p.valid() })
 	if len(list) == 0 {
@@ -138,24 +138,37 @@ func (r *recording) addProcesses(list []Process) {
 		return cmp.Or(cmp.Compare(right.RSS, left.RSS), cmp.Compare(left.PID, right.PID))
 	})
 	list = list[:min(len(list), maxProcesses)]
+	r.fillAnonBefore(list)
+	r.carryOverCommands(list)
+	nearHighest := r.heldAtProcesses / 20 * 19
+	if held := r.Last().Held; held >= nearHighest {
+		r.Processes = list
+		r.heldAtProcesses = max(held, r.heldAtProcesses)
+	}
+}
+
+// fillAnonBefore sets AnonBefore of each process to the anonymous memory that it had in the run's first process list.
+func (r *recording) fillAnonBefore(list []Process) {
 	if r.anonBefore == nil {
 		r.anonBefore = map[int]uint64{}
 		for _, p := range list {
 			r.anonBefore[p.PID] = p.Anon
 		}
 	}
+	for i, p := range list {
+		list[i].AnonBefore = r.anonBefore[p.PID]
+	}
+}
+
+// carryOverCommands fills in the command lines that were not read from the previous process list, and remembers them all for the next one.
+func (r *recording) carryOverCommands(list []Process) {
 	commands := map[processKey]*string{}
 	for i, p := range list {
 		key := processKey{p.PID, p.Name}
 		commands[key] = cmp.Or(p.Command, r.commands[key])
 		list[i].Command = commands[key]
-		list[i].AnonBefore = r.anonBefore[p.PID]
 	}
 	r.commands = commands
-	if held := r.Last().Held; held >= r.heldAtProcesses/20*19 {
-		r.Processes = list
-		r.heldAtProcesses = max(held, r.heldAtProcesses)
-	}
 }
 
 // Observe updates the runs with their pod and container names, start times and terminations from pod statuses. at is when the pods were
@@ -176,6 +189,7 @@ func (r *Recorder) Observe(pods []corev1.Pod, at time.Time) {
 	}
 }
 
+// observeEnd records a container's termination in the run that it ended. statusID is the container ID to use if the termination has none.
 func (r *Recorder) observeEnd(pod *corev1.Pod, container string, t *corev1.ContainerStateTerminated, statusID string) {
 	if t == nil {
 		return
@@ -186,8 +200,8 @@ func (r *Recorder) observeEnd(pod *corev1.Pod, container string, t *corev1.Conta
 	}
 }
 
-// observe records the run's pod, container and start time. until is a time up to which it ran, which bounds how much of its start the
-// samples missed.
+// observe records the run's pod, container and start time. until is a time at which the container was still running. The part of the time
+// from started to until that the samples do not cover is recorded as missed at the start.
 func (r *recording) observe(pod *corev1.Pod, container string, started, until time.Time) {
 	r.Namespace = pod.Namespace
 	r.Pod = pod.Name
@@ -202,7 +216,8 @@ func (r *recording) observe(pod *corev1.Pod, container string, started, until ti
 	}
 }
 
-// Runs returns the last three runs of each container.
+// Runs returns copies of the last three runs of each container, oldest first. It omits runs that no pod status has named, such as
+// sandboxes.
 func (r *Recorder) Runs() []Run {
 	const kept = 3
 	r.mu.Lock()
@@ -218,7 +233,7 @@ func (r *Recorder) Runs() []Run {
 		run := recorded.Run
 		run.Samples = slices.Clone(run.Samples)
 		run.Processes = slices.Clone(run.Processes)
-		if run.FromStart() {
+		if run.FromStart() { // AnonBefore only applies to a recording that began late
 			for i := range run.Processes {
 				run.Processes[i].AnonBefore = 0
 			}

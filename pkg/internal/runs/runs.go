@@ -185,6 +185,8 @@ func Parse(data []byte) (Record, error) {
 	return r, nil
 }
 
+// valid reports whether the run has samples in ascending order of time, and all of its counts and amounts are within the bounds of a
+// record.
 func (r *Run) valid() bool {
 	if len(r.Samples) == 0 || len(r.Samples) > maxSamples || len(r.Processes) > maxProcesses {
 		return false

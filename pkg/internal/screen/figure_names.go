@@ -92,7 +92,8 @@ var figureRows = map[string]figureRow{
 	"legend":    {NoLabel, "%s"},
 }
 
-// FigureRow returns the row that shows a figure. A figure without a label of its own becomes a Detail row that starts with its name.
+// FigureRow returns the row that shows a figure. A figure without a label of its own becomes a Detail row that starts with its name. If the
+// text is empty, the separator before it is dropped.
 func FigureRow(name, text string) Row {
 	if nodes, isNUMA := strings.CutPrefix(name, "NUMA "); isNUMA {
 		return Row{Label: NUMA, Number: nodes, Text: text}

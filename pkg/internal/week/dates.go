@@ -49,19 +49,16 @@ func parseDates(text string) (d Dates, isDates bool, err error) {
 	}
 	d.first = parseDate(from)
 	d.last = parseDate(to)
-	if d.first.month+d.last.month == 0 {
+	if d.first.month == 0 && d.last.month == 0 {
 		return d, false, nil
 	}
 	oneMonth := d.first.month == 0 || d.last.month == 0
-	if oneMonth {
+	if oneMonth { // as in "24-26 dec", where both ends share the month
 		d.first.month = max(d.first.month, d.last.month)
 		d.last.month = d.first.month
 	}
-	const leapYear = 2028
-	for _, end := range []date{d.first, d.last} {
-		if end.day == 0 || end.in(leapYear, time.UTC).Day() != end.day || (oneMonth && d.last.day < d.first.day) {
-			return d, true, errors.New("write a range of dates such as 'Dec 20 - Jan 5', without hours")
-		}
+	if !d.first.exists() || !d.last.exists() || (oneMonth && d.last.day < d.first.day) {
+		return d, true, errors.New("write a range of dates such as 'Dec 20 - Jan 5', without hours")
 	}
 	if d.first == leapDay {
 		return d, true, errors.New("a range cannot start on 29 February, which most years lack")
@@ -87,6 +84,12 @@ func parseDate(text string) (d date) {
 		d.day, _ = strconv.Atoi(m[2])
 	}
 	return d
+}
+
+// exists reports whether the month has that day, at least in a leap year.
+func (d date) exists() bool {
+	const leapYear = 2028
+	return d.day != 0 && d.in(leapYear, time.UTC).Day() == d.day
 }
 
 func (d date) in(year int, zone *time.Location) time.Time {
@@ -116,9 +119,9 @@ func (d Dates) blockingEntry(zone *time.Location, now time.Time, reasons []karpe
 	var best karpenter.Budget
 	for candidate := range datedYears {
 		start, _ := d.span(now.Year()+candidate, zone)
-		covers := date{start.Month(), start.Day()} != leapDay
+		covers := date{start.Month(), start.Day()} != leapDay // a schedule on 29 February does not fire every year
 		length := time.Duration(0)
-		for year := range datedYears {
+		for year := range datedYears { // each year, the schedule must fire by the start of the dates and last until their end
 			from, to := d.span(now.Year()+year, zone)
 			fires := start.AddDate(year-candidate, 0, 0)
 			covers = covers && !fires.After(from)
@@ -143,7 +146,7 @@ func (w Week) Freeze(d Dates, zone *time.Location, now time.Time, reasons []karp
 		}
 	}
 	for _, reason := range reasons {
-		for year := range 2 { // weekly budgets can cover a few dates in one year
+		for year := range 2 { // in one year, the dates may happen to fall on weekdays that are already blocked
 			from, to := d.span(now.Year()+year, zone)
 			if slices.ContainsFunc(zeroBudgets.Timeline(reason, 1, from, to), func(s budget.Segment) bool { return s.Allowed > 0 }) {
 				unblocked = append(unblocked, reason)

@@ -36,14 +36,15 @@ type Entry struct {
 // sunday starts the week in which schedules are evaluated. Any week gives the same result for a weekly schedule.
 var sunday = time.Date(2026, time.January, 4, 0, 0, 0, 0, time.UTC)
 
-// entryOf returns the entry for a budget, with the times of the week at which it is active. origin is its index in the NodePool, or Added.
+// entryOf returns the entry for a budget, with the times of the week at which it is active. A budget that depends on the date is marked as
+// Dated instead. origin is its index in the NodePool, or Added.
 func entryOf(spec karpenter.Budget, origin int) Entry {
 	e := Entry{Budget: budget.New(spec), Origin: origin, Value: valueOf(spec.Nodes)}
 	if spec.Duration != nil {
 		e.DurationText = durationText(int(spec.Duration.Minutes()))
 	}
 	if fields := e.parsedSchedule(); fields != nil && !isWeekly(fields) {
-		_, e.Dated = e.NextChange(sunday)
+		_, e.Dated = e.NextChange(sunday) // a schedule whose state never changes is treated as weekly
 		if e.Dated {
 			return e
 		}

@@ -37,6 +37,7 @@ func (w Week) Rows(offset int) (rows []Row) {
 	slices.SortStableFunc(all, byStart)
 	for _, win := range all {
 		row := w.row(win.text, win.times, parts)
+		// A row omits the budgets that the last row names too, unless it has no others.
 		if specific := slices.DeleteFunc(slices.Clone(row.SetBy), func(i int) bool { return slices.Contains(last.SetBy, i) }); len(specific) > 0 {
 			row.SetBy = specific
 		}
@@ -189,39 +190,55 @@ func summaryWindows(times Times, offset int) []window {
 // windowsOf returns the times as windows in a zone that is offset minutes ahead of UTC, sorted from Monday. Intervals with the same hours
 // on several days share a window.
 func windowsOf(times Times, offset int) (out []window) {
-	var daily []interval // from is the time of day
-	days := map[interval]uint8{}
-	onDay := func(from, length int) {
-		key := interval{from % Day, length}
-		if days[key] == 0 {
-			daily = append(daily, key)
+	var dailyHours []interval        // from is the time of day
+	daysWith := map[interval]uint8{} // the bit set of weekdays for each of dailyHours
+	addToDay := func(from, length int) {
+		hours := interval{from % Day, length}
+		if daysWith[hours] == 0 {
+			dailyHours = append(dailyHours, hours)
 		}
-		days[key] |= 1 << (wrapMinute(from) / Day)
+		daysWith[hours] |= 1 << (wrapMinute(from) / Day)
 	}
 	for _, i := range times.Shift(offset).intervals() {
-		switch end := wrapMinute(i.from + i.length); {
-		case i.from%Day == 0 && i.length%Day == 0:
+		switch {
+		case i.from%Day == 0 && i.length%Day == 0: // whole days
 			for day := range i.length / Day {
-				onDay(i.from+day*Day, Day)
+				addToDay(i.from+day*Day, Day)
 			}
 		case i.length < Day:
-			onDay(i.from, i.length)
+			addToDay(i.from, i.length)
 		default:
-			text := fmt.Sprintf("%s %s-%s %s", dayNames[i.from/Day], clock(i.from%Day), dayNames[end/Day], clock(end%Day))
-			out = append(out, window{text, Span(i.from-offset, i.length), wrapMinute(i.from - Day)})
+			out = append(out, windowAcrossDays(i, offset))
 		}
 	}
-	for _, i := range daily {
-		w := window{text: fmt.Sprintf("%s %s-%s", daysText(days[i]), clock(i.from), clock((i.from+i.length-1)%Day+1)), start: Minutes}
-		for _, day := range setBits(uint64(days[i]), 7) {
-			w.times.add(day*Day+i.from-offset, i.length)
-			w.start = min(w.start, wrapMinute((day-1)*Day+i.from))
-		}
-		out = append(out, w)
+	for _, hours := range dailyHours {
+		out = append(out, windowOnDays(daysWith[hours], hours, offset))
 	}
 	slices.SortStableFunc(out, byStart)
 	return out
 }
+
+// windowAcrossDays returns a window such as "Fri 18:00-Mon 06:00" for an interval in a zone that is offset minutes ahead of UTC.
+func windowAcrossDays(local interval, offset int) window {
+	end := wrapMinute(local.from + local.length)
+	text := fmt.Sprintf("%s %s-%s %s", dayNames[local.from/Day], clock(local.from%Day), dayNames[end/Day], clock(end%Day))
+	return window{text: text, times: Span(local.from-offset, local.length), start: minutesSinceMonday(local.from)}
+}
+
+// windowOnDays returns a window such as "Mon-Fri 09:00-18:00" for a bit set of weekdays, in a zone that is offset minutes ahead of UTC.
+func windowOnDays(days uint8, hours interval, offset int) window {
+	end := (hours.from+hours.length-1)%Day + 1 // midnight is written as 24:00
+	w := window{text: fmt.Sprintf("%s %s-%s", daysText(days), clock(hours.from), clock(end)), start: Minutes}
+	for _, day := range setBits(uint64(days), 7) {
+		from := day*Day + hours.from
+		w.times.add(from-offset, hours.length)
+		w.start = min(w.start, minutesSinceMonday(from))
+	}
+	return w
+}
+
+// minutesSinceMonday converts a minute of the week, which counts from Sunday, to one that counts from Monday.
+func minutesSinceMonday(minute int) int { return wrapMinute(minute - Day) }
 
 var dayNames = []string{"Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"}
 
@@ -236,8 +253,8 @@ func daysText(set uint8) string {
 	}
 	has := func(day int) bool { return set>>(day%7)&1 == 1 }
 	var parts []string
-	for first := 1; first <= 7; first++ {
-		if !has(first) || has(first-1) {
+	for first := 1; first <= 7; first++ { // from Monday to Sunday
+		if startsRange := has(first) && !has(first-1); !startsRange {
 			continue
 		}
 		text := dayNames[first%7]

@@ -109,12 +109,12 @@ type interval struct{ from, length int }
 // intervals returns the set as intervals of consecutive minutes. An interval that crosses the end of the week is returned as one.
 func (t Times) intervals() (out []interval) {
 	for minute := 0; minute < Minutes; {
-		rest := t[minute/64] >> (minute % 64)
-		if rest&1 == 0 {
+		rest := t[minute/64] >> (minute % 64) // the bits of this word, from this minute on
+		if rest&1 == 0 {                      // skip to the next set bit, or to the next word
 			minute += min(bits.TrailingZeros64(rest), 64-minute%64)
 			continue
 		}
-		length := bits.TrailingZeros64(^rest)
+		length := bits.TrailingZeros64(^rest) // the number of consecutive set bits
 		if last := len(out) - 1; last >= 0 && out[last].from+out[last].length == minute {
 			out[last].length += length
 		} else {
@@ -122,7 +122,7 @@ func (t Times) intervals() (out []interval) {
 		}
 		minute += length
 	}
-	if last := len(out) - 1; last > 0 && t.Has(0) && t.Has(-1) {
+	if last := len(out) - 1; last > 0 && t.Has(0) && t.Has(Minutes-1) { // the last interval continues in the first
 		out[last].length += out[0].length
 		return out[1:]
 	}

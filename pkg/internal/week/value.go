@@ -24,7 +24,7 @@ var (
 // valueOf parses the nodes field of a budget as Karpenter does. An invalid value allows no disruption.
 func valueOf(nodes string) Value {
 	b := budget.New(karpenter.Budget{Nodes: nodes})
-	n, err := b.Allowed(100, time.Time{})
+	n, err := b.Allowed(100, time.Time{}) // of 100 nodes, a percentage allows its own number
 	if err != nil || n <= 0 {
 		return Zero
 	}

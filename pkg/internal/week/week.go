@@ -39,7 +39,8 @@ func fromEntries(entries []Entry, reasons []karpenter.Reason) Week {
 	return w
 }
 
-// addLayers adds a layer for each reason that entry i limits. As in Karpenter, an invalid entry blocks every reason.
+// addLayers adds a layer for each reason that entry i limits. As in Karpenter, an invalid entry applies to every reason, and an invalid
+// schedule blocks them at all times.
 func (w *Week) addLayers(i int) {
 	e := &w.Entries[i]
 	for _, reason := range w.Reasons {

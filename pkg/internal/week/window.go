@@ -98,7 +98,7 @@ func (p *windowParser) addPart(part string) error {
 		return cmp.Or(p.addDays(m[1]), p.addHours(m[2]))
 	}
 	if m := hoursFirst().FindStringSubmatch(part); m != nil {
-		if len(p.days) > 0 {
+		if len(p.days) > 0 { // hours after days start another list
 			p.flush()
 		}
 		p.hoursCameFirst = true
@@ -110,7 +110,7 @@ func (p *windowParser) addPart(part string) error {
 	if !onlyDays().MatchString(part) {
 		return errNoWindow
 	}
-	if len(p.hours) > 0 && !p.hoursCameFirst {
+	if len(p.hours) > 0 && !p.hoursCameFirst { // the pending hours already have their days
 		p.flush()
 	}
 	return p.addDays(part)
@@ -163,21 +163,16 @@ func (p *windowParser) addHours(text string) error {
 	if err := cmp.Or(errFrom, errTo); err != nil {
 		return err
 	}
-	const halfDay = Day / 2
 	// If only one end has am or pm, the other is read so that the range is at most 12 hours.
-	switch span := ((to.minute-from.minute)%halfDay + halfDay) % halfDay; {
+	switch {
 	case from.ambiguous && to.hasAMPM:
-		from.minute = (to.minute - cmp.Or(span, halfDay) + Day) % Day
+		from.minute = (to.minute - minutesOnDial(from.minute, to.minute) + Day) % Day
 	case to.ambiguous && from.hasAMPM:
-		to.minute = (from.minute + cmp.Or(span, halfDay)) % Day
-	case from.ambiguous && to.ambiguous && to.minute < from.minute:
-		likely := clockText(from.minute) + "-" + clockText(to.minute+halfDay)
-		if !strings.Contains(start, ":") || !strings.Contains(end, ":") {
-			return fmt.Errorf("%s is ambiguous: write %s, or %s-%s to end on the next day", text, likely, clockText(from.minute), clockText(to.minute))
+		to.minute = (from.minute + minutesOnDial(from.minute, to.minute)) % Day
+	case from.ambiguous && to.ambiguous:
+		if err := p.checkAmbiguousHours(text, from.minute, to.minute); err != nil {
+			return err
 		}
-		p.Doubts = append(p.Doubts, fmt.Sprintf("%s was read as ending on the next day. For the same day, write %s.", text, likely))
-	case from.ambiguous && to.ambiguous && from.minute < 7*Hour && to.minute < halfDay && !strings.Contains(text, ":"):
-		p.Doubts = append(p.Doubts, fmt.Sprintf("%s was read as %s-%s. For the afternoon, write %[1]spm.", text, clockText(from.minute), clockText(to.minute)))
 	}
 	switch {
 	case from.minute == Day:
@@ -188,6 +183,29 @@ func (p *windowParser) addHours(text string) error {
 		to.minute += Day
 	}
 	p.hours = append(p.hours, interval{from.minute, to.minute - from.minute})
+	return nil
+}
+
+const halfDay = Day / 2
+
+// minutesOnDial returns the time between two minutes of the day on a 12-hour clock. It is 12 hours if the clock shows the same for both.
+func minutesOnDial(from, to int) int { return cmp.Or(((to-from)%halfDay+halfDay)%halfDay, halfDay) }
+
+// checkAmbiguousHours checks a range in which neither end has am or pm. A range that ends before it starts, such as "9-5", is an error,
+// or only a warning if both ends have minutes. An early range without minutes, such as "1-5", gets a warning that it may mean pm.
+func (p *windowParser) checkAmbiguousHours(text string, from, to int) error {
+	start, end, _ := strings.Cut(text, "-")
+	if to < from {
+		likely := clockText(from) + "-" + clockText(to+halfDay)
+		if !strings.Contains(start, ":") || !strings.Contains(end, ":") {
+			return fmt.Errorf("%s is ambiguous: write %s, or %s-%s to end on the next day", text, likely, clockText(from), clockText(to))
+		}
+		p.Doubts = append(p.Doubts, fmt.Sprintf("%s was read as ending on the next day. For the same day, write %s.", text, likely))
+		return nil
+	}
+	if from < 7*Hour && to < halfDay && !strings.Contains(text, ":") {
+		p.Doubts = append(p.Doubts, fmt.Sprintf("%s was read as %s-%s. For the afternoon, write %[1]spm.", text, clockText(from), clockText(to)))
+	}
 	return nil
 }
 

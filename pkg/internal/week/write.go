@@ -80,6 +80,7 @@ func (w Week) missingEntries(written Week, value Value) (out []Entry) {
 	for _, reason := range w.Reasons {
 		permitted := w.timesAtMost(reason, value)
 		stricter := w.timesWhere(reason, func(v Value) bool { return v.Below(value) })
+		// The value is needed where it is the strictest limit, and no written entry enforces it yet.
 		if required := permitted.Without(stricter).Without(written.timesAtMost(reason, value)); !required.IsEmpty() {
 			unmet = append(unmet, demand{reason, required, permitted})
 		}
@@ -87,18 +88,24 @@ func (w Week) missingEntries(written Week, value Value) (out []Entry) {
 	for len(unmet) > 0 {
 		best := w.shortestCover(unmet, value)
 		unmet = slices.DeleteFunc(unmet, func(d demand) bool { return slices.Contains(best.reasons, d.reason) })
-		// A window of 0 names its reasons, to show that it blocks Empty on purpose.
-		blocksAtTimes := value == Zero && best.times != Always
-		fitsAll := !slices.ContainsFunc(w.Reasons, func(r karpenter.Reason) bool { return !best.times.Within(w.timesAtMost(r, value)) })
-		for _, schedule := range best.schedules {
-			spec := karpenter.Budget{Nodes: value.String(), Schedule: schedule.Schedule, Duration: schedule.Duration}
-			if blocksAtTimes || !fitsAll {
-				spec.Reasons = Sorted(best.reasons)
-			}
-			e := entryOf(spec, Added)
-			e.DurationText = schedule.DurationText
-			out = append(out, e)
+		out = append(out, w.entriesOfCover(best, value)...)
+	}
+	return out
+}
+
+// entriesOfCover returns an entry with the value for each schedule of a cover. The entries list the cover's reasons if the value would be
+// too strict for another reason. So does a window of 0 nodes, to show that it blocks Empty on purpose.
+func (w Week) entriesOfCover(c cover, value Value) (out []Entry) {
+	blocksAtTimes := value == Zero && c.times != Always
+	fitsAll := !slices.ContainsFunc(w.Reasons, func(r karpenter.Reason) bool { return !c.times.Within(w.timesAtMost(r, value)) })
+	for _, schedule := range c.schedules {
+		spec := karpenter.Budget{Nodes: value.String(), Schedule: schedule.Schedule, Duration: schedule.Duration}
+		if blocksAtTimes || !fitsAll {
+			spec.Reasons = Sorted(c.reasons)
 		}
+		e := entryOf(spec, Added)
+		e.DurationText = schedule.DurationText
+		out = append(out, e)
 	}
 	return out
 }
@@ -110,9 +117,32 @@ type cover struct {
 	reasons   []karpenter.Reason
 }
 
-// shortestCover returns the times that meet some of the unmet demands with the fewest entries per reason. In a tie it prefers no schedule,
-// then a schedule that the user wrote, then the times that the fix named.
+// shortestCover returns the times that meet some of the unmet demands with the fewest entries per reason. In a tie, the earlier candidate
+// wins.
 func (w Week) shortestCover(unmet []demand, value Value) (best cover) {
+	for _, c := range w.candidateCovers(unmet, value) {
+		for _, d := range unmet {
+			if d.metBy(c.times) {
+				c.reasons = append(c.reasons, d.reason)
+			}
+		}
+		if len(c.reasons) == 0 {
+			continue
+		}
+		if c.schedules == nil {
+			c.schedules = schedulesOf(c.times)
+		}
+		hasFewerEntriesPerReason := len(c.schedules)*len(best.reasons) < len(best.schedules)*len(c.reasons)
+		if best.reasons == nil || hasFewerEntriesPerReason {
+			best = c
+		}
+	}
+	return best
+}
+
+// candidateCovers returns the times at which a new entry with the value could apply, in order of preference: always, on a schedule that the
+// user wrote, at the times of a limit with that value, and at the times of an unmet demand.
+func (w Week) candidateCovers(unmet []demand, value Value) []cover {
 	candidates := []cover{{times: Always}}
 	for i := range w.Entries {
 		if e := &w.Entries[i]; e.IsWindow() {
@@ -127,23 +157,7 @@ func (w Week) shortestCover(unmet []demand, value Value) (best cover) {
 	for _, d := range unmet {
 		candidates = append(candidates, cover{times: d.required}, cover{times: d.permitted})
 	}
-	for _, c := range candidates {
-		for _, d := range unmet {
-			if d.metBy(c.times) {
-				c.reasons = append(c.reasons, d.reason)
-			}
-		}
-		if len(c.reasons) == 0 {
-			continue
-		}
-		if c.schedules == nil {
-			c.schedules = schedulesOf(c.times)
-		}
-		if best.reasons == nil || len(c.schedules)*len(best.reasons) < len(best.schedules)*len(c.reasons) {
-			best = c
-		}
-	}
-	return best
+	return candidates
 }
 
 // placeEntry adds an entry to the list. It merges the reasons into an otherwise equal entry if there is one. If not, it appends the entry,
@@ -159,7 +173,7 @@ func placeEntry(list, dropped []Entry, e Entry) (newList, stillDropped []Entry) 
 	if i := slices.IndexFunc(dropped, func(old Entry) bool { return old.Times == e.Times || old.Value == e.Value }); i >= 0 {
 		e.Origin = dropped[i].Origin
 		if slices.Equal(Sorted(dropped[i].Reasons), e.Reasons) {
-			e.Reasons = dropped[i].Reasons
+			e.Reasons = dropped[i].Reasons // keeps the user's order
 		}
 		dropped = slices.Delete(dropped, i, i+1)
 	}

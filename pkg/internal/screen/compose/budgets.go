@@ -72,7 +72,7 @@ func budgetLines(entry report.BudgetEntry) []string {
 	return strings.Split(strings.TrimSuffix(report.BudgetsYAML([]report.BudgetEntry{entry}), "\n"), "\n")[1:]
 }
 
-// diffFields compares the lines of two entries, whose fields are in the same order.
+// diffFields returns a line diff of two budget entries in YAML. Both must list their fields in the same order.
 func diffFields(old, changed []string) (diff []screen.DiffLine) {
 	for len(old)+len(changed) > 0 {
 		switch {

@@ -28,16 +28,22 @@ func changeRows(fix report.Fix, steps shownSteps) []screen.Row {
 	}
 	showsCommand := steps.omitted == "" || len(steps.rows) > 0
 	if showsCommand {
-		changes = slices.DeleteFunc(slices.Clone(changes), func(c change.FieldChange) bool {
-			isShownInStep := c.Object.Kind == "" && c.Old == "" && len(fix.Steps) > 0 // a setting whose old value was not read
-			return isShownInStep || createsObject(c, fix.Edits)
-		})
+		changes = withoutChangesShownInSteps(changes, fix)
 	}
-	rows := withoutEmpty([]screen.Row{fieldsRow(withoutDuplicatePodChanges(changes), !showsCommand), budgets})
+	nameObjects := !showsCommand // otherwise the command names them
+	rows := withoutEmpty([]screen.Row{fieldsRow(withoutDuplicatePodChanges(changes), nameObjects), budgets})
 	if len(rows) > 0 {
 		rows[0].Label = screen.Changes
 	}
 	return rows
+}
+
+// withoutChangesShownInSteps removes the changes that have no old value, and whose new value a step or command of the fix already shows.
+func withoutChangesShownInSteps(changes []change.FieldChange, fix report.Fix) []change.FieldChange {
+	return slices.DeleteFunc(slices.Clone(changes), func(c change.FieldChange) bool {
+		isShownInStep := c.Object.Kind == "" && c.Old == "" && len(fix.Steps) > 0 // a setting whose old value was not read
+		return isShownInStep || createsObject(c, fix.Edits)
+	})
 }
 
 // nodePoolSuffix returns " of NodePool NAME" for the first NodePool that a fix edits, or "".

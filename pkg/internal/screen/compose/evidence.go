@@ -10,11 +10,11 @@ import (
 // Evidence returns the text that gives an answer's confidence and its first maxSources sources. It prefers the confidence of the cause if
 // that is lower, because the action depends on it. An answer that only reports missing data shows no confidence.
 func Evidence(answer report.Answer, maxSources int) string {
-	list, remark, _ := strings.Cut(strings.TrimSpace(answer.Proof), "; ")
+	list, remark, _ := strings.Cut(strings.TrimSpace(answer.Proof), "; ") // as in "source, source; remark"
 	names := strings.Split(list, ", ")
 	sources := strings.Join(names[:min(len(names), maxSources)], ", ")
 	confidence := answer.Confidence
-	if answer.CauseConfidence != "" && answer.CauseConfidence.Rank() > confidence.Rank() {
+	if answer.CauseConfidence != "" && answer.CauseConfidence.Rank() > confidence.Rank() { // a higher rank is less certain
 		confidence = answer.CauseConfidence
 	}
 	switch {
@@ -26,7 +26,8 @@ func Evidence(answer report.Answer, maxSources int) string {
 	return joinParts("; ", joinParts(" from ", string(confidence), sources), remark)
 }
 
-// onlyReportsGap reports whether an answer only says that data is missing.
+// onlyReportsGap reports whether an answer only says that data is missing. Either it reached no conclusion for lack of evidence, or its
+// proven finding is itself about what could not be checked.
 func onlyReportsGap(answer report.Answer) bool {
 	unchecked := answer.State == report.EvidenceMissing.State() && (answer.Code == "" || answer.Code.Role() == report.RoleUnknown)
 	provesGap := answer.Confidence == report.Proven && answer.Code.Has(report.Coverage) && answer.Code.Role() == report.RoleUnknown

@@ -31,7 +31,7 @@ func Facts(figures []report.Figure) []screen.Row {
 	current := -1
 	for _, figure := range figures {
 		row := figureRow(figure)
-		if isLegend := row.Label == screen.NoLabel; !isLegend {
+		if isLegend := row.Label == screen.NoLabel; !isLegend { // a legend stays in the group of the previous row
 			current = slices.IndexFunc(groups, func(group []screen.Row) bool { return belongTogether(group[0], row) })
 		}
 		if current < 0 {

@@ -27,22 +27,29 @@ func ActionLabel(action report.Action) screen.Label {
 	return screen.Fix
 }
 
-// layOutFix returns the rows of a fix, in an order that is safe to paste from top to bottom.
+// layOutFix returns the rows of a fix, in an order that is safe to paste from top to bottom. It omits the commands if there is a safer
+// action, or if the user should wait or do nothing.
 func layOutFix(fix report.Fix, action report.Action) fixLayout {
 	label := ActionLabel(action)
 	switch {
-	case fix.Safer != "":
+	case fix.Safer != "": // the safer action leads, and the fix becomes its alternative
 		instead := sentences(strings.TrimRight(fix.Summary, ":.")+".", routineText(fix), fix.Cautions.Harmful().String())
 		return fixLayout{rows: []screen.Row{label.Row(fix.Safer), screen.Instead.Row(instead)}, omitted: omittedCommandText(fix)}
 	case label == screen.OK, label == screen.Wait:
 		return fixLayout{rows: []screen.Row{label.Row(fix.Summary), screen.Warning.Row(warningOf(fix))}, omitted: omittedCommandText(fix)}
 	}
+	return layOutFixWithSteps(fix, label)
+}
+
+// layOutFixWithSteps returns the rows of a fix that the user is advised to run: its summary, changes, warning, steps and verification.
+func layOutFixWithSteps(fix report.Fix, label screen.Label) fixLayout {
 	steps := stepsOf(fix)
 	summary := sentences(fix.Summary, effectOf(fix), routineText(fix))
 	rows := []screen.Row{{Label: label, Text: summary, Fields: weekFields(fix.Week)}}
 	rows = append(rows, changeRows(fix, steps)...)
 	rows = withoutEmpty(append(rows, screen.Warning.Row(warningOf(fix))))
-	if label == screen.Fix && fix.Investigates && !strings.HasSuffix(summary, ":") {
+	introducesCommand := strings.HasSuffix(summary, ":")
+	if label == screen.Fix && fix.Investigates && !introducesCommand {
 		rows = withLeadIn(rows, "To investigate:")
 	}
 	rows = append(rows, steps.rows...)
@@ -101,14 +108,19 @@ func warningOf(fix report.Fix) string {
 	if check == nil {
 		return harm
 	}
-	undo := ""
-	if check.OldPodsGoFirst && fix.Undo != nil && fix.Undo.Command != "" {
-		undo = "Save the undo from -o wide first."
-		if check.Unchecked == "" {
-			undo = "Old pods are deleted before new ones start: save the undo from -o wide first."
-		}
+	return sentences(harm, check.Unchecked, saveUndoReminder(fix), checkConcern(*check), Forbidden(check))
+}
+
+// saveUndoReminder returns a reminder to save the undo command of a checked fix that deletes old pods before new ones start, or "". The
+// reminder is shorter if it follows a warning about what was not checked.
+func saveUndoReminder(fix report.Fix) string {
+	if !fix.Check.OldPodsGoFirst || fix.Undo == nil || fix.Undo.Command == "" {
+		return ""
 	}
-	return sentences(harm, check.Unchecked, undo, checkConcern(*check), Forbidden(check))
+	if fix.Check.Unchecked != "" {
+		return "Save the undo from -o wide first."
+	}
+	return "Old pods are deleted before new ones start: save the undo from -o wide first."
 }
 
 // checkConcern returns the detail of a check that found a problem with a fix but did not rule it out, or "".

@@ -17,34 +17,41 @@ func Change(r report.Report) screen.Screen {
 	applied := r.Plan.Applied
 	out := screen.Screen{Title: applied.Verdict.Title, Headline: applied.Verdict.Headline, Tone: changeTone(r), Evidence: ChangeEvidence(applied)}
 	out.EvidenceInFull = out.Evidence
-	changed, listsAll := changedObjectRows(applied.Changed)
+	changed, showsAllFacts := changedObjectRows(applied.Changed)
 	out.Facts = changed
-	others := applied.Consequences
+	otherConsequences := applied.Consequences
 	if applied.Verdict.LeadsWithConsequence {
-		lead := others[0]
-		others = others[1:]
+		lead := applied.Consequences[0]
+		otherConsequences = applied.Consequences[1:]
 		out.Facts = append(out.Facts, screen.Cause.Row(lead.Cause), screen.Pods.Row(lead.Pods))
 		out.Code = string(lead.Code)
-		listsAll = listsAll && len(lead.Details) == 0
+		showsAllFacts = showsAllFacts && len(lead.Details) == 0
 	}
-	out.Facts = slices.DeleteFunc(append(out.Facts, screen.Nodes.Row(applied.Nodes)), screen.Row.IsEmpty)
+	out.Facts = withoutEmpty(append(out.Facts, screen.Nodes.Row(applied.Nodes)))
 	if label, hasAction := changeActions[applied.Verdict.Action]; hasAction {
 		out.Action = []screen.Row{label.Row(applied.Verdict.Advice)}
 	}
-	others = slices.DeleteFunc(slices.Clone(others), func(consequence report.PlanConsequence) bool {
+	out.Notes, out.More = changeFooter(changeNotes(r), otherConsequences, showsAllFacts)
+	return out
+}
+
+// changeFooter returns the last rows of the screen of plan -f: the first notes, and an Also row for each of the first consequences. more
+// points to -o wide if any notes, consequences or facts were left out.
+func changeFooter(notes []screen.Row, consequences []report.PlanConsequence, showsAllFacts bool) (rows []screen.Row, more string) {
+	consequences = slices.DeleteFunc(slices.Clone(consequences), func(consequence report.PlanConsequence) bool {
 		return consequence.Kind == report.ConsequenceCost // the Nodes row already shows the cost
 	})
-	asides := changeNotes(r)
-	out.Notes = slices.Clone(asides[:min(len(asides), screen.MaxAsides)])
-	for _, consequence := range others[:min(len(others), screen.MaxAlso)] {
-		out.Notes = append(out.Notes, screen.Also.Row(ConsequenceSentence(consequence)))
+	rows = slices.Clone(notes[:min(len(notes), screen.MaxAsides)])
+	for _, consequence := range consequences[:min(len(consequences), screen.MaxAlso)] {
+		rows = append(rows, screen.Also.Row(ConsequenceSentence(consequence)))
 	}
-	if more := len(others) - screen.MaxAlso; more > 0 {
-		out.More = fmt.Sprintf("%d more in -o wide", more)
-	} else if !listsAll || len(asides) > screen.MaxAsides {
-		out.More = "more in -o wide"
+	if omitted := len(consequences) - screen.MaxAlso; omitted > 0 {
+		return rows, fmt.Sprintf("%d more in -o wide", omitted)
 	}
-	return out
+	if !showsAllFacts || len(notes) > screen.MaxAsides {
+		return rows, "more in -o wide"
+	}
+	return rows, ""
 }
 
 var changeActions = map[report.Action]screen.Label{report.ActionFix: screen.Fix, report.ActionNext: screen.Next, report.ActionOK: screen.OK}
@@ -123,7 +130,9 @@ func changedObjectRows(changes []report.PlanChange) (rows []screen.Row, listsAll
 	listsAll = len(shown) == len(changes)
 	for _, change := range shown {
 		row := screen.Row{Text: ChangedObject(change)}
-		keys := change.Keys[:min(len(change.Keys), (maxChangeLines-1)/len(shown)-1)]
+		linesPerObject := (maxChangeLines - 1) / len(shown) // one line is reserved for the count of further objects
+		maxKeys := linesPerObject - 1                       // the first line names the object
+		keys := change.Keys[:min(len(change.Keys), maxKeys)]
 		for _, key := range keys {
 			row.Fields = append(row.Fields, screen.Field{Name: belowObject + ShortKey(key.Key), Values: KeyValues(key)})
 		}

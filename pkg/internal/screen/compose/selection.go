@@ -13,23 +13,22 @@ import (
 // a problem, the groups without one get only a headline.
 func Selection(list report.List) (screens []screen.Screen) {
 	groups := groupsOf(list)
-	hasProblem := slices.ContainsFunc(groups, func(group podGroup) bool { return !hasNoProblem(group.first) })
+	anyGroupHasProblem := slices.ContainsFunc(groups, func(group podGroup) bool { return !hasNoProblem(group.first) })
 	var shownNotes []screen.Row
 	var shownWorkloads []report.Subject
 	for _, group := range groups {
 		s := Report(group.first)
-		s.Notes = slices.DeleteFunc(s.Notes, func(row screen.Row) bool {
-			return row.Label == screen.Also && slices.ContainsFunc(shownNotes, func(shown screen.Row) bool { return shown.Text == row.Text })
-		})
+		s.Notes = withoutRepeatedAlsoRows(s.Notes, shownNotes)
 		shownNotes = append(shownNotes, s.Notes...)
-		hasOwnProblem := slices.ContainsFunc(s.Notes, func(row screen.Row) bool { return row.Label == screen.Also })
-		workload, ofWorkload := removalsWorkload(group.first)
+		hasFurtherProblem := slices.ContainsFunc(s.Notes, isAlsoRow)
+		workload, isAboutWorkload := removalsWorkload(group.first)
 		switch {
-		case ofWorkload && !hasOwnProblem && (slices.Contains(shownWorkloads, workload) || removedPodsHaveAnswers(group.first, list)):
-			continue
-		case ofWorkload:
+		case isAboutWorkload:
+			if !hasFurtherProblem && (slices.Contains(shownWorkloads, workload) || removedPodsHaveAnswers(group.first, list)) {
+				continue // other screens show all that this one would
+			}
 			shownWorkloads = append(shownWorkloads, workload)
-		case hasProblem && hasNoProblem(group.first) && !hasOwnProblem:
+		case anyGroupHasProblem && hasNoProblem(group.first) && !hasFurtherProblem:
 			s = screen.Screen{Title: s.Title, Subject: group.names(), Headline: s.Headline, Tone: s.Tone}
 		case len(group.others) > 0:
 			s = withOtherPods(s, group, list.Selection.Pods)
@@ -37,6 +36,15 @@ func Selection(list report.List) (screens []screen.Screen) {
 		screens = append(screens, s)
 	}
 	return screens
+}
+
+func isAlsoRow(row screen.Row) bool { return row.Label == screen.Also }
+
+// withoutRepeatedAlsoRows removes the Also rows whose text an earlier screen has shown. It modifies notes.
+func withoutRepeatedAlsoRows(notes, shownNotes []screen.Row) []screen.Row {
+	return slices.DeleteFunc(notes, func(row screen.Row) bool {
+		return isAlsoRow(row) && slices.ContainsFunc(shownNotes, func(shown screen.Row) bool { return shown.Text == row.Text })
+	})
 }
 
 // podGroup is the report of the first pod with a verdict, and the other pods that have it.
@@ -47,12 +55,13 @@ type podGroup struct {
 
 // groupsOf returns a group for each verdict of a selection. list.Items has the reports of the pods in the order of the verdicts.
 func groupsOf(list report.List) (groups []podGroup) {
-	next := 0
+	firstItem := 0 // the index of the verdict's first report
 	for _, verdict := range list.Selection.Verdicts {
-		if next < len(list.Items) && list.Items[next].Answer != nil {
-			groups = append(groups, podGroup{list.Items[next], verdict.Pods[min(1, len(verdict.Pods)):]})
+		if firstItem < len(list.Items) && list.Items[firstItem].Answer != nil {
+			otherPods := verdict.Pods[min(1, len(verdict.Pods)):]
+			groups = append(groups, podGroup{first: list.Items[firstItem], others: otherPods})
 		}
-		next += max(len(verdict.Pods), 1)
+		firstItem += max(len(verdict.Pods), 1) // a verdict without pods still has one report
 	}
 	return groups
 }
@@ -111,12 +120,18 @@ func withOtherPods(s screen.Screen, group podGroup, totalPods int) screen.Screen
 	if affected := len(group.others) + 1; affected <= totalPods {
 		text += fmt.Sprintf(" (%d of %d pods)", affected, totalPods)
 	}
+	// The new row makes a fact that counts the other pods redundant.
 	for _, figure := range group.first.Answer.Figures {
 		if countsOtherPods := figure.Kind == report.FigureOthers && figure.ShownAs == screen.Pods; countsOtherPods {
 			s.Facts = slices.DeleteFunc(slices.Clone(s.Facts), func(row screen.Row) bool { return row.Label == screen.Pods })
 		}
 	}
-	firstAlso := slices.IndexFunc(s.Notes, func(row screen.Row) bool { return row.Label == screen.Also })
+	return withAlsoRow(s, text)
+}
+
+// withAlsoRow appends an Also row to a screen. If the screen already has the maximum of Also rows, the new row replaces the last one.
+func withAlsoRow(s screen.Screen, text string) screen.Screen {
+	firstAlso := slices.IndexFunc(s.Notes, isAlsoRow)
 	if firstAlso < 0 {
 		firstAlso = len(s.Notes)
 	}

@@ -47,8 +47,8 @@ func stepsOf(fix report.Fix) shownSteps {
 		return manualStepsOf(fix)
 	}
 	commands := splitCommands(fix.Command)
-	isLong := len(commands) > maxCommands && len(fix.Changes) > 0
-	if len(commands) > 0 && (isLong || hasUnreadablePatch(fix)) {
+	isShorterAsChanges := len(commands) > maxCommands && len(fix.Changes) > 0 // the Changes row describes the fix instead
+	if len(commands) > 0 && (isShorterAsChanges || hasUnreadablePatch(fix)) {
 		return shownSteps{omitted: commandsText(len(commands))}
 	}
 	if len(commands) <= 1 {
@@ -68,29 +68,20 @@ func isShorterAsDiff(fix report.Fix) bool {
 	if !inFile || len(fix.Budgets) == 0 || len(fix.OldBudgets) < 2 {
 		return false
 	}
-	return len(BudgetDiff(fix.OldBudgets, fix.Budgets))+1 < strings.Count(fix.Steps[0].YAML, "\n")
+	diffLines := len(BudgetDiff(fix.OldBudgets, fix.Budgets)) + 1 // with its heading
+	return diffLines < strings.Count(fix.Steps[0].YAML, "\n")
 }
 
-// manualStepsOf returns the step rows of a fix that includes manual steps. Optional steps and long patches or YAML are left to -o wide.
+// manualStepsOf returns the step rows of a fix that includes manual steps. Optional steps are left to -o wide. So are all steps if they are
+// too many and the fix has a list of changes to show instead.
 func manualStepsOf(fix report.Fix) (shown shownSteps) {
-	maxLines := maxYAMLLines
-	if len(fix.Budgets)+len(fix.Week) > 0 {
-		maxLines = maxBudgetLines
-	}
 	var rows []screen.Row
 	for _, step := range fix.Steps {
-		row := screen.Row{Text: step.Manual, Command: step.Command, YAML: step.YAML}
-		switch {
-		case step.Optional:
+		if step.Optional {
 			shown.omitted = "the preview and upgrade"
 			continue
-		case step.Manual == "" && strings.Contains(step.Command, "--type=json") && hasUnreadablePatch(fix):
-			row = screen.Row{Text: "Patch " + patchedObject(step, fix) + " with the command in -o wide."}
-		case strings.Count(step.YAML, "\n") > maxLines: // truncated YAML would be useless
-			row.Text = strings.TrimSuffix(row.Text, ":") + ". -o wide has the YAML."
-			row.YAML = ""
 		}
-		rows = append(rows, row)
+		rows = append(rows, readableStepRow(step, fix))
 	}
 	rows = collapseRepeats(rows)
 	withCommands := slices.DeleteFunc(slices.Clone(rows), func(row screen.Row) bool { return row.Command == "" })
@@ -99,6 +90,23 @@ func manualStepsOf(fix report.Fix) (shown shownSteps) {
 	}
 	shown.rows = numberSteps(rows)
 	return shown
+}
+
+// readableStepRow returns the row of one step of a fix. A JSON patch that is hard to read, or long YAML, becomes a reference to -o wide.
+func readableStepRow(step report.Step, fix report.Fix) screen.Row {
+	if step.Manual == "" && strings.Contains(step.Command, "--type=json") && hasUnreadablePatch(fix) {
+		return screen.Row{Text: "Patch " + patchedObject(step, fix) + " with the command in -o wide."}
+	}
+	maxLines := maxYAMLLines
+	if changesBudgets := len(fix.Budgets)+len(fix.Week) > 0; changesBudgets {
+		maxLines = maxBudgetLines
+	}
+	row := screen.Row{Text: step.Manual, Command: step.Command, YAML: step.YAML}
+	if strings.Count(step.YAML, "\n") > maxLines { // truncated YAML would be useless
+		row.Text = strings.TrimSuffix(row.Text, ":") + ". -o wide has the YAML."
+		row.YAML = ""
+	}
+	return row
 }
 
 // collapseRepeats replaces three or more consecutive steps that have the same text, such as one for each Helm release, with the first step

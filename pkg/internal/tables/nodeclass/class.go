@@ -52,22 +52,8 @@ func (p *Provider) Decode(data []byte) (*Class, error) {
 	version, _ := object.Metadata.Annotations[hashVersionAnnotation].(string)
 	c.hashVersion = parseHashVersion(version)
 	c.kubeletText = kubeletText(c.spec[kubelet])
-	for field, value := range c.spec {
-		if _, known := p.fields[field]; !known && value != nil {
-			c.spec[field] = allowlist.Opaque(value)
-		}
-	}
-	for _, fieldValue := range p.defaults {
-		replaceAtPath(c.spec, strings.Split(fieldValue.path, "."), func(value any) any {
-			if value != nil {
-				return value
-			}
-			if _, isObject := fieldValue.value.(map[string]any); isObject {
-				return map[string]any{}
-			}
-			return fieldValue.value
-		})
-	}
+	p.makeUnknownFieldsOpaque(c.spec)
+	p.applyDefaults(c.spec)
 	for path, normalizer := range p.normalizers {
 		replaceAtPath(c.spec, strings.Split(path, "."), normalizer)
 	}
@@ -76,6 +62,30 @@ func (p *Provider) Decode(data []byte) (*Class, error) {
 		c.spec[amiFamily] = impliedFamily(c.terms(amiTerms))
 	}
 	return c, nil
+}
+
+// makeUnknownFieldsOpaque hides the values of the spec fields that the provider's table lacks.
+func (p *Provider) makeUnknownFieldsOpaque(spec map[string]any) {
+	for field, value := range spec {
+		if _, known := p.fields[field]; !known && value != nil {
+			spec[field] = allowlist.Opaque(value)
+		}
+	}
+}
+
+// applyDefaults sets the absent fields of a spec to the CRD's defaults.
+func (p *Provider) applyDefaults(spec map[string]any) {
+	for _, fieldDefault := range p.defaults {
+		replaceAtPath(spec, strings.Split(fieldDefault.path, "."), func(value any) any {
+			if value != nil {
+				return value
+			}
+			if _, isObject := fieldDefault.value.(map[string]any); isObject {
+				return map[string]any{} // a new map, so that later defaults are not written to the shared table
+			}
+			return fieldDefault.value
+		})
+	}
 }
 
 // DecodeList parses a JSON list of NodeClasses and returns them by name.

@@ -44,7 +44,7 @@ type Difference struct {
 func Compare(old, next *Class) (d Difference) {
 	typeChecked := maps.Clone(next.spec)
 	if next.Provider == EC2 && !old.hashVersion.isBefore6() {
-		delete(typeChecked, kubelet)
+		delete(typeChecked, kubelet) // since hash version 6, this field is free-form JSON
 	}
 	if err := next.Provider.checkTypes(typeChecked, nil); err != nil {
 		return Difference{Rejected: err}
@@ -52,11 +52,13 @@ func Compare(old, next *Class) (d Difference) {
 	fields := maps.Clone(old.spec)
 	maps.Copy(fields, next.spec)
 	for _, field := range slices.Sorted(maps.Keys(fields)) {
-		if rule, known := next.Provider.fields[field]; known && rule == nil {
+		if rule, known := next.Provider.fields[field]; known && rule == nil { // this field drifts no node
 			continue
 		}
 		outcome := compareField(old, next, field)
+		// A class from an older bundle has only its AMI alias.
 		wasCollected := old.IsComplete() || (field == amiTerms && aliasOf(old.terms(amiTerms)) != "")
+		// Masked values look the same even if they differ.
 		isMasked := outcome == same && strings.Contains(canonicalJSON(next.spec[field]), mask.Masked)
 		switch {
 		case !wasCollected, isMasked, outcome == undecided:

@@ -82,14 +82,25 @@ var imageName = lazyregexp.New(`^(?:amazon-eks-|bottlerocket-).*-(v\d{8}|v\d+\.\
 // amiDrift returns whether changed amiSelectorTerms drift a node. It assumes that an AMI which the terms name exists.
 func amiDrift(c change, n Node) Effect {
 	if ids := c.selectedIDs(); ids != nil && n.ImageID != "" {
-		switch {
-		case !slices.Contains(ids, n.ImageID):
-			return Drifts
-		case len(ids) == 1 || isSubset(ids, idsOf(c.old.status.AMIs)):
-			return Stays
-		}
-		return MayDrift // a newer one of the images may suit the node too
+		return amiDriftByID(c, n, ids)
 	}
+	return amiDriftByAlias(c, n)
+}
+
+// amiDriftByID returns whether a node drifts if the new terms select exactly the AMIs in ids.
+func amiDriftByID(c change, n Node, ids []string) Effect {
+	switch {
+	case !slices.Contains(ids, n.ImageID):
+		return Drifts
+	case len(ids) == 1 || isSubset(ids, idsOf(c.old.status.AMIs)): // no new image competes with the node's
+		return Stays
+	}
+	return MayDrift // a newer one of the images may suit the node too
+}
+
+// amiDriftByAlias returns whether a node drifts, by comparing the family and release of the new AMI alias with those that the node runs.
+// The result is MayDrift if the families do not decide and either release is unknown.
+func amiDriftByAlias(c change, n Node) Effect {
 	family, release := c.next.pinnedRelease()
 	oldFamily, currentRelease := c.old.pinnedRelease()
 	if currentRelease == "" {
@@ -150,10 +161,13 @@ func securityGroupDrift(c change, _ Node) Effect {
 func subnetDrift(c change, _ Node) Effect {
 	ids := c.selectedIDs()
 	current := idsOf(c.old.status.Subnets)
-	switch known := ids != nil && current != nil; {
-	case c.onlyAddsTerms(), known && isSubset(current, ids):
+	known := ids != nil && current != nil
+	keepsAllSubnets := known && isSubset(current, ids)
+	keepsNoSubnet := known && !slices.ContainsFunc(current, func(id string) bool { return slices.Contains(ids, id) })
+	switch {
+	case c.onlyAddsTerms(), keepsAllSubnets:
 		return Stays
-	case known && !slices.ContainsFunc(current, func(id string) bool { return slices.Contains(ids, id) }):
+	case keepsNoSubnet:
 		return Drifts
 	}
 	return MayDrift

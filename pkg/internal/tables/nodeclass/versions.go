@@ -62,6 +62,7 @@ func compareField(old, next *Class, field string) comparison {
 	if next.Provider != EC2 || field != kubelet || old.hashVersion.isBefore6() {
 		return asValue
 	}
+	// Since version 6, an EC2NodeClass's kubelet field is hashed as text. If the version is unknown, both comparisons must agree.
 	asText := compareTexts(old.kubeletText, next.kubeletText)
 	if old.hashVersion.isAtLeast6() || asText == asValue {
 		return asText

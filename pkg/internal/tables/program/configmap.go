@@ -35,7 +35,7 @@ func (m Mount) Has(key string) bool {
 // rootCertificate is in every pod's service account volume.
 const rootCertificate = "kube-root-ca.crt"
 
-// MountsOf returns the ConfigMaps that a container mounts.
+// MountsOf returns the ConfigMaps that a container mounts, except for the CA certificates that the cluster adds to pods.
 func MountsOf(pod *corev1.PodSpec, container *corev1.Container) []Mount {
 	var out []Mount
 	for _, mount := range container.VolumeMounts {
@@ -109,12 +109,12 @@ func FromConfigMap(container *corev1.Container, name string, read ReadKey) (stri
 		if e.Name != name {
 			continue
 		}
-		keys = nil
+		keys = nil // env overrides envFrom
 		if e.ValueFrom != nil && e.ValueFrom.ConfigMapKeyRef != nil {
 			keys = []DataKey{{e.ValueFrom.ConfigMapKeyRef.Name, e.ValueFrom.ConfigMapKeyRef.Key}}
 		}
 	}
-	for _, key := range slices.Backward(keys) {
+	for _, key := range slices.Backward(keys) { // the last source wins
 		if value, has := read(key); has {
 			return value, key
 		}

@@ -34,41 +34,57 @@ func Expand(container corev1.Container, read ReadKey) corev1.Container {
 	if !slices.ContainsFunc(container.Command, MayRefer) && !slices.ContainsFunc(container.Args, MayRefer) && !slices.ContainsFunc(container.Env, hasReference) {
 		return container
 	}
-	defined := map[string]corev1.EnvVar{}
-	bytesLeft := maxExpansion
-	valueOf := func(name string) (string, bool) {
-		e, inSpec := defined[name]
-		if inSpec && e.ValueFrom == nil {
-			return e.Value, e.Value != "" // redaction removes values
-		}
-		value, key := FromConfigMap(&corev1.Container{Env: []corev1.EnvVar{e}, EnvFrom: container.EnvFrom}, name, read)
-		return value, key.ConfigMap != "" && value != ""
-	}
-	replace := func(match string) string {
-		name := strings.Trim(match, "$()")
-		value, known := valueOf(name)
-		if !known || HoldsOptions(name) || len(value) > bytesLeft {
-			return match
-		}
-		bytesLeft -= len(value)
-		return value
-	}
+	expander := variableExpander{defined: map[string]corev1.EnvVar{}, envFrom: container.EnvFrom, read: read, bytesLeft: maxExpansion}
 	container.Env = slices.Clone(container.Env)
 	container.Command = slices.Clone(container.Command)
 	container.Args = slices.Clone(container.Args)
 	for i, e := range container.Env { // a variable sees only those before it
-		e.Value = reference().ReplaceAllStringFunc(e.Value, replace)
-		defined[e.Name] = e
+		e.Value = expander.expand(e.Value)
+		expander.defined[e.Name] = e
 		if HoldsOptions(e.Name) && e.Value != container.Env[i].Value {
-			container.Env[i].Value = e.Value + " " + Omitted // so that no command overwrites the reference
+			container.Env[i].Value = e.Value + " " + Omitted // marks the value as incomplete, so that no fix overwrites the reference
 		}
 	}
 	for _, list := range [][]string{container.Command, container.Args} {
 		for i := range list {
-			list[i] = reference().ReplaceAllStringFunc(list[i], replace)
+			list[i] = expander.expand(list[i])
 		}
 	}
 	return container
+}
+
+// variableExpander resolves the $(VAR) references of one container.
+type variableExpander struct {
+	// defined has the variables of the container's env that have been expanded so far.
+	defined map[string]corev1.EnvVar
+	envFrom []corev1.EnvFromSource
+	read    ReadKey
+	// bytesLeft is how much further references may add.
+	bytesLeft int
+}
+
+// expand replaces the references in a text. It keeps those to unknown values and to option variables, and those that exceed the size limit.
+func (v *variableExpander) expand(text string) string {
+	return reference().ReplaceAllStringFunc(text, func(match string) string {
+		name := strings.Trim(match, "$()")
+		value, known := v.valueOf(name)
+		if !known || HoldsOptions(name) || len(value) > v.bytesLeft {
+			return match
+		}
+		v.bytesLeft -= len(value)
+		return value
+	})
+}
+
+// valueOf returns a variable's value from the container's env or from a ConfigMap. An empty value counts as unknown, because redaction
+// removes values.
+func (v *variableExpander) valueOf(name string) (string, bool) {
+	e, inSpec := v.defined[name]
+	if inSpec && e.ValueFrom == nil {
+		return e.Value, e.Value != ""
+	}
+	value, key := FromConfigMap(&corev1.Container{Env: []corev1.EnvVar{e}, EnvFrom: v.envFrom}, name, v.read)
+	return value, key.ConfigMap != "" && value != ""
 }
 
 // Reference is a flag that takes its value from a variable, such as -Xmx$(HEAP).

@@ -81,11 +81,11 @@ func ParseFile(name, text string) []Line {
 		if holdsJVMOptions(name) {
 			found = parseJVMOption(line)
 		}
-		if isIndented := raw[0] != line[0]; len(found) == 0 && !isIndented {
+		if isIndented := raw[0] != line[0]; len(found) == 0 && !isIndented { // any other unindented line counts as a heading
 			section = line
 		}
 		out = append(out, found...)
-		if len(out) > 2*maxLines {
+		if len(out) > 2*maxLines { // bounds memory without trimming at every line
 			out = slices.Delete(out, 0, len(out)-maxLines)
 		}
 	}

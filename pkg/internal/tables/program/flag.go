@@ -42,11 +42,18 @@ func (f Flag) parseValue(value string) (Flag, bool) {
 	case len(value) > MaxValue:
 		return f, false
 	case f.Hex:
-		n, err := strconv.ParseUint(strings.TrimPrefix(strings.ToLower(value), "0x"), 16, 48)
+		const maxBits = 48
+		n, err := strconv.ParseUint(strings.TrimPrefix(strings.ToLower(value), "0x"), 16, maxBits)
 		return f.withAmount(float64(n), ""), err == nil
 	case !number().MatchString(value):
 		return f, false
 	}
+	return f.parseDecimal(value)
+}
+
+// parseDecimal returns the flag with the amount of a number such as "512m", and reports whether the setting accepts it. Only a size can
+// have a suffix. A count must be less than a million.
+func (f Flag) parseDecimal(value string) (Flag, bool) {
 	digits := strings.TrimRight(value, "kKmMgGtTibB")
 	n, err := strconv.ParseFloat(digits, 64)
 	suffix := value[len(digits):]
@@ -54,8 +61,9 @@ func (f Flag) parseValue(value string) (Flag, bool) {
 		return f, false
 	}
 	suffix = strings.ToLower(suffix)
+	isSize := f.Unit > 0
 	plausibleCount := suffix == "" && n < 1e6
-	return f.withAmount(n, suffix), err == nil && (f.Unit > 0 || plausibleCount)
+	return f.withAmount(n, suffix), err == nil && (isSize || plausibleCount)
 }
 
 // acceptsSize reports whether the program accepts a number with a suffix. A setting that lists its Suffixes accepts only integers.
@@ -74,7 +82,7 @@ func (f Flag) withAmount(n float64, suffix string) Flag {
 	}
 	unit := float64(f.Unit)
 	base := 1024.0
-	if f.Decimal && len(suffix) == 1 {
+	if f.Decimal && len(suffix) == 1 { // for such a setting, k is 1000 and kb is 1024
 		base = 1000
 	}
 	if suffix != "" {
@@ -172,19 +180,25 @@ func Reduce(arguments ...string) (Command, []string) { return ReduceFor("", argu
 func ReduceFor(program string, arguments ...string) (Command, []string) {
 	words := splitWords(arguments)
 	c := parse(program, words, map[Name]*launcherState{})
-	if c.HasMain && len(c.Ignored) == 0 {
+	if c.HasMain && len(c.Ignored) == 0 { // Words includes Main only before ignored flags
 		return c, append(c.Words(), Main)
 	}
-	if !slices.ContainsFunc(c.Programs, Launches) { // the launcher may be in the command while its flags are in the args
-		positions := map[Name]*launcherState{}
-		for _, r := range Runtimes() {
-			if r.Launcher != nil {
-				positions[r.Name] = &launcherState{valueOptions: r.Launcher.ValueOptions}
-			}
-		}
-		return c, parse(program, words, positions).Words()
+	if !slices.ContainsFunc(c.Programs, Launches) {
+		// These may be the args of a launcher that is named in the command, so the words must show which flags follow its main class.
+		return c, parse(program, words, startedLaunchers()).Words()
 	}
 	return c, c.Words()
+}
+
+// startedLaunchers returns the state of every known launcher just before its first argument.
+func startedLaunchers() map[Name]*launcherState {
+	launchers := map[Name]*launcherState{}
+	for _, r := range Runtimes() {
+		if r.Launcher != nil {
+			launchers[r.Name] = &launcherState{valueOptions: r.Launcher.ValueOptions}
+		}
+	}
+	return launchers
 }
 
 // ProgramOf returns the program that receives a container's args: the last known program in command or, if command is nil, the image's
@@ -206,46 +220,40 @@ func ProgramOf(image string, command []string) string {
 func Launches(program string) bool { return RowOf(program).Launcher != nil }
 
 // parse extracts the known programs and flags from the words of a command line. program is the one whose short options apply at the start.
-// positions tracks for each launcher, such as java, whether its main class or script has been passed.
-func parse(program string, words []word, positions map[Name]*launcherState) Command {
+// launchers tracks for each launcher, such as java, whether its main class or script has been passed.
+func parse(program string, words []word, launchers map[Name]*launcherState) Command {
 	var c Command
 	for i, w := range words {
 		// A short option of the next command may be a password: pigz -d dump.gz | mysql -p1234.
 		if w.startsCommand || w.text[0] == '|' || w.text[0] == '&' {
 			program = ""
 		}
+		if w.text[0] == locationMark { // a word that redaction has added
+			continue
+		}
 		next := ""
 		if i+1 < len(words) {
 			next = words[i+1].text
 		}
-		if w.text[0] == locationMark {
-			continue
-		}
 		f, isFlag := parseFlag(program, w.text, next)
 		runtime, name, isProgram := Recognize(w.text)
 		isProgram = isProgram && w.text[0] != '-' && !strings.Contains(w.text, "=")
-		for _, pos := range positions {
-			pos.advance(w, isFlag || isProgram)
-			c.HasMain = c.HasMain || pos.pastMain
+		for _, state := range launchers {
+			state.advance(w, isFlag || isProgram)
+			c.HasMain = c.HasMain || state.pastMain
 		}
-		pos := positions[f.Runtime]
-		afterMain := pos != nil && pos.pastMain
+		state := launchers[f.Runtime]
+		afterMain := state != nil && state.pastMain
 		switch ref, isReference := referenceIn(f); {
 		case isReference && !afterMain && len(c.References) < maxFlags:
 			c.References = append(c.References, ref)
-		case isFlag && afterMain && f.Form != Variable:
-			c.Ignored = append(c.Ignored, f)
 		case isFlag:
-			c.Flags = append(c.Flags, f)
-			c.References = slices.DeleteFunc(c.References, func(r Reference) bool { return r.flag.Name == f.Name })
+			c.addFlag(f, afterMain)
 		case isProgram:
-			c.Direct = c.Direct || i == 0
 			program = name
-			if !slices.Contains(c.Programs, name) {
-				c.Programs = append(c.Programs, name)
-			}
-			if launcher := RowOf(name).Launcher; launcher != nil {
-				positions[runtime] = &launcherState{valueOptions: launcher.ValueOptions, inShell: !w.isWholeArgument}
+			c.addProgram(name, i == 0)
+			if launcher := RowOf(name).Launcher; launcher != nil { // a new launcher, whose main class is still to come
+				launchers[runtime] = &launcherState{valueOptions: launcher.ValueOptions, inShell: !w.isWholeArgument}
 				c.HasMain = false
 			}
 		}
@@ -255,11 +263,30 @@ func parse(program string, words []word, positions map[Name]*launcherState) Comm
 	return c
 }
 
+// addFlag records a flag, which overrides earlier references for the same setting. A flag that follows its runtime's main class or script
+// is recorded as ignored instead, unless it is an environment variable.
+func (c *Command) addFlag(f Flag, afterMain bool) {
+	if afterMain && f.Form != Variable {
+		c.Ignored = append(c.Ignored, f)
+		return
+	}
+	c.Flags = append(c.Flags, f)
+	c.References = slices.DeleteFunc(c.References, func(r Reference) bool { return r.flag.Name == f.Name })
+}
+
+// addProgram records a known program once. isExecutable is set for the first word of the command line.
+func (c *Command) addProgram(name string, isExecutable bool) {
+	c.Direct = c.Direct || isExecutable
+	if !slices.Contains(c.Programs, name) {
+		c.Programs = append(c.Programs, name)
+	}
+}
+
 // parseFlag parses a word as a known flag of the program, in the form NAME=VALUE, NAMEVALUE or a short option. next is the following word,
 // which may be the value.
 func parseFlag(program, word, next string) (Flag, bool) {
 	name, value, assigned := strings.Cut(word, "=")
-	if f, ok := spellings()[name]; ok {
+	if f, ok := spellings()[name]; ok { // NAME=VALUE or NAME VALUE
 		if programFlag, ok := spellings()[program+" "+name]; ok {
 			f = programFlag
 		}
@@ -268,12 +295,12 @@ func parseFlag(program, word, next string) (Flag, bool) {
 		}
 		return f.parseValue(value)
 	}
-	for _, name := range loaded().joined {
+	for _, name := range loaded().joined { // NAMEVALUE, as in -Xmx1g
 		if value, ok := strings.CutPrefix(word, name); ok {
 			return spellings()[name].parseValue(value)
 		}
 	}
-	if f, ok := spellings()[program+" "+word[:min(len(word), 2)]]; ok {
+	if f, ok := spellings()[program+" "+word[:min(len(word), 2)]]; ok { // a short option, as in -w4 or -w 4
 		value = word[2:]
 		if value == "" {
 			value = next

@@ -32,18 +32,27 @@ func Locate(program string, arguments []string) []Location {
 			program = "" // a shell command
 			continue
 		}
-		if f, ok := parseFlag(program, text, ""); ok && f.Form != Switch {
-			out = append(out, Location{i, f.Name, text})
-		} else if i+1 < len(arguments) && !ok {
-			if f, ok := parseFlag(program, text, arguments[i+1]); ok {
-				out = append(out, Location{i + 1, f.Name, arguments[i+1]})
-			}
+		if location, found := locateValue(program, arguments, i); found {
+			out = append(out, location)
 		}
 		if _, name, known := Recognize(text); known && text[0] != '-' {
 			program = name
 		}
 	}
 	return out[max(0, len(out)-maxFlags):]
+}
+
+// locateValue returns the location of the value of the flag in argument i, which is that argument or the next one. It returns false if the
+// argument is not a known flag, or is a switch.
+func locateValue(program string, arguments []string, i int) (Location, bool) {
+	if f, ok := parseFlag(program, arguments[i], ""); ok {
+		return Location{i, f.Name, arguments[i]}, f.Form != Switch
+	}
+	if i+1 == len(arguments) {
+		return Location{}, false
+	}
+	f, ok := parseFlag(program, arguments[i], arguments[i+1])
+	return Location{i + 1, f.Name, arguments[i+1]}, ok
 }
 
 func isOneWord(text string) bool {
@@ -66,7 +75,8 @@ func Locations(words []string) []Location {
 func parseLocation(word string) (Location, bool) {
 	rest, marked := strings.CutPrefix(word, string(locationMark))
 	digits, rest, _ := strings.Cut(rest, ":")
-	index, err := strconv.ParseUint(digits, 10, 10)
+	const indexBits = 10 // enough for maxIndex
+	index, err := strconv.ParseUint(digits, 10, indexBits)
 	if !marked || err != nil {
 		return Location{}, false
 	}
@@ -88,6 +98,7 @@ func (l Location) Flag() (Flag, bool) {
 	if f, ok := spellings()[l.Name].parseValue(l.Text); ok {
 		return f, true
 	}
+	// The text may be a short option, and the location does not say of which program.
 	programs := []string{""}
 	for _, r := range Runtimes() {
 		programs = append(programs, r.Programs...)

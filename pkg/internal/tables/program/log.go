@@ -87,12 +87,7 @@ func ScanLog(text []byte) Log {
 	found := make([]Match, len(Signatures))
 	for raw := range bytes.Lines(text) {
 		log.Lines++
-		line := strings.TrimRight(string(raw[:min(len(raw), maxLine)]), "\r\n")
-		stamp, rest, _ := strings.Cut(line, " ")
-		at, err := time.Parse(time.RFC3339Nano, stamp)
-		if err == nil {
-			line = rest
-		}
+		at, line := splitLogLine(raw)
 		i, numbers := matchLine(line)
 		if i < 0 {
 			continue
@@ -119,6 +114,17 @@ func ScanLog(text []byte) Log {
 		}
 	}
 	return log
+}
+
+// splitLogLine returns the kubelet's timestamp of a log line, or the zero time if it has none, and the rest of the line up to maxLine.
+func splitLogLine(raw []byte) (at time.Time, message string) {
+	line := strings.TrimRight(string(raw[:min(len(raw), maxLine)]), "\r\n")
+	stamp, rest, _ := strings.Cut(line, " ")
+	at, err := time.Parse(time.RFC3339Nano, stamp)
+	if err != nil {
+		return at, line
+	}
+	return at, rest
 }
 
 // storableTime returns a time in UTC, truncated to seconds. It returns the zero time for a year before 1970, or after 9999, which JSON
@@ -172,7 +178,7 @@ func ParseLog(data []byte) (Log, error) {
 		m.Last = storableTime(m.Last)
 		for name, n := range m.Numbers {
 			isGroup := name != "" && patterns()[i]().SubexpIndex(name) >= 0
-			if !isGroup || n < 0 || n >= 1e16 {
+			if !isGroup || n < 0 || n >= 1e16 { // ScanLog keeps at most 16 digits
 				delete(m.Numbers, name)
 			}
 		}

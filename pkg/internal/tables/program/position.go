@@ -22,10 +22,10 @@ func splitWords(arguments []string) []word {
 	afterSeparator := false
 	for argument := range strings.SplitSeq(strings.Join(arguments, "\x00"), "\x00") {
 		firstWord := len(out)
-		begin := -1
+		begin := -1 // the start of the current word, or -1 between words
 		startsShellWord := true
-		var quote rune
-		for i, r := range argument + " " {
+		var quote rune                     // the open quotation mark, or 0
+		for i, r := range argument + " " { // the added space ends the last word
 			isQuote := r == '"' || r == '\''
 			if r > ' ' && r != ';' && !isQuote {
 				if begin < 0 {
@@ -45,7 +45,7 @@ func splitWords(arguments []string) []word {
 				quote = 0
 			case quote == 0 && isQuote:
 				quote = r
-			case quote == 0:
+			case quote == 0: // only an unquoted separator ends a shell word
 				startsShellWord = true
 			}
 		}
@@ -74,11 +74,11 @@ func (s *launcherState) advance(w word, isKnown bool) {
 		startsArgument = w.startsShellWord
 	}
 	switch {
-	case s.inShell && w.startsArgument: // the script's $0; "$@" passes on the arguments after it
+	case s.inShell && w.startsArgument: // the script of sh -c has ended: this word is its $0, and "$@" passes on the arguments after it
 		s.inShell = false
 	case s.pastMain || s.inSubstitution || !startsArgument:
 		return
-	case s.inShell && (strings.Contains(w.text, "`") || strings.Count(w.text, "(") > strings.Count(w.text, ")")):
+	case s.inShell && opensCommandSubstitution(w.text):
 		s.inSubstitution = true
 	case s.expectsValue:
 		s.expectsValue = false
@@ -87,6 +87,11 @@ func (s *launcherState) advance(w word, isKnown bool) {
 	default:
 		s.pastMain = !isKnown && mayBeMain(w.text)
 	}
+}
+
+// opensCommandSubstitution reports whether a shell word has a backtick or an unclosed parenthesis, as in $(cat.
+func opensCommandSubstitution(text string) bool {
+	return strings.Contains(text, "`") || strings.Count(text, "(") > strings.Count(text, ")")
 }
 
 // mayBeMain reports whether a word can be a jar, main class or script. Options, @argfiles and variables that may expand to options cannot.

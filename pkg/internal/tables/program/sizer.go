@@ -62,16 +62,16 @@ func (s Sizer) Amount(runtime Name, limit uint64) uint64 {
 	switch {
 	case s.Count > 0:
 		return s.Count
-	case s.Each > 0:
+	case s.Each > 0: // as many as fit, rounded down to hundreds
 		const step = 100
 		return bytes / uint64(s.Each) / step * step
 	case s.Role == HeapMax:
 		return s.heapSize(runtime, limit)
-	case bytes >= 64*mib:
+	case bytes >= 64*mib: // a large size is rounded more coarsely
 		bytes = alignDown(bytes, 8*mib)
 	}
 	bytes = alignDown(s.RoundDown(bytes), mib)
-	if s.Unit == 0 || bytes < uint64(s.Minimum) {
+	if isSize := s.Unit > 0; !isSize || bytes < uint64(s.Minimum) {
 		return 0
 	}
 	return bytes
@@ -133,11 +133,13 @@ func (s Setting) FormatAmount(amount uint64) string {
 // HeapFor returns the largest heap that leaves a runtime enough non-heap memory, or 0 if the limit is too small. The JVM and Node.js get
 // 60%, rising to 75% of a large limit. Go gets 85%, because GOMEMLIMIT covers nearly all of its memory.
 func HeapFor(runtime Name, limit uint64) uint64 {
+	// The non-heap reserve is the largest of 64Mi, 40% of the first 2Gi, and 25% of the whole limit.
 	reserve := max(64*mib, min(limit, 2048*mib)/5*2, limit/4)
 	if runtime == Go {
 		reserve = max(12*mib, limit/100*15)
 	}
-	if limit < reserve+32*mib {
+	const minHeap = 32 * mib
+	if limit < reserve+minHeap {
 		return 0
 	}
 	return alignDown(limit-reserve, 8*mib)

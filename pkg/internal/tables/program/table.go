@@ -42,36 +42,50 @@ var loaded = load("")
 func load(extraRows string) func() *index {
 	return sync.OnceValue(func() *index {
 		index := &index{rows: parseRows(extraRows), rowOf: map[string]int{}, programOf: map[string]string{}}
+		index.completeRows()
 		for i := range index.rows {
-			index.rows[i].setDefaults()
-		}
-		for i, r := range index.rows {
-			for _, s := range []Sizer{r.Memory, r.AtStart, r.CPU} {
-				if s.Role != "" {
-					index.rows[i].Settings = append(index.rows[i].Settings, s.Setting)
-				}
-			}
-		}
-		for i := range index.rows {
-			r := &index.rows[i]
-			index.resolveSizer(r, &r.Memory)
-			index.resolveSizer(r, &r.AtStart)
-			index.resolveSizer(r, &r.CPU)
-			for _, name := range r.Programs {
+			for _, name := range index.rows[i].Programs {
 				index.rowOf[name] = i
 				index.programOf[trimVersion(name[:min(len(name), maxProcessName)])] = name
 			}
 		}
 		index.spellings = indexSpellings(index.rows)
 		index.inFiles = indexFileSettings(index.rows)
-		for name, f := range index.spellings {
-			if f.Form == Joined && !strings.Contains(name, " ") {
-				index.joined = append(index.joined, name)
-			}
-		}
-		slices.Sort(index.joined)
+		index.joined = joinedFlagNames(index.spellings)
 		return index
 	})
+}
+
+// completeRows fills in what the table leaves implicit: defaults, the settings that sizers define, and the definitions of the settings that
+// sizers only name.
+func (index *index) completeRows() {
+	for i := range index.rows {
+		index.rows[i].setDefaults()
+	}
+	for i, r := range index.rows {
+		for _, s := range []Sizer{r.Memory, r.AtStart, r.CPU} {
+			if definesSetting := s.Role != ""; definesSetting {
+				index.rows[i].Settings = append(index.rows[i].Settings, s.Setting)
+			}
+		}
+	}
+	for i := range index.rows {
+		r := &index.rows[i]
+		index.resolveSizer(r, &r.Memory)
+		index.resolveSizer(r, &r.AtStart)
+		index.resolveSizer(r, &r.CPU)
+	}
+}
+
+// joinedFlagNames returns the sorted names that a value follows without a separator, such as -Xmx. It skips the "PROGRAM NAME" keys.
+func joinedFlagNames(flags map[string]Flag) (names []string) {
+	for name, f := range flags {
+		if f.Form == Joined && !strings.Contains(name, " ") {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 func parseRows(extraRows string) []Runtime {
