@@ -43,37 +43,28 @@ type podInstance struct {
 // overlaps with a live one is in another cluster, as is every series with its distinguishing labels. If overlapping pods include no live
 // one, it removes all pods of that name and returns an error.
 func withoutOtherClusters(all []podSeries, live map[types.UID]bool, step time.Duration) ([]podSeries, error) {
-	const reportingLag = 10 * time.Minute // a kubelet reports a container for some minutes after its end
-	foreign := map[types.UID]bool{}
-	foreignLabels := map[[2]string]bool{}
-	ambiguous := map[types.NamespacedName][]string{}
+	foreignUIDs := map[types.UID]bool{}
+	foreignLabels := map[[2]string]bool{}            // by name and value
+	ambiguous := map[types.NamespacedName][]string{} // the labels that distinguish the overlapping pods of each name
 	for pod, list := range podInstancesByName(all) {
-		liveIndex := slices.IndexFunc(list, func(incarnation *podInstance) bool { return live[incarnation.uid] })
-		overlap := func(left, right *podInstance) bool {
-			return left != right && min(left.last, right.last)-max(left.first, right.first) > (step+reportingLag).Milliseconds()
-		}
-		if liveIndex >= 0 {
-			for _, other := range list {
-				if overlap(list[liveIndex], other) {
-					foreign[other.uid] = true
-					for _, label := range distinguishingLabels(list[liveIndex], other) {
-						foreignLabels[[2]string{label, other.labels[label]}] = other.labels[label] != ""
-					}
-				}
+		liveIndex := slices.IndexFunc(list, func(instance *podInstance) bool { return live[instance.uid] })
+		if liveIndex < 0 {
+			if labels, found := labelsOfFirstOverlap(list, step); found {
+				ambiguous[pod] = labels
 			}
 			continue
 		}
-		for i, longest := 1, list[0]; i < len(list); i++ {
-			if overlap(longest, list[i]) {
-				ambiguous[pod] = distinguishingLabels(longest, list[i])
-				break
-			}
-			if list[i].last > longest.last {
-				longest = list[i]
+		livePod := list[liveIndex]
+		for _, other := range list {
+			if ranConcurrently(livePod, other, step) {
+				foreignUIDs[other.uid] = true
+				for _, label := range distinguishingLabels(livePod, other) {
+					foreignLabels[[2]string{label, other.labels[label]}] = other.labels[label] != ""
+				}
 			}
 		}
 	}
-	if len(foreign)+len(ambiguous) == 0 {
+	if len(foreignUIDs)+len(ambiguous) == 0 {
 		return all, nil
 	}
 	all = slices.DeleteFunc(all, func(s podSeries) bool {
@@ -83,14 +74,40 @@ func withoutOtherClusters(all []podSeries, live map[types.UID]bool, step time.Du
 				return true
 			}
 		}
-		_, unknown := ambiguous[s.pod]
-		return foreign[uid] || unknown
+		_, isAmbiguous := ambiguous[s.pod]
+		return foreignUIDs[uid] || isAmbiguous
 	})
 	if len(ambiguous) == 0 {
 		return all, nil
 	}
+	return all, errSeveralClusters(ambiguous)
+}
+
+// ranConcurrently reports whether two different pods have samples in a common period that is too long to be a delay in reporting.
+func ranConcurrently(left, right *podInstance, step time.Duration) bool {
+	const reportingLag = 10 * time.Minute // a kubelet reports a container for some minutes after its end
+	return left != right && min(left.last, right.last)-max(left.first, right.first) > (step+reportingLag).Milliseconds()
+}
+
+// labelsOfFirstOverlap finds the first two pods that ran at the same time, and returns the labels that distinguish them. pods must be
+// sorted by their first sample, and must not be empty.
+func labelsOfFirstOverlap(pods []*podInstance, step time.Duration) (labels []string, found bool) {
+	lastToEnd := pods[0]
+	for _, pod := range pods[1:] {
+		if ranConcurrently(lastToEnd, pod, step) {
+			return distinguishingLabels(lastToEnd, pod), true
+		}
+		if pod.last > lastToEnd.last {
+			lastToEnd = pod
+		}
+	}
+	return nil, false
+}
+
+// errSeveralClusters returns an error that names the first ambiguous pod, and suggests one of its labels for selecting a cluster.
+func errSeveralClusters(ambiguous map[types.NamespacedName][]string) error {
 	pod := slices.MinFunc(slices.Collect(maps.Keys(ambiguous)), func(left, right types.NamespacedName) int { return strings.Compare(left.String(), right.String()) })
-	return all, fmt.Errorf("several pods named %s ran at the same time, so the server stores several clusters: select one with --prometheus-match %s=VALUE",
+	return fmt.Errorf("several pods named %s ran at the same time, so the server stores several clusters: select one with --prometheus-match %s=VALUE",
 		pod, append(ambiguous[pod], "LABEL")[0])
 }
 

@@ -86,26 +86,36 @@ func (n *Nodes) addSeries(s Series) {
 			n.Last[node] = last
 		}
 	case NodeTaint:
-		for i, p := range s.Points {
-			if i == 0 || p.At().Sub(s.Points[i-1].At()) > 2*n.Step { // it was removed and added again
-				n.Taints[node] = append(n.Taints[node], Tainted{Key: s.Labels["key"], Value: s.Labels["value"], First: p.At()})
-			}
-			n.Taints[node][len(n.Taints[node])-1].Last = p.At()
-		}
+		n.addTaintPeriods(node, s)
 	case PodInfo:
 		n.Stays = append(n.Stays, Stay{Pod: types.NamespacedName{Namespace: label("namespace"), Name: label("pod")}, UID: types.UID(s.Labels["uid"]), Node: node,
 			OwnerKind: s.Labels["created_by_kind"], OwnerName: s.Labels["created_by_name"], First: first, Last: last})
 	case claimsDisrupted:
-		before := s.Points[0].Value
-		if first.Sub(n.From) > n.Step { // Karpenter starts a series with its first disruption
-			before = 0
+		n.addDisruptions(s)
+	}
+}
+
+// addTaintPeriods records the periods in which a node had the taint of a series.
+func (n *Nodes) addTaintPeriods(node string, s Series) {
+	for i, p := range s.Points {
+		if i == 0 || p.At().Sub(s.Points[i-1].At()) > 2*n.Step { // after a pause, the taint was removed and added again
+			n.Taints[node] = append(n.Taints[node], Tainted{Key: s.Labels["key"], Value: s.Labels["value"], First: p.At()})
 		}
-		for _, p := range s.Points {
-			if p.Value > before {
-				n.Disruptions = append(n.Disruptions, Disrupted{p.At(), s.Labels["reason"]})
-			}
-			before = p.Value
+		n.Taints[node][len(n.Taints[node])-1].Last = p.At()
+	}
+}
+
+// addDisruptions records each sample at which Karpenter's disruption counter increased.
+func (n *Nodes) addDisruptions(s Series) {
+	before := s.Points[0].Value
+	if s.Points[0].At().Sub(n.From) > n.Step { // Karpenter starts a series with its first disruption
+		before = 0
+	}
+	for _, p := range s.Points {
+		if p.Value > before {
+			n.Disruptions = append(n.Disruptions, Disrupted{p.At(), s.Labels["reason"]})
 		}
+		before = p.Value
 	}
 }
 

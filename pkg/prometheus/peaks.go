@@ -57,8 +57,9 @@ type Usage struct {
 	Covered time.Duration
 }
 
-// CPUUsage returns the peak CPU usage in cores of a container across the pods. A peak that is derived from the raw counter is an average
-// over one step. ok is false without data.
+// CPUUsage returns the peak CPU usage in cores of a container across the pods. It uses both the rates that the server computed and the
+// increases of the raw counter, which give an average over one step. It ignores increases across a gap in the data. ok is false without
+// data.
 func (h *History) CPUUsage(pods []types.NamespacedName, container string) (_ Usage, ok bool) {
 	points := h.points(cpuRate, pods, container)
 	for _, pod := range pods {
@@ -89,11 +90,11 @@ func (h *History) points(metric string, pods []types.NamespacedName, container s
 // summarizeUsage returns the peak of the points and the time that they cover. The first and last step do not count, because they may have
 // little data.
 func (h *History) summarizeUsage(points []Point) (u Usage) {
-	seen := map[int64]bool{}
+	stepsWithData := map[int64]bool{}
 	for _, p := range points {
 		u.Peak = max(u.Peak, p.Value)
-		seen[(p.Millis-1)/h.Step.Milliseconds()] = true
+		stepsWithData[(p.Millis-1)/h.Step.Milliseconds()] = true // a point belongs to the step that ends with it
 	}
-	u.Covered = time.Duration(max(len(seen)-2, 0)) * h.Step
+	u.Covered = time.Duration(max(len(stepsWithData)-2, 0)) * h.Step
 	return u
 }

@@ -52,7 +52,8 @@ func windowOf(until time.Time, length time.Duration, stepLimit int) Window {
 	return Window{From: until.Add(-stepCount * step), Until: until, Step: step}
 }
 
-// pages splits the window into parts, each of which one query reads.
+// pages splits the window into parts, each of which one query reads. A part is at most longestPage long, unless that would result in more
+// than maxPages parts.
 func (w Window) pages() []Window {
 	stepCount := int(w.Until.Sub(w.From) / w.Step)
 	stepsPerPage := max(1, int(longestPage/w.Step), (stepCount+maxPages-1)/maxPages)
@@ -126,14 +127,7 @@ type Query struct {
 // frontends round times down to a multiple of the step, so the pages are aligned to the step, and the ends of the window get separate
 // queries.
 func (m Metric) Queries(s Subject, l Labels, w Window, name string) []Query {
-	function := "last_over_time"
-	if m.Highest {
-		function = "max_over_time"
-	}
-	expression := fmt.Sprintf("%s(%s%s[%ds])", function, m.Name, s.selector(l), w.Step/time.Second)
-	if m.peak {
-		expression = m.peakExpression(s, l, w.Step)
-	}
+	expression := m.stepExpression(s, l, w.Step)
 	var out []Query
 	add := func(part Window) {
 		out = append(out, Query{
@@ -144,13 +138,14 @@ func (m Metric) Queries(s Subject, l Labels, w Window, name string) []Query {
 	// A counter's increase in the first step requires its value at the start of the window.
 	needsBaseline := isCounter(cmp.Or(m.As, m.Name)) || cmp.Or(m.As, m.Name) == LastReason
 	aligned := Window{w.From.Truncate(w.Step), w.Until.Truncate(w.Step), w.Step}
+	startsOnStep := aligned.From.Equal(w.From)
 	for i, page := range aligned.pages() {
-		if i == 0 && needsBaseline && aligned.From.Equal(w.From) {
-			page.From = page.From.Add(-w.Step)
+		if i == 0 && needsBaseline && startsOnStep {
+			page.From = page.From.Add(-w.Step) // one more step returns the baseline
 		}
 		add(page)
 	}
-	if needsBaseline && !aligned.From.Equal(w.From) {
+	if needsBaseline && !startsOnStep { // the baseline needs its own query
 		add(Window{w.From.Add(-time.Second), w.From, time.Second})
 	}
 	if !aligned.Until.Equal(w.Until) {
@@ -158,6 +153,18 @@ func (m Metric) Queries(s Subject, l Labels, w Window, name string) []Query {
 		add(Window{w.Until.Add(-step), w.Until, step})
 	}
 	return out
+}
+
+// stepExpression returns the PromQL for the value of the metric in each step, which is either the highest or the last one.
+func (m Metric) stepExpression(s Subject, l Labels, step time.Duration) string {
+	if m.peak {
+		return m.peakExpression(s, l, step)
+	}
+	function := "last_over_time"
+	if m.Highest {
+		function = "max_over_time"
+	}
+	return fmt.Sprintf("%s(%s%s[%ds])", function, m.Name, s.selector(l), step/time.Second)
 }
 
 // Probe returns a query for one value of each series of a metric in the window, which reveals their labels.

@@ -80,34 +80,39 @@ func OneCluster(series []map[string]string, uids map[types.UID]bool) ([]string, 
 		if !clusterLabel().MatchString(label) {
 			continue
 		}
-		clusters := map[string]bool{}
-		matching := map[string]bool{}
-		unlabelled := false
-		for _, s := range series {
-			value := s[label]
-			if value == "" { // only some scrape jobs may add the label
-				unlabelled = true
-				continue
-			}
-			clusters[value] = true
-			hasOwnUID := s["uid"] != "" && uids[types.UID(s["uid"])]
-			if hasOwnUID || pathHasPodUID(s["id"], uids) {
-				matching[value] = true
-			}
-		}
-		candidates := slices.Collect(maps.Keys(matching))
+		clusters, candidates, unlabelled := clustersByLabel(series, label, uids)
 		switch {
 		case len(clusters) < 2:
 			continue
 		case len(candidates) != 1:
 			return nil, fmt.Errorf("the server has such pods in several clusters (%s): select one with --prometheus-match %s=NAME", strings.Join(slices.Sorted(maps.Keys(clusters)), ", "), label)
-		case unlabelled:
+		case unlabelled: // the empty alternative also matches the series without the label
 			return []string{label + "=~" + strconv.Quote(regexp.QuoteMeta(candidates[0])+"|")}, nil
 		default:
 			return []string{label + "=" + strconv.Quote(candidates[0])}, nil
 		}
 	}
 	return nil, nil
+}
+
+// clustersByLabel returns all values of a cluster label, and as candidates those on the series of the pods with these UIDs. unlabelled
+// reports whether some series lacks the label.
+func clustersByLabel(series []map[string]string, label string, uids map[types.UID]bool) (clusters map[string]bool, candidates []string, unlabelled bool) {
+	clusters = map[string]bool{}
+	matching := map[string]bool{}
+	for _, s := range series {
+		value := s[label]
+		if value == "" { // only some scrape jobs may add the label
+			unlabelled = true
+			continue
+		}
+		clusters[value] = true
+		hasOwnUID := s["uid"] != "" && uids[types.UID(s["uid"])]
+		if hasOwnUID || pathHasPodUID(s["id"], uids) {
+			matching[value] = true
+		}
+	}
+	return clusters, slices.Collect(maps.Keys(matching)), unlabelled
 }
 
 // pathHasPodUID reports whether a cgroup path contains one of the UIDs.

@@ -34,6 +34,7 @@ func (h *History) Stays() []Stay {
 		}
 	}
 	all = mergeStays(all)
+	// Each stay gets the most specific reason that was set at its last sample.
 	for i, s := range all {
 		for _, t := range h.tracks[PodReason][key{pod: s.Pod}] {
 			applies := slices.ContainsFunc(t.Points, func(p Point) bool { return p.Value == 1 && p.At().Equal(s.Last) })
@@ -61,6 +62,7 @@ func mergeStays(all []Stay) []Stay {
 	joined := map[identity]Stay{}
 	for _, s := range all {
 		if known, ok := joined[identity{s.Pod, s.UID}]; ok {
+			// The entry that ends last is kept in s, and completed from the other.
 			if known.Last.After(s.Last) {
 				s, known = known, s
 			}

@@ -66,27 +66,14 @@ func (t Totals) Add(h *History) {
 // add adds a container's restarts, OOM kills, throttling and CPU usage in h to the total, and updates its peak memory and limit.
 func (t *Total) add(h *History, id key) {
 	if len(h.tracks[Restarts][id]) > 0 {
-		if t.Restarts == nil {
-			t.Restarts = new(uint64)
-			t.Kills = new(uint64)
-		}
-		_, undated := h.initialRestarts(id)
-		t.Partial = t.Partial || undated || h.Partial
-		for _, e := range h.Ends(id.pod, id.container) {
-			if e.Restarted {
-				*t.Restarts += uint64(e.Count)
-			}
-			if e.Killed() {
-				*t.Kills += uint64(e.Count)
-			}
-		}
+		t.addRestarts(h, id)
 	}
 	for _, s := range h.Throttled(id.pod, id.container) {
 		t.Throttled += s.Part
 		t.Periods += s.Whole
 	}
 	for _, g := range h.Growths(CPUSeconds, id.pod, id.container) {
-		if g.Span() <= h.Silence() {
+		if g.Span() <= h.Silence() { // a longer span is a gap in the data
 			t.CPUSeconds += g.By
 			t.CPUTime += g.Span().Seconds()
 		}
@@ -105,10 +92,28 @@ func (t *Total) add(h *History, id key) {
 	}
 }
 
+// addRestarts adds a container's restarts and OOM kills in h to the total, and records whether there may have been more.
+func (t *Total) addRestarts(h *History, id key) {
+	if t.Restarts == nil {
+		t.Restarts = new(uint64)
+		t.Kills = new(uint64)
+	}
+	_, undated := h.initialRestarts(id)
+	t.Partial = t.Partial || undated || h.Partial
+	for _, e := range h.Ends(id.pod, id.container) {
+		if e.Restarted {
+			*t.Restarts += uint64(e.Count)
+		}
+		if e.Killed() {
+			*t.Kills += uint64(e.Count)
+		}
+	}
+}
+
 // Days splits the window into parts of about a day, which are read one after another for [Totals].
 func (w Window) Days() []Window {
 	step := 30 * time.Minute
-	if w.Until.Sub(w.From) < 12*step {
+	if w.Until.Sub(w.From) < 12*step { // a window of less than six hours keeps its own step
 		step = cmp.Or(w.Step, minStep)
 	}
 	var out []Window

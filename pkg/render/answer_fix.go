@@ -37,7 +37,8 @@ type ShownStep struct{ Label, Text, Command, YAML string }
 
 const runText = "Run:"
 
-// StepsOf numbers the steps of a fix and marks those without a command as manual. Commands that do the whole fix are one step.
+// StepsOf returns the steps of a fix with their labels. Several steps are numbered, and those without a command are marked as manual. A fix
+// without steps becomes one step without a label, which has its command and YAML.
 func StepsOf(f report.Fix) []ShownStep {
 	switch {
 	case len(f.Steps) == 0:

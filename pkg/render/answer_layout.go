@@ -60,31 +60,37 @@ func writeTitle(p *page, s screen.Screen) {
 	}
 }
 
-// writeEvidence writes the last row of an answer, with the finding code aligned to the right. If it does not fit on one line, the hint
-// about -o wide and the code move to the next.
+// evidenceLines returns the text of the evidence row, followed by the hint about -o wide. It prefers one line that leaves space for the
+// finding code, with the full evidence or else with its short form. Otherwise it wraps the full evidence to room cells.
+func evidenceLines(s screen.Screen, style Style, room int) []string {
+	code := Escape(s.Code)
+	withHint := func(evidence string) string { return style.printable(strings.TrimSuffix(evidence+"; "+s.More, "; ")) }
+	for _, evidence := range []string{s.EvidenceInFull, s.Evidence} {
+		if line := withHint(evidence); fitsWithCode(line, code, room) {
+			return []string{line}
+		}
+	}
+	lines := wrap(style.printable(s.EvidenceInFull), room)
+	if last := len(lines) - 1; last > 0 && fitsWithCode(withHint(lines[last]), code, room) {
+		lines[last] = withHint(lines[last])
+		return lines
+	}
+	return append(lines, wrap(s.More, room)...)
+}
+
+// fitsWithCode reports whether a text and the finding code fit side by side in room cells.
+func fitsWithCode(text, code string, room int) bool {
+	return lipgloss.Width(strings.TrimSpace(text+strings.Repeat(" ", gap)+code)) <= room
+}
+
+// writeEvidence writes the last row of an answer, with the finding code aligned to the right. The code gets its own line if it does not fit
+// beside the text.
 func writeEvidence(p *page, s screen.Screen) {
 	room := p.room(rowIndent + labelCells)
 	code := Escape(s.Code)
-	fitsWithCode := func(text string) bool {
-		return lipgloss.Width(strings.TrimSpace(text+strings.Repeat(" ", gap)+code)) <= room
-	}
-	withMore := func(evidence string) string { return p.style.printable(strings.TrimSuffix(evidence+"; "+s.More, "; ")) }
-	var lines []string
-	switch {
-	case fitsWithCode(withMore(s.EvidenceInFull)):
-		lines = []string{withMore(s.EvidenceInFull)}
-	case fitsWithCode(withMore(s.Evidence)):
-		lines = []string{withMore(s.Evidence)}
-	default:
-		lines = wrap(p.style.printable(s.EvidenceInFull), room)
-		if last := len(lines) - 1; last > 0 && fitsWithCode(withMore(lines[last])) {
-			lines[last] = withMore(lines[last])
-		} else {
-			lines = append(lines, wrap(s.More, room)...)
-		}
-	}
+	lines := evidenceLines(s, p.style, room)
 	last := len(lines) - 1
-	codeFits := fitsWithCode(lines[last])
+	codeFits := fitsWithCode(lines[last], code, room)
 	if codeFits {
 		lines[last] = trimRight(pad(lines[last], room-lipgloss.Width(code), false) + code)
 	}

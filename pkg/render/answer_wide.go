@@ -19,7 +19,8 @@ func writeWideAnswer(p *page, r report.Report) {
 	whole := screen.Screen{Title: s.Title, Subject: s.Subject, Headline: answer.Headline, Tone: s.Tone, Facts: compose.Facts(compose.Figures(answer.Status, answer.Figures)), Table: answer.Table}
 	if fix := answer.Fix; fix != nil {
 		action := compose.ActionLabel(answer.Action).Row(cmp.Or(fix.Safer, fix.Summary))
-		if answer.Action == report.ActionNext && fix.Safer == "" && len(fix.Edits)+len(fix.Cautions) == 0 {
+		isHarmlessNextStep := answer.Action == report.ActionNext && fix.Safer == "" && len(fix.Edits)+len(fix.Cautions) == 0
+		if isHarmlessNextStep {
 			action.Command = fix.Command
 		}
 		whole.Action = append(whole.Action, action)

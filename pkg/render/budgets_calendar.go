@@ -121,16 +121,22 @@ func groupEqualDays(pool []report.CalendarSegment, reasons []string, zone *repor
 
 // dayCells returns the half-hour cells of one local day for a reason. A cell shows the lowest allowance within it.
 func dayCells(pool []report.CalendarSegment, reason string, day time.Time, zone *report.Zone, marks stripMarks) []string {
-	// From the least to the most. A percentage is placed by guess, which matters only in a cell that it shares with a number.
+	// The marks are sorted by allowance. The rank of a percentage is a guess, which matters only in a cell that it shares with a number.
 	order := []string{marks.blocked, "1", "2", "3", "4", "5", "6", "7", "8", "9", "%", "+", marks.unlimited, outside}
 	cells := slices.Repeat([]string{outside}, int(stripDay/stripCell))
 	for _, s := range pool {
 		if s.Reason != reason {
 			continue
 		}
+		// from and to are the first and the last instant of the segment, measured from the start of the day.
 		from := wallClock(zone, s.From.Time).Sub(day)
 		to := wallClock(zone, s.To.Add(-1)).Sub(day)
-		for i := max(0, int(from/stripCell)); to >= 0 && i <= int(to/stripCell) && i < len(cells); i++ {
+		if to < 0 {
+			continue
+		}
+		firstCell := max(0, int(from/stripCell))
+		lastCell := min(int(to/stripCell), len(cells)-1)
+		for i := firstCell; i <= lastCell; i++ {
 			if mark := marks.markFor(s.Nodes); slices.Index(order, mark) < slices.Index(order, cells[i]) {
 				cells[i] = mark
 			}

@@ -64,11 +64,16 @@ func wrapWords(words []string, width int) (lines []string) {
 func wrapJSONPatch(word string, width int) (lines []string) {
 	flag, patch, found := strings.Cut(word, "'[")
 	body, closed := strings.CutSuffix(patch, "]'")
+	isQuotedList := found && closed && !strings.Contains(body, "'")
+	if !isQuotedList || width == 0 || lipgloss.Width(word) <= width {
+		return nil
+	}
 	var operations []json.RawMessage
-	if !found || !closed || width == 0 || lipgloss.Width(word) <= width || strings.Contains(body, "'") || json.Unmarshal([]byte("["+body+"]"), &operations) != nil {
+	if json.Unmarshal([]byte("["+body+"]"), &operations) != nil {
 		return nil
 	}
 	for i, op := range operations {
+		// The operations are aligned below each other. The first opens the quoted list, and the last closes it.
 		before := strings.Repeat(" ", len(flag)+len("'["))
 		after := ","
 		if i == 0 {
@@ -100,6 +105,16 @@ func wrapJSONObject(word string, width int) []string {
 
 // wrapJSON breaks a line after commas that are outside strings, where white space does not change the value.
 func wrapJSON(line, indent string, width int) (lines []string) {
+	end := jsonBreakOffset(line, width)
+	if lipgloss.Width(line) <= width || end == 0 || end == len(line) {
+		return []string{line}
+	}
+	return append([]string{line[:end]}, wrapJSON(indent+line[end:], indent, width)...)
+}
+
+// jsonBreakOffset returns the offset after the last comma that fits in width, or after the first comma if none fits. It ignores commas in
+// strings, and returns 0 if there is no other.
+func jsonBreakOffset(line string, width int) int {
 	inString := false
 	escaped := false
 	end := 0
@@ -115,10 +130,7 @@ func wrapJSON(line, indent string, width int) (lines []string) {
 			end = i + 1
 		}
 	}
-	if lipgloss.Width(line) <= width || end == 0 || end == len(line) {
-		return []string{line}
-	}
-	return append([]string{line[:end]}, wrapJSON(indent+line[end:], indent, width)...)
+	return end
 }
 
 // joinFlagsWithValues joins each flag with its value into one word, so that they stay on one line. They remain separate if joining them

@@ -15,23 +15,7 @@ const maxIncomplete = 3
 // Incomplete returns a message for each distinct error among the failed reads, with missing permissions last. Unless all is set, long lists
 // are truncated and the rest is counted.
 func Incomplete(reads []report.FailedRead, all bool) []string {
-	var causes []string
-	requests := map[string][]string{}
-	denied := []string{}
-	for _, read := range reads {
-		if read.LacksPermission() {
-			denied = appendUnique(denied, read.Request)
-			continue
-		}
-		cause := cmp.Or(read.Error, string(read.Reason))
-		if read.Reason == report.FailureTimeout && !strings.Contains(read.Error, "--timeout") {
-			cause += " (see --timeout)"
-		}
-		if requests[cause] == nil {
-			causes = append(causes, cause)
-		}
-		requests[cause] = appendUnique(requests[cause], read.Request+forNodes(read.Nodes))
-	}
+	causes, requests, denied := groupFailedReads(reads)
 	listNames := func(names []string) string {
 		if more := len(names) - maxIncomplete; more > 0 && !all {
 			return fmt.Sprintf("%s and %d more", strings.Join(names[:maxIncomplete], ", "), more)
@@ -53,6 +37,27 @@ func Incomplete(reads []report.FailedRead, all bool) []string {
 		lines[i] = report.TitleIncomplete + ": " + line
 	}
 	return lines
+}
+
+// groupFailedReads returns the distinct errors of the reads in their order, and the requests that failed with each. Requests that lack a
+// permission are returned separately, in denied.
+func groupFailedReads(reads []report.FailedRead) (causes []string, requests map[string][]string, denied []string) {
+	requests = map[string][]string{}
+	for _, read := range reads {
+		if read.LacksPermission() {
+			denied = appendUnique(denied, read.Request)
+			continue
+		}
+		cause := cmp.Or(read.Error, string(read.Reason))
+		if read.Reason == report.FailureTimeout && !strings.Contains(read.Error, "--timeout") {
+			cause += " (see --timeout)"
+		}
+		if requests[cause] == nil {
+			causes = append(causes, cause)
+		}
+		requests[cause] = appendUnique(requests[cause], read.Request+forNodes(read.Nodes))
+	}
+	return causes, requests, denied
 }
 
 func appendUnique(names []string, name string) []string {

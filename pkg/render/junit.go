@@ -16,46 +16,55 @@ func JUnit(w io.Writer, reports []report.Report) error {
 	var b strings.Builder
 	b.WriteString(`<?xml version="1.0" encoding="UTF-8"?>` + "\n<testsuites name=\"kubectl noderes\">\n")
 	for _, r := range reports {
-		ignored := slices.DeleteFunc(slices.Clone(r.Incomplete), func(read report.FailedRead) bool { return !read.Ignored })
-		tests := testsOf(r)
-		unread := Incomplete(slices.DeleteFunc(slices.Clone(r.Incomplete), func(read report.FailedRead) bool { return read.Ignored }), true)
-		for _, text := range Incomplete(ignored, true) {
-			tests = append(tests, testCase{name: "forbidden reads", skipped: text})
-		}
-		failures := 0
-		skipped := 0
-		for _, t := range tests {
-			if t.failure != "" {
-				failures++
-			} else if t.skipped != "" {
-				skipped++
-			}
-		}
-		suite := qualified(r.Metadata.Namespace, r.Metadata.Name)
-		if r.Scan != nil {
-			suite = r.Scan.Of
-		}
-		fmt.Fprintf(&b, "  <testsuite name=\"%s\" tests=\"%d\" failures=\"%d\" errors=\"%d\" skipped=\"%d\">\n", xmlText(suite), len(tests)+len(unread), failures, len(unread), skipped)
-		for i, text := range unread {
-			fmt.Fprintf(&b, "    <testcase classname=\"%s\" name=\"failed read %d\">\n      <error type=\"%s\" message=\"%s\"/>\n    </testcase>\n", xmlText(suite), i+1, report.TitleIncomplete, xmlText(text))
-		}
-		for _, t := range tests {
-			fmt.Fprintf(&b, "    <testcase classname=\"%s\" name=\"%s\"", xmlText(suite), xmlText(t.name))
-			if t.failure == "" && t.skipped != "" {
-				fmt.Fprintf(&b, ">\n      <skipped message=\"%s\"/>\n    </testcase>\n", xmlText(t.skipped))
-				continue
-			}
-			if t.failure == "" {
-				b.WriteString("/>\n")
-				continue
-			}
-			fmt.Fprintf(&b, ">\n      <failure type=\"%s\" message=\"%s\">%s</failure>\n    </testcase>\n", xmlText(t.kind), xmlText(t.failure), xmlText(t.text))
-		}
-		b.WriteString("  </testsuite>\n")
+		writeTestSuite(&b, r)
 	}
 	b.WriteString("</testsuites>\n")
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+// writeTestSuite writes the test suite of one report. A failed read is an error or, if it is ignored, a skipped test.
+func writeTestSuite(b *strings.Builder, r report.Report) {
+	ignored := slices.DeleteFunc(slices.Clone(r.Incomplete), func(read report.FailedRead) bool { return !read.Ignored })
+	tests := testsOf(r)
+	unread := Incomplete(slices.DeleteFunc(slices.Clone(r.Incomplete), func(read report.FailedRead) bool { return read.Ignored }), true)
+	for _, text := range Incomplete(ignored, true) {
+		tests = append(tests, testCase{name: "forbidden reads", skipped: text})
+	}
+	failures := 0
+	skipped := 0
+	for _, t := range tests {
+		if t.failure != "" {
+			failures++
+		} else if t.skipped != "" {
+			skipped++
+		}
+	}
+	suite := qualified(r.Metadata.Namespace, r.Metadata.Name)
+	if r.Scan != nil {
+		suite = r.Scan.Of
+	}
+	fmt.Fprintf(b, "  <testsuite name=\"%s\" tests=\"%d\" failures=\"%d\" errors=\"%d\" skipped=\"%d\">\n", xmlText(suite), len(tests)+len(unread), failures, len(unread), skipped)
+	for i, text := range unread {
+		fmt.Fprintf(b, "    <testcase classname=\"%s\" name=\"failed read %d\">\n      <error type=\"%s\" message=\"%s\"/>\n    </testcase>\n", xmlText(suite), i+1, report.TitleIncomplete, xmlText(text))
+	}
+	for _, t := range tests {
+		writeTestCase(b, suite, t)
+	}
+	b.WriteString("  </testsuite>\n")
+}
+
+// writeTestCase writes the element of a test that failed, was skipped or passed.
+func writeTestCase(b *strings.Builder, suite string, t testCase) {
+	fmt.Fprintf(b, "    <testcase classname=\"%s\" name=\"%s\"", xmlText(suite), xmlText(t.name))
+	switch {
+	case t.failure != "":
+		fmt.Fprintf(b, ">\n      <failure type=\"%s\" message=\"%s\">%s</failure>\n    </testcase>\n", xmlText(t.kind), xmlText(t.failure), xmlText(t.text))
+	case t.skipped != "":
+		fmt.Fprintf(b, ">\n      <skipped message=\"%s\"/>\n    </testcase>\n", xmlText(t.skipped))
+	default:
+		b.WriteString("/>\n")
+	}
 }
 
 type testCase struct{ name, kind, failure, text, skipped string }
@@ -66,6 +75,21 @@ func testsOf(r report.Report) []testCase {
 	if r.Verification != nil && r.Answer != nil {
 		return []testCase{verifiedTest(r)}
 	}
+	if len(r.WhatIf) > 0 {
+		return admissionTests(r)
+	}
+	tests := problemTests(r)
+	if r.Scan != nil && Unmeasured(*r.Scan) != "" {
+		return append(tests, testCase{name: "CPU throttling and memory usage", skipped: Unmeasured(*r.Scan)})
+	}
+	if len(tests) > 0 {
+		return tests
+	}
+	return []testCase{testWithoutProblems(r)}
+}
+
+// admissionTests returns a test for each simulated node, which fails if the kubelet would reject the pod.
+func admissionTests(r report.Report) []testCase {
 	var out []testCase
 	for _, whatIf := range r.WhatIf {
 		t := testCase{name: "node " + whatIf.Node + " admits the pod"}
@@ -84,9 +108,12 @@ func testsOf(r report.Report) []testCase {
 		}
 		out = append(out, t)
 	}
-	if len(out) > 0 {
-		return out
-	}
+	return out
+}
+
+// problemTests returns a failed test for each finding that is more severe than Info.
+func problemTests(r report.Report) []testCase {
+	var out []testCase
 	for i, f := range r.Findings {
 		if f.Severity == report.Info {
 			continue
@@ -98,30 +125,30 @@ func testsOf(r report.Report) []testCase {
 		t := testCase{name: string(f.Code) + " " + subject, kind: string(f.Severity), failure: f.Heading() + ": " + headlineOf(f), text: f.Summary + fixText(r, i)}
 		out = append(out, t)
 	}
+	return out
+}
+
+// testWithoutProblems returns the only test of a report that has no problem of its own. The test is skipped if data was missing, fails if
+// the subject is a node whose pods have problems, and passes otherwise.
+func testWithoutProblems(r report.Report) testCase {
 	unchecked := slices.IndexFunc(r.Findings, func(f report.Finding) bool {
 		return f.Plays() == report.RoleUnknown && f.Code.Has(report.Coverage)
 	})
 	switch a := r.Answer; {
-	case r.Scan != nil && Unmeasured(*r.Scan) != "":
-		out = append(out, testCase{name: "CPU throttling and memory usage", skipped: Unmeasured(*r.Scan)})
-	case len(out) > 0:
-		return out
 	case len(r.Incomplete) > 0 && (a == nil || a.Reason != report.PodsInTrouble):
-		out = append(out, testCase{name: "no problems", skipped: "not everything could be read"})
+		return testCase{name: "no problems", skipped: "not everything could be read"}
 	case r.Scan != nil && (r.Scan.Pods.AtLeast || r.Scan.Nodes.AtLeast):
-		out = append(out, testCase{name: "no problems", skipped: "not every object could be read"})
+		return testCase{name: "no problems", skipped: "not every object could be read"}
 	case r.Scan != nil && r.Scan.Pods.Total+r.Scan.Nodes.Total == 0:
-		out = append(out, testCase{name: "no problems", skipped: "nothing to scan"})
+		return testCase{name: "no problems", skipped: "nothing to scan"}
 	case a != nil && a.Role == report.RoleUnknown:
-		out = append(out, testCase{name: "no problems", skipped: strings.TrimSuffix(a.Headline+"; "+a.Unread, "; ")})
+		return testCase{name: "no problems", skipped: strings.TrimSuffix(a.Headline+"; "+a.Unread, "; ")}
 	case a != nil && a.Reason == report.PodsInTrouble:
-		out = append(out, testCase{name: "pods on the node", kind: string(report.Warning), failure: a.Heading() + ": " + a.Headline, text: a.Fix.Command})
+		return testCase{name: "pods on the node", kind: string(report.Warning), failure: a.Heading() + ": " + a.Headline, text: a.Fix.Command}
 	case unchecked >= 0:
-		out = append(out, testCase{name: "no problems", skipped: headlineOf(r.Findings[unchecked])})
-	default:
-		out = append(out, testCase{name: "no problems"})
+		return testCase{name: "no problems", skipped: headlineOf(r.Findings[unchecked])}
 	}
-	return out
+	return testCase{name: "no problems"}
 }
 
 // fixText returns the fix of finding i as text: the fix of its answer if it has one, and otherwise its first remedy.

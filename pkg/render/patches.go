@@ -42,55 +42,81 @@ func isForKustomize(r report.Remedy, object change.Object) bool {
 // Patches writes the edits of the fixes as one YAML document for each object. Where two edits want different
 // values for a field, the one of the answer wins, then that of the more severe finding.
 func Patches(w io.Writer, reports []report.Report) error {
-	var order []*patch
-	objects := map[change.Object]*patch{}
-	// add returns the patch that got the edit, or nil if the edit adds nothing.
-	add := func(remedy report.Remedy, e change.Edit) *patch {
-		summary := remedy.Summary
-		fields, ok := e.Document()
-		p := objects[e.Object]
-		switch {
-		case !ok && e.Type == change.TypeDelete:
-			p = &patch{comments: []string{"Delete " + e.Object.String() + "; no patch can do that."}}
-			order = append(order, p)
-		case !ok && e.Type == change.TypeJSON:
-			p = &patch{comments: []string{summary, "This is an item for the patches of a kustomization, because a partial object would replace the whole list."}, fields: e.Kustomization()}
-			order = append(order, p)
-		case !ok:
-			p = &patch{comments: []string{summary, "JSON patch for " + e.Object.String() + ": " + string(e.Patch)}}
-			order = append(order, p)
-		case p == nil:
-			p = &patch{comments: []string{summary}, fields: fields}
-			if isForKustomize(remedy, e.Object) {
-				p.target = &e.Object
-				p.comments = append(p.comments, "This is an item for the patches of the kustomization that has "+e.Object.String()+".")
-			}
-			if e.Kind == change.KubeletKind {
-				p.comments = append(p.comments, "For the kubelet of node "+e.Name+".")
-			}
-			objects[e.Object] = p
-			order = append(order, p)
-		case mergeFields(p.fields, fields):
-			p.comments = append(p.comments, summary)
-		default:
-			return nil
-		}
-		return p
-	}
+	set := patchSet{byObject: map[change.Object]*patch{}}
 	for _, r := range reports {
 		for _, remedy := range leadingRemedies(r) {
-			caution := strings.TrimSpace(warningText("", essentialWarning(remedy)) + " " + otherManualSteps(remedy))
-			for _, e := range editsOf(remedy) {
-				if p := add(remedy, e); p != nil && caution != "" {
-					// once, above the first edit
-					p.comments = append(p.comments, caution)
-					caution = ""
-				}
-			}
+			set.addRemedy(remedy)
 		}
 	}
+	return writePatchDocuments(w, set.ordered)
+}
+
+// patchSet collects the patches of several remedies.
+type patchSet struct {
+	ordered []*patch
+	// byObject has the partial objects, into which later edits of the same object are merged.
+	byObject map[change.Object]*patch
+}
+
+// addRemedy adds the edits of a remedy. Its warning and manual steps become a comment on the first patch that it changes.
+func (s *patchSet) addRemedy(remedy report.Remedy) {
+	caution := strings.TrimSpace(warningText("", essentialWarning(remedy)) + " " + otherManualSteps(remedy))
+	for _, e := range editsOf(remedy) {
+		if p := s.addEdit(remedy, e); p != nil && caution != "" {
+			p.comments = append(p.comments, caution)
+			caution = ""
+		}
+	}
+}
+
+// addEdit merges an edit into the patch of its object, or adds a new patch. It returns that patch, or nil if the edit adds nothing.
+func (s *patchSet) addEdit(remedy report.Remedy, e change.Edit) *patch {
+	fields, isPartialObject := e.Document()
+	p := s.byObject[e.Object]
+	switch {
+	case !isPartialObject:
+		p = standalonePatch(remedy.Summary, e)
+		s.ordered = append(s.ordered, p)
+	case p == nil:
+		p = partialObjectPatch(remedy, e, fields)
+		s.byObject[e.Object] = p
+		s.ordered = append(s.ordered, p)
+	case mergeFields(p.fields, fields):
+		p.comments = append(p.comments, remedy.Summary)
+	default:
+		return nil
+	}
+	return p
+}
+
+// standalonePatch returns the patch for an edit that cannot be written as a partial object, such as a deletion or a JSON patch.
+func standalonePatch(summary string, e change.Edit) *patch {
+	if e.Type == change.TypeDelete {
+		return &patch{comments: []string{"Delete " + e.Object.String() + "; no patch can do that."}}
+	}
+	if e.Type == change.TypeJSON {
+		return &patch{comments: []string{summary, "This is an item for the patches of a kustomization, because a partial object would replace the whole list."}, fields: e.Kustomization()}
+	}
+	return &patch{comments: []string{summary, "JSON patch for " + e.Object.String() + ": " + string(e.Patch)}}
+}
+
+// partialObjectPatch returns a patch with the fields that an edit sets, and comments that say where to apply it.
+func partialObjectPatch(remedy report.Remedy, e change.Edit, fields map[string]any) *patch {
+	p := &patch{comments: []string{remedy.Summary}, fields: fields}
+	if isForKustomize(remedy, e.Object) {
+		p.target = &e.Object
+		p.comments = append(p.comments, "This is an item for the patches of the kustomization that has "+e.Object.String()+".")
+	}
+	if e.Kind == change.KubeletKind {
+		p.comments = append(p.comments, "For the kubelet of node "+e.Name+".")
+	}
+	return p
+}
+
+// writePatchDocuments writes each patch as a YAML document that starts with its comments. A patch without fields has only the comments.
+func writePatchDocuments(w io.Writer, patches []*patch) error {
 	var b strings.Builder
-	for _, p := range order {
+	for _, p := range patches {
 		var text []byte
 		if p.fields != nil {
 			b.WriteString("---\n")
@@ -133,8 +159,9 @@ func editsOf(r report.Remedy) []change.Edit {
 	return r.Edits
 }
 
-// leadingRemedies returns the first remedy with edits of each finding, starting with the lead. A finding's other remedies are alternatives,
-// which must not be applied together.
+// leadingRemedies returns the first remedy with edits of each finding, starting with the lead. A finding's other remedies must not be
+// applied together with it. A remedy that is marked as an alternative is chosen only if the finding's first remedy is marked too. Findings
+// that are consequences of others are skipped.
 func leadingRemedies(r report.Report) []report.Remedy {
 	var out []report.Remedy
 	for _, f := range r.Findings {

@@ -17,15 +17,7 @@ func PlanPatches(w io.Writer, r report.Report) error {
 		for j, e := range step.Edits {
 			b.WriteString("---\n")
 			if j == 0 {
-				b.WriteString(Escape(fmt.Sprintf("# Step %d: %s", i+1, step.Summary)) + "\n")
-				for _, caution := range step.Cautions {
-					b.WriteString("# Warning: " + Escape(caution) + "\n")
-				}
-				for _, s := range step.Manual {
-					if s.YAML == "" {
-						b.WriteString("# By hand: " + Escape(s.Manual) + "\n")
-					}
-				}
+				writeStepComments(&b, i+1, step)
 			}
 			document, ok := e.Document()
 			if !ok {
@@ -43,4 +35,17 @@ func PlanPatches(w io.Writer, r report.Report) error {
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+// writeStepComments writes a plan step's summary, its warnings and its manual actions that have no YAML, all as YAML comments.
+func writeStepComments(b *strings.Builder, number int, step report.PlanStep) {
+	b.WriteString(Escape(fmt.Sprintf("# Step %d: %s", number, step.Summary)) + "\n")
+	for _, caution := range step.Cautions {
+		b.WriteString("# Warning: " + Escape(caution) + "\n")
+	}
+	for _, s := range step.Manual {
+		if s.YAML == "" {
+			b.WriteString("# By hand: " + Escape(s.Manual) + "\n")
+		}
+	}
 }

@@ -74,7 +74,7 @@ func textLines(row screen.Row, s Style, pictureCells, room int) []string {
 		text = drawBlocks(text, s)
 	}
 	textWidth := room - pictureCells - gap
-	if room == 0 {
+	if room == 0 { // the width is unlimited
 		textWidth = 0
 	} else if textWidth < max(1, min(minTextCells, lipgloss.Width(text))) {
 		return append([]string{picture}, wrap(text, room)...)
@@ -85,12 +85,13 @@ func textLines(row screen.Row, s Style, pictureCells, room int) []string {
 	}
 	for i, line := range lines {
 		lines[i] = pad(picture, pictureCells+gap, false) + line
-		picture = ""
+		picture = "" // the other lines are only indented
 	}
 	return lines
 }
 
-// fieldLines aligns changed fields and their values in two columns, within width cells (0 for any).
+// fieldLines aligns changed fields and their values in two columns, within width cells (0 for no limit). A field that does not fit the
+// columns gets one unaligned line or, if that is too wide as well, has its values wrapped below its name.
 func fieldLines(fields []screen.Field, s Style, width int) (lines []string) {
 	const maxNameCells = 30
 	column := 0

@@ -115,11 +115,11 @@ func (l tableLayout) makeRoom(cells int) {
 
 // lines lays out the cells of one row. It returns several lines if the wrapping column wraps or another cell overflows its column.
 func (l tableLayout) lines(cells []string) (lines []string) {
-	var wrapped []string
+	var wrapped []string // the further lines of the wrapping column, which come last
 	line := ""
-	start := 0
+	start := 0 // the position of the current column
 	for i, column := range l.table.Columns {
-		room := max(l.widths[i], l.width-start)
+		room := max(l.widths[i], l.width-start) // a cell that is too wide can use the rest of the line
 		if i == l.wrapping {
 			room = l.widths[i]
 		}
@@ -128,11 +128,13 @@ func (l tableLayout) lines(cells []string) (lines []string) {
 				wrapped = append(wrapped, pad("", max(0, min(start, l.width-lipgloss.Width(part))), false)+part)
 				continue
 			}
+			// Start a new line if an earlier cell reaches into this column, or if this cell continues.
 			if overlaps := line != "" && lipgloss.Width(line)+gap > start; overlaps || j > 0 {
 				lines = append(lines, line)
 				line = ""
 			}
 			text := strings.TrimRight(pad(part, l.widths[i], column.Right), " ")
+			// A text that would cross the right edge gets a new line, and is moved to the left.
 			if overflow := start + lipgloss.Width(text) - l.width; l.width > 0 && overflow > 0 && start > 0 {
 				lines = appendLine(lines, line)
 				line = pad("", max(0, start-overflow), false) + text

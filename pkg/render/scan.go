@@ -85,59 +85,77 @@ func Unmeasured(s report.Scan) string {
 
 // Scanned returns the summary line: how many problems affect how many of the scanned pods and nodes.
 func Scanned(s report.Scan) string {
-	var affected []string
-	for _, c := range []struct {
-		count report.ScanCount
-		noun  string
-	}{{s.Pods, "pod"}, {s.Nodes, "node"}} {
-		switch {
-		case c.count.Hurt == 0:
-			continue
-		case c.count.Total < c.count.Hurt: // how many there are is not known
-			affected = append(affected, countOf(c.count.Hurt, c.noun))
-		case c.count.AtLeast:
-			affected = append(affected, fmt.Sprintf("%d of %s or more", c.count.Hurt, countOf(c.count.Total, c.noun)))
-		default:
-			affected = append(affected, fmt.Sprintf("%d of %s", c.count.Hurt, countOf(c.count.Total, c.noun)))
-		}
-	}
-	const partlyChecked = "Partly checked: no problem in what was read"
-	summary := "No problems found"
-	if s.Incomplete {
-		summary = partlyChecked
-	}
-	switch n := len(s.Rows); {
-	case n+s.Pods.Total+s.Filtered == 0 && s.Incomplete:
-		summary = partlyChecked
-	case n+s.Pods.Total+s.Filtered == 0 && s.Manifests > 0 && !s.Pods.AtLeast:
-		summary = "No problems found in " + countOf(s.Manifests, "pod spec")
-	case n == 0 && s.Pods.Total+s.Nodes.Total+s.Manifests == 0:
-		summary = "Nothing to scan"
-	case n == 0 && (s.Pods.AtLeast || s.Nodes.AtLeast):
-		summary = "Partly checked: not every object could be read. No problem in the rest"
-	case n == 0 && s.Filtered > 0:
-		summary = fmt.Sprintf("No problem matches the filter, which hides %s", countOf(s.Filtered, "other"))
-	case n == 0 && s.Starting > 0:
-		summary = fmt.Sprintf("%s not ready yet, and no problem found so far", countOf(s.Starting, "pod"))
-	case n == 0 && s.Pods.UsageOnly > 0:
-		summary = fmt.Sprintf("Not checked: CPU throttling of %s", countOf(s.Pods.Total-s.Pods.Measured, "pod"))
-		if rest := s.Pods.Total - s.Pods.Measured - s.Pods.UsageOnly; rest > 0 {
-			summary += fmt.Sprintf(", and memory of %d", rest)
-		}
-		summary += ". No other problem found"
-	case n == 0 && Unmeasured(s) != "":
-		summary = fmt.Sprintf("Not checked: CPU throttling and memory of %s. No other problem found", countOf(s.Pods.Total-s.Pods.Measured, "pod"))
-	case n > 0 && len(affected) == 0:
-		summary = countOf(n, "problem")
-	case n == 1:
-		summary = "1 problem affects " + strings.Join(affected, " and ")
-	case n > 1:
-		summary = fmt.Sprintf("%d problems affect %s", n, strings.Join(affected, " and "))
+	var summary string
+	if len(s.Rows) > 0 {
+		summary = problemCountSummary(s)
+	} else {
+		summary = emptyScanSummary(s)
 	}
 	if s.Of != "" {
 		summary += " (" + s.Of + ")"
 	}
 	return summary
+}
+
+// problemCountSummary returns the summary of a scan that has rows, such as "2 problems affect 3 of 40 pods".
+func problemCountSummary(s report.Scan) string {
+	var affected []string
+	if s.Pods.Hurt != 0 {
+		affected = append(affected, affectedOfTotal(s.Pods, "pod"))
+	}
+	if s.Nodes.Hurt != 0 {
+		affected = append(affected, affectedOfTotal(s.Nodes, "node"))
+	}
+	switch {
+	case len(affected) == 0:
+		return countOf(len(s.Rows), "problem")
+	case len(s.Rows) == 1:
+		return "1 problem affects " + strings.Join(affected, " and ")
+	}
+	return fmt.Sprintf("%d problems affect %s", len(s.Rows), strings.Join(affected, " and "))
+}
+
+// affectedOfTotal says how many of the scanned pods or nodes are affected, such as "3 of 40 pods".
+func affectedOfTotal(count report.ScanCount, noun string) string {
+	switch {
+	case count.Total < count.Hurt: // the total is not known
+		return countOf(count.Hurt, noun)
+	case count.AtLeast:
+		return fmt.Sprintf("%d of %s or more", count.Hurt, countOf(count.Total, noun))
+	}
+	return fmt.Sprintf("%d of %s", count.Hurt, countOf(count.Total, noun))
+}
+
+// emptyScanSummary returns the summary of a scan without rows. It says what was not read, not measured or filtered out, if anything.
+func emptyScanSummary(s report.Scan) string {
+	const partlyChecked = "Partly checked: no problem in what was read"
+	noPodsOrHiddenRows := s.Pods.Total+s.Filtered == 0
+	unmeasuredPods := s.Pods.Total - s.Pods.Measured
+	switch {
+	case noPodsOrHiddenRows && s.Incomplete:
+		return partlyChecked
+	case noPodsOrHiddenRows && s.Manifests > 0 && !s.Pods.AtLeast:
+		return "No problems found in " + countOf(s.Manifests, "pod spec")
+	case s.Pods.Total+s.Nodes.Total+s.Manifests == 0:
+		return "Nothing to scan"
+	case s.Pods.AtLeast || s.Nodes.AtLeast:
+		return "Partly checked: not every object could be read. No problem in the rest"
+	case s.Filtered > 0:
+		return fmt.Sprintf("No problem matches the filter, which hides %s", countOf(s.Filtered, "other"))
+	case s.Starting > 0:
+		return fmt.Sprintf("%s not ready yet, and no problem found so far", countOf(s.Starting, "pod"))
+	case s.Pods.UsageOnly > 0:
+		summary := fmt.Sprintf("Not checked: CPU throttling of %s", countOf(unmeasuredPods, "pod"))
+		if withoutUsage := unmeasuredPods - s.Pods.UsageOnly; withoutUsage > 0 {
+			summary += fmt.Sprintf(", and memory of %d", withoutUsage)
+		}
+		return summary + ". No other problem found"
+	case Unmeasured(s) != "":
+		return fmt.Sprintf("Not checked: CPU throttling and memory of %s. No other problem found", countOf(unmeasuredPods, "pod"))
+	case s.Incomplete:
+		return partlyChecked
+	}
+	return "No problems found"
 }
 
 // affectedCount counts the affected pods, or the nodes if no pod is affected.

@@ -15,7 +15,7 @@ func ScanMetrics(w io.Writer, r report.Report) error {
 		fmt.Fprintf(&b, "# HELP %s %s\n# TYPE %s gauge\n", name, help, name)
 		write(func(labels string, value int64) { fmt.Fprintf(&b, "%s%s %d\n", name, labels, value) })
 	}
-	// Two rows of the same labels would make the whole file invalid.
+	// Rows with the same labels are summed, because duplicate series would make the whole file invalid.
 	var order []string
 	pods := map[string]int{}
 	down := map[string]int{}

@@ -33,10 +33,11 @@ func ScanTable(w io.Writer, r report.Report, o ScanOptions, s Style) error {
 		return writeScanWithoutHeaders(w, r, o, s)
 	}
 	p := answerPage(s)
-	problems := problemsTable(r, o.Namespaces, len(r.Scan.KeptBy) == 0)
-	hasMore := false
+	hasBlockerTable := len(r.Scan.KeptBy) > 0
+	problems := problemsTable(r, o.Namespaces, !hasBlockerTable)
+	hasMore := false // whether rows or columns were omitted
 	if len(problems.Rows) > 0 {
-		if s.Width > 0 {
+		if s.Width > 0 { // only a terminal limits the rows
 			problems = *problems.First(maxScanLines)
 		}
 		dropEmptyColumns(&problems, "PODS", "AGE", "FIX")
@@ -45,7 +46,7 @@ func ScanTable(w io.Writer, r report.Report, o ScanOptions, s Style) error {
 		writeTableAt(&p, &problems, 0)
 		p.blank()
 	}
-	if len(r.Scan.KeptBy) > 0 {
+	if hasBlockerTable {
 		kept := compose.ScanKept(r.Scan.KeptBy).First(max(minKeptLines, maxKeptLines-len(problems.Rows)))
 		dropEmptyColumns(kept, "SAVES")
 		hasMore = hasMore || kept.Omitted > 0
@@ -119,7 +120,8 @@ func dropEmptyColumns(t *screen.Table, heads ...string) {
 	}
 }
 
-// dropColumnsToFit drops the named columns in order, as far as that lets each row have one line. It reports whether it dropped any.
+// dropColumnsToFit drops the named columns in order until each row fits on one line. If dropping all of them is not enough, it leaves the
+// table unchanged. It reports whether it dropped any.
 func dropColumnsToFit(t *screen.Table, s Style, heads ...string) bool {
 	fits := func(t *screen.Table) bool {
 		whole := layOutTable(t, Style{Unicode: s.Unicode}, 0)

@@ -16,19 +16,16 @@ func UndoText(u *report.Undo) (sentences, script string) {
 	if u.Values != "" {
 		return strings.Join(strings.Fields("Apply these values. "+u.Condition+" "+u.Manual+" "+u.Irreversible), " "), strings.TrimSuffix(u.Values, "\n")
 	}
-	var lines []string
-	if u.Command != "" {
-		lines = append(lines, u.Command)
-	}
-	for _, e := range u.Edits {
-		if u.Command == "" {
-			lines = append(lines, strings.TrimSpace(fmt.Sprintf("# %s: %s %s", e.Object, e.Type, e.Patch)))
+	script = u.Command
+	if u.Command == "" && len(u.Edits) > 0 {
+		var comments []string
+		for _, e := range u.Edits {
+			comments = append(comments, strings.TrimSpace(fmt.Sprintf("# %s: %s %s", e.Object, e.Type, e.Patch)))
 		}
-	}
-	if u.Command == "" && len(lines) > 0 {
 		sentences = "Restore the old values where you made the change."
+		script = strings.Join(comments, "\n")
 	}
-	return strings.Join(strings.Fields(sentences+" "+u.Manual+" "+u.Condition+" "+u.Irreversible), " "), strings.Join(lines, "\n")
+	return strings.Join(strings.Fields(sentences+" "+u.Manual+" "+u.Condition+" "+u.Irreversible), " "), script
 }
 
 func (p *page) undo(indent, width int, u *report.Undo) {

@@ -14,8 +14,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Values writes the fixes of the reports as one values file. It fails rather than write one that changes nothing, or one for several
-// releases. Where two fixes want different values for a key, the first report's wins, and within a plan the last step's.
+// Values writes the fixes of the reports as one Helm values file. It returns an error if that file would change nothing, or would be for
+// several releases. If two fixes set the same key, the earlier report takes precedence and, within a plan, the later step.
 func Values(w io.Writer, reports []report.Report) error {
 	var comments, releases []string
 	seen := map[report.ReleaseID]bool{}
@@ -56,6 +56,8 @@ type valuesFix struct {
 	summary, caution string
 }
 
+// valuesFixes returns the fixes that have Helm values, in order of precedence: the reports in their order, and the steps of a plan from
+// last to first.
 func valuesFixes(reports []report.Report) (fixes []valuesFix) {
 	for _, r := range reports {
 		if r.Plan == nil {

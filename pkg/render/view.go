@@ -70,7 +70,7 @@ func (v View) Placement() (tables []Table, source string) {
 	return exportTables(slices.Concat(numaNodes(v.r.Placement.NUMANodes), []table{devices(v.r.Placement.Devices)}, holders)), source
 }
 
-// OnNUMANode lists the memory and the devices of a NUMA node, a line each.
+// OnNUMANode returns a line for each type of memory on a NUMA node, and for each group of its devices.
 func (v View) OnNUMANode(id int) (lines []string) {
 	if v.r.Placement == nil {
 		return nil

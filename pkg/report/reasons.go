@@ -21,10 +21,7 @@ func Explaining(word string) []Entry {
 	matches := func(name string) bool { return strings.EqualFold(name, strings.TrimPrefix(word, "Init:")) }
 	var byReason, byTitle []Entry
 	for _, e := range catalogue {
-		title := TitleOf(e.State)
-		if strings.HasPrefix(string(e.Code), "ca-") && titleByState()[e.State].category == CategoryBlocked {
-			title = TitleScaleDownBlocked
-		}
+		title := titleOfEntry(e)
 		if slices.ContainsFunc(strings.Fields(e.Reasons), matches) {
 			byReason = append(byReason, e)
 		} else if matches(title) || (e.Heading != "" && matches(e.Heading)) {
@@ -35,4 +32,13 @@ func Explaining(word string) []Entry {
 		return byReason
 	}
 	return byTitle
+}
+
+// titleOfEntry returns the title for a catalogue entry's state. The blockers of Cluster Autoscaler, whose codes start with "ca-", have a
+// title in its own terms.
+func titleOfEntry(e Entry) string {
+	if strings.HasPrefix(string(e.Code), "ca-") && titleByState()[e.State].category == CategoryBlocked {
+		return TitleScaleDownBlocked
+	}
+	return TitleOf(e.State)
 }

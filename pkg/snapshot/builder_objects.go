@@ -126,26 +126,20 @@ func (b *Builder) AddObjects(r io.Reader, source, kind string) (Added, error) {
 	added := Added{Kept: map[string]int{}, Other: map[string]int{}}
 	// An unreadable part without a kind may have held objects of any kind in the input, so it counts as a loss for each.
 	var unknown skippedItems
-	affected := map[string]bool{}
+	kindsInInput := map[string]bool{}
 	if _, known := savedKinds[kind]; known {
-		affected[kind] = true
+		kindsInInput[kind] = true
 	}
 	lists, err := objectstream.Read(r, objectstream.Type{APIVersion: savedKinds[kind].apiVersion, Kind: kind}, func(item objectstream.Item) error {
-		isManager := item.Kind != "" && !isSupportedType(item.Type) && o.addManagingResource(item)
-		switch {
-		case item.Kind == "":
+		if item.Kind == "" {
 			return unknown.add(source, item, item.Err)
-		case !isSupportedType(item.Type) && isWorkloadManifest(item):
-			item.Kind = otherWorkloads
-		case isManager:
-			added.Kept[printable(cut(item.Kind, 63))]++
-			return nil
-		case !isSupportedType(item.Type):
-			added.Other[printable(cut(item.Kind, 63))]++
+		}
+		listKind, hasList := o.classifyItem(item, &added)
+		if !hasList {
 			return nil
 		}
-		added.Kept[item.Kind]++
-		affected[item.Kind] = true
+		item.Kind = listKind
+		kindsInInput[listKind] = true
 		return o.add(source, item)
 	})
 	if err != nil {
@@ -154,20 +148,40 @@ func (b *Builder) AddObjects(r io.Reader, source, kind string) (Added, error) {
 	for _, t := range lists {
 		added.Lists = append(added.Lists, t.Kind)
 		if isSupportedType(t) {
-			affected[t.Kind] = true
+			kindsInInput[t.Kind] = true
 		}
 	}
 	found := len(lists)+len(added.Kept)+len(added.Other) > 0
 	if !found && unknown.count == 0 {
 		unknown = skippedItems{count: 1, examples: []string{printable(source) + ": empty"}, nodes: map[string]bool{"": true}}
 	}
-	for kind := range affected {
+	for kind := range kindsInInput {
 		o.ensureList(kind).skipped.merge(&unknown)
 	}
 	if !found {
 		return added, fmt.Errorf("%w: %s", ErrNoObjects, unknown.examples[0])
 	}
 	return added, nil
+}
+
+// classifyItem counts an item in added, and returns the kind of the list that stores it. The manifest of an unsupported workload is stored
+// under otherWorkloads. Any other unsupported item has no list, but is summarized in o.managers if it configures workloads.
+func (o *savedObjects) classifyItem(item objectstream.Item, added *Added) (listKind string, hasList bool) {
+	if isSupportedType(item.Type) {
+		added.Kept[item.Kind]++
+		return item.Kind, true
+	}
+	isManager := o.addManagingResource(item)
+	switch {
+	case isWorkloadManifest(item):
+		added.Kept[otherWorkloads]++
+		return otherWorkloads, true
+	case isManager:
+		added.Kept[printable(cut(item.Kind, 63))]++
+	default:
+		added.Other[printable(cut(item.Kind, 63))]++
+	}
+	return "", false
 }
 
 // ensureList returns the list of a kind, and creates it if necessary.
@@ -214,17 +228,9 @@ func (l *builtList) decode(item objectstream.Item) ([]byte, error) {
 	case item.Err != nil:
 		return nil, item.Err
 	}
-	raw := item.JSON
-	for _, field := range [][2]string{{"kind", item.Kind}, {"apiVersion", item.APIVersion}} { // items of a typed list may omit these
-		if field[1] != "" && objectstream.String(raw, field[0]) == "" {
-			value, _ := json.Marshal(field[1])
-			pair := fmt.Sprintf(`{"%s":%s`, field[0], value)
-			if len(raw) > len("{}") {
-				pair += ","
-			}
-			raw = append([]byte(pair), raw[1:]...)
-		}
-	}
+	// The items of a typed list may omit these fields.
+	raw := prependMissingField(item.JSON, "kind", item.Kind)
+	raw = prependMissingField(raw, "apiVersion", item.APIVersion)
 	if l.decoder != nil {
 		return l.decoder.add(raw)
 	}
@@ -232,6 +238,19 @@ func (l *builtList) decode(item objectstream.Item) ([]byte, error) {
 		return nil, err
 	}
 	return intake.JSON(raw)
+}
+
+// prependMissingField adds a string field at the start of a JSON object, unless value is empty or the field already has a value.
+func prependMissingField(raw []byte, name, value string) []byte {
+	if value == "" || objectstream.String(raw, name) != "" {
+		return raw
+	}
+	quoted, _ := json.Marshal(value)
+	start := fmt.Sprintf(`{"%s":%s`, name, quoted)
+	if len(raw) > len("{}") {
+		start += ","
+	}
+	return append([]byte(start), raw[1:]...)
 }
 
 const (
@@ -293,7 +312,7 @@ func (b *Builder) addObjectLists() (map[string]any, error) {
 		if err := b.Add(path, slices.Concat([]byte(listHead), l.items, []byte(listEnd))); err != nil {
 			return nil, err
 		}
-		if l.oversize {
+		if l.oversize { // its JSON was dropped, so the file would look like an empty list
 			b.tree.tree.withdraw(path)
 		}
 		l.addedByCall = nil

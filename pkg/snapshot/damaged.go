@@ -36,6 +36,7 @@ func (s *Snapshot) checkKernelFile(bundlePath, nodePath string, data []byte) err
 		return damagedFileError(bundlePath, "truncated: it does not end in a newline")
 	}
 	if base := path.Base(nodePath); base == "memory.max" || base == "memory.high" {
+		// The kernel rounds these limits to whole pages. A multiple of 1000 is accepted too, as a limit such as 500M from a manifest.
 		const smallestPage = 4096
 		limit, _ := strconv.ParseUint(string(bytes.TrimSpace(data)), 10, 64) // the file's parser reports invalid numbers
 		copiedFromManifest := limit%1000 == 0

@@ -11,31 +11,12 @@ func parseGapsFast(data []byte) ([]Gap, bool) {
 	}
 	gaps := make([]Gap, 0, bytes.Count(data, []byte("{")))
 	for !s.consume(']') {
-		if (len(gaps) > 0 && !s.consume(',')) || !s.consume('{') {
+		if len(gaps) > 0 && !s.consume(',') {
 			return nil, false
 		}
-		var g Gap
-		for n := 0; !s.consume('}'); n++ {
-			if n > 0 && !s.consume(',') {
-				return nil, false
-			}
-			key, ok := s.readString()
-			if !ok || !s.consume(':') {
-				return nil, false
-			}
-			value, ok := s.readString()
-			switch {
-			case !ok:
-				return nil, false
-			case string(key) == "path" && g.Path == "":
-				g.Path = string(value)
-			case string(key) == "reason" && g.Reason == "":
-				g.Reason = s.intern(value)
-			case string(key) == "detail" && g.Detail == "":
-				g.Detail = s.intern(value)
-			default:
-				return nil, false
-			}
+		g, ok := s.readGap()
+		if !ok {
+			return nil, false
 		}
 		gaps = append(gaps, g)
 	}
@@ -63,6 +44,38 @@ func (s *gapScanner) consume(c byte) bool {
 	return true
 }
 
+// readGap reads one JSON object. It returns false if the object has a key other than path, reason and detail, sets one of them again, or
+// has a value that is not a plain string.
+func (s *gapScanner) readGap() (Gap, bool) {
+	if !s.consume('{') {
+		return Gap{}, false
+	}
+	var g Gap
+	for n := 0; !s.consume('}'); n++ {
+		if n > 0 && !s.consume(',') {
+			return Gap{}, false
+		}
+		key, ok := s.readString()
+		if !ok || !s.consume(':') {
+			return Gap{}, false
+		}
+		value, ok := s.readString()
+		switch {
+		case !ok:
+			return Gap{}, false
+		case string(key) == "path" && g.Path == "":
+			g.Path = string(value)
+		case string(key) == "reason" && g.Reason == "":
+			g.Reason = s.intern(value)
+		case string(key) == "detail" && g.Detail == "":
+			g.Detail = s.intern(value)
+		default:
+			return Gap{}, false
+		}
+	}
+	return g, true
+}
+
 // readString reads a JSON string of printable ASCII without escapes.
 func (s *gapScanner) readString() ([]byte, bool) {
 	if !s.consume('"') {
@@ -84,7 +97,7 @@ func (s *gapScanner) readString() ([]byte, bool) {
 
 // intern returns text as a string, and avoids an allocation if the same text was read recently.
 func (s *gapScanner) intern(text []byte) string {
-	i := len(text) % len(s.last)
+	i := len(text) % len(s.last) // the length serves as a hash
 	if s.last[i] != string(text) {
 		s.last[i] = string(text)
 	}

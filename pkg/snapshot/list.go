@@ -37,7 +37,7 @@ type object[T any] interface {
 func lazyList[T any, P object[T]](s *Snapshot, resource string, gv schema.GroupVersion, kind string) func() ([]T, error) {
 	var lost skippedItems
 	decode := func() ([]T, error) {
-		switch decoded := s.decoded[resource].(type) {
+		switch decoded := s.decoded[resource].(type) { // a Builder may have decoded the list already
 		case []T:
 			return decoded, nil
 		case error:
@@ -99,10 +99,10 @@ func (s *Snapshot) openList(resource string) (io.ReadCloser, string, error) {
 func decodeList[T any, P object[T]](r io.Reader, want schema.GroupVersionKind, lost *skippedItems, expected int) ([]T, error) {
 	d := &decoder[T, P]{want: want, chunks: [][]T{make([]T, 0, expected)}}
 	assumed := objectstream.Type{APIVersion: want.GroupVersion().String(), Kind: want.Kind}
-	other := ""
+	otherKind := ""
 	lists, err := objectstream.Read(r, assumed, func(item objectstream.Item) error {
 		if isOtherType(item.APIVersion, item.Kind, want) {
-			other = item.Kind
+			otherKind = item.Kind
 			return nil
 		}
 		err := item.Err
@@ -122,9 +122,9 @@ func decodeList[T any, P object[T]](r io.Reader, want schema.GroupVersionKind, l
 	case lost.count > 0:
 		return nil, errors.New(lost.String())
 	case slices.ContainsFunc(lists, func(t objectstream.Type) bool { return !isOtherType(t.APIVersion, t.Kind, want) }):
-		return d.takeItems(), nil
-	case other != "":
-		return nil, fmt.Errorf("a %s, not a List of %ss", quote(other), want.Kind)
+		return d.takeItems(), nil // an empty list of the wanted kind
+	case otherKind != "":
+		return nil, fmt.Errorf("a %s, not a List of %ss", quote(otherKind), want.Kind)
 	default:
 		return nil, fmt.Errorf("no List of %ss", want.Kind)
 	}
@@ -168,12 +168,7 @@ func (d *decoder[T, P]) add(raw []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if n := len(d.chunks); n == 0 || len(d.chunks[n-1]) == cap(d.chunks[n-1]) {
-		d.chunks = append(d.chunks, make([]T, 0, min(max(d.count, 1), chunkItems)))
-	}
-	chunk := &d.chunks[len(d.chunks)-1]
-	*chunk = append(*chunk, decoded)
-	item := &(*chunk)[len(*chunk)-1]
+	item := d.store(&decoded)
 	var similar reflect.Value // items of a long list share their equal parts, to save memory
 	d.count++
 	if d.count > shareFrom {
@@ -186,6 +181,16 @@ func (d *decoder[T, P]) add(raw []byte) ([]byte, error) {
 	}
 	d.last = item
 	return raw, nil
+}
+
+// store copies an item into the last chunk, or into a new one if that is full, and returns a pointer to the copy.
+func (d *decoder[T, P]) store(item *T) *T {
+	if n := len(d.chunks); n == 0 || len(d.chunks[n-1]) == cap(d.chunks[n-1]) {
+		d.chunks = append(d.chunks, make([]T, 0, min(max(d.count, 1), chunkItems)))
+	}
+	chunk := &d.chunks[len(d.chunks)-1]
+	*chunk = append(*chunk, *item)
+	return &(*chunk)[len(*chunk)-1]
 }
 
 // similarItem returns the earlier item that most likely has fields in common with this one: the last of the same controller, or else the
@@ -203,7 +208,8 @@ func (d *decoder[T, P]) similarItem(item *T) *T {
 	return sibling
 }
 
-// takeItems returns the decoded items as one slice, and resets the decoder.
+// takeItems returns the decoded items as one slice, and resets the decoder. It releases copied chunks to the OS as it goes, so that a huge
+// list is not in memory twice.
 func (d *decoder[T, P]) takeItems() []T {
 	chunks := d.chunks
 	count := d.count
@@ -212,7 +218,8 @@ func (d *decoder[T, P]) takeItems() []T {
 		return slices.Clip(chunks[0])
 	}
 	items := make([]T, 0, count)
-	for i, freed := 0, 0; i < len(chunks); i++ {
+	freed := 0 // the number of items whose chunks were released
+	for i := range chunks {
 		if len(items)-freed >= freeEvery {
 			debug.FreeOSMemory()
 			freed = len(items)
@@ -247,15 +254,22 @@ func decodeItem[T any, P object[T]](raw []byte, item *T, want schema.GroupVersio
 		}
 		*item = *new(T)
 	}
-	apiVersion, _ := P(item).GetObjectKind().GroupVersionKind().ToAPIVersionAndKind()
-	if apiVersion != "" && apiVersion != want.GroupVersion().String() {
-		P(item).GetObjectKind().SetGroupVersionKind(want)
-		if pdb, ok := any(item).(*policyv1.PodDisruptionBudget); ok && pdb.Spec.Selector != nil && len(pdb.Spec.Selector.MatchLabels)+len(pdb.Spec.Selector.MatchExpressions) == 0 {
-			pdb.Spec.Selector = nil // an empty one selected no pods in v1beta1, and selects all in v1
-		}
-	}
+	convertOldAPIVersion(P(item), want)
 	setDefaults(item)
 	return raw, nil
+}
+
+// convertOldAPIVersion converts an object of an old API version to want, which has the same fields.
+func convertOldAPIVersion(item runtime.Object, want schema.GroupVersionKind) {
+	apiVersion, _ := item.GetObjectKind().GroupVersionKind().ToAPIVersionAndKind()
+	if apiVersion == "" || apiVersion == want.GroupVersion().String() {
+		return
+	}
+	item.GetObjectKind().SetGroupVersionKind(want)
+	pdb, ok := item.(*policyv1.PodDisruptionBudget)
+	if ok && pdb.Spec.Selector != nil && len(pdb.Spec.Selector.MatchLabels)+len(pdb.Spec.Selector.MatchExpressions) == 0 {
+		pdb.Spec.Selector = nil // an empty one selected no pods in v1beta1, and selects all in v1
+	}
 }
 
 // checkDecodeLimits returns an error if an object's JSON would take too much memory or time to decode.

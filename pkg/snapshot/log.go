@@ -37,7 +37,7 @@ func (n *Node) Log(name string) (io.ReadCloser, error) {
 		return io.ReadAll(io.LimitReader(log, maxKeptBytes))
 	}))
 	data, err := read.(func() ([]byte, error))()
-	if err != nil || len(data) == maxKeptBytes {
+	if err != nil || len(data) == maxKeptBytes { // at the limit, the cached copy may be truncated
 		return n.streamLog(path, name)
 	}
 	return io.NopCloser(bytes.NewReader(data)), nil
@@ -53,6 +53,7 @@ func (n *Node) streamLog(path, name string) (io.ReadCloser, error) {
 		return nil, pathError("open", path, err)
 	}
 	in := bufio.NewReader(log)
+	// Only a kernel log that fits in the buffer is checked for being empty.
 	if start, err := in.Peek(in.Size()); err == io.EOF && name == kernelLogName {
 		if err := n.checkKernelLog(start); err != nil {
 			log.Close()

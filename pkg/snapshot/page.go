@@ -142,21 +142,32 @@ func (p *pageScanner) readName() (name string, end byte, err error) {
 // readAttribute reads a tag's next attribute. before is the byte that ended the previous token, and end the byte that ended this one.
 // value is non-nil only for the href of a download link, and reads its base64 data.
 func (p *pageScanner) readAttribute(tag string, before byte) (value io.Reader, end byte, err error) {
-	name := ""
-	end = before
-	err = error(nil)
-	for name == "" && end != '>' && err == nil {
-		name, end, err = p.readName()
-	}
-	for isBlank(end) && err == nil { // before a = or the next attribute
-		if next, _ := p.r.Peek(1); len(next) == 0 || (next[0] != '=' && !isBlank(next[0])) {
-			return nil, end, nil
-		}
-		end, err = p.next()
-	}
+	name, end, err := p.readAttributeName(before)
 	if err != nil || end != '=' {
 		return nil, end, err
 	}
+	return p.readAttributeValue(tag == "a" && name == "href")
+}
+
+// readAttributeName reads the name of a tag's next attribute and the whitespace after it. before is the byte that ended the previous token.
+// end is '=' if a value follows.
+func (p *pageScanner) readAttributeName(before byte) (name string, end byte, err error) {
+	end = before
+	for name == "" && end != '>' && err == nil {
+		name, end, err = p.readName()
+	}
+	for isBlank(end) && err == nil {
+		if next, _ := p.r.Peek(1); len(next) == 0 || (next[0] != '=' && !isBlank(next[0])) {
+			return name, end, nil // the attribute has no value
+		}
+		end, err = p.next()
+	}
+	return name, end, err
+}
+
+// readAttributeValue reads what follows the '=' of an attribute. If isLinkTarget is set and the value starts with [PageLink], it returns a
+// reader of the rest. Otherwise it skips the value, and returns the byte that ended it.
+func (p *pageScanner) readAttributeValue(isLinkTarget bool) (value io.Reader, end byte, err error) {
 	quote := byte(' ')
 	for isBlank(quote) && err == nil {
 		quote, err = p.next()
@@ -165,13 +176,13 @@ func (p *pageScanner) readAttribute(tag string, before byte) (value io.Reader, e
 		return nil, quote, err
 	}
 	attributeReader := &attributeReader{p: p, quote: quote}
-	if quote != '"' && quote != '\'' {
+	if quote != '"' && quote != '\'' { // the value is unquoted, so that byte is part of it
 		attributeReader.quote = 0
 		if err := p.r.UnreadByte(); err != nil {
 			return nil, 0, err
 		}
 	}
-	if tag == "a" && name == "href" && attributeReader.consumePrefix(PageLink) {
+	if isLinkTarget && attributeReader.consumePrefix(PageLink) {
 		attributeReader.p = &pageScanner{r: p.r, left: math.MaxInt} // from here on, the archive's size limits apply
 		return attributeReader, 0, nil
 	}

@@ -52,8 +52,8 @@ func marshalList(objects []manifest.Object) ([]byte, error) {
 	return json.Marshal(list)
 }
 
-// readListFile reads the list of a resource from a .json, .yaml or .yml file, and converts it to JSON if necessary.
-func (s *Snapshot) readListFile(resource string) (data []byte, name string, err error) {
+// findListFile returns the content and path of a resource's .json file or, if that is missing, of its .yaml or .yml file.
+func (s *Snapshot) findListFile(resource string) (data []byte, name string, err error) {
 	name = "cluster/" + resource + ".json"
 	data, err = s.file(name)
 	for _, end := range []string{".yaml", ".yml"} {
@@ -66,22 +66,30 @@ func (s *Snapshot) readListFile(resource string) (data []byte, name string, err 
 			err = nil
 		}
 	}
+	return data, name, err
+}
+
+// readListFile reads the list of a resource from a .json, .yaml or .yml file, and converts it to a JSON list if necessary. A failed
+// conversion is recorded as a gap. If the file looks like JSON, it is then returned unchanged, because the caller's JSON error is more
+// useful.
+func (s *Snapshot) readListFile(resource string) (data []byte, name string, err error) {
+	data, name, err = s.findListFile(resource)
 	if err != nil {
 		return nil, name, err
 	}
-	if _, err := listItems(data); err != nil {
-		saved, savedErr := toJSONList(data, resource)
-		if savedErr != nil { // the decoder of a typed list has the more exact message
-			s.seenLosses.LoadOrStore(listPath(resource), Gap{Path: listPath(resource), Reason: ReasonUnreadable, Detail: harmless(savedErr).Error()})
-		}
-		switch {
-		case savedErr == nil:
-			data = saved
-		case !bytes.HasPrefix(bytes.TrimSpace(data), []byte("{")): // otherwise the JSON error is more useful
-			return nil, name, fmt.Errorf("%s: %w", name, savedErr)
-		}
+	if _, err := listItems(data); err == nil {
+		return data, name, nil
 	}
-	return data, name, nil
+	converted, err := toJSONList(data, resource)
+	if err == nil {
+		return converted, name, nil
+	}
+	// An existing gap is kept, because the decoder of a typed list has the more exact message.
+	s.seenLosses.LoadOrStore(listPath(resource), Gap{Path: listPath(resource), Reason: ReasonUnreadable, Detail: harmless(err).Error()})
+	if bytes.HasPrefix(bytes.TrimSpace(data), []byte("{")) {
+		return data, name, nil
+	}
+	return nil, name, fmt.Errorf("%s: %w", name, err)
 }
 
 // ClusterInfoDump is the [Manifest] Tool of a snapshot that was read from the output of that command.
@@ -90,6 +98,7 @@ const ClusterInfoDump = "kubectl cluster-info dump"
 // readObjects builds a snapshot from a single file that holds either Kubernetes objects or a log. name identifies the file in messages.
 func readObjects(r io.Reader, name string) (*Snapshot, error) {
 	b := NewBuilder()
+	// Until an object is found, the input is buffered so that it can be read again as a log.
 	start := &replayBuffer{needed: func() bool { return len(b.objects.lists) == 0 }}
 	added, err := b.AddObjects(io.TeeReader(r, start), name, "")
 	if errors.Is(err, ErrNoObjects) {

@@ -28,6 +28,7 @@ func (b *Builder) addPartialListGaps(decoded map[string]any) {
 		return
 	}
 	gap := Gap{Reason: ReasonNotCollected, Detail: "a saved list may be partial; save pods and daemonsets with -A"}
+	// A list with skipped items already reports a gap for those.
 	for _, kind := range []string{"Pod", "ReplicaSet", "ReplicationController", "StatefulSet", "Job", "DaemonSet", "PodDisruptionBudget"} { // rules rely on full lists
 		if l := b.objects.lists[kind]; l != nil && l.skipped.count == 0 {
 			gap.Path = listPath(savedKinds[kind].resource)

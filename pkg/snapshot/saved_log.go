@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"bytes"
+	"cmp"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/unwrap"
@@ -40,12 +41,7 @@ func (b *Builder) AddLog(data []byte, node string) (string, error) {
 	if byKubelet == nil && byKernel == nil {
 		return "", nil
 	}
-	for _, host := range [][][]byte{byKubelet, byKernel, nodeAttribute().FindSubmatch(start)} {
-		if host != nil && isElement(string(host[1])) && len(bytes.Trim(host[1], ".-")) > 0 {
-			node = string(host[1])
-			break
-		}
-	}
+	node = cmp.Or(firstHostName(byKubelet, byKernel, nodeAttribute().FindSubmatch(start)), node)
 	for file, found := range map[string][][]byte{"kubelet.log": byKubelet, "kernel.log": byKernel} {
 		if found == nil {
 			continue
@@ -55,6 +51,17 @@ func (b *Builder) AddLog(data []byte, node string) (string, error) {
 		}
 	}
 	return node, nil
+}
+
+// firstHostName returns the first host name that can be used as a node's directory, or "". Each match is nil, or captures the name in its
+// first group.
+func firstHostName(matches ...[][]byte) string {
+	for _, match := range matches {
+		if match != nil && isElement(string(match[1])) && len(bytes.Trim(match[1], ".-")) > 0 {
+			return string(match[1])
+		}
+	}
+	return ""
 }
 
 // readLog builds a snapshot from a single log. It returns nil if the text is not a kubelet or kernel log.

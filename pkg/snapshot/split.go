@@ -42,6 +42,7 @@ func (s *Snapshot) SplitByNode() iter.Seq[*Snapshot] {
 // rawPodsByNode returns the JSON of the pods, grouped by node in the order of each node's first pod. It returns nil if the snapshot should
 // not be split.
 func (s *Snapshot) rawPodsByNode() [][][]byte {
+	// The collector uses a Builder, which sets decoded but leaves the pods as JSON.
 	collected := s.decoded != nil && s.decoded["pods"] == nil && s.edited == nil
 	if !collected {
 		return nil

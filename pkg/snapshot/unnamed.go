@@ -29,7 +29,7 @@ func (s *Snapshot) OnlyLog() (node string, ok bool) {
 }
 
 // Unnamed reports whether the input is an excerpt without real names: all its pods have placeholder names or, if it has no pods, its only
-// node does.
+// node does. It also recognizes UnnamedPod and UnnamedNode, the placeholders of earlier releases.
 func (s *Snapshot) Unnamed() bool {
 	pods, _ := s.Pods()
 	if len(pods) == 1 && pods[0].Name == UnnamedPod && pods[0].Namespace == UnnamedPod {

@@ -47,7 +47,8 @@ func (s *Snapshot) readRawFile(path string) ([]byte, error) {
 // settings. If so, it stores a summary of the item's structure in o.managers.
 func (o *savedObjects) addManagingResource(item objectstream.Item) bool {
 	group, _, _ := strings.Cut(item.APIVersion, "/")
-	if item.Err != nil || !strings.Contains(group, ".") || strings.HasSuffix(group, ".k8s.io") {
+	isBuiltIn := !strings.Contains(group, ".") || strings.HasSuffix(group, ".k8s.io")
+	if item.Err != nil || isBuiltIn {
 		return false
 	}
 	source, err := values.FromObject(item.JSON)

@@ -93,7 +93,7 @@ func (c *Census) Count(pod *corev1.Pod) (held bool) {
 	subject := SubjectOf(&pod.ObjectMeta)
 	overdue := pod.DeletionTimestamp != nil && c.At.Sub(pod.DeletionTimestamp.Time) > terminationSlack
 	if health.Well() && !overdue {
-		if pod.Status.Phase == corev1.PodSucceeded && subject.Kind == Job.Kind {
+		if pod.Status.Phase == corev1.PodSucceeded && subject.Kind == Job.Kind { // Close drops this Job's earlier failures
 			if c.succeededJobs == nil {
 				c.succeededJobs = map[Subject]bool{}
 			}
@@ -101,6 +101,17 @@ func (c *Census) Count(pod *corev1.Pod) (held bool) {
 		}
 		return false
 	}
+	group := c.groupFor(subject, pod)
+	group.countPod(pod, c.At, overdue)
+	held = group.keepAsExample(pod, health)
+	if len(c.Looks) > 2*maxLooks {
+		c.Close() // drops the smallest groups, which bounds the memory
+	}
+	return held
+}
+
+// groupFor returns the group of a workload's pods that have the symptoms of pod. It creates the group if there is none.
+func (c *Census) groupFor(subject Subject, pod *corev1.Pod) *Look {
 	key := strings.Join([]string{subject.Kind, subject.Namespace, subject.Name, symptomKey(pod)}, "\x00")
 	group := c.byKey[key]
 	if group == nil {
@@ -111,34 +122,41 @@ func (c *Census) Count(pod *corev1.Pod) (held bool) {
 		c.byKey[key] = group
 		c.Looks = append(c.Looks, group)
 	}
-	group.Pods++
-	if isUnavailable(pod, c.At) {
-		group.Down++
+	return group
+}
+
+// countPod adds a pod to the group's counts, and extends the time range of the problem. For a pod whose termination is overdue, the problem
+// lasts from its deletionTimestamp until now.
+func (l *Look) countPod(pod *corev1.Pod, now time.Time, overdue bool) {
+	l.Pods++
+	if isUnavailable(pod, now) {
+		l.Down++
 	}
 	if node := pod.Spec.NodeName; node != "" {
-		group.On[node]++
+		l.On[node]++
 	}
 	since, last := problemTimes(pod)
 	if overdue {
 		since = pod.DeletionTimestamp.Time
-		last = c.At
+		last = now
 	}
-	if !since.IsZero() && (group.Since.IsZero() || since.Before(group.Since)) {
-		group.Since = since
+	if !since.IsZero() && (l.Since.IsZero() || since.Before(l.Since)) {
+		l.Since = since
 	}
-	if last.After(group.Last) {
-		group.Last = last
+	if last.After(l.Last) {
+		l.Last = last
 	}
-	i, _ := slices.BinarySearchFunc(group.examples, health, func(examplePod examplePod, h PodHealth) int { return examplePod.health.Compare(h) })
-	held = i < MostJudged
-	if held {
-		group.examples = slices.Insert(group.examples, i, examplePod{health, pod})
-		group.examples = group.examples[:min(len(group.examples), MostJudged)]
+}
+
+// keepAsExample stores a pod if it is among the MostJudged least healthy pods of the group, and reports whether it did.
+func (l *Look) keepAsExample(pod *corev1.Pod, health PodHealth) bool {
+	i, _ := slices.BinarySearchFunc(l.examples, health, func(example examplePod, h PodHealth) int { return example.health.Compare(h) })
+	if i >= MostJudged {
+		return false
 	}
-	if len(c.Looks) > 2*maxLooks {
-		c.Close()
-	}
-	return held
+	l.examples = slices.Insert(l.examples, i, examplePod{health, pod})
+	l.examples = l.examples[:min(len(l.examples), MostJudged)]
+	return true
 }
 
 // Close finalizes the groups of unhealthy pods. It drops the groups of Jobs that later succeeded and the smallest groups beyond the limit,
@@ -200,29 +218,32 @@ func symptomKey(pod *corev1.Pod) string {
 	}
 	for _, list := range [][]corev1.ContainerStatus{pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses} {
 		for _, s := range list {
-			state := ""
-			// A container in back-off is keyed by its last termination below.
-			inBackOff := s.State.Waiting != nil && s.State.Waiting.Reason == "CrashLoopBackOff"
-			if !inBackOff {
-				switch {
-				case s.State.Waiting != nil:
-					state = s.State.Waiting.Reason + " " + normalizedMessage(s.State.Waiting.Message, pod)
-				case s.State.Terminated != nil:
-					state = terminationKey(s.State.Terminated)
-				case !s.Ready:
-					state = "unready"
-				}
-			}
-			if last := s.LastTerminationState.Terminated; last != nil {
-				// A container in back-off alternates between terminated and waiting; both must give the same key.
-				state = strings.TrimSuffix(state, terminationKey(last)) + " after " + terminationKey(last)
-			}
-			if state != "" {
+			if state := containerSymptom(&s, pod); state != "" {
 				parts = append(parts, s.Name, state)
 			}
 		}
 	}
 	return strings.Join(parts, "\x00")
+}
+
+// containerSymptom describes a container's state and last termination, for grouping pods. It returns "" for a ready container that has
+// never terminated. A container in back-off alternates between terminated and waiting, and gets the same result in both states.
+func containerSymptom(s *corev1.ContainerStatus, pod *corev1.Pod) string {
+	state := ""
+	switch {
+	case s.State.Waiting != nil:
+		if s.State.Waiting.Reason != "CrashLoopBackOff" {
+			state = s.State.Waiting.Reason + " " + normalizedMessage(s.State.Waiting.Message, pod)
+		}
+	case s.State.Terminated != nil:
+		state = terminationKey(s.State.Terminated)
+	case !s.Ready:
+		state = "unready"
+	}
+	if last := s.LastTerminationState.Terminated; last != nil {
+		return strings.TrimSuffix(state, terminationKey(last)) + " after " + terminationKey(last)
+	}
+	return state
 }
 
 // isProgressCondition reports whether a condition is PodScheduled or Ready, which are True in a healthy pod.

@@ -35,7 +35,8 @@ func (o *Owners) Add(subject Subject) {
 		o.known = map[Subject]bool{}
 	}
 	o.known[subject] = true
-	if subject.Kind != Deployment.Kind && subject.Kind != CronJob.Kind && subject.Kind != rolloutKind && subject.Kind != scaledJobKind {
+	createsPodsDirectly := subject.Kind != Deployment.Kind && subject.Kind != CronJob.Kind && subject.Kind != rolloutKind && subject.Kind != scaledJobKind
+	if createsPodsDirectly {
 		prefix := subject.Name + "-"
 		o.byPrefix[[2]string{subject.Namespace, prefix[:min(len(prefix), maxGeneratedPrefix)]}] = subject
 	}
@@ -78,7 +79,7 @@ func (o *Owners) AddPod(pod *metav1.ObjectMeta) {
 func (o *Owners) Controller(namespace, pod string) (Subject, bool) {
 	const suffix = generatedSuffix
 	parent, last := cutLastDash(pod)
-	if isNumber(last) {
+	if isNumber(last) { // NAME-ORDINAL, as in a StatefulSet
 		if subject, ok := o.byPrefix[[2]string{namespace, parent + "-"}]; ok && subject.Kind != ReplicaSet.Kind && subject.Kind != DaemonSet.Kind {
 			return subject, true
 		}
@@ -86,16 +87,19 @@ func (o *Owners) Controller(namespace, pod string) (Subject, bool) {
 	if len(pod) <= suffix || !isGenerated(pod[len(pod)-suffix:]) {
 		return Subject{}, false
 	}
+	// A generateName, which may be truncated, followed by a random suffix.
 	if subject, ok := o.byPrefix[[2]string{namespace, pod[:len(pod)-suffix]}]; ok && subject.Kind != StatefulSet.Kind {
 		return subject, true
 	}
 	if len(last) != suffix {
 		return Subject{}, false
 	}
+	// JOB-INDEX-SUFFIX, as in an Indexed Job.
 	if job, index := cutLastDash(parent); isNumber(index) && o.known[Subject{Job.Kind, namespace, job}] {
 		return Subject{Job.Kind, namespace, job}, true
 	}
-	for _, kind := range []string{ReplicaSet.Kind, Job.Kind} { // a controller that was not read, or was deleted too
+	// The controller was not read, or was deleted too, but its name matches a known workload.
+	for _, kind := range []string{ReplicaSet.Kind, Job.Kind} {
 		if controller := (Subject{kind, namespace, parent}); o.Workload(controller) != controller {
 			return controller, true
 		}
@@ -103,7 +107,8 @@ func (o *Owners) Controller(namespace, pod string) (Subject, bool) {
 	return Subject{}, false
 }
 
-// Workload returns the Deployment, Rollout, CronJob or ScaledJob that owns a controller, or else the controller itself.
+// Workload returns the Deployment, Rollout, CronJob or ScaledJob that owns a controller, or else the controller itself. If no owner was
+// recorded, it removes the generated suffix from the controller's name, and looks for a known workload with the remaining name.
 func (o *Owners) Workload(controller Subject) Subject {
 	if subject, ok := o.parents[controller]; ok {
 		return subject

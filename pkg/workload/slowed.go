@@ -22,7 +22,8 @@ const minSlowedShare = 0.25
 // With returns the pod's health changed to the state of s, such as Throttled, if the pod was slowed for at least 25% of the time. A problem
 // in the pod's status takes precedence.
 func (p PodHealth) With(s Slowness) PodHealth {
-	if s.Share >= minSlowedShare && p.grave > slowed && p.grave != succeeded {
+	hasNoWorseProblem := p.grave > slowed // a lower rank is more severe
+	if s.Share >= minSlowedShare && hasNoWorseProblem && p.grave != succeeded {
 		p.grave = slowed
 		p.State = s.State
 		p.share = s.Share

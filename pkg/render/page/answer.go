@@ -43,7 +43,8 @@ func (w *writer) writeAnswer(s section, v render.View) {
 	}
 }
 
-// sameFindingsRow names the other pods that have the findings of a report.
+// sameFindingsRow returns a row that names the other pods with the findings of a report. The row is empty if there are none, or if the lead
+// is about the whole workload.
 func sameFindingsRow(s section) screen.Row {
 	ofWorkload := len(s.Findings) > 0 && s.Findings[s.LeadIndex()].OfWorkload
 	if len(s.alsoAffected) == 0 || ofWorkload || s.Answer == nil {
@@ -99,7 +100,8 @@ func detailsOfFix(fix report.Fix) (rows []screen.Row) {
 			rows = append(rows, screen.Note.Row(caution.Text))
 		}
 	}
-	if fix.Check != nil && (fix.Check.Reason != report.NotSimulated || fix.Check.ByServer()) {
+	hasCheckResult := fix.Check != nil && (fix.Check.Reason != report.NotSimulated || fix.Check.ByServer())
+	if hasCheckResult {
 		rows = append(rows, screen.Evidence.Row(render.CheckText(*fix.Check)))
 	}
 	for _, other := range fix.Instead {
@@ -115,7 +117,7 @@ func detailsOfFix(fix report.Fix) (rows []screen.Row) {
 func (w *writer) writeFix(remedy report.Remedy) {
 	fix := remedy.AsFix()
 	safer := screen.Note.Row(fix.Safer)
-	fix.Safer = ""
+	fix.Safer = "" // the safer advice is shown as a note, so that it does not replace the fix
 	w.writeRows("fix", slices.Concat([]screen.Row{safer}, compose.WholeFix(fix, remedy.Action), detailsOfFix(fix))...)
 	w.writeUndo(fix.Undo)
 }

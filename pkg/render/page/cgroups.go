@@ -12,17 +12,16 @@ func (w *writer) writeCgroupTree(levels []report.ResourceLevel) {
 	depth := 0
 	for i := len(levels) - 1; i >= 0; i-- {
 		l := levels[i]
-		switch {
-		case i == len(levels)-1 || levels[i+1].Level != l.Level:
+		if isSibling := i+1 < len(levels) && levels[i+1].Level == l.Level; isSibling {
+			w.Shut() // the <li> of the previous cgroup
+		} else {
 			w.Open(markup.UL, markup.Class.Is("cgroup-tree"))
 			depth++
-		default:
-			w.Shut() // a sibling of the previous level
 		}
 		w.Open(markup.LI)
 		w.writeCgroup(l)
 	}
-	for range depth {
+	for range depth { // each level has an open <li> and <ul>
 		w.Shut()
 		w.Shut()
 	}

@@ -54,18 +54,19 @@ func (w *writer) writeHistory(c report.Course, name string) {
 	w.Put(markup.Strong, name)
 	w.Put(markup.Span, " from "+utc(c.From)+" to "+utc(c.To)+" UTC", markup.Class.Is("remark"))
 	w.Shut()
+	w.writeHistoryStrip(c, r)
+	w.writeTimeAxis(r, 0)
+	w.writeHistoryTimes(c)
+	w.Shut()
+}
+
+// writeHistoryStrip draws a band for each period of a history, and a line for each kill, exit or removal.
+func (w *writer) writeHistoryStrip(c report.Course, r timeRange) {
 	w.Open(markup.SVG, markup.Class.Is("strip"), markup.Role.Is("img"), markup.Label.Is("timeline; the times are listed below"))
 	w.Put(markup.Rect, "", markup.Class.Is("whole"), markup.Width.Part(1), markup.Height.Part(1))
-	seen := map[report.SpanKind]bool{}
 	var moments []moment
 	for _, s := range c.Spans {
-		class := "unknown"
-		for _, word := range spanWords {
-			if word.kind == s.What {
-				class = word.class
-			}
-		}
-		seen[s.What] = true
+		class := spanClass(s.What)
 		from := r.position(s.From.Time)
 		to := r.position(s.To.Time)
 		if s.What == report.SpanKilled || s.What == report.SpanEnded || s.What == report.SpanRemoved {
@@ -78,7 +79,24 @@ func (w *writer) writeHistory(c report.Course, name string) {
 		w.Put(markup.Line, "", markup.Class.Is(m.class), markup.X1.Part(m.at), markup.X2.Part(m.at), markup.Y1.Part(0), markup.Y2.Part(1))
 	}
 	w.Shut()
-	w.writeTimeAxis(r, 0)
+}
+
+// spanClass returns the CSS class for a kind of span.
+func spanClass(kind report.SpanKind) string {
+	for _, word := range spanWords {
+		if word.kind == kind {
+			return word.class
+		}
+	}
+	return "unknown"
+}
+
+// writeHistoryTimes writes a collapsed table with the times of a history's spans. Its summary lists the kinds of span that occur.
+func (w *writer) writeHistoryTimes(c report.Course) {
+	seen := map[report.SpanKind]bool{}
+	for _, s := range c.Spans {
+		seen[s.What] = true
+	}
 	w.openDetails("All times", legend(seen))
 	t := render.Table{Title: "Times in UTC", Heads: []string{"FROM", "TO", "EVENT"}, Keys: 1}
 	for _, s := range c.Spans {
@@ -89,7 +107,6 @@ func (w *writer) writeHistory(c report.Course, name string) {
 		t.Rows = append(t.Rows, []string{utc(s.From), to, spanText(s.What)})
 	}
 	w.writeTables([]render.Table{t}, "")
-	w.Shut()
 	w.Shut()
 }
 

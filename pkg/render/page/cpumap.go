@@ -37,7 +37,7 @@ func (w *writer) writeCPUMap(placement report.Placement, v render.View, ownPod s
 		w.Put(markup.Span, " CPUs "+g.CPUs, markup.Class.Is("remark"))
 		w.Shut()
 		w.writeCores(g, v, ownPod)
-		if i == len(groups)-1 || groups[i+1].NUMANode != g.NUMANode {
+		if isLastOfNUMANode := i == len(groups)-1 || groups[i+1].NUMANode != g.NUMANode; isLastOfNUMANode {
 			for _, line := range v.OnNUMANode(g.NUMANode) {
 				w.Put(markup.P, line, markup.Class.Is("remark"))
 			}
@@ -99,10 +99,7 @@ func (w *writer) writeOwners(groups []report.PlacementGroup, v render.View) {
 	for _, g := range groups {
 		for _, core := range g.Cores {
 			for _, cpu := range core {
-				name := cpu.Owner
-				if cpu.Use != report.CPUExclusive {
-					name = map[string]string{"reserved": "reserved for the system", "free": "shared pool", "unknown": "unknown owner"}[useClass(cpu.Use)]
-				}
+				name := cpuOwnerName(cpu)
 				at := slices.IndexFunc(all, func(o owner) bool { return o.name == name })
 				if at < 0 {
 					at = len(all)
@@ -120,6 +117,14 @@ func (w *writer) writeOwners(groups []report.PlacementGroup, v render.View) {
 		w.Shut()
 	}
 	w.Shut()
+}
+
+// cpuOwnerName returns the owner of an exclusive CPU, or describes the use of any other CPU.
+func cpuOwnerName(cpu report.PlacementCPU) string {
+	if cpu.Use == report.CPUExclusive {
+		return cpu.Owner
+	}
+	return map[string]string{"reserved": "reserved for the system", "free": "shared pool", "unknown": "unknown owner"}[useClass(cpu.Use)]
 }
 
 // formatCPUList formats numbers as the kernel lists CPUs, such as "0-3,8". It sorts them in place.

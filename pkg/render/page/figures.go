@@ -37,7 +37,8 @@ func (w *writer) writeBar(share float64, class string) {
 
 // percent formats a fraction as a percentage. It rounds down, so that only the whole is 100%.
 func percent(share float64) string {
-	n := math.Floor(share*100 + 1e-9)
+	const tolerance = 1e-9 // in floating point, 0.29*100 is slightly less than 29
+	n := math.Floor(share*100 + tolerance)
 	if n == 0 && share > 0 {
 		return "less than 1%"
 	}

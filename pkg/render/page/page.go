@@ -79,12 +79,14 @@ func sectionsOf(reports []report.Report, selection *report.Selection) []section 
 		}
 		return out
 	}
+	// The reports are ordered by verdict, with one for each pod. The section of a verdict shows its first pod and names the others.
 	next := 0
 	for _, v := range selection.Verdicts {
 		if next >= len(reports) {
 			break
 		}
-		out = append(out, section{reports[next], v.Pods[min(1, len(v.Pods)):]})
+		otherPods := v.Pods[min(1, len(v.Pods)):]
+		out = append(out, section{Report: reports[next], alsoAffected: otherPods})
 		next += max(len(v.Pods), 1)
 	}
 	return out

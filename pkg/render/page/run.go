@@ -41,10 +41,15 @@ func (w *writer) writeLastRun(r *report.Run) {
 
 // writePlot draws a bar for each sample of a run, reaching back to the previous sample. height returns a bar's height, from 0 to 1.
 func (w *writer) writePlot(r *report.Run, class, label string, height func(report.RunPoint) float64) {
-	totalSeconds := max(r.Seconds, r.Points[len(r.Points)-1].Seconds, 0.001)
+	const (
+		minSeconds    = 0.001 // avoids a division by zero
+		firstBarWidth = 0.005 // the first sample has no previous one
+		failureLineAt = 0.998 // just inside the right edge
+	)
+	totalSeconds := max(r.Seconds, r.Points[len(r.Points)-1].Seconds, minSeconds)
 	w.Open(markup.SVG, markup.Class.Is(class), markup.Role.Is("img"), markup.Label.Is(label))
 	w.Put(markup.Rect, "", markup.Class.Is("whole"), markup.Width.Part(1), markup.Height.Part(1))
-	from := max(r.Points[0].Seconds/totalSeconds-0.005, 0)
+	from := max(r.Points[0].Seconds/totalSeconds-firstBarWidth, 0)
 	for _, p := range r.Points {
 		to := p.Seconds / totalSeconds
 		share := min(max(height(p), 0), 1)
@@ -54,7 +59,7 @@ func (w *writer) writePlot(r *report.Run, class, label string, height func(repor
 		from = to
 	}
 	if r.Failed {
-		w.Put(markup.Line, "", markup.Class.Is("killed"), markup.X1.Part(0.998), markup.X2.Part(0.998), markup.Y1.Part(0), markup.Y2.Part(1))
+		w.Put(markup.Line, "", markup.Class.Is("killed"), markup.X1.Part(failureLineAt), markup.X2.Part(failureLineAt), markup.Y1.Part(0), markup.Y2.Part(1))
 	}
 	w.Shut()
 }

@@ -42,9 +42,10 @@ func (w *writer) writeRows(class string, rows ...screen.Row) {
 	cells := maxMarksLength(rows)
 	w.Open(markup.DL, markup.Class.Is(strings.TrimSpace("rows "+class)))
 	for i, row := range rows {
-		if i == 0 || row.Label != screen.NoLabel || row.Command+row.YAML != "" {
+		continuesPrevious := i > 0 && row.Label == screen.NoLabel && row.Command+row.YAML == ""
+		if !continuesPrevious {
 			if i > 0 {
-				w.Shut()
+				w.Shut() // the <div> of the previous label
 			}
 			w.Open(markup.Div, rowClass(row.Label))
 			w.writeLabel(row)

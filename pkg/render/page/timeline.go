@@ -78,7 +78,7 @@ func (w *writer) writeStrip(s strip, zone *report.Zone) {
 	}
 	runs := dayRuns(s.segments, zone)
 	for i, run := range runs {
-		if i == 0 || run.offset != runs[i-1].offset {
+		if i == 0 || run.offset != runs[i-1].offset { // the axes are repeated when the zone's UTC offset changes
 			hours := timeRange{run.first, run.first.Add(day)}
 			w.writeZoneAxis("UTC", hours, 0)
 			if zone != nil {
