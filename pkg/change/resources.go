@@ -9,7 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 )
 
-// Resources is a change of requests, limits, environment variables, probes or an emptyDirPatch in a pod's spec. Other fields are unchanged.
+// Resources is a change of requests, limits, environment variables, probes or an emptyDir in a pod's spec. Other fields are unchanged.
 type Resources struct {
 	// Own has the requests and limits to set on Container. Init is true if that is one of spec.initContainers.
 	Container string
@@ -17,7 +17,7 @@ type Resources struct {
 	Own       corev1.ResourceRequirements
 	// Pod is spec.resources.
 	Pod corev1.ResourceRequirements
-	// Volume is an emptyDirPatch that gets SizeLimit.
+	// Volume is an emptyDir that gets SizeLimit.
 	Volume    string
 	SizeLimit resource.Quantity
 	// OnDisk makes Volume disk-backed. MountPath adds it as a memory-backed volume, mounted there in Container.

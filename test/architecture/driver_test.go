@@ -4,6 +4,7 @@ import (
 	"go/ast"
 	"go/types"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -41,7 +42,8 @@ func TestOneFunctionBuildsAnAnswer(t *testing.T) {
 				}
 			}
 			// The rows of a scan show findings that do not lead.
-			if name, ok := n.(*ast.Ident); ok && uses(p, name, "NewAnswer") && function != "check.Answer" && function != "scan.causes" {
+			allowed := []string{"check.Answer", "scan.answerForRow", "scan.unreadyPodRows"}
+			if name, ok := n.(*ast.Ident); ok && uses(p, name, "NewAnswer") && !slices.Contains(allowed, function) {
 				report(n, "calls NewAnswer; ask a check.Question")
 			}
 		})

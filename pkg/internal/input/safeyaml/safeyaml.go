@@ -45,15 +45,15 @@ func ObjectToJSON(document []byte) ([]byte, error) {
 	if err != nil {
 		return nil, WithoutValues(err)
 	}
-	if joinsObjects(document) {
+	if hasConcatenatedObjects(document) {
 		return nil, errJoined
 	}
 	return data, nil
 }
 
-// joinsObjects reports whether a YAML document seems to be several manifests that were concatenated without "---". The sign is a repeated
-// top-level key in a document that does not have exactly one kind.
-func joinsObjects(document []byte) bool {
+// hasConcatenatedObjects reports whether a YAML document seems to be several manifests that were concatenated without "---". The sign is a
+// repeated top-level key in a document that does not have exactly one kind.
+func hasConcatenatedObjects(document []byte) bool {
 	var fields yamlv2.MapSlice
 	if yamlv2.Unmarshal(document, &fields) != nil {
 		return false
