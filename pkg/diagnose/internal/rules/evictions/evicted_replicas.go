@@ -45,7 +45,7 @@ var SizeAfterEvictions = check.Combiner[*facts.Pod]{Combine: func(pod *facts.Pod
 func withStorageLimitFix(pod *facts.Pod, advice []check.Remedy) []check.Remedy {
 	log := removals.Read(pod.Snap, pod.At)
 	for _, r := range slices.Backward(log.PodRemovalsOfWorkload(log.WorkloadOf(pod.Object))) {
-		if r.Cause != trace.StorageLimit {
+		if r.Cause != trace.StorageLimit || r.PodTrace == nil {
 			continue
 		}
 		message := eviction.ParseMessage(r.PodTrace.Event.Message)

@@ -167,6 +167,7 @@ func markOngoing(n *facts.Node, f *check.Finding, newest nodepressure.Eviction, 
 		f.State = "low on memory"
 		f.Headline = "the kubelet rejects new BestEffort pods under MemoryPressure"
 	} else if nodepressure.ConditionOf(signals[0]) == corev1.NodePIDPressure {
+		f.State = "evicts pods"
 		f.Headline = "the kubelet evicts pods and rejects new ones until PIDs are freed"
 		f.Explains = append(f.Explains, report.EvictionNext)
 	} else if newest.Resource == "inodes" {
