@@ -44,7 +44,8 @@ func TestTrialAgreesWithSearch(t *testing.T) {
 		if err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
-		if got, want := trial.Effect(), steps[0].Effect; !reflect.DeepEqual(got, want) {
+		want := steps[0].Effect
+		if got := trial.Effect(); !reflect.DeepEqual(got, want) {
 			t.Errorf("seed %d: the trial has the effect %+v, want that of the search, %+v", seed, got, want)
 		}
 		compared++

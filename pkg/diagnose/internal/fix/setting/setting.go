@@ -253,7 +253,7 @@ func (e Edit) AdviceUnless(verified bool) Edit {
 	return e
 }
 
-// WithFallback adds the variables of another edit, as a fallback if the arguments cannot be patched.
+// WithFallback returns e with the variables, note and warnings of other, which apply if the arguments cannot be patched.
 func (e Edit) WithFallback(other Edit) Edit {
 	e.env = other.env
 	e.note = other.note
