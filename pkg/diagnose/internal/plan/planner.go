@@ -119,10 +119,15 @@ const (
 )
 
 // passLimit returns how many searches, and how many trials, one command may run.
-func (p *Planner) passLimit() int {
-	objects := 1 + len(p.cluster.Pods) + len(p.cluster.Nodes) + len(p.cluster.Karpenter.Pools)
-	return max(minPasses, maxPassedObjects/objects)
+func (p *Planner) passLimit() int { return max(minPasses, p.affordablePasses()) }
+
+// affordablePasses returns how many passes over the cluster stay within maxPassedObjects.
+func (p *Planner) affordablePasses() int {
+	return maxPassedObjects / (1 + len(p.cluster.Pods) + len(p.cluster.Nodes) + len(p.cluster.Karpenter.Pools))
 }
+
+// AllowsOptionalTrials reports whether the cluster is small enough to try fixes that the user did not ask about.
+func (p *Planner) AllowsOptionalTrials() bool { return p.affordablePasses() > 0 }
 
 // solve searches for the steps that shrink the pools or free the node in q, and caches the result. Each search may use half of the
 // remaining simulation budget, so that some is left for later searches.

@@ -44,6 +44,8 @@ func (c *Cluster) checkFix(about report.Subject, f *check.Finding, isDisplayed b
 	if !scaledown.HasSimulatedFixes(*f) {
 		return
 	}
+	// A pool's report also lists findings about its nodes, whose fixes do not decide its answer.
+	optional := f.Subject.Kind == "Node" && about.Kind != "Node" && goal == forSubject
 	if f.Subject.Kind == "Node" {
 		about = f.Subject
 	}
@@ -52,10 +54,13 @@ func (c *Cluster) checkFix(about report.Subject, f *check.Finding, isDisplayed b
 	for i := range f.Remedies {
 		remedy := &f.Remedies[i]
 		if scaledown.CanSimulate(*f, *remedy) && remedy.Check == nil {
-			if shouldTry {
-				remedy.Check = c.tryFix(about, *f, remedy.Steps.Edits(), goal)
-			} else {
+			switch {
+			case !shouldTry:
 				remedy.Check = &report.Check{Outcome: report.NotChecked, Reason: "NotShown", Detail: "Only the first fix of the answer and of each warning is checked."}
+			case optional && !c.planner().AllowsOptionalTrials():
+				remedy.Check = skippedForEffort(about)
+			default:
+				remedy.Check = c.tryFix(about, *f, remedy.Steps.Edits(), goal)
 			}
 		}
 		if shouldTry && len(remedy.Steps) > 0 && !check.Failed(*remedy) {
@@ -64,13 +69,19 @@ func (c *Cluster) checkFix(about report.Subject, f *check.Finding, isDisplayed b
 	}
 }
 
+// skippedForEffort returns the check of a fix that the planner's limits leave out, with the command that checks it.
+func skippedForEffort(about report.Subject) *report.Check {
+	command := change.Plugin("explain", strings.ToLower(about.Kind), about.Name)
+	return &report.Check{Outcome: report.NotChecked, Reason: scaledown.ReasonTooManyFixes,
+		Detail: "One command checks only a limited number of fixes. To check this one, run: " + command.String()}
+}
+
 // tryFix has the planner try the edits, and runs the rules on the result. The check says whether the edits resolve f and free nodes.
 func (c *Cluster) tryFix(about report.Subject, f check.Finding, edits []change.Edit, goal fixGoal) *report.Check {
 	trial, err := c.planner().Try(edits)
 	switch {
 	case errors.Is(err, plan.ErrTooManyTrials):
-		return &report.Check{Outcome: report.NotChecked, Reason: scaledown.ReasonTooManyFixes,
-			Detail: "One command checks only its first fixes. To check this one, run: " + change.Plugin("explain", strings.ToLower(about.Kind), about.Name).String()}
+		return skippedForEffort(about)
 	case err != nil:
 		return &report.Check{Outcome: report.NotChecked, Reason: "EditDoesNotApply", Detail: "The change does not apply to the collected objects: " + check.Clip(err.Error()) + "."}
 	}
