@@ -312,6 +312,9 @@ func validateBundlePath(path string) error {
 
 // writeBundle leaves either the whole file or none.
 func writeBundle(s *snapshot.Snapshot, path string) error {
+	// Without a handler, a signal would end the process and leave the temporary file.
+	signalled, stop := untilSignal(context.Background())
+	defer stop()
 	f, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*") // for its owner alone to read
 	if err != nil {
 		return err
@@ -319,6 +322,9 @@ func writeBundle(s *snapshot.Snapshot, path string) error {
 	err = s.WriteArchive(f)
 	if closeErr := f.Close(); err == nil {
 		err = closeErr
+	}
+	if err == nil && signalled.Err() != nil {
+		err = errInterrupted
 	}
 	if err == nil {
 		err = os.Rename(f.Name(), path)

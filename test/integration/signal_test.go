@@ -42,12 +42,12 @@ func TestInterrupted(t *testing.T) {
 		if readErr != nil {
 			t.Fatal(readErr)
 		}
+		// A signal can also arrive between the rename of the whole bundle and the exit.
+		whole := len(left) == 1 && left[0].Name() == filepath.Base(bundle)
 		switch {
-		case err != nil && len(left) > 0:
-			t.Errorf("%d: %v, and left %v", i, err, left)
-		case err == nil && len(left) != 1:
-			t.Errorf("%d: left %v", i, left)
-		case err == nil:
+		case !whole && (err == nil || len(left) > 0):
+			t.Errorf("%d: got %v and the files %v, want the bundle alone, or an error and no file", i, err, left)
+		case whole:
 			if _, err := snapshot.Open(bundle); err != nil {
 				t.Errorf("%d: %v", i, err)
 			}
