@@ -26,6 +26,7 @@ PROGRAMS_FLAGS ?=
 # Where `make programs-test` keeps the programs that it starts.
 PROGRAMS_DIR ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/kubectl-noderes/programs
 SWEEPS := ^Test(AnswersFitOneScreen|Growth.*|KubeletsReadingStandsIn|LessEvidenceNeverFlipsTheVerdict|LiveRunsFindWhatBundlesTell|RecordedCasesValidate|ScanOfKills|Sweep.*|WhatIfOnEveryNode)$$
+RACE_PACKAGES := ./pkg/collect/... ./pkg/cli/internal/dump ./pkg/snapshot
 STATICCHECK ?= honnef.co/go/tools/cmd/staticcheck@v0.8.1
 GOLANGCI_LINT ?= github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 # golangci-lint looks at what has changed since.
@@ -72,8 +73,8 @@ install-krew: build
 	@hack/install-krew $(BIN) '$(VERSION)'
 
 # Tests, compilers and linters make much garbage, which is collected late while memory is plenty.
-test sweeps race lint check-api integration-build: export GOGC ?= 400
-test race: export GOMEMLIMIT ?= 2GiB
+test sweeps race race-build lint check-api integration-build: export GOGC ?= 400
+test race race-build: export GOMEMLIMIT ?= 2GiB
 sweeps check-api integration-build: export GOMEMLIMIT ?= 3GiB
 lint: export GOMEMLIMIT ?= 6GiB
 
@@ -89,6 +90,8 @@ fmt:
 
 vet:
 	$(GO) vet ./...
+	cd test/integration && $(GO) vet ./...
+	cd test/krew && $(GO) vet ./...
 
 plaingo:
 	$(GO) run ./hack/plaingo
@@ -117,7 +120,7 @@ help:
 	@printf '\ndocs/development/testing.md describes the slower targets, their variables and what they need.\n'
 
 ##@ Slower checks
-.PHONY: sweeps race fuzz check-api update-api check-workflows readme-test krew-install-test page-test page-test-build scheduled
+.PHONY: sweeps race race-build fuzz check-api update-api check-workflows readme-test krew-install-test page-test page-test-build scheduled
 
 ## sweeps: check properties on every recorded case
 sweeps:
@@ -125,11 +128,14 @@ sweeps:
 
 ## race: run the race detector; needs a C compiler
 # TestReadIsEnough compares reports, which takes minutes with the detector.
-race: export CGO_ENABLED := 1
+race race-build: export CGO_ENABLED := 1
 race: LIVE = $(shell grep -lE '(http|tls)test\.|liveCluster' pkg/cli/*_test.go | xargs grep -hoE '^func Test[A-Za-z0-9_]+' | cut -c6- | paste -sd'|' -)
 race:
-	$(GO) test -race -timeout 15m -skip '^TestReadIsEnough$$' ./pkg/collect/... ./pkg/cli/internal/dump ./pkg/snapshot
+	$(GO) test -race -timeout 15m -skip '^TestReadIsEnough$$' $(RACE_PACKAGES)
 	$(GO) test -race -timeout 15m -run '^($(LIVE))$$' -skip '$(SWEEPS)' ./pkg/cli
+
+race-build:
+	$(GO) test -race -run '^$$' $(RACE_PACKAGES) ./pkg/cli
 
 ## fuzz: run each fuzz target for FUZZTIME
 fuzz:

@@ -2,9 +2,7 @@
 # Nothing is ever skipped: a section that fails, exceeds its limit or has no time left fails the run.
 
 failed=()
-background_titles=()
-background_pids=()
-background_logs=()
+niceness=0
 
 # A test that lacks a prerequisite fails instead of being skipped.
 export CI=true
@@ -27,7 +25,7 @@ section() {
 	shift 2
 	limit=$((left < limit ? left : limit))
 	printf '\n=== %s: %s (at most %d s)\n' "$title" "$*" "$limit"
-	within "$limit" "$@" || status=$?
+	within "$limit" nice -n "$niceness" "$@" || status=$?
 	case $status in
 	0) printf '=== %s: ok, %d s\n' "$title" $((SECONDS - start)) ;;
 	124) printf '=== %s: FAILED, out of time after %d s\n' "$title" $((SECONDS - start)) ;;
@@ -36,29 +34,29 @@ section() {
 	((status == 0)) || failed+=("$title")
 }
 
-# background TITLE COMMAND...: run a section beside those that follow. It has the lowest priority, so it uses only the CPU time that they
-# leave idle, and only the total limits it.
+# background FUNCTION: run the sections of that function beside those that follow, at a lower priority.
 background() {
-	local log
-	log=$(mktemp)
+	background_dir=$(mktemp -d)
 	(
 		failed=()
-		section "$1" "$total_minutes" nice -n 19 "${@:2}"
-		((${#failed[@]} == 0))
-	) >"$log" 2>&1 &
-	background_pids+=($!)
-	background_titles+=("$1")
-	background_logs+=("$log")
+		niceness=10
+		"$1"
+		echo "${failed[*]}" >"$background_dir/failed"
+	) >"$background_dir/log" 2>&1 &
 }
 
-# finish: wait for the background sections and print their output. Then print the result and exit with it.
+# join_background: wait for the background sections, print their output and count their failures.
+join_background() {
+	local titles
+	wait
+	cat "$background_dir/log"
+	read -ra titles <"$background_dir/failed"
+	failed+=("${titles[@]}")
+	rm -r "$background_dir"
+}
+
+# finish: print the result and exit with it.
 finish() {
-	local i
-	for i in "${!background_pids[@]}"; do
-		wait "${background_pids[i]}" || failed+=("${background_titles[i]}")
-		cat "${background_logs[i]}"
-		rm "${background_logs[i]}"
-	done
 	if ((${#failed[@]})); then
 		printf '\nFAILED: %s\n' "${failed[*]}"
 		exit 1

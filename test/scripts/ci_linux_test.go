@@ -10,7 +10,7 @@ import (
 
 // ciTargets are the make targets that each script must run.
 var ciTargets = map[string][]string{
-	".ci/run":       strings.Fields("test sweeps race lint check-api check-workflows readme-test krew-install-test integration"),
+	".ci/run":       strings.Fields("test check-workflows integration-build sweeps lint check-api race-build integration readme-test krew-install-test race"),
 	".ci/scheduled": strings.Fields("krew bench-startup conformance conformance-karpenter page-test bench-scale integration-history integration-victoria integration-flux"),
 }
 
@@ -40,7 +40,7 @@ func TestCIRunsEverySection(t *testing.T) {
 	makefile := read(t, filepath.Join(root, "Makefile"))
 	for script, want := range ciTargets {
 		out, status, ran := runCI(t, script)
-		// The background sections start in no fixed order.
+		// The background sections run beside the others, so the order varies.
 		ranAll := slices.Equal(slices.Sorted(slices.Values(ran)), slices.Sorted(slices.Values(want)))
 		if status != 0 || !strings.HasSuffix(out, "\nok\n") || !ranAll {
 			t.Errorf("%s ran %q and exited with %d; want %q and 0:\n%s", script, ran, status, want, out)
