@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
+	"strings"
 )
 
 // kubernetesVersion is the version of binaries/kubernetes/go.mod: without it the API server would call itself v0.0.0.
@@ -61,7 +62,7 @@ var sources = []source{
 		programs: []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler"},
 		ldflags:  kubernetesFlags,
 	},
-	{module: "kwok", packages: []string{"sigs.k8s.io/kwok/cmd/kwok"}, programs: []string{"kwok"}, ldflags: "-s -w"},
+	{module: "kubernetes", packages: []string{"sigs.k8s.io/kwok/cmd/kwok"}, programs: []string{"kwok"}, ldflags: "-s -w"},
 	{
 		module: "karpenter", part: Karpenter, packages: []string{"."}, programs: []string{"karpenter"},
 		ldflags: "-s -w -X sigs.k8s.io/karpenter/pkg/operator.Version=" + karpenterVersion,
@@ -140,7 +141,7 @@ func Build(ctx context.Context, binaries string, log func(string), more ...strin
 		if _, err := os.Stat(dir); err == nil {
 			continue
 		}
-		log("building " + s.module)
+		log("building " + strings.Join(s.programs, ", "))
 		if err := s.build(ctx, binaries, dir); err != nil {
 			return fmt.Errorf("%s: %w", s.module, err)
 		}
