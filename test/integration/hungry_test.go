@@ -94,6 +94,8 @@ func (h *hungry) syncPods(ctx context.Context) {
 		_, flapping := h.flapping.Load(pod.Namespace)
 		killed := starved && memoryLimit(pod).Cmp(needed) < 0
 		switch {
+		case isStopping(pod):
+			continue
 		case pod.DeletionTimestamp != nil:
 			_ = pods.Delete(ctx, pod.Name, metav1.DeleteOptions{GracePeriodSeconds: ptr.To[int64](0), Preconditions: metav1.NewUIDPreconditions(string(pod.UID))})
 		case pod.Annotations[slowStart] != "" && time.Since(pod.CreationTimestamp.Time) < 2*time.Second:
@@ -110,6 +112,18 @@ func (h *hungry) syncPods(ctx context.Context) {
 			_, _ = pods.UpdateStatus(ctx, pod, metav1.UpdateOptions{})
 		}
 	}
+}
+
+// isStopping gives a deleted pod of a StatefulSet one to two seconds to stop. If the pod is recreated before `kubectl delete` has started
+// its watch, kubectl 1.32 waits for the deletion of the new pod.
+func isStopping(pod *corev1.Pod) bool {
+	owner := metav1.GetControllerOf(pod)
+	if pod.DeletionTimestamp == nil || owner == nil || owner.Kind != "StatefulSet" {
+		return false
+	}
+	grace := time.Duration(ptr.Deref(pod.DeletionGracePeriodSeconds, 0)) * time.Second
+	deletedAt := pod.DeletionTimestamp.Add(-grace)
+	return time.Since(deletedAt) < 2*time.Second
 }
 
 func setStatus(pod *corev1.Pod, killed bool) {
