@@ -5,6 +5,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -51,8 +52,8 @@ func (s *scanner) isStarting(pod *corev1.Pod) bool {
 func allowedStartupTime(pod *corev1.Pod) time.Duration {
 	allowed := passing.PodStart
 	for _, container := range pod.Spec.Containers {
-		if p := container.StartupProbe; p != nil {
-			allowed = max(allowed, time.Duration(p.InitialDelaySeconds+max(p.PeriodSeconds, 1)*max(p.FailureThreshold, 1))*time.Second)
+		if container.StartupProbe != nil {
+			allowed = max(allowed, facts.StartupProbeBudget(&container))
 		}
 	}
 	return allowed

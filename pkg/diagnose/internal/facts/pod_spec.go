@@ -3,7 +3,6 @@ package facts
 import (
 	"cmp"
 	"maps"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -74,23 +73,6 @@ func PodLevelResources(spec *corev1.PodSpec) corev1.ResourceRequirements {
 		return corev1.ResourceRequirements{}
 	}
 	return *spec.Resources
-}
-
-// StartupProbeBudget returns how long a new container may fail its startup probe, or else its liveness probe, before the kubelet restarts
-// it. It returns 0 if the container has neither probe.
-func StartupProbeBudget(container *corev1.Container) time.Duration {
-	probe := cmp.Or(container.StartupProbe, container.LivenessProbe)
-	if probe == nil {
-		return 0
-	}
-	const yearInSeconds = 365 * 24 * 3600
-	const (
-		defaultFailureThreshold = 3
-		defaultPeriodSeconds    = 10
-	)
-	failures := int64(cmp.Or(probe.FailureThreshold, defaultFailureThreshold))
-	seconds := int64(probe.InitialDelaySeconds) + failures*int64(cmp.Or(probe.PeriodSeconds, defaultPeriodSeconds))
-	return time.Duration(min(max(seconds, 0), yearInSeconds)) * time.Second
 }
 
 // CoversResources reports whether available contains at least the amount of every resource in want.

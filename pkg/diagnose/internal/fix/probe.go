@@ -1,7 +1,6 @@
 package fix
 
 import (
-	"cmp"
 	"fmt"
 	"time"
 
@@ -26,15 +25,14 @@ func ExtendStartupTime(failure exits.ProbeFailure, pod *facts.Pod, container fac
 	wanted := max(defaultStartupTime, 3*allowed)
 	want := change.Resources{Container: container.Name}
 	var summary string
-	const defaultPeriodSeconds = 10
 	port, portKnown := failure.RefusedPort()
 	switch {
 	case container.StartupProbe != nil:
-		period := time.Duration(max(cmp.Or(container.StartupProbe.PeriodSeconds, defaultPeriodSeconds), 1)) * time.Second
+		period := time.Duration(max(facts.ProbePeriodSeconds(container.StartupProbe), 1)) * time.Second
 		want.StartupProbe = &corev1.Probe{PeriodSeconds: int32(period.Seconds()), FailureThreshold: int32((wanted + period - 1) / period)}
 		summary = fmt.Sprintf("Let the startupProbe wait %s: %d failures × %s.", check.Duration(wanted), want.StartupProbe.FailureThreshold, period)
 	case portKnown:
-		want.StartupProbe = &corev1.Probe{ProbeHandler: corev1.ProbeHandler{TCPSocket: &corev1.TCPSocketAction{Port: port}}, FailureThreshold: int32(wanted.Seconds() / defaultPeriodSeconds)}
+		want.StartupProbe = &corev1.Probe{ProbeHandler: corev1.ProbeHandler{TCPSocket: &corev1.TCPSocketAction{Port: port}}, FailureThreshold: int32(wanted.Seconds() / facts.DefaultProbePeriodSeconds)}
 		summary = fmt.Sprintf("Add a startupProbe. It holds off the liveness probe until port %s is open, for up to %d × 10s.", port.String(), want.StartupProbe.FailureThreshold)
 	default:
 		// A snapshot has no commands, headers or queries of probes, so the handler cannot be copied.
@@ -51,10 +49,9 @@ func ExtendStartupTime(failure exits.ProbeFailure, pod *facts.Pod, container fac
 // at most half of the time.
 func RaiseLivenessTimeout(pod *facts.Pod, container facts.Container) check.Remedy {
 	const (
-		minTimeout              = 30
-		maxValue                = 3600 // caps the probe's values, so that the products below cannot overflow
-		timeoutFactor           = 4
-		defaultFailureThreshold = 3
+		minTimeout    = 30
+		maxValue      = 3600 // caps the probe's values, so that the products below cannot overflow
+		timeoutFactor = 4
 	)
 	probe := container.LivenessProbe
 	timeout := max(timeoutFactor*min(probe.TimeoutSeconds, maxValue), minTimeout)
@@ -62,7 +59,7 @@ func RaiseLivenessTimeout(pod *facts.Pod, container facts.Container) check.Remed
 	summary := fmt.Sprintf("Raise livenessProbe.timeoutSeconds to %d and set periodSeconds to %d, so that the probe finishes and uses less of the CPU limit.", timeout, period)
 	r := Configure(pod, summary, change.Resources{Container: container.Name, LivenessProbe: &corev1.Probe{TimeoutSeconds: timeout, PeriodSeconds: period}})
 	r.Effect = "How long the command needs is unknown, because it timed out. An HTTP probe would cost almost nothing."
-	timeToRestart := time.Duration(min(cmp.Or(probe.FailureThreshold, defaultFailureThreshold), maxValue)) * time.Duration(min(period, 24*maxValue)) * time.Second
+	timeToRestart := time.Duration(min(facts.ProbeFailureThreshold(probe), maxValue)) * time.Duration(min(period, 24*maxValue)) * time.Second
 	r.Warn(report.CautionSideEffect, fmt.Sprintf("A container that hangs is then restarted only after about %s.", check.Duration(timeToRestart)))
 	return r
 }

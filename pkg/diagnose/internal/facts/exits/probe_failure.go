@@ -17,12 +17,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// The API server's defaults for a probe.
-const (
-	defaultFailureThreshold = 3
-	defaultPeriodSeconds    = 10
-)
-
 // Reasons for a failed probe.
 const (
 	LivenessProbeFailed  report.Reason = "LivenessProbeFailed"
@@ -136,8 +130,8 @@ func (p ProbeFailure) stoppedBeforeFirstPass(container facts.Container, end *cor
 	if DuringRun(end, facts.LastSeen(*p.KillingEvent)) {
 		stopped = facts.LastSeen(*p.KillingEvent)
 	}
-	failures := cmp.Or(p.Probe.FailureThreshold, defaultFailureThreshold)
-	seconds := p.Probe.InitialDelaySeconds + failures*cmp.Or(p.Probe.PeriodSeconds, defaultPeriodSeconds)
+	failures := facts.ProbeFailureThreshold(p.Probe)
+	seconds := p.Probe.InitialDelaySeconds + failures*facts.ProbePeriodSeconds(p.Probe)
 	return stopped.Sub(end.StartedAt.Time) < time.Duration(seconds)*time.Second
 }
 
@@ -156,7 +150,7 @@ func (p ProbeFailure) isStale(end *corev1.ContainerStateTerminated) bool {
 	if p.KillingEvent != nil || p.Probe == nil {
 		return false
 	}
-	belowThreshold := p.UnhealthyEvent.Series == nil && max(p.UnhealthyEvent.Count, 1) < cmp.Or(p.Probe.FailureThreshold, defaultFailureThreshold)
+	belowThreshold := p.UnhealthyEvent.Series == nil && max(p.UnhealthyEvent.Count, 1) < facts.ProbeFailureThreshold(p.Probe)
 	return belowThreshold && end.FinishedAt.Sub(facts.LastSeen(*p.UnhealthyEvent)) > 10*time.Minute
 }
 

@@ -1,7 +1,6 @@
 package termination
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"time"
@@ -18,14 +17,8 @@ import (
 
 func init() { podRule(probeFailing, report.ProbeFailing) }
 
-const (
-	// recentFailure is the maximum age of a liveness probe failure that is still reported.
-	recentFailure = 5 * time.Minute
-
-	// The defaults of Kubernetes for the periodSeconds and failureThreshold of a probe.
-	defaultProbePeriodSeconds    = 10
-	defaultProbeFailureThreshold = 3
-)
+// recentFailure is the maximum age of a liveness probe failure that is still reported.
+const recentFailure = 5 * time.Minute
 
 // probeFailing reports running containers whose probe fails. Such a pod receives no traffic, or is restarted soon.
 func probeFailing(pod *facts.Pod) []check.Finding {
@@ -51,7 +44,7 @@ func probeFailing(pod *facts.Pod) []check.Finding {
 			}
 		case container.LivenessProbe != nil:
 			if livenessFailsRepeatedly(pod, container) {
-				threshold := cmp.Or(container.LivenessProbe.FailureThreshold, defaultProbeFailureThreshold)
+				threshold := facts.ProbeFailureThreshold(container.LivenessProbe)
 				out = append(out, probeFailingFinding(pod, container, exits.LivenessProbeFailed, container.LivenessProbe, fmt.Sprintf("the liveness probe is failing; %d failures in a row trigger a restart", threshold), report.Likely))
 			}
 		}
@@ -80,7 +73,7 @@ func livenessFailsRepeatedly(pod *facts.Pod, container facts.Container) bool {
 func maxTimeToReady(p *corev1.Probe) time.Duration {
 	const maxSuccesses = 1000
 	successes := int64(min(max(p.SuccessThreshold, 1), maxSuccesses))
-	period := int64(cmp.Or(p.PeriodSeconds, defaultProbePeriodSeconds))
+	period := int64(facts.ProbePeriodSeconds(p))
 	timeout := int64(max(p.TimeoutSeconds, 1))
 	seconds := int64(p.InitialDelaySeconds) + successes*period + timeout
 	return time.Duration(min(seconds, math.MaxInt32)) * time.Second // the cap prevents an overflow

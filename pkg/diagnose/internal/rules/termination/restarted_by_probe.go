@@ -1,7 +1,6 @@
 package termination
 
 import (
-	"cmp"
 	"fmt"
 	"time"
 
@@ -78,8 +77,8 @@ func probeFailsEveryRun(pod *facts.Pod, container facts.Container, p exits.Probe
 		return false
 	}
 	end := container.End()
-	threshold := cmp.Or(p.Probe.FailureThreshold, defaultProbeFailureThreshold)
-	minRunTime := time.Duration(p.Probe.InitialDelaySeconds+(threshold-1)*cmp.Or(p.Probe.PeriodSeconds, defaultProbePeriodSeconds)) * time.Second
+	threshold := facts.ProbeFailureThreshold(p.Probe)
+	minRunTime := time.Duration(p.Probe.InitialDelaySeconds+(threshold-1)*facts.ProbePeriodSeconds(p.Probe)) * time.Second
 	return p.UnhealthyEvent.Count >= 2*threshold && end.FinishedAt.Sub(end.StartedAt.Time) >= minRunTime
 }
 
@@ -98,8 +97,8 @@ func ranUntilProbeKill(end *corev1.ContainerStateTerminated, probe *corev1.Probe
 	if _, known := programErrors.Match(end.Message); known {
 		return false
 	}
-	period := int64(max(cmp.Or(probe.PeriodSeconds, defaultProbePeriodSeconds), probe.TimeoutSeconds))
-	seconds := int64(probe.InitialDelaySeconds) + int64(cmp.Or(probe.FailureThreshold, defaultProbeFailureThreshold))*period
+	period := int64(max(facts.ProbePeriodSeconds(probe), probe.TimeoutSeconds))
+	seconds := int64(probe.InitialDelaySeconds) + int64(facts.ProbeFailureThreshold(probe))*period
 	return (end.FinishedAt.Sub(end.StartedAt.Time) - shutdown).Seconds() <= float64(seconds)
 }
 
