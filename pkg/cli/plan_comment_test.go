@@ -156,7 +156,7 @@ func (r *recipe) expect(action string, wantStatus int, wantComment string) {
 func TestTheRecipe(t *testing.T) {
 	t.Parallel()
 	for _, program := range []string{"bash", "git", "jq"} {
-		if _, err := exec.LookPath(program); err != nil {
+		if _, err := exec.LookPath(program); err != nil && os.Getenv("CI") != "true" {
 			t.Skip(err)
 		}
 	}

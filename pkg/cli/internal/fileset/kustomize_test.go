@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"os/exec"
 	"slices"
 	"strings"
@@ -72,7 +73,7 @@ func TestLocalOverlaysAreBuilt(t *testing.T) {
 }
 
 func TestBuildsEqualThoseOfKubectl(t *testing.T) {
-	if _, err := exec.LookPath("kubectl"); err != nil {
+	if _, err := exec.LookPath("kubectl"); err != nil && os.Getenv("CI") != "true" {
 		t.Skip("needs kubectl")
 	}
 	for name, c := range localOverlays {

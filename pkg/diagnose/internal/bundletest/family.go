@@ -258,7 +258,7 @@ func faultsOfFinding(f report.Finding) (faults []string) {
 	// A lower rank means a higher severity or confidence.
 	entry, ok := report.Lookup(f.Code)
 	if !ok || f.Severity.Rank() < entry.Severity.Rank() {
-		faults = append(faults, fmt.Sprintf("%s [%s] is not in the catalogue, or graver than there", f.Code, f.Severity))
+		faults = append(faults, fmt.Sprintf("%s [%s] is not in the catalogue, or is more severe than there", f.Code, f.Severity))
 	}
 	if f.Confidence.Rank() > report.Possible.Rank() || f.Subject.Kind == "" || f.Subject.Name == "" || !strings.HasSuffix(f.Summary, ".") {
 		faults = append(faults, fmt.Sprintf("%s is incomplete: %+v", f.Code, f))
