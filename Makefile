@@ -185,18 +185,18 @@ conformance: conformance-build
 	bin/conformance -n $(SCENARIOS) -seed $(SEED)
 
 conformance-build:
-	cd test/kubelet && $(GO) build -o ../../bin/conformance .
+	cd test/kubelet/1.37 && $(GO) build -o ../../../bin/conformance .
 
 ## conformance-all: compare it with the other supported kubelets
 conformance-all:
-	cd test/kubelet-1.38 && GOTOOLCHAIN=go1.27.5 $(GO) run . -n $(SCENARIOS) -seed $(SEED)
+	cd test/kubelet/1.38 && GOTOOLCHAIN=go1.27.5 $(GO) run . -n $(SCENARIOS) -seed $(SEED)
 	@for version in 1.36 1.35 1.34; do \
-		(cd test/kubelet-$$version && $(GO) run . -n $(SCENARIOS) -seed $(SEED)) || exit 1; \
+		(cd test/kubelet/$$version && $(GO) run . -n $(SCENARIOS) -seed $(SEED)) || exit 1; \
 	done
-	cd test/kubelet-older && $(GO) run . -n $(SCENARIOS) -seed $(SEED)
-	cd test/kubelet-older && $(GO) run -modfile 1.32.mod . -n $(SCENARIOS) -seed $(SEED)
-	cd test/kubelet-older && $(GO) run -modfile 1.31.mod -tags nopodlevel . -n $(SCENARIOS) -seed $(SEED)
-	cd test/kubelet-older && $(GO) run -modfile 1.30.mod -tags nopodlevel . -n $(SCENARIOS) -seed $(SEED)
+	cd test/kubelet/older && $(GO) run . -n $(SCENARIOS) -seed $(SEED)
+	cd test/kubelet/older && $(GO) run -modfile 1.32.mod . -n $(SCENARIOS) -seed $(SEED)
+	cd test/kubelet/older && $(GO) run -modfile 1.31.mod -tags nopodlevel . -n $(SCENARIOS) -seed $(SEED)
+	cd test/kubelet/older && $(GO) run -modfile 1.30.mod -tags nopodlevel . -n $(SCENARIOS) -seed $(SEED)
 
 ## conformance-karpenter: compare the replay with the code of Karpenter 1.15, and the budgets of 2,000 wishes and fixes
 conformance-karpenter: build conformance-karpenter-build

@@ -16,8 +16,7 @@ import (
 	"github.com/noderes/kubectl-noderes/test/scenario"
 )
 
-// The recordings are scenarios with what the kubelet's own managers made of them: -record of the modules test/kubelet,
-// test/kubelet-1.36 and so on.
+// The recordings are scenarios with what the kubelet's own managers made of them: -record of the modules in test/kubelet.
 func TestRecorded(t *testing.T) {
 	files, err := filepath.Glob("testdata/kubelet-*.jsonl.gz")
 	if err != nil || len(files) == 0 {

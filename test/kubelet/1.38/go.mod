@@ -1,4 +1,4 @@
-module github.com/noderes/kubectl-noderes/test/kubelet-1.38
+module github.com/noderes/kubectl-noderes/test/kubelet/1.38
 
 go 1.27.0
 
@@ -135,4 +135,4 @@ replace (
 	k8s.io/streaming => k8s.io/streaming v0.38.0-rc.0
 )
 
-replace github.com/noderes/kubectl-noderes => ../..
+replace github.com/noderes/kubectl-noderes => ../../..

@@ -1,4 +1,4 @@
-// Command kubelet-older compares the replay of the kubelet's resource managers with those of kubelet 1.30 to 1.33, which have the same
+// This command compares the replay of the kubelet's resource managers with those of kubelet 1.30 to 1.33, which have the same
 // interfaces. -modfile picks the version. See package conformance.
 package main
 

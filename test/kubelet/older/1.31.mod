@@ -1,4 +1,4 @@
-module github.com/noderes/kubectl-noderes/test/kubelet-older
+module github.com/noderes/kubectl-noderes/test/kubelet/older
 
 go 1.26.0
 
@@ -165,6 +165,6 @@ replace (
 	k8s.io/sample-controller => k8s.io/sample-controller v0.31.14
 )
 
-replace github.com/noderes/kubectl-noderes => ../..
+replace github.com/noderes/kubectl-noderes => ../../..
 
 replace github.com/google/gnostic-models => github.com/google/gnostic-models v0.6.8

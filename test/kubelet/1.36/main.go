@@ -1,4 +1,4 @@
-// Command kubelet compares the replay of the kubelet's resource managers with those of kubelet 1.38. See package conformance.
+// This command compares the replay of the kubelet's resource managers with those of kubelet 1.36. See package conformance.
 package main
 
 import (
@@ -16,7 +16,7 @@ func main() {
 	// Nothing of the kubelet's log, and no flags of its own: it has one line for each hint.
 	klog.SetLogger(logr.Discard())
 	conformance.Main(&conformance.Kubelet{
-		Version: "1.38",
+		Version: "1.36",
 		Start:   start,
 		SetGates: func(gates map[string]bool) (func(), error) {
 			return conformance.SetGates(utilfeature.DefaultMutableFeatureGate.(featuregate.MutableVersionedFeatureGate), gates)

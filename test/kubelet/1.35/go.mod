@@ -1,4 +1,4 @@
-module github.com/noderes/kubectl-noderes/test/kubelet-1.35
+module github.com/noderes/kubectl-noderes/test/kubelet/1.35
 
 go 1.26.0
 
@@ -157,4 +157,4 @@ replace (
 	k8s.io/streaming => k8s.io/streaming v0.35.4
 )
 
-replace github.com/noderes/kubectl-noderes => ../..
+replace github.com/noderes/kubectl-noderes => ../../..
