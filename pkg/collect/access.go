@@ -1,16 +1,12 @@
 package collect
 
 import (
-	"context"
-	"encoding/json"
-	"fmt"
-	"net/http"
-	"strings"
-	"sync"
+	"time"
 
-	authorizationv1 "k8s.io/api/authorization/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	corev1 "k8s.io/api/core/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/debugpods"
 	"github.com/noderes/kubectl-noderes/pkg/collect/nodepod"
 )
 
@@ -27,48 +23,34 @@ const (
 	AccessNode Access = "node"
 )
 
-// denied are those of the rights that the API server says it would refuse.
-// Where it does not say, the right is not among them: the attempt will tell.
-func (c *Client) denied(ctx context.Context, namespace string, rights []nodepod.Right) []nodepod.Right {
-	refused := make([]bool, len(rights))
-	var all sync.WaitGroup
-	for i, right := range rights {
-		all.Go(func() {
-			review := authorizationv1.SelfSubjectAccessReview{
-				TypeMeta: metav1.TypeMeta{APIVersion: "authorization.k8s.io/v1", Kind: "SelfSubjectAccessReview"},
-				Spec: authorizationv1.SelfSubjectAccessReviewSpec{ResourceAttributes: &authorizationv1.ResourceAttributes{
-					Namespace: namespace, Verb: right.Verb, Resource: right.Resource, Subresource: right.Subresource,
-				}},
-			}
-			data, err := c.send(ctx, http.MethodPost, "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews", nil, review)
-			var answer authorizationv1.SelfSubjectAccessReview
-			refused[i] = err == nil && json.Unmarshal(data, &answer) == nil && answer.Kind == review.Kind && !answer.Status.Allowed
-		})
-	}
-	all.Wait()
-	var out []nodepod.Right
-	for i, right := range rights {
-		if refused[i] {
-			out = append(out, right)
-		}
-	}
-	return out
+// NodePods is how node pods are made.
+type NodePods struct {
+	nodepod.Options
+	// Via reads in pods that are there instead, so that none is made.
+	Via nodepod.Via
+	// Connection is for the commands in warnings.
+	Connection change.Connection
+	// Sample is the time between two samples, 0 for one sample. AsNeeded takes one where
+	// the kubelet's own counters stand in for the first.
+	Sample   time.Duration
+	AsNeeded bool
+	// RunID gives a new name for each pod.
+	RunID func() string
+	// Mark is a number that nobody on a node can know: see [reader.Options].
+	Mark uint32
+	// Making is told of each node pod before it is made; nil if nobody asks.
+	Making func(*corev1.Pod)
+	// ResetsTimer is told of each Karpenter node before a pod is made there, which restarts its consolidateAfter; nil if nobody asks.
+	ResetsTimer func(node string)
+	// SparedTimer, if set, is told of each Karpenter node without a symptom instead, and no pod is made there.
+	SparedTimer func(node string)
+	// Phase tells what is done on a node now; nil if nobody asks.
+	Phase func(node, what string)
+	// Warn tells of a pod that could not be deleted, and of one that others may have to
+	// make room for.
+	Warn func(string)
 }
 
-// deniedError names the rights that are missing.
-type deniedError struct {
-	rights    []nodepod.Right
-	namespace string
-}
-
-func (e *deniedError) Error() string {
-	names := make([]string, len(e.rights))
-	for i, right := range e.rights {
-		names[i] = right.String()
-	}
-	where := "in namespace " + e.namespace
-	if e.namespace == "" {
-		where = "of all namespaces"
-	}
-	return fmt.Sprintf("needs %s %s", strings.Join(names, ", "), where)
+func (n NodePods) config() debugpods.Config {
+	return debugpods.Config{Options: n.Options, Via: n.Via, Connection: n.Connection, Sample: n.Sample, RunID: n.RunID, Mark: n.Mark, Making: n.Making, Phase: n.Phase, Warn: n.Warn}
 }

@@ -21,6 +21,7 @@ import (
 	resourcev1 "k8s.io/api/resource/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/allowlist"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -167,7 +168,7 @@ func TestMarkersSurviveOnlyOnTheAllowlist(t *testing.T) {
 		for as, section := range map[rank]string{own: resource, ofNode: reduced, ofCluster: reduced} {
 			object, _, err := redact(data, resource, as)
 			if take := beside[resource]; take != nil && as == ofCluster {
-				_, object, err = take(listed{data: data})
+				_, object, err = take(apiclient.Item{Data: data})
 			}
 			if err != nil {
 				t.Fatalf("%s: %v", resource, err)
@@ -234,7 +235,7 @@ func TestNeighbourKeepsWhatExplainsTheNode(t *testing.T) {
 		"status":{"reason":"Evicted","message":"The node was low on resource: memory.",
 		"containerStatuses":[{"name":"a","lastState":{"terminated":{"reason":"OOMKilled","message":"hush"}}}]}}`
 	onNode, _, err := redact([]byte(pod), "pods", ofNode)
-	_, elsewhere, errTyped := beside["pods"](listed{data: []byte(pod)})
+	_, elsewhere, errTyped := beside["pods"](apiclient.Item{Data: []byte(pod)})
 	if err != nil || errTyped != nil {
 		t.Fatal(err, errTyped)
 	}

@@ -16,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/collect/nodepod"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -93,7 +94,7 @@ const maxOwnerChains = 50
 
 // countPods lists the pods for a scan, counts the selected pods by symptom, and stores the pods of sampled nodes.
 // After setKeepAll(true), it stores a trimmed copy of every pod in the cluster, which the scale-down rules need.
-func countPods(ctx context.Context, c *collector) {
+func (c *collector) countPods(ctx context.Context) {
 	state := c.counting
 	defer close(state.counted)
 	if state.want.Pods == nil && !state.keepsAll() {
@@ -105,7 +106,7 @@ func countPods(ctx context.Context, c *collector) {
 			return
 		}
 	}
-	for _, name := range previouslyScannedNodes(c) {
+	for _, name := range c.previouslyScannedNodes() {
 		state.scannedBefore[name] = true
 	}
 	namespace, query := state.listScope()
@@ -116,7 +117,7 @@ func countPods(ctx context.Context, c *collector) {
 		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)*3/4)
 		defer cancel()
 	}
-	err := listPodsIn(withoutIdleTimeout(ctx), c, namespace, query, func(l listed) error {
+	err := c.listPodsIn(apiclient.WithoutIdleTimeout(ctx), namespace, query, func(l apiclient.Item) error {
 		return state.countListedPod(c.client, l, items)
 	})
 	if err != nil {
@@ -152,7 +153,7 @@ func (c *censusState) readPoolNodes(ctx context.Context, client *Client) error {
 
 // countListedPod counts one pod of a list response if the scan selects it. It adds a trimmed copy of the pod to items if all pods are
 // kept or a previous scan read its node, or else to the sample if its node is sampled. The plugin's own debug pods are ignored.
-func (c *censusState) countListedPod(client *Client, l listed, items map[string]item) error {
+func (c *censusState) countListedPod(client *Client, l apiclient.Item, items map[string]item) error {
 	keepAll := c.keepsAll()
 	pod, err := c.decodeListedPod(l, keepAll)
 	if err != nil {
@@ -165,7 +166,7 @@ func (c *censusState) countListedPod(client *Client, l listed, items map[string]
 	name := pod.Namespace + "/" + pod.Name
 	node := pod.Spec.NodeName
 	if c.census.At.IsZero() {
-		c.census.At = client.serverTime()
+		c.census.At = client.api.ServerTime()
 	}
 	sampled := false
 	if c.selectsPod(pod) {
@@ -210,9 +211,9 @@ func (c *censusState) listScope() (namespace string, query url.Values) {
 }
 
 // decodeListedPod decodes a pod of a list response. Unless keepAll is set, it may skip the spec of a pod that is only counted.
-func (c *censusState) decodeListedPod(l listed, keepAll bool) (*corev1.Pod, error) {
+func (c *censusState) decodeListedPod(l apiclient.Item, keepAll bool) (*corev1.Pod, error) {
 	if !keepAll {
-		pod, whole, err := l.decodePartialPod()
+		pod, whole, err := decodePartialPod(l)
 		if err != nil || whole {
 			return pod, err
 		}
@@ -221,7 +222,7 @@ func (c *censusState) decodeListedPod(l listed, keepAll bool) (*corev1.Pod, erro
 		}
 	}
 	var pod corev1.Pod
-	return &pod, l.decode(&pod)
+	return &pod, l.Decode(&pod)
 }
 
 // needsSpec reports whether the scan may store a pod and so needs its spec: the pod is unhealthy or terminating, or its node was
@@ -241,29 +242,29 @@ func (c *censusState) trySampleNode(pod *corev1.Pod) bool {
 
 // listPodsIn calls visit for each pod of a namespace, or of all namespaces if it is "". If RBAC denies the cluster-wide list, it lists
 // the namespaces one by one, and returns the denial unless all of them could be listed.
-func listPodsIn(ctx context.Context, c *collector, namespace string, query url.Values, visit func(listed) error) error {
+func (c *collector) listPodsIn(ctx context.Context, namespace string, query url.Values, visit func(apiclient.Item) error) error {
 	if namespace == "" {
-		err := c.client.each(ctx, "/api/v1/pods", query, protobuf, visit)
-		wrapped := wrapRequestError(err, "", "list pods of all namespaces")
-		if hasStatus(err, http.StatusForbidden) && listPodsOfEachNamespace(ctx, c, query, visit) {
+		err := c.client.api.Each(ctx, "/api/v1/pods", query, apiclient.Protobuf, visit)
+		wrapped := apiclient.WrapError(err, "", "list pods of all namespaces")
+		if apiclient.HasStatus(err, http.StatusForbidden) && c.listPodsOfEachNamespace(ctx, query, visit) {
 			return nil
 		}
 		return wrapped
 	}
-	if err := validatePathSegments(namespace); err != nil {
+	if err := apiclient.ValidatePathSegments(namespace); err != nil {
 		return err
 	}
-	err := c.client.each(ctx, "/api/v1/namespaces/"+url.PathEscape(namespace)+"/pods", query, protobuf, visit)
-	return wrapRequestError(err, "", fmt.Sprintf("list pods in namespace %q", namespace))
+	err := c.client.api.Each(ctx, "/api/v1/namespaces/"+url.PathEscape(namespace)+"/pods", query, apiclient.Protobuf, visit)
+	return apiclient.WrapError(err, "", fmt.Sprintf("list pods in namespace %q", namespace))
 }
 
 // listPodsOfEachNamespace calls visit for the pods of each namespace in turn, and continues after a failure. It reports whether it found
 // any namespace and listed the pods of all of them.
-func listPodsOfEachNamespace(ctx context.Context, c *collector, query url.Values, visit func(listed) error) bool {
+func (c *collector) listPodsOfEachNamespace(ctx context.Context, query url.Values, visit func(apiclient.Item) error) bool {
 	names := c.client.names(ctx, "/api/v1/namespaces")
 	listedCount := 0
 	for _, name := range names {
-		if listPodsIn(ctx, c, name, query, visit) == nil {
+		if c.listPodsIn(ctx, name, query, visit) == nil {
 			listedCount++
 		}
 	}
@@ -271,7 +272,7 @@ func listPodsOfEachNamespace(ctx context.Context, c *collector, query url.Values
 }
 
 // previouslyScannedNodes returns the nodes that were read by the scan that is being resumed, if any.
-func previouslyScannedNodes(c *collector) []string {
+func (c *collector) previouslyScannedNodes() []string {
 	if c.counting.want.Earlier == nil {
 		return nil
 	}
@@ -294,16 +295,16 @@ func (c *censusState) selectsPod(pod *corev1.Pod) bool {
 
 // storeCensus stores a scan's pod counts and example pods, and reads their owners, policies and events.
 // It also chooses the nodes whose usage or files should be read, and adds them to nodesToRead.
-func storeCensus(ctx context.Context, c *collector, nodesToRead map[string]bool) error {
+func (c *collector) storeCensus(ctx context.Context, nodesToRead map[string]bool) error {
 	state := c.counting
 	if state.want.Nodes {
-		c.work.Go(func() { listScannedNodes(withoutIdleTimeout(ctx), c) })
+		c.work.Go(func() { c.listScannedNodes(apiclient.WithoutIdleTimeout(ctx)) })
 	}
 	if state.want.Pods != nil {
 		if namespace := state.want.Pods.Namespace; namespace != "" {
-			readNamespaceConstraints(ctx, c, namespace)
+			c.readNamespaceConstraints(ctx, namespace)
 		} else {
-			readAllPolicies(withNarrowPolicy(ctx), c)
+			c.readAllPolicies(apiclient.WithNarrowPolicy(ctx))
 		}
 	}
 	state.waitUntilCounted()
@@ -313,9 +314,9 @@ func storeCensus(ctx context.Context, c *collector, nodesToRead map[string]bool)
 	keptPods := state.keptPods()
 	c.events.needs.setSelectedPods(keptPods)
 	if state.want.NodePool == "" {
-		c.work.Go(func() { readRejectedControllers(ctx, c, state.want.Pods.Namespace) })
+		c.work.Go(func() { c.readRejectedControllers(ctx, state.want.Pods.Namespace) })
 	}
-	listsNodes, err := storeExamplePods(ctx, c)
+	listsNodes, err := c.storeExamplePods(ctx)
 	if err != nil {
 		return err
 	}
@@ -326,17 +327,17 @@ func storeCensus(ctx context.Context, c *collector, nodesToRead map[string]bool)
 	if err != nil {
 		return err
 	}
-	c.work.Go(func() { readRepeatedRemovals(ctx, c, state.want.Pods.Namespace) })
+	c.work.Go(func() { c.readRepeatedRemovals(ctx, state.want.Pods.Namespace) })
 	if len(keptPods) > 0 {
-		c.work.Go(func() { readScannedEvents(ctx, c, state.want.Pods.Namespace, keptPods) })
+		c.work.Go(func() { c.readScannedEvents(ctx, state.want.Pods.Namespace, keptPods) })
 	}
-	chooseScanNodes(c, nodesToRead)
-	return copyPreviouslyScannedNodes(ctx, c, listsNodes)
+	c.chooseScanNodes(nodesToRead)
+	return c.copyPreviouslyScannedNodes(ctx, listsNodes)
 }
 
 // storeExamplePods stores the pods that a scan kept as examples, and reads their owners and the constraints of their namespaces. If one of
 // them is not scheduled, it also lists all nodes. listsNodes reports whether the nodes are listed, for that or any other reason.
-func storeExamplePods(ctx context.Context, c *collector) (listsNodes bool, err error) {
+func (c *collector) storeExamplePods(ctx context.Context) (listsNodes bool, err error) {
 	state := c.counting
 	listsNodes = state.want.Nodes || state.keepsAll()
 	owners := map[workload.Subject]bool{}
@@ -351,12 +352,12 @@ func storeExamplePods(ctx context.Context, c *collector) (listsNodes bool, err e
 		}
 		if owner := workload.SubjectOf(&pod.ObjectMeta); !owners[owner] && len(owners) < maxOwnerChains {
 			owners[owner] = true
-			readOwnerChain(ctx, c, &pod.ObjectMeta)
-			readNamespaceConstraints(ctx, c, pod.Namespace)
+			c.readOwnerChain(ctx, &pod.ObjectMeta)
+			c.readNamespaceConstraints(ctx, pod.Namespace)
 		}
 		if pod.Spec.NodeName == "" && !listsNodes {
 			listsNodes = true
-			c.work.Go(func() { listWholeOnce(ctx, c, "nodes", "/api/v1/nodes") })
+			c.work.Go(func() { c.listWholeOnce(ctx, "nodes", "/api/v1/nodes") })
 		}
 	}
 	return listsNodes, nil
@@ -364,7 +365,7 @@ func storeExamplePods(ctx context.Context, c *collector) (listsNodes bool, err e
 
 // chooseScanNodes chooses the nodes that a scan reads, adds them to nodesToRead, and stores their sampled pods. With --access=exec, it
 // also chooses the pods in which a command is run.
-func chooseScanNodes(c *collector, nodesToRead map[string]bool) {
+func (c *collector) chooseScanNodes(nodesToRead map[string]bool) {
 	state := c.counting
 	state.chosen = state.chooseNodes()
 	for _, name := range state.chosen {
@@ -372,24 +373,24 @@ func chooseScanNodes(c *collector, nodesToRead map[string]bool) {
 		c.store.putAll("pods", state.sample.pods[name])
 	}
 	if c.nodes.access == AccessExec {
-		selectExecPods(c, state.chosen, state.selectsPod)
+		c.selectExecPods(state.chosen, state.selectsPod)
 	}
 }
 
 // copyPreviouslyScannedNodes copies into the snapshot what the resumed scan read of the nodes that still run selected pods. Unless
 // listsNodes says that the nodes are listed anyway, it fetches their Node objects in the background.
-func copyPreviouslyScannedNodes(ctx context.Context, c *collector, listsNodes bool) error {
+func (c *collector) copyPreviouslyScannedNodes(ctx context.Context, listsNodes bool) error {
 	state := c.counting
-	for _, name := range previouslyScannedNodes(c) {
+	for _, name := range c.previouslyScannedNodes() {
 		if !state.nodesWithPods[name] { // it no longer runs selected pods
 			continue
 		}
 		if err := state.want.Earlier.CopyNode(name, c.builder); err != nil {
 			return fmt.Errorf("earlier data of node %s: %w", name, err)
 		}
-		if !listsNodes && validatePathSegments(name) == nil {
+		if !listsNodes && apiclient.ValidatePathSegments(name) == nil {
 			c.work.Go(func() { // without the Node object, fixes for its pods are marked unchecked
-				if data, err := c.client.get(ctx, nodePath(name), nil); err == nil {
+				if data, err := c.client.api.Get(ctx, apiclient.NodePath(name), nil); err == nil {
 					_ = c.store.putRequested("nodes", types.NamespacedName{Name: name}, data)
 				}
 			})
@@ -404,7 +405,7 @@ func (c *censusState) chooseNodes() []string {
 	var names []string
 	add := func(name string) {
 		isNew := !c.scannedBefore[name] && !slices.Contains(names, name)
-		if isNew && len(names) < c.want.MostNodes && validatePathSegments(name) == nil {
+		if isNew && len(names) < c.want.MostNodes && apiclient.ValidatePathSegments(name) == nil {
 			names = append(names, name)
 		}
 	}
@@ -463,10 +464,10 @@ func (c *censusState) needsOnlyUsage(node string) bool {
 }
 
 // listScannedNodes lists the nodes of the scan's NodePool, or all nodes, unless the scale-down rules need all of them anyway.
-func listScannedNodes(ctx context.Context, c *collector) {
+func (c *collector) listScannedNodes(ctx context.Context) {
 	pool := c.counting.want.NodePool
 	if pool == "" {
-		listWholeOnce(ctx, c, "nodes", "/api/v1/nodes")
+		c.listWholeOnce(ctx, "nodes", "/api/v1/nodes")
 	} else if !c.counting.keepsAll() {
 		_ = c.whole(ctx, "nodes", "/api/v1/nodes", poolLabel+"="+pool)
 	}

@@ -1,6 +1,5 @@
-// Package collect reads one moment of a live cluster into a snapshot. It is the
-// only package that talks to a network; it judges nothing, and what it cannot
-// have it notes as a gap.
+// Package collect reads one moment of a live cluster into a snapshot. It chooses what to read, judges nothing, and notes what it cannot
+// have as a gap. internal/apiclient sends the requests, and internal/debugpods owns the debug pods.
 package collect
 
 import (
@@ -15,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/podscope"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -91,7 +91,7 @@ type Request struct {
 	Now time.Time
 }
 
-// collector is one run. Each theme has a type for its own state, and the functions that read objects take the collector as an argument.
+// collector is one run. Each theme has a type for its own state.
 type collector struct {
 	client  *Client
 	builder *snapshot.Builder
@@ -151,8 +151,6 @@ func newCollector(ctx context.Context, client *Client, want Request) *collector 
 	return c
 }
 
-var errInterrupted = errors.New("interrupted")
-
 // Collect reads what is asked for until it has all or ctx is done. Pods and
 // nodes that are not there, or whose own object may not be read, are errors by
 // "namespace/name" or "name"; everything else that is missing is a gap of the
@@ -161,49 +159,49 @@ func Collect(ctx context.Context, client *Client, want Request) (*snapshot.Snaps
 	subjectRead := make(chan struct{})
 	markSubjectRead := sync.OnceFunc(func() { close(subjectRead) })
 	defer markSubjectRead()
-	ctx = withIdleTimeout(ctx, idleTimeoutDivisor, subjectRead)
-	ctx = withReadPolicy(ctx, func(p *readPolicy) {
-		p.narrow = want.Census == nil && want.Removal == NoRemoval && len(want.Nodes) == 0 && want.NodeLabels == nil
-	})
+	ctx = apiclient.WithIdleTimeout(ctx, apiclient.IdleTimeoutDivisor, subjectRead)
+	if want.Census == nil && want.Removal == NoRemoval && len(want.Nodes) == 0 && want.NodeLabels == nil {
+		ctx = apiclient.WithNarrowPolicy(ctx)
+	}
 	c := newCollector(ctx, client, want)
 	var version string
 	if !want.ObjectsOnly {
-		c.work.Go(func() { version = serverVersion(withNarrowPolicy(ctx), client) })
+		c.work.Go(func() { version = serverVersion(apiclient.WithNarrowPolicy(ctx), client) })
 	}
-	startClusterReads(ctx, c, want)
+	c.startClusterReads(ctx, want)
 	if want.Census != nil {
 		markSubjectRead() // its pods are a required read
 	}
 
-	found, err := findSubjects(ctx, c, want)
+	found, err := c.findSubjects(ctx, want)
 	if len(want.Pods)+len(want.Templates)+len(want.Nodes) == 0 {
 		markSubjectRead()
 	}
-	if unknown := checkSelectedNamespace(ctx, c, want); unknown != nil {
+	if unknown := c.checkSelectedNamespace(ctx, want); unknown != nil {
 		err = unknown
 	}
 	switch {
 	case errors.Is(ctx.Err(), context.Canceled) && (err != nil || !want.KeepInterrupted):
-		return nil, nil, errInterrupted
+		return nil, nil, apiclient.ErrInterrupted
 	case err != nil:
 		return nil, nil, err
 	}
 
-	startSubjectReads(ctx, c, want, found.selected)
-	readNamedPods(ctx, c, want, found.nodes)
-	startPendingPodReads(ctx, c, want)
+	c.startSubjectReads(ctx, want, found.selected)
+	c.readNamedPods(ctx, want, found.nodes)
+	c.startPendingPodReads(ctx, want)
 	nodes := c.nodeObjects(ctx, found.nodes, want.Nodes)
 	markSubjectRead()
-	if err := missingSubjects(ctx, c, want); err != nil {
+	if err := c.missingSubjects(ctx, want); err != nil {
 		return nil, nil, err
 	}
 
-	startHistoryReads(ctx, c, want, found.withHistory)
-	readNodesAndWait(ctx, c, want, nodes)
-	if err := missingSubjects(ctx, c, want); err != nil {
+	c.startHistoryReads(ctx, want, found.withHistory)
+	c.readNodesAndWait(ctx, want, nodes)
+	if err := c.missingSubjects(ctx, want); err != nil {
 		return nil, nil, err
 	}
-	s, err := buildSnapshot(c, snapshot.Manifest{Tool: want.Tool, Server: version, Context: want.Context}, want.Now)
+	s, err := c.buildSnapshot(snapshot.Manifest{Tool: want.Tool, Server: version, Context: want.Context}, want.Now)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -212,9 +210,9 @@ func Collect(ctx context.Context, client *Client, want Request) (*snapshot.Snaps
 
 // missingSubjects is the error of a run that was interrupted, and of a request that wants all
 // of its subjects and lacks some.
-func missingSubjects(ctx context.Context, c *collector, want Request) error {
+func (c *collector) missingSubjects(ctx context.Context, want Request) error {
 	if errors.Is(ctx.Err(), context.Canceled) && !want.KeepInterrupted {
-		return errInterrupted
+		return apiclient.ErrInterrupted
 	}
 	if !want.Whole {
 		return nil
@@ -237,7 +235,7 @@ func missingSubjects(ctx context.Context, c *collector, want Request) error {
 
 // serverVersion asks for the server's; a bundle does without.
 func serverVersion(ctx context.Context, client *Client) string {
-	data, err := client.get(ctx, "/version", nil)
+	data, err := client.api.Get(ctx, "/version", nil)
 	var v struct {
 		GitVersion string `json:"gitVersion"`
 	}

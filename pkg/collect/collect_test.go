@@ -573,3 +573,43 @@ func TestWorkloadOfPod(t *testing.T) {
 		}
 	}
 }
+
+// A kubelet that refuses the API server is no right of the user's.
+func TestKubeletRefuses(t *testing.T) {
+	s := newServer(t)
+	s.answer = func(w http.ResponseWriter, r *http.Request) bool {
+		if strings.Contains(r.URL.Path, "/proxy/") {
+			http.Error(w, "Forbidden (user=kube-apiserver, verb=get, resource=nodes, subresource(s)=[proxy])", http.StatusForbidden)
+			return true
+		}
+		return false
+	}
+	gap := gapsOf(t, s.collect(t, web))["nodes/n1/configz.json"]
+	if gap.Reason != snapshot.ReasonForbidden || !strings.Contains(gap.Detail, "system:kubelet-api-admin") || !strings.Contains(gap.Detail, "user=kube-apiserver") {
+		t.Errorf("%+v", gap)
+	}
+}
+
+// An answer with another object than was asked for, or a list with names that none
+// can have, is an error, not a report without its subject.
+func TestOtherNames(t *testing.T) {
+	s := newServer(t)
+	other := ""
+	s.answer = func(w http.ResponseWriter, r *http.Request) bool {
+		if r.URL.Path != other {
+			return false
+		}
+		fmt.Fprint(w, `{"metadata":{"name":"x","namespace":"shop"},"items":[{"metadata":{"name":".."}}]}`)
+		return true
+	}
+	for path, want := range map[string]Request{"/api/v1/namespaces/shop/pods/web-0": web, "/api/v1/nodes/n1": {Nodes: []string{"n1"}}} {
+		other = path
+		if _, failed, err := Collect(t.Context(), s.client(t), want); err != nil || len(failed) != 1 {
+			t.Errorf("%s: %v, %v", path, failed, err)
+		}
+	}
+	other = "/api/v1/nodes"
+	if _, _, err := Collect(t.Context(), s.client(t), Request{NodeLabels: labels.Everything()}); err == nil || !strings.Contains(err.Error(), `".."`) {
+		t.Errorf("a node called ..: %v", err)
+	}
+}

@@ -16,7 +16,7 @@ var (
 
 // readNodeClasses lists the NodeClass kinds that NodeClaims refer to, if requested is set.
 // EC2NodeClasses are also listed whenever a NodeClaim has drifted with the reason AMIDrift.
-func readNodeClasses(ctx context.Context, c *collector, requested bool) {
+func (c *collector) readNodeClasses(ctx context.Context, requested bool) {
 	claims := storedNodeClaims(c.store)
 	for _, p := range nodeclass.Providers {
 		if slices.ContainsFunc(claims, func(claim karpenter.NodeClaim) bool {
@@ -49,7 +49,7 @@ var comparedPaths = map[string]struct{ resource, path string }{
 
 // readComparedKind lists all objects of a kind, with their pod templates, for plan -f to compare with its files. It ignores kinds that are
 // not in comparedPaths.
-func readComparedKind(ctx context.Context, c *collector, kind string) {
+func (c *collector) readComparedKind(ctx context.Context, kind string) {
 	if list, known := comparedPaths[kind]; known {
 		c.settle(list.resource, c.list(ctx, list.resource, list.path, url.Values{}, ofNode))
 	}

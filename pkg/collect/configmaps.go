@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/program"
 )
 
@@ -18,18 +19,18 @@ import (
 const maxConfigMaps = 16
 
 // readConfigMaps reads, in the background, the ConfigMaps that may configure the selected containers on a node.
-func readConfigMaps(ctx context.Context, c *collector, node string) {
+func (c *collector) readConfigMaps(ctx context.Context, node string) {
 	if !c.nodes.programs.inspect {
 		return
 	}
-	for _, pod := range selectedPodsOn(c, node) {
+	for _, pod := range c.selectedPodsOn(node) {
 		for _, container := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
 			if !c.nodes.programs.selectsContainer(container.Name) {
 				continue
 			}
 			names := program.ConfigMapsOf(&pod.Spec, &container)
 			for _, name := range names[:min(len(names), maxConfigMaps)] {
-				readConfigMap(ctx, c, types.NamespacedName{Namespace: pod.Namespace, Name: name}, &container)
+				c.readConfigMap(ctx, types.NamespacedName{Namespace: pod.Namespace, Name: name}, &container)
 			}
 		}
 	}
@@ -37,13 +38,13 @@ func readConfigMaps(ctx context.Context, c *collector, node string) {
 
 // readConfigMap fetches a ConfigMap once, in the background, and stores a redacted copy with only its known program settings and the
 // keys that this container uses as settings. A missing ConfigMap is not recorded as a failure.
-func readConfigMap(ctx context.Context, c *collector, name types.NamespacedName, container *corev1.Container) {
+func (c *collector) readConfigMap(ctx context.Context, name types.NamespacedName, container *corev1.Container) {
 	path := "/api/v1/namespaces/" + url.PathEscape(name.Namespace) + "/" + program.ConfigMaps + "/" + url.PathEscape(name.Name)
-	if validatePathSegments(name.Namespace, name.Name) != nil {
+	if apiclient.ValidatePathSegments(name.Namespace, name.Name) != nil {
 		return
 	}
 	// All containers that use the ConfigMap share one request.
-	shared, _ := c.asked.LoadOrStore(path, onceValue(func() configMap { return fetchAndStoreConfigMap(ctx, c, name, path) }))
+	shared, _ := c.asked.LoadOrStore(path, onceValue(func() configMap { return c.fetchAndStoreConfigMap(ctx, name, path) }))
 	c.work.Go(func() {
 		fetchOnce := shared.(func() configMap)
 		settings := fetchOnce().settingsFor(container)
@@ -53,13 +54,13 @@ func readConfigMap(ctx context.Context, c *collector, name types.NamespacedName,
 
 // fetchAndStoreConfigMap fetches the ConfigMap at an API path, stores a redacted copy, and returns the unredacted one. Any failure other
 // than a 404 is recorded as a gap.
-func fetchAndStoreConfigMap(ctx context.Context, c *collector, name types.NamespacedName, path string) configMap {
+func (c *collector) fetchAndStoreConfigMap(ctx context.Context, name types.NamespacedName, path string) configMap {
 	var full configMap
-	data, err := c.client.get(ctx, path, nil)
+	data, err := c.client.api.Get(ctx, path, nil)
 	if err == nil {
 		err = errors.Join(c.store.putRequested(program.ConfigMaps, name, data), json.Unmarshal(data, &full))
 	}
-	if err != nil && !hasStatus(err, http.StatusNotFound) {
+	if err != nil && !apiclient.HasStatus(err, http.StatusNotFound) {
 		c.recordGap(program.ConfigMapsFile, err, "get "+program.ConfigMaps+" in namespace "+name.Namespace)
 	}
 	return full

@@ -13,6 +13,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/price"
 	"github.com/noderes/kubectl-noderes/pkg/promtext"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -31,7 +32,7 @@ const (
 // settings, and the metrics of the one that leads. The gauges of the others are
 // stale or absent.
 func (c *collector) controllers(ctx context.Context, metrics bool) {
-	data, err := c.client.get(ctx, "/api/v1/pods", url.Values{"labelSelector": {controllerLabels}})
+	data, err := c.client.api.Get(ctx, "/api/v1/pods", url.Values{"labelSelector": {controllerLabels}})
 	var pods []corev1.Pod
 	if err == nil {
 		pods, err = keepControllers(c.store, data)
@@ -94,7 +95,7 @@ func (c *collector) metrics(ctx context.Context, pods []corev1.Pod) error {
 	ctx, cancel := context.WithTimeout(ctx, kubeletTimeout)
 	defer cancel()
 	path := fmt.Sprintf("/api/v1/namespaces/%s/pods/%s:%d/proxy/metrics", url.PathEscape(leader.Namespace), url.PathEscape(leader.Name), portOf(leader))
-	data, err := c.client.get(ctx, path, nil)
+	data, err := c.client.api.Get(ctx, path, nil)
 	if err == nil {
 		err = c.builder.Add(karpenterMetrics, promtext.Keep(data, price.Series...))
 	}
@@ -108,8 +109,8 @@ func (c *collector) metrics(ctx context.Context, pods []corev1.Pod) error {
 // pod, an underscore and a random part.
 func findLeader(ctx context.Context, client *Client, pods []corev1.Pod) (*corev1.Pod, error) {
 	namespace := pods[0].Namespace
-	data, err := client.get(ctx, "/apis/coordination.k8s.io/v1/namespaces/"+url.PathEscape(namespace)+"/leases/"+leaderLease, nil)
-	if hasStatus(err, http.StatusNotFound) && len(pods) == 1 {
+	data, err := client.api.Get(ctx, "/apis/coordination.k8s.io/v1/namespaces/"+url.PathEscape(namespace)+"/leases/"+leaderLease, nil)
+	if apiclient.HasStatus(err, http.StatusNotFound) && len(pods) == 1 {
 		return &pods[0], nil // leader election is off
 	}
 	if err != nil {

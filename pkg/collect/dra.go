@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
@@ -74,15 +75,15 @@ func (p draPod) mayBeDriver() bool {
 
 // readDRAObjects reads, in the background, the ResourceClaims of the pods on the given nodes, the ResourceSlices of those nodes, and the
 // DeviceClasses. It makes no request unless one of the pods has a claim or looks like a DRA driver.
-func readDRAObjects(ctx context.Context, c *collector, nodes map[string]nodeObject) {
+func (c *collector) readDRAObjects(ctx context.Context, nodes map[string]nodeObject) {
 	claims, nodesUsingDRA := findDRAUsers(c.store, nodes)
 	for name := range claims {
-		c.work.Go(func() { readResourceClaim(ctx, c, name) })
+		c.work.Go(func() { c.readResourceClaim(ctx, name) })
 	}
 	for node := range nodesUsingDRA {
 		c.work.Go(func() {
 			query := url.Values{"fieldSelector": {fields.OneTermEqualSelector("spec.nodeName", node).String()}}
-			recordDRAGap(c, resourceSlices, c.list(ctx, resourceSlices, draAPI+resourceSlices, query, own), "list resourceslices")
+			c.recordDRAGap(resourceSlices, c.list(ctx, resourceSlices, draAPI+resourceSlices, query, own), "list resourceslices")
 		})
 	}
 	if len(nodesUsingDRA) > 0 {
@@ -124,28 +125,28 @@ func mentionsDRA(pod []byte) bool {
 }
 
 // readResourceClaim fetches and stores a ResourceClaim, or records why it could not be read.
-func readResourceClaim(ctx context.Context, c *collector, name types.NamespacedName) {
-	if validatePathSegments(name.Namespace, name.Name) != nil {
+func (c *collector) readResourceClaim(ctx context.Context, name types.NamespacedName) {
+	if apiclient.ValidatePathSegments(name.Namespace, name.Name) != nil {
 		return
 	}
-	data, err := c.client.get(ctx, draAPI+"namespaces/"+url.PathEscape(name.Namespace)+"/"+resourceClaims+"/"+url.PathEscape(name.Name), nil)
+	data, err := c.client.api.Get(ctx, draAPI+"namespaces/"+url.PathEscape(name.Namespace)+"/"+resourceClaims+"/"+url.PathEscape(name.Name), nil)
 	if err == nil {
 		err = c.store.putRequested(resourceClaims, name, data)
 	}
 	// A 404 names the object if the object is missing, but not if the API itself is not served.
-	if hasStatus(err, http.StatusNotFound) && strings.Contains(err.Error(), `"`+name.Name+`"`) {
+	if apiclient.HasStatus(err, http.StatusNotFound) && strings.Contains(err.Error(), `"`+name.Name+`"`) {
 		c.builder.Gap(snapshot.Gap{Path: path.Join("cluster", resourceClaims, name.Namespace, name.Name), Reason: snapshot.ReasonNotFound, Detail: "no such ResourceClaim"})
 		return
 	}
-	recordDRAGap(c, resourceClaims, err, "get resourceclaims in namespace "+name.Namespace)
+	c.recordDRAGap(resourceClaims, err, "get resourceclaims in namespace "+name.Namespace)
 }
 
 // recordDRAGap records why a DRA resource could not be read, unless err is nil. A 404 means that the API is not served.
-func recordDRAGap(c *collector, resource string, err error, permission string) {
+func (c *collector) recordDRAGap(resource string, err error, permission string) {
 	switch file := "cluster/" + resource + ".json"; {
 	case err == nil:
 		return
-	case hasStatus(err, http.StatusNotFound):
+	case apiclient.HasStatus(err, http.StatusNotFound):
 		c.builder.Gap(snapshot.Gap{Path: file, Reason: snapshot.ReasonRefused, Detail: "the API server does not serve resource.k8s.io/v1"})
 	default:
 		c.recordGap(file, err, permission)

@@ -11,16 +11,18 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
+
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 )
 
 // checkSelectedNamespace returns an error if the selected namespace does not exist. Listing its pods succeeds anyway, so a typo would look
 // like a healthy result. A namespace that the user cannot read is assumed to exist.
-func checkSelectedNamespace(ctx context.Context, c *collector, want Request) error {
+func (c *collector) checkSelectedNamespace(ctx context.Context, want Request) error {
 	selection := want.Select
 	if want.Census != nil {
 		selection = want.Census.Pods
 	}
-	if selection == nil || selection.Namespace == "" || validatePathSegments(selection.Namespace) != nil {
+	if selection == nil || selection.Namespace == "" || apiclient.ValidatePathSegments(selection.Namespace) != nil {
 		return nil
 	}
 	for key := range c.store.all("pods") {
@@ -35,7 +37,7 @@ func checkSelectedNamespace(ctx context.Context, c *collector, want Request) err
 
 // getNamespace sends a GET request for a namespace, and discards the response body.
 func (c *Client) getNamespace(ctx context.Context, name string) error {
-	_, err := c.get(ctx, "/api/v1/namespaces/"+url.PathEscape(name), nil)
+	_, err := c.api.Get(ctx, "/api/v1/namespaces/"+url.PathEscape(name), nil)
 	return err
 }
 
@@ -47,7 +49,7 @@ func (c *Client) checkNamespaceExists(ctx context.Context, name string) error {
 // namespaceNotFoundError returns a "not found" error if err says that the namespace does not exist, and otherwise nil.
 func namespaceNotFoundError(name string, err error) error {
 	notFound := fmt.Sprintf("namespaces %q not found", name)
-	if status := (*statusError)(nil); errors.As(err, &status) && status.code == http.StatusNotFound && status.message == notFound {
+	if status := (*apiclient.StatusError)(nil); errors.As(err, &status) && status.Code == http.StatusNotFound && status.Message == notFound {
 		return errors.New(notFound)
 	}
 	return nil
@@ -55,10 +57,10 @@ func namespaceNotFoundError(name string, err error) error {
 
 // objectExists reports whether the named object exists and the user can read it. listPath is its collection, such as /api/v1/nodes.
 func (c *Client) objectExists(ctx context.Context, listPath, name string) bool {
-	if validatePathSegments(name) != nil {
+	if apiclient.ValidatePathSegments(name) != nil {
 		return false
 	}
-	_, err := c.get(ctx, listPath+"/"+url.PathEscape(name), nil)
+	_, err := c.api.Get(ctx, listPath+"/"+url.PathEscape(name), nil)
 	return err == nil
 }
 
@@ -67,9 +69,9 @@ func (c *Client) objectExists(ctx context.Context, listPath, name string) bool {
 func (c *Client) namespacesWithObject(ctx context.Context, listPath, name string) (namespaces []string) {
 	const maxNamespaces = 3
 	query := url.Values{"fieldSelector": {fields.OneTermEqualSelector("metadata.name", name).String()}, "resourceVersion": {"0"}}
-	_ = c.each(ctx, listPath, query, metadataOnly, func(l listed) error { // errors are ignored: this is only a hint
+	_ = c.api.Each(ctx, listPath, query, apiclient.MetadataOnly, func(l apiclient.Item) error { // errors are ignored: this is only a hint
 		var object metav1.PartialObjectMetadata
-		if l.decode(&object) == nil && object.Name == name {
+		if l.Decode(&object) == nil && object.Name == name {
 			namespaces = append(namespaces, object.Namespace)
 		}
 		return nil

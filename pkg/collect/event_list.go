@@ -8,6 +8,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -52,7 +53,7 @@ type eventList struct {
 func (l *eventLists) covering(ctx context.Context, namespace string) *eventList {
 	if l.needs.clusterWide {
 		all := l.listOnce(ctx, "")
-		if !refuses(all.err) { // otherwise RBAC may still allow the namespace
+		if !apiclient.Refuses(all.err) { // otherwise RBAC may still allow the namespace
 			return all
 		}
 	}
@@ -87,7 +88,7 @@ func (l *eventLists) listOnce(ctx context.Context, namespace string) *eventList 
 // a size limit.
 func (l *eventLists) list(ctx context.Context, namespace string) *eventList {
 	if namespace == "" {
-		ctx = withIdleTimeout(ctx, clusterEventsShare, nil)
+		ctx = apiclient.WithIdleTimeout(ctx, clusterEventsShare, nil)
 	}
 	query := url.Values{"limit": {eventPageSize}}
 	if selector := l.needs.fieldSelector(namespace); selector != "" {
@@ -142,9 +143,9 @@ func (l *eventList) addIfRemoval(event *corev1.Event) bool {
 
 // eachEvent lists the events of a namespace, or of all namespaces if it is "".
 func (c *Client) eachEvent(ctx context.Context, namespace string, query url.Values, visit func(*corev1.Event) error) error {
-	return c.each(withCostlyPolicy(ctx), eventsPath(namespace), query, protobuf, func(item listed) error {
+	return c.api.Each(apiclient.WithCostlyPolicy(ctx), eventsPath(namespace), query, apiclient.Protobuf, func(item apiclient.Item) error {
 		event := new(corev1.Event)
-		if err := item.decode(event); err != nil {
+		if err := item.Decode(event); err != nil {
 			return fmt.Errorf("a list item is not an event: %w", err)
 		}
 		event.ManagedFields = nil

@@ -18,7 +18,7 @@ const maxExecPods = 100
 
 // selectExecPods chooses the pods that --access=exec reads: the running pods that match the filter, node by node, up to maxExecPods.
 // A node whose pods do not all fit is skipped, except the first node, which is read in part.
-func selectExecPods(c *collector, nodes []string, filter func(*corev1.Pod) bool) {
+func (c *collector) selectExecPods(nodes []string, filter func(*corev1.Pod) bool) {
 	podsByNode := map[string][]types.NamespacedName{}
 	pods := maps.Collect(c.store.all("pods"))
 	for _, key := range slices.Sorted(maps.Keys(pods)) {

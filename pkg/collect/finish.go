@@ -13,11 +13,11 @@ import (
 
 // buildSnapshot writes the collected objects and returns the finished snapshot. Its capture time is the API server's time if that is known,
 // and otherwise now.
-func buildSnapshot(c *collector, manifest snapshot.Manifest, now time.Time) (*snapshot.Snapshot, error) {
-	if err := writeCollected(c); err != nil {
+func (c *collector) buildSnapshot(manifest snapshot.Manifest, now time.Time) (*snapshot.Snapshot, error) {
+	if err := c.writeCollected(); err != nil {
 		return nil, err
 	}
-	manifest.CapturedAt = c.client.serverTime()
+	manifest.CapturedAt = c.client.api.ServerTime()
 	if manifest.CapturedAt.IsZero() {
 		manifest.CapturedAt = now.UTC()
 	}
@@ -25,7 +25,7 @@ func buildSnapshot(c *collector, manifest snapshot.Manifest, now time.Time) (*sn
 }
 
 // writeCollected writes the collected lists to the snapshot, without debug pods, and marks all other data as not requested.
-func writeCollected(c *collector) error {
+func (c *collector) writeCollected() error {
 	if err := c.store.writeTo(c.builder); err != nil {
 		return err
 	}

@@ -18,6 +18,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/history"
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -55,14 +56,14 @@ type History struct {
 
 // collectHistory queries Prometheus and stores the history of the selected pods or, if peaks is set, the peak usage of all workloads.
 // A failure is recorded in the snapshot instead of being returned.
-func collectHistory(ctx context.Context, c *collector, want Request, chosen []selectedPod, peaks bool) {
+func (c *collector) collectHistory(ctx context.Context, want Request, chosen []selectedPod, peaks bool) {
 	h := want.History
 	if peaks {
 		<-c.removed // wait for the cluster's pods, which determine the namespaces
 	}
 	until := h.Until
 	if until.IsZero() {
-		until = cmp.Or(c.client.serverTime(), want.Now)
+		until = cmp.Or(c.client.api.ServerTime(), want.Now)
 	}
 	since := h.Since
 	timeout := implicitHistoryTimeout
@@ -90,23 +91,23 @@ func collectHistory(ctx context.Context, c *collector, want Request, chosen []se
 	if len(query.Subjects) == 0 {
 		return
 	}
-	queryAndStoreHistory(ctx, c, h, query, folder)
+	c.queryAndStoreHistory(ctx, h, query, folder)
 }
 
 // queryAndStoreHistory runs a history query, stores its results in a folder of the snapshot, and calls the Used and Lost callbacks of h.
 // A failure is recorded, unless the user set neither --since nor a server.
-func queryAndStoreHistory(ctx context.Context, c *collector, h *History, query history.Ask, folder string) {
-	answers, server, err := readHistory(ctx, c, h.Server, query)
+func (c *collector) queryAndStoreHistory(ctx context.Context, h *History, query history.Ask, folder string) {
+	answers, server, err := c.readHistory(ctx, h.Server, query)
 	if err != nil && h.Since == 0 && h.Server == nil {
 		return // the cluster may have no Prometheus, and the report lists what is missing
 	}
 	if err != nil {
-		reason, detail := reasonOf(err, "")
+		reason, detail := apiclient.ReasonOf(err, "")
 		c.builder.FailedRead(snapshot.FailedRead{Gap: snapshot.Gap{Path: folder, Reason: reason, Detail: detail}, Request: h.requestName()})
 		h.notifyLost("History is unavailable: " + cmp.Or(detail, string(reason)))
 		return
 	}
-	storeHistoryAnswers(c, h, folder, answers)
+	c.storeHistoryAnswers(h, folder, answers)
 	if h.Used != nil {
 		h.Used(server)
 	}
@@ -117,14 +118,14 @@ func queryAndStoreHistory(ctx context.Context, c *collector, h *History, query h
 }
 
 // storeHistoryAnswers adds the results of history queries to a folder of the snapshot, and records each failed query as a failed read.
-func storeHistoryAnswers(c *collector, h *History, folder string, answers history.Answers) {
+func (c *collector) storeHistoryAnswers(h *History, folder string, answers history.Answers) {
 	for name, data := range answers.Files {
 		if err := c.builder.Add(folder+"/"+name, data); err != nil {
 			c.recordGap(folder+"/"+name, err, "")
 		}
 	}
 	for name, err := range answers.Failed {
-		reason, detail := reasonOf(err, "")
+		reason, detail := apiclient.ReasonOf(err, "")
 		c.builder.FailedRead(snapshot.FailedRead{Gap: snapshot.Gap{Path: folder + "/" + name, Reason: reason, Detail: detail}, Request: h.requestName()})
 	}
 }
@@ -271,7 +272,7 @@ func peerPodPatterns(store *objectStore, pods []types.NamespacedName, uids map[t
 
 // readHistory queries the named Prometheus server or, if named is nil, the discovered servers until one has data for the pods.
 // It also returns the name of the server that answered.
-func readHistory(ctx context.Context, c *collector, named *history.Server, ask history.Ask) (history.Answers, string, error) {
+func (c *collector) readHistory(ctx context.Context, named *history.Server, ask history.Ask) (history.Answers, string, error) {
 	return queryServers(ctx, c.client, named, c.nodes.access != AccessAPI, func(server history.Server) (history.Answers, error) { return history.Read(ctx, server, ask) })
 }
 
@@ -280,7 +281,7 @@ func readHistory(ctx context.Context, c *collector, named *history.Server, ask h
 func queryServers[T any](ctx context.Context, client *Client, named *history.Server, allowForward bool, read func(history.Server) (T, error)) (T, string, error) {
 	var none T
 	if named != nil {
-		answer, err := read(client.withRetryPolicy(*named))
+		answer, err := read(client.api.WithRetryPolicy(*named))
 		return answer, named.Name, withServerName(named.Name, err)
 	}
 	services, err := client.findPrometheusServices(ctx)
@@ -294,7 +295,7 @@ func queryServers[T any](ctx context.Context, client *Client, named *history.Ser
 		if allowForward && !service.TLS() && isProxyDenied(err) {
 			err = client.withPortForward(ctx, service, func(pod history.Server) error {
 				server = pod
-				answer, err = read(client.withRetryPolicy(pod))
+				answer, err = read(client.api.WithRetryPolicy(pod))
 				return err
 			})
 		}
@@ -353,15 +354,15 @@ func withServerName(server string, err error) error {
 func (c *Client) findPrometheusServices(ctx context.Context) ([]history.Service, error) {
 	var services []corev1.Service
 	for _, selector := range history.Selectors() {
-		err := c.each(ctx, "/api/v1/services", url.Values{"labelSelector": {selector}}, protobuf, func(l listed) error {
+		err := c.api.Each(ctx, "/api/v1/services", url.Values{"labelSelector": {selector}}, apiclient.Protobuf, func(l apiclient.Item) error {
 			var service corev1.Service
-			if err := l.decode(&service); err != nil {
+			if err := l.Decode(&service); err != nil {
 				return errors.New("a list item is not a service")
 			}
 			services = append(services, service)
 			return nil
 		})
-		if hasStatus(err, http.StatusForbidden) {
+		if apiclient.HasStatus(err, http.StatusForbidden) {
 			return nil, errors.New("needs list services of all namespaces, to find a Prometheus")
 		}
 		if err != nil {
@@ -382,12 +383,12 @@ func (c *Client) serverViaProxy(service history.Service) history.Server {
 	return history.Server{
 		Name: service.String() + ", through the API server",
 		Get: func(ctx context.Context, path string, query url.Values) ([]byte, error) {
-			data, err := c.getAs(withSlowQueryPolicy(ctx), service.Proxied()+path, query, "application/json", nil)
-			var status *statusError
+			data, err := c.api.GetAs(apiclient.WithSlowQueryPolicy(ctx), service.Proxied()+path, query, "application/json", nil)
+			var status *apiclient.StatusError
 			switch {
-			case errors.As(err, &status) && status.proxied:
-				return nil, &history.StatusError{Code: status.code, Text: status.message}
-			case hasStatus(err, http.StatusForbidden):
+			case errors.As(err, &status) && status.Proxied:
+				return nil, &history.StatusError{Code: status.Code, Text: status.Message}
+			case apiclient.HasStatus(err, http.StatusForbidden):
 				return nil, &proxyDeniedError{service.Namespace}
 			}
 			return data, err

@@ -12,18 +12,18 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/intstr"
-	"k8s.io/streaming/pkg/httpstream"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/history"
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 )
 
 // withPortForward opens a port-forward to a running pod of the Service, calls read, and closes the port-forward.
 func (c *Client) withPortForward(ctx context.Context, service history.Service, read func(history.Server) error) error {
-	if c.forward == nil || len(service.Selector) == 0 {
+	if !c.api.CanForward() || len(service.Selector) == 0 {
 		return &proxyDeniedError{service.Namespace}
 	}
 	var backend *corev1.Pod
-	err := eachPod(ctx, c, podsPath(service.Namespace), url.Values{"labelSelector": {labels.Set(service.Selector).String()}}, func(pod *corev1.Pod) error {
+	err := eachPod(ctx, c, apiclient.PodsPath(service.Namespace), url.Values{"labelSelector": {labels.Set(service.Selector).String()}}, func(pod *corev1.Pod) error {
 		if backend == nil && pod.Status.Phase == corev1.PodRunning {
 			backend = pod
 		}
@@ -36,11 +36,10 @@ func (c *Client) withPortForward(ctx context.Context, service history.Service, r
 		return errors.New("the Service has no running pod")
 	}
 	name := types.NamespacedName{Namespace: backend.Namespace, Name: backend.Name}
-	f := &portForwarder{port: targetPort(backend, service.Port), open: func() (httpstream.Connection, error) { return c.forward(name) }}
-	defer f.close()
-	transport := &http.Transport{DialContext: f.dial}
-	defer transport.CloseIdleConnections()
-	root := fmt.Sprintf("http://%s:%d%s", backend.Name, f.port, service.Path)
+	port := targetPort(backend, service.Port)
+	transport, closeForward := c.api.ForwardPort(name, port)
+	defer closeForward()
+	root := fmt.Sprintf("http://%s:%d%s", backend.Name, port, service.Path)
 	err = read(history.Through(&http.Client{Transport: transport}, "pod "+name.String()+", by a port-forward", root, nil))
 	if err != nil && strings.Contains(err.Error(), "cannot create resource \"pods/portforward\"") {
 		return fmt.Errorf("needs get services/proxy or create pods/portforward in namespace %s", service.Namespace)

@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/history"
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 )
 
@@ -27,7 +28,7 @@ func HistoryTotals(ctx context.Context, client *Client, want History, namespace 
 	}
 	until := want.Until
 	if until.IsZero() {
-		until = cmp.Or(client.serverTime(), now)
+		until = cmp.Or(client.api.ServerTime(), now)
 	}
 	window = prometheus.NewWindow(until, want.Since)
 	var partial *prometheus.PartialError
@@ -63,16 +64,16 @@ func HistoryTotals(ctx context.Context, client *Client, want History, namespace 
 // listSortedNamespaces returns the names of all namespaces in alphabetical order.
 func listSortedNamespaces(ctx context.Context, client *Client) ([]string, error) {
 	var namespaces []string
-	err := client.each(ctx, "/api/v1/namespaces", nil, metadataOnly, func(l listed) error {
+	err := client.api.Each(ctx, "/api/v1/namespaces", nil, apiclient.MetadataOnly, func(l apiclient.Item) error {
 		var one metav1.PartialObjectMetadata
-		if err := l.decode(&one); err != nil {
+		if err := l.Decode(&one); err != nil {
 			return fmt.Errorf("a list item is not a namespace")
 		}
 		namespaces = append(namespaces, one.Name)
 		return nil
 	})
 	if err != nil {
-		return nil, wrapRequestError(err, "", "list namespaces")
+		return nil, apiclient.WrapError(err, "", "list namespaces")
 	}
 	slices.Sort(namespaces)
 	return namespaces, nil

@@ -8,6 +8,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -32,17 +33,17 @@ const (
 func (c *collector) list(ctx context.Context, resource, path string, query url.Values, as rank) error {
 	items := map[string]item{}
 	total := 0
-	take, accept := func(l listed) (string, json.RawMessage, error) {
-		if resource == "pods" && isNodePod(l.data) { // a neighbour loses the annotation that shows it
+	take, accept := func(l apiclient.Item) (string, json.RawMessage, error) {
+		if resource == "pods" && isNodePod(l.Data) { // a neighbour loses the annotation that shows it
 			return "", nil, nil
 		}
-		object, key, err := redact(l.data, resource, as)
+		object, key, err := redact(l.Data, resource, as)
 		return key, object, err
-	}, wholeObjects
+	}, apiclient.WholeObjects
 	if beside[resource] != nil && as == ofCluster {
-		take, accept = beside[resource], protobuf
+		take, accept = beside[resource], apiclient.Protobuf
 	}
-	err := c.client.each(ctx, path, query, accept, func(l listed) error {
+	err := c.client.api.Each(ctx, path, query, accept, func(l apiclient.Item) error {
 		key, object, err := take(l)
 		if err != nil {
 			return fmt.Errorf("an item of %s: %w", resource, err)

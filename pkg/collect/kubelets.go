@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
@@ -30,7 +31,7 @@ func (k *kubeletReader) read(ctx context.Context, node, file, endpoint string) (
 		err = k.builder.Add(path, data)
 	}
 	if err != nil {
-		k.builder.FailedRead(newFailedRead(path, err, proxyRight))
+		k.builder.FailedRead(newFailedRead(path, err, apiclient.ProxyRight))
 		return nil, err
 	}
 	k.mu.Lock()
@@ -49,7 +50,7 @@ func (k *kubeletReader) fetch(ctx context.Context, node, endpoint string) ([]byt
 	}
 	ctx, cancel := context.WithTimeout(ctx, kubeletTimeout)
 	defer cancel()
-	data, err := k.client.get(ctx, nodePath(node)+"/proxy/"+endpoint, nil)
+	data, err := k.client.api.Get(ctx, apiclient.NodePath(node)+"/proxy/"+endpoint, nil)
 	if err != nil {
 		return nil, err
 	}

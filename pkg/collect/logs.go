@@ -8,10 +8,10 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/program"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -28,21 +28,21 @@ var errLogGone = errors.New("the kubelet no longer has this log")
 
 // readLogs reads, in the background, the log tails of the selected containers on a node. It does nothing if kubeletErr is set.
 // Call it after the pods were last read, because their status decides which run is current and which is previous.
-func readLogs(ctx context.Context, c *collector, node string, kubeletErr error) {
+func (c *collector) readLogs(ctx context.Context, node string, kubeletErr error) {
 	if !c.nodes.programs.inspect || kubeletErr != nil {
 		return
 	}
-	for _, pod := range selectedPodsOn(c, node) {
+	for _, pod := range c.selectedPodsOn(node) {
 		for _, s := range c.nodes.programs.selectedStatuses(pod) {
-			if validatePathSegments(pod.Namespace, pod.Name, s.Name) != nil {
+			if apiclient.ValidatePathSegments(pod.Namespace, pod.Name, s.Name) != nil {
 				continue
 			}
 			justCrashed := s.State.Terminated != nil && hasCrashed(s)
 			if s.State.Running != nil || justCrashed {
-				c.work.Go(func() { readLog(ctx, c, pod, s, false) })
+				c.work.Go(func() { c.readLog(ctx, pod, s, false) })
 			}
 			if s.State.Terminated == nil && s.LastTerminationState.Terminated != nil {
-				c.work.Go(func() { readLog(ctx, c, pod, s, true) })
+				c.work.Go(func() { c.readLog(ctx, pod, s, true) })
 			}
 		}
 	}
@@ -50,7 +50,7 @@ func readLogs(ctx context.Context, c *collector, node string, kubeletErr error) 
 
 // readLog reads a container's current or previous log, and stores only which known messages it contains.
 // No text of the response reaches the snapshot, even on an error.
-func readLog(ctx context.Context, c *collector, pod *corev1.Pod, s corev1.ContainerStatus, previous bool) {
+func (c *collector) readLog(ctx context.Context, pod *corev1.Pod, s corev1.ContainerStatus, previous bool) {
 	c.nodes.programs.logSlot <- struct{}{} // cannot block forever: slot holders end with ctx
 	defer func() { <-c.nodes.programs.logSlot }()
 	file := program.LogFile(pod.Namespace, pod.Name, s.Name, previous)
@@ -65,7 +65,7 @@ func readLog(ctx context.Context, c *collector, pod *corev1.Pod, s corev1.Contai
 	}
 	if errors.Is(err, errLogGone) {
 		c.builder.Gap(snapshot.Gap{Path: file, Reason: snapshot.ReasonNotFound, Detail: err.Error()})
-	} else if hasStatus(err, http.StatusBadRequest) { // the container has no such run
+	} else if apiclient.HasStatus(err, http.StatusBadRequest) { // the container has no such run
 		c.recordGap(file, err, "")
 	} else if err != nil {
 		c.recordGap(file, err, logRight)
@@ -79,7 +79,7 @@ func (c *Client) scanLog(ctx context.Context, pod *corev1.Pod, container string,
 	defer cancel()
 	var log program.Log
 	for _, lines := range logTails {
-		text, err := c.getText(ctx, podPath(pod.Namespace, pod.Name)+"/log", url.Values{
+		text, err := c.api.GetText(ctx, apiclient.PodPath(pod.Namespace, pod.Name)+"/log", url.Values{
 			"container": {container}, "previous": {strconv.FormatBool(previous)}, "timestamps": {"true"},
 			"tailLines": {strconv.Itoa(lines)}, "limitBytes": {strconv.Itoa(maxLogBytes)},
 		}, maxLogBytes)
@@ -97,21 +97,6 @@ func (c *Client) scanLog(ctx context.Context, pod *corev1.Pod, container string,
 		}
 	}
 	return log, nil
-}
-
-// getText reads at most limit bytes of a response that is not an API object.
-func (c *Client) getText(ctx context.Context, path string, query url.Values, limit int64) ([]byte, error) {
-	return c.withRetries(ctx, func() ([]byte, time.Duration, error) {
-		resp, text, err := c.roundTrip(ctx, http.MethodGet, path, query, http.Header{"Accept": {wholeObjects}}, nil, nil, limit)
-		if resp == nil {
-			return nil, -1, err
-		}
-		c.count(resp, len(text), false)
-		if resp.StatusCode != http.StatusOK {
-			return nil, retryAfter(resp), &statusError{code: resp.StatusCode}
-		}
-		return text, -1, err
-	})
 }
 
 // redactLog re-encodes a stored log scan for sharing. It returns nil if the scan is invalid or inScope rejects its namespace.

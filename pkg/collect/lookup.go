@@ -8,16 +8,17 @@ import (
 	"net/url"
 	"sync"
 
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
 // LacksPod reports whether the API server returns 404 for a pod. Any other failure yields false.
 func LacksPod(ctx context.Context, client *Client, namespace, name string) bool {
-	if validatePathSegments(namespace, name) != nil {
+	if apiclient.ValidatePathSegments(namespace, name) != nil {
 		return false
 	}
-	_, err := client.get(ctx, podPath(namespace, name), nil)
-	return hasStatus(err, http.StatusNotFound)
+	_, err := client.api.Get(ctx, apiclient.PodPath(namespace, name), nil)
+	return apiclient.HasStatus(err, http.StatusNotFound)
 }
 
 // ExistingWorkloads returns the candidates that exist and that the user can read. A candidate without a namespace is searched for in
@@ -47,17 +48,17 @@ func (c *Client) hasWorkload(ctx context.Context, ref workload.Ref) bool {
 		namespaces, _ := NamespacesOf(ctx, c, ref)
 		return len(namespaces) > 0
 	}
-	return validatePathSegments(ref.Namespace) == nil && c.objectExists(ctx, resourcePath(ref.Kind, ref.Namespace), ref.Name)
+	return apiclient.ValidatePathSegments(ref.Namespace) == nil && c.objectExists(ctx, resourcePath(ref.Kind, ref.Namespace), ref.Name)
 }
 
 // ServiceSelector returns the labels by which a Service selects its pods.
 func ServiceSelector(ctx context.Context, client *Client, namespace, name string) (map[string]string, error) {
-	if err := validatePathSegments(namespace, name); err != nil {
+	if err := apiclient.ValidatePathSegments(namespace, name); err != nil {
 		return nil, err
 	}
-	data, err := client.get(ctx, "/api/v1/namespaces/"+url.PathEscape(namespace)+"/services/"+url.PathEscape(name), nil)
+	data, err := client.api.Get(ctx, "/api/v1/namespaces/"+url.PathEscape(namespace)+"/services/"+url.PathEscape(name), nil)
 	if err != nil {
-		return nil, wrapRequestError(err, fmt.Sprintf("services %q not found in namespace %q", name, namespace), fmt.Sprintf("get services in namespace %q", namespace))
+		return nil, apiclient.WrapError(err, fmt.Sprintf("services %q not found in namespace %q", name, namespace), fmt.Sprintf("get services in namespace %q", namespace))
 	}
 	var service struct {
 		Spec struct {

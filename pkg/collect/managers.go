@@ -13,6 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/internal/objectref"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -26,29 +27,29 @@ var argoNamespaces = []string{"argocd", "openshift-gitops"}
 
 // readManagers follows, in the background, the chain of custom resources that manage an object, such as an Argo CD Application, and
 // stores a summary of each. A failed read does not make the report incomplete: only fixes need this data, and they report the failure.
-func readManagers(ctx context.Context, c *collector, object *metav1.ObjectMeta) {
+func (c *collector) readManagers(ctx context.Context, object *metav1.ObjectMeta) {
 	if !c.objectsOnly {
-		followManagers(ctx, c, object, 0)
+		c.followManagers(ctx, object, 0)
 	}
 }
 
 // readWatchedManagers reads the managers of a watched workload, which show whether and how long to wait for a sync.
-func readWatchedManagers(ctx context.Context, c *collector, ref workload.Ref) {
+func (c *collector) readWatchedManagers(ctx context.Context, ref workload.Ref) {
 	var object metav1.PartialObjectMetadata
 	data := c.store.fullObject(ref.Kind.Resource, types.NamespacedName{Namespace: ref.Namespace, Name: ref.Name})
 	if json.Unmarshal(data, &object) == nil {
-		followManagers(ctx, c, &object.ObjectMeta, 0)
+		c.followManagers(ctx, &object.ObjectMeta, 0)
 	}
 }
 
 // followManagers fetches, in the background, each custom resource that manages an object, and then its managers, up to maxManagerDepth.
-func followManagers(ctx context.Context, c *collector, object *metav1.ObjectMeta, depth int) {
+func (c *collector) followManagers(ctx context.Context, object *metav1.ObjectMeta, depth int) {
 	if depth == maxManagerDepth {
 		return
 	}
 	for _, ref := range values.References(object) {
 		// A reference may lack a namespace, so a placeholder is validated in its place.
-		isValid := validatePathSegments(ref.Name, cmp.Or(ref.Namespace, "any"), ref.GroupResource().Group) == nil
+		isValid := apiclient.ValidatePathSegments(ref.Name, cmp.Or(ref.Namespace, "any"), ref.GroupResource().Group) == nil
 		if !isValid || !c.firstTime("manager "+ref.APIVersion+" "+ref.String()) {
 			continue
 		}
@@ -58,7 +59,7 @@ func followManagers(ctx context.Context, c *collector, object *metav1.ObjectMeta
 			c.managers = append(c.managers, source)
 			c.mu.Unlock()
 			if source.MayTakeFix() {
-				followManagers(ctx, c, &source.Metadata, depth+1)
+				c.followManagers(ctx, &source.Metadata, depth+1)
 			}
 		})
 	}
@@ -79,12 +80,12 @@ func fetchManager(ctx context.Context, client *Client, ref objectref.Object) val
 	switch {
 	case err == nil:
 		return source
-	case hasStatus(err, http.StatusForbidden):
+	case apiclient.HasStatus(err, http.StatusForbidden):
 		return values.Source{Object: ref, Unread: fmt.Sprintf("RBAC denies get %s.%s", cmp.Or(resource.Name, ref.GroupResource().Resource), ref.GroupResource().Group)}
-	case hasStatus(err, http.StatusNotFound), errors.Is(err, errNoManager):
+	case apiclient.HasStatus(err, http.StatusNotFound), errors.Is(err, errNoManager):
 		return values.Source{Object: ref, Unread: errNoManager.Error()}
 	}
-	_, detail := reasonOf(err, "")
+	_, detail := apiclient.ReasonOf(err, "")
 	return values.Source{Object: ref, Unread: detail}
 }
 
@@ -104,11 +105,11 @@ func discoverResource(ctx context.Context, client *Client, ref objectref.Object)
 	}
 	var list metav1.APIResourceList
 	api += "/" + url.PathEscape(version)
-	if err = validatePathSegments(version); err == nil {
+	if err = apiclient.ValidatePathSegments(version); err == nil {
 		err = getJSON(ctx, client, api, nil, &list)
 	}
 	for _, r := range list.APIResources {
-		if r.Kind == ref.Kind && validatePathSegments(r.Name) == nil { // a subresource has a slash
+		if r.Kind == ref.Kind && apiclient.ValidatePathSegments(r.Name) == nil { // a subresource has a slash
 			return api, r, nil
 		}
 	}
@@ -120,11 +121,11 @@ func discoverResource(ctx context.Context, client *Client, ref objectref.Object)
 func getCustomObject(ctx context.Context, client *Client, api string, resource metav1.APIResource, ref objectref.Object) ([]byte, error) {
 	plural := "/" + url.PathEscape(resource.Name)
 	getIn := func(namespace string) ([]byte, error) {
-		return client.get(ctx, api+"/namespaces/"+url.PathEscape(namespace)+plural+"/"+url.PathEscape(ref.Name), nil)
+		return client.api.Get(ctx, api+"/namespaces/"+url.PathEscape(namespace)+plural+"/"+url.PathEscape(ref.Name), nil)
 	}
 	switch {
 	case !resource.Namespaced:
-		return client.get(ctx, api+plural+"/"+url.PathEscape(ref.Name), nil)
+		return client.api.Get(ctx, api+plural+"/"+url.PathEscape(ref.Name), nil)
 	case ref.Namespace != "":
 		return getIn(ref.Namespace)
 	}
@@ -142,7 +143,7 @@ func getCustomObject(ctx context.Context, client *Client, api string, resource m
 }
 
 func getJSON(ctx context.Context, client *Client, path string, query url.Values, into any) error {
-	data, err := client.get(ctx, path, query)
+	data, err := client.api.Get(ctx, path, query)
 	if err == nil && json.Unmarshal(data, into) != nil {
 		return errors.New("the response is not valid JSON")
 	}

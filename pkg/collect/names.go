@@ -6,6 +6,8 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/debugpods"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
@@ -23,18 +25,18 @@ const (
 func Names(ctx context.Context, client *Client, resource, namespace string) []string {
 	switch resource {
 	case Pods:
-		if validatePathSegments(namespace) != nil {
+		if apiclient.ValidatePathSegments(namespace) != nil {
 			return nil
 		}
-		return client.names(ctx, podsPath(namespace))
+		return client.names(ctx, apiclient.PodsPath(namespace))
 	case Namespaces, Nodes:
 		return client.names(ctx, "/api/v1/"+resource)
 	case NodePools:
 		return client.names(ctx, nodePoolsPath)
 	case Agents:
-		return client.listViaCandidates(ctx)
+		return debugpods.ListViaCandidates(ctx, client.api)
 	}
-	if kind, ok := workload.Selectable(resource); ok && validatePathSegments(namespace) == nil {
+	if kind, ok := workload.Selectable(resource); ok && apiclient.ValidatePathSegments(namespace) == nil {
 		return client.names(ctx, resourcePath(kind, namespace))
 	}
 	return nil
@@ -48,15 +50,15 @@ func (c *Client) names(ctx context.Context, path string) []string {
 
 // metadata reads the first page of a list, and of it only what every object has.
 func (c *Client) metadata(ctx context.Context, path string, each func(*metav1.ObjectMeta)) {
-	data, err := c.getAs(ctx, path, url.Values{"limit": {"500"}}, metadataOnly, nil)
+	data, err := c.api.GetAs(ctx, path, url.Values{"limit": {"500"}}, apiclient.MetadataOnly, nil)
 	if err != nil {
 		return
 	}
 	most := 500
-	_, _ = eachItem(data, func(l listed) error {
+	_, _ = apiclient.EachItem(data, func(l apiclient.Item) error {
 		var object metav1.PartialObjectMetadata
-		if most--; most < 0 || len(l.data) > maxObject || sparse(l.data) != nil || l.decode(&object) != nil {
-			return errNoList
+		if most--; most < 0 || len(l.Data) > apiclient.MaxObject || apiclient.Sparse(l.Data) != nil || l.Decode(&object) != nil {
+			return apiclient.ErrNoList
 		}
 		each(&object.ObjectMeta)
 		return nil

@@ -11,6 +11,7 @@ import (
 
 	authorizationv1 "k8s.io/api/authorization/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
@@ -37,22 +38,22 @@ func policyAPIPath(resource string) string {
 }
 
 // readNamespaceConstraints reads, in the background, the RBAC permissions and policies that a fix in the namespace is checked against.
-func readNamespaceConstraints(ctx context.Context, c *collector, name string) {
+func (c *collector) readNamespaceConstraints(ctx context.Context, name string) {
 	if c.objectsOnly {
 		return
 	}
-	readPermissions(ctx, c, name)
+	c.readPermissions(ctx, name)
 	for _, resource := range policyResources {
-		readNamespacePolicy(ctx, c, resource, name)
+		c.readNamespacePolicy(ctx, resource, name)
 	}
 }
 
 // readNamespacePolicy lists a namespace's LimitRanges, ResourceQuotas or HPAs in the background, unless they were already listed.
-func readNamespacePolicy(ctx context.Context, c *collector, resource, namespace string) {
+func (c *collector) readNamespacePolicy(ctx context.Context, resource, namespace string) {
 	path := policyAPIPath(resource) + "namespaces/" + url.PathEscape(namespace) + "/" + resource
 	// Only a successful cluster-wide list counts: RBAC may deny that list but allow this one.
 	_, listedClusterWide := c.asked.Load(policyAPIPath(resource) + resource)
-	if listedClusterWide || validatePathSegments(namespace) != nil || !c.firstTime(path) {
+	if listedClusterWide || apiclient.ValidatePathSegments(namespace) != nil || !c.firstTime(path) {
 		return
 	}
 	c.work.Go(func() {
@@ -67,7 +68,7 @@ func readNamespacePolicy(ctx context.Context, c *collector, resource, namespace 
 
 // readAllPolicies lists LimitRanges, ResourceQuotas and HPAs cluster-wide. If that fails, readNamespacePolicy lists them in each relevant
 // namespace.
-func readAllPolicies(ctx context.Context, c *collector) {
+func (c *collector) readAllPolicies(ctx context.Context) {
 	var reading sync.WaitGroup
 	for _, resource := range policyResources {
 		reading.Go(func() {
@@ -82,14 +83,14 @@ func readAllPolicies(ctx context.Context, c *collector) {
 
 // readPermissions stores, in the background, the user's RBAC rules in a namespace, using a SelfSubjectRulesReview, which the API server
 // does not persist. A failure is ignored: it only means that no fix is marked as forbidden.
-func readPermissions(ctx context.Context, c *collector, namespace string) {
-	if validatePathSegments(namespace) != nil || !c.firstTime(rulesReviews+"/"+namespace) {
+func (c *collector) readPermissions(ctx context.Context, namespace string) {
+	if apiclient.ValidatePathSegments(namespace) != nil || !c.firstTime(rulesReviews+"/"+namespace) {
 		return
 	}
 	c.work.Go(func() {
 		spec := authorizationv1.SelfSubjectRulesReviewSpec{Namespace: namespace}
 		review := map[string]any{"apiVersion": kinds[rulesReviews].APIVersion, "kind": kinds[rulesReviews].Kind, "spec": spec}
-		data, err := c.client.send(ctx, http.MethodPost, "/apis/authorization.k8s.io/v1/selfsubjectrulesreviews", nil, review)
+		data, err := c.client.api.Send(ctx, http.MethodPost, "/apis/authorization.k8s.io/v1/selfsubjectrulesreviews", nil, review)
 		var answer authorizationv1.SelfSubjectRulesReview
 		if err != nil || json.Unmarshal(data, &answer) != nil || answer.TypeMeta != kinds[rulesReviews] {
 			return

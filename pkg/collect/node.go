@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 )
 
@@ -41,20 +42,20 @@ func (c *collector) nodeObjects(ctx context.Context, names map[string]bool, aske
 	found := map[string]nodeObject{}
 	for name := range names {
 		each.Go(func() {
-			if err := validatePathSegments(name); err != nil {
+			if err := apiclient.ValidatePathSegments(name); err != nil {
 				c.failed.record(name, err)
 				return
 			}
 			object := nodeObject{asked: slices.Contains(asked, name)}
 			if object.asked {
-				object.data, object.err = c.getNode(withoutIdleTimeout(ctx), name)
+				object.data, object.err = c.getNode(apiclient.WithoutIdleTimeout(ctx), name)
 			}
-			if hasStatus(object.err, http.StatusNotFound) {
+			if apiclient.HasStatus(object.err, http.StatusNotFound) {
 				c.failed.record(name, nodeGoneError(fmt.Sprintf("nodes %q not found", name)))
 				return
 			}
-			if err := object.err; err != nil && !isStatusError(err) {
-				c.failed.record(name, wrapRequestError(err, "", "get nodes"))
+			if err := object.err; err != nil && !apiclient.IsStatusError(err) {
+				c.failed.record(name, apiclient.WrapError(err, "", "get nodes"))
 				return
 			}
 			mu.Lock()
@@ -67,14 +68,12 @@ func (c *collector) nodeObjects(ctx context.Context, names map[string]bool, aske
 }
 
 func (c *collector) getNode(ctx context.Context, name string) ([]byte, error) {
-	data, err := c.client.get(ctx, nodePath(name), nil)
+	data, err := c.client.api.Get(ctx, apiclient.NodePath(name), nil)
 	if err == nil {
 		err = c.store.putRequested("nodes", types.NamespacedName{Name: name}, data)
 	}
 	return data, err
 }
-
-func nodePath(name string) string { return "/api/v1/nodes/" + url.PathEscape(name) }
 
 // poolsFor reads the NodePools if Karpenter launched a node. They bound the size of a fix for a pod on it.
 func (c *collector) poolsFor(ctx context.Context, node []byte) {
@@ -83,7 +82,7 @@ func (c *collector) poolsFor(ctx context.Context, node []byte) {
 		return
 	}
 	if c.firstTime(NodePools) {
-		c.work.Go(func() { _, _ = readNodePools(ctx, c) }) // a failure leaves a gap
+		c.work.Go(func() { _, _ = c.readNodePools(ctx) }) // a failure leaves a gap
 	}
 }
 
@@ -102,15 +101,15 @@ func (c *collector) node(ctx context.Context, name string, object nodeObject) {
 			c.poolsFor(ctx, object.data)
 		}
 	})
-	readConfigMaps(ctx, c, name)
+	c.readConfigMaps(ctx, name)
 	// Without files to read first, nothing on the node depends on another read.
 	atOnce := c.nodes.access == AccessAPI && c.counting == nil
 	if atOnce {
-		readLogs(ctx, c, name, nil)
+		c.readLogs(ctx, name, nil)
 	}
 	needsOnlyUsage := c.counting.needsOnlyUsage(name)
 	if !needsOnlyUsage {
-		part.Go(func() { readObjectEvents(ctx, c, "default", "Node", name) })
+		part.Go(func() { c.readObjectEvents(ctx, "default", "Node", name) })
 	}
 	part.Go(func() {
 		if needsOnlyUsage { // its pods are there
@@ -161,14 +160,14 @@ func (c *collector) node(ctx context.Context, name string, object nodeObject) {
 		silent = nil
 	}
 	if len(metrics) > 0 && !atOnce {
-		useSingleSampleIfPossible(c, name, configz, metrics, received)
+		c.useSingleSampleIfPossible(name, configz, metrics, received)
 	}
 	all := c.nodeFiles(ctx, name, object.data, configz, silent)
 	if c.nodes.access != AccessAPI {
-		refreshPods(ctx, c, name)
+		c.refreshPods(ctx, name)
 	}
 	if !atOnce {
-		readLogs(ctx, c, name, silent)
+		c.readLogs(ctx, name, silent)
 	}
 	if !all && !measured {
 		c.usage.markUnmeasured(name)
@@ -176,13 +175,13 @@ func (c *collector) node(ctx context.Context, name string, object nodeObject) {
 	switch {
 	case all, counts:
 	case silent != nil:
-		c.recordGap("nodes/"+name+"/"+metricsFile, silent, proxyRight)
+		c.recordGap("nodes/"+name+"/"+metricsFile, silent, apiclient.ProxyRight)
 	case object.asked:
 		_, _ = c.kubelets.read(ctx, name, metricsFile, metricsEndpoint)
 	default: // the Metrics API need not wait for it
 		c.work.Go(func() { _, _ = c.kubelets.read(ctx, name, metricsFile, metricsEndpoint) })
 	}
 	if object.err != nil && object.asked && !c.kubelets.hasAnswered(name) {
-		c.failed.record(name, wrapRequestError(object.err, "", "get nodes"))
+		c.failed.record(name, apiclient.WrapError(object.err, "", "get nodes"))
 	}
 }

@@ -14,6 +14,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/debugpods"
 	"github.com/noderes/kubectl-noderes/pkg/collect/nodepod"
 	"github.com/noderes/kubectl-noderes/pkg/collect/reader"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/platform"
@@ -25,7 +27,8 @@ type nodeAccess struct {
 	access Access
 	// required is Request.AccessRequired.
 	required bool
-	pods     *nodePods
+	options  NodePods
+	pods     *debugpods.Manager
 	scope    reader.Scope
 	pauses   sampleSchedule
 	asNeeded bool
@@ -38,14 +41,14 @@ type nodeAccess struct {
 	execSlot chan struct{}
 
 	execMu sync.Mutex
-	exec   map[string]func() []nodepod.Right // those denied, by namespace
+	exec   map[string]func() error // the denial, by namespace
 }
 
 func newNodeAccess(ctx context.Context, client *Client, want Request) *nodeAccess {
-	a := &nodeAccess{access: want.Access, required: want.AccessRequired, scope: scopeOf(want), pauses: sampleSchedule{sample: want.NodePods.Sample}, asNeeded: want.NodePods.AsNeeded && !want.Bundle, mark: want.NodePods.Mark, without: want.Without, execSlot: make(chan struct{}, 2*parallel), exec: map[string]func() []nodepod.Right{}}
+	a := &nodeAccess{access: want.Access, required: want.AccessRequired, options: want.NodePods, scope: scopeOf(want), pauses: sampleSchedule{sample: want.NodePods.Sample}, asNeeded: want.NodePods.AsNeeded && !want.Bundle, mark: want.NodePods.Mark, without: want.Without, execSlot: make(chan struct{}, 2*apiclient.Parallel), exec: map[string]func() error{}}
 	a.programs = newProgramAccess(want)
 	if want.Access == AccessNode {
-		a.pods = newNodePods(ctx, client, want.NodePods)
+		a.pods = debugpods.NewManager(ctx, client.api, want.NodePods.config())
 	}
 	return a
 }
@@ -72,11 +75,11 @@ func (c *collector) nodeFiles(ctx context.Context, node string, object, configz 
 	var err error
 	switch c.nodes.access {
 	case AccessNode:
-		if shouldSkipDebugPod(c, node) {
-			c.missingNode(node, &refusedError{text: skippedForTimerMessage})
+		if c.shouldSkipDebugPod(node) {
+			c.missingNode(node, debugpods.RuledOut(skippedForTimerMessage))
 			return false
 		}
-		if err = cmp.Or(silent, startsNoPod(object)); err == nil {
+		if err = cmp.Or(silent, debugpods.CheckNode(object)); err == nil {
 			err = c.readNode(ctx, node, object)
 			c.failedOnNode("nodes/"+node+"/root", err, "read node files")
 		}
@@ -100,7 +103,7 @@ func (c *collector) nodeFiles(ctx context.Context, node string, object, configz 
 // failedOnNode records a debug pod that failed.
 func (c *collector) failedOnNode(path string, err error, request string) {
 	if c.nodes.isFailedRead(err) {
-		reason, detail := failureOf(err)
+		reason, detail := debugpods.FailureOf(err)
 		c.builder.FailedRead(snapshot.FailedRead{Gap: snapshot.Gap{Path: path, Reason: reason, Detail: detail}, Request: request})
 	}
 }
@@ -108,9 +111,7 @@ func (c *collector) failedOnNode(path string, err error, request string) {
 // isFailedRead judges the error of a debug pod or an exec. With the default access, they are used only where the cluster allows it,
 // so only a failure of the connection counts.
 func (a *nodeAccess) isFailedRead(err error) bool {
-	var refused *refusedError
-	impossible := errors.As(err, &refused) && refused.code == 0 // by the platform or on a full node
-	return err != nil && (isConnectionFailure(err) || (a.required && !impossible))
+	return err != nil && (apiclient.IsConnectionFailure(err) || (a.required && !debugpods.IsRuledOut(err)))
 }
 
 // readNode reads a node by a node pod. It is an error only if that told nothing.
@@ -121,12 +122,12 @@ func (c *collector) readNode(ctx context.Context, node string, object []byte) er
 	var meta struct {
 		Metadata struct{ Labels map[string]string }
 	}
-	if pods := c.nodes.pods; pods.ResetsTimer != nil && json.Unmarshal(object, &meta) == nil && meta.Metadata.Labels[poolLabel] != "" && len(pods.denied()) == 0 {
+	if pods := c.nodes.options; pods.ResetsTimer != nil && json.Unmarshal(object, &meta) == nil && meta.Metadata.Labels[poolLabel] != "" && c.nodes.pods.Permitted() {
 		pods.ResetsTimer(node)
 	}
 	o := c.options(node)
 	_, after := c.nodes.pauses.forNode(node)
-	reading, kubelet, err := c.nodes.pods.read(ctx, node, after, o)
+	reading, kubelet, err := c.nodes.pods.Read(ctx, node, after, o)
 	if len(reading.Samples)+len(reading.Once) == 0 {
 		return err
 	}
@@ -137,7 +138,7 @@ func (c *collector) readNode(ctx context.Context, node string, object []byte) er
 
 // options are what is read of a node.
 func (c *collector) options(node string) reader.Options {
-	o := reader.Options{Scope: c.nodes.scope, Programs: programsToInspect(c, node), Mark: c.nodes.mark}
+	o := reader.Options{Scope: c.nodes.scope, Programs: c.programsToInspect(node), Mark: c.nodes.mark}
 	o.Sample, _ = c.nodes.pauses.forNode(node)
 	if o.Scope == reader.Pods {
 		for _, name := range c.nodes.subjects.on(node) {
@@ -160,17 +161,13 @@ func (a *nodeAccess) bound(p platform.Platform) string {
 	case a.access == AccessNode:
 		return notRead
 	case a.access == AccessExec && p.NoDebugPod:
-		return noDebugPod(p)
+		return debugpods.PlatformRefusal(p)
 	case a.access == AccessExec:
 		return "--access=exec reads only the cgroups of the selected containers; use --access=node"
 	case p.NoDebugPod:
 		return "not read with --access=api; use --access=exec"
 	}
 	return "not read with --access=api; use --access=node"
-}
-
-func noDebugPod(p platform.Platform) string {
-	return p.Name + " allows no debug pod, so only the containers' own cgroups can be read"
 }
 
 // storedNode is a node that this run has read, or nil.
@@ -190,30 +187,12 @@ func platformOf(store *objectStore, node string) platform.Platform {
 // every other.
 func unanswered(err error) error {
 	for _, code := range []int{http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout} {
-		if hasStatus(err, code) {
+		if apiclient.HasStatus(err, code) {
 			return fmt.Errorf("the API server cannot reach the node's kubelet, so exec would fail too (%v)", err)
 		}
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
 		return fmt.Errorf("the node's kubelet does not respond, so it cannot start a debug pod: %w", err)
-	}
-	return nil
-}
-
-// startsNoPod is the reason why a node pod would not start on a node, as far as
-// the node's object tells.
-func startsNoPod(object []byte) error {
-	var node corev1.Node
-	if object == nil || json.Unmarshal(object, &node) != nil {
-		return nil
-	}
-	if system := node.Labels[corev1.LabelOSStable]; system != "" && system != string(corev1.Linux) {
-		return fmt.Errorf("the node runs %s, and a debug pod needs Linux", system)
-	}
-	for _, condition := range node.Status.Conditions {
-		if condition.Type == corev1.NodeReady && condition.Status == corev1.ConditionUnknown {
-			return fmt.Errorf("the node is NotReady since %s: its kubelet does not respond and cannot start a debug pod", condition.LastTransitionTime.UTC().Format("2006-01-02T15:04:05Z"))
-		}
 	}
 	return nil
 }

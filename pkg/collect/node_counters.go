@@ -1,7 +1,6 @@
 package collect
 
 import (
-	"context"
 	"path"
 	"strings"
 	"sync"
@@ -63,11 +62,11 @@ func (a *nodeAccess) readsCountersFirst() bool {
 // useSingleSampleIfPossible schedules one sample of a node instead of two, if the kubelet's recent counters for all selected pods can
 // serve as the first sample and no pod is short of memory. That sample is taken one interval after the counters. received is the local
 // time at which metrics arrived. The node is also marked if one of the checked cgroups is short of CPU.
-func useSingleSampleIfPossible(c *collector, node string, configz, metrics []byte, received time.Time) {
+func (c *collector) useSingleSampleIfPossible(node string, configz, metrics []byte, received time.Time) {
 	interval, _ := c.nodes.pauses.forNode(node)
 	groups, _ := kubeletstats.ReadPaths(string(metrics))
 	nodeNow := newestCounterTime(groups) // approximates the node's clock when the metrics were received
-	serverNow := c.client.serverTime()
+	serverNow := c.client.api.ServerTime()
 	staleOrSkewed := !serverNow.IsZero() && serverNow.Sub(nodeNow).Abs() > maxCounterAge
 	if interval == 0 || nodeNow.IsZero() || staleOrSkewed {
 		return
@@ -124,14 +123,4 @@ func isShortOfMemory(counters kubeletstats.Counters) bool {
 	nearLimit := counters.Limit > 0 && counters.Memory >= memoryPressureShare*counters.Limit
 	stalledOrUnknown := !(counters.MemoryWaiting < memoryStallSeconds) // true for NaN: the kubelet reports no PSI
 	return nearLimit && stalledOrUnknown
-}
-
-// waitUntil sleeps until moment, or returns the error of ctx.
-func waitUntil(ctx context.Context, moment time.Time) error {
-	select {
-	case <-time.After(time.Until(moment)):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }

@@ -71,7 +71,7 @@ func TestPauses(t *testing.T) {
 			}
 			serverVersion(t.Context(), run.client) // tells the time
 			if run.nodes.readsCountersFirst() {
-				useSingleSampleIfPossible(run, "n1", nil, []byte(c.metrics), now)
+				run.useSingleSampleIfPossible("n1", nil, []byte(c.metrics), now)
 			}
 			pause, after := run.nodes.pauses.forNode("n1")
 			if pause != c.pause || (pause == 0 && after.Sub(now) != c.wait) {

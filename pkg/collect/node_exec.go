@@ -17,7 +17,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
-	"github.com/noderes/kubectl-noderes/pkg/collect/nodepod"
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/debugpods"
 	"github.com/noderes/kubectl-noderes/pkg/collect/reader"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -67,16 +68,15 @@ func (c *collector) readContainers(ctx context.Context, node string, configz []b
 	var all sync.WaitGroup
 	for i, t := range targets {
 		all.Go(func() {
-			if denied := c.nodes.mayExec(ctx, c.client, t.pod.Namespace); len(denied) > 0 {
-				errs[i] = &deniedError{denied, t.pod.Namespace}
+			if errs[i] = c.nodes.mayExec(ctx, c.client, t.pod.Namespace); errs[i] != nil {
 				return
 			}
-			if errs[i] = waitUntil(ctx, after); errs[i] != nil {
+			if errs[i] = debugpods.WaitUntil(ctx, after); errs[i] != nil {
 				return
 			}
 			c.nodes.execSlot <- struct{}{} // those that hold one end with ctx
 			defer func() { <-c.nodes.execSlot }()
-			readings[i], errs[i] = c.readContainer(ctx, t, configz, reader.Options{Sample: sample, Programs: programsForExec(c, node, t, len(targets) == 1)})
+			readings[i], errs[i] = c.readContainer(ctx, t, configz, reader.Options{Sample: sample, Programs: c.programsForExec(node, t, len(targets) == 1)})
 		})
 	}
 	all.Wait()
@@ -98,7 +98,7 @@ func (c *collector) keepContainer(node string, t target, r reader.Reading, faile
 		failed = err
 	}
 	if failed != nil {
-		reason, detail := failureOf(failed)
+		reason, detail := debugpods.FailureOf(failed)
 		if reason != snapshot.ReasonForbidden {
 			detail = fmt.Sprintf("container %s of pod %s: %s", t.container, t.pod, detail)
 			if c.nodes.access == AccessExec && !platformOf(c.store, node).NoDebugPod {
@@ -107,7 +107,7 @@ func (c *collector) keepContainer(node string, t target, r reader.Reading, faile
 		}
 		read := snapshot.FailedRead{Gap: snapshot.Gap{Path: path.Join(base, "root", t.folder), Reason: reason, Detail: detail}}
 		inPlaceOfDebugPod := c.nodes.access != AccessExec
-		if isConnectionFailure(failed) || (!inPlaceOfDebugPod && c.nodes.isFailedRead(failed)) {
+		if apiclient.IsConnectionFailure(failed) || (!inPlaceOfDebugPod && c.nodes.isFailedRead(failed)) {
 			read.Request = "exec in a container"
 		}
 		c.builder.FailedRead(read)
@@ -117,14 +117,14 @@ func (c *collector) keepContainer(node string, t target, r reader.Reading, faile
 	if err != nil {
 		return false
 	}
-	storeContainerProcFiles(c, base+"/root", t, r.Once)
+	c.storeContainerProcFiles(base+"/root", t, r.Once)
 	timed := false
 	for k, sample := range r.Samples {
 		if !sample.Whole {
 			continue
 		}
 		folder := fmt.Sprintf("samples/%d", k)
-		storeContainerProcFiles(c, base+"/"+folder+"/root", t, sample.Files)
+		c.storeContainerProcFiles(base+"/"+folder+"/root", t, sample.Files)
 		for _, f := range sample.Files {
 			if !strings.HasPrefix(f.Path, cgroupFolder) {
 				continue
@@ -150,13 +150,13 @@ var errReplaced = errors.New("the container exited or was replaced while it was 
 // readContainer gives what arrived before an error too, but nothing that may be
 // another container's: a command goes to whatever has the name by then.
 func (c *collector) readContainer(ctx context.Context, t target, configz []byte, o reader.Options) (reader.Reading, error) {
-	short, cancel := withReserve(ctx)
+	short, cancel := debugpods.WithReserve(ctx)
 	defer cancel()
 	o.Scope, o.Mark = reader.Container, c.nodes.mark
-	reading, err := c.client.readIn(short, t.pod.Namespace, t.pod.Name, t.container, o)
-	data, lost := c.client.get(ctx, podPath(t.pod.Namespace, t.pod.Name), nil)
+	reading, err := c.client.api.ReadIn(short, t.pod.Namespace, t.pod.Name, t.container, o)
+	data, lost := c.client.api.Get(ctx, apiclient.PodPath(t.pod.Namespace, t.pod.Name), nil)
 	switch {
-	case hasStatus(lost, http.StatusNotFound) || lost == nil && !slices.Contains(targetsOf(t.pod, data, configz), t):
+	case apiclient.HasStatus(lost, http.StatusNotFound) || lost == nil && !slices.Contains(targetsOf(t.pod, data, configz), t):
 		return reader.Reading{}, errReplaced
 	case lost != nil:
 		return reader.Reading{}, cmp.Or(err, lost)
@@ -238,11 +238,11 @@ func containerFolder(driver cgroup.Driver, runtime, id string) string {
 }
 
 // mayExec asks once for each namespace.
-func (a *nodeAccess) mayExec(ctx context.Context, client *Client, namespace string) []nodepod.Right {
+func (a *nodeAccess) mayExec(ctx context.Context, client *Client, namespace string) error {
 	a.execMu.Lock()
 	ask := a.exec[namespace]
 	if ask == nil {
-		ask = sync.OnceValue(func() []nodepod.Right { return client.denied(ctx, namespace, nodepod.ExecRights) })
+		ask = sync.OnceValue(func() error { return debugpods.CheckExec(ctx, client.api, namespace) })
 		a.exec[namespace] = ask
 	}
 	a.execMu.Unlock()

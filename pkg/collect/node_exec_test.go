@@ -16,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/collect/nodepod"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -61,7 +62,7 @@ func TestExec(t *testing.T) {
 			s := newPodServer(t)
 			s.withContainers("app")
 			s.kubelet["configz"] = fmt.Sprintf(kubelet, driver)
-			s.exec = func(_ context.Context, _ execTarget, _ io.Reader, out, _ io.Writer) error {
+			s.exec = func(_ context.Context, _ apiclient.ExecTarget, _ io.Reader, out, _ io.Writer) error {
 				_, err := io.WriteString(out, containerStream(own, 2))
 				return err
 			}
@@ -90,7 +91,7 @@ func TestExec(t *testing.T) {
 			if err != nil || string(tree.Driver) != driver {
 				t.Errorf("the tree is not found: %v, %v", tree.Driver, err)
 			}
-			if target := s.target.Load(); target.pod != "web-0" || target.namespace != "shop" || target.container != "app" {
+			if target := s.target.Load(); target.Pod != "web-0" || target.Namespace != "shop" || target.Container != "app" {
 				t.Errorf("ran %+v", target)
 			}
 		}
@@ -106,7 +107,7 @@ func TestExecFails(t *testing.T) {
 		"no shell":     {func(s *podServer) { s.exec = failing(errors.New("exit code 127")) }, "Unreadable", "container app of pod shop/web-0: the container has no shell"},
 		"other cgroup": {func(s *podServer) { s.exec = writing(containerStream("/system.slice", 1)) }, "Unreadable", "did not run in the container's cgroup"},
 		"replaced": {func(s *podServer) {
-			s.exec = func(_ context.Context, _ execTarget, _ io.Reader, out, _ io.Writer) error {
+			s.exec = func(_ context.Context, _ apiclient.ExecTarget, _ io.Reader, out, _ io.Writer) error {
 				s.withContainers("side", "app") // under another ID
 				_, err := io.WriteString(out, containerStream("/", 1))
 				return err
@@ -137,12 +138,12 @@ func TestExecFails(t *testing.T) {
 	}
 }
 
-func failing(err error) execFunc {
-	return func(context.Context, execTarget, io.Reader, io.Writer, io.Writer) error { return err }
+func failing(err error) apiclient.ExecFunc {
+	return func(context.Context, apiclient.ExecTarget, io.Reader, io.Writer, io.Writer) error { return err }
 }
 
-func writing(text string) execFunc {
-	return func(_ context.Context, _ execTarget, _ io.Reader, out, _ io.Writer) error {
+func writing(text string) apiclient.ExecFunc {
+	return func(_ context.Context, _ apiclient.ExecTarget, _ io.Reader, out, _ io.Writer) error {
 		_, err := io.WriteString(out, text)
 		return err
 	}
@@ -152,7 +153,7 @@ func writing(text string) execFunc {
 func TestExecSeveral(t *testing.T) {
 	s := newPodServer(t)
 	s.withContainers("app", "side")
-	s.exec = func(_ context.Context, _ execTarget, in io.Reader, out, _ io.Writer) error {
+	s.exec = func(_ context.Context, _ apiclient.ExecTarget, in io.Reader, out, _ io.Writer) error {
 		script, err := io.ReadAll(in)
 		if !strings.Contains(string(script), "pause='0'\n") {
 			return errors.New("wants a second sample")
@@ -195,7 +196,7 @@ func TestExecInsteadOfNodePod(t *testing.T) {
 func TestExecOutOfTime(t *testing.T) {
 	s := newPodServer(t)
 	s.withContainers("app")
-	s.exec = func(ctx context.Context, _ execTarget, _ io.Reader, out, _ io.Writer) error {
+	s.exec = func(ctx context.Context, _ apiclient.ExecTarget, _ io.Reader, out, _ io.Writer) error {
 		first, _, _ := strings.Cut(containerStream("/", 2), "sample 1 <==\n")
 		_, err := io.WriteString(out, first)
 		<-ctx.Done()
@@ -225,7 +226,7 @@ func TestCommandNeverConnects(t *testing.T) {
 		s.unwired()
 		ended := make(chan struct{})
 		defer close(ended)
-		s.exec = func(context.Context, execTarget, io.Reader, io.Writer, io.Writer) error {
+		s.exec = func(context.Context, apiclient.ExecTarget, io.Reader, io.Writer, io.Writer) error {
 			<-ended
 			return nil
 		}

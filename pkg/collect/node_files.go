@@ -1,12 +1,9 @@
 package collect
 
 import (
-	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"math"
-	"net/http"
 	"path"
 	"slices"
 	"strings"
@@ -15,6 +12,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/debugpods"
 	"github.com/noderes/kubectl-noderes/pkg/collect/nodepod"
 	"github.com/noderes/kubectl-noderes/pkg/collect/reader"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -32,13 +30,11 @@ var signs = []struct{ file, folder string }{
 }
 
 const (
-	cgroupFolder = "sys/fs/cgroup"
+	cgroupFolder = debugpods.CgroupRoot
 	notRead      = "the debug pod does not read this file"
 	notAsked     = "not needed for this report; collect reads it"
 	wholeFolder  = "read completely: other files do not exist on the node"
 )
-
-var errNoGroups = errors.New("the node's cgroups are not visible")
 
 // nodeTree is one node's part of the snapshot, as it is filled.
 type nodeTree struct {
@@ -51,18 +47,7 @@ type nodeTree struct {
 }
 
 func (c *collector) treeOf(node string, o NodePods) nodeTree {
-	return nodeTree{c.builder, c.store, node, "nodes/" + node + "/", o.more(), map[string]bool{}}
-}
-
-// more names what may read a file that could not be read; "" if this run has tried it all.
-func (o NodePods) more() string {
-	switch {
-	case o.Via != (nodepod.Via{}):
-		return "; run without --via to read it with a debug pod"
-	case o.Privileged:
-		return ""
-	}
-	return "; --privileged may read it"
+	return nodeTree{c.builder, c.store, node, "nodes/" + node + "/", o.config().AccessHint(), map[string]bool{}}
 }
 
 // denied is the gap of a file that the node refused to show. It is Forbidden only if another run may read the file.
@@ -159,7 +144,7 @@ func (t nodeTree) beside(k int, o reader.Options, s reader.Sample) {
 // keepReading puts what was read of a node into the snapshot, with a gap for all
 // that was wanted and is not there.
 func (c *collector) keepReading(node string, o reader.Options, r reader.Reading, kubelet nodepod.Kubelet, failed error) {
-	t := c.treeOf(node, c.nodes.pods.NodePods)
+	t := c.treeOf(node, c.nodes.options)
 	for _, f := range r.Once {
 		if f.Path == reader.KernelLog {
 			t.add(reader.KernelLog, f.Data)
@@ -174,7 +159,7 @@ func (c *collector) keepReading(node string, o reader.Options, r reader.Reading,
 	for k, sample := range r.Samples {
 		t.sample(k, sample)
 		t.beside(k, o, sample)
-		sawGroups = sawGroups || hasGroups(sample)
+		sawGroups = sawGroups || debugpods.HasCgroups(sample)
 	}
 	t.failures(r.Failed, func(f reader.Failure) string {
 		switch {
@@ -189,7 +174,7 @@ func (c *collector) keepReading(node string, o reader.Options, r reader.Reading,
 	// Of what has arrived whole, all that is not there does not exist.
 	lost, why := snapshot.ReasonNotFound, wholeFolder
 	if failed != nil {
-		lost, why = failureOf(failed)
+		lost, why = debugpods.FailureOf(failed)
 	}
 	samples := 1
 	if o.Sample > 0 {
@@ -205,14 +190,14 @@ func (c *collector) keepReading(node string, o reader.Options, r reader.Reading,
 			t.missing(folder, snapshot.ReasonNotFound, wholeFolder)
 		}
 	}
-	switch unlisted := slices.IndexFunc(r.Failed, isUnlisted); {
+	switch unlisted := slices.IndexFunc(r.Failed, debugpods.IsUnlisted); {
 	case !whole:
 	case unlisted >= 0:
 		t.failures(r.Failed[unlisted:unlisted+1], func(reader.Failure) string { return "root/" + cgroupFolder })
 	case sawGroups:
 		t.missing("root/"+cgroupFolder, snapshot.ReasonNotFound, wholeFolder)
 	default:
-		t.missing("root/"+cgroupFolder, snapshot.ReasonUnreadable, errNoGroups.Error()+t.more)
+		t.missing("root/"+cgroupFolder, snapshot.ReasonUnreadable, debugpods.ErrNoCgroups.Error()+t.more)
 	}
 	if failed != nil {
 		t.missing("root", lost, why)
@@ -257,10 +242,9 @@ func hidesProcesses(r reader.Reading) bool {
 }
 
 // keepShown puts what tables show of a node into the snapshot: the last samples.
-func (c *collector) keepShown(n *nodeStream) {
+func (t nodeTree) keepShown(readings []reader.Reading, kubelet nodepod.Kubelet) {
 	const whole = "all files that top reads and that exist on the node are included"
-	t := c.treeOf(n.node, n.pods.NodePods)
-	for k, r := range n.last {
+	for k, r := range readings {
 		folder := fmt.Sprintf("samples/%d/root/", k)
 		t.sample(k, r.Samples[0])
 		t.failures(r.Failed, func(f reader.Failure) string { return folder + f.Path })
@@ -268,18 +252,11 @@ func (c *collector) keepShown(n *nodeStream) {
 	}
 	t.missing("root/"+cgroupFolder, snapshot.ReasonNotFound, whole)
 	t.missing("root/proc/pressure", snapshot.ReasonNotFound, whole)
-	state := strings.TrimPrefix(n.kubelet.Files()[0], "/")
-	if !t.here[fmt.Sprintf("samples/%d/root/%s", len(n.last)-1, state)] {
-		t.optional(state, n.kubelet)
+	state := strings.TrimPrefix(kubelet.Files()[0], "/")
+	if !t.here[fmt.Sprintf("samples/%d/root/%s", len(readings)-1, state)] {
+		t.optional(state, kubelet)
 	}
 	t.missing("", snapshot.ReasonRefused, "top does not read this file")
-}
-
-// isUnlisted reports whether the reader could not list the root cgroup, as SELinux forbids container_t to.
-func isUnlisted(f reader.Failure) bool { return f.Path == cgroupFolder }
-
-func hasGroups(s reader.Sample) bool {
-	return slices.ContainsFunc(s.Files, func(f reader.File) bool { return f.Path == cgroupFolder+"/cgroup.controllers" })
 }
 
 // moment is at.json: the middle of the reading, by the node's clock and since its
@@ -316,29 +293,9 @@ func wallAt(uptime time.Duration, begin, end reader.Clock) time.Time {
 	return from.Add(apart/2 + uptime)
 }
 
-// failureOf is the gap of what a node pod could not give.
-func failureOf(err error) (reason, detail string) {
-	var denied *deniedError
-	var refused *refusedError
-	switch {
-	case errors.As(err, &denied):
-		return snapshot.ReasonForbidden, denied.Error()
-	case errors.As(err, &refused):
-		if refused.code == http.StatusForbidden {
-			return snapshot.ReasonForbidden, refused.text
-		}
-		return snapshot.ReasonRefused, refused.text
-	case errors.Is(err, context.DeadlineExceeded):
-		if what, ok := strings.CutSuffix(err.Error(), ": "+context.DeadlineExceeded.Error()); ok {
-			return snapshot.ReasonTimeout, what
-		}
-	}
-	return reasonOf(err, "create pods/exec")
-}
-
 // missingNode notes why nothing of a node's files is there.
 func (c *collector) missingNode(node string, err error) {
-	reason, detail := failureOf(err)
+	reason, detail := debugpods.FailureOf(err)
 	for _, name := range []string{"root", "samples", reader.KernelLog} {
 		c.builder.Gap(snapshot.Gap{Path: path.Join("nodes", node, name), Reason: reason, Detail: detail})
 	}

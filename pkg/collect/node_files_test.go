@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
@@ -38,7 +39,7 @@ func TestHiddenProcessesAreAGap(t *testing.T) {
 		"/sys/fs/cgroup/cgroup.controllers\ncpu\n", scope + "/cpu.stat\nusage_usec 1\n", "clock 1784030401 101", "done", "once"}
 	for visible, processes := range map[bool][]string{true: {"/proc/7/cgroup\n0::/\n"}, false: nil} {
 		s := newPodServer(t)
-		s.exec = func(_ context.Context, _ execTarget, _ io.Reader, out, _ io.Writer) error {
+		s.exec = func(_ context.Context, _ apiclient.ExecTarget, _ io.Reader, out, _ io.Writer) error {
 			_, err := io.WriteString(out, wire(slices.Concat(sample, processes, []string{"done", "end"})...))
 			return err
 		}
@@ -51,7 +52,7 @@ func TestHiddenProcessesAreAGap(t *testing.T) {
 
 func TestUnlistedCgroupsAreNotAbsent(t *testing.T) {
 	s := newPodServer(t)
-	s.exec = func(_ context.Context, _ execTarget, _ io.Reader, out, _ io.Writer) error {
+	s.exec = func(_ context.Context, _ apiclient.ExecTarget, _ io.Reader, out, _ io.Writer) error {
 		_, err := io.WriteString(out, wire("once", "/proc/meminfo\nm\n", "done", "sample 0", "clock 1784030400 100", "/sys/fs/cgroup/cgroup.controllers\ncpu\n",
 			"errors\nsh: can't open "+strings.Repeat("/", 32)+"/sys/fs/cgroup: Permission denied\n", "clock 1784030401 101", "done", "once", "done", "end"))
 		return err

@@ -8,6 +8,8 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 )
 
 // podControllers are the controller kinds that Cluster Autoscaler looks up, apart from DaemonSets.
@@ -20,7 +22,7 @@ var podControllers = []struct{ kind, resource, path string }{
 
 // readClusterAutoscalerInputs lists the controller kinds that pods refer to, and the DRA objects. Call it after listing the pods, or a new pod
 // would seem to have lost its controller.
-func readClusterAutoscalerInputs(ctx context.Context, c *collector) {
+func (c *collector) readClusterAutoscalerInputs(ctx context.Context) {
 	var part sync.WaitGroup
 	defer part.Wait()
 	for _, list := range podControllers {
@@ -40,9 +42,9 @@ func readClusterAutoscalerInputs(ctx context.Context, c *collector) {
 
 // trimReplicaSet returns the key and redacted JSON of a listed ReplicaSet. It drops the pod spec before the costly redaction, because a
 // cluster can have tens of thousands.
-func trimReplicaSet(l listed) (string, json.RawMessage, error) {
+func trimReplicaSet(l apiclient.Item) (string, json.RawMessage, error) {
 	var set appsv1.ReplicaSet
-	if err := l.decode(&set); err != nil {
+	if err := l.Decode(&set); err != nil {
 		return "", nil, err
 	}
 	set.ManagedFields = nil
@@ -51,9 +53,9 @@ func trimReplicaSet(l listed) (string, json.RawMessage, error) {
 }
 
 // trimJob returns the key and redacted JSON of a listed Job. It drops the pod spec before the costly redaction.
-func trimJob(l listed) (string, json.RawMessage, error) {
+func trimJob(l apiclient.Item) (string, json.RawMessage, error) {
 	var job batchv1.Job
-	if err := l.decode(&job); err != nil {
+	if err := l.Decode(&job); err != nil {
 		return "", nil, err
 	}
 	job.ManagedFields = nil

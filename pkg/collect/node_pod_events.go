@@ -14,7 +14,7 @@ const maxFailureReasons = 4
 
 // readFailedPodEvents reads the events of pods that the given nodes rejected or evicted. Controllers delete such pods, so only events
 // show how many there were. It reads nothing unless the nodes have a failed pod or met an eviction threshold.
-func readFailedPodEvents(ctx context.Context, c *collector, nodes []string) {
+func (c *collector) readFailedPodEvents(ctx context.Context, nodes []string) {
 	reasons := failureReasons(c.store, nodes)
 	if len(reasons) == 0 {
 		return
@@ -22,7 +22,7 @@ func readFailedPodEvents(ctx context.Context, c *collector, nodes []string) {
 	events, err := c.events.matching(ctx, "", func(event *corev1.Event) bool {
 		return event.InvolvedObject.Kind == "Pod" && slices.Contains(reasons, event.Reason) && isReportedByNode(event, nodes)
 	})
-	storeFoundEvents(c, "", events, ofNode, err)
+	c.storeFoundEvents("", events, ofNode, err)
 }
 
 // failureReasons returns the status reasons of the failed pods on the nodes, plus Evicted if a node met an eviction threshold.

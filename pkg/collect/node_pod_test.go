@@ -23,6 +23,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/debugpods"
 	"github.com/noderes/kubectl-noderes/pkg/collect/nodepod"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -46,8 +48,8 @@ type podServer struct {
 	late bool
 	// sticky pods outlive so many deletions.
 	sticky int
-	exec   execFunc
-	target atomic.Pointer[execTarget]
+	exec   apiclient.ExecFunc
+	target atomic.Pointer[apiclient.ExecTarget]
 }
 
 var running = corev1.PodStatus{Phase: corev1.PodRunning, ContainerStatuses: []corev1.ContainerStatus{
@@ -60,11 +62,11 @@ func newPodServerOf(t *testing.T, of *server) *podServer {
 	s := &podServer{server: of, pods: map[string]*corev1.Pod{}, status: running}
 	s.answer = s.podAnswer
 	s.client = s.server.client(t)
-	s.exec = func(_ context.Context, _ execTarget, _ io.Reader, out, _ io.Writer) error {
+	s.exec = func(_ context.Context, _ apiclient.ExecTarget, _ io.Reader, out, _ io.Writer) error {
 		_, err := io.WriteString(out, stream)
 		return err
 	}
-	s.client.exec = func(ctx context.Context, target execTarget, in io.Reader, out, errs io.Writer) error {
+	s.client.api.Exec = func(ctx context.Context, target apiclient.ExecTarget, in io.Reader, out, errs io.Writer) error {
 		s.target.Store(&target)
 		return s.exec(ctx, target, in, out, errs)
 	}
@@ -73,9 +75,9 @@ func newPodServerOf(t *testing.T, of *server) *podServer {
 
 // unwired connects the client without a network.
 func (s *podServer) unwired() *direct {
-	net, exec := &direct{Handler: s.server}, s.client.exec
+	net, exec := &direct{Handler: s.server}, s.client.api.Exec
 	s.client = NewClient(&http.Client{Transport: net}, &url.URL{Scheme: "https", Host: "plane"})
-	s.client.exec = exec
+	s.client.api.Exec = exec
 	return net
 }
 
@@ -207,7 +209,7 @@ func TestNodePod(t *testing.T) {
 	snap, warned := s.read(t, t.Context(), Request{Pods: web.Pods})
 	s.gone(t, 1)
 	target := s.target.Load()
-	if target == nil || target.pod != s.made[0].Name || target.container != nodepod.Container || !slices.Equal(target.command, []string{"sh", "-s", "--", "/host"}) {
+	if target == nil || target.Pod != s.made[0].Name || target.Container != nodepod.Container || !slices.Equal(target.Command, []string{"sh", "-s", "--", "/host"}) {
 		t.Errorf("ran %+v", target)
 	}
 	node := snap.Node("n1")
@@ -333,8 +335,8 @@ func TestNodePodFails(t *testing.T) {
 		return corev1.PodStatus{Phase: corev1.PodPending, ContainerStatuses: []corev1.ContainerStatus{{Name: nodepod.Container,
 			State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: reason}}}}}
 	}
-	cut := func(text string, err error) execFunc {
-		return func(_ context.Context, _ execTarget, _ io.Reader, out, _ io.Writer) error {
+	cut := func(text string, err error) apiclient.ExecFunc {
+		return func(_ context.Context, _ apiclient.ExecTarget, _ io.Reader, out, _ io.Writer) error {
 			if _, err := io.WriteString(out, text); err != nil {
 				return err
 			}
@@ -458,7 +460,7 @@ func TestNodePodOfK0s(t *testing.T) {
 		}
 		return s.podAnswer(w, r)
 	}
-	s.exec = func(_ context.Context, _ execTarget, in io.Reader, out, _ io.Writer) error {
+	s.exec = func(_ context.Context, _ apiclient.ExecTarget, in io.Reader, out, _ io.Writer) error {
 		script, err := io.ReadAll(in)
 		if !strings.Contains(string(script), ` "$1"/var/lib/k0s/kubelet/cpu_manager_state`) || strings.Contains(string(script), "var/lib/kubelet") {
 			t.Errorf("the script reads another directory: %v", err)
@@ -486,7 +488,7 @@ func TestNodePodInterrupted(t *testing.T) {
 			s.refuse = func(http.ResponseWriter) bool { time.AfterFunc(100*time.Millisecond, cancel); return false }
 		},
 		"while it is read": func(s *podServer, cancel func()) {
-			s.exec = func(ctx context.Context, _ execTarget, _ io.Reader, out, _ io.Writer) error {
+			s.exec = func(ctx context.Context, _ apiclient.ExecTarget, _ io.Reader, out, _ io.Writer) error {
 				_, _ = io.WriteString(out, stream[:60])
 				cancel()
 				<-ctx.Done()
@@ -494,7 +496,7 @@ func TestNodePodInterrupted(t *testing.T) {
 			}
 		},
 		"while it hangs": func(s *podServer, cancel func()) {
-			s.exec = func(ctx context.Context, _ execTarget, _ io.Reader, out, _ io.Writer) error {
+			s.exec = func(ctx context.Context, _ apiclient.ExecTarget, _ io.Reader, out, _ io.Writer) error {
 				cancel()
 				for { // a node that sends without end
 					if _, err := io.WriteString(out, wire("once", "/proc/stat\nx")); err != nil {
@@ -530,7 +532,7 @@ func TestNodePodStays(t *testing.T) {
 	s := newPodServer(t)
 	s.sticky = 1 << 30
 	_, warned := s.read(t, t.Context(), Request{Nodes: []string{"n1"}})
-	if len(warned) != 1 || !strings.Contains(warned[0], "kubectl noderes cleanup") || !strings.Contains(warned[0], "it exits by itself within 300 s") || !strings.Contains(warned[0], errStillTerminating.Error()) {
+	if len(warned) != 1 || !strings.Contains(warned[0], "kubectl noderes cleanup") || !strings.Contains(warned[0], "it exits by itself within 300 s") || !strings.Contains(warned[0], debugpods.ErrStillTerminating.Error()) {
 		t.Errorf("warned %q", warned)
 	}
 }
@@ -548,9 +550,9 @@ func TestNodePodChanged(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newPodServer(t)
 			s.sticky = 1
-			s.exec = func(_ context.Context, target execTarget, _ io.Reader, out, _ io.Writer) error {
+			s.exec = func(_ context.Context, target apiclient.ExecTarget, _ io.Reader, out, _ io.Writer) error {
 				s.mu.Lock()
-				c.change(s.pods[target.pod])
+				c.change(s.pods[target.Pod])
 				s.mu.Unlock()
 				_, err := io.WriteString(out, stream)
 				return err

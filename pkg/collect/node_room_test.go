@@ -177,7 +177,7 @@ func TestVia(t *testing.T) {
 		snap, warned := s.read(t, t.Context(), Request{Pods: web.Pods, NodePods: NodePods{Via: via}})
 		s.gone(t, 0)
 		target := s.target.Load()
-		if target == nil || target.namespace != "monitoring" || target.pod != "agent-x" || target.container != "agent" || !slices.Contains(target.command, "/host/root") {
+		if target == nil || target.Namespace != "monitoring" || target.Pod != "agent-x" || target.Container != "agent" || !slices.Contains(target.Command, "/host/root") {
 			t.Fatalf("%s: ran %+v", text, target)
 		}
 		if data, err := fs.ReadFile(snap.Node("n1").Files(), "sys/devices/system/cpu/online"); err != nil || string(data) != "0-1\n" || len(warned) > 0 {
@@ -265,7 +265,8 @@ func TestTopVia(t *testing.T) {
 	inTime(t, func(t *testing.T, table *table) {
 		table.withAgent("monitoring")
 		table.top.want.NodePods.Via = nodepod.Via{DaemonSet: true, Name: "agent"}
-		table.top.streams.pods.Via = table.top.want.NodePods.Via
+		table.top.Close()
+		table.top = NewTop(table.client, table.top.want)
 		for range 2 {
 			if r := table.read(t); len(r.NoPods) > 0 {
 				t.Errorf("%v", r.NoPods)

@@ -16,6 +16,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/collect/nodepod"
 	"github.com/noderes/kubectl-noderes/pkg/collect/reader"
 	"github.com/noderes/kubectl-noderes/pkg/demo"
@@ -25,12 +26,12 @@ import (
 )
 
 // shellOn runs commands of node pods here, with root for the node's files.
-func shellOn(t *testing.T, root string) execFunc {
+func shellOn(t *testing.T, root string) apiclient.ExecFunc {
 	if _, err := exec.LookPath("sh"); err != nil {
 		t.Skip("SKIPPED: no sh is here")
 	}
-	return func(ctx context.Context, target execTarget, in io.Reader, out, errs io.Writer) error {
-		args := strings.Split(strings.ReplaceAll(strings.Join(target.command, "\x00"), "/host", root), "\x00")
+	return func(ctx context.Context, target apiclient.ExecTarget, in io.Reader, out, errs io.Writer) error {
+		args := strings.Split(strings.ReplaceAll(strings.Join(target.Command, "\x00"), "/host", root), "\x00")
 		cmd := exec.CommandContext(ctx, args[0], args[1:]...)
 		cmd.Stdout, cmd.Stderr = out, errs
 		stdin, err := cmd.StdinPipe()
@@ -92,7 +93,7 @@ func TestShownIsEnough(t *testing.T) {
 			for i := range pods {
 				uids = append(uids, cgroup.PodUID(&pods[i]))
 			}
-			stream := &nodeStream{streams: &streams{pods: &nodePods{}}, node: recording.Node}
+			var readings []reader.Reading
 			for _, sample := range node.Samples() {
 				root := t.TempDir()
 				copyTree(t, node.Files(), []string{"sys/fs/cgroup/cgroup.controllers", "sys/devices/system/cpu/online", "var/lib/kubelet/cpu_manager_state", "proc/meminfo"}, root)
@@ -109,12 +110,12 @@ func TestShownIsEnough(t *testing.T) {
 				if err := os.WriteFile(filepath.Join(root, "proc/uptime"), fmt.Appendf(nil, "%.3f 1\n", sample.Uptime.Seconds()), 0o644); err != nil {
 					t.Fatal(err)
 				}
-				client := &Client{exec: shellOn(t, root)}
-				if err := client.sampleIn(t.Context(), "", "", "", nodepod.Reader("none", nodepod.Kubelet{}, reader.Options{Scope: reader.Table}), func(_ context.Context, samples *reader.Samples) error {
+				client := &Client{api: &apiclient.Client{Exec: shellOn(t, root)}}
+				if err := client.api.SampleIn(t.Context(), "", "", "", nodepod.Reader("none", nodepod.Kubelet{}, reader.Options{Scope: reader.Table}), func(_ context.Context, samples *reader.Samples) error {
 					r, err := samples.Next(uids)
 					if err == nil {
 						r.Samples[0].Begin.Node, r.Samples[0].End.Node = sample.Time, sample.Time
-						stream.last = append(stream.last, r)
+						readings = append(readings, r)
 					}
 					return err
 				}); err != nil {
@@ -131,7 +132,7 @@ func TestShownIsEnough(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			c.keepShown(stream)
+			c.treeOf(recording.Node, NodePods{}).keepShown(readings, nodepod.Kubelet{})
 			shown, err := c.builder.Build(recorded.Manifest())
 			if err != nil {
 				t.Fatal(err)

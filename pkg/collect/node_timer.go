@@ -14,8 +14,8 @@ const skippedForTimerMessage = "no debug pod was started, because it would resta
 
 // shouldSkipDebugPod reports whether to skip the debug pod on a healthy Karpenter node, where a new pod would reset the consolidateAfter
 // timer. It skips only if the SparedTimer callback is set, and then calls it.
-func shouldSkipDebugPod(c *collector, name string) bool {
-	pods := c.nodes.pods
+func (c *collector) shouldSkipDebugPod(name string) bool {
+	pods := c.nodes.options
 	node := storedNode(c.store, name)
 	if pods.SparedTimer == nil || node == nil || node.Labels[poolLabel] == "" {
 		return false

@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"net/http"
 	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 )
 
 // karpenterGroup is the discovery path, read if v1 is not served: Karpenter before 1.0 has v1beta1, and before 0.32 it has
@@ -18,15 +20,15 @@ const (
 
 // readNodePools reads Karpenter's NodePools in the version that the API server serves, and returns that version's API path. Before
 // Karpenter 0.32 it reads Provisioners.
-func readNodePools(ctx context.Context, c *collector) (apiPath string, err error) {
+func (c *collector) readNodePools(ctx context.Context) (apiPath string, err error) {
 	apiPath = karpenterGroup + "/v1"
 	err = c.list(ctx, NodePools, nodePoolsPath, nil, ofCluster)
-	if hasStatus(err, http.StatusForbidden) { // RBAC also denies a resource that does not exist, but every user can read discovery
-		if _, groupErr := c.client.get(ctx, karpenterGroup, nil); hasStatus(groupErr, http.StatusNotFound) {
+	if apiclient.HasStatus(err, http.StatusForbidden) { // RBAC also denies a resource that does not exist, but every user can read discovery
+		if _, groupErr := c.client.api.Get(ctx, karpenterGroup, nil); apiclient.HasStatus(groupErr, http.StatusNotFound) {
 			err = groupErr
 		}
-	} else if hasStatus(err, http.StatusNotFound) {
-		apiPath, err = readOlderNodePools(ctx, c, err)
+	} else if apiclient.HasStatus(err, http.StatusNotFound) {
+		apiPath, err = c.readOlderNodePools(ctx, err)
 	}
 	c.settle(NodePools, err)
 	return apiPath, err
@@ -34,9 +36,9 @@ func readNodePools(ctx context.Context, c *collector) (apiPath string, err error
 
 // readOlderNodePools reads v1beta1 NodePools or v1alpha5 Provisioners, whichever the API server serves, and returns that version's API
 // path. notFoundErr is the error of the v1 list. It is returned if there are no NodePools in any version.
-func readOlderNodePools(ctx context.Context, c *collector, notFoundErr error) (apiPath string, err error) {
+func (c *collector) readOlderNodePools(ctx context.Context, notFoundErr error) (apiPath string, err error) {
 	switch served, discoveryErr := karpenterVersions(ctx, c.client); {
-	case discoveryErr != nil && !refuses(discoveryErr):
+	case discoveryErr != nil && !apiclient.Refuses(discoveryErr):
 		return karpenterGroup + "/v1", discoveryErr
 	case strings.Contains(served, "/v1beta1 "):
 		apiPath = karpenterGroup + "/v1beta1"
@@ -51,7 +53,7 @@ func readOlderNodePools(ctx context.Context, c *collector, notFoundErr error) (a
 
 // karpenterVersions returns the served group versions of karpenter.sh, each followed by a space.
 func karpenterVersions(ctx context.Context, client *Client) (string, error) {
-	data, err := client.get(ctx, karpenterGroup, nil)
+	data, err := client.api.Get(ctx, karpenterGroup, nil)
 	var group struct {
 		Versions []struct {
 			GroupVersion string `json:"groupVersion"`

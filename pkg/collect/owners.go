@@ -12,55 +12,56 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
 // readOwnerChain reads, in the background, a pod's controllers, their owners and the namespace's VPAs.
 // Their templates and update strategies decide whether a fix reaches the pod.
-func readOwnerChain(ctx context.Context, c *collector, pod *metav1.ObjectMeta) {
-	readController(ctx, c, pod)
-	readVPAs(ctx, c, pod)
+func (c *collector) readOwnerChain(ctx context.Context, pod *metav1.ObjectMeta) {
+	c.readController(ctx, pod)
+	c.readVPAs(ctx, pod)
 	// The pod's name and labels lead to its Deployment even if the ReplicaSet cannot be read.
 	if ref, owned := workload.Of(pod); owned {
-		readOwner(ctx, c, ref)
+		c.readOwner(ctx, ref)
 	}
 }
 
 const vpas = "verticalpodautoscalers"
 
 // readVPAs lists, in the background, the VerticalPodAutoscalers in a pod's namespace, if the pod has a controller.
-func readVPAs(ctx context.Context, c *collector, pod *metav1.ObjectMeta) {
+func (c *collector) readVPAs(ctx context.Context, pod *metav1.ObjectMeta) {
 	name, _ := workload.VPAUpdates(pod)
 	if metav1.GetControllerOfNoCopy(pod) != nil {
-		listVPAs(ctx, c, pod.Namespace, name, name != "" || pod.Annotations["vpaInPlaceUpdated"] != "")
+		c.listVPAs(ctx, pod.Namespace, name, name != "" || pod.Annotations["vpaInPlaceUpdated"] != "")
 	}
 }
 
 // listVPAs lists a namespace's VerticalPodAutoscalers in the background. If that fails, it fetches the named VPA, which needs only get.
 // Without VPA installed, RBAC denies most users, so a denial is recorded only if a VPA has updated the pod (podWasUpdated).
-func listVPAs(ctx context.Context, c *collector, namespace, name string, podWasUpdated bool) {
+func (c *collector) listVPAs(ctx context.Context, namespace, name string, podWasUpdated bool) {
 	path := "/apis/autoscaling.k8s.io/v1/namespaces/" + url.PathEscape(namespace) + "/" + vpas
-	if validatePathSegments(namespace) != nil || !c.firstTime(fmt.Sprint(path, name, podWasUpdated)) {
+	if apiclient.ValidatePathSegments(namespace) != nil || !c.firstTime(fmt.Sprint(path, name, podWasUpdated)) {
 		return
 	}
 	c.work.Go(func() {
 		err := c.list(ctx, vpas, path, nil, own)
-		if err != nil && name != "" && validatePathSegments(name) == nil {
+		if err != nil && name != "" && apiclient.ValidatePathSegments(name) == nil {
 			var data []byte
-			data, err = c.client.get(ctx, path+"/"+url.PathEscape(name), nil)
+			data, err = c.client.api.Get(ctx, path+"/"+url.PathEscape(name), nil)
 			if err == nil {
 				err = c.store.putRequested(vpas, types.NamespacedName{Namespace: namespace, Name: name}, data)
 			}
 		}
-		if err != nil && (podWasUpdated || !refuses(err)) && !hasStatus(err, http.StatusNotFound) {
+		if err != nil && (podWasUpdated || !apiclient.Refuses(err)) && !apiclient.HasStatus(err, http.StatusNotFound) {
 			c.recordGap("cluster/"+vpas+".json", err, "list "+vpas+".autoscaling.k8s.io in namespace "+namespace)
 		}
 	})
 }
 
 // readController reads, in the background, an object's built-in controller and the custom resources that manage the object.
-func readController(ctx context.Context, c *collector, object *metav1.ObjectMeta) {
-	readManagers(ctx, c, object)
+func (c *collector) readController(ctx context.Context, object *metav1.ObjectMeta) {
+	c.readManagers(ctx, object)
 	controller := metav1.GetControllerOfNoCopy(object)
 	if controller == nil {
 		return
@@ -68,44 +69,44 @@ func readController(ctx context.Context, c *collector, object *metav1.ObjectMeta
 	group, _, _ := strings.Cut(controller.APIVersion, "/")
 	for _, kind := range append(workload.Kinds(), workload.CronJob) {
 		if kind.Kind == controller.Kind && kind.Group == group {
-			readOwner(ctx, c, workload.Ref{Kind: kind, Namespace: object.Namespace, Name: controller.Name})
+			c.readOwner(ctx, workload.Ref{Kind: kind, Namespace: object.Namespace, Name: controller.Name})
 		}
 	}
 }
 
 // readOwner reads a workload in the background, and then its own controller and the other workloads of its Helm release.
 // A deleted workload is not recorded as a failure.
-func readOwner(ctx context.Context, c *collector, ref workload.Ref) {
+func (c *collector) readOwner(ctx context.Context, ref workload.Ref) {
 	path := resourcePath(ref.Kind, ref.Namespace) + "/" + url.PathEscape(ref.Name)
-	if validatePathSegments(ref.Namespace, ref.Name) != nil || !c.firstTime(path) {
+	if apiclient.ValidatePathSegments(ref.Namespace, ref.Name) != nil || !c.firstTime(path) {
 		return
 	}
 	c.work.Go(func() {
-		data, found := storedOrFetchedOwner(ctx, c, ref, path)
+		data, found := c.storedOrFetchedOwner(ctx, ref, path)
 		if !found {
 			return
 		}
 		var object metav1.PartialObjectMetadata
 		if json.Unmarshal(data, &object) == nil {
-			readController(ctx, c, &object.ObjectMeta)
-			readReleaseWorkloads(ctx, c, &object.ObjectMeta)
-			readPendingRestartRevisions(ctx, c, ref, data)
+			c.readController(ctx, &object.ObjectMeta)
+			c.readReleaseWorkloads(ctx, &object.ObjectMeta)
+			c.readPendingRestartRevisions(ctx, ref, data)
 		}
 	})
 }
 
 // storedOrFetchedOwner returns the JSON of a workload from the store, or else fetches it from an API path and stores it. Any failure other
 // than a 404 is recorded as a gap.
-func storedOrFetchedOwner(ctx context.Context, c *collector, ref workload.Ref, path string) (data []byte, found bool) {
+func (c *collector) storedOrFetchedOwner(ctx context.Context, ref workload.Ref, path string) (data []byte, found bool) {
 	name := types.NamespacedName{Namespace: ref.Namespace, Name: ref.Name}
 	if stored := c.store.fullObject(ref.Kind.Resource, name); stored != nil {
 		return stored, true
 	}
-	data, err := c.client.get(ctx, path, nil)
+	data, err := c.client.api.Get(ctx, path, nil)
 	if err == nil {
 		err = c.store.putRequested(ref.Kind.Resource, name, data)
 	}
-	if err != nil && !hasStatus(err, http.StatusNotFound) {
+	if err != nil && !apiclient.HasStatus(err, http.StatusNotFound) {
 		c.recordGap("cluster/"+ref.Kind.Resource+".json", err, "get "+ref.Kind.QualifiedResource()+" in namespace "+ref.Namespace)
 	}
 	return data, err == nil
@@ -127,7 +128,7 @@ func onceValue[T any](read func() T) func() T {
 }
 
 // listWholeOnce lists all objects of a resource, unless the run has done so. Concurrent callers wait for that list.
-func listWholeOnce(ctx context.Context, c *collector, resource, path string) {
+func (c *collector) listWholeOnce(ctx context.Context, resource, path string) {
 	list, _ := c.asked.LoadOrStore("whole "+path, onceValue(func() error { return c.whole(ctx, resource, path, "") }))
 	_ = list.(func() error)() // a failure leaves a gap
 }

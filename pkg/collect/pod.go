@@ -12,26 +12,27 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
 // readNamedPod fetches and stores a pod that the user named, starts reading its owners and policies, and returns the name of its node. The
 // error for a missing pod suggests what may have been meant.
-func readNamedPod(ctx context.Context, c *collector, name types.NamespacedName) (node string, err error) {
-	if err := validatePathSegments(name.Namespace, name.Name); err != nil {
+func (c *collector) readNamedPod(ctx context.Context, name types.NamespacedName) (node string, err error) {
+	if err := apiclient.ValidatePathSegments(name.Namespace, name.Name); err != nil {
 		return "", err
 	}
 	pods := "/api/v1/namespaces/" + url.PathEscape(name.Namespace) + "/pods"
-	readNamespaceConstraints(ctx, c, name.Namespace)
-	data, err := c.client.get(withoutIdleTimeout(ctx), pods+"/"+url.PathEscape(name.Name), nil)
-	if hasStatus(err, http.StatusNotFound) {
+	c.readNamespaceConstraints(ctx, name.Namespace)
+	data, err := c.client.api.Get(apiclient.WithoutIdleTimeout(ctx), pods+"/"+url.PathEscape(name.Name), nil)
+	if apiclient.HasStatus(err, http.StatusNotFound) {
 		// A pod's events outlive it for an hour. An empty pod list records that the pod is gone, and not merely unread.
 		c.store.markRead("pods")
-		c.work.Go(func() { readPodEventsOnce(ctx, c, name) })
-		return "", explainMissingPod(ctx, c, name, pods)
+		c.work.Go(func() { c.readPodEventsOnce(ctx, name) })
+		return "", c.explainMissingPod(ctx, name, pods)
 	}
 	if err != nil {
-		return "", wrapRequestError(err, "", fmt.Sprintf("get pods in namespace %q", name.Namespace))
+		return "", apiclient.WrapError(err, "", fmt.Sprintf("get pods in namespace %q", name.Namespace))
 	}
 	var pod struct {
 		Metadata metav1.ObjectMeta `json:"metadata"`
@@ -52,22 +53,22 @@ func readNamedPod(ctx context.Context, c *collector, name types.NamespacedName) 
 	if err := c.store.putRequested("pods", name, data); err != nil {
 		return "", err
 	}
-	readOwnerChain(ctx, c, &pod.Metadata)
-	c.work.Go(func() { readPeerRemovals(ctx, c, &pod.Metadata, false) })
+	c.readOwnerChain(ctx, &pod.Metadata)
+	c.work.Go(func() { c.readPeerRemovals(ctx, &pod.Metadata, false) })
 	if controller := metav1.GetControllerOfNoCopy(&pod.Metadata); controller != nil && controller.Kind == "DaemonSet" && pod.Status.Phase == corev1.PodPending {
-		c.work.Go(func() { readObjectEvents(ctx, c, name.Namespace, controller.Kind, controller.Name) }) // they show earlier pods that failed
+		c.work.Go(func() { c.readObjectEvents(ctx, name.Namespace, controller.Kind, controller.Name) }) // they show earlier pods that failed
 	}
 	c.pending.record(name.Namespace, &corev1.PodSpec{NodeName: pod.Spec.NodeName, Volumes: pod.Spec.Volumes},
 		&corev1.PodStatus{Phase: pod.Status.Phase, Conditions: pod.Status.Conditions, InitContainerStatuses: pod.Status.InitContainerStatuses, ContainerStatuses: pod.Status.ContainerStatuses})
 	if pod.Spec.NodeName != "" {
-		return pod.Spec.NodeName, validatePathSegments(pod.Spec.NodeName)
+		return pod.Spec.NodeName, apiclient.ValidatePathSegments(pod.Spec.NodeName)
 	}
 	return "", nil
 }
 
 // explainMissingPod returns the error for a pod that does not exist. The error names a pod in another namespace, a node or a Deployment
 // with that name, or else the most similar names among the pods at listPath.
-func explainMissingPod(ctx context.Context, c *collector, name types.NamespacedName, listPath string) error {
+func (c *collector) explainMissingPod(ctx context.Context, name types.NamespacedName, listPath string) error {
 	notFound := fmt.Sprintf("pods %q not found in namespace %q", name.Name, name.Namespace)
 	if others := c.client.namespacesWithObject(ctx, "/api/v1/pods", name.Name); len(others) > 0 {
 		notFound += "; it exists in namespace " + strings.Join(others, ", ")

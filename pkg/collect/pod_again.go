@@ -13,15 +13,15 @@ import (
 
 // refreshPods reads the selected pods on a node again, because a container can be killed in the seconds that it takes to read the node's
 // files. If a pod is deleted, recreated or unreadable, the first copy is kept.
-func refreshPods(ctx context.Context, c *collector, node string) {
+func (c *collector) refreshPods(ctx context.Context, node string) {
 	var each sync.WaitGroup
 	for _, name := range c.nodes.subjects.on(node) {
 		each.Go(func() {
-			data, err := c.client.get(ctx, "/api/v1/namespaces/"+url.PathEscape(name.Namespace)+"/pods/"+url.PathEscape(name.Name), nil)
+			data, err := c.client.api.Get(ctx, "/api/v1/namespaces/"+url.PathEscape(name.Namespace)+"/pods/"+url.PathEscape(name.Name), nil)
 			if err == nil && replacePod(c.store, name, data) {
 				// Read the events again, because the shared list is older than this status.
-				readEventsBySelector(ctx, c, workload.Subject{Kind: "Pod", Namespace: name.Namespace, Name: name.Name})
-				readAttachConflicts(ctx, c, name)
+				c.readEventsBySelector(ctx, workload.Subject{Kind: "Pod", Namespace: name.Namespace, Name: name.Name})
+				c.readAttachConflicts(ctx, name)
 			}
 		})
 	}

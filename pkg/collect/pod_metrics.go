@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -72,7 +73,7 @@ func (u *usageReader) read(ctx context.Context, pods []types.NamespacedName) {
 	namesByNamespace := map[string][]string{}
 	for _, pod := range pods {
 		_, readBefore := u.requested.LoadOrStore(pod, true)
-		if !readBefore && validatePathSegments(pod.Namespace) == nil {
+		if !readBefore && apiclient.ValidatePathSegments(pod.Namespace) == nil {
 			wanted[pod] = true
 			namesByNamespace[pod.Namespace] = append(namesByNamespace[pod.Namespace], pod.Name)
 		}
@@ -87,7 +88,7 @@ func (u *usageReader) read(ctx context.Context, pods []types.NamespacedName) {
 		return err
 	}
 	if len(namesByNamespace) > maxMetricsLists {
-		if err := read("/pods", nil); !hasStatus(err, http.StatusForbidden) {
+		if err := read("/pods", nil); !apiclient.HasStatus(err, http.StatusForbidden) {
 			recordMetricsGap(u.builder, kubeletstats.PodMetrics, err, " of all namespaces")
 			return
 		}
@@ -116,13 +117,13 @@ func podMetricsRequest(namespace string, names []string) (path string, query url
 // listPodMetrics returns the items of a list of the Metrics API that are about the wanted pods, including those before a failure.
 func listPodMetrics(ctx context.Context, client *Client, path string, query url.Values, wanted map[types.NamespacedName]bool) ([]json.RawMessage, error) {
 	var items []json.RawMessage
-	err := client.each(ctx, metricsAPI+path, query, wholeObjects, func(l listed) error {
+	err := client.api.Each(ctx, metricsAPI+path, query, apiclient.WholeObjects, func(l apiclient.Item) error {
 		var item metav1.PartialObjectMetadata
-		if err := json.Unmarshal(l.data, &item); err != nil {
+		if err := json.Unmarshal(l.Data, &item); err != nil {
 			return err
 		}
 		if wanted[types.NamespacedName{Namespace: item.Namespace, Name: item.Name}] {
-			items = append(items, slices.Clone(l.data))
+			items = append(items, slices.Clone(l.Data))
 		}
 		return nil
 	})
@@ -132,7 +133,7 @@ func listPodMetrics(ctx context.Context, client *Client, path string, query url.
 // recordMetricsGap records in the snapshot why a Metrics API read failed, if err is not nil. where is the scope, such as " in namespace x".
 func recordMetricsGap(builder *snapshot.Builder, resource string, err error, where string) {
 	switch file := "cluster/" + resource + ".json"; {
-	case hasStatus(err, http.StatusNotFound):
+	case apiclient.HasStatus(err, http.StatusNotFound):
 		builder.Gap(snapshot.Gap{Path: file, Reason: snapshot.ReasonNotFound, Detail: "the cluster has no metrics-server"})
 	case err != nil:
 		builder.FailedRead(newFailedRead(file, err, "list "+resource+where))

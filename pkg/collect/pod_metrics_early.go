@@ -6,6 +6,8 @@ import (
 	"net/url"
 
 	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 )
 
 // earlyPodUsage is a request to the Metrics API that was sent before its response was known to be needed.
@@ -20,12 +22,12 @@ type earlyPodUsage struct {
 
 // requestUsageEarly starts a Metrics API request in parallel with the kubelet request, for a single pod with --access=api. Such users often
 // cannot read the kubelet, and the request is small. The response is stored only if readFallback needs it.
-func requestUsageEarly(ctx context.Context, c *collector, nodes map[string]nodeObject) (cancel func()) {
+func (c *collector) requestUsageEarly(ctx context.Context, nodes map[string]nodeObject) (cancel func()) {
 	var pods []types.NamespacedName
 	for node := range nodes {
 		pods = append(pods, c.nodes.subjects.on(node)...)
 	}
-	if c.nodes.access != AccessAPI || len(pods) != 1 || validatePathSegments(pods[0].Namespace) != nil {
+	if c.nodes.access != AccessAPI || len(pods) != 1 || apiclient.ValidatePathSegments(pods[0].Namespace) != nil {
 		return func() {}
 	}
 	pod := pods[0]

@@ -3,6 +3,8 @@ package collect
 import (
 	"google.golang.org/protobuf/encoding/protowire"
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 )
 
 // Field numbers of k8s.io/api/core/v1 and meta/v1, generated.proto.
@@ -16,17 +18,17 @@ const (
 
 // decodePartialPod decodes only the metadata, node name and status of a protobuf pod, because the other fields are most of its size and a
 // scan rarely needs them. A JSON pod is decoded completely, and whole is then true.
-func (l listed) decodePartialPod() (pod *corev1.Pod, whole bool, err error) {
+func decodePartialPod(l apiclient.Item) (pod *corev1.Pod, whole bool, err error) {
 	pod = &corev1.Pod{}
-	if !l.protobuf {
-		return pod, true, l.decode(pod)
+	if !l.Protobuf {
+		return pod, true, l.Decode(pod)
 	}
-	err = eachField(l.data, func(number protowire.Number, field []byte) error {
+	err = apiclient.EachField(l.Data, func(number protowire.Number, field []byte) error {
 		switch number {
 		case fieldMetadata:
 			return pod.ObjectMeta.Unmarshal(truncateAtField(field, fieldManagedFields))
 		case fieldSpec:
-			return eachField(field, func(number protowire.Number, field []byte) error {
+			return apiclient.EachField(field, func(number protowire.Number, field []byte) error {
 				if number == fieldNodeName {
 					pod.Spec.NodeName = string(field)
 				}

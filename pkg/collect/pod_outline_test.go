@@ -6,6 +6,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 )
 
 // FuzzPodOutline: no input panics, and both partial decoders agree with the generated one on whatever an API server can send.
@@ -20,8 +22,8 @@ func FuzzPodOutline(f *testing.F) {
 	}
 	f.Add(seed)
 	f.Fuzz(func(t *testing.T, data []byte) {
-		_, _, _ = listed{data, true}.decodePartialPod()
-		_, _ = listed{data, true}.decodePodHead()
+		_, _, _ = decodePartialPod(apiclient.Item{Data: data, Protobuf: true})
+		_, _ = decodePodHead(apiclient.Item{Data: data, Protobuf: true})
 
 		var pod corev1.Pod
 		if pod.Unmarshal(data) != nil {
@@ -34,10 +36,10 @@ func FuzzPodOutline(f *testing.F) {
 		}
 		want.ManagedFields = nil
 		want.Spec = corev1.PodSpec{NodeName: want.Spec.NodeName}
-		if got, _, err := (listed{sent, true}).decodePartialPod(); err != nil || !equality.Semantic.DeepEqual(got, &want) {
+		if got, _, err := decodePartialPod(apiclient.Item{Data: sent, Protobuf: true}); err != nil || !equality.Semantic.DeepEqual(got, &want) {
 			t.Errorf("outline %v, %v; want %v", got, err, &want)
 		}
-		head, err := listed{sent, true}.decodePodHead()
+		head, err := decodePodHead(apiclient.Item{Data: sent, Protobuf: true})
 		if err != nil || head.Metadata.Name != want.Name || head.Metadata.Namespace != want.Namespace || head.Metadata.UID != want.UID ||
 			head.Spec.NodeName != want.Spec.NodeName || head.Status.Phase != want.Status.Phase {
 			t.Errorf("head %+v, %v; want that of %v", head, err, &want)

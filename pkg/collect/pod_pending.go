@@ -57,10 +57,10 @@ func startWasAttempted(s corev1.ContainerStatus) bool {
 
 // readVolumeClaims reads the PersistentVolumeClaims and their events in each namespace where a pod waits for a volume, and all
 // PersistentVolumes. If alreadyListed says that the claims and volumes were listed cluster-wide, it reads only the events.
-func readVolumeClaims(ctx context.Context, c *collector, alreadyListed bool) {
+func (c *collector) readVolumeClaims(ctx context.Context, alreadyListed bool) {
 	for namespace := range c.pending.volumeNamespaces {
 		namespacePath := "/api/v1/namespaces/" + url.PathEscape(namespace)
-		c.work.Go(func() { readMatchingEvents(ctx, c, namespace, ofKind("PersistentVolumeClaim")) })
+		c.work.Go(func() { c.readMatchingEvents(ctx, namespace, ofKind("PersistentVolumeClaim")) })
 		if alreadyListed {
 			continue
 		}

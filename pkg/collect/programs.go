@@ -13,6 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/collect/reader"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/program"
 )
@@ -34,7 +35,7 @@ type programAccess struct {
 func newProgramAccess(want Request) *programAccess {
 	return &programAccess{
 		enabled: want.Census == nil && (len(want.Pods) > 0 || want.Select != nil), inspect: want.Inspect, container: want.Container,
-		logSlot: make(chan struct{}, parallel/2),
+		logSlot: make(chan struct{}, apiclient.Parallel/2),
 	}
 }
 
@@ -59,7 +60,7 @@ func (a *programAccess) processOptions(node string, ids []string) reader.Program
 }
 
 // selectedPodsOn returns the selected pods on a node, or nil if this run does not read container processes.
-func selectedPodsOn(c *collector, node string) []*corev1.Pod {
+func (c *collector) selectedPodsOn(node string) []*corev1.Pod {
 	if !c.nodes.programs.enabled {
 		return nil
 	}
@@ -75,10 +76,10 @@ func selectedPodsOn(c *collector, node string) []*corev1.Pod {
 
 // programsToInspect returns the options for reading the processes of the selected containers on a node. A crashed container has no
 // processes, so the same container of a running replica on that node is read instead.
-func programsToInspect(c *collector, node string) reader.Programs {
+func (c *collector) programsToInspect(node string) reader.Programs {
 	access := c.nodes.programs
 	var ids []string
-	for _, pod := range selectedPodsOn(c, node) {
+	for _, pod := range c.selectedPodsOn(node) {
 		statuses := access.selectedStatuses(pod)
 		// The pod's UID also selects a container that restarts before the node is read.
 		allSelected := len(statuses) == len(pod.Spec.InitContainers)+len(pod.Spec.Containers) && len(pod.Spec.EphemeralContainers) == 0
@@ -90,7 +91,7 @@ func programsToInspect(c *collector, node string) reader.Programs {
 			case s.State.Running != nil && !allSelected:
 				ids = append(ids, cgroup.ContainerID(s.ContainerID))
 			case s.State.Running == nil && hasCrashed(s):
-				ids = append(ids, replicaContainerID(c, node, pod, s.Name))
+				ids = append(ids, c.replicaContainerID(node, pod, s.Name))
 			}
 		}
 	}
@@ -107,7 +108,7 @@ func hasCrashed(s corev1.ContainerStatus) bool {
 }
 
 // replicaContainerID returns the ID of the named container in the first running replica of pod on the node, or "" if there is none.
-func replicaContainerID(c *collector, node string, pod *corev1.Pod, container string) string {
+func (c *collector) replicaContainerID(node string, pod *corev1.Pod, container string) string {
 	owner := metav1.GetControllerOfNoCopy(pod)
 	if owner == nil {
 		return ""
@@ -136,7 +137,7 @@ func replicaContainerID(c *collector, node string, pod *corev1.Pod, container st
 
 // programsForExec returns the options for reading a container's processes through exec. Threads are read twice only if the container is the
 // node's only exec target, because a sample stores the timestamps of only one container.
-func programsForExec(c *collector, node string, t target, onlyTarget bool) reader.Programs {
+func (c *collector) programsForExec(node string, t target, onlyTarget bool) reader.Programs {
 	if !c.nodes.programs.selectsContainer(t.container) {
 		return reader.Programs{}
 	}
@@ -149,7 +150,7 @@ func programsForExec(c *collector, node string, t target, onlyTarget bool) reade
 
 // storeContainerProcFiles stores the /proc files that were read inside a container in a folder of that container below root.
 // They are kept apart from the node's /proc, because the PIDs differ.
-func storeContainerProcFiles(c *collector, root string, t target, files []reader.File) {
+func (c *collector) storeContainerProcFiles(root string, t target, files []reader.File) {
 	for _, f := range files {
 		dest := path.Join(root, program.ContainerFolder(t.id), f.Path)
 		switch {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/collect/reader"
 )
 
@@ -26,7 +27,7 @@ func TestProgramsOnANode(t *testing.T) {
 			"shop/web-2": pod("web-2", "web", "n2", "running"), "shop/web-3": pod("web-3", "older", "n1", "running"),
 			"shop/web-4": pod("web-4", "web", "n1", "running"), "shop/web-5": pod("web-5", "web", "n1", "running"),
 		}
-		if got := programsToInspect(c, "n1"); !slices.Equal(got.IDs, want) || got.CommandLines {
+		if got := c.programsToInspect("n1"); !slices.Equal(got.IDs, want) || got.CommandLines {
 			t.Errorf("container %q: %+v, want %v", container, got, want)
 		}
 	}
@@ -36,7 +37,7 @@ func TestProgramsOnANode(t *testing.T) {
 func TestProgramsByExec(t *testing.T) {
 	s := newPodServer(t)
 	s.withContainers("app")
-	s.exec = func(_ context.Context, _ execTarget, _ io.Reader, out, _ io.Writer) error {
+	s.exec = func(_ context.Context, _ apiclient.ExecTarget, _ io.Reader, out, _ io.Writer) error {
 		const clock = "clock 1784030400 100"
 		_, err := io.WriteString(out, wire("once", "/proc/self/cgroup\n0::/\n", "done",
 			"sample 0", clock, "/sys/fs/cgroup/cpu.max\nmax\n", "/proc/1/task/1/schedstat\n1 2 3\n", clock, "done",

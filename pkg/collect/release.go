@@ -7,26 +7,27 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
 // readReleaseWorkloads reads, in the background, the other workloads of an object's Helm release in its namespace.
 // Errors are ignored: a fix does not claim to know all that the chart renders, and its preview command shows these workloads too.
-func readReleaseWorkloads(ctx context.Context, c *collector, object *metav1.ObjectMeta) {
+func (c *collector) readReleaseWorkloads(ctx context.Context, object *metav1.ObjectMeta) {
 	release := values.ReleaseOf(object)
-	if !c.readsReleases || release == "" || validatePathSegments(object.Namespace) != nil || !c.firstTime("release "+release+" in "+object.Namespace) {
+	if !c.readsReleases || release == "" || apiclient.ValidatePathSegments(object.Namespace) != nil || !c.firstTime("release "+release+" in "+object.Namespace) {
 		return
 	}
 	query := url.Values{"labelSelector": {"app.kubernetes.io/managed-by=Helm"}}
 	for _, kind := range []workload.Kind{workload.Deployment, workload.StatefulSet, workload.DaemonSet} {
 		c.work.Go(func() {
-			_ = c.client.each(ctx, resourcePath(kind, object.Namespace), query, wholeObjects, func(l listed) error {
+			_ = c.client.api.Each(ctx, resourcePath(kind, object.Namespace), query, apiclient.WholeObjects, func(l apiclient.Item) error {
 				var other metav1.PartialObjectMetadata
-				if json.Unmarshal(l.data, &other) != nil || values.ReleaseOf(&other.ObjectMeta) != release || other.UID == object.UID {
+				if json.Unmarshal(l.Data, &other) != nil || values.ReleaseOf(&other.ObjectMeta) != release || other.UID == object.UID {
 					return nil
 				}
-				return c.store.redactAndPut(kind.Resource, l.data)
+				return c.store.redactAndPut(kind.Resource, l.Data)
 			})
 		})
 	}

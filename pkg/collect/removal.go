@@ -12,6 +12,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -75,19 +76,19 @@ const removalShare = 2
 // removal reads what decides whether nodes go, as much as is wanted.
 func (c *collector) removal(ctx context.Context, want Request) {
 	// These lists are the subject of the question, and large.
-	ctx = withIdleTimeout(ctx, removalShare, nil)
-	autoscaler := sync.OnceValue(func() bool { return c.autoscaler(withNarrowPolicy(ctx)) })
+	ctx = apiclient.WithIdleTimeout(ctx, removalShare, nil)
+	autoscaler := sync.OnceValue(func() bool { return c.autoscaler(apiclient.WithNarrowPolicy(ctx)) })
 	var part sync.WaitGroup
 	defer part.Wait()
 	if want.Removal == WholeCluster {
 		part.Go(func() { autoscaler() })
 		part.Go(func() { _ = c.whole(ctx, hpas, policyAPIPath(hpas)+hpas, "") }) // one would undo a fix that adds a replica
 	}
-	version, karpenter := readNodePools(withNarrowPolicy(ctx), c)
-	if err := karpenter; err != nil && !hasStatus(err, http.StatusNotFound) {
-		c.failed.record(NodePools, wrapRequestError(err, "", "list "+NodePools))
+	version, karpenter := c.readNodePools(apiclient.WithNarrowPolicy(ctx))
+	if err := karpenter; err != nil && !apiclient.HasStatus(err, http.StatusNotFound) {
+		c.failed.record(NodePools, apiclient.WrapError(err, "", "list "+NodePools))
 	}
-	served := !hasStatus(karpenter, http.StatusNotFound)
+	served := !apiclient.HasStatus(karpenter, http.StatusNotFound)
 	if want.Removal == BudgetsOnly {
 		c.counting.setKeepAll(false)
 		if served {
@@ -115,7 +116,7 @@ func (c *collector) removal(ctx context.Context, want Request) {
 			part.Go(func() { c.settle(list.resource, c.list(ctx, list.resource, list.path, url.Values{}, ofNode)) })
 			continue
 		}
-		part.Go(func() { listWholeOnce(ctx, c, list.resource, list.path) })
+		part.Go(func() { c.listWholeOnce(ctx, list.resource, list.path) })
 	}
 	if want.Plan {
 		for _, list := range forPlan {
@@ -123,28 +124,28 @@ func (c *collector) removal(ctx context.Context, want Request) {
 		}
 	}
 	for _, kind := range want.Compared {
-		part.Go(func() { readComparedKind(ctx, c, kind) })
+		part.Go(func() { c.readComparedKind(ctx, kind) })
 	}
 	if autoscaled {
-		part.Go(func() { readMatchingEvents(ctx, c, "", fromSource(autoscalerSource)) })
+		part.Go(func() { c.readMatchingEvents(ctx, "", fromSource(autoscalerSource)) })
 	}
 	if served {
 		part.Go(func() {
 			_ = c.whole(ctx, "nodeclaims.karpenter.sh", version+"/nodeclaims", "")
-			readNodeClasses(ctx, c, want.NodeClasses)
+			c.readNodeClasses(ctx, want.NodeClasses)
 		})
 	}
 	if h := want.History; h != nil && h.Since > 0 && !want.Removals {
 		if served {
-			part.Go(func() { readControllerHistory(ctx, c, want, karpenterHistory, h.NodePools) })
+			part.Go(func() { c.readControllerHistory(ctx, want, karpenterHistory, h.NodePools) })
 		}
 		if autoscaled {
-			part.Go(func() { readControllerHistory(ctx, c, want, autoscalerHistory, h.NodePools && !served) })
+			part.Go(func() { c.readControllerHistory(ctx, want, autoscalerHistory, h.NodePools && !served) })
 		}
 	}
 	// Both only add detail, so that a failure leaves no gap.
 	if served && len(want.Nodes) > 0 { // an earlier debug pod may have restarted consolidateAfter
-		part.Go(func() { readDebugPodEvents(ctx, c) })
+		part.Go(func() { c.readDebugPodEvents(ctx) })
 	}
 	if served && want.NodeUsage {
 		part.Go(func() {
@@ -152,13 +153,13 @@ func (c *collector) removal(ctx context.Context, want Request) {
 		})
 	}
 	if served || old {
-		part.Go(func() { readMatchingEvents(ctx, c, "", fromSource(karpenterSource)) })
+		part.Go(func() { c.readMatchingEvents(ctx, "", fromSource(karpenterSource)) })
 		part.Go(func() { c.controllers(ctx, true) })
 	}
 	if part.Wait(); autoscaled {
-		readClusterAutoscalerInputs(ctx, c)
+		c.readClusterAutoscalerInputs(ctx)
 	}
-	readEmptiedNodeEvents(ctx, c, want.NodeUsage)
+	c.readEmptiedNodeEvents(ctx, want.NodeUsage)
 }
 
 // budgets reads what the budgets of some pools, or of all, are counted over.
@@ -174,10 +175,10 @@ func (c *collector) budgets(ctx context.Context, version string, pools []string)
 	part.Go(func() { _ = c.whole(ctx, "nodes", "/api/v1/nodes", selector) })
 	part.Go(func() {
 		_ = c.whole(ctx, "nodeclaims.karpenter.sh", version+"/nodeclaims", selector)
-		readPodsOfShortLivedNodes(ctx, c)
+		c.readPodsOfShortLivedNodes(ctx)
 	})
 	for _, kind := range []string{"NodePool", "NodeClaim"} {
-		part.Go(func() { readMatchingEvents(ctx, c, metav1.NamespaceDefault, ofKind(kind)) })
+		part.Go(func() { c.readMatchingEvents(ctx, metav1.NamespaceDefault, ofKind(kind)) })
 	}
 	part.Go(func() { c.controllers(ctx, false) })
 }
@@ -201,7 +202,7 @@ func (c *collector) settle(resource string, err error) {
 	file := "cluster/" + resource + ".json"
 	switch {
 	case err == nil:
-	case hasStatus(err, http.StatusNotFound):
+	case apiclient.HasStatus(err, http.StatusNotFound):
 		c.builder.Gap(snapshot.Gap{Path: file, Reason: snapshot.ReasonNotFound, Detail: "the API server does not serve it"})
 	default:
 		c.recordGap(file, err, rightToList(resource))
@@ -228,7 +229,7 @@ func (c *collector) autoscaler(ctx context.Context) bool {
 	namespace := autoscalerNamespace
 	data, err := fetchAutoscalerStatus(ctx, c.client, namespace)
 	leased := ""
-	if hasStatus(err, http.StatusNotFound) {
+	if apiclient.HasStatus(err, http.StatusNotFound) {
 		if leased = c.leasedIn(ctx); leased != "" && leased != namespace {
 			namespace = leased
 			data, err = fetchAutoscalerStatus(ctx, c.client, namespace)
@@ -240,7 +241,7 @@ func (c *collector) autoscaler(ctx context.Context) bool {
 	switch {
 	case err == nil:
 		return true
-	case hasStatus(err, http.StatusNotFound):
+	case apiclient.HasStatus(err, http.StatusNotFound):
 		c.builder.Gap(snapshot.Gap{Path: statusFile, Reason: snapshot.ReasonNotFound, Detail: "there is no such ConfigMap in " + namespace})
 	default:
 		c.recordGap(statusFile, err, "get configmaps/"+autoscalerStatus+" in namespace "+namespace)
@@ -251,7 +252,7 @@ func (c *collector) autoscaler(ctx context.Context) bool {
 // fetchAutoscalerStatus is the status as a bundle has it: its text, or a ConfigMap with nothing else
 // where its namespace has to be told.
 func fetchAutoscalerStatus(ctx context.Context, client *Client, namespace string) ([]byte, error) {
-	data, err := client.get(ctx, "/api/v1/namespaces/"+url.PathEscape(namespace)+"/configmaps/"+autoscalerStatus, nil)
+	data, err := client.api.Get(ctx, "/api/v1/namespaces/"+url.PathEscape(namespace)+"/configmaps/"+autoscalerStatus, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -265,9 +266,9 @@ func fetchAutoscalerStatus(ctx context.Context, client *Client, namespace string
 // leasedIn is the namespace in which a Cluster Autoscaler has its lease, "" where none has
 // or that cannot be read.
 func (c *collector) leasedIn(ctx context.Context) string {
-	data, err := c.client.get(ctx, "/apis/coordination.k8s.io/v1/leases", url.Values{"fieldSelector": {"metadata.name=" + autoscalerSource}})
+	data, err := c.client.api.Get(ctx, "/apis/coordination.k8s.io/v1/leases", url.Values{"fieldSelector": {"metadata.name=" + autoscalerSource}})
 	if err != nil {
-		if !hasStatus(err, http.StatusNotFound) {
+		if !apiclient.HasStatus(err, http.StatusNotFound) {
 			c.recordGap("cluster/leases.json", err, "list leases.coordination.k8s.io of all namespaces")
 		}
 		return ""

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/debugpods"
 	"github.com/noderes/kubectl-noderes/pkg/internal/dryrun"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -65,7 +67,7 @@ func TestFailureOfAnOptionalRead(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if reads := snap.FailedReads(); len(reads) != want || tries.Load() > attempts || time.Since(begin) > 5*time.Second {
+				if reads := snap.FailedReads(); len(reads) != want || tries.Load() > apiclient.Attempts || time.Since(begin) > 5*time.Second {
 					t.Errorf("%s, %d times: %d attempts in %s, failed %+v", name, failures, tries.Load(), time.Since(begin), reads)
 				}
 			})
@@ -77,7 +79,7 @@ func TestSlowServerLosesNoRead(t *testing.T) {
 	s := newServer(t)
 	synctest.Test(t, func(t *testing.T) {
 		client := s.through(func(r *http.Request) (*http.Response, error) {
-			return nil, waitUntil(r.Context(), time.Now().Add(7*time.Second))
+			return nil, debugpods.WaitUntil(r.Context(), time.Now().Add(7*time.Second))
 		})
 		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 		defer cancel()
@@ -90,7 +92,7 @@ func TestSlowServerLosesNoRead(t *testing.T) {
 
 func TestWriteIsNotRepeated(t *testing.T) {
 	client := newServer(t).through(answering(503, "text/plain"))
-	_, err := client.send(t.Context(), http.MethodPost, podsPath("shop"), nil, struct{}{})
+	_, err := client.api.Send(t.Context(), http.MethodPost, apiclient.PodsPath("shop"), nil, struct{}{})
 	if requests, _ := client.Cost(); err == nil || requests != 1 {
 		t.Errorf("%d requests: %v", requests, err)
 	}
@@ -111,7 +113,7 @@ func TestFailedReadOfADryRunIsNoDenial(t *testing.T) {
 func TestNoReadAfterAFailedLogin(t *testing.T) {
 	client := newServer(t).through(func(*http.Request) (*http.Response, error) { return nil, errors.New("getting credentials: expired") })
 	for range 3 {
-		_, _ = client.get(t.Context(), "/version", nil)
+		_, _ = client.api.Get(t.Context(), "/version", nil)
 	}
 	if requests, _ := client.Cost(); requests != 1 {
 		t.Errorf("%d requests", requests)
@@ -191,7 +193,7 @@ func TestRetriesWhatKubectlRetries(t *testing.T) {
 					}
 					return &http.Response{StatusCode: code, Header: http.Header{"Retry-After": {"1"}}, Body: http.NoBody}, nil
 				})
-				if _, err := client.get(t.Context(), "/version", nil); (err == nil) != succeeds {
+				if _, err := client.api.Get(t.Context(), "/version", nil); (err == nil) != succeeds {
 					t.Errorf("%d times %d: %v", failures, code, err)
 				}
 			})

@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/collect/nodepod"
 	"github.com/noderes/kubectl-noderes/pkg/collect/reader"
 	"github.com/noderes/kubectl-noderes/pkg/demo"
@@ -68,10 +69,10 @@ func (n recordedNode) read(t *testing.T, o reader.Options) reader.Reading {
 	var all sync.WaitGroup
 	for k, root := range n.roots {
 		all.Go(func() {
-			client := &Client{exec: shellOn(t, root)}
+			client := &Client{api: &apiclient.Client{Exec: shellOn(t, root)}}
 			o := o
 			o.Root = "/host"
-			readings[k], errs[k] = client.readIn(t.Context(), "", "", "", o)
+			readings[k], errs[k] = client.api.ReadIn(t.Context(), "", "", "", o)
 		})
 	}
 	all.Wait()
@@ -111,7 +112,7 @@ func less(r reader.Reading, o reader.Options) reader.Reading {
 // keep is the snapshot that a run makes of a reading.
 func (n recordedNode) keep(t *testing.T, o reader.Options, r reader.Reading) *snapshot.Snapshot {
 	t.Helper()
-	c := newCollector(t.Context(), nil, Request{Access: AccessNode})
+	c := newCollector(t.Context(), &Client{}, Request{Access: AccessNode})
 	for _, file := range []string{"cluster/pods.json", "cluster/nodes.json", "cluster/events.json", "configz.json", "stats-summary.json", "metrics-cadvisor.txt"} {
 		if !strings.HasPrefix(file, "cluster/") {
 			file = "nodes/" + n.name + "/" + file
@@ -201,7 +202,7 @@ func byPath(files []reader.File) map[string]string {
 // and is not there does not exist.
 func TestReadBeside(t *testing.T) {
 	const pod = "sys/fs/cgroup/kubepods/pod00000000-aaaa-bbbb-cccc-00000000000"
-	c := newCollector(t.Context(), nil, Request{Access: AccessNode})
+	c := newCollector(t.Context(), &Client{}, Request{Access: AccessNode})
 	files := []reader.File{{Path: "sys/fs/cgroup/cgroup.controllers"}, {Path: pod + "1/cpu.stat"}, {Path: pod + "2/cpu.stat"}, {Path: pod + "2/c/cpu.stat"}}
 	c.keepReading("n1", reader.Options{Scope: reader.Pods, Pods: []string{"00000000-aaaa-bbbb-cccc-000000000001"}}, reader.Reading{
 		OnceWhole: true, Samples: []reader.Sample{{Files: files, Whole: true}},

@@ -17,6 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/podscope"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -48,7 +49,7 @@ func (c *collector) choose(ctx context.Context, sel workload.Selection) ([]selec
 	var all selected
 	var whole podscope.Record
 	if len(sel.Workloads) == 0 {
-		readNamespaceConstraints(ctx, c, sel.Namespace)
+		c.readNamespaceConstraints(ctx, sel.Namespace)
 		query := url.Values{}
 		if sel.Labels != nil && !sel.Labels.Empty() {
 			query.Set("labelSelector", sel.Labels.String())
@@ -62,9 +63,9 @@ func (c *collector) choose(ctx context.Context, sel workload.Selection) ([]selec
 		whole = append(whole, podscope.OfSelectors(sel))
 		switch byField := query.Has("fieldSelector"); { // which no pod matches that was never created
 		case all.total > 0 && !byField:
-			c.work.Go(func() { readRejectedControllers(ctx, c, sel.Namespace) })
+			c.work.Go(func() { c.readRejectedControllers(ctx, sel.Namespace) })
 		case all.total > 0:
-		case !byField && checkForRejectedPods(ctx, c, sel.Namespace, query.Has("labelSelector")):
+		case !byField && c.checkForRejectedPods(ctx, sel.Namespace, query.Has("labelSelector")):
 			c.store.markRead("pods")
 		default:
 			return nil, &workload.NoPodsError{Selection: &sel, Why: workload.OtherValues(sel.Labels, labelsThere(ctx, c.client, sel))}
@@ -74,19 +75,19 @@ func (c *collector) choose(ctx context.Context, sel workload.Selection) ([]selec
 		if err := c.workload(ctx, ref, &all); err != nil {
 			c.failed.record(ref.String(), err)
 			if jobIsGone := ref.Kind.Kind == workload.Job.Kind && IsGone(err); jobIsGone || errors.As(err, new(*workload.NoPodsError)) {
-				c.work.Go(func() { readEmptyWorkload(ctx, c, ref) })
+				c.work.Go(func() { c.readEmptyWorkload(ctx, ref) })
 			}
 		} else {
 			whole = append(whole, podscope.OfWorkload(ref))
 		}
 	}
 	if all.total <= mostKept {
-		recordListedScopes(c, whole...)
+		c.recordListedScopes(whole...)
 	}
 	all.cut(mostKept)
 	c.events.needs.setSelectedPods(all.names())
 	if len(all.pods) > max(sel.Most, 1) {
-		rankBySlowness(ctx, c, all.pods)
+		c.rankBySlowness(ctx, all.pods)
 	}
 	chosen := all.pods[:min(len(all.pods), max(sel.Most, 1))]
 	if err := c.keepSelected(all); err != nil {
@@ -119,10 +120,10 @@ func (c *collector) keepSelected(all selected) error {
 // readWhole replaces a pod as it was listed by the same pod with all its fields. The listed one stays if the pod is gone or cannot be read,
 // and a later reading stays too.
 func (c *collector) readWhole(ctx context.Context, pod selectedPod, asListed []byte) {
-	if validatePathSegments(pod.name.Namespace, pod.name.Name) != nil {
+	if apiclient.ValidatePathSegments(pod.name.Namespace, pod.name.Name) != nil {
 		return
 	}
-	data, err := c.client.get(ctx, podPath(pod.name.Namespace, pod.name.Name), nil)
+	data, err := c.client.api.Get(ctx, apiclient.PodPath(pod.name.Namespace, pod.name.Name), nil)
 	var now metav1.PartialObjectMetadata
 	if err != nil || json.Unmarshal(data, &now) != nil || now.UID != pod.pod.UID {
 		return
@@ -141,20 +142,20 @@ func (c *collector) readWhole(ctx context.Context, pod selectedPod, asListed []b
 // workload reads one workload with the ReplicaSets by which it has its pods, and
 // the pods.
 func (c *collector) workload(ctx context.Context, ref workload.Ref, all *selected) error {
-	if err := validatePathSegments(ref.Namespace, ref.Name); err != nil {
+	if err := apiclient.ValidatePathSegments(ref.Namespace, ref.Name); err != nil {
 		return err
 	}
 	if ref.Kind.IsCustom() {
-		return readCustomWorkloadPods(ctx, c, ref, all)
+		return c.readCustomWorkloadPods(ctx, ref, all)
 	}
-	readNamespaceConstraints(ctx, c, ref.Namespace)
-	data, err := c.client.get(withoutIdleTimeout(ctx), resourcePath(ref.Kind, ref.Namespace)+"/"+url.PathEscape(ref.Name), nil)
-	if hasStatus(err, http.StatusNotFound) {
+	c.readNamespaceConstraints(ctx, ref.Namespace)
+	data, err := c.client.api.Get(apiclient.WithoutIdleTimeout(ctx), resourcePath(ref.Kind, ref.Namespace)+"/"+url.PathEscape(ref.Name), nil)
+	if apiclient.HasStatus(err, http.StatusNotFound) {
 		return &workload.NotFoundError{Ref: ref, Nearest: workload.Nearest(c.client.names(ctx, resourcePath(ref.Kind, ref.Namespace)), ref.Name),
 			Elsewhere: c.client.namespacesWithObject(ctx, apiPath(ref.Kind.APIVersion())+"/"+ref.Kind.Resource, ref.Name)}
 	}
 	if err != nil {
-		return wrapRequestError(err, "", fmt.Sprintf("get %s in namespace %q", ref.Kind.QualifiedResource(), ref.Namespace))
+		return apiclient.WrapError(err, "", fmt.Sprintf("get %s in namespace %q", ref.Kind.QualifiedResource(), ref.Namespace))
 	}
 	var object workload.Object
 	if err := workload.Decode(data, &object); err != nil || object.UID == "" {
@@ -174,10 +175,10 @@ func (c *collector) workload(ctx context.Context, ref workload.Ref, all *selecte
 	listSets := onceValue(func() (err error) {
 		var waitingJob string
 		if indirect {
-			owner.Sets, waitingJob, err = c.controlled(withoutIdleTimeout(ctx), owner, through, query)
+			owner.Sets, waitingJob, err = c.controlled(apiclient.WithoutIdleTimeout(ctx), owner, through, query)
 		}
 		if waitingJob != "" {
-			c.work.Go(func() { readObjectEvents(ctx, c, ref.Namespace, through.Kind, waitingJob) }) // why its pod is not created
+			c.work.Go(func() { c.readObjectEvents(ctx, ref.Namespace, through.Kind, waitingJob) }) // why its pod is not created
 		}
 		return err
 	})
@@ -188,7 +189,7 @@ func (c *collector) workload(ctx context.Context, ref workload.Ref, all *selecte
 		return err
 	}
 	if found := all.total - before; !indirect && (found == 0 || found < desiredPodCount(&object, data)) {
-		c.work.Go(func() { readObjectEvents(ctx, c, ref.Namespace, ref.Kind.Kind, ref.Name) }) // why the others are not created
+		c.work.Go(func() { c.readObjectEvents(ctx, ref.Namespace, ref.Kind.Kind, ref.Name) }) // why the others are not created
 	}
 	if all.total == before {
 		return &workload.NoPodsError{Workload: ref, Why: object.WhyNoPods()}
@@ -201,22 +202,22 @@ func (c *collector) workload(ctx context.Context, ref workload.Ref, all *selecte
 func (c *collector) controlled(ctx context.Context, owner workload.Owner, kind workload.Kind, query url.Values) (map[types.UID]bool, string, error) {
 	sets := map[types.UID]bool{}
 	var waiting metav1.ObjectMeta // the newest Job that lacks its pod
-	err := c.client.each(ctx, resourcePath(kind, owner.Ref.Namespace), query, wholeObjects, func(l listed) error {
+	err := c.client.api.Each(ctx, resourcePath(kind, owner.Ref.Namespace), query, apiclient.WholeObjects, func(l apiclient.Item) error {
 		var set metav1.PartialObjectMetadata
-		if err := l.decode(&set); err != nil {
+		if err := l.Decode(&set); err != nil {
 			return errors.New("a list item is not a " + kind.Kind)
 		}
 		if !owner.OwnsSet(&set.ObjectMeta) {
 			return nil
 		}
 		sets[set.UID] = true
-		if kind.Kind == workload.Job.Kind && !set.CreationTimestamp.Before(&waiting.CreationTimestamp) && jobWaitsForPod(l.data) {
+		if kind.Kind == workload.Job.Kind && !set.CreationTimestamp.Before(&waiting.CreationTimestamp) && jobWaitsForPod(l.Data) {
 			waiting = set.ObjectMeta
 		}
-		return c.store.redactAndPut(kind.Resource, l.data)
+		return c.store.redactAndPut(kind.Resource, l.Data)
 	})
 	if err != nil {
-		return nil, "", wrapRequestError(err, "", fmt.Sprintf("list %s in namespace %q", kind.QualifiedResource(), owner.Ref.Namespace))
+		return nil, "", apiclient.WrapError(err, "", fmt.Sprintf("list %s in namespace %q", kind.QualifiedResource(), owner.Ref.Namespace))
 	}
 	return sets, waiting.Name, nil
 }
@@ -226,12 +227,12 @@ func (c *collector) controlled(ctx context.Context, owner workload.Owner, kind w
 func selectPods(ctx context.Context, client *Client, namespace string, query url.Values, all *selected, wanted func(*metav1.ObjectMeta) bool) error {
 	path, where := "/api/v1/pods", "of all namespaces"
 	if namespace != "" {
-		if err := validatePathSegments(namespace); err != nil {
+		if err := apiclient.ValidatePathSegments(namespace); err != nil {
 			return err
 		}
 		path, where = "/api/v1/namespaces/"+url.PathEscape(namespace)+"/pods", fmt.Sprintf("in namespace %q", namespace)
 	}
-	err := eachPod(withoutIdleTimeout(ctx), client, path, query, func(pod *corev1.Pod) error {
+	err := eachPod(apiclient.WithoutIdleTimeout(ctx), client, path, query, func(pod *corev1.Pod) error {
 		if !wanted(&pod.ObjectMeta) {
 			return nil
 		}
@@ -243,7 +244,7 @@ func selectPods(ctx context.Context, client *Client, namespace string, query url
 		}
 		return nil
 	})
-	return wrapRequestError(err, "", "list pods "+where)
+	return apiclient.WrapError(err, "", "list pods "+where)
 }
 
 func (s *selected) names() map[types.NamespacedName]bool {
@@ -278,15 +279,6 @@ func labelsThere(ctx context.Context, client *Client, sel workload.Selection) []
 
 func resourcePath(k workload.Kind, namespace string) string {
 	return strings.Join([]string{apiPath(k.APIVersion()), "namespaces", url.PathEscape(namespace), k.Resource}, "/")
-}
-
-// clone is for a query that paging changes.
-func clone(query url.Values) url.Values {
-	out := url.Values{}
-	for k, v := range query {
-		out[k] = slices.Clone(v)
-	}
-	return out
 }
 
 // apiPath is where the API server serves a group version. The core group has a prefix of its own.

@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
@@ -25,7 +26,7 @@ func (c *collector) resolve(ctx context.Context, want Request, nodes map[string]
 		}
 	}
 	if want.Census != nil {
-		return nil, storeCensus(ctx, c, nodes)
+		return nil, c.storeCensus(ctx, nodes)
 	}
 	if want.Select == nil {
 		return nil, nil
@@ -47,18 +48,18 @@ const maxNodes = 5000
 func nodesWith(ctx context.Context, client *Client, selector labels.Selector) ([]string, error) {
 	var names []string
 	query := url.Values{"labelSelector": {selector.String()}, "resourceVersion": {"0"}}
-	err := client.each(withoutIdleTimeout(ctx), "/api/v1/nodes", query, metadataOnly, func(l listed) error {
+	err := client.api.Each(apiclient.WithoutIdleTimeout(ctx), "/api/v1/nodes", query, apiclient.MetadataOnly, func(l apiclient.Item) error {
 		var node metav1.PartialObjectMetadata
-		if err := l.decode(&node); err != nil {
+		if err := l.Decode(&node); err != nil {
 			return errors.New("a list item is not a node")
 		}
 		if names = append(names, node.Name); len(names) > maxNodes {
 			return fmt.Errorf("more than %d nodes have labels that match %q: select fewer", maxNodes, selector)
 		}
-		return validatePathSegments(node.Name)
+		return apiclient.ValidatePathSegments(node.Name)
 	})
 	if err != nil || len(names) > 0 {
-		return names, wrapRequestError(err, "", "list nodes")
+		return names, apiclient.WrapError(err, "", "list nodes")
 	}
 	var there []labels.Set
 	client.metadata(ctx, "/api/v1/nodes", func(o *metav1.ObjectMeta) { there = append(there, o.Labels) })

@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -29,9 +30,9 @@ const (
 
 // rankBySlowness sorts pods by how urgent their problems are, including CPU throttling and CPU wait time, which only kubelet metrics show.
 // The Metrics API is the fallback. The measurements are stored in the snapshot, so that a bundle gives the same order.
-func rankBySlowness(ctx context.Context, c *collector, pods []selectedPod) {
+func (c *collector) rankBySlowness(ctx context.Context, pods []selectedPod) {
 	nodes := nodesByActivePodCount(pods)
-	countersByNode := fetchCountersForRanking(ctx, c, nodes)
+	countersByNode := c.fetchCountersForRanking(ctx, nodes)
 	found := workload.Slowed{Pods: map[string]workload.Slowness{}}
 	var withoutCounters []selectedPod
 	for _, pod := range pods {
@@ -52,7 +53,7 @@ func rankBySlowness(ctx context.Context, c *collector, pods []selectedPod) {
 			found.Pods[pod.name.String()] = s
 		}
 	}
-	maps.Copy(found.Pods, findPodsNearLimits(ctx, c, withoutCounters))
+	maps.Copy(found.Pods, c.findPodsNearLimits(ctx, withoutCounters))
 	if data, err := json.Marshal(found); err == nil {
 		_ = c.builder.Add(workload.SlowedFile, data)
 	}
@@ -64,11 +65,11 @@ func rankBySlowness(ctx context.Context, c *collector, pods []selectedPod) {
 
 // fetchCountersForRanking reads the cAdvisor counters of the first maxRankingKubelets nodes concurrently, and returns them in the order of
 // nodes. An entry is nil if the kubelet could not be read.
-func fetchCountersForRanking(ctx context.Context, c *collector, nodes []string) []map[kubeletstats.Cgroup]kubeletstats.Counters {
+func (c *collector) fetchCountersForRanking(ctx context.Context, nodes []string) []map[kubeletstats.Cgroup]kubeletstats.Counters {
 	countersByNode := make([]map[kubeletstats.Cgroup]kubeletstats.Counters, min(len(nodes), maxRankingKubelets))
 	kubeletCtx, cancel := context.WithTimeout(ctx, rankingTimeout)
 	defer cancel()
-	kubeletCtx = withReadPolicy(kubeletCtx, func(p *readPolicy) { p.narrow = false }) // each response has megabytes
+	kubeletCtx = apiclient.WithoutNarrowPolicy(kubeletCtx) // each response has megabytes
 	var wg sync.WaitGroup
 	for i := range countersByNode {
 		wg.Go(func() {
@@ -87,7 +88,7 @@ func fetchCountersForRanking(ctx context.Context, c *collector, nodes []string) 
 func nodesByActivePodCount(pods []selectedPod) []string {
 	podsPerNode := map[string]int{}
 	for _, pod := range pods {
-		if pod.node != "" && validatePathSegments(pod.node) == nil && !isTerminalPhase(pod.pod.Status.Phase) {
+		if pod.node != "" && apiclient.ValidatePathSegments(pod.node) == nil && !isTerminalPhase(pod.pod.Status.Phase) {
 			podsPerNode[pod.node]++
 		}
 	}
@@ -95,7 +96,7 @@ func nodesByActivePodCount(pods []selectedPod) []string {
 }
 
 // findPodsNearLimits returns the pods with a container at 90% or more of its CPU or memory limit, according to the Metrics API.
-func findPodsNearLimits(ctx context.Context, c *collector, pods []selectedPod) map[string]workload.Slowness {
+func (c *collector) findPodsNearLimits(ctx context.Context, pods []selectedPod) map[string]workload.Slowness {
 	const nearLimit = 0.9
 	names := make([]types.NamespacedName, len(pods))
 	for i, pod := range pods {

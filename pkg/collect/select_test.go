@@ -12,6 +12,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/labels"
 
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose"
 	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -287,7 +288,7 @@ func TestSelectFails(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, _, err := Collect(ctx, workloadServer(t).client(t), Request{Select: selection("deploy/web")}); !errors.Is(err, errInterrupted) {
+	if _, _, err := Collect(ctx, workloadServer(t).client(t), Request{Select: selection("deploy/web")}); !errors.Is(err, apiclient.ErrInterrupted) {
 		t.Error(err)
 	}
 }

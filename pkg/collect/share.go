@@ -214,3 +214,13 @@ func isKubeletConfig(data []byte) bool {
 	}
 	return yaml.Unmarshal(data, &config) == nil && config.Kind == "KubeletConfiguration"
 }
+
+// redactRuns removes from a bundle's recorded container runs those whose namespace inScope rejects. It returns nil if data is invalid.
+func redactRuns(data []byte, inScope func(namespace string) bool) []byte {
+	record, err := runs.Parse(data)
+	if err != nil {
+		return nil
+	}
+	record.Runs = slices.DeleteFunc(record.Runs, func(r runs.Run) bool { return !inScope(r.Namespace) })
+	return record.JSON()
+}

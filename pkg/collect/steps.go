@@ -15,7 +15,7 @@ import (
 
 // startClusterReads starts the background reads that depend on no other read: the inputs of the scale-down rules, the pods of a scan, and
 // the shared event lists.
-func startClusterReads(ctx context.Context, c *collector, want Request) {
+func (c *collector) startClusterReads(ctx context.Context, want Request) {
 	c.work.Go(func() {
 		defer close(c.removed)
 		if want.Removal != NoRemoval {
@@ -25,10 +25,10 @@ func startClusterReads(ctx context.Context, c *collector, want Request) {
 		}
 	})
 	if want.Census != nil {
-		c.work.Go(func() { countPods(ctx, c) })
+		c.work.Go(func() { c.countPods(ctx) })
 	}
 	if want.Census != nil || want.Select != nil {
-		startEventLists(ctx, c)
+		c.startEventLists(ctx)
 	}
 }
 
@@ -43,7 +43,7 @@ type foundSubjects struct {
 }
 
 // findSubjects resolves the selection, scan or watched workload of a request to the pods and nodes to read.
-func findSubjects(ctx context.Context, c *collector, want Request) (foundSubjects, error) {
+func (c *collector) findSubjects(ctx context.Context, want Request) (foundSubjects, error) {
 	found := foundSubjects{nodes: map[string]bool{}}
 	for _, name := range want.Nodes {
 		found.nodes[name] = true
@@ -55,24 +55,24 @@ func findSubjects(ctx context.Context, c *collector, want Request) (foundSubject
 	if err != nil || want.Watched == nil {
 		return found, err
 	}
-	found.withHistory, err = readWatchedObjects(ctx, c, *want.Watched)
+	found.withHistory, err = c.readWatchedObjects(ctx, *want.Watched)
 	if err == nil && want.EarlierFailures {
-		readRestartEvents(ctx, c, *want.Watched)
-		readWatchedManagers(ctx, c, *want.Watched)
+		c.readRestartEvents(ctx, *want.Watched)
+		c.readWatchedManagers(ctx, *want.Watched)
 	}
 	return found, err
 }
 
 // startSubjectReads starts reading the events, owners and policies of the selected pods, and the permissions for fixes of nodes.
-func startSubjectReads(ctx context.Context, c *collector, want Request, selected []selectedPod) {
+func (c *collector) startSubjectReads(ctx context.Context, want Request, selected []selectedPod) {
 	if len(want.Nodes) > 0 || want.NodeLabels != nil || want.Removal != NoRemoval {
-		readPermissions(ctx, c, metav1.NamespaceDefault)
+		c.readPermissions(ctx, metav1.NamespaceDefault)
 	}
 	for _, pod := range selected {
-		c.work.Go(func() { readPodEvents(ctx, c, pod.name) })
-		c.work.Go(func() { readPeerRemovals(ctx, c, &pod.pod.ObjectMeta, len(want.Select.Workloads) > 0) })
-		readOwnerChain(ctx, c, &pod.pod.ObjectMeta)
-		readNamespaceConstraints(ctx, c, pod.name.Namespace)
+		c.work.Go(func() { c.readPodEvents(ctx, pod.name) })
+		c.work.Go(func() { c.readPeerRemovals(ctx, &pod.pod.ObjectMeta, len(want.Select.Workloads) > 0) })
+		c.readOwnerChain(ctx, &pod.pod.ObjectMeta)
+		c.readNamespaceConstraints(ctx, pod.name.Namespace)
 		c.pending.record(pod.name.Namespace, &pod.pod.Spec, &pod.pod.Status)
 		if pod.node != "" {
 			c.nodes.subjects.add(pod.node, pod.name)
@@ -81,17 +81,17 @@ func startSubjectReads(ctx context.Context, c *collector, want Request, selected
 }
 
 // readNamedPods reads the pods and templates that a request names, and adds the nodes of the pods to nodes.
-func readNamedPods(ctx context.Context, c *collector, want Request, nodes map[string]bool) {
+func (c *collector) readNamedPods(ctx context.Context, want Request, nodes map[string]bool) {
 	byName := func(left, right types.NamespacedName) int { return strings.Compare(left.String(), right.String()) }
 	pods := slices.Compact(slices.SortedFunc(slices.Values(want.Pods), byName))
 	nodeOfPod := make([]string, len(pods))
 	var reads sync.WaitGroup
 	for i, pod := range pods {
-		reads.Go(func() { nodeOfPod[i] = readPodWithEvents(ctx, c, want, pod) })
+		reads.Go(func() { nodeOfPod[i] = c.readPodWithEvents(ctx, want, pod) })
 	}
 	for _, pod := range want.Templates {
 		reads.Go(func() {
-			if _, err := readNamedPod(ctx, c, pod); err != nil {
+			if _, err := c.readNamedPod(ctx, pod); err != nil {
 				c.failed.record(pod.String(), err)
 			}
 		})
@@ -106,55 +106,55 @@ func readNamedPods(ctx context.Context, c *collector, want Request, nodes map[st
 }
 
 // readPodWithEvents reads a named pod, starts reading its events, and returns its node. That is "" if the pod has none or was not read.
-func readPodWithEvents(ctx context.Context, c *collector, want Request, pod types.NamespacedName) (node string) {
-	c.work.Go(func() { readPodEventsOnce(ctx, c, pod) })
-	node, err := readNamedPod(ctx, c, pod)
+func (c *collector) readPodWithEvents(ctx context.Context, want Request, pod types.NamespacedName) (node string) {
+	c.work.Go(func() { c.readPodEventsOnce(ctx, pod) })
+	node, err := c.readNamedPod(ctx, pod)
 	if err != nil {
 		c.failed.record(pod.String(), err)
 		if IsGone(err) && !want.Whole {
 			withHistory := want.History != nil && want.History.Since > 0
-			c.work.Go(func() { readDeletedPod(ctx, c, pod, withHistory) })
+			c.work.Go(func() { c.readDeletedPod(ctx, pod, withHistory) })
 		}
 		return ""
 	}
 	c.work.Go(func() {
-		readPodEventsOnce(ctx, c, pod) // waits for the read above
-		readAttachConflicts(ctx, c, pod)
+		c.readPodEventsOnce(ctx, pod) // waits for the read above
+		c.readAttachConflicts(ctx, pod)
 	})
 	return node
 }
 
 // startPendingPodReads starts reading what explains why a pod has no node or waits for a volume.
-func startPendingPodReads(ctx context.Context, c *collector, want Request) {
+func (c *collector) startPendingPodReads(ctx context.Context, want Request) {
 	clusterIsListed := want.Removal == WholeCluster
 	if c.pending.unschedulable && !want.ObjectsOnly && !clusterIsListed {
 		for _, list := range cluster[:2] { // nodes and pods
 			c.work.Go(func() { _ = c.whole(ctx, list.resource, list.path, "") })
 		}
 	}
-	readVolumeClaims(ctx, c, clusterIsListed)
+	c.readVolumeClaims(ctx, clusterIsListed)
 }
 
 // startHistoryReads starts reading, in the background, who removed the requested nodes, and the Prometheus history of the pods.
-func startHistoryReads(ctx context.Context, c *collector, want Request, pods []selectedPod) {
+func (c *collector) startHistoryReads(ctx context.Context, want Request, pods []selectedPod) {
 	if want.Removals {
-		c.work.Go(func() { readDeletedNodes(ctx, c, want) })
+		c.work.Go(func() { c.readDeletedNodes(ctx, want) })
 	}
 	if want.History == nil {
 		return
 	}
-	c.work.Go(func() { collectHistory(ctx, c, want, pods, false) })
+	c.work.Go(func() { c.collectHistory(ctx, want, pods, false) })
 	if want.History.Peaks && want.History.Since > 0 {
-		c.work.Go(func() { collectHistory(ctx, c, want, nil, true) })
+		c.work.Go(func() { c.collectHistory(ctx, want, nil, true) })
 	}
 }
 
 // readNodesAndWait reads the nodes, and then the usage, events and DRA objects that depend on their pods. It returns when all reads of the
 // collection have finished.
-func readNodesAndWait(ctx context.Context, c *collector, want Request, nodes map[string]nodeObject) {
-	cancelEarlyUsage := requestUsageEarly(ctx, c, nodes)
+func (c *collector) readNodesAndWait(ctx context.Context, want Request, nodes map[string]nodeObject) {
+	cancelEarlyUsage := c.requestUsageEarly(ctx, nodes)
 	defer cancelEarlyUsage()
-	readNodes(ctx, c, nodes, want.Progress)
+	c.readNodes(ctx, nodes, want.Progress)
 
 	var usageRead sync.WaitGroup
 	defer usageRead.Wait()
@@ -162,13 +162,13 @@ func readNodesAndWait(ctx context.Context, c *collector, want Request, nodes map
 	c.work.Wait()
 	c.wholePods.Wait()
 
-	c.work.Go(func() { readFailedPodEvents(ctx, c, want.Nodes) })
-	readDRAObjects(ctx, c, nodes)
+	c.work.Go(func() { c.readFailedPodEvents(ctx, want.Nodes) })
+	c.readDRAObjects(ctx, nodes)
 	c.work.Wait()
 }
 
 // readNodes reads the nodes concurrently, and calls progress after each one. progress may be nil.
-func readNodes(ctx context.Context, c *collector, nodes map[string]nodeObject, progress func(read, of int)) {
+func (c *collector) readNodes(ctx context.Context, nodes map[string]nodeObject, progress func(read, of int)) {
 	if progress == nil {
 		progress = func(int, int) {}
 	}

@@ -17,6 +17,8 @@ import (
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/labels"
 
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/debugpods"
 	"github.com/noderes/kubectl-noderes/pkg/collect/nodepod"
 	"github.com/noderes/kubectl-noderes/pkg/internal/runs"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -54,7 +56,7 @@ type Top struct {
 	// once are the answers by path that do not change.
 	once map[string][]byte
 	// streams are nil where no node pods are wanted.
-	streams *streams
+	streams *debugpods.Streams
 	begun   bool
 }
 
@@ -62,8 +64,7 @@ type Top struct {
 func NewTop(client *Client, want TopRequest) *Top {
 	t := &Top{client: client, want: want, once: map[string][]byte{}}
 	if want.Access == AccessNode {
-		t.streams = newStreams(client, want.NodePods)
-		t.streams.runs, t.streams.inspect = want.Runs, want.Inspect
+		t.streams = debugpods.NewStreams(client.api, want.NodePods.config(), want.Runs, want.Inspect)
 	}
 	return t
 }
@@ -71,7 +72,7 @@ func NewTop(client *Client, want TopRequest) *Top {
 // Close deletes the node pods, and returns when they are gone.
 func (t *Top) Close() {
 	if t.streams != nil {
-		t.streams.close()
+		t.streams.Close()
 	}
 }
 
@@ -92,7 +93,7 @@ func (t *Top) Read(ctx context.Context, now time.Time) (TopReading, error) {
 	c := newCollector(ctx, t.client, Request{})
 	asked, left, err := t.chooseNodes(ctx, c)
 	if errors.Is(ctx.Err(), context.Canceled) {
-		return TopReading{}, errInterrupted
+		return TopReading{}, apiclient.ErrInterrupted
 	}
 	if err == nil && len(asked) == 0 && t.want.Namespace != "" && !t.begun {
 		err = t.client.checkNamespaceExists(ctx, t.want.Namespace)
@@ -100,16 +101,16 @@ func (t *Top) Read(ctx context.Context, now time.Time) (TopReading, error) {
 	if err != nil {
 		return TopReading{}, err
 	}
+	var names []string
+	for _, n := range asked {
+		names = append(names, n.name)
+	}
 	if t.streams != nil {
-		t.streams.follow(asked)
+		t.streams.Follow(names)
 	}
 	if t.want.Access == AccessExec && !t.want.OfNodes {
 		c.nodes.access, c.nodes.mark = AccessExec, t.want.NodePods.Mark
-		var names []string
-		for _, n := range asked {
-			names = append(names, n.name)
-		}
-		selectExecPods(c, names, func(*corev1.Pod) bool { return true })
+		c.selectExecPods(names, func(*corev1.Pod) bool { return true })
 	}
 	var mu sync.Mutex
 	used, noPods := map[string][]byte{}, map[string]error{}
@@ -130,9 +131,9 @@ func (t *Top) Read(ctx context.Context, now time.Time) (TopReading, error) {
 	}
 	t.once, t.begun = used, true // of nodes that are gone nothing is kept
 	if errors.Is(ctx.Err(), context.Canceled) {
-		return TopReading{}, errInterrupted
+		return TopReading{}, apiclient.ErrInterrupted
 	}
-	s, err := buildSnapshot(c, snapshot.Manifest{Tool: t.want.Tool}, now)
+	s, err := c.buildSnapshot(snapshot.Manifest{Tool: t.want.Tool}, now)
 	return TopReading{s, c.failed.all(), left, noPods}, err
 }
 
@@ -143,7 +144,7 @@ func (t *Top) DryRun(ctx context.Context, server bool) (Plan, error) {
 		return Plan{}, err
 	}
 	want := Request{Access: t.want.Access, NodePods: t.want.NodePods}
-	for _, n := range asked[:min(len(asked), maxNodePods)] {
+	for _, n := range asked[:min(len(asked), debugpods.MaxPods)] {
 		want.Nodes = append(want.Nodes, n.name)
 	}
 	return DryRun(ctx, t.client, want, server)
@@ -159,9 +160,9 @@ func (t *Top) labelled() url.Values {
 
 // eachPod reads a list of pods, in protobuf where the server can.
 func eachPod(ctx context.Context, client *Client, path string, query url.Values, take func(*corev1.Pod) error) error {
-	return client.each(ctx, path, query, protobuf, func(l listed) error {
+	return client.api.Each(ctx, path, query, apiclient.Protobuf, func(l apiclient.Item) error {
 		var pod corev1.Pod
-		if err := l.decode(&pod); err != nil {
+		if err := l.Decode(&pod); err != nil {
 			return errNoPod
 		}
 		return take(&pod)
@@ -170,7 +171,7 @@ func eachPod(ctx context.Context, client *Client, path string, query url.Values,
 
 // one reads one object of a resource.
 func (c *Client) one(ctx context.Context, resource, name string, object metav1.Object) ([]byte, error) {
-	data, err := c.get(ctx, resource+"/"+url.PathEscape(name), nil)
+	data, err := c.api.Get(ctx, resource+"/"+url.PathEscape(name), nil)
 	if err != nil {
 		return nil, err
 	}
@@ -184,12 +185,12 @@ func (c *Client) one(ctx context.Context, resource, name string, object metav1.O
 func (t *Top) nodes(ctx context.Context, c *collector) ([]topNode, error) {
 	var nodes []topNode
 	if len(t.want.Names) == 0 {
-		err := c.client.each(ctx, "/api/v1/nodes", t.labelled(), protobuf, func(l listed) error {
+		err := c.client.api.Each(ctx, "/api/v1/nodes", t.labelled(), apiclient.Protobuf, func(l apiclient.Item) error {
 			var node corev1.Node
-			if err := l.decode(&node); err != nil {
+			if err := l.Decode(&node); err != nil {
 				return errors.New("a list item is not a node")
 			}
-			if err := validatePathSegments(node.Name); err != nil {
+			if err := apiclient.ValidatePathSegments(node.Name); err != nil {
 				return err
 			}
 			if nodes = append(nodes, topNode{name: node.Name}); len(nodes) > max(t.want.MostNodes, 1) {
@@ -198,12 +199,12 @@ func (t *Top) nodes(ctx context.Context, c *collector) ([]topNode, error) {
 			return keepNode(c.store, &node)
 		})
 		if err != nil {
-			return nil, wrapRequestError(err, "", "list nodes")
+			return nil, apiclient.WrapError(err, "", "list nodes")
 		}
 		c.store.markRead("nodes")
 	}
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(t.want.Names))) {
-		err := validatePathSegments(name)
+		err := apiclient.ValidatePathSegments(name)
 		var node corev1.Node
 		if err == nil {
 			_, err = c.client.one(ctx, "/api/v1/nodes", name, &node)
@@ -212,7 +213,7 @@ func (t *Top) nodes(ctx context.Context, c *collector) ([]topNode, error) {
 			err = keepNode(c.store, &node)
 		}
 		if err != nil {
-			c.failed.record(name, wrapRequestError(err, fmt.Sprintf("nodes %q not found", name), "get nodes"))
+			c.failed.record(name, apiclient.WrapError(err, fmt.Sprintf("nodes %q not found", name), "get nodes"))
 			continue
 		}
 		nodes = append(nodes, topNode{name: name})

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/top"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -73,7 +74,7 @@ func TestTopFallsBackToMetricsAPI(t *testing.T) {
 func TestTopAndScanByExec(t *testing.T) {
 	s := namespaceUser(t, http.StatusNotFound)
 	var execs atomic.Int32
-	s.exec = func(_ context.Context, _ execTarget, _ io.Reader, out, _ io.Writer) error {
+	s.exec = func(_ context.Context, _ apiclient.ExecTarget, _ io.Reader, out, _ io.Writer) error {
 		execs.Add(1)
 		const (
 			group = "/sys/fs/cgroup/"

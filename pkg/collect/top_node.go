@@ -12,6 +12,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/debugpods"
 	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
 	"github.com/noderes/kubectl-noderes/pkg/promtext"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -74,18 +76,15 @@ func (t *Top) node(ctx context.Context, c *collector, n topNode) (once map[strin
 
 // files reads those of a node by its node pod.
 func (t *Top) files(ctx context.Context, c *collector, n topNode) error {
-	stream := t.streams.of[n.name]
-	if stream == nil {
-		return errMostPods
-	}
 	var more time.Duration
 	if !t.begun {
 		more = t.want.NodePods.Sample
 	}
-	if err := stream.read(ctx, n.podUIDs, more); err != nil {
+	readings, kubelet, err := t.streams.Latest(ctx, n.name, n.podUIDs, more)
+	if err != nil {
 		return err
 	}
-	c.keepShown(stream)
+	c.treeOf(n.name, t.want.NodePods).keepShown(readings, kubelet)
 	return nil
 }
 
@@ -105,13 +104,13 @@ func (t *Top) use(ctx context.Context, c *collector, node string) {
 }
 
 func kubeletPath(node string, f kubeletFile) string {
-	return nodePath(node) + "/proxy/" + f.endpoint
+	return apiclient.NodePath(node) + "/proxy/" + f.endpoint
 }
 
 func (t *Top) ask(ctx context.Context, node string, f kubeletFile) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, kubeletTimeout)
 	defer cancel()
-	data, err := t.client.get(ctx, kubeletPath(node, f), f.query)
+	data, err := t.client.api.Get(ctx, kubeletPath(node, f), f.query)
 	if err != nil {
 		return nil, err
 	}
@@ -125,7 +124,7 @@ func (c *collector) keepAnswer(node string, f kubeletFile, data []byte, err erro
 		err = c.builder.Add(path, slices.Clone(data))
 	}
 	if err != nil {
-		c.recordGap(path, err, proxyRight)
+		c.recordGap(path, err, apiclient.ProxyRight)
 	}
 }
 
@@ -165,7 +164,7 @@ func (r TopReading) KubeletGaps() string {
 func (r TopReading) PodGaps() string {
 	var all []nodeReason
 	for _, node := range slices.Sorted(maps.Keys(r.NoPods)) {
-		_, detail := failureOf(r.NoPods[node])
+		_, detail := debugpods.FailureOf(r.NoPods[node])
 		all = append(all, nodeReason{node, detail})
 	}
 	return perReason(all)

@@ -16,6 +16,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/debugpods"
 	"github.com/noderes/kubectl-noderes/pkg/collect/nodepod"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -72,7 +74,7 @@ func inTime(t *testing.T, test func(*testing.T, *table)) {
 	s.kubelet["metrics/cadvisor"] = series("web-0", "uid-web-0", 10, 1)
 	synctest.Test(t, func(t *testing.T) {
 		b := &table{podServer: s, net: s.unwired(), lose: make(chan struct{})}
-		s.client.exec = b.stream
+		s.client.api.Exec = b.stream
 		var ids atomic.Int32
 		b.top = NewTop(s.client, TopRequest{Node: "n1", MostNodes: 9, Access: AccessNode, NodePods: NodePods{
 			Options: nodepod.Options{Namespace: "default"}, Sample: 5 * time.Second,
@@ -86,7 +88,7 @@ func inTime(t *testing.T, test func(*testing.T, *table)) {
 }
 
 // stream is the reader of tables, as far as the protocol goes.
-func (b *table) stream(ctx context.Context, _ execTarget, in io.Reader, out, _ io.Writer) error {
+func (b *table) stream(ctx context.Context, _ apiclient.ExecTarget, in io.Reader, out, _ io.Writer) error {
 	b.streams.Add(1)
 	lines := bufio.NewScanner(in)
 	for lines.Scan() && !strings.HasSuffix(lines.Text(), "; exit 0") { // the script's last line
@@ -153,7 +155,7 @@ func TestTopNodeStream(t *testing.T) {
 		}
 		b.top.Close()
 		for n := range made[1:] {
-			if age := made[n+1].Sub(made[n]); age < renewal || age > nodepod.MaxLife {
+			if age := made[n+1].Sub(made[n]); age < debugpods.Renewal || age > nodepod.MaxLife {
 				t.Errorf("pod %d was replaced after %s", n, age)
 			}
 		}
@@ -173,9 +175,9 @@ func TestTopNodeWithoutPod(t *testing.T) {
 			b.refuse = func(w http.ResponseWriter) bool { refuse(w, http.StatusForbidden); return true }
 		}, 0, "needs create pods in namespace default"},
 		"never starts":  {func(b *table) { b.status = corev1.PodStatus{Phase: corev1.PodPending} }, 1, "did not start the pod in time"},
-		"no connection": {func(b *table) { b.client.exec = nil }, 1, errNoExec.Error()},
+		"no connection": {func(b *table) { b.client.api.Exec = nil }, 1, apiclient.ErrNoExec.Error()},
 		"hangs": {func(b *table) {
-			b.client.exec = func(ctx context.Context, _ execTarget, _ io.Reader, out, _ io.Writer) error {
+			b.client.api.Exec = func(ctx context.Context, _ apiclient.ExecTarget, _ io.Reader, out, _ io.Writer) error {
 				_, _ = io.WriteString(out, wire())
 				<-ctx.Done()
 				return ctx.Err()
@@ -187,7 +189,7 @@ func TestTopNodeWithoutPod(t *testing.T) {
 				c.change(b)
 				for n, made := range []int{c.made, c.made, 2 * c.made} {
 					if n == 2 {
-						time.Sleep(abstinence)
+						time.Sleep(debugpods.Abstinence)
 					}
 					r := b.read(t)
 					pod, kubelet := r.PodGaps(), r.KubeletGaps()
@@ -214,7 +216,7 @@ func TestTopNodeLost(t *testing.T) {
 			t.Errorf("%v, %d pods", err, now)
 		}
 		b.net.down.Store(false)
-		time.Sleep(2 * removalTimeout)
+		time.Sleep(2 * debugpods.RemovalTimeout)
 		if now, _ := b.there(); now != 0 {
 			t.Error("the pod is still there")
 		}
@@ -259,7 +261,7 @@ func TestTopNodeStays(t *testing.T) {
 					t.Errorf("%d requests in 10 minutes", n)
 				}
 				during(b, false)
-				time.Sleep(abstinence + removalTimeout)
+				time.Sleep(debugpods.Abstinence + debugpods.RemovalTimeout)
 				if now, _ := b.there(); now != 0 || len(b.warned) > 0 {
 					t.Errorf("%d pods, warned %q", now, b.warned)
 				}
@@ -276,7 +278,7 @@ func TestTopNodeLeft(t *testing.T) {
 		if _, err := b.top.Read(t.Context(), time.Now()); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(removalTimeout)
+		time.Sleep(debugpods.RemovalTimeout)
 		if now, _ := b.there(); now != 0 {
 			t.Error("the pod is still there")
 		}
@@ -293,7 +295,7 @@ func TestTopNodeEnds(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			time.AfterFunc(after, cancel)
 			_, err := b.top.Read(ctx, time.Now())
-			if ended := errors.Is(err, errInterrupted); ended != (after < 5*time.Second) {
+			if ended := errors.Is(err, apiclient.ErrInterrupted); ended != (after < 5*time.Second) {
 				t.Errorf("after %s: %v", after, err)
 			}
 			begin := time.Now()
@@ -308,7 +310,7 @@ func TestTopNodeEnds(t *testing.T) {
 		b.net.down.Store(true)
 		begin := time.Now()
 		b.top.Close()
-		if took := time.Since(begin); took > removalTimeout || len(b.warned) != 1 || !strings.Contains(b.warned[0], "within 300 s") {
+		if took := time.Since(begin); took > debugpods.RemovalTimeout || len(b.warned) != 1 || !strings.Contains(b.warned[0], "within 300 s") {
 			t.Errorf("%s, warned %q", took, b.warned)
 		}
 		clear(b.pods)
@@ -318,14 +320,14 @@ func TestTopNodeEnds(t *testing.T) {
 // Node pods are made on a bounded number of nodes.
 func TestTopNodesOverTheBound(t *testing.T) {
 	inTime(t, func(t *testing.T, b *table) {
-		for n := range maxNodePods + 1 {
+		for n := range debugpods.MaxPods + 1 {
 			b.pod(fmt.Sprint("more-", n), fmt.Sprint("m", n))
 		}
 		b.top.want.Node, b.top.want.MostNodes = "", 50
 		r, err := b.top.Read(t.Context(), time.Now())
 		_, made := b.there()
 		const want = "and 2 more: debug pods run on at most 8 nodes at once"
-		if err != nil || made != maxNodePods || len(r.NoPods) != 3 || !strings.Contains(r.PodGaps(), want) {
+		if err != nil || made != debugpods.MaxPods || len(r.NoPods) != 3 || !strings.Contains(r.PodGaps(), want) {
 			t.Errorf("%v, %d pods, %s", err, made, r.PodGaps())
 		}
 		if _, err := r.Snapshot.Node("m8").Files().Open("sys/fs/cgroup/cpu.stat"); snapshot.Reason(err) == snapshot.ReasonNotFound {

@@ -18,6 +18,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/collect/nodepod"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -33,7 +34,7 @@ type topNode struct {
 // JSON of its podHead, which is enough for the pods on other nodes: most of a large cluster.
 type listedPod struct {
 	key      string
-	received listed
+	received apiclient.Item
 	headJSON json.RawMessage
 }
 
@@ -47,7 +48,7 @@ func (t *Top) chooseNodes(ctx context.Context, c *collector) (chosen []topNode, 
 	nodeLimit := min(len(nodes), t.maxNodes())
 	for i := range nodes {
 		for _, pod := range nodes[i].listed {
-			if i >= nodeLimit || pod.received.data == nil { // the node is skipped, or the full pod was dropped to save memory
+			if i >= nodeLimit || pod.received.Data == nil { // the node is skipped, or the full pod was dropped to save memory
 				c.store.putRedacted("pods", pod.key, pod.headJSON)
 			} else if err := nodes[i].addListedPod(c, pod.received); err != nil {
 				return nil, 0, err
@@ -67,9 +68,9 @@ func (t *Top) chooseNodes(ctx context.Context, c *collector) (chosen []topNode, 
 func (t *Top) maxNodes() int { return max(t.want.MostNodes, 1) }
 
 // addListedPod decodes a pod from a list response and passes it to addPod.
-func (n *topNode) addListedPod(c *collector, received listed) error {
+func (n *topNode) addListedPod(c *collector, received apiclient.Item) error {
 	var pod corev1.Pod
-	if err := received.decode(&pod); err != nil {
+	if err := received.Decode(&pod); err != nil {
 		return errNoPod
 	}
 	return n.addPod(c, &pod)
@@ -95,7 +96,7 @@ func (t *Top) relistPods(ctx context.Context, c *collector, n *topNode) error {
 	query := t.labelled()
 	query.Set("fieldSelector", fields.OneTermEqualSelector("spec.nodeName", n.name).String())
 	query.Set("resourceVersion", "0")
-	return wrapRequestError(eachPod(ctx, c.client, path, query, func(pod *corev1.Pod) error {
+	return apiclient.WrapError(eachPod(ctx, c.client, path, query, func(pod *corev1.Pod) error {
 		if nodepod.Ours(pod) || isTerminalPhase(pod.Status.Phase) {
 			return nil
 		}
@@ -108,7 +109,7 @@ func (t *Top) podListPath() (path, where string, err error) {
 	if t.want.Namespace == "" {
 		return "/api/v1/pods", "of all namespaces", nil
 	}
-	return "/api/v1/namespaces/" + url.PathEscape(t.want.Namespace) + "/pods", fmt.Sprintf("in namespace %q", t.want.Namespace), validatePathSegments(t.want.Namespace)
+	return "/api/v1/namespaces/" + url.PathEscape(t.want.Namespace) + "/pods", fmt.Sprintf("in namespace %q", t.want.Namespace), apiclient.ValidatePathSegments(t.want.Namespace)
 }
 
 func isTerminalPhase(phase corev1.PodPhase) bool {
@@ -133,8 +134,8 @@ func (t *Top) listByNode(ctx context.Context, c *collector) ([]topNode, error) {
 		if t.want.Node != "" {
 			query.Set("fieldSelector", fields.OneTermEqualSelector("spec.nodeName", t.want.Node).String())
 		}
-		err = wrapRequestError(c.client.each(ctx, path, query, protobuf, func(l listed) error {
-			head, err := l.decodePodHead()
+		err = apiclient.WrapError(c.client.api.Each(ctx, path, query, apiclient.Protobuf, func(l apiclient.Item) error {
+			head, err := decodePodHead(l)
 			if err != nil || head.Spec.NodeName == "" || isTerminalPhase(head.Status.Phase) {
 				return err
 			}
@@ -158,12 +159,12 @@ func (t *Top) listByNode(ctx context.Context, c *collector) ([]topNode, error) {
 func (t *podTable) readableNodes(c *collector) ([]topNode, error) {
 	var nodes []topNode
 	for name, n := range t.nodes {
-		if name != "" && validatePathSegments(name) == nil {
+		if name != "" && apiclient.ValidatePathSegments(name) == nil {
 			nodes = append(nodes, *n)
 			continue
 		}
 		for _, pod := range n.listed {
-			if pod.received.data == nil {
+			if pod.received.Data == nil {
 				c.store.putRedacted("pods", pod.key, pod.headJSON)
 			} else if err := n.addListedPod(c, pod.received); err != nil {
 				return nil, err
@@ -176,35 +177,35 @@ func (t *podTable) readableNodes(c *collector) ([]topNode, error) {
 // checkTopNodeExists returns an error if a node's name is invalid, the node does not exist, or the API server does not respond. It ignores
 // other error responses, such as a denial.
 func checkTopNodeExists(ctx context.Context, client *Client, node string) error {
-	err := validatePathSegments(node)
+	err := apiclient.ValidatePathSegments(node)
 	if err == nil {
-		_, err = client.get(ctx, nodePath(node), nil)
+		_, err = client.api.Get(ctx, apiclient.NodePath(node), nil)
 	}
-	noResponse := err != nil && !isStatusError(err)
-	if hasStatus(err, http.StatusNotFound) || noResponse {
-		return wrapRequestError(err, fmt.Sprintf("nodes %q not found", node), "get nodes")
+	noResponse := err != nil && !apiclient.IsStatusError(err)
+	if apiclient.HasStatus(err, http.StatusNotFound) || noResponse {
+		return apiclient.WrapError(err, fmt.Sprintf("nodes %q not found", node), "get nodes")
 	}
 	return nil
 }
 
 // getNamedPods fetches each pod that the request names and passes it to add. A failed request is recorded, not returned.
-func (t *Top) getNamedPods(ctx context.Context, c *collector, path string, add func(podHead, listed) error) error {
+func (t *Top) getNamedPods(ctx context.Context, c *collector, path string, add func(podHead, apiclient.Item) error) error {
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(t.want.Names))) {
-		err := validatePathSegments(name)
+		err := apiclient.ValidatePathSegments(name)
 		var data []byte
 		if err == nil {
 			var pod corev1.Pod
 			data, err = c.client.one(ctx, path, name, &pod)
 			if err != nil {
-				err = wrapRequestError(err, fmt.Sprintf("pods %q not found in namespace %q", name, t.want.Namespace), fmt.Sprintf("get pods in namespace %q", t.want.Namespace))
+				err = apiclient.WrapError(err, fmt.Sprintf("pods %q not found in namespace %q", name, t.want.Namespace), fmt.Sprintf("get pods in namespace %q", t.want.Namespace))
 			}
 		}
 		if err != nil {
 			c.failed.record(name, err)
 			continue
 		}
-		received := listed{data: data}
-		head, err := received.decodePodHead()
+		received := apiclient.Item{Data: data}
+		head, err := decodePodHead(received)
 		if err != nil {
 			return err
 		}
@@ -226,11 +227,11 @@ type podTable struct {
 
 // add appends a pod to its node's group, unless it is a debug pod. Once there are more than nodeLimit nodes, it drops all full pod objects
 // to save memory. It fails if the table exceeds the size limit.
-func (t *podTable) add(head podHead, received listed) error {
+func (t *podTable) add(head podHead, received apiclient.Item) error {
 	// The whole pod is decoded only to get its container names, or to check whether it is a debug pod.
 	if t.containers || strings.HasPrefix(head.Metadata.Name, nodepod.NamePrefix) {
 		var pod corev1.Pod
-		if err := received.decode(&pod); err != nil {
+		if err := received.Decode(&pod); err != nil {
 			return errNoPod
 		}
 		if nodepod.Ours(&pod) {
@@ -254,9 +255,9 @@ func (t *podTable) add(head podHead, received listed) error {
 	}
 	pod := listedPod{key: head.Metadata.Namespace + "/" + head.Metadata.Name, headJSON: headJSON}
 	if !t.headsOnly {
-		pod.received = listed{slices.Clone(received.data), received.protobuf}
+		pod.received = apiclient.Item{Data: slices.Clone(received.Data), Protobuf: received.Protobuf}
 	}
-	t.size += len(headJSON) + len(pod.received.data)
+	t.size += len(headJSON) + len(pod.received.Data)
 	if t.size > snapshot.MaxFileBytes {
 		return errors.New("too many pods to compare: specify a namespace or a node")
 	}
@@ -270,7 +271,7 @@ func (t *podTable) dropFullPods() {
 	t.size = 0
 	for _, n := range t.nodes {
 		for i := range n.listed {
-			n.listed[i].received = listed{}
+			n.listed[i].received = apiclient.Item{}
 		}
 	}
 }
@@ -299,10 +300,10 @@ type containerName struct {
 var errNoPod = errors.New("a list item is not a pod")
 
 // decodePodHead decodes only a pod's namespace, name, UID, node and phase, which is much faster than decoding the whole pod.
-func (l listed) decodePodHead() (podHead, error) {
+func decodePodHead(l apiclient.Item) (podHead, error) {
 	var head podHead
-	if !l.protobuf {
-		if json.Unmarshal(l.data, &head) != nil {
+	if !l.Protobuf {
+		if json.Unmarshal(l.Data, &head) != nil {
 			return podHead{}, errNoPod
 		}
 		head.Spec.InitContainers = nil
@@ -311,7 +312,7 @@ func (l listed) decodePodHead() (podHead, error) {
 	}
 	// The numbers are those of k8s.io/api/core/v1 and meta/v1, generated.proto.
 	readStrings := func(message []byte, fields map[protowire.Number]*string) error {
-		return eachField(message, func(number protowire.Number, field []byte) error {
+		return apiclient.EachField(message, func(number protowire.Number, field []byte) error {
 			if text := fields[number]; text != nil {
 				*text = string(field)
 			}
@@ -319,7 +320,7 @@ func (l listed) decodePodHead() (podHead, error) {
 		})
 	}
 	var uid, phase string
-	err := eachField(l.data, func(number protowire.Number, field []byte) error {
+	err := apiclient.EachField(l.Data, func(number protowire.Number, field []byte) error {
 		switch number {
 		case fieldMetadata:
 			return readStrings(field, map[protowire.Number]*string{1: &head.Metadata.Name, 3: &head.Metadata.Namespace, 5: &uid})

@@ -11,6 +11,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/labels"
 
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/top"
 )
 
@@ -153,7 +154,7 @@ func TestTopFails(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := NewTop(s.client(t), TopRequest{MostNodes: 1}).Read(ctx, noon); !errors.Is(err, errInterrupted) {
+	if _, err := NewTop(s.client(t), TopRequest{MostNodes: 1}).Read(ctx, noon); !errors.Is(err, apiclient.ErrInterrupted) {
 		t.Error(err)
 	}
 }

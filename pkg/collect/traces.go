@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -54,7 +55,7 @@ const nonNodeSelector = "involvedObject.kind!=Node,involvedObject.kind!=NodeClai
 
 // listPodRemovalEvents returns the pod and workload events in a namespace that can show who removed a pod.
 // An error is recorded in the snapshot, not returned.
-func listPodRemovalEvents(ctx context.Context, c *collector, namespace string) []traceEvent {
+func (c *collector) listPodRemovalEvents(ctx context.Context, namespace string) []traceEvent {
 	all, err := listRemovalEvents(ctx, c.events, namespace, nonNodeSelector)
 	if err != nil && c.firstTime("gap of the traces in "+namespace) {
 		c.recordGap("cluster/events.json", err, "list events in namespace "+namespace)
@@ -63,44 +64,44 @@ func listPodRemovalEvents(ctx context.Context, c *collector, namespace string) [
 }
 
 // storeMatchingEvents stores in the snapshot the events for which wanted returns true.
-func storeMatchingEvents(c *collector, events []traceEvent, wanted func(traceEvent) bool) {
+func (c *collector) storeMatchingEvents(events []traceEvent, wanted func(traceEvent) bool) {
 	var found []*corev1.Event
 	for _, t := range events {
 		if wanted(t) {
 			found = append(found, t.Event)
 		}
 	}
-	storeFoundEvents(c, "", found, own, nil)
+	c.storeFoundEvents("", found, own, nil)
 }
 
 // readPDBsAndVPAs reads, in the background, the PodDisruptionBudgets in the namespaces of the removed pods, and the VerticalPodAutoscalers
 // if a VPA evicted a pod. A fix for an eviction edits these objects or must not conflict with them.
-func readPDBsAndVPAs(ctx context.Context, c *collector, events []traceEvent, removedPods map[string]bool) {
+func (c *collector) readPDBsAndVPAs(ctx context.Context, events []traceEvent, removedPods map[string]bool) {
 	for _, t := range events {
 		if !removedPods[t.PodName()] || c.objectsOnly {
 			continue
 		}
 		if !c.readsRemoval { // the scale-down collector lists those of all namespaces
-			readNamespacePolicy(ctx, c, pdbs, t.podKey().Namespace)
+			c.readNamespacePolicy(ctx, pdbs, t.podKey().Namespace)
 		}
 		if t.Actor == trace.VPA {
-			listVPAs(ctx, c, t.podKey().Namespace, "", false)
+			c.listVPAs(ctx, t.podKey().Namespace, "", false)
 		}
 	}
 }
 
 // readPreemptor finds the preempting pod among a node's pods and stores it, because the preemption event gives only its UID.
 // Errors are ignored, since the report would only lack the pod's name.
-func readPreemptor(ctx context.Context, c *collector, node string, uid types.UID) {
+func (c *collector) readPreemptor(ctx context.Context, node string, uid types.UID) {
 	if !c.firstTime("preemptor " + string(uid)) {
 		return
 	}
-	_ = c.client.each(ctx, "/api/v1/pods", url.Values{"fieldSelector": {fields.OneTermEqualSelector("spec.nodeName", node).String()}}, wholeObjects, func(l listed) error {
+	_ = c.client.api.Each(ctx, "/api/v1/pods", url.Values{"fieldSelector": {fields.OneTermEqualSelector("spec.nodeName", node).String()}}, apiclient.WholeObjects, func(l apiclient.Item) error {
 		var pod metav1.PartialObjectMetadata
-		if l.decode(&pod) != nil || pod.UID != uid {
+		if l.Decode(&pod) != nil || pod.UID != uid {
 			return nil
 		}
-		object, key, err := redact(l.data, "pods", ofNode)
+		object, key, err := redact(l.Data, "pods", ofNode)
 		if err == nil {
 			c.store.putAll("pods", map[string]item{key: {object, ofNode}})
 		}

@@ -14,6 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/history"
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/podscope"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
@@ -42,7 +43,7 @@ type nodeTraceFilter struct {
 
 // readNodeRemovalEvents reads the events that show who drained or removed the selected nodes, and the Node objects that still exist.
 // If Karpenter or an EKS node group upgrade may be the cause, it also reads NodeClaim events or a node that the upgrade tainted.
-func readNodeRemovalEvents(ctx context.Context, c *collector, want nodeTraceFilter) {
+func (c *collector) readNodeRemovalEvents(ctx context.Context, want nodeTraceFilter) {
 	if len(want.names) == 0 && !want.includeFailed {
 		return
 	}
@@ -58,25 +59,25 @@ func readNodeRemovalEvents(ctx context.Context, c *collector, want nodeTraceFilt
 			want.names[t.involvedObject().Name] = true
 		}
 	}
-	storeMatchingEvents(c, events, func(t traceEvent) bool { return want.names[t.involvedObject().Name] })
+	c.storeMatchingEvents(events, func(t traceEvent) bool { return want.names[t.involvedObject().Name] })
 	signs := summarizeNodeRemovals(events, want.names)
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	present := slices.DeleteFunc(slices.Sorted(maps.Keys(want.names)), func(name string) bool {
-		return signs.gone[name] || validatePathSegments(name) != nil
+		return signs.gone[name] || apiclient.ValidatePathSegments(name) != nil
 	})
 	for _, name := range present[:min(len(present), maxOldNodes)] {
-		wg.Go(func() { readOldNode(ctx, c, name, signs.cordoned[name], want.neighbors) })
+		wg.Go(func() { c.readOldNode(ctx, name, signs.cordoned[name], want.neighbors) })
 	}
 	if want.neighbors != nil {
 		// The removal events of the other pods on a deleted node show whether it was drained.
-		storeTracesOnNodes(c, *want.neighbors, signs.gone)
+		c.storeTracesOnNodes(*want.neighbors, signs.gone)
 	}
 	if signs.byKarpenter && !c.readsRemoval { // the scale-down collector already reads all Karpenter events
-		wg.Go(func() { readRemovedNodeClaims(ctx, c) })
+		wg.Go(func() { c.readRemovedNodeClaims(ctx) })
 	}
 	if signs.byNodeGroup {
-		wg.Go(func() { readEKSUpgradeNode(ctx, c) })
+		wg.Go(func() { c.readEKSUpgradeNode(ctx) })
 	}
 }
 
@@ -112,7 +113,7 @@ func summarizeNodeRemovals(events []traceEvent, names map[string]bool) nodeRemov
 
 // readOldNode reads a node from which a pod was removed. If the node was cordoned, it also reads its remaining pods, which show whether it
 // was drained. Both only add detail to the node's events, so a failed read is not recorded.
-func readOldNode(ctx context.Context, c *collector, name string, wasCordoned bool, neighbors *workloadTraces) {
+func (c *collector) readOldNode(ctx context.Context, name string, wasCordoned bool, neighbors *workloadTraces) {
 	var node corev1.Node
 	if data, err := c.getNode(ctx, name); err == nil {
 		_ = json.Unmarshal(data, &node) // getNode has validated it
@@ -120,36 +121,36 @@ func readOldNode(ctx context.Context, c *collector, name string, wasCordoned boo
 	if neighbors == nil || (!wasCordoned && !node.Spec.Unschedulable) {
 		return
 	}
-	storeTracesOnNodes(c, *neighbors, map[string]bool{name: true})
+	c.storeTracesOnNodes(*neighbors, map[string]bool{name: true})
 	scope := podscope.OfNode(name)
 	if c.firstTime(scope.Fields) && c.list(ctx, "pods", "/api/v1/pods", url.Values{"fieldSelector": {scope.Fields}, "resourceVersion": {"0"}}, ofCluster) == nil {
-		recordListedScopes(c, scope)
+		c.recordListedScopes(scope)
 	}
 }
 
 // recordListedScopes records that the snapshot has all pods of the given scopes.
-func recordListedScopes(c *collector, scopes ...podscope.Scope) {
+func (c *collector) recordListedScopes(scopes ...podscope.Scope) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.listedPods = append(c.listedPods, scopes...)
 }
 
 // storeTracesOnNodes stores the removal events of each workload that had a pod on one of the nodes.
-func storeTracesOnNodes(c *collector, traces workloadTraces, nodes map[string]bool) {
+func (c *collector) storeTracesOnNodes(traces workloadTraces, nodes map[string]bool) {
 	wanted := map[workload.Subject]bool{}
 	for _, t := range traces.all {
 		if nodes[t.Node] {
 			wanted[traces.workloadOf(t)] = true
 		}
 	}
-	storeTracesOf(c, traces, wanted)
+	c.storeTracesOf(traces, wanted)
 }
 
 // readRemovedNodeClaims stores the events of removed NodeClaims. It also reads the NodePools, because only their expireAfter shows that a
 // node expired.
-func readRemovedNodeClaims(ctx context.Context, c *collector) {
+func (c *collector) readRemovedNodeClaims(ctx context.Context) {
 	if c.firstTime(NodePools) {
-		c.work.Go(func() { _, _ = readNodePools(ctx, c) }) // a failure leaves a gap
+		c.work.Go(func() { _, _ = c.readNodePools(ctx) }) // a failure leaves a gap
 	}
 	all, err := listRemovalEvents(ctx, c.events, metav1.NamespaceDefault, "involvedObject.kind=NodeClaim")
 	if err != nil {
@@ -159,33 +160,33 @@ func readRemovedNodeClaims(ctx context.Context, c *collector) {
 	for _, t := range all {
 		removed[t.involvedObject().Name] = removed[t.involvedObject().Name] || t.Role == trace.Removes || t.Role == trace.Terminates
 	}
-	storeMatchingEvents(c, all, func(t traceEvent) bool { return removed[t.involvedObject().Name] })
+	c.storeMatchingEvents(all, func(t traceEvent) bool { return removed[t.involvedObject().Name] })
 }
 
 // readEKSUpgradeNode stores the first node that has the taint of an EKS node group upgrade, if there is such a node.
-func readEKSUpgradeNode(ctx context.Context, c *collector) {
+func (c *collector) readEKSUpgradeNode(ctx context.Context) {
 	errFound := errors.New("found")
-	_ = c.client.each(ctx, "/api/v1/nodes", url.Values{"labelSelector": {trace.EKSNodeGroup}}, wholeObjects, func(l listed) error {
+	_ = c.client.api.Each(ctx, "/api/v1/nodes", url.Values{"labelSelector": {trace.EKSNodeGroup}}, apiclient.WholeObjects, func(l apiclient.Item) error {
 		var node corev1.Node
-		if l.decode(&node) != nil || !slices.ContainsFunc(node.Spec.Taints, func(t corev1.Taint) bool { return t.Key == trace.EKSNodeGroup }) {
+		if l.Decode(&node) != nil || !slices.ContainsFunc(node.Spec.Taints, func(t corev1.Taint) bool { return t.Key == trace.EKSNodeGroup }) {
 			return nil
 		}
-		return errors.Join(c.store.redactAndPut("nodes", l.data), errFound)
+		return errors.Join(c.store.redactAndPut("nodes", l.Data), errFound)
 	})
 }
 
 // readPodRemovalEventsOnNodes reads the removal events of the pods that ran on the given nodes, and of their workloads.
-func readPodRemovalEventsOnNodes(ctx context.Context, c *collector, nodes map[string]bool) {
+func (c *collector) readPodRemovalEventsOnNodes(ctx context.Context, nodes map[string]bool) {
 	events, err := listRemovalEvents(ctx, c.events, "", nonNodeSelector)
 	if err != nil {
 		c.recordGap("cluster/events.json", err, "list events of all namespaces")
 	}
-	storeTracesOnNodes(c, groupOnNodes(events, nodes), nodes)
+	c.storeTracesOnNodes(groupOnNodes(events, nodes), nodes)
 }
 
 // readPodsRemovedFrom reads the removal events of pods and their workloads, for those of the given existing nodes on which a pod was
 // stopped. A node's report does not depend on them, so a failed read is not recorded.
-func readPodsRemovedFrom(ctx context.Context, c *collector, nodes map[string]bool) {
+func (c *collector) readPodsRemovedFrom(ctx context.Context, nodes map[string]bool) {
 	events, _ := listRemovalEvents(ctx, c.events, "", nonNodeSelector)
 	affected := map[string]bool{}
 	for _, t := range events {
@@ -194,7 +195,7 @@ func readPodsRemovedFrom(ctx context.Context, c *collector, nodes map[string]boo
 		}
 	}
 	if len(affected) > 0 {
-		storeTracesOnNodes(c, groupOnNodes(events, affected), affected)
+		c.storeTracesOnNodes(groupOnNodes(events, affected), affected)
 	}
 }
 
@@ -211,7 +212,7 @@ func groupOnNodes(events []traceEvent, nodes map[string]bool) workloadTraces {
 
 // readDeletedNodes reads the events and history that show who removed the requested nodes and NodeClaims that no longer exist. For the
 // nodes that still exist, it reads who removed their pods.
-func readDeletedNodes(ctx context.Context, c *collector, want Request) {
+func (c *collector) readDeletedNodes(ctx context.Context, want Request) {
 	deleted := map[string]bool{}
 	existing := map[string]bool{}
 	for _, name := range want.Nodes {
@@ -222,33 +223,33 @@ func readDeletedNodes(ctx context.Context, c *collector, want Request) {
 		}
 	}
 	if len(existing) > 0 {
-		c.work.Go(func() { readPodsRemovedFrom(ctx, c, existing) })
+		c.work.Go(func() { c.readPodsRemovedFrom(ctx, existing) })
 	}
 	for _, name := range slices.Sorted(maps.Keys(deleted)) {
 		c.builder.Gap(snapshot.Gap{Path: "nodes/" + name, Reason: snapshot.ReasonNotFound, Detail: "the node does not exist"})
 	}
 	if h := want.History; h != nil && h.Since > 0 && len(deleted) > 0 {
-		startDeletedNodeHistory(ctx, c, want, slices.Sorted(maps.Keys(deleted)))
+		c.startDeletedNodeHistory(ctx, want, slices.Sorted(maps.Keys(deleted)))
 	}
 	if len(want.GoneClaims) > 0 {
-		readRemovedNodeClaims(ctx, c)
+		c.readRemovedNodeClaims(ctx)
 		// No event of a NodeClaim names its node, so any node that Karpenter acted on may be that of a deleted NodeClaim.
-		maps.Copy(deleted, nodesWithKarpenterEvents(ctx, c))
+		maps.Copy(deleted, c.nodesWithKarpenterEvents(ctx))
 	}
-	readNodeRemovalEvents(ctx, c, nodeTraceFilter{names: deleted})
+	c.readNodeRemovalEvents(ctx, nodeTraceFilter{names: deleted})
 	if len(deleted) == 0 {
 		return
 	}
 	all, _ := listRemovalEvents(ctx, c.events, metav1.NamespaceDefault, "involvedObject.kind=Node")
 	if slices.ContainsFunc(all, func(t traceEvent) bool { return deleted[t.involvedObject().Name] }) {
-		readPodRemovalEventsOnNodes(ctx, c, deleted)
+		c.readPodRemovalEventsOnNodes(ctx, deleted)
 	}
 }
 
 // startDeletedNodeHistory starts reading the Prometheus history of the named nodes in the background.
-func startDeletedNodeHistory(ctx context.Context, c *collector, want Request, names []string) {
+func (c *collector) startDeletedNodeHistory(ctx context.Context, want Request, names []string) {
 	c.work.Go(func() {
-		readControllerHistory(ctx, c, want, controllerMetrics{prometheus.NodesIndexFile, prometheus.NewWindow,
+		c.readControllerHistory(ctx, want, controllerMetrics{prometheus.NodesIndexFile, prometheus.NewWindow,
 			func(ctx context.Context, server history.Server, w prometheus.Window, match []string) (map[string][]byte, error) {
 				return history.ReadNodes(ctx, server, w, names, match)
 			}}, true)
@@ -257,7 +258,7 @@ func startDeletedNodeHistory(ctx context.Context, c *collector, want Request, na
 
 // nodesWithKarpenterEvents returns the nodes that have a removal event from Karpenter. It ignores a failed list, which
 // readNodeRemovalEvents reports.
-func nodesWithKarpenterEvents(ctx context.Context, c *collector) map[string]bool {
+func (c *collector) nodesWithKarpenterEvents(ctx context.Context) map[string]bool {
 	events, _ := listRemovalEvents(ctx, c.events, metav1.NamespaceDefault, "involvedObject.kind=Node")
 	nodes := map[string]bool{}
 	for _, t := range events {
@@ -271,7 +272,7 @@ func nodesWithKarpenterEvents(ctx context.Context, c *collector) map[string]bool
 // readEmptiedNodeEvents reads the events of nodes that an autoscaler removed as empty or unneeded, if there are enough of them to suggest a
 // scale-up and scale-down loop. With withPods, it also reads the events of their pods, and those of consolidated nodes, which a rollout
 // may have launched.
-func readEmptiedNodeEvents(ctx context.Context, c *collector, withPods bool) {
+func (c *collector) readEmptiedNodeEvents(ctx context.Context, withPods bool) {
 	const minEmptiedNodes = 3
 	names, consolidated := scaledDownNodes(c.store)
 	if len(names) < minEmptiedNodes {
@@ -283,9 +284,9 @@ func readEmptiedNodeEvents(ctx context.Context, c *collector, withPods bool) {
 	if len(names) == 0 {
 		return
 	}
-	readNodeRemovalEvents(ctx, c, nodeTraceFilter{names: names})
+	c.readNodeRemovalEvents(ctx, nodeTraceFilter{names: names})
 	if withPods {
-		readPodRemovalEventsOnNodes(ctx, c, names)
+		c.readPodRemovalEventsOnNodes(ctx, names)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -70,7 +71,7 @@ func addLikelyCronJob(owners *workload.Owners, controller workload.Subject) {
 
 // readPeerRemovals reads why earlier pods of the same workload as pod were removed. allListed means that all of the workload's pods were
 // collected, so that a missing pod counts as deleted.
-func readPeerRemovals(ctx context.Context, c *collector, pod *metav1.ObjectMeta, allListed bool) {
+func (c *collector) readPeerRemovals(ctx context.Context, pod *metav1.ObjectMeta, allListed bool) {
 	subject := workload.SubjectOf(pod)
 	if subject.Kind == "Pod" || !c.firstTime(fmt.Sprint("removals of ", subject)) {
 		return
@@ -78,17 +79,17 @@ func readPeerRemovals(ctx context.Context, c *collector, pod *metav1.ObjectMeta,
 	owners := &workload.Owners{}
 	owners.AddPod(pod)
 	addLikelyCronJob(owners, subject)
-	traces := groupByWorkload(listPodRemovalEvents(ctx, c, pod.Namespace), owners)
+	traces := groupByWorkload(c.listPodRemovalEvents(ctx, pod.Namespace), owners)
 	owner := owners.Workload(subject)
 	if !allListed {
-		readLastStoppedPods(ctx, c, traces.byWorkload[owner])
+		c.readLastStoppedPods(ctx, traces.byWorkload[owner])
 	}
-	readRemovals(ctx, c, traces, owner, removedPods(c, traces, owner, allListed))
+	c.readRemovals(ctx, traces, owner, c.removedPods(traces, owner, allListed))
 }
 
 // readLastStoppedPods reads, in the background, up to three of the most recently stopped pods for which no event names who removed them. If
 // such a pod still exists, its conditions can show the cause.
-func readLastStoppedPods(ctx context.Context, c *collector, events []traceEvent) {
+func (c *collector) readLastStoppedPods(ctx context.Context, events []traceEvent) {
 	const maxPods = 3
 	skipped := map[string]bool{}
 	for _, t := range events {
@@ -99,7 +100,7 @@ func readLastStoppedPods(ctx context.Context, c *collector, events []traceEvent)
 		if t.Role == trace.Stops && !skipped[t.PodName()] && count < maxPods {
 			skipped[t.PodName()] = true
 			count++
-			c.work.Go(func() { fetchObject(ctx, c, "pods", podsPath(t.podKey().Namespace), t.podKey()) })
+			c.work.Go(func() { c.fetchObject(ctx, "pods", apiclient.PodsPath(t.podKey().Namespace), t.podKey()) })
 		}
 	}
 }
@@ -110,42 +111,42 @@ func latestFirst(events []traceEvent) []traceEvent {
 
 // readEmptyWorkload reads why the pods of a workload without pods were removed. For a Job, which may be deleted too, it also stores the
 // events that show how it finished.
-func readEmptyWorkload(ctx context.Context, c *collector, ref workload.Ref) {
+func (c *collector) readEmptyWorkload(ctx context.Context, ref workload.Ref) {
 	subject := workload.Subject{Kind: ref.Kind.Kind, Namespace: ref.Namespace, Name: ref.Name}
 	owners := &workload.Owners{}
 	owners.Add(subject)
 	addLikelyCronJob(owners, subject)
 	c.store.markRead("pods") // an empty list records that it has none
-	traces := groupByWorkload(listPodRemovalEvents(ctx, c, ref.Namespace), owners)
+	traces := groupByWorkload(c.listPodRemovalEvents(ctx, ref.Namespace), owners)
 	if subject.Kind == workload.Job.Kind {
-		storeMatchingEvents(c, traces.all, func(t traceEvent) bool { return traces.controllerOf(t) == subject })
+		c.storeMatchingEvents(traces.all, func(t traceEvent) bool { return traces.controllerOf(t) == subject })
 	}
 	owner := owners.Workload(subject)
-	readRemovals(ctx, c, traces, owner, removedPods(c, traces, owner, true))
+	c.readRemovals(ctx, traces, owner, c.removedPods(traces, owner, true))
 }
 
 // readDeletedPod reads the removal events of a deleted pod, and the workloads that may have owned it, which a fix would edit. If no event
 // names the pod, it stores nothing unless Prometheus history is also read (withHistory).
-func readDeletedPod(ctx context.Context, c *collector, name types.NamespacedName, withHistory bool) {
-	events := listPodRemovalEvents(ctx, c, name.Namespace)
+func (c *collector) readDeletedPod(ctx context.Context, name types.NamespacedName, withHistory bool) {
+	events := c.listPodRemovalEvents(ctx, name.Namespace)
 	if !withHistory && !slices.ContainsFunc(events, func(t traceEvent) bool { return t.PodName() == name.Name }) {
 		return
 	}
-	owners := guessOwnersOfDeletedPod(ctx, c, name, events)
+	owners := c.guessOwnersOfDeletedPod(ctx, name, events)
 	traces := groupByWorkload(events, owners)
 	pod := workload.Subject{Kind: "Pod", Namespace: name.Namespace, Name: name.Name}
 	controller, isKnown := owners.Controller(name.Namespace, name.Name)
 	if !isKnown {
 		controller = pod
 	}
-	readWorkload(ctx, c, controller)
-	storeMatchingEvents(c, events, func(t traceEvent) bool { return t.PodName() == name.Name })
-	readRemovals(ctx, c, traces, owners.Workload(controller), map[string]bool{name.Name: true})
+	c.readWorkload(ctx, controller)
+	c.storeMatchingEvents(events, func(t traceEvent) bool { return t.PodName() == name.Name })
+	c.readRemovals(ctx, traces, owners.Workload(controller), map[string]bool{name.Name: true})
 }
 
 // guessOwnersOfDeletedPod returns the possible owners of a deleted pod. Where the events do not name them, it guesses them from the pod's
 // name and starts reading those workloads.
-func guessOwnersOfDeletedPod(ctx context.Context, c *collector, name types.NamespacedName, events []traceEvent) *workload.Owners {
+func (c *collector) guessOwnersOfDeletedPod(ctx context.Context, name types.NamespacedName, events []traceEvent) *workload.Owners {
 	owners := &workload.Owners{}
 	controller, isKnown := groupByWorkload(events, owners).owners.Controller(name.Namespace, name.Name)
 	for _, ref := range workload.PossibleOwners(name.Namespace, name.Name) {
@@ -155,7 +156,7 @@ func guessOwnersOfDeletedPod(ctx context.Context, c *collector, name types.Names
 		if !isKnown || mayOwnReplicaSet {
 			owners.Add(guess)
 			addLikelyCronJob(owners, guess)
-			readOwner(ctx, c, ref)
+			c.readOwner(ctx, ref)
 		}
 	}
 	addLikelyCronJob(owners, controller)
@@ -165,7 +166,7 @@ func guessOwnersOfDeletedPod(ctx context.Context, c *collector, name types.Names
 // removedPods returns the names of the pods of a workload that were removed. Usually an event shows the removal. A pod that is lost with
 // its node leaves only its scheduling event. So if allListed says that all pods of the workload were collected, a missing pod also counts,
 // unless it belongs to a DaemonSet or a completed Job.
-func removedPods(c *collector, traces workloadTraces, owner workload.Subject, allListed bool) map[string]bool {
+func (c *collector) removedPods(traces workloadTraces, owner workload.Subject, allListed bool) map[string]bool {
 	completed := completedJobsIn(traces.byWorkload[owner])
 	removed := map[string]bool{}
 	for _, t := range traces.byWorkload[owner] {
@@ -193,27 +194,27 @@ func completedJobsIn(events []traceEvent) map[workload.Subject]bool {
 
 // readRemovals stores the removal events of a workload that lost pods. It also reads its revisions, preempting pods and the objects that
 // fixes need. If the events do not explain a removal, it reads the events of the pod's node too.
-func readRemovals(ctx context.Context, c *collector, traces workloadTraces, owner workload.Subject, removed map[string]bool) {
+func (c *collector) readRemovals(ctx context.Context, traces workloadTraces, owner workload.Subject, removed map[string]bool) {
 	if len(removed) == 0 {
 		return
 	}
 	events := traces.byWorkload[owner]
-	storeTracesOf(c, traces, map[workload.Subject]bool{owner: true})
-	readWorkload(ctx, c, owner)
-	c.work.Go(func() { readRevisionsOf(ctx, c, traces, owner) })
-	c.work.Go(func() { readJobsOf(ctx, c, traces, owner, removed) })
-	readPDBsAndVPAs(ctx, c, events, removed)
+	c.storeTracesOf(traces, map[workload.Subject]bool{owner: true})
+	c.readWorkload(ctx, owner)
+	c.work.Go(func() { c.readRevisionsOf(ctx, traces, owner) })
+	c.work.Go(func() { c.readJobsOf(ctx, traces, owner, removed) })
+	c.readPDBsAndVPAs(ctx, events, removed)
 	// The newest pod shows whether the VPA changes new pods, and a fix may annotate it.
 	involvesVPA := slices.ContainsFunc(events, func(t traceEvent) bool { return t.Actor == trace.VPA })
 	if involvesVPA || owner.Kind == workload.Job.Kind {
-		c.work.Go(func() { readNewestPod(ctx, c, events) })
+		c.work.Go(func() { c.readNewestPod(ctx, events) })
 	}
-	readPreemptorsAndNodeEvents(ctx, c, traces, owner, removed)
+	c.readPreemptorsAndNodeEvents(ctx, traces, owner, removed)
 }
 
 // readPreemptorsAndNodeEvents looks for the causes that the events of a workload's removed pods do not name. It reads the preempting pod
 // if the scheduler gave only its UID, and the events of the node of each pod whose removal is not explained.
-func readPreemptorsAndNodeEvents(ctx context.Context, c *collector, traces workloadTraces, owner workload.Subject, removed map[string]bool) {
+func (c *collector) readPreemptorsAndNodeEvents(ctx context.Context, traces workloadTraces, owner workload.Subject, removed map[string]bool) {
 	events := traces.byWorkload[owner]
 	explained := podsWithExplainedRemoval(events, owner)
 	want := nodeTraceFilter{names: map[string]bool{}, neighbors: &traces}
@@ -223,7 +224,7 @@ func readPreemptorsAndNodeEvents(ctx context.Context, c *collector, traces workl
 			continue
 		case t.Actor == trace.Scheduler && t.Event.Related == nil && t.Node != "" && t.Detail != "":
 			preemptorUID := types.UID(t.Detail)
-			c.work.Go(func() { readPreemptor(ctx, c, t.Node, preemptorUID) })
+			c.work.Go(func() { c.readPreemptor(ctx, t.Node, preemptorUID) })
 		case explained[t.PodName()]:
 			continue
 		case t.Node != "":
@@ -232,7 +233,7 @@ func readPreemptorsAndNodeEvents(ctx context.Context, c *collector, traces workl
 			want.includeFailed = true // the event names no node, so every node that became NotReady is a candidate
 		}
 	}
-	readNodeRemovalEvents(ctx, c, want)
+	c.readNodeRemovalEvents(ctx, want)
 }
 
 // podsWithExplainedRemoval returns the names of the pods whose own events name the cause of their removal, so that the events of their
@@ -252,19 +253,19 @@ func podsWithExplainedRemoval(events []traceEvent, owner workload.Subject) map[s
 
 // storeTracesOf stores the removal events of the wanted workloads. It also stores the events of all HPAs in their namespaces, because those
 // do not name their targets.
-func storeTracesOf(c *collector, traces workloadTraces, wanted map[workload.Subject]bool) {
+func (c *collector) storeTracesOf(traces workloadTraces, wanted map[workload.Subject]bool) {
 	namespaces := map[string]bool{}
 	for owner := range wanted {
 		namespaces[owner.Namespace] = true
-		storeMatchingEvents(c, traces.byWorkload[owner], func(traceEvent) bool { return true })
+		c.storeMatchingEvents(traces.byWorkload[owner], func(traceEvent) bool { return true })
 	}
-	storeMatchingEvents(c, traces.all, func(t traceEvent) bool { return t.Actor == trace.HPA && namespaces[t.involvedObject().Namespace] })
+	c.storeMatchingEvents(traces.all, func(t traceEvent) bool { return t.Actor == trace.HPA && namespaces[t.involvedObject().Namespace] })
 }
 
 // readWorkload reads, in the background, a workload of a built-in kind.
-func readWorkload(ctx context.Context, c *collector, subject workload.Subject) {
+func (c *collector) readWorkload(ctx context.Context, subject workload.Subject) {
 	if kind, builtIn := workload.Selectable(subject.Kind); builtIn {
-		readOwner(ctx, c, workload.Ref{Kind: kind, Namespace: subject.Namespace, Name: subject.Name})
+		c.readOwner(ctx, workload.Ref{Kind: kind, Namespace: subject.Namespace, Name: subject.Name})
 	}
 }
 
@@ -295,25 +296,25 @@ func (t traceEvent) lastSeen() time.Time {
 
 // readRevisionsOf reads a workload's ReplicaSets or ControllerRevisions, which show how its template changed. A failed read of
 // ControllerRevisions is not recorded: a rollout is then reported as a deletion by the controller.
-func readRevisionsOf(ctx context.Context, c *collector, traces workloadTraces, owner workload.Subject) {
+func (c *collector) readRevisionsOf(ctx context.Context, traces workloadTraces, owner workload.Subject) {
 	for _, set := range latestControllers(traces, owner, workload.ReplicaSet.Kind, func(traceEvent) bool { return true }) {
-		readWorkload(ctx, c, set)
+		c.readWorkload(ctx, set)
 	}
 	if owner.Kind != workload.StatefulSet.Kind && owner.Kind != workload.DaemonSet.Kind {
 		return
 	}
 	kind, _ := workload.KindOf(owner.Kind)
 	name := types.NamespacedName{Namespace: owner.Namespace, Name: owner.Name}
-	if fetchObject(ctx, c, kind.Resource, resourcePath(kind, owner.Namespace), name) != nil {
-		_ = readRevisions(ctx, c, workload.Ref{Kind: kind, Namespace: owner.Namespace, Name: owner.Name})
+	if c.fetchObject(ctx, kind.Resource, resourcePath(kind, owner.Namespace), name) != nil {
+		_ = c.readRevisions(ctx, workload.Ref{Kind: kind, Namespace: owner.Namespace, Name: owner.Name})
 	}
 }
 
 // readJobsOf reads the Jobs of the removed pods, and the KEDA ScaledJob that a Job's name suggests. A failed read of the ScaledJob is not
 // recorded, because most clusters lack that kind and a fix then only lacks its command.
-func readJobsOf(ctx context.Context, c *collector, traces workloadTraces, owner workload.Subject, removed map[string]bool) {
+func (c *collector) readJobsOf(ctx context.Context, traces workloadTraces, owner workload.Subject, removed map[string]bool) {
 	for _, job := range latestControllers(traces, owner, workload.Job.Kind, func(t traceEvent) bool { return removed[t.PodName()] }) {
-		readWorkload(ctx, c, job)
+		c.readWorkload(ctx, job)
 		nameWithoutSuffix := job.Name[:max(0, strings.LastIndexByte(job.Name, '-'))]
 		creator := workload.Subject{Kind: trace.ScaledJob, Namespace: job.Namespace, Name: nameWithoutSuffix}
 		// Owners decides whether the name of the Job fits that ScaledJob.
@@ -321,17 +322,17 @@ func readJobsOf(ctx context.Context, c *collector, traces workloadTraces, owner 
 		guess.Add(creator)
 		if guess.Workload(job) == creator && c.firstTime(fmt.Sprint("removals of ", creator)) {
 			path := "/apis/keda.sh/v1alpha1/namespaces/" + url.PathEscape(job.Namespace) + "/scaledjobs"
-			fetchObject(ctx, c, trace.ScaledJobs, path, types.NamespacedName{Namespace: creator.Namespace, Name: creator.Name})
+			c.fetchObject(ctx, trace.ScaledJobs, path, types.NamespacedName{Namespace: creator.Namespace, Name: creator.Name})
 		}
 	}
 }
 
 // fetchObject returns an object that is stored, or else reads and stores it. It returns nil if that fails.
-func fetchObject(ctx context.Context, c *collector, resource, listPath string, name types.NamespacedName) []byte {
-	if data := c.store.fullObject(resource, name); data != nil || validatePathSegments(name.Namespace, name.Name) != nil {
+func (c *collector) fetchObject(ctx context.Context, resource, listPath string, name types.NamespacedName) []byte {
+	if data := c.store.fullObject(resource, name); data != nil || apiclient.ValidatePathSegments(name.Namespace, name.Name) != nil {
 		return data
 	}
-	data, err := c.client.get(ctx, listPath+"/"+url.PathEscape(name.Name), nil)
+	data, err := c.client.api.Get(ctx, listPath+"/"+url.PathEscape(name.Name), nil)
 	if err != nil || c.store.putRequested(resource, name, data) != nil {
 		return nil
 	}
@@ -340,7 +341,7 @@ func fetchObject(ctx context.Context, c *collector, resource, listPath string, n
 
 // readNewestPod returns the JSON of the most recently scheduled pod in the events that still exists. It tries three pods, and then returns
 // nil.
-func readNewestPod(ctx context.Context, c *collector, events []traceEvent) []byte {
+func (c *collector) readNewestPod(ctx context.Context, events []traceEvent) []byte {
 	const attempts = 3
 	scheduled := slices.DeleteFunc(latestFirst(events), func(t traceEvent) bool { return t.Role != trace.Begins && t.Role != trace.Creates })
 	tried := map[types.NamespacedName]bool{}
@@ -349,7 +350,7 @@ func readNewestPod(ctx context.Context, c *collector, events []traceEvent) []byt
 			continue
 		}
 		tried[t.podKey()] = true
-		if data := fetchObject(ctx, c, "pods", podsPath(t.podKey().Namespace), t.podKey()); data != nil {
+		if data := c.fetchObject(ctx, "pods", apiclient.PodsPath(t.podKey().Namespace), t.podKey()); data != nil {
 			return data
 		}
 	}
@@ -358,7 +359,7 @@ func readNewestPod(ctx context.Context, c *collector, events []traceEvent) []byt
 
 // readRepeatedRemovals reads, for a scan, the workloads from which one actor has removed several pods, and one pod of each. The scan would
 // otherwise miss them, because their current pods can all be healthy.
-func readRepeatedRemovals(ctx context.Context, c *collector, namespace string) {
+func (c *collector) readRepeatedRemovals(ctx context.Context, namespace string) {
 	const maxWorkloads = 20
 	events, err := listRemovalEvents(ctx, c.events, namespace, nonNodeSelector)
 	if err != nil {
@@ -374,9 +375,9 @@ func readRepeatedRemovals(ctx context.Context, c *collector, namespace string) {
 	worstFirst := workloadsWithRepeatedRemovals(traces)
 	for _, owner := range worstFirst[:min(len(worstFirst), maxWorkloads)] {
 		c.work.Go(func() {
-			if readNewestPod(ctx, c, traces.byWorkload[owner]) != nil {
-				readNamespaceConstraints(ctx, c, owner.Namespace)
-				readRemovals(ctx, c, traces, owner, removedPods(c, traces, owner, false))
+			if c.readNewestPod(ctx, traces.byWorkload[owner]) != nil {
+				c.readNamespaceConstraints(ctx, owner.Namespace)
+				c.readRemovals(ctx, traces, owner, c.removedPods(traces, owner, false))
 			}
 		})
 	}

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
@@ -17,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/internal/dryrun"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/mask"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
@@ -36,17 +36,17 @@ func NewTrials(client *Client) *Trials { return &Trials{client: client} }
 func (t *Trials) Run(ctx context.Context, requests []dryrun.Request) dryrun.Log {
 	// A NewPod request builds on the dry run of the Command request for the same fix. That dry run is shared, so it is sent only once.
 	firstEdits := map[string]func() ([]byte, error){}
-	warnings := make([]warningLog, len(requests))
+	warnings := make([]apiclient.WarningLog, len(requests))
 	for i, r := range requests {
 		if r.Target == dryrun.Command {
-			firstEdits[r.Key()] = sync.OnceValues(func() ([]byte, error) { return t.dryRunFirstEdit(warnings[i].attachTo(ctx), r) })
+			firstEdits[r.Key()] = sync.OnceValues(func() ([]byte, error) { return t.dryRunFirstEdit(warnings[i].AttachTo(ctx), r) })
 		}
 	}
 	results := make(dryrun.Log, len(requests))
 	var wg sync.WaitGroup
 	for i, r := range requests {
 		wg.Go(func() {
-			pod, err := t.dryRunRequest(warnings[i].attachTo(ctx), r, firstEdits)
+			pod, err := t.dryRunRequest(warnings[i].AttachTo(ctx), r, firstEdits)
 			results[i] = dryrun.Result{Key: r.Key(), Target: r.Target, Object: r.Object, Pod: pod, Warnings: warnings[i]}
 			results[i].Verdict, results[i].Message = dryRunVerdict(err)
 		})
@@ -85,7 +85,7 @@ func collectionPath(o change.Object) (string, error) {
 	if goTypes[o.Kind] == nil {
 		return "", errors.New("a " + o.Kind + " has no pod template")
 	}
-	return apiPath(o.APIVersion) + "/namespaces/" + url.PathEscape(o.Namespace) + "/" + o.GroupResource().Resource, validatePathSegments(o.Namespace, o.Name)
+	return apiPath(o.APIVersion) + "/namespaces/" + url.PathEscape(o.Namespace) + "/" + o.GroupResource().Resource, apiclient.ValidatePathSegments(o.Namespace, o.Name)
 }
 
 // trialReadError is a failure of the GET before a dry run. It is never an admission denial, whatever its message says.
@@ -104,7 +104,7 @@ func (t *Trials) getLiveObject(ctx context.Context, o change.Object) ([]byte, er
 		if err != nil {
 			return nil, err
 		}
-		data, err := t.client.get(ctx, path+"/"+url.PathEscape(o.Name), nil)
+		data, err := t.client.api.Get(ctx, path+"/"+url.PathEscape(o.Name), nil)
 		if err != nil {
 			return nil, &trialReadError{err, "get " + o.GroupResource().Resource}
 		}
@@ -122,7 +122,7 @@ func (t *Trials) dryRunFirstEdit(ctx context.Context, r dryrun.Request) ([]byte,
 	e := r.Edits[0]
 	if e.CopyOf == "" { // the edit patches an existing object
 		path = strings.TrimSuffix(path+"/"+url.PathEscape(e.Name)+"/"+e.Subresource, "/")
-		return t.client.dryRun(ctx, http.MethodPatch, path, string(patchTypes[e.Type]), e.Patch)
+		return t.client.api.DryRun(ctx, http.MethodPatch, path, string(patchTypes[e.Type]), e.Patch)
 	}
 	// The edit creates a patched copy of the object.
 	object, err := t.getLiveObject(ctx, r.Object)
@@ -200,42 +200,27 @@ func (c *Client) createDryRun(ctx context.Context, path string, object []byte) (
 	if err != nil {
 		return nil, err
 	}
-	return c.dryRun(ctx, http.MethodPost, path, "application/json", object)
-}
-
-// dryRun sends a write request with dryRun=All and returns the response body. It stores nothing, so it may be retried. Trials sends no
-// other write request.
-func (c *Client) dryRun(ctx context.Context, method, path, contentType string, body []byte) ([]byte, error) {
-	header := http.Header{"Accept": {"application/json"}, "Content-Type": {contentType}}
-	return whole(c.withRetries(ctx, func() ([]byte, time.Duration, error) {
-		return c.exchange(ctx, method, path, url.Values{"dryRun": {"All"}}, header, body, nil)
-	}))
+	return c.api.DryRun(ctx, http.MethodPost, path, "application/json", object)
 }
 
 // unauthorized matches the API server's authorization error, and captures the verb and the resource.
 var unauthorized = lazyregexp.New(`User "[^"]*" cannot (\w+) resource "([^"]+)"`)
 
-// isPolicyDenial reports whether an error message is a denial by an admission webhook or a ValidatingAdmissionPolicy.
-// The status code cannot show this, because they choose their own.
-func isPolicyDenial(message string) bool {
-	return strings.Contains(message, "denied the request") || strings.Contains(message, "denied request")
-}
-
 // dryRunVerdict classifies the error of a dry run as admitted, denied by admission or validation, forbidden by RBAC, or failed. It also
 // returns the message or the missing permission.
 func dryRunVerdict(err error) (dryrun.Verdict, string) {
-	var status *statusError
+	var status *apiclient.StatusError
 	if err == nil {
 		return dryrun.Admitted, ""
 	}
 	var read *trialReadError
-	if errors.As(err, &read) && hasStatus(err, http.StatusForbidden) {
+	if errors.As(err, &read) && apiclient.HasStatus(err, http.StatusForbidden) {
 		return dryrun.Forbidden, read.permission
 	}
 	if read == nil && errors.As(err, &status) {
-		text := status.wholeMessage
-		byPolicy := isPolicyDenial(text)
-		rejected := slices.Contains([]int{http.StatusBadRequest, http.StatusForbidden, http.StatusUnprocessableEntity}, status.code)
+		text := status.WholeMessage
+		byPolicy := apiclient.IsPolicyDenial(text)
+		rejected := slices.Contains([]int{http.StatusBadRequest, http.StatusForbidden, http.StatusUnprocessableEntity}, status.Code)
 		if m := unauthorized().FindStringSubmatch(text); m != nil && !byPolicy {
 			return dryrun.Forbidden, m[1] + " " + m[2]
 		}
@@ -243,6 +228,6 @@ func dryRunVerdict(err error) (dryrun.Verdict, string) {
 			return dryrun.Denied, mask.Message(text, mask.MaxMessageBytes)
 		}
 	}
-	_, detail := reasonOf(err, "permission")
+	_, detail := apiclient.ReasonOf(err, "permission")
 	return dryrun.Failed, mask.Message(detail, mask.MaxMessageBytes)
 }

@@ -8,30 +8,26 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/collect/nodepod"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/allowlist"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/mask"
 )
 
-// protobuf is asked for where there may be tens of thousands of objects: it is
-// smaller than JSON, and read in a fraction of the time. It drops fields that
-// are newer than our types, so the subjects themselves are read as JSON.
-const protobuf = "application/vnd.kubernetes.protobuf,application/json;q=0.9"
-
 // beside are the resources of which a report reads little of most objects. An
 // object that is nil is left out.
-var beside = map[string]func(listed) (key string, object json.RawMessage, err error){
-	"pods": func(l listed) (string, json.RawMessage, error) {
+var beside = map[string]func(apiclient.Item) (key string, object json.RawMessage, err error){
+	"pods": func(l apiclient.Item) (string, json.RawMessage, error) {
 		var pod corev1.Pod
-		if err := l.decode(&pod); err != nil || nodepod.Ours(&pod) { // told by annotations that are about to go
+		if err := l.Decode(&pod); err != nil || nodepod.Ours(&pod) { // told by annotations that are about to go
 			return "", nil, err
 		}
 		raw, err := podBeside(&pod)
 		return pod.Namespace + "/" + pod.Name, raw, err
 	},
-	"nodes": func(l listed) (string, json.RawMessage, error) {
+	"nodes": func(l apiclient.Item) (string, json.RawMessage, error) {
 		var node corev1.Node
-		if err := l.decode(&node); err != nil {
+		if err := l.Decode(&node); err != nil {
 			return "", nil, err
 		}
 		node.ManagedFields, node.Status.Images, node.Status.VolumesInUse, node.Status.VolumesAttached = nil, nil, nil, nil

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/history"
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
@@ -37,7 +38,7 @@ func storedNodeClaims(store *objectStore) (out []karpenter.NodeClaim) {
 
 // readPodsOfShortLivedNodes reads the pods of a few nodes per NodePool that have a short expireAfter. Frequent expiry is a problem only if
 // the nodes run long-lived services.
-func readPodsOfShortLivedNodes(ctx context.Context, c *collector) {
+func (c *collector) readPodsOfShortLivedNodes(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	nodesPerPool := map[string]int{}
@@ -69,14 +70,14 @@ var (
 
 // readControllerHistory queries Prometheus for the --since history of an autoscaler or of deleted nodes, and stores it in the snapshot.
 // With announce, it tells the user which server answered, or why none did.
-func readControllerHistory(ctx context.Context, c *collector, want Request, metrics controllerMetrics, announce bool) {
+func (c *collector) readControllerHistory(ctx context.Context, want Request, metrics controllerMetrics, announce bool) {
 	h := want.History
 	if end, ok := ctx.Deadline(); ok {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, time.Duration(float64(time.Until(end))*historyShare))
 		defer cancel()
 	}
-	window := metrics.window(cmp.Or(h.Until, c.client.serverTime(), want.Now), h.Since)
+	window := metrics.window(cmp.Or(h.Until, c.client.api.ServerTime(), want.Now), h.Since)
 	files, server, err := queryServers(ctx, c.client, h.Server, c.nodes.access != AccessAPI, func(server history.Server) (map[string][]byte, error) {
 		return metrics.read(ctx, server, window, h.Match)
 	})
@@ -85,7 +86,7 @@ func readControllerHistory(ctx context.Context, c *collector, want Request, metr
 	}
 	switch {
 	case err != nil:
-		reason, detail := reasonOf(err, "")
+		reason, detail := apiclient.ReasonOf(err, "")
 		c.builder.FailedRead(snapshot.FailedRead{Gap: snapshot.Gap{Path: metrics.indexFile, Reason: reason, Detail: detail}, Request: h.requestName()})
 		if announce {
 			h.notifyLost("History is unavailable: " + cmp.Or(detail, string(reason)))

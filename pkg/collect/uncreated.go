@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
@@ -19,7 +20,7 @@ const maxRejectedControllers = 100
 
 // readRejectedControllers reads the controllers whose pods the API server rejected, in one namespace or in all (""). Such pods do not
 // exist, so the controllers are found by their events. It reports whether there are any, and whether listing events failed.
-func readRejectedControllers(ctx context.Context, c *collector, namespace string) (found, failed bool) {
+func (c *collector) readRejectedControllers(ctx context.Context, namespace string) (found, failed bool) {
 	failures, err := c.events.matching(ctx, namespace, isCreateFailure)
 	if err != nil {
 		c.recordGap(eventsFile, err, permissionToListEvents(namespace))
@@ -38,14 +39,14 @@ func readRejectedControllers(ctx context.Context, c *collector, namespace string
 	for i, controller := range controllers {
 		reading.Go(func() {
 			// The events of a deleted controller are dropped. Beyond the limit, they are kept without reading the controller.
-			if i < maxRejectedControllers && !readControllerIfExists(ctx, c, controller) {
+			if i < maxRejectedControllers && !c.readControllerIfExists(ctx, controller) {
 				return
 			}
-			storeFoundEvents(c, namespace, events[controller], own, nil)
+			c.storeFoundEvents(namespace, events[controller], own, nil)
 		})
 	}
 	reading.Wait()
-	return len(controllers) > 0, err != nil && !hasStatus(err, http.StatusNotFound)
+	return len(controllers) > 0, err != nil && !apiclient.HasStatus(err, http.StatusNotFound)
 }
 
 // isCreateFailure reports whether an event says that a controller could not create a pod.
@@ -60,26 +61,26 @@ func isCreateFailure(event *corev1.Event) bool {
 // checkForRejectedPods reads the controllers whose pods the API server rejected. It reports whether a selection that matched no pods
 // still needs a report, which it does if such controllers exist or the read failed. If the pods were selected by label, a failed read
 // does not count, so that the user gets the "no match" error.
-func checkForRejectedPods(ctx context.Context, c *collector, namespace string, byLabel bool) bool {
+func (c *collector) checkForRejectedPods(ctx context.Context, namespace string, byLabel bool) bool {
 	c.events.needs.setSelectedPods(nil)
-	found, failed := readRejectedControllers(ctx, c, namespace)
+	found, failed := c.readRejectedControllers(ctx, namespace)
 	return found || (failed && !byLabel)
 }
 
 // readControllerIfExists reads the controller that an event refers to, and its owners. It returns false if the controller has since been
 // deleted or recreated. After any other read error, it assumes that the controller exists.
-func readControllerIfExists(ctx context.Context, c *collector, ref corev1.ObjectReference) (exists bool) {
+func (c *collector) readControllerIfExists(ctx context.Context, ref corev1.ObjectReference) (exists bool) {
 	kind, _ := workload.KindOf(ref.Kind)
-	if validatePathSegments(ref.Namespace, ref.Name) != nil {
+	if apiclient.ValidatePathSegments(ref.Namespace, ref.Name) != nil {
 		return false
 	}
-	data, err := c.client.get(ctx, resourcePath(kind, ref.Namespace)+"/"+url.PathEscape(ref.Name), nil)
+	data, err := c.client.api.Get(ctx, resourcePath(kind, ref.Namespace)+"/"+url.PathEscape(ref.Name), nil)
 	var object workload.Object
 	if err == nil {
 		err = workload.Decode(data, &object)
 	}
 	recreated := err == nil && ref.UID != "" && object.UID != ref.UID
-	if recreated || hasStatus(err, http.StatusNotFound) {
+	if recreated || apiclient.HasStatus(err, http.StatusNotFound) {
 		return false
 	}
 	if err == nil {
@@ -89,9 +90,9 @@ func readControllerIfExists(ctx context.Context, c *collector, ref corev1.Object
 		c.recordGap("cluster/"+kind.Resource+".json", err, "get "+kind.QualifiedResource()+" in namespace "+ref.Namespace)
 		return true
 	}
-	readController(ctx, c, &object.ObjectMeta)
+	c.readController(ctx, &object.ObjectMeta)
 	if object.Spec.Replicas == nil { // only a later event shows that a Job or DaemonSet has recovered
-		readObjectEvents(ctx, c, ref.Namespace, ref.Kind, ref.Name)
+		c.readObjectEvents(ctx, ref.Namespace, ref.Kind, ref.Name)
 	}
 	return true
 }

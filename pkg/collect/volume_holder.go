@@ -8,11 +8,13 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 )
 
 // readVolumeHolders reads the pods that share a PVC with the named pod, and their nodes. If the pod's volume cannot be attached, it is
 // usually still attached to one of these nodes.
-func readVolumeHolders(ctx context.Context, c *collector, name types.NamespacedName) {
+func (c *collector) readVolumeHolders(ctx context.Context, name types.NamespacedName) {
 	isScan := c.counting != nil // a scan has already read all pods
 	if !isScan && c.firstTime("volume holders in "+name.Namespace) {
 		if err := c.list(ctx, "pods", "/api/v1/namespaces/"+url.PathEscape(name.Namespace)+"/pods", url.Values{"resourceVersion": {"0"}}, ofNode); err != nil {
@@ -31,12 +33,12 @@ func readVolumeHolders(ctx context.Context, c *collector, name types.NamespacedN
 	wanted := pvcNames(&subject)
 	for _, pod := range pods {
 		node := pod.Spec.NodeName
-		onOtherNode := node != subject.Spec.NodeName && validatePathSegments(node) == nil
+		onOtherNode := node != subject.Spec.NodeName && apiclient.ValidatePathSegments(node) == nil
 		sharesClaim := slices.ContainsFunc(pvcNames(&pod), func(claim string) bool { return slices.Contains(wanted, claim) })
 		if !onOtherNode || !sharesClaim {
 			continue
 		}
-		if data, err := c.client.get(ctx, nodePath(node), nil); err == nil {
+		if data, err := c.client.api.Get(ctx, apiclient.NodePath(node), nil); err == nil {
 			_ = c.store.putRequested("nodes", types.NamespacedName{Name: node}, data)
 		}
 	}

@@ -15,9 +15,9 @@ import (
 
 // readWatchedObjects reads a pod, or a workload with its revisions and pods, but no node data. It returns the workload's pods.
 // A workload without pods is not an error, because its rollout may be about to create them.
-func readWatchedObjects(ctx context.Context, c *collector, ref workload.Ref) ([]selectedPod, error) {
+func (c *collector) readWatchedObjects(ctx context.Context, ref workload.Ref) ([]selectedPod, error) {
 	if ref.IsPod() {
-		_, err := readNamedPod(ctx, c, types.NamespacedName{Namespace: ref.Namespace, Name: ref.Name})
+		_, err := c.readNamedPod(ctx, types.NamespacedName{Namespace: ref.Namespace, Name: ref.Name})
 		return nil, err
 	}
 	var selection selected
@@ -28,17 +28,17 @@ func readWatchedObjects(ctx context.Context, c *collector, ref workload.Ref) ([]
 	selection.cut(mostKept)
 	if ref.Kind.Kind == workload.StatefulSet.Kind || ref.Kind.Kind == workload.DaemonSet.Kind {
 		c.work.Go(func() {
-			if err := readRevisions(ctx, c, ref); err != nil {
+			if err := c.readRevisions(ctx, ref); err != nil {
 				c.recordGap("cluster/"+workload.ControllerRevisions+".json", err, "list "+workload.ControllerRevisions+".apps in namespace "+ref.Namespace)
 			}
 		})
 	}
-	c.work.Go(func() { readFailedCreateEvents(ctx, c, ref) })
+	c.work.Go(func() { c.readFailedCreateEvents(ctx, ref) })
 	return selection.pods, c.keepSelected(selection)
 }
 
 // readFailedCreateEvents reads the FailedCreate events of a workload and of its ReplicaSets or Jobs.
-func readFailedCreateEvents(ctx context.Context, c *collector, ref workload.Ref) {
+func (c *collector) readFailedCreateEvents(ctx context.Context, ref workload.Ref) {
 	const reason = "FailedCreate"
 	isOfWorkload := func(event *corev1.Event) bool {
 		// The name is the workload's own, or that name followed by a dash and a generated suffix.
@@ -56,7 +56,7 @@ func readFailedCreateEvents(ctx context.Context, c *collector, ref workload.Ref)
 	} else {
 		events, err = c.events.matching(ctx, ref.Namespace, isOfWorkload)
 	}
-	storeFoundEvents(c, ref.Namespace, events, own, err)
+	c.storeFoundEvents(ref.Namespace, events, own, err)
 }
 
 // restartReasons are those of the events that show the restart of a container.
@@ -64,7 +64,7 @@ var restartReasons = []string{"Started", "Killing", "SandboxChanged"}
 
 // readRestartEvents reads, in the background, the events that show restarts of a workload's pods, including deleted pods.
 // Earlier restarts can extend how long the workload is watched.
-func readRestartEvents(ctx context.Context, c *collector, ref workload.Ref) {
+func (c *collector) readRestartEvents(ctx context.Context, ref workload.Ref) {
 	podNames := c.events.needs.earlierPods
 	if podNames == nil {
 		return
@@ -74,7 +74,7 @@ func readRestartEvents(ctx context.Context, c *collector, ref workload.Ref) {
 			object := event.InvolvedObject
 			return object.Kind == "Pod" && slices.Contains(restartReasons, event.Reason) && podNames.MatchString(object.Name)
 		})
-		storeFoundEvents(c, ref.Namespace, events, own, err)
+		c.storeFoundEvents(ref.Namespace, events, own, err)
 	})
 }
 

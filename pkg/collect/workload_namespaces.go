@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
 
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
@@ -16,9 +17,9 @@ import (
 func NamespacesOf(ctx context.Context, client *Client, ref workload.Ref) ([]string, error) {
 	var namespaces []string
 	query := url.Values{"fieldSelector": {fields.OneTermEqualSelector("metadata.name", ref.Name).String()}}
-	err := client.each(ctx, apiPath(ref.Kind.APIVersion())+"/"+ref.Kind.Resource, query, metadataOnly, func(l listed) error {
+	err := client.api.Each(ctx, apiPath(ref.Kind.APIVersion())+"/"+ref.Kind.Resource, query, apiclient.MetadataOnly, func(l apiclient.Item) error {
 		var object metav1.PartialObjectMetadata
-		if l.decode(&object) != nil {
+		if l.Decode(&object) != nil {
 			return errors.New("a list item is not a " + ref.Kind.Kind)
 		}
 		if object.Name == ref.Name {
@@ -27,5 +28,5 @@ func NamespacesOf(ctx context.Context, client *Client, ref workload.Ref) ([]stri
 		return nil
 	})
 	slices.Sort(namespaces)
-	return namespaces, wrapRequestError(err, "", "list "+ref.Kind.QualifiedResource()+" of all namespaces")
+	return namespaces, apiclient.WrapError(err, "", "list "+ref.Kind.QualifiedResource()+" of all namespaces")
 }

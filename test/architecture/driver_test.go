@@ -93,7 +93,7 @@ var codeLimits = map[string]int{
 	internal + "fix":       7,
 	internal + "diagnosis": 1,
 	internal + "scaledown": 26,
-	internal + "watch":     14,
+	internal + "watch":     15,
 }
 
 // What is needed of a code outside the rules, the planner and the table of blockers is a trait in its catalogue row.

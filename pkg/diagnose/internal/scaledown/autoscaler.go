@@ -12,7 +12,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/internal/support"
@@ -220,7 +219,7 @@ func (c *Cluster) NoteAutoscaler() {
 		c.Gaps.AddText("current Cluster Autoscaler status", "last updated at "+check.UTC(scaler.Status.Time)+", "+FormatDuration(c.At.Sub(scaler.Status.Time))+" ago; Cluster Autoscaler may not be running", "node group sizes and states may be out of date", "check that the Cluster Autoscaler pod is running")
 	}
 	if !scaler.FlagsKnown {
-		noteUnknownAutoscalerFlags(c.Gaps, scaler)
+		c.noteUnknownAutoscalerFlags(scaler)
 	}
 	var invalid []string
 	for _, arg := range scaler.Settings.Invalid {
@@ -232,8 +231,8 @@ func (c *Cluster) NoteAutoscaler() {
 	}
 }
 
-// noteUnknownAutoscalerFlags records in gaps why Cluster Autoscaler's command line is unknown, and how the user can supply it.
-func noteUnknownAutoscalerFlags(gaps *gap.Log, scaler *Autoscaler) {
+// noteUnknownAutoscalerFlags records in c.Gaps why Cluster Autoscaler's command line is unknown, and how the user can supply it.
+func (c *Cluster) noteUnknownAutoscalerFlags(scaler *Autoscaler) {
 	reason := "no Cluster Autoscaler pod or Deployment was found"
 	if scaler.controller.Source != "" {
 		reason = strings.TrimPrefix(scaler.controller.Source, "api:") + " shows no command line"
@@ -247,7 +246,7 @@ func noteUnknownAutoscalerFlags(gaps *gap.Log, scaler *Autoscaler) {
 	if scaler.Unpublished(autoscaler.FlagUtilization) {
 		consequence = scaler.provider.Name + " removes more nodes than the assumed defaults do"
 	}
-	gaps.AddText("Cluster Autoscaler flags", reason, consequence, fix)
+	c.Gaps.AddText("Cluster Autoscaler flags", reason, consequence, fix)
 }
 
 // NoteStatus records in c.Gaps that Cluster Autoscaler's status could not be read, if so. consequence says what is unknown as a result.

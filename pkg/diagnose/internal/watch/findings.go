@@ -224,10 +224,10 @@ func (v *Verdict) unexplainedFinding(pod *facts.Pod) check.Finding {
 // findingCodeOfFailure returns the finding code for the reason of a failed verdict. p is the failing pod, or nil.
 func findingCodeOfFailure(reason report.Reason, p *Pod) report.Code {
 	if reason == RolloutStuck && p != nil {
-		if !p.Ran {
-			return report.ContainerNotCreated
+		if p.Ran {
+			return report.ProbeFailing
 		}
-		reason = NotReady
+		return report.ContainerNotCreated
 	}
 	codes := map[report.Reason]report.Code{OOMKilled: report.OOMCauseUnproven, ProcessOOMKilled: report.OOMVictimChild, Thrashing: report.MemoryReclaimThrash,
 		NotReady: report.ProbeFailing, RolloutStuck: report.PodNotCreated, Throttled: report.CPUQuotaThrottled, OutOfMemoryLogged: report.ProgramLackedMemory}

@@ -1,4 +1,4 @@
-package collect
+package apiclient
 
 import (
 	"crypto/tls"
@@ -47,29 +47,13 @@ func TestServerErrors(t *testing.T) {
 		"credentials": {errors.New("getting credentials: exec: executable aws not found\n\nA lesson"), snapshot.ReasonForbidden, "there are no credentials for the API server", "executable aws not found); the credentials may have expired"},
 		"broken":      {io.ErrUnexpectedEOF, snapshot.ReasonUnreadable, "cannot connect to the API server: unexpected EOF", "kubectl config view"},
 	} {
-		client := NewClient(&http.Client{Transport: failingTransport{c.err}}, base)
-		_, err := client.get(t.Context(), "/version", nil)
+		client := New(&http.Client{Transport: failingTransport{c.err}}, base)
+		_, err := client.Get(t.Context(), "/version", nil)
 		if text := fmt.Sprint(err); !strings.HasPrefix(text, c.detail) || !strings.Contains(text, c.want) || !strings.Contains(text, "https://jane:xxxxx@api.corp.example") || strings.Contains(text, "\n") {
 			t.Errorf("%s: %s", name, text)
 		}
-		if reason, detail := reasonOf(err, "get pods"); reason != c.reason || detail != c.detail {
+		if reason, detail := ReasonOf(err, "get pods"); reason != c.reason || detail != c.detail {
 			t.Errorf("%s: %s, %s", name, reason, detail)
 		}
-	}
-}
-
-// A kubelet that refuses the API server is no right of the user's.
-func TestKubeletRefuses(t *testing.T) {
-	s := newServer(t)
-	s.answer = func(w http.ResponseWriter, r *http.Request) bool {
-		if strings.Contains(r.URL.Path, "/proxy/") {
-			http.Error(w, "Forbidden (user=kube-apiserver, verb=get, resource=nodes, subresource(s)=[proxy])", http.StatusForbidden)
-			return true
-		}
-		return false
-	}
-	gap := gapsOf(t, s.collect(t, web))["nodes/n1/configz.json"]
-	if gap.Reason != snapshot.ReasonForbidden || !strings.Contains(gap.Detail, "system:kubelet-api-admin") || !strings.Contains(gap.Detail, "user=kube-apiserver") {
-		t.Errorf("%+v", gap)
 	}
 }

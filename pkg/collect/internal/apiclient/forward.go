@@ -1,4 +1,4 @@
-package collect
+package apiclient
 
 import (
 	"context"
@@ -26,7 +26,7 @@ type forwardFunc func(pod types.NamespacedName) (httpstream.Connection, error)
 func (c *Client) AllowForward(config *rest.Config) {
 	c.forward = func(pod types.NamespacedName) (httpstream.Connection, error) {
 		u := c.base
-		u.Path = strings.TrimSuffix(u.Path, "/") + podPath(pod.Namespace, pod.Name) + "/portforward"
+		u.Path = strings.TrimSuffix(u.Path, "/") + PodPath(pod.Namespace, pod.Name) + "/portforward"
 		socket, err := portforward.NewSPDYOverWebsocketDialerForStreaming(&u, config)
 		if err != nil {
 			return nil, err
@@ -40,6 +40,19 @@ func (c *Client) AllowForward(config *rest.Config) {
 		})
 		conn, _, err := dialer.Dial(portforward.PortForwardProtocolV1Name)
 		return conn, err
+	}
+}
+
+// CanForward reports whether AllowForward was called.
+func (c *Client) CanForward() bool { return c.forward != nil }
+
+// ForwardPort returns a transport that sends every request to one port of a pod. The caller calls stop to close the port-forward.
+func (c *Client) ForwardPort(pod types.NamespacedName, port int) (_ http.RoundTripper, stop func()) {
+	forwarder := &portForwarder{port: port, open: func() (httpstream.Connection, error) { return c.forward(pod) }}
+	transport := &http.Transport{DialContext: forwarder.dial}
+	return transport, func() {
+		transport.CloseIdleConnections()
+		forwarder.close()
 	}
 }
 

@@ -1,4 +1,4 @@
-package collect
+package debugpods
 
 import (
 	"context"
@@ -9,27 +9,28 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/collect/nodepod"
 	"github.com/noderes/kubectl-noderes/pkg/collect/reader"
 )
 
 // findViaPod returns the running pod that --via selects on a node, and its containers that mount the node's files.
-func (c *Client) findViaPod(ctx context.Context, node string, via nodepod.Via) (*corev1.Pod, []nodepod.View, error) {
+func findViaPod(ctx context.Context, client *apiclient.Client, node string, via nodepod.Via) (*corev1.Pod, []nodepod.View, error) {
 	path := "/api/v1/pods"
 	if via.Namespace != "" {
-		if err := validatePathSegments(via.Namespace); err != nil {
+		if err := apiclient.ValidatePathSegments(via.Namespace); err != nil {
 			return nil, nil, err
 		}
-		path = podsPath(via.Namespace)
+		path = apiclient.PodsPath(via.Namespace)
 	}
 	var found []*corev1.Pod
-	err := c.eachPodOnNode(ctx, path, node, func(pod *corev1.Pod) {
+	err := eachPodOnNode(ctx, client, path, node, func(pod *corev1.Pod) {
 		if via.Names(pod) && pod.Status.Phase == corev1.PodRunning {
 			found = append(found, pod)
 		}
 	})
 	switch {
-	case hasStatus(err, http.StatusForbidden):
+	case apiclient.HasStatus(err, http.StatusForbidden):
 		return nil, nil, &deniedError{[]nodepod.Right{{Verb: "list", Resource: "pods"}}, via.Namespace}
 	case err != nil:
 		return nil, nil, err
@@ -39,7 +40,7 @@ func (c *Client) findViaPod(ctx context.Context, node string, via nodepod.Via) (
 		return nil, nil, fmt.Errorf("--via=%s exists in namespaces %s and %s: specify one", via, found[0].Namespace, found[1].Namespace)
 	}
 	pod := found[len(found)-1] // a DaemonSet may have two during a rollout
-	if err := validatePathSegments(pod.Namespace, pod.Name); err != nil {
+	if err := apiclient.ValidatePathSegments(pod.Namespace, pod.Name); err != nil {
 		return nil, nil, err
 	}
 	views := nodepod.Views(&pod.Spec)
@@ -50,18 +51,18 @@ func (c *Client) findViaPod(ctx context.Context, node string, via nodepod.Via) (
 }
 
 // withViaPod calls use with the pod that --via names on the node, trying each container until one has a shell.
-func (p *nodePods) withViaPod(ctx context.Context, node string, use func(place) error) error {
-	pod, views, err := p.client.findViaPod(ctx, node, p.Via)
+func (p *Manager) withViaPod(ctx context.Context, node string, use func(place) error) error {
+	pod, views, err := findViaPod(ctx, p.client, node, p.Via)
 	if err != nil {
 		return err
 	}
-	if denied := p.client.denied(ctx, pod.Namespace, nodepod.ExecRights); len(denied) > 0 {
-		return &deniedError{denied, pod.Namespace}
+	if err := CheckExec(ctx, p.client, pod.Namespace); err != nil {
+		return err
 	}
-	found, _ := p.client.fetchNodeCapacity(ctx, node) // on failure, the default kubelet directory is assumed
+	found, _ := fetchNodeCapacity(ctx, p.client, node) // on failure, the default kubelet directory is assumed
 	for _, view := range views {
 		err = use(place{namespace: pod.Namespace, pod: pod.Name, container: view.Container, root: view.Root, kubelet: nodepod.Kubelet{Dir: found.kubelet, Devices: found.devices}})
-		if !errors.Is(err, errNoShell) {
+		if !errors.Is(err, apiclient.ErrNoShell) {
 			break
 		}
 	}
@@ -82,12 +83,12 @@ func (at place) readerOptions(o reader.Options) reader.Options {
 	return o
 }
 
-// listViaCandidates returns, as --via values, the DaemonSets whose pods mount their node's files.
-func (c *Client) listViaCandidates(ctx context.Context) []string {
+// ListViaCandidates returns, as --via values, the DaemonSets whose pods mount their node's files.
+func ListViaCandidates(ctx context.Context, client *apiclient.Client) []string {
 	var names []string
-	_ = c.each(ctx, "/apis/apps/v1/daemonsets", nil, wholeObjects, func(l listed) error {
+	_ = client.Each(ctx, "/apis/apps/v1/daemonsets", nil, apiclient.WholeObjects, func(l apiclient.Item) error {
 		var set appsv1.DaemonSet
-		if l.decode(&set) == nil && len(nodepod.Views(&set.Spec.Template.Spec)) > 0 {
+		if l.Decode(&set) == nil && len(nodepod.Views(&set.Spec.Template.Spec)) > 0 {
 			names = append(names, nodepod.Via{DaemonSet: true, Namespace: set.Namespace, Name: set.Name}.String())
 		}
 		return nil

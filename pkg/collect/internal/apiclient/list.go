@@ -1,4 +1,4 @@
-package collect
+package apiclient
 
 import (
 	"bytes"
@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 
 	"google.golang.org/protobuf/encoding/protowire"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -17,46 +18,46 @@ const (
 	// maxListed bounds the objects of one list: several times the pods that a cluster
 	// may have.
 	maxListed = 500_000
-	// maxObject bounds one of them; the API server takes 3 MiB, and holds half of it.
-	maxObject = 4 << 20
+	// MaxObject bounds one of them; the API server takes 3 MiB, and holds half of it.
+	MaxObject = 4 << 20
 	// maxValues bounds the values of what is decoded at once: an empty one of three
 	// bytes may take a kilobyte.
 	maxValues = 500_000
 )
 
 var (
-	errNoList    = errors.New("the response is not a list")
+	ErrNoList    = errors.New("the response is not a list")
 	errEndless   = fmt.Errorf("the list has more than %d objects, or its pages repeat", maxListed)
 	errTooDense  = fmt.Errorf("the response has an object of more than %d values", maxValues)
-	errTooLarge  = fmt.Errorf("the response has an object of more than %d MiB", maxObject>>20)
+	errTooLarge  = fmt.Errorf("the response has an object of more than %d MiB", MaxObject>>20)
 	protobufMark = []byte("k8s\x00") // begins every answer in protobuf
 )
 
-// listed is one object of a list as it came, in JSON or protobuf. Its data are overwritten by the next page.
-type listed struct {
-	data     []byte
-	protobuf bool
+// Item is one object of a list as it came, in JSON or protobuf. Its data are overwritten by the next page.
+type Item struct {
+	Data     []byte
+	Protobuf bool
 }
 
-func (l listed) decode(object interface{ Unmarshal([]byte) error }) error {
-	if l.protobuf {
-		return object.Unmarshal(l.data)
+func (l Item) Decode(object interface{ Unmarshal([]byte) error }) error {
+	if l.Protobuf {
+		return object.Unmarshal(l.Data)
 	}
-	return json.Unmarshal(l.data, object)
+	return json.Unmarshal(l.Data, object)
 }
 
-// each reads a list page by page, of one media type. One object is decoded at a
+// Each reads a list page by page, of one media type. One object is decoded at a
 // time, and none once ctx is done: of a small answer there may be very many.
-func (c *Client) each(ctx context.Context, path string, query url.Values, accept string, take func(listed) error) error {
+func (c *Client) Each(ctx context.Context, path string, query url.Values, accept string, take func(Item) error) error {
 	query = clone(query)
 	if !query.Has("limit") {
 		query.Set("limit", "500")
 	}
 	var page []byte // a page has several MB, so all share one buffer
 	for n := 0; ; {
-		data, err := c.getAs(ctx, path, query, accept, page)
-		var status *statusError
-		if errors.As(err, &status) && status.code == http.StatusGone && status.next != "" && status.next != query.Get("continue") && query.Has("continue") {
+		data, err := c.GetAs(ctx, path, query, accept, page)
+		var status *StatusError
+		if errors.As(err, &status) && status.Code == http.StatusGone && status.next != "" && status.next != query.Get("continue") && query.Has("continue") {
 			query.Set("continue", status.next)
 			continue
 		}
@@ -64,16 +65,16 @@ func (c *Client) each(ctx context.Context, path string, query url.Values, accept
 			return err
 		}
 		page = data
-		next, err := eachItem(data, func(l listed) error {
+		next, err := EachItem(data, func(l Item) error {
 			switch n++; {
 			case n > maxListed:
 				return errEndless
-			case len(l.data) > maxObject:
+			case len(l.Data) > MaxObject:
 				return errTooLarge
 			case ctx.Err() != nil:
 				return ctx.Err()
 			}
-			if err := sparse(l.data); err != nil {
+			if err := Sparse(l.Data); err != nil {
 				return err
 			}
 			return take(l)
@@ -91,19 +92,19 @@ func (c *Client) each(ctx context.Context, path string, query url.Values, accept
 	}
 }
 
-// sparse refuses what would take much more memory than its bytes once decoded.
-func sparse(data []byte) error {
+// Sparse refuses what would take much more memory than its bytes once decoded.
+func Sparse(data []byte) error {
 	if bytes.Count(data, []byte("{"))+bytes.Count(data, []byte(","))+bytes.Count(data, []byte{0}) > maxValues {
 		return errTooDense
 	}
 	return nil
 }
 
-// eachItem takes one page of a list apart. Next is the token of the one after it.
-func eachItem(page []byte, take func(listed) error) (next string, err error) {
+// EachItem takes one page of a list apart. Next is the token of the one after it.
+func EachItem(page []byte, take func(Item) error) (next string, err error) {
 	if enveloped, ok := bytes.CutPrefix(page, protobufMark); ok {
 		var list []byte
-		err := eachField(enveloped, func(number protowire.Number, field []byte) error {
+		err := EachField(enveloped, func(number protowire.Number, field []byte) error {
 			if number == 2 { // runtime.Unknown.Raw
 				list = field
 			}
@@ -116,12 +117,12 @@ func eachItem(page []byte, take func(listed) error) (next string, err error) {
 	}
 	d := json.NewDecoder(bytes.NewReader(page))
 	if begin, err := d.Token(); err != nil || begin != json.Delim('{') {
-		return "", errNoList
+		return "", ErrNoList
 	}
 	for d.More() {
 		key, err := d.Token()
 		if err != nil {
-			return "", errNoList
+			return "", ErrNoList
 		}
 		switch key {
 		case "metadata":
@@ -129,7 +130,7 @@ func eachItem(page []byte, take func(listed) error) (next string, err error) {
 				Continue string `json:"continue"`
 			}
 			if d.Decode(&meta) != nil {
-				return "", errNoList
+				return "", ErrNoList
 			}
 			next = meta.Continue
 		case "items":
@@ -138,53 +139,53 @@ func eachItem(page []byte, take func(listed) error) (next string, err error) {
 			}
 		default:
 			if d.Decode(new(json.RawMessage)) != nil {
-				return "", errNoList
+				return "", ErrNoList
 			}
 		}
 	}
 	if _, err := d.Token(); err != nil {
-		return "", errNoList
+		return "", ErrNoList
 	}
 	return next, nil
 }
 
-func eachInJSON(d *json.Decoder, take func(listed) error) error {
+func eachInJSON(d *json.Decoder, take func(Item) error) error {
 	switch begin, err := d.Token(); {
 	case err == nil && begin == nil:
 		return nil
 	case err != nil || begin != json.Delim('['):
-		return errNoList
+		return ErrNoList
 	}
 	for d.More() {
 		var raw json.RawMessage
 		if d.Decode(&raw) != nil {
-			return errNoList
+			return ErrNoList
 		}
-		if err := take(listed{data: raw}); err != nil {
+		if err := take(Item{Data: raw}); err != nil {
 			return err
 		}
 	}
 	if _, err := d.Token(); err != nil {
-		return errNoList
+		return ErrNoList
 	}
 	return nil
 }
 
 // eachInProtobuf reads a list's two fields: 1 is its metadata, 2 an item.
-func eachInProtobuf(list []byte, take func(listed) error) (next string, err error) {
-	err = eachField(list, func(number protowire.Number, field []byte) error {
+func eachInProtobuf(list []byte, take func(Item) error) (next string, err error) {
+	err = EachField(list, func(number protowire.Number, field []byte) error {
 		switch number {
 		case 1:
 			var meta metav1.ListMeta
 			if meta.Unmarshal(field) != nil {
-				return errNoList
+				return ErrNoList
 			}
 			next = meta.Continue
 			return nil
 		case 2:
-			return take(listed{field, true})
+			return take(Item{field, true})
 		}
-		return errNoList
+		return ErrNoList
 	})
 	if err != nil {
 		return "", err
@@ -192,17 +193,17 @@ func eachInProtobuf(list []byte, take func(listed) error) (next string, err erro
 	return next, nil
 }
 
-// eachField takes a message apart, and gives those fields that are messages or texts
+// EachField takes a message apart, and gives those fields that are messages or texts
 // themselves. It copies none: a page has several MB.
-func eachField(message []byte, take func(number protowire.Number, field []byte) error) error {
+func EachField(message []byte, take func(number protowire.Number, field []byte) error) error {
 	for len(message) > 0 {
 		number, kind, n := protowire.ConsumeTag(message)
 		if n < 0 {
-			return errNoList
+			return ErrNoList
 		}
 		message = message[n:]
 		if n = protowire.ConsumeFieldValue(number, kind, message); n < 0 {
-			return errNoList
+			return ErrNoList
 		}
 		if kind == protowire.BytesType {
 			field, _ := protowire.ConsumeBytes(message)
@@ -213,4 +214,18 @@ func eachField(message []byte, take func(number protowire.Number, field []byte) 
 		message = message[n:]
 	}
 	return nil
+}
+
+// Protobuf is asked for where there may be tens of thousands of objects: it is
+// smaller than JSON, and read in a fraction of the time. It drops fields that
+// are newer than our types, so the subjects themselves are read as JSON.
+const Protobuf = "application/vnd.kubernetes.protobuf,application/json;q=0.9"
+
+// clone is for a query that paging changes.
+func clone(query url.Values) url.Values {
+	out := url.Values{}
+	for k, v := range query {
+		out[k] = slices.Clone(v)
+	}
+	return out
 }

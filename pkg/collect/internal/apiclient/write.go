@@ -1,4 +1,4 @@
-package collect
+package apiclient
 
 import (
 	"context"
@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// send makes a request with a body in JSON. Only a review or a dry run is retried, because a failed write may have been carried out.
+// Send makes a request with a body in JSON. Only a review or a dry run is retried, because a failed write may have been carried out.
 // It waits for no other request, so that a debug pod can be deleted at any time.
-func (c *Client) send(ctx context.Context, method, path string, query url.Values, body any) ([]byte, error) {
+func (c *Client) Send(ctx context.Context, method, path string, query url.Values, body any) ([]byte, error) {
 	header := http.Header{"Accept": {"application/json"}}
 	var payload []byte
 	if body != nil {

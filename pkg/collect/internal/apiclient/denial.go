@@ -1,4 +1,4 @@
-package collect
+package apiclient
 
 import (
 	"slices"
@@ -30,7 +30,7 @@ func describeForbidden(message, permission string) (reason, detail string) {
 	}
 	// Rules treat a list with ReasonRefused as not requested rather than missing, so it is used only for the kubelet proxy.
 	reason = snapshot.ReasonForbidden
-	if permission == proxyRight {
+	if permission == ProxyRight {
 		reason = snapshot.ReasonRefused
 	}
 	return reason, "the cluster's policy denies " + permission + ", whatever the role (" + explanation + ")"

@@ -1,4 +1,4 @@
-package collect
+package debugpods
 
 import (
 	"cmp"
@@ -14,26 +14,27 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/collect/nodepod"
 )
 
 const (
-	// removalTimeout is how long a debug pod's deletion is retried once the API server answers. It also extends past the run's end, so
+	// RemovalTimeout is how long a debug pod's deletion is retried once the API server answers. It also extends past the run's end, so
 	// that an interrupt does not leave the pod behind.
-	removalTimeout = 3 * time.Second
+	RemovalTimeout = 3 * time.Second
 	// removalRights are the RBAC permissions that removePod needs.
 	removalRights = "get and delete pods"
 )
 
 // remove deletes a debug pod, even after the run was canceled.
-func (p *nodePods) remove(pod *corev1.Pod) error {
-	ctx, cancel := outlasting(p.run, removalTimeout)
+func (p *Manager) remove(pod *corev1.Pod) error {
+	ctx, cancel := outlasting(p.run, RemovalTimeout)
 	defer cancel()
-	return p.client.removePod(ctx, pod)
+	return removePod(ctx, p.client, pod)
 }
 
 var (
-	errStillTerminating = errors.New("its deletion has not completed yet")
+	ErrStillTerminating = errors.New("its deletion has not completed yet")
 	errCreationUnknown  = errors.New("it is unknown whether it was created")
 )
 
@@ -48,27 +49,27 @@ func isSameDebugPod(pod, current *corev1.Pod) bool {
 
 // removePod deletes a debug pod without a grace period and waits until it is gone. Another pod of the same name is left alone. It retries an
 // unreachable API server until ctx ends.
-func (c *Client) removePod(ctx context.Context, pod *corev1.Pod) error {
+func removePod(ctx context.Context, client *apiclient.Client, pod *corev1.Pod) error {
 	created := pod.UID != "" // without a UID, the response to the create request was lost
 	notFoundCount := 0
 	var lastErr error
 	var firstResponse time.Time // of the API server's first response
 	if created {
-		lastErr = cmp.Or(c.deletePod(ctx, pod, pod.UID), errStillTerminating)
+		lastErr = cmp.Or(deletePod(ctx, client, pod, pod.UID), ErrStillTerminating)
 	}
 
 	const pollInterval = 300 * time.Millisecond
-	// The pause starts short and doubles. It is capped at half of removalTimeout, so that a retry fits after the run's end.
-	for pause := pollInterval / 16; ; pause = min(2*pause, removalTimeout/2) {
-		current, err := c.getPodNow(ctx, pod.Namespace, pod.Name)
-		if serverAnswered := err == nil || refuses(err); serverAnswered {
+	// The pause starts short and doubles. It is capped at half of RemovalTimeout, so that a retry fits after the run's end.
+	for pause := pollInterval / 16; ; pause = min(2*pause, RemovalTimeout/2) {
+		current, err := getPodNow(ctx, client, pod.Namespace, pod.Name)
+		if serverAnswered := err == nil || apiclient.Refuses(err); serverAnswered {
 			pause = min(pause, pollInterval)
 			if firstResponse.IsZero() {
 				firstResponse = time.Now()
 			}
 		}
 		switch {
-		case hasStatus(err, http.StatusNotFound):
+		case apiclient.HasStatus(err, http.StatusNotFound):
 			// A create request whose response was lost may still succeed, so in that case the pod must be missing several times.
 			notFoundCount++
 			if created || notFoundCount > 3 {
@@ -80,11 +81,11 @@ func (c *Client) removePod(ctx context.Context, pod *corev1.Pod) error {
 			return nil
 		case err == nil:
 			created = true
-			lastErr = cmp.Or(c.deletePod(ctx, pod, current.UID), errStillTerminating)
+			lastErr = cmp.Or(deletePod(ctx, client, pod, current.UID), ErrStillTerminating)
 		case ctx.Err() == nil || lastErr == nil: // the error of an ended context does not replace an earlier one
 			lastErr = err
 		}
-		if !firstResponse.IsZero() && time.Since(firstResponse) > removalTimeout {
+		if !firstResponse.IsZero() && time.Since(firstResponse) > RemovalTimeout {
 			return lastErr
 		}
 		select {
@@ -96,18 +97,18 @@ func (c *Client) removePod(ctx context.Context, pod *corev1.Pod) error {
 }
 
 // deletePod sends one request to delete the pod with this UID, without a grace period.
-func (c *Client) deletePod(ctx context.Context, pod *corev1.Pod, uid types.UID) error {
-	ctx, cancel := context.WithTimeout(ctx, removalTimeout)
+func deletePod(ctx context.Context, client *apiclient.Client, pod *corev1.Pod, uid types.UID) error {
+	ctx, cancel := context.WithTimeout(ctx, RemovalTimeout)
 	defer cancel()
 	noGrace := int64(0)
-	_, err := c.send(ctx, http.MethodDelete, podPath(pod.Namespace, pod.Name), nil, metav1.DeleteOptions{
+	_, err := client.Send(ctx, http.MethodDelete, apiclient.PodPath(pod.Namespace, pod.Name), nil, metav1.DeleteOptions{
 		TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "DeleteOptions"}, GracePeriodSeconds: &noGrace, Preconditions: &metav1.Preconditions{UID: &uid},
 	})
 	return err
 }
 
 // warnNotDeleted warns of a debug pod that could not be deleted.
-func (p *nodePods) warnNotDeleted(pod *corev1.Pod, err error) {
+func (p *Manager) warnNotDeleted(pod *corev1.Pod, err error) {
 	if p.Warn == nil {
 		return
 	}
@@ -115,7 +116,18 @@ func (p *nodePods) warnNotDeleted(pod *corev1.Pod, err error) {
 	if pod.Namespace != nodepod.DefaultNamespace {
 		cleanup = cleanup.Flags("--node-pod-namespace", pod.Namespace)
 	}
-	_, why := reasonOf(err, removalRights)
+	_, why := apiclient.ReasonOf(err, removalRights)
 	p.Warn(fmt.Sprintf("pod %s in namespace %s may still exist, because it could not be deleted (%s); it exits by itself within %d s of its start; %s deletes it",
 		pod.Name, pod.Namespace, why, ptr.Deref(pod.Spec.ActiveDeadlineSeconds, int64(nodepod.MaxLife/time.Second)), p.Connection.Apply(cleanup.String())))
+}
+
+// DeleteLeftover deletes a debug pod that another run left behind.
+func DeleteLeftover(ctx context.Context, client *apiclient.Client, pod *corev1.Pod) error {
+	ctx, cancel := context.WithTimeout(ctx, RemovalTimeout)
+	defer cancel()
+	if err := removePod(ctx, client, pod); err != nil {
+		_, detail := apiclient.ReasonOf(err, removalRights)
+		return errors.New(detail)
+	}
+	return nil
 }

@@ -1,4 +1,4 @@
-package collect
+package apiclient
 
 import (
 	"context"
@@ -10,8 +10,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/collect/history"
 )
 
-// withRetryPolicy wraps a Prometheus server that is reached directly, so that its requests are retried like those to the API server.
-func (c *Client) withRetryPolicy(server history.Server) history.Server {
+// WithRetryPolicy wraps a Prometheus server that is reached directly, so that its requests are retried like those to the API server.
+func (c *Client) WithRetryPolicy(server history.Server) history.Server {
 	get := server.Get
 	server.Get = func(ctx context.Context, path string, query url.Values) ([]byte, error) {
 		return c.withRetries(ctx, func() ([]byte, time.Duration, error) {

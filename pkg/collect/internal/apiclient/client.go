@@ -1,4 +1,4 @@
-package collect
+package apiclient
 
 import (
 	"bytes"
@@ -23,19 +23,19 @@ import (
 )
 
 const (
-	// parallel bounds the reads under way at once, and parallelNarrow those of a question about a few objects.
-	parallel       = 8
+	// Parallel bounds the reads under way at once, and parallelNarrow those of a question about a few objects.
+	Parallel       = 8
 	parallelNarrow = 32
 
-	// proxyRight is what a request to a kubelet takes.
-	proxyRight = "get nodes/proxy"
+	// ProxyRight is what a request to a kubelet takes.
+	ProxyRight = "get nodes/proxy"
 )
 
 // Media types. The second leaves of each object what all kinds have, where the
 // server knows it.
 const (
-	wholeObjects = "application/json, */*;q=0.5"
-	metadataOnly = "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,application/json"
+	WholeObjects = "application/json, */*;q=0.5"
+	MetadataOnly = "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,application/json"
 )
 
 // Client reads from one API server. It changes nothing there but node pods.
@@ -44,8 +44,8 @@ type Client struct {
 	base url.URL
 	// slot and narrowSlot hold a token for each read that is under way.
 	slot, narrowSlot chan struct{}
-	// exec and forward are nil where they are not allowed.
-	exec    execFunc
+	// Exec and forward are nil where they are not allowed.
+	Exec    ExecFunc
 	forward forwardFunc
 	// connects says that a request had its credentials and went for a connection.
 	connects atomic.Bool
@@ -62,10 +62,10 @@ type Client struct {
 	loginAt  time.Time
 }
 
-// NewClient reads from the server at base, such as
+// New reads from the server at base, such as
 // "https://127.0.0.1:6443/prefix", through an HTTP client that authenticates.
-func NewClient(client *http.Client, base *url.URL) *Client {
-	return &Client{http: client, base: *base, slot: make(chan struct{}, parallel), narrowSlot: make(chan struct{}, parallelNarrow)}
+func New(client *http.Client, base *url.URL) *Client {
+	return &Client{http: client, base: *base, slot: make(chan struct{}, Parallel), narrowSlot: make(chan struct{}, parallelNarrow)}
 }
 
 // Cost is how many requests were answered or failed, and the bytes of the
@@ -76,50 +76,50 @@ func (c *Client) Cost() (requests int, bytes int64) {
 	return c.requests, c.bytes
 }
 
-// statusError is an answer other than 200.
-type statusError struct {
-	code    int
-	message string
-	// wholeMessage is that of a Status, with all of its lines.
-	wholeMessage string
-	// proxied says that it is a kubelet's or a pod's, to whom the API server spoke.
-	proxied bool
+// StatusError is an answer other than 200.
+type StatusError struct {
+	Code    int
+	Message string
+	// WholeMessage is that of a Status, with all of its lines.
+	WholeMessage string
+	// Proxied says that it is a kubelet's or a pod's, to whom the API server spoke.
+	Proxied bool
 	// next is the token by which a list goes on whose own has expired: from the same place, in the state of now.
 	next string
 }
 
-func (e *statusError) Error() string {
-	if e.message == "" {
-		return fmt.Sprintf("%d %s", e.code, http.StatusText(e.code))
+func (e *StatusError) Error() string {
+	if e.Message == "" {
+		return fmt.Sprintf("%d %s", e.Code, http.StatusText(e.Code))
 	}
-	return fmt.Sprintf("%d %s: %s", e.code, http.StatusText(e.code), e.message)
+	return fmt.Sprintf("%d %s: %s", e.Code, http.StatusText(e.Code), e.Message)
 }
 
-func hasStatus(err error, code int) bool {
-	var status *statusError
-	return errors.As(err, &status) && status.code == code
+func HasStatus(err error, code int) bool {
+	var status *StatusError
+	return errors.As(err, &status) && status.Code == code
 }
 
-// refuses says whether the API server does not let something be done, or not by who
+// Refuses says whether the API server does not let something be done, or not by who
 // asks. It may well let it be done later if it is only overloaded, or starts.
-func refuses(err error) bool {
+func Refuses(err error) bool {
 	var server *serverError
-	var status *statusError
+	var status *StatusError
 	return errors.As(err, &server) && server.reason == snapshot.ReasonForbidden ||
-		errors.As(err, &status) && status.code < 500 && status.code != http.StatusTooManyRequests
+		errors.As(err, &status) && status.Code < 500 && status.Code != http.StatusTooManyRequests
 }
 
-// get reads one answer whole. Path is relative to the server, its elements
+// Get reads one answer whole. Path is relative to the server, its elements
 // already escaped.
-func (c *Client) get(ctx context.Context, path string, query url.Values) ([]byte, error) {
-	data, err := c.getAs(ctx, path, query, wholeObjects, nil)
+func (c *Client) Get(ctx context.Context, path string, query url.Values) ([]byte, error) {
+	data, err := c.GetAs(ctx, path, query, WholeObjects, nil)
 	return whole(data, err)
 }
 
 // whole is an answer that is decoded at once, if it is JSON.
 func whole(data []byte, err error) ([]byte, error) {
 	if err == nil && bytes.HasPrefix(bytes.TrimLeft(data[:min(len(data), 1<<10)], " \t\r\n"), []byte("{")) {
-		err = sparse(data)
+		err = Sparse(data)
 	}
 	if err != nil {
 		return nil, err
@@ -127,8 +127,8 @@ func whole(data []byte, err error) ([]byte, error) {
 	return data, nil
 }
 
-// getAs is get of one media type. The answer overwrites into, if that is large enough.
-func (c *Client) getAs(ctx context.Context, path string, query url.Values, accept string, into []byte) ([]byte, error) {
+// GetAs is get of one media type. The answer overwrites into, if that is large enough.
+func (c *Client) GetAs(ctx context.Context, path string, query url.Values, accept string, into []byte) ([]byte, error) {
 	slot := c.slot
 	if readPolicyFrom(ctx).narrow {
 		slot = c.narrowSlot
@@ -181,7 +181,7 @@ func (c *Client) roundTrip(ctx context.Context, method, path string, query url.V
 	if repeatable {
 		defer c.trackRequest(path)()
 	} else {
-		ctx = withoutIdleTimeout(ctx)
+		ctx = WithoutIdleTimeout(ctx)
 	}
 	ctx, heard, stop := c.startIdleTimer(ctx)
 	defer stop()
@@ -226,13 +226,13 @@ func (c *Client) count(resp *http.Response, n int, own bool) {
 	}
 }
 
-func (c *Client) serverTime() time.Time {
+func (c *Client) ServerTime() time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.date
 }
 
-// message is what an error answer says: a Status of the API, or a line of text.
+// Message is what an error answer says: a Status of the API, or a line of text.
 func message(data []byte) string {
 	const most = 300
 	text := string(data[:min(len(data), 4*most)])
@@ -265,30 +265,30 @@ func statusIn(data []byte) (status metav1.Status, ok bool) {
 	return status, ok
 }
 
-// reasonOf is the reason word of a gap. Right is the permission that the request
+// ReasonOf is the reason word of a gap. Right is the permission that the request
 // needed; a refusal's own words would name the user.
-func reasonOf(err error, right string) (reason, detail string) {
+func ReasonOf(err error, right string) (reason, detail string) {
 	var server *serverError
-	var status *statusError
+	var status *StatusError
 	var network net.Error
 	switch {
 	case errors.As(err, &server):
 		return server.reason, server.what
 	case errors.As(err, &status):
-		refused := status.code == http.StatusForbidden || status.code == http.StatusUnauthorized
+		refused := status.Code == http.StatusForbidden || status.Code == http.StatusUnauthorized
 		switch {
-		case refused && status.proxied && right == proxyRight:
+		case refused && status.Proxied && right == ProxyRight:
 			return snapshot.ReasonForbidden, fmt.Sprintf("the kubelet rejects the API server, whose user needs the ClusterRole system:kubelet-api-admin (%s)", status)
-		case refused && !status.proxied:
-			return describeForbidden(status.message, right)
-		case status.code == http.StatusNotFound:
+		case refused && !status.Proxied:
+			return describeForbidden(status.Message, right)
+		case status.Code == http.StatusNotFound:
 			return snapshot.ReasonNotFound, status.Error()
-		case status.code == http.StatusGatewayTimeout:
+		case status.Code == http.StatusGatewayTimeout:
 			return snapshot.ReasonTimeout, status.Error()
 		}
 		return snapshot.ReasonUnreadable, status.Error()
 	case errors.Is(err, context.Canceled):
-		return snapshot.ReasonUnreadable, errInterrupted.Error()
+		return snapshot.ReasonUnreadable, ErrInterrupted.Error()
 	case errors.Is(err, snapshot.ErrFileTooLarge):
 		return snapshot.ReasonTooLarge, err.Error()
 	case errors.Is(err, context.DeadlineExceeded), errors.As(err, &network) && network.Timeout():

@@ -1,4 +1,4 @@
-package collect
+package debugpods
 
 import (
 	"context"
@@ -15,7 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/types"
 
-	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/collect/nodepod"
 	"github.com/noderes/kubectl-noderes/pkg/collect/reader"
 )
@@ -26,61 +26,33 @@ const (
 	createMore = 2 * time.Second
 	// reserve is what reading leaves of a run's time for what comes after.
 	reserve = 2 * time.Second
-	// maxNodePods bounds the node pods that are there at once.
-	maxNodePods = 8
+	// MaxPods bounds the node pods that are there at once.
+	MaxPods = 8
 )
 
-// NodePods is how node pods are made.
-type NodePods struct {
-	nodepod.Options
-	// Via reads in pods that are there instead, so that none is made.
-	Via nodepod.Via
-	// Connection is for the commands in warnings.
-	Connection change.Connection
-	// Sample is the time between two samples, 0 for one sample. AsNeeded takes one where
-	// the kubelet's own counters stand in for the first.
-	Sample   time.Duration
-	AsNeeded bool
-	// RunID gives a new name for each pod.
-	RunID func() string
-	// Mark is a number that nobody on a node can know: see [reader.Options].
-	Mark uint32
-	// Making is told of each node pod before it is made; nil if nobody asks.
-	Making func(*corev1.Pod)
-	// ResetsTimer is told of each Karpenter node before a pod is made there, which restarts its consolidateAfter; nil if nobody asks.
-	ResetsTimer func(node string)
-	// SparedTimer, if set, is told of each Karpenter node without a symptom instead, and no pod is made there.
-	SparedTimer func(node string)
-	// Phase tells what is done on a node now; nil if nobody asks.
-	Phase func(node, what string)
-	// Warn tells of a pod that could not be deleted, and of one that others may have to
-	// make room for.
-	Warn func(string)
-}
-
-// nodePods are those of one run.
-type nodePods struct {
-	NodePods
+// Manager creates and deletes the debug pods of one run.
+type Manager struct {
+	Config
 	run    context.Context
-	client *Client
+	client *apiclient.Client
 	slot   chan struct{}
 	denied func() []nodepod.Right
 	// left takes over a pod whose deletion failed.
 	left func(*corev1.Pod, error)
 }
 
-func newNodePods(ctx context.Context, client *Client, o NodePods) *nodePods {
-	p := &nodePods{NodePods: o, run: ctx, client: client, slot: make(chan struct{}, maxNodePods), denied: sync.OnceValue(func() []nodepod.Right {
-		return client.denied(ctx, o.Namespace, nodepod.Rights)
+func NewManager(ctx context.Context, client *apiclient.Client, o Config) *Manager {
+	p := &Manager{Config: o, run: ctx, client: client, slot: make(chan struct{}, MaxPods), denied: sync.OnceValue(func() []nodepod.Right {
+		return deniedRights(ctx, client, o.Namespace, nodepod.Rights)
 	})}
 	p.left = p.warnNotDeleted
 	return p
 }
 
-// read makes a pod on the node, reads in it what is wanted, not before a moment, and
+// Read makes a pod on the node, reads in it what is wanted, not before a moment, and
 // takes it away. What was read before an error is there. Kubelet is what was to be seen
 // of the kubelet's root directory.
-func (p *nodePods) read(ctx context.Context, node string, after time.Time, want reader.Options) (reading reader.Reading, kubelet nodepod.Kubelet, err error) {
+func (p *Manager) Read(ctx context.Context, node string, after time.Time, want reader.Options) (reading reader.Reading, kubelet nodepod.Kubelet, err error) {
 	select {
 	case p.slot <- struct{}{}:
 		defer func() { <-p.slot }()
@@ -89,24 +61,24 @@ func (p *nodePods) read(ctx context.Context, node string, after time.Time, want 
 	}
 	life := nodepod.MaxLife
 	if end, ok := ctx.Deadline(); ok {
-		life = time.Until(end) + removalTimeout
+		life = time.Until(end) + RemovalTimeout
 	}
-	ctx, cancel := withReserve(ctx)
+	ctx, cancel := WithReserve(ctx)
 	defer cancel()
 	p.phase(node, "starting a pod there")
 	err = p.with(ctx, nodepod.Run{Node: node, Life: life, Kubelet: nodepod.Kubelet{Devices: true}}, func(at place) (err error) {
 		kubelet = at.kubelet
 		p.phase(node, "reading its files")
-		if err := waitUntil(ctx, after); err != nil {
+		if err := WaitUntil(ctx, after); err != nil {
 			return err
 		}
-		reading, err = p.client.readIn(ctx, at.namespace, at.pod, at.container, at.readerOptions(want))
+		reading, err = p.client.ReadIn(ctx, at.namespace, at.pod, at.container, at.readerOptions(want))
 		return err
 	})
 	return reading, kubelet, err
 }
 
-func (p *nodePods) phase(node, what string) {
+func (p *Manager) phase(node, what string) {
 	if p.Phase != nil {
 		p.Phase(node, what)
 	}
@@ -124,7 +96,7 @@ type place struct {
 
 // with makes a pod, lets use read in it, and takes it away, or lets it read in one that
 // is there. Ctx bounds the time until it runs.
-func (p *nodePods) with(ctx context.Context, run nodepod.Run, use func(place) error) error {
+func (p *Manager) with(ctx context.Context, run nodepod.Run, use func(place) error) error {
 	if p.Via != (nodepod.Via{}) {
 		return p.withViaPod(ctx, run.Node, use)
 	}
@@ -134,7 +106,7 @@ func (p *nodePods) with(ctx context.Context, run nodepod.Run, use func(place) er
 	denied := p.denied()
 	looked.Wait()
 	if found.platform.NoDebugPod { // before permissions, which would not help
-		return &refusedError{text: noDebugPod(found.platform)}
+		return RuledOut(PlatformRefusal(found.platform))
 	}
 	if len(denied) > 0 {
 		return &deniedError{denied, p.Namespace}
@@ -171,8 +143,8 @@ type unadmittedError struct {
 
 func (e *unadmittedError) Error() string { return e.text }
 
-// withReserve ends a little earlier than a run: see reserve.
-func withReserve(run context.Context) (context.Context, context.CancelFunc) {
+// WithReserve ends a little earlier than a run: see reserve.
+func WithReserve(run context.Context) (context.Context, context.CancelFunc) {
 	end, ok := run.Deadline()
 	if !ok {
 		return context.WithCancel(run)
@@ -193,7 +165,7 @@ func outlasting(run context.Context, by time.Duration) (context.Context, context
 }
 
 // once is one attempt. Lacks are paths that the node turned out not to have.
-func (p *nodePods) once(ctx context.Context, run nodepod.Run, use func(place) error) (lacks []string, err error) {
+func (p *Manager) once(ctx context.Context, run nodepod.Run, use func(place) error) (lacks []string, err error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
@@ -222,10 +194,10 @@ func (p *nodePods) once(ctx context.Context, run nodepod.Run, use func(place) er
 }
 
 // create makes the pod. It outlasts the run by a little: see createMore.
-func (p *nodePods) create(ctx context.Context, pod *corev1.Pod) (*corev1.Pod, error) {
+func (p *Manager) create(ctx context.Context, pod *corev1.Pod) (*corev1.Pod, error) {
 	unbroken, cancel := outlasting(ctx, createMore)
 	defer cancel()
-	data, err := p.client.send(unbroken, http.MethodPost, podsPath(pod.Namespace), nil, pod)
+	data, err := p.client.Send(unbroken, http.MethodPost, apiclient.PodsPath(pod.Namespace), nil, pod)
 	if err != nil {
 		if unbroken.Err() != nil {
 			err = ctx.Err()
@@ -250,33 +222,32 @@ func (e *refusedError) Error() string { return e.text }
 // refusal is a refusedError where the answer to a creation proves that no pod was
 // made, else the error as it is.
 func refusal(o nodepod.Options, err error) error {
-	var status *statusError
-	if errors.As(err, &status) && nodepod.Refuses(status.code, status.message) {
-		return &refusedError{nodepod.Refusal(o, status.code, status.message), status.code}
+	var status *apiclient.StatusError
+	if errors.As(err, &status) && nodepod.Refuses(status.Code, status.Message) {
+		return &refusedError{nodepod.Refusal(o, status.Code, status.Message), status.Code}
 	}
 	return err
 }
 
 // madeNothing says whether an error proves that no pod was made.
 func madeNothing(err error) bool {
-	var server *serverError
-	return errors.As(err, new(*refusedError)) || errors.As(err, &server) && server.unsent
+	return errors.As(err, new(*refusedError)) || apiclient.WasNotSent(err)
 }
 
 // running waits until the pod runs, or will not.
-func (p *nodePods) running(ctx context.Context, pod *corev1.Pod, kubelet nodepod.Kubelet) (lacks []string, err error) {
+func (p *Manager) running(ctx context.Context, pod *corev1.Pod, kubelet nodepod.Kubelet) (lacks []string, err error) {
 	var why string
 	var lost error // of the last look
 	waited := time.Now()
 	for pause := 100 * time.Millisecond; ; pause = min(pause*3/2, time.Second) {
-		now, err := p.client.getPod(ctx, pod.Namespace, pod.Name)
+		now, err := getPod(ctx, p.client, pod.Namespace, pod.Name)
 		if ctx.Err() == nil {
 			lost = err
 		}
 		switch {
-		case hasStatus(err, http.StatusNotFound) || err == nil && now.UID != pod.UID:
+		case apiclient.HasStatus(err, http.StatusNotFound) || err == nil && now.UID != pod.UID:
 			return nil, errors.New("the debug pod was deleted by another client")
-		case err != nil && ctx.Err() == nil && refuses(err):
+		case err != nil && ctx.Err() == nil && apiclient.Refuses(err):
 			return nil, err
 		case err == nil && now.Status.Phase == corev1.PodRunning && ready(now):
 			return nil, nil
@@ -284,7 +255,7 @@ func (p *nodePods) running(ctx context.Context, pod *corev1.Pod, kubelet nodepod
 			var events []corev1.Event
 			if time.Since(waited) > 2*time.Second {
 				waited = time.Now()
-				events = p.client.eventsOf(ctx, pod)
+				events = eventsOf(ctx, p.client, pod)
 			}
 			if lacks := kubelet.Lacks(events); len(lacks) > 0 {
 				return lacks, fmt.Errorf("the node has no %s", lacks[0])
@@ -325,24 +296,16 @@ func ready(pod *corev1.Pod) bool {
 	return false
 }
 
-func podsPath(namespace string) string {
-	return "/api/v1/namespaces/" + url.PathEscape(namespace) + "/pods"
-}
-
-func podPath(namespace, name string) string {
-	return podsPath(namespace) + "/" + url.PathEscape(name)
-}
-
-func (c *Client) getPod(ctx context.Context, namespace, name string) (*corev1.Pod, error) {
-	data, err := c.get(ctx, podPath(namespace, name), nil)
+func getPod(ctx context.Context, client *apiclient.Client, namespace, name string) (*corev1.Pod, error) {
+	data, err := client.Get(ctx, apiclient.PodPath(namespace, name), nil)
 	return decodePod(data, err)
 }
 
 // getPodNow is getPod without waiting for other requests, nor long.
-func (c *Client) getPodNow(ctx context.Context, namespace, name string) (*corev1.Pod, error) {
-	ctx, cancel := context.WithTimeout(ctx, removalTimeout)
+func getPodNow(ctx context.Context, client *apiclient.Client, namespace, name string) (*corev1.Pod, error) {
+	ctx, cancel := context.WithTimeout(ctx, RemovalTimeout)
 	defer cancel()
-	data, err := c.send(ctx, http.MethodGet, podPath(namespace, name), nil, nil)
+	data, err := client.Send(ctx, http.MethodGet, apiclient.PodPath(namespace, name), nil, nil)
 	return decodePod(data, err)
 }
 
@@ -358,9 +321,9 @@ func decodePod(data []byte, err error) (*corev1.Pod, error) {
 }
 
 // eventsOf are those about a pod, none where they may not be listed.
-func (c *Client) eventsOf(ctx context.Context, pod *corev1.Pod) []corev1.Event {
+func eventsOf(ctx context.Context, client *apiclient.Client, pod *corev1.Pod) []corev1.Event {
 	query := url.Values{"limit": {"100"}, "fieldSelector": {fields.Set{"involvedObject.uid": string(pod.UID)}.AsSelector().String()}}
-	data, err := c.get(ctx, "/api/v1/namespaces/"+url.PathEscape(pod.Namespace)+"/events", query)
+	data, err := client.Get(ctx, "/api/v1/namespaces/"+url.PathEscape(pod.Namespace)+"/events", query)
 	var list corev1.EventList
 	if err != nil || json.Unmarshal(data, &list) != nil {
 		return nil

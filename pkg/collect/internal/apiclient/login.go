@@ -1,4 +1,4 @@
-package collect
+package apiclient
 
 import (
 	"net/http"

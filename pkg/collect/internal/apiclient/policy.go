@@ -1,4 +1,4 @@
-package collect
+package apiclient
 
 import (
 	"context"
@@ -18,20 +18,20 @@ import (
 // This file defines when a request is retried, and how long a read may go without a response.
 
 const (
-	// attempts is the maximum number of tries per request, including the first.
-	attempts = 4
+	// Attempts is the maximum number of tries per request, including the first.
+	Attempts = 4
 	// retryAfterAttempts replaces attempts while the server sends Retry-After. kubectl makes as many tries.
 	retryAfterAttempts = 11
 	// firstBackoff triples with each retry. It is short, because a kubelet that is down fails all attempts.
 	firstBackoff = 25 * time.Millisecond
 	// maxWait bounds a Retry-After.
 	maxWait = 5 * time.Second
-	// minHedge is the minimum wait for a response before a read-only request is sent a second time.
-	minHedge = 2 * time.Second
+	// MinHedge is the minimum wait for a response before a read-only request is sent a second time.
+	MinHedge = 2 * time.Second
 	// loginPause is how long no read is sent after a failed login, because each would run the credential plugin again.
 	loginPause = 10 * time.Second
-	// idleTimeoutDivisor divides --timeout to give the idle timeout of an optional read: 5 s by default.
-	idleTimeoutDivisor = 6
+	// IdleTimeoutDivisor divides --timeout to give the idle timeout of an optional read: 5 s by default.
+	IdleTimeoutDivisor = 6
 )
 
 // readPolicy is how the reads of a context are sent. The zero value waits until the context ends.
@@ -60,9 +60,9 @@ func withReadPolicy(ctx context.Context, change func(*readPolicy)) context.Conte
 	return context.WithValue(ctx, readPolicyKey{}, p)
 }
 
-// withIdleTimeout returns a context whose reads are canceled after receiving no data for 1/divisor of the time left until ctx's deadline.
+// WithIdleTimeout returns a context whose reads are canceled after receiving no data for 1/divisor of the time left until ctx's deadline.
 // The timer starts once subjectRead is closed, which signals that the object to diagnose has been read.
-func withIdleTimeout(ctx context.Context, divisor int, subjectRead <-chan struct{}) context.Context {
+func WithIdleTimeout(ctx context.Context, divisor int, subjectRead <-chan struct{}) context.Context {
 	end, ok := ctx.Deadline()
 	if !ok {
 		return ctx
@@ -73,13 +73,13 @@ func withIdleTimeout(ctx context.Context, divisor int, subjectRead <-chan struct
 	})
 }
 
-// withoutIdleTimeout returns a context whose reads have no idle timeout. Use it for reads that the report cannot do without.
-func withoutIdleTimeout(ctx context.Context) context.Context {
+// WithoutIdleTimeout returns a context whose reads have no idle timeout. Use it for reads that the report cannot do without.
+func WithoutIdleTimeout(ctx context.Context) context.Context {
 	return withReadPolicy(ctx, func(p *readPolicy) { p.idleTimeout = 0 })
 }
 
-// withCostlyPolicy returns a context for reads that are expensive for the API server.
-func withCostlyPolicy(ctx context.Context) context.Context {
+// WithCostlyPolicy returns a context for reads that are expensive for the API server.
+func WithCostlyPolicy(ctx context.Context) context.Context {
 	return withReadPolicy(ctx, func(p *readPolicy) { p.costly = true })
 }
 
@@ -92,14 +92,19 @@ func forFirstAttempt(ctx context.Context) context.Context {
 	return withReadPolicy(ctx, func(p *readPolicy) { p.subjectRead = nil })
 }
 
-// withNarrowPolicy returns a context for reads with small responses, so that they do not wait for the slots of large lists.
-func withNarrowPolicy(ctx context.Context) context.Context {
+// WithNarrowPolicy returns a context for reads with small responses, so that they do not wait for the slots of large lists.
+func WithNarrowPolicy(ctx context.Context) context.Context {
 	return withReadPolicy(ctx, func(p *readPolicy) { p.narrow = true })
 }
 
-// withSlowQueryPolicy returns a context for a slow query that has its own time limit. The query gets no idle timeout, and no duplicate
+// WithoutNarrowPolicy returns a context for reads with large responses, of which fewer run at once.
+func WithoutNarrowPolicy(ctx context.Context) context.Context {
+	return withReadPolicy(ctx, func(p *readPolicy) { p.narrow = false })
+}
+
+// WithSlowQueryPolicy returns a context for a slow query that has its own time limit. The query gets no idle timeout, and no duplicate
 // is sent while its response is pending.
-func withSlowQueryPolicy(ctx context.Context) context.Context {
+func WithSlowQueryPolicy(ctx context.Context) context.Context {
 	return withReadPolicy(ctx, func(p *readPolicy) {
 		p.idleTimeout = 0
 		p.costly = true
@@ -117,13 +122,13 @@ func (c *Client) withRetries(ctx context.Context, attempt func() ([]byte, time.D
 			return nil, err
 		}
 		data, wait, err := attempt()
-		limit := attempts
+		limit := Attempts
 		if wait >= 0 {
 			limit = retryAfterAttempts
 		}
 		var server *serverError
 		switch {
-		case errors.As(err, &server) && server.login == loginRejected && !retriedLogin && !c.serverTime().IsZero():
+		case errors.As(err, &server) && server.login == loginRejected && !retriedLogin && !c.ServerTime().IsZero():
 			// The server has answered before, so the token expired during the run. client-go has fetched another, so retry once.
 			wait = 0
 			retriedLogin = true
@@ -151,8 +156,8 @@ func (c *Client) withRetries(ctx context.Context, attempt func() ([]byte, time.D
 // isTransient reports whether an error is transient, so that a retry may succeed.
 func isTransient(err error) bool {
 	var server *serverError
-	var status *statusError
-	return (errors.As(err, &server) && server.passing) || (errors.As(err, &status) && isUnavailable(status.code)) || isOverloaded(err)
+	var status *StatusError
+	return (errors.As(err, &server) && server.passing) || (errors.As(err, &status) && isUnavailable(status.Code)) || isOverloaded(err)
 }
 
 // isTimeout reports whether a request was given up because no response came.
@@ -212,7 +217,7 @@ func (c *Client) recentLoginError() error {
 func (c *Client) hedgeDelay() time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return max(minHedge, 2*c.slowest)
+	return max(MinHedge, 2*c.slowest)
 }
 
 // startIdleTimer returns a context that is canceled when the idle timeout of ctx's read policy expires, if it has one.

@@ -1,4 +1,4 @@
-package collect
+package debugpods
 
 import (
 	"context"
@@ -12,54 +12,58 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/utils/ptr"
 
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/collect/nodepod"
 	"github.com/noderes/kubectl-noderes/pkg/collect/reader"
 	"github.com/noderes/kubectl-noderes/pkg/internal/runs"
 )
 
 const (
-	// renewal is the age at which a table's node pod is replaced: the next has to run
+	// Renewal is the age at which a table's node pod is replaced: the next has to run
 	// before this one ends.
-	renewal = nodepod.MaxLife * 4 / 5
+	Renewal = nodepod.MaxLife * 4 / 5
 	// youth is the age up to which a node pod that is lost is not replaced at once: the
 	// next would fare no better.
 	youth = nodepod.MaxLife / 10
 	// abstinence is how long none is made on a node where one failed.
-	abstinence = nodepod.MaxLife
+	Abstinence = nodepod.MaxLife
+	// sampleTimeout is the shortest wait for a sample.
+	sampleTimeout = 10 * time.Second
 )
 
-// streams are the node pods of a table that is shown again and again: one on a
+// Streams are the node pods of a table that is shown again and again: one on a
 // node, and in it one command that sends a sample each time it is asked.
-type streams struct {
-	pods *nodePods
+type Streams struct {
+	pods *Manager
 	run  context.Context // ends them all
 	end  context.CancelFunc
 	work sync.WaitGroup
 	of   map[string]*nodeStream
 	// shown are the nodes of the table, and recorded those whose samples go to runs.
-	shown    []topNode
+	shown    []string
 	recorded []string
 	runs     *runs.Recorder
 	inspect  bool
 }
 
-func newStreams(client *Client, o NodePods) *streams {
-	s := &streams{of: map[string]*nodeStream{}}
+// NewStreams starts no pod yet. recorder may be nil. With inspect, its samples include reduced command lines.
+func NewStreams(client *apiclient.Client, o Config, recorder *runs.Recorder, inspect bool) *Streams {
+	s := &Streams{of: map[string]*nodeStream{}, runs: recorder, inspect: inspect}
 	s.run, s.end = context.WithCancel(context.Background())
-	s.pods = newNodePods(s.run, client, o)
+	s.pods = NewManager(s.run, client, o)
 	s.pods.left = s.left
 	return s
 }
 
 // left tries to delete a pod again, ever more rarely, that the API server did not let
 // go: what refuses may change its mind. It is told of in the end, not amid a table.
-func (s *streams) left(pod *corev1.Pod, err error) {
+func (s *Streams) left(pod *corev1.Pod, err error) {
 	s.work.Go(func() {
-		pause := removalTimeout
+		pause := RemovalTimeout
 		for last := s.run.Err() != nil; err != nil && !last; err = s.pods.remove(pod) {
 			select {
 			case <-time.After(pause):
-				pause = min(2*pause, abstinence)
+				pause = min(2*pause, Abstinence)
 			case <-s.run.Done():
 				last = true
 			}
@@ -70,23 +74,19 @@ func (s *streams) left(pod *corev1.Pod, err error) {
 	})
 }
 
-// close returns when the pods are gone.
-func (s *streams) close() {
+// Close returns when the pods are gone.
+func (s *Streams) Close() {
 	s.end()
 	s.work.Wait()
 }
 
 // errMostPods is that of a node over the bound.
-var errMostPods = fmt.Errorf("debug pods run on at most %d nodes at once: specify a node, or pods on fewer nodes", maxNodePods)
+var errMostPods = fmt.Errorf("debug pods run on at most %d nodes at once: specify a node, or pods on fewer nodes", MaxPods)
 
-// follow keeps the streams of these nodes and of the recorded ones, ends others, and begins new ones as far as there may be more.
-func (s *streams) follow(nodes []topNode) {
+// Follow keeps the streams of these nodes and of the recorded ones, ends others, and begins new ones as far as there may be more.
+func (s *Streams) Follow(nodes []string) {
 	s.shown = nodes
-	var names []string
-	for _, n := range nodes {
-		names = append(names, n.name)
-	}
-	names = append(names, s.recorded...)
+	names := slices.Concat(nodes, s.recorded)
 	for name, stream := range s.of {
 		if !slices.Contains(names, name) {
 			stream.drop()
@@ -94,15 +94,26 @@ func (s *streams) follow(nodes []topNode) {
 		}
 	}
 	for _, name := range names {
-		if s.of[name] == nil && len(s.of) < maxNodePods {
-			s.of[name] = &nodeStream{streams: s, node: name}
+		if s.of[name] == nil && len(s.of) < MaxPods {
+			s.of[name] = &nodeStream{Streams: s, node: name}
 		}
 	}
 }
 
+// Latest samples the cgroups of these pods on a followed node, and again after more unless that is 0. It returns the node's two newest
+// samples, the older first, or the only one.
+func (s *Streams) Latest(ctx context.Context, node string, podUIDs []string, more time.Duration) ([]reader.Reading, nodepod.Kubelet, error) {
+	stream := s.of[node]
+	if stream == nil {
+		return nil, nodepod.Kubelet{}, errMostPods
+	}
+	err := stream.read(ctx, podUIDs, more)
+	return stream.last, stream.kubelet, err
+}
+
 // nodeStream is the samples of one node, whichever of its pods sent them.
 type nodeStream struct {
-	*streams
+	*Streams
 	node string
 	pod  *streamPod // nil: none
 	// next is about to take over from pod, or nil. recording has the UIDs of the pods whose runs are recorded.
@@ -146,7 +157,7 @@ func (n *nodeStream) sample(ctx context.Context, pods []string) error {
 		if err == nil {
 			n.last = append(n.last[max(len(n.last)-1, 0):], reading)
 			n.kubelet = n.pod.kubelet
-			if n.pod.age() > renewal { // now, so that it runs when it is asked
+			if n.pod.age() > Renewal { // now, so that it runs when it is asked
 				n.renew(start)
 			}
 			return nil
@@ -157,7 +168,7 @@ func (n *nodeStream) sample(ctx context.Context, pods []string) error {
 			return err
 		}
 		if !lost {
-			n.failed, n.again = err, time.Now().Add(abstinence)
+			n.failed, n.again = err, time.Now().Add(Abstinence)
 			return err
 		}
 	}
@@ -212,20 +223,20 @@ func (n *nodeStream) open(start time.Duration, before *streamPod) *streamPod {
 		}
 		starting, cancel := context.WithTimeout(ctx, start)
 		defer cancel()
-		if object, err := n.pods.client.get(starting, nodePath(n.node), nil); err == nil {
-			if p.err = startsNoPod(object); p.err != nil {
+		if object, err := n.pods.client.Get(starting, apiclient.NodePath(n.node), nil); err == nil {
+			if p.err = CheckNode(object); p.err != nil {
 				return
 			}
 		}
 		p.err = n.pods.with(starting, nodepod.Run{Node: n.node, Life: nodepod.MaxLife}, func(at place) error {
 			p.ran, p.kubelet = true, at.kubelet
 			o := reader.Options{Scope: reader.Table, Mark: n.pods.Mark, Records: n.runs != nil, Programs: reader.Programs{CommandLines: n.inspect}}
-			return n.pods.client.sampleIn(ctx, at.namespace, at.pod, at.container, at.readerOptions(o), func(ctx context.Context, samples *reader.Samples) error {
+			return n.pods.client.SampleIn(ctx, at.namespace, at.pod, at.container, at.readerOptions(o), func(ctx context.Context, samples *reader.Samples) error {
 				return n.serve(ctx, p, samples)
 			})
 		})
-		if errors.Is(p.err, errNoGroups) {
-			p.err = errors.New(errNoGroups.Error() + n.pods.more())
+		if errors.Is(p.err, ErrNoCgroups) {
+			p.err = errors.New(ErrNoCgroups.Error() + n.pods.AccessHint())
 		}
 	})
 	return p
@@ -267,8 +278,8 @@ func (n *nodeStream) serve(ctx context.Context, p *streamPod, samples *reader.Sa
 
 func tableSample(samples *reader.Samples, pods []string) (reader.Reading, error) {
 	reading, err := samples.Next(pods)
-	if err == nil && (!hasGroups(reading.Samples[0]) || slices.ContainsFunc(reading.Failed, isUnlisted)) {
-		err = errNoGroups
+	if err == nil && (!HasCgroups(reading.Samples[0]) || slices.ContainsFunc(reading.Failed, IsUnlisted)) {
+		err = ErrNoCgroups
 	}
 	return reading, err
 }
@@ -282,7 +293,7 @@ func (p *streamPod) sample(ctx context.Context, pods []string) (reader.Reading, 
 	case <-ctx.Done():
 		return reader.Reading{}, ctx.Err()
 	}
-	patience := kubeletTimeout
+	patience := sampleTimeout
 	if end, ok := ctx.Deadline(); ok { // the other half is to ask the kubelet instead
 		patience = max(patience, time.Until(end)/2)
 	}

@@ -1,4 +1,4 @@
-package collect
+package apiclient
 
 import (
 	"context"
@@ -61,7 +61,7 @@ const (
 // what takes long.
 func (c *Client) unreached(err error, sent bool) error {
 	if errors.Is(err, context.Canceled) {
-		return errInterrupted
+		return ErrInterrupted
 	}
 	e := &serverError{server: c.base.Redacted(), reason: snapshot.ReasonUnreadable, remedy: seeServer, unsent: !sent}
 	var (
@@ -80,7 +80,7 @@ func (c *Client) unreached(err error, sent bool) error {
 	case noCredentials:
 		e.what, e.cause, e.reason, e.remedy = "there are no credentials for the API server", credentials, snapshot.ReasonForbidden, seeCredentials
 		e.login = loginFailed
-	case over && !c.serverTime().IsZero():
+	case over && !c.ServerTime().IsZero():
 		return err
 	case over && !c.connects.Load():
 		e.what, e.reason, e.remedy = "the kubeconfig's credential plugin timed out", snapshot.ReasonTimeout, seeCredentials
@@ -143,11 +143,11 @@ func (c *Client) answerError(resp *http.Response, data []byte, proxied bool) err
 		return &serverError{what: "a gateway in front of the API server answered " + said, reason: snapshot.ReasonUnreadable, server: c.base.Redacted(), remedy: tryAgain, passing: true}
 	case !proxied && foreign:
 		return &serverError{what: "the server is not a Kubernetes API server: " + said, reason: snapshot.ReasonUnreadable, server: c.base.Redacted(), remedy: seeProxy, unsent: code < 500}
-	case code == http.StatusUnauthorized && (!proxied || ofAPI) && !isPolicyDenial(status.Message):
+	case code == http.StatusUnauthorized && (!proxied || ofAPI) && !IsPolicyDenial(status.Message):
 		return &serverError{what: "the API server does not accept the credentials: " + said, reason: snapshot.ReasonForbidden, server: c.base.Redacted(),
 			remedy: seeCredentials, unsent: true, login: loginRejected}
 	case code < 200 || code > 299:
-		return &statusError{code: code, message: message(data), wholeMessage: status.Message, proxied: proxied && !ofAPI, next: status.Continue}
+		return &StatusError{Code: code, Message: message(data), WholeMessage: status.Message, Proxied: proxied && !ofAPI, next: status.Continue}
 	}
 	return nil
 }

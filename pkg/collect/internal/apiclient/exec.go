@@ -1,4 +1,4 @@
-package collect
+package apiclient
 
 import (
 	"context"
@@ -20,21 +20,21 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/collect/reader"
 )
 
-// execFunc runs a command in a container until it ends or ctx is done.
-type execFunc func(ctx context.Context, target execTarget, stdin io.Reader, stdout, stderr io.Writer) error
+// ExecFunc runs a command in a container until it ends or ctx is done.
+type ExecFunc func(ctx context.Context, target ExecTarget, stdin io.Reader, stdout, stderr io.Writer) error
 
-type execTarget struct {
-	namespace, pod, container string
-	command                   []string
+type ExecTarget struct {
+	Namespace, Pod, Container string
+	Command                   []string
 }
 
 // AllowExec lets the client run commands in containers, over WebSockets or, where
 // something on the way does not let them pass, SPDY.
 func (c *Client) AllowExec(config *rest.Config) {
-	c.exec = func(ctx context.Context, target execTarget, stdin io.Reader, stdout, stderr io.Writer) error {
+	c.Exec = func(ctx context.Context, target ExecTarget, stdin io.Reader, stdout, stderr io.Writer) error {
 		u := c.base
-		u.Path = strings.TrimSuffix(u.Path, "/") + "/api/v1/namespaces/" + url.PathEscape(target.namespace) + "/pods/" + url.PathEscape(target.pod) + "/exec"
-		u.RawQuery = url.Values{"container": {target.container}, "command": target.command, "stdin": {"true"}, "stdout": {"true"}, "stderr": {"true"}}.Encode()
+		u.Path = strings.TrimSuffix(u.Path, "/") + "/api/v1/namespaces/" + url.PathEscape(target.Namespace) + "/pods/" + url.PathEscape(target.Pod) + "/exec"
+		u.RawQuery = url.Values{"container": {target.Container}, "command": target.Command, "stdin": {"true"}, "stdout": {"true"}, "stderr": {"true"}}.Encode()
 		socket, err := remotecommand.NewWebSocketExecutor(config, http.MethodGet, u.String())
 		if err != nil {
 			return err
@@ -55,8 +55,8 @@ func (c *Client) AllowExec(config *rest.Config) {
 }
 
 var (
-	errNoExec  = errors.New("commands cannot be run in containers")
-	errNoShell = errors.New("the container has no shell with cat and date")
+	ErrNoExec  = errors.New("commands cannot be run in containers")
+	ErrNoShell = errors.New("the container has no shell with cat and date")
 )
 
 // handshake is how long a command is waited for that was given up: it ends at once,
@@ -64,12 +64,12 @@ var (
 // a context while it waits for an answer.
 const handshake = 500 * time.Millisecond
 
-// readIn runs the reader in a container. What arrived before an error is there.
-func (c *Client) readIn(ctx context.Context, namespace, pod, container string, o reader.Options) (reading reader.Reading, err error) {
+// ReadIn runs the reader in a container. What arrived before an error is there.
+func (c *Client) ReadIn(ctx context.Context, namespace, pod, container string, o reader.Options) (reading reader.Reading, err error) {
 	if end, ok := ctx.Deadline(); ok {
 		o.Within = time.Until(end)
 	}
-	target := execTarget{namespace, pod, container, o.Command()}
+	target := ExecTarget{namespace, pod, container, o.Command()}
 	err = c.run(ctx, target, strings.NewReader(o.Script()), func(_ context.Context, out io.Reader) error {
 		var err error
 		if reading, err = reader.Read(out, o, time.Now); err == nil {
@@ -80,13 +80,13 @@ func (c *Client) readIn(ctx context.Context, namespace, pod, container string, o
 	return reading, err
 }
 
-// sampleIn runs the reader of tables in a container for as long as use takes. The
+// SampleIn runs the reader of tables in a container for as long as use takes. The
 // context of use ends with the reader.
-func (c *Client) sampleIn(
+func (c *Client) SampleIn(
 	ctx context.Context, namespace, pod, container string, o reader.Options, use func(context.Context, *reader.Samples) error,
 ) error {
 	more, ask := io.Pipe()
-	target, input := execTarget{namespace, pod, container, o.Command()}, io.MultiReader(strings.NewReader(o.Script()), more)
+	target, input := ExecTarget{namespace, pod, container, o.Command()}, io.MultiReader(strings.NewReader(o.Script()), more)
 	return c.run(ctx, target, input, func(ctx context.Context, out io.Reader) error {
 		context.AfterFunc(ctx, func() { ask.Close() })
 		samples, err := reader.NewSamples(out, ask, o, time.Now)
@@ -99,9 +99,9 @@ func (c *Client) sampleIn(
 
 // run runs a command, whose output take reads, until either ends. The context of
 // take ends with the command.
-func (c *Client) run(ctx context.Context, target execTarget, stdin io.Reader, take func(context.Context, io.Reader) error) error {
-	if c.exec == nil {
-		return errNoExec
+func (c *Client) run(ctx context.Context, target ExecTarget, stdin io.Reader, take func(context.Context, io.Reader) error) error {
+	if c.Exec == nil {
+		return ErrNoExec
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -112,7 +112,7 @@ func (c *Client) run(ctx context.Context, target execTarget, stdin io.Reader, ta
 	said := &capped{most: 1 << 10}
 	ended := make(chan error, 1)
 	go func() {
-		ended <- c.exec(ctx, target, stdin, in, said)
+		ended <- c.Exec(ctx, target, stdin, in, said)
 		in.Close()
 		stopped()
 	}()
@@ -132,7 +132,7 @@ func (c *Client) run(ctx context.Context, target execTarget, stdin io.Reader, ta
 	case err == nil:
 		return nil
 	case noShell(execErr, said.String()):
-		return errNoShell
+		return ErrNoShell
 	case errors.Is(execErr, context.DeadlineExceeded):
 		return fmt.Errorf("timed out before all files arrived; see --timeout: %w", execErr)
 	case execErr != nil && !errors.Is(execErr, context.Canceled) && !errors.Is(execErr, io.ErrClosedPipe):

@@ -1,4 +1,4 @@
-package collect
+package debugpods
 
 import (
 	"context"
@@ -7,9 +7,6 @@ import (
 	"slices"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
-
-	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/collect/nodepod"
 	"github.com/noderes/kubectl-noderes/pkg/collect/reader"
 	"github.com/noderes/kubectl-noderes/pkg/internal/runs"
@@ -24,63 +21,31 @@ const (
 	recorderStart = time.Minute
 )
 
-// Record samples the containers of these pods in the background into [TopRequest.Runs], until it is called with other pods.
-// Call it every few seconds, because it also renews the debug pods. The node of a terminated pod keeps its debug pod, because the next
-// pod may start there. Record returns the nodes that cannot be recorded, each with the reason.
-func (t *Top) Record(pods []corev1.Pod) map[string]error {
-	failed := map[string]error{}
-	nodes, uidsByNode := groupPodsToRecord(pods)
-	if t.streams != nil {
-		t.streams.recorded = nodes
-		t.streams.follow(t.streams.shown) // applies the new list of recorded nodes
-	}
-	for _, node := range nodes {
-		err := errNoRecorder
-		if t.streams != nil {
-			err = t.streams.of[node].ensureRecording(uidsByNode[node])
-		}
-		if err != nil {
-			_, why := failureOf(err)
-			failed[node] = errors.New(why)
-		}
-	}
-	return failed
+// SetRecorded sets the nodes that keep a debug pod for recording, whether or not they are followed.
+func (s *Streams) SetRecorded(nodes []string) {
+	s.recorded = nodes
+	s.Follow(s.shown)
 }
 
-// groupPodsToRecord returns the nodes to which the pods are scheduled, and by node the UIDs of the pods that have not terminated.
-func groupPodsToRecord(pods []corev1.Pod) (nodes []string, uidsByNode map[string][]string) {
-	uidsByNode = map[string][]string{}
-	for i := range pods {
-		node := pods[i].Spec.NodeName
-		if node == "" || validatePathSegments(node) != nil {
-			continue
-		}
-		if !slices.Contains(nodes, node) {
-			nodes = append(nodes, node)
-		}
-		if !isTerminalPhase(pods[i].Status.Phase) {
-			uidsByNode[node] = append(uidsByNode[node], cgroup.PodUID(&pods[i]))
-		}
+// Record sets the pods to record on one of the recorded nodes. It returns an error if no debug pod can do that.
+func (s *Streams) Record(node string, podUIDs []string) error {
+	if s.of[node] == nil {
+		return errMostPods
 	}
-	return nodes, uidsByNode
+	return s.of[node].ensureRecording(podUIDs)
 }
 
-// RecorderIsStarting reports whether a debug pod of [Top.Record] is still starting, so that a short container run would be missed.
-func (t *Top) RecorderIsStarting() bool {
-	return t.streams != nil && slices.ContainsFunc(t.streams.recorded, func(node string) bool {
-		n := t.streams.of[node]
+// RecorderIsStarting reports whether the debug pod of a recorded node is still starting.
+func (s *Streams) RecorderIsStarting() bool {
+	return slices.ContainsFunc(s.recorded, func(node string) bool {
+		n := s.of[node]
 		return n != nil && n.pod != nil && !isClosed(n.pod.ready) && !isClosed(n.pod.ended)
 	})
 }
 
-var errNoRecorder = errors.New("it needs --access=node")
-
 // ensureRecording sets the pods to record on the node, and starts or renews its debug pod as needed, without waiting for it.
-// It returns an error if a debug pod failed recently, or if n is nil, which means that the limit on debug pods is reached.
+// It returns an error if a debug pod failed recently.
 func (n *nodeStream) ensureRecording(podUIDs []string) error {
-	if n == nil {
-		return errMostPods
-	}
 	slices.Sort(podUIDs)
 	n.recording.Store(&podUIDs)
 	n.dropEndedRecorder()
@@ -93,9 +58,9 @@ func (n *nodeStream) ensureRecording(podUIDs []string) error {
 		n.pod.cancel()
 		n.pod = n.next
 		n.next = nil
-	case n.pod.age() > renewal: // the node has no capacity for a second debug pod
+	case n.pod.age() > Renewal: // the node has no capacity for a second debug pod
 		n.renew(recorderStart)
-	case n.pod.age() > renewal-overlap && n.next == nil && n.pods.Via == (nodepod.Via{}):
+	case n.pod.age() > Renewal-overlap && n.next == nil && n.pods.Via == (nodepod.Via{}):
 		// Start the replacement early, so that no container run is missed. With --via, there is no debug pod to replace.
 		n.next = n.open(overlap, nil)
 	}
@@ -109,7 +74,7 @@ func (n *nodeStream) dropEndedRecorder() {
 		n.drop()
 		if !p.ran || p.age() <= youth {
 			n.failed = p.err
-			n.again = time.Now().Add(abstinence)
+			n.again = time.Now().Add(Abstinence)
 		}
 	}
 }
@@ -200,13 +165,3 @@ func (r *nodeRecorder) sample(ctx context.Context, samples *reader.Samples, pods
 }
 
 func isProcStatusFile(file string) bool { return path.Base(file) == "status" }
-
-// redactRuns removes from a bundle's recorded container runs those whose namespace inScope rejects. It returns nil if data is invalid.
-func redactRuns(data []byte, inScope func(namespace string) bool) []byte {
-	record, err := runs.Parse(data)
-	if err != nil {
-		return nil
-	}
-	record.Runs = slices.DeleteFunc(record.Runs, func(r runs.Run) bool { return !inScope(r.Namespace) })
-	return record.JSON()
-}

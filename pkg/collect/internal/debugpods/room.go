@@ -1,4 +1,4 @@
-package collect
+package debugpods
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/fields"
 
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/collect/nodepod"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/deviceplugin"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/platform"
@@ -30,9 +31,9 @@ type nodeCapacity struct {
 
 // fetchNodeCapacity reads a node and its pods, and returns its free capacity for a debug pod. If RBAC denies that, the capacity is unknown
 // and the kubelet decides.
-func (c *Client) fetchNodeCapacity(ctx context.Context, node string) (nodeCapacity, error) {
+func fetchNodeCapacity(ctx context.Context, client *apiclient.Client, node string) (nodeCapacity, error) {
 	var object corev1.Node
-	data, err := c.get(ctx, nodePath(node), nil)
+	data, err := client.Get(ctx, apiclient.NodePath(node), nil)
 	if err == nil {
 		err = snapshot.CheckQuantities(data)
 	}
@@ -44,7 +45,7 @@ func (c *Client) fetchNodeCapacity(ctx context.Context, node string) (nodeCapaci
 	}
 	found := nodeCapacity{room: nodepod.NewRoom(&object), devices: deviceplugin.MayRunOn(&object), platform: platform.Of(&object)}
 	kubelet := kubeletdir.New(&object)
-	err = c.eachPodOnNode(ctx, "/api/v1/pods", node, func(pod *corev1.Pod) {
+	err = eachPodOnNode(ctx, client, "/api/v1/pods", node, func(pod *corev1.Pod) {
 		found.room.Take(pod)
 		found.agents.Add(pod)
 		kubelet.Add(pod)
@@ -58,14 +59,14 @@ func (c *Client) fetchNodeCapacity(ctx context.Context, node string) (nodeCapaci
 
 // checkCapacity returns a node's free capacity. It warns if the debug pod has a critical priority and the node is or may be full, because
 // the kubelet would evict a pod for it.
-func (p *nodePods) checkCapacity(ctx context.Context, node string) nodeCapacity {
-	found, err := p.client.fetchNodeCapacity(ctx, node)
+func (p *Manager) checkCapacity(ctx context.Context, node string) nodeCapacity {
+	found, err := fetchNodeCapacity(ctx, p.client, node)
 	critical := nodepod.Critical(p.PriorityClass)
 	switch {
 	case !critical || p.Warn == nil || ctx.Err() != nil:
 		return found
 	case err != nil:
-		_, why := reasonOf(err, "get nodes, list pods of all namespaces")
+		_, why := apiclient.ReasonOf(err, "get nodes, list pods of all namespaces")
 		p.Warn(fmt.Sprintf("node %s may be at its pod limit (%s): if so, its kubelet evicts a pod to admit a debug pod of priority class %s", node, why, p.PriorityClass))
 	case found.room.Full():
 		p.Warn(fmt.Sprintf("node %s has %s: no debug pod is created there, because its kubelet would evict a pod to admit one of priority class %s", node, found.room.Maximum(), p.PriorityClass))
@@ -74,14 +75,14 @@ func (p *nodePods) checkCapacity(ctx context.Context, node string) nodeCapacity 
 }
 
 // eachPodOnNode lists the pods at an API path, such as /api/v1/pods, and calls visit for each pod that is scheduled to the node.
-func (c *Client) eachPodOnNode(ctx context.Context, path, node string, visit func(*corev1.Pod)) error {
+func eachPodOnNode(ctx context.Context, client *apiclient.Client, path, node string, visit func(*corev1.Pod)) error {
 	query := url.Values{"fieldSelector": {fields.OneTermEqualSelector("spec.nodeName", node).String()}, "resourceVersion": {"0"}}
-	return c.each(ctx, path, query, wholeObjects, func(l listed) error {
+	return client.Each(ctx, path, query, apiclient.WholeObjects, func(l apiclient.Item) error {
 		var pod corev1.Pod
-		if err := snapshot.CheckQuantities(l.data); err != nil {
+		if err := snapshot.CheckQuantities(l.Data); err != nil {
 			return err
 		}
-		if json.Unmarshal(l.data, &pod) != nil {
+		if json.Unmarshal(l.Data, &pod) != nil {
 			return errors.New("a list item is not a pod")
 		}
 		visit(&pod)

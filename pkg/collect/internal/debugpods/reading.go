@@ -1,0 +1,32 @@
+package debugpods
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/noderes/kubectl-noderes/pkg/collect/reader"
+)
+
+// CgroupRoot is the path of the root cgroup in a reading.
+const CgroupRoot = "sys/fs/cgroup"
+
+var ErrNoCgroups = errors.New("the node's cgroups are not visible")
+
+// IsUnlisted reports whether the reader could not list the root cgroup, as SELinux forbids container_t to.
+func IsUnlisted(f reader.Failure) bool { return f.Path == CgroupRoot }
+
+func HasCgroups(s reader.Sample) bool {
+	return slices.ContainsFunc(s.Files, func(f reader.File) bool { return f.Path == CgroupRoot+"/cgroup.controllers" })
+}
+
+// WaitUntil sleeps until moment, or returns the error of ctx.
+func WaitUntil(ctx context.Context, moment time.Time) error {
+	select {
+	case <-time.After(time.Until(moment)):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
