@@ -78,7 +78,8 @@ func (o *ExplainNodeOptions) execute(cmd *cobra.Command, args []string) error {
 	if len(o.names) == 0 { // history has no NodeClaims
 		return o.Run(cmd.Context())
 	}
-	return o.history.withSinceHint(o.Run(cmd.Context()))
+	err := o.Run(cmd.Context())
+	return o.history.withSinceHint(err, o.data)
 }
 
 // Complete fills what arguments and flags imply.

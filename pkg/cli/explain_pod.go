@@ -106,7 +106,8 @@ func (o *ExplainPodOptions) validateAndRun(cmd *cobra.Command) error {
 	if err := o.Validate(cmd); err != nil {
 		return err
 	}
-	return o.withTypeHint(o.history.withSinceHint(o.Run(cmd.Context())))
+	err := o.Run(cmd.Context())
+	return o.withTypeHint(o.history.withSinceHint(err, o.data))
 }
 
 // Complete fills what arguments and flags imply.

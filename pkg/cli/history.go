@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -150,7 +151,8 @@ func (o *historyOptions) read(s *snapshot.Snapshot) *diagnose.History {
 }
 
 // withSinceHint suggests --since in the error for a pod or node that does not exist, or a workload without pods, because Prometheus may still have it.
-func (o *historyOptions) withSinceHint(err error) error {
+// If the events of s could not be listed, it says that instead. s may be nil.
+func (o *historyOptions) withSinceHint(err error, s *snapshot.Snapshot) error {
 	var missing *diagnose.NotFoundError
 	var noWorkload *workload.NotFoundError
 	notInBundle := errors.As(err, &missing) && missing.What != "containers"
@@ -158,10 +160,26 @@ func (o *historyOptions) withSinceHint(err error) error {
 	var empty *workload.NoPodsError
 	hasNoPods := errors.As(err, &empty) && empty.Selection == nil
 	mayBeInHistory := notInBundle || podGone || hasNoPods || collect.IsNodeGone(err)
+	if failure := eventListFailure(s); failure != nil && mayBeInHistory {
+		return errors.Join(err, failure)
+	}
 	if o.since > 0 || !mayBeInHistory {
 		return err
 	}
 	return errors.Join(err, errors.New("events last an hour; for an earlier removal, add --since=24h to read Prometheus"))
+}
+
+// eventListFailure returns an error that names a failed list of events, or nil.
+func eventListFailure(s *snapshot.Snapshot) error {
+	if s == nil {
+		return nil
+	}
+	for _, read := range s.FailedReads() {
+		if read.Path == "cluster/events.json" {
+			return fmt.Errorf("events may show a removal, but the request to %s failed: %s", read.Request, cmp.Or(read.Detail, string(read.Reason)))
+		}
+	}
+	return nil
 }
 
 // parseDurationFlag parses a positive duration of up to 31 days. It also accepts days, such as 7d.

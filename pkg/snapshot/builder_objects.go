@@ -92,6 +92,8 @@ type savedObjects struct {
 	nodes    map[string]bool // named by nodes and pods
 	byHand   bool            // see Builder.SavedByHand
 	managers []values.Source
+	// autoscalerStatus is Cluster Autoscaler's status ConfigMap, or nil.
+	autoscalerStatus []byte
 }
 
 // Added summarizes the objects that one call of [Builder.AddObjects] read.
@@ -176,7 +178,7 @@ func (o *savedObjects) classifyItem(item objectstream.Item, added *Added) (listK
 	case isWorkloadManifest(item):
 		added.Kept[otherWorkloads]++
 		return otherWorkloads, true
-	case isManager:
+	case isManager || o.addAutoscalerStatus(item):
 		added.Kept[printable(cut(item.Kind, 63))]++
 	default:
 		added.Other[printable(cut(item.Kind, 63))]++
@@ -323,6 +325,11 @@ func (b *Builder) addObjectLists() (map[string]any, error) {
 	}
 	if len(b.objects.managers) > 0 {
 		if err := b.Add(values.ManagersFile, values.Encode(b.objects.managers)); err != nil {
+			return nil, err
+		}
+	}
+	if status := b.objects.autoscalerStatus; status != nil {
+		if err := b.Add(autoscalerStatusFile, status); err != nil {
 			return nil, err
 		}
 	}

@@ -11,7 +11,7 @@ import (
 // by item, and for numeric files.
 func maskFuncFor(path string) func([]byte) []byte {
 	switch {
-	case isLog(path), path == "cluster/cluster-autoscaler-status.yaml":
+	case isLog(path), path == autoscalerStatusFile:
 		return mask.Log
 	case path == "cluster/history/queries.json", path == "cluster/history/karpenter/queries.json", path == "cluster/history/peaks/queries.json":
 		return intake.Mask

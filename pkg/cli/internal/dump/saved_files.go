@@ -1,8 +1,11 @@
 package dump
 
 import (
+	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 
@@ -46,6 +49,9 @@ var confidential = lazyregexp.New(`(?i)secret|kubeconfig|configmap|credential|to
 func readSavedObjects(r *reading, f file) error {
 	name := f.parts[0]
 	kind := kinds[trimObjectExt(name)]
+	if strings.Contains(name, autoscalerStatus) {
+		return readAutoscalerStatus(r, f)
+	}
 	if kind == "" && confidential().MatchString(f.path) {
 		return skipError{errors.New("not read, because its name suggests credentials")}
 	}
@@ -63,6 +69,24 @@ func readSavedObjects(r *reading, f file) error {
 	if kind != "" && slices.Contains(added.Lists, kind) {
 		r.recordListNamedAfterKind(f, kind)
 	}
+	return err
+}
+
+const autoscalerStatus = "cluster-autoscaler-status"
+
+// readAutoscalerStatus adds a file that is named after Cluster Autoscaler's status. It holds the ConfigMap, or only its text.
+func readAutoscalerStatus(r *reading, f file) error {
+	text, err := io.ReadAll(io.LimitReader(f, snapshot.MaxFileBytes))
+	if err != nil {
+		return err
+	}
+	if _, err := r.builder.AddObjects(bytes.NewReader(text), f.path, ""); !errors.Is(err, snapshot.ErrNoObjects) {
+		return err
+	}
+	configMap, _ := json.Marshal(map[string]any{ // cannot fail
+		"apiVersion": "v1", "kind": "ConfigMap", "metadata": map[string]string{"name": autoscalerStatus}, "data": map[string]string{"status": string(text)},
+	})
+	_, err = r.builder.AddObjects(bytes.NewReader(configMap), f.path, "")
 	return err
 }
 

@@ -406,6 +406,7 @@ func TestNotManaged(t *testing.T) {
 		{"pods not known", unknown(node(), func(w *world) { w.Pods = nil }), []string{"not-managed@n likely"}, "", nil},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			c.world.files["gaps.json"] = `[{"path":"cluster/cluster-autoscaler-status.yaml","reason":"NotFound"},{"path":"cluster","reason":"Refused"}]`
 			found := c.world.read(t).Node("n")
 			defer noteData(t, found, report.NotManaged)
 			if c.want == nil {

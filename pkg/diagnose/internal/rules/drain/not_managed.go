@@ -1,7 +1,9 @@
 package drain
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 
@@ -32,6 +34,7 @@ func notManaged(n *Node) []check.Finding {
 	because := notKarpenterNodeEvidence(n)
 	autoscaler := n.Autoscaler()
 	verb := "is"
+	statusUnread := false
 	reason := "Karpenter does not manage it, and no Cluster Autoscaler was found"
 	switch membership := n.Autoscaled(); {
 	case membership != nil:
@@ -42,6 +45,12 @@ func notManaged(n *Node) []check.Finding {
 	case autoscaler.StatusErr == nil:
 		reason = "Karpenter does not manage it, and it is in none of the Cluster Autoscaler's node groups"
 		because = append(because, report.Evidence{Source: n.Autoscaler().StatusSource(), Field: "status.nodeGroups", Value: check.Plural(len(autoscaler.Status.Groups), "node group"), Means: "other nodes account for their whole size"})
+	case !errors.Is(autoscaler.StatusErr, fs.ErrNotExist):
+		statusUnread = true
+		confidence = report.Possible
+		verb = "may be"
+		reason = "Karpenter does not manage it, and Cluster Autoscaler's status was not read"
+		fallthrough
 	default:
 		n.NoteStatus("no Cluster Autoscaler pod was found, but one may run outside the cluster")
 	}
@@ -49,6 +58,13 @@ func notManaged(n *Node) []check.Finding {
 	f.Headline = "neither Karpenter nor Cluster Autoscaler manages the node"
 	if membership := n.Autoscaled(); membership != nil {
 		f.Headline = "no autoscaler is known to manage the node: it matches no node group"
+	}
+	if statusUnread {
+		f.Title = "Not checked"
+		f.Reason = "StatusUnread"
+		f.Headline = "Cluster Autoscaler may manage the node: its status was not read"
+		f.Remedies = []check.Remedy{check.Next("Read the status, which lists the node groups. --from accepts it with the other objects.",
+			change.Inspect("kube-system", "get", "configmap", "cluster-autoscaler-status", "-o", "yaml"))}
 	}
 	if other, ok := n.otherAutoscaler(); ok && n.Autoscaled() == nil && autoscaler.StatusErr != nil {
 		describeOtherAutoscaler(n, &f, other)
@@ -70,7 +86,7 @@ func notManaged(n *Node) []check.Finding {
 func addManualRemovalAdvice(n *Node, f *check.Finding, plan drain.Plan) {
 	f.Because = append(f.Because, Evidence(plan)...)
 	f.Arithmetic = fmt.Sprintf("%s = %d evicted + %d of DaemonSets + %d static", check.Plural(len(n.State.Pods), "pod"), len(plan.Evicted), len(plan.KeptDaemonSet), len(plan.KeptStatic))
-	f.Remedies = []check.Remedy{{Summary: "To remove the node, drain it first.", NoChange: true, Effect: n.Effect(plan), Cautions: Warnings(plan)}}
+	f.Remedies = append(f.Remedies, check.Remedy{Summary: "To remove the node, drain it first.", NoChange: true, Effect: n.Effect(plan), Cautions: Warnings(plan)})
 	if resource, namespace, machine, ok := machineOf(n.State.Node); ok {
 		f.Headline = "the node is removed only together with Machine " + check.Truncate(machine, 80)
 		f.Reason = "Machine"
@@ -83,7 +99,6 @@ func addManualRemovalAdvice(n *Node, f *check.Finding, plan drain.Plan) {
 func describeOtherAutoscaler(n *Node, f *check.Finding, other string) {
 	f.Cap(report.Possible)
 	f.Reason = "OtherAutoscaler"
-	f.Headline = "neither Karpenter nor Cluster Autoscaler manages the node"
 	f.Figures = []report.Figure{report.FigureNote.Row("pod " + other + " looks like another autoscaler")}
 	f.Summary = fmt.Sprintf("Neither Karpenter nor Cluster Autoscaler is known to manage %s; pod %s looks like another autoscaler.", n.Title(), other)
 	f.Because = append(f.Because, report.Evidence{Source: "api:pods/" + other, Field: "metadata.name", Value: other, Means: "another autoscaler by its name"})
