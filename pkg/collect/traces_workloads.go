@@ -383,12 +383,21 @@ func (c *collector) readRepeatedRemovals(ctx context.Context, namespace string) 
 	}
 }
 
-// workloadsWithRepeatedRemovals returns the workloads from which one actor has removed at least three pods, most removals first.
+// minRemovals is the number of removals that can be a loop.
+const minRemovals = 3
+
+// workloadsWithRepeatedRemovals returns the workloads from which one actor has removed at least three pods, most removals first. They are
+// followed by those with a forced removal, or with a scale-in that an HPA may have undone.
 func workloadsWithRepeatedRemovals(traces workloadTraces) []workload.Subject {
-	const minRemovals = 3
+	isForced := func(t traceEvent) bool {
+		return t.Role == trace.Removes && trace.CauseOf(t.Cause, t.Actor, t.Detail).Forced
+	}
+	scaleOuts := surplusScaleOuts(traces.all)
 	counts := map[workload.Subject]int{}
 	for owner, ownerEvents := range traces.byWorkload {
-		if count := mostRemovalsByOneActor(ownerEvents); count >= minRemovals && owner.Kind != "Pod" {
+		count := mostRemovalsByOneActor(ownerEvents)
+		notable := count >= minRemovals || slices.ContainsFunc(ownerEvents, isForced) || followsScaleOut(ownerEvents, scaleOuts[owner.Namespace])
+		if notable && owner.Kind != "Pod" {
 			counts[owner] = count
 		}
 	}
@@ -398,6 +407,37 @@ func workloadsWithRepeatedRemovals(traces workloadTraces) []workload.Subject {
 		}
 		return strings.Compare(fmt.Sprint(left), fmt.Sprint(right))
 	})
+}
+
+// surplusScaleOuts returns, by namespace, the times of the scale-outs of each HPA that scaled out more often than its scale-ins explain.
+func surplusScaleOuts(events []traceEvent) map[string][]time.Time {
+	surplus := map[workload.Subject]int{}
+	for _, t := range events {
+		if t.ScalesOut() {
+			surplus[t.involvedObject()] += max(1, int(t.Event.Count))
+		} else if t.Role == trace.Rescales {
+			surplus[t.involvedObject()] -= max(1, int(t.Event.Count))
+		}
+	}
+	times := map[string][]time.Time{}
+	for _, t := range events {
+		hpa := t.involvedObject()
+		if t.RestoresMinimum() || (t.ScalesOut() && surplus[hpa] >= minRemovals) {
+			times[hpa.Namespace] = append(times[hpa.Namespace], t.Event.FirstTimestamp.Time, t.lastSeen())
+		}
+	}
+	return times
+}
+
+// followsScaleOut reports whether a workload has deleted pods, and has grown at one of the given times. The event of an HPA does not name
+// its target.
+func followsScaleOut(events []traceEvent, scaleOuts []time.Time) bool {
+	const maxDelay = 2 * time.Second
+	grewThen := func(t traceEvent) bool {
+		grows := t.Role == trace.ScalesUp || t.Role == trace.Creates
+		return grows && slices.ContainsFunc(scaleOuts, func(at time.Time) bool { return t.lastSeen().Sub(at).Abs() <= maxDelay })
+	}
+	return slices.ContainsFunc(events, func(t traceEvent) bool { return t.Role == trace.Deletes }) && slices.ContainsFunc(events, grewThen)
 }
 
 // addLikelyOwner adds to owners the Deployment or StatefulSet that a pod's name suggests. The guess is needed because an unchanged workload

@@ -177,8 +177,8 @@ func suggestSinceFlag(pod *facts.Pod, findings []check.Finding, draft *check.Dra
 // podsOfRepeatedRemovals returns, for a scan, the newest pod of each workload whose pods are removed again and again.
 func podsOfRepeatedRemovals(s *snapshot.Snapshot, at time.Time, pods map[string]*corev1.Pod) []string {
 	log := removals.Read(s, at)
-	repeating := log.RepeatedlyRemovedWorkloads()
-	if len(repeating) == 0 {
+	harms := log.WorstHarms()
+	if len(harms) == 0 {
 		return nil
 	}
 	newest := map[report.Subject]string{}
@@ -186,9 +186,25 @@ func podsOfRepeatedRemovals(s *snapshot.Snapshot, at time.Time, pods map[string]
 		pod := pods[name]
 		owner := log.WorkloadOf(pod)
 		newestSoFar := pods[newest[owner]]
-		if repeating[owner] && pod.DeletionTimestamp == nil && (newestSoFar == nil || newestSoFar.CreationTimestamp.Before(&pod.CreationTimestamp)) {
+		if harms[owner] == removals.Repeating && pod.DeletionTimestamp == nil && (newestSoFar == nil || newestSoFar.CreationTimestamp.Before(&pod.CreationTimestamp)) {
 			newest[owner] = name
 		}
 	}
 	return slices.Collect(maps.Values(newest))
+}
+
+// interruptedWorkloads returns, for a scan, the workloads of these pods that a removal harmed without repeating, sorted by pod name.
+func interruptedWorkloads(s *snapshot.Snapshot, at time.Time, pods map[string]*corev1.Pod) (found []report.Subject) {
+	log := removals.Read(s, at)
+	harms := log.WorstHarms()
+	if len(harms) == 0 {
+		return nil
+	}
+	for _, name := range slices.Sorted(maps.Keys(pods)) {
+		if owner := log.WorkloadOf(pods[name]); harms[owner] == removals.Harmful {
+			found = append(found, owner)
+			delete(harms, owner)
+		}
+	}
+	return found
 }

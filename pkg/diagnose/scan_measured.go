@@ -77,6 +77,7 @@ func (s *scanner) podsWithEvidence(pods map[string]*corev1.Pod) ([]*corev1.Pod, 
 			nodeHasEvidence[nodes[i].Name] = true
 		}
 	}
+	s.out.Interrupted = interruptedWorkloads(s.snap, s.options.At, pods)
 	failedBefore := s.podsThatFailedBefore(pods)
 	var names []string
 	for name, pod := range pods {

@@ -90,6 +90,9 @@ func Scanned(s report.Scan) string {
 		summary = problemCountSummary(s)
 	} else {
 		summary = emptyScanSummary(s)
+		if len(s.Interrupted) > 0 && s.Filtered == 0 {
+			summary = countOf(len(s.Interrupted), "workload") + " lost pods recently. " + summary
+		}
 	}
 	if s.Of != "" {
 		summary += " (" + s.Of + ")"
@@ -154,6 +157,8 @@ func emptyScanSummary(s report.Scan) string {
 		return fmt.Sprintf("Not checked: CPU throttling and memory of %s. No other problem found", countOf(unmeasuredPods, "pod"))
 	case s.Incomplete:
 		return partlyChecked
+	case len(s.Interrupted) > 0:
+		return "No other problem found"
 	}
 	return "No problems found"
 }

@@ -17,6 +17,8 @@ type Scan struct {
 	KeptBy []ScanBlocker `json:"keptBy,omitempty"`
 	// Next is the command that leads to the fix of the worst problem.
 	Next string `json:"next,omitempty"`
+	// Interrupted lists the workloads that a removal has harmed, such as a preemption. Only removals that repeat get a row.
+	Interrupted []Subject `json:"interrupted,omitempty"`
 	// NotJudged counts the unhealthy pods that were not analyzed, because there were too many distinct symptoms.
 	NotJudged int `json:"notJudged,omitempty"`
 	// Starting counts the pods without a row that are not ready yet.

@@ -67,6 +67,8 @@ func nextCommand(s *report.Scan) change.Steps {
 		return nil
 	case i >= 0:
 		return explainRow(s.Rows[i])
+	case len(s.Rows)+s.Filtered == 0 && len(s.Interrupted) > 0:
+		return explainRow(report.ScanRow{Subject: s.Interrupted[0]})
 	case len(s.KeptBy) == 0:
 		return nil
 	case s.KeptBy[0].Saves != nil:

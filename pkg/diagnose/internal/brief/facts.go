@@ -19,8 +19,14 @@ func chooseFacts(brief *screen.Brief, r report.Report) {
 	answer := *r.Answer
 	var figures []report.Figure
 	brief.Headline, figures = withClausesJoined(answer)
+	var omittedCauses []report.Figure
 	if len(listedRemovals(r)) > 0 {
-		figures = withRemovalCauses(figures, leadOf(r))
+		var causes []report.Figure
+		causes, omittedCauses = removalCauses(leadOf(r))
+		if hasLongFix(answer) { // one row stands for the table
+			causes = append(causes, latestRemovalFigure(leadOf(r), r.ObservedAt.Time))
+		}
+		figures = append(causes, slices.DeleteFunc(figures, isCause)...)
 	}
 	// These figures are only supporting evidence, so they do not count as omitted.
 	figures = slices.DeleteFunc(figures, func(f report.Figure) bool { return f.Wide || isAutoscalerEvent(f, answer) })
@@ -40,7 +46,7 @@ func chooseFacts(brief *screen.Brief, r report.Report) {
 	figures = mostImportant(figures, maxFacts)
 	brief.Facts = compose.Facts(figures)
 	isShown := func(figure report.Figure) bool { return slices.Contains(figures, figure) }
-	brief.OmittedFacts = compose.Facts(slices.DeleteFunc(compose.Figures(answer.Status, answer.Figures), isShown))
+	brief.OmittedFacts = compose.Facts(append(omittedCauses, slices.DeleteFunc(compose.Figures(answer.Status, answer.Figures), isShown)...))
 	omitsTableRows := answer.Table != nil && (brief.Table == nil || brief.Table.Omitted > 0)
 	brief.HasMore = len(figures) < total || omitsTableRows
 }

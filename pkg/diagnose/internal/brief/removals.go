@@ -25,22 +25,45 @@ func listedRemovals(r report.Report) []report.Removal {
 	return lead.Removals
 }
 
-// withRemovalCauses returns the figures with their Cause rows replaced by one row for each cause of the lead's removals. The first row also
-// says what triggered that cause.
-func withRemovalCauses(figures []report.Figure, lead report.Finding) []report.Figure {
+// removalCauses returns the Cause rows of the lead's removals, which account for every pod. The first row has the main cause and its
+// trigger, and the second has the others. omitted has a row for each cause that the second row only counts.
+func removalCauses(lead report.Finding) (shown, omitted []report.Figure) {
+	const maxNamed = 3
 	groups := mainCauseFirst(lead)
-	var causes []report.Figure
-	for i, group := range groups {
-		text := group[0].Summary
-		if len(groups) > 1 {
-			text = fmt.Sprintf("%d %s", len(group), text)
-		}
-		if i == 0 {
-			text += triggerClause(lead)
-		}
-		causes = append(causes, report.FigureCause.Row(text))
+	if len(groups) == 1 {
+		return []report.Figure{report.FigureCause.Row(groups[0][0].Summary + triggerClause(lead))}, nil
 	}
-	return append(causes, slices.DeleteFunc(figures, isCause)...)
+	var texts []string
+	unnamedPods := 0
+	for i, group := range groups {
+		text := fmt.Sprintf("%d %s", len(group), group[0].Summary)
+		if i < maxNamed {
+			texts = append(texts, text)
+			continue
+		}
+		unnamedPods += len(group)
+		omitted = append(omitted, report.FigureCause.Row(text))
+	}
+	if unnamedPods > 0 {
+		texts = append(texts, fmt.Sprintf("%d for other causes", unnamedPods))
+	}
+	return []report.Figure{report.FigureCause.Row(texts[0] + triggerClause(lead)), report.FigureCause.Row(strings.Join(texts[1:], "; "))}, omitted
+}
+
+// latestRemovalFigure returns a row with the time and the node of the latest removal for the lead's main cause.
+func latestRemovalFigure(lead report.Finding, now time.Time) report.Figure {
+	latest := mainCauseFirst(lead)[0][0]
+	text := formatClockTime(latest.At.Time, now) + " UTC"
+	switch {
+	case latest.At.IsZero():
+		text = "not known"
+	case len(lead.Removals) > 1:
+		text = "last at " + text
+	}
+	if latest.Node != "" {
+		text += ", on node " + latest.Node
+	}
+	return report.Figure{Name: "time", Text: text}
 }
 
 func isCause(figure report.Figure) bool { return figure.Kind == report.FigureCause }

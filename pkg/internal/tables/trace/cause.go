@@ -101,6 +101,7 @@ const (
 	StopVPA
 	ForbidConcurrency
 	FinishWork
+	DropReplicas
 	RaiseStorageLimit
 	ExplainNode
 	ExplainPool

@@ -62,6 +62,8 @@ const (
 	InstanceGone = "InstanceGone"
 	// NotApplied is an eviction by the VPA after which the new pod still lacks the recommended requests.
 	NotApplied = "NotApplied"
+	// Undone is a scale-in that the workload's HPA did not order, and undoes again and again.
+	Undone = "Undone"
 	// JobHadFailed is a pod that was deleted with its failed Job.
 	JobHadFailed = "JobHadFailed"
 )
@@ -91,7 +93,7 @@ var (
 	keepRetries    = change("To keep a disruption from using up backoffLimit, add a podFailurePolicy rule that ignores the condition DisruptionTarget.")
 	addController  = change("Nothing recreates a pod without a controller. Create it again, from a Deployment or a Job.")
 	goesWithNode   = accept("No change is needed: the pod of a DaemonSet goes with its node, and every new node gets one.")
-	doNotDisrupt   = change("Nodes with such a pod are no longer consolidated or replaced for drift, and keep costing money.").withShortText("set do-not-disrupt").withEdit(DoNotDisrupt)
+	doNotDisrupt   = change("Nodes with such a pod are no longer consolidated, keep costing money, and delay drift.").withShortText("set do-not-disrupt").withEdit(DoNotDisrupt)
 	notSafeToEvict = change("Nodes with such a pod are no longer scaled down, and keep costing money.").withShortText("set safe-to-evict").withEdit(NotSafeToEvict)
 	onDemand       = change("If the node was a spot instance, require on-demand nodes, which cost more.").withShortText("require on-demand nodes").withEdit(OnDemand)
 	longerExpiry   = change("Raise the NodePool's expireAfter to make expiration rarer, which keeps older nodes.").withShortText("raise expireAfter").withEdit(LongerExpiry)
@@ -113,6 +115,8 @@ var (
 	exclude        = change("Exclude the workload in the descheduler's policy, with the DefaultEvictor's labelSelector. Its pods then stay where they are.")
 	forbidOverlap  = change("Set concurrencyPolicy: Forbid, so that a run can finish. The next run is skipped while it lasts.").withShortText("set concurrencyPolicy: Forbid").withEdit(ForbidConcurrency)
 	finishWork     = change("A scale-in also stops busy pods: let them finish their work on SIGTERM, within terminationGracePeriodSeconds.").withEdit(FinishWork)
+	dropReplicas   = change("Remove spec.replicas from the workload's manifest or chart, so that only the HPA sets it.").withShortText("remove spec.replicas").withEdit(DropReplicas)
+	delayDrift     = change("Under the NodePool's terminationGracePeriod, this only delays drift. Nodes with such a pod are no longer consolidated.").withShortText("set do-not-disrupt").withEdit(DoNotDisrupt)
 	whoChanged     = accept("No change is needed if that was intended. The API server's audit log shows who changed the workload.")
 	plannedDrain   = accept("No change is needed. PodDisruptionBudgets keep workloads available during such a drain.")
 	fewerSpotNodes = accept("Nothing stops an interruption. More instance types make spot interruptions rarer, and on-demand nodes avoid them at a higher price.")
@@ -173,7 +177,7 @@ var causes = []Cause{
 	{Reason: Drifted, Evicts: true, OfNode: true,
 		Pod:    Phrase{Verb: "evicted", Why: "to replace a drifted node (Drifted)"},
 		Node:   Phrase{Verb: "replaced", Why: "because it had drifted (Drifted)"},
-		ByWork: evictionMeasures(doNotDisrupt), Loop: []Measure{explainPool, doNotDisrupt},
+		ByWork: evictionMeasures(delayDrift), Loop: []Measure{explainPool, delayDrift},
 		ForNode: look("A disruption budget for Drifted sets when nodes are replaced, and delays their updates.").withEdit(ExplainPool)},
 	{Reason: Expired, Evicts: true, OfNode: true, Note: "No disruption budget stops expiration.",
 		Pod:  Phrase{Verb: "evicted", Why: "from an expired node", Detailed: "from an expired node (expireAfter: %s)"},
@@ -314,6 +318,9 @@ var causes = []Cause{
 	{Reason: Rollout, Agent: "a rollout", Routine: true,
 		Pod:    Phrase{Verb: "replaced", Why: "by a rollout", Detailed: "by the rollout of revision %s", NoActor: true},
 		ByWork: forAnyWork(accept("No change is needed: a rollout replaces every pod."))},
+	{Reason: ScaledIn, Detail: Undone, Agent: "repeated scale-ins",
+		Pod:    Phrase{Verb: "deleted", Why: "in a scale-in that the HPA undoes", NoActor: true},
+		ByWork: forAnyWork(dropReplicas), Loop: []Measure{dropReplicas}},
 	{Reason: ScaledIn, Actor: HPA + " " + KEDA, Routine: true,
 		Pod:    Phrase{Verb: "deleted", Why: "in a scale-in", Detailed: "in a scale-in to %s"},
 		ByWork: forAnyWork(accept("No change is needed if that size is intended."), finishWork)},

@@ -60,15 +60,25 @@ func (l *Log) attributeDeletion(pod *podInstance, deleted TraceEvent) {
 	l.setRecord(pod, deleted.At, removal)
 }
 
-// explainReplicaDeletion adds why a ReplicaSet or ReplicationController deleted a pod: a rollout if another revision had taken over,
-// and otherwise a scale-in.
+// explainReplicaDeletion adds why a ReplicaSet or ReplicationController deleted a pod: a rollout if another revision had taken over
+// and no autoscaler ordered the deletion, and otherwise a scale-in.
 func (l *Log) explainReplicaDeletion(pod *podInstance, at time.Time, removal attribution) attribution {
 	owner := l.owners.Workload(pod.controller)
 	scaleDown, wasScaledDown := l.scaleDownOf(pod.controller, at)
 	if wasScaledDown {
 		removal = removal.withEvidence(scaleDown.evidence())
 	}
+	rescale, confidence, rescaled := l.lastRescale(owner, at.Add(-controllerDelay), at.Add(controllerDelay))
+	scaledIn := rescaled && !rescale.ScalesOut()
+	// A rollout that makes progress also scales a ReplicaSet up. One that is stuck deletes no pod.
+	_, scaledUp := l.events[owner].first(trace.ScalesUp, at.Add(-sameActionWindow), at.Add(sameActionWindow))
+	if scaledIn && !scaledUp {
+		return removal.withRescale(rescale).capConfidence(confidence)
+	}
 	if change := l.supersededBy(pod, at); change != nil {
+		if scaledIn {
+			removal = removal.capConfidence(report.Likely)
+		}
 		return change.attributeToRollout(removal)
 	}
 	_, setWasRead := l.workloads[pod.controller]
@@ -271,20 +281,24 @@ func (a attribution) withRescale(rescale TraceEvent) attribution {
 	return a.withEvidence(rescale.evidence())
 }
 
-// lastRescale returns the last event in a time range in which an autoscaler resized the workload. If the HPAs were not read, it assumes
-// that the HPA has the workload's name, and the confidence is only Likely.
+// lastRescale returns the last event in a time range in which an autoscaler resized the workload.
 func (l *Log) lastRescale(owner workload.Subject, from, until time.Time) (rescale TraceEvent, confidence report.Confidence, ok bool) {
 	if event, found := l.events[owner].last(trace.Rescales, from, until); found {
 		return event, report.Proven, true
 	}
-	name := owner.Name
-	confidence = report.Likely
-	if hpa := facts.HPAOf(l.snap, objectref.Object{Kind: owner.Kind, Namespace: owner.Namespace, Name: owner.Name}); hpa != nil {
-		name = hpa.Name
-		confidence = report.Proven
-	} else if _, err := l.snap.HorizontalPodAutoscalers(); err == nil {
-		return TraceEvent{}, "", false
-	}
-	rescale, ok = l.events[workload.Subject{Kind: trace.HPA, Namespace: owner.Namespace, Name: name}].last(trace.Rescales, from, until)
+	hpa, confidence := l.hpaOf(owner)
+	rescale, ok = l.events[hpa].last(trace.Rescales, from, until)
 	return rescale, confidence, ok
+}
+
+// hpaOf returns the workload's HPA, which is empty if it has none. If the HPAs were not read, it assumes that the HPA has the workload's
+// name, and the confidence is only Likely.
+func (l *Log) hpaOf(owner workload.Subject) (workload.Subject, report.Confidence) {
+	if hpa := facts.HPAOf(l.snap, objectref.Object{Kind: owner.Kind, Namespace: owner.Namespace, Name: owner.Name}); hpa != nil {
+		return workload.Subject{Kind: trace.HPA, Namespace: owner.Namespace, Name: hpa.Name}, report.Proven
+	}
+	if _, err := l.snap.HorizontalPodAutoscalers(); err == nil {
+		return workload.Subject{}, report.Proven
+	}
+	return workload.Subject{Kind: trace.HPA, Namespace: owner.Namespace, Name: owner.Name}, report.Likely
 }

@@ -74,8 +74,8 @@ func (n *nodeTimeline) drainEvidenceFor(s *snapshot.Snapshot, now time.Time, per
 		if drainable && period.covers(at) && (!deletedDuringCordon || !at.After(n.deletedAt)) {
 			stopped = append(stopped, pod)
 		}
-		if !pod.createdAt.Before(period.at) && !period.unreported {
-			continue // The pod was created after the cordon.
+		if pod.arrivedDuring(period) {
+			continue
 		}
 		if left := pod.leftNodeAt(deletedDuringCordon); left.After(evidence.lastPodLeftAt) {
 			evidence.lastPodLeftAt = left
@@ -89,6 +89,18 @@ func (n *nodeTimeline) drainEvidenceFor(s *snapshot.Snapshot, now time.Time, per
 	evidence.stoppedPods = len(stopped)
 	evidence.startedAt = firstSimultaneousStop(stopped)
 	return evidence
+}
+
+// arrivedDuring reports whether the pod was created after a cordon. One that tolerates the cordon can arrive before that is reported.
+func (p *podInstance) arrivedDuring(cordon removalPeriod) bool {
+	toleratesCordon := func(toleration corev1.Toleration) bool {
+		return toleration.Key == "" || toleration.Key == corev1.TaintNodeUnschedulable
+	}
+	start := cordon.at
+	if p.object != nil && slices.ContainsFunc(p.object.Spec.Tolerations, toleratesCordon) {
+		start = cordon.from
+	}
+	return !cordon.unreported && !p.createdAt.Before(start)
 }
 
 // possibleDrainTime returns when the pod was removed, or false if a drain cannot be the cause.

@@ -107,7 +107,7 @@ func (l *Log) harmOf(records []Record) Harm {
 	}
 	observedDirectly := slices.DeleteFunc(slices.Clone(records), isIndirectRecord)
 	switch {
-	case longestChain(observedDirectly) >= minRepeats || l.removalsOutnumberReplicas(observedDirectly):
+	case last.undoneBy != nil || longestChain(observedDirectly) >= minRepeats || l.removalsOutnumberReplicas(observedDirectly):
 		return Repeating
 	case last.CauseInfo().Forced || last.Work == trace.Batch || last.Work == trace.Standalone || leftNoReplica(l.WorkloadObject(records[0].Workload), records):
 		return Harmful
@@ -175,16 +175,13 @@ func leftNoReplica(owner *facts.Workload, records []Record) bool {
 	return false
 }
 
-// RepeatedlyRemovedWorkloads returns the workloads whose replacement pods keep being removed for the same cause.
-func (l *Log) RepeatedlyRemovedWorkloads() map[report.Subject]bool {
-	found := map[report.Subject]bool{}
+// WorstHarms returns the worst harm that removals did to each workload.
+func (l *Log) WorstHarms() map[report.Subject]Harm {
+	harms := map[report.Subject]Harm{}
 	for owner, all := range l.byWorkload {
-		if len(all) < minRepeats || owner.Name == "" {
-			continue
-		}
-		if groups := l.GroupByCause(Reportable(all)); len(groups) > 0 && groups[0].Harm == Repeating {
-			found[subjectOf(owner)] = true
+		if groups := l.GroupByCause(Reportable(all)); len(groups) > 0 && owner.Name != "" {
+			harms[subjectOf(owner)] = groups[0].Harm
 		}
 	}
-	return found
+	return harms
 }

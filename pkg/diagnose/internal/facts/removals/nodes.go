@@ -267,28 +267,46 @@ func strongestTaint(taints []corev1.Taint) (found trace.Taint, ok bool) {
 	return found, ok
 }
 
+// cordonSign is an event or a taint that shows a cordon.
+type cordonSign struct {
+	actor    string
+	evidence report.Evidence
+	// delay is how long after the cordon the sign can appear.
+	delay time.Duration
+}
+
+// cordonSigns returns the signs of the node's cordons, the earliest first. The taint is added at once, but lasts only as long as the
+// cordon. The kubelet's event waits for its next status update, by when a drain has already evicted pods.
+func (n *nodeTimeline) cordonSigns() (signs []cordonSign) {
+	for _, event := range n.events {
+		if event.Role == trace.Cordons {
+			signs = append(signs, cordonSign{actor: event.Actor, evidence: event.evidence(), delay: maxClockSkew})
+		}
+	}
+	if n.object == nil {
+		return signs
+	}
+	for _, taint := range n.object.Spec.Taints {
+		if taint.Key == corev1.TaintNodeUnschedulable && taint.TimeAdded != nil {
+			evidence := report.Evidence{Source: "api:nodes/" + n.name, Field: "spec.taints", Value: taint.Key, Means: "the node is cordoned", At: *taint.TimeAdded}
+			signs = append(signs, cordonSign{evidence: evidence, delay: sameActionWindow})
+		}
+	}
+	slices.SortStableFunc(signs, func(left, right cordonSign) int { return left.evidence.At.Compare(right.evidence.At.Time) })
+	return signs
+}
+
 // cordonPeriods returns a period for each time the node was cordoned, with the actor and cause that a drain in it would have.
 func (n *nodeTimeline) cordonPeriods(drainers silentDrainers) (out []removalPeriod) {
-	add := func(at time.Time, actor string, evidence report.Evidence) {
-		if len(out) == 0 || !out[len(out)-1].covers(at) { // a kubelet that restarts reports the cordon again
-			period := n.newPeriod(at, attribution{cause: trace.Drained, confidence: report.Likely, evidence: []report.Evidence{evidence}}, rankObserved, isUncordon)
-			period.from = at.Add(-maxClockSkew)
+	for _, sign := range n.cordonSigns() {
+		at := sign.evidence.At.Time
+		if len(out) == 0 || !out[len(out)-1].covers(at) { // one cordon can have several signs
+			period := n.newPeriod(at, attribution{cause: trace.Drained, confidence: report.Likely, evidence: []report.Evidence{sign.evidence}}, rankObserved, isUncordon)
+			period.from = at.Add(-sign.delay)
 			period.cordon = &drainEvidence{}
 			out = append(out, period)
 		}
-		out[len(out)-1].actor = cmp.Or(out[len(out)-1].actor, actor)
-	}
-	for _, event := range n.events {
-		if event.Role == trace.Cordons {
-			add(event.At, event.Actor, event.evidence())
-		}
-	}
-	if n.object != nil && len(out) == 0 {
-		for _, t := range n.object.Spec.Taints {
-			if t.Key == corev1.TaintNodeUnschedulable && t.TimeAdded != nil {
-				add(t.TimeAdded.Time, "", report.Evidence{Source: "api:nodes/" + n.name, Field: "spec.taints", Value: t.Key, Means: "the node is cordoned", At: *t.TimeAdded})
-			}
-		}
+		out[len(out)-1].actor = cmp.Or(out[len(out)-1].actor, sign.actor)
 	}
 	for i := range out {
 		n.inferCordonCause(&out[i], drainers)

@@ -51,6 +51,8 @@ type trigger struct {
 	revision *revisionChange
 	// rescale is the autoscaler's decision that a scale-in followed.
 	rescale *TraceEvent
+	// undoneBy is the last scale-out with which an HPA undid such a scale-in.
+	undoneBy *TraceEvent
 }
 
 // CauseInfo returns the entry for the record's cause in the table of causes.

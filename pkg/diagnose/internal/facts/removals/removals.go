@@ -24,6 +24,8 @@ const (
 	EventTTL = time.Hour
 	// sameActionWindow is how far apart the events of two components about one action can be.
 	sameActionWindow = 5 * time.Second
+	// controllerDelay is how far apart the events of two controllers in one process can be.
+	controllerDelay = 2 * time.Second
 	// maxClockSkew is how far a clock or a kubelet status update can lag.
 	maxClockSkew = 20 * time.Second
 	// typicalDrainTime is how long an eviction is retried, and a drain usually takes.
@@ -100,6 +102,7 @@ func buildLog(s *snapshot.Snapshot, at time.Time) *Log {
 	l.readNodes(all)
 	l.readRevisions()
 	l.attributePods(all)
+	l.markUndoneScaleIns(all)
 	for _, pod := range all {
 		if pod.record != nil && !isStaleRemoval(l.asOf, pod) {
 			l.podRecords = append(l.podRecords, *pod.record)

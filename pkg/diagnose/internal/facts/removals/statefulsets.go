@@ -101,7 +101,6 @@ func (l *Log) explainStatefulSetScaleIn(pod *podInstance, at time.Time, removal 
 		return removal, false
 	}
 	removal.cause = trace.ScaledIn
-	removal.detail = strconv.Itoa(int(ptr.Deref(set.Spec.Replicas, 1)))
 	return removal, true
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
@@ -26,7 +27,7 @@ var protections = map[trace.Edit]protection{
 // downside, which becomes a warning.
 func (guard protection) annotate(builder fixBuilder, r check.Remedy) (check.Remedy, bool) {
 	r.Warn(report.CautionSideEffect, r.Summary)
-	r.Summary = fmt.Sprintf("To prevent the eviction, annotate %s with %s: %q.", templateLocationText(builder), guard.key, guard.value)
+	r.Summary = fmt.Sprintf("To %s, annotate %s with %s: %q.", annotationEffect(builder, "the eviction"), templateLocationText(builder), guard.key, guard.value)
 	switch {
 	case builder.owner == nil:
 		return r, true
@@ -38,6 +39,20 @@ func (guard protection) annotate(builder fixBuilder, r check.Remedy) (check.Reme
 		return fix.AnnotateScaledJob(builder.nextPod, builder.owner, guard.key, guard.value, r), true
 	}
 	return fix.EditHealthyTemplate(builder.nextPod, builder.owner, fix.AnnotationPatch(guard.key, guard.value), r), true
+}
+
+// annotationEffect says what the annotation does to an eviction. Karpenter drains a drifted or expired node in spite of it if the node has
+// a terminationGracePeriod, and deletes the pod at that deadline (Karpenter 1.15, pkg/controllers/disruption/types.go).
+func annotationEffect(builder fixBuilder, eviction string) string {
+	switch {
+	case builder.Cause != trace.Drifted && builder.Cause != trace.Expired:
+		return "prevent " + eviction
+	case builder.pool == nil:
+		return "prevent or delay " + eviction
+	case builder.pool.Spec.Template.Spec.TerminationGracePeriod == nil:
+		return "prevent " + eviction
+	}
+	return "delay " + eviction + " by up to " + scaledown.FormatDuration(builder.pool.Spec.Template.Spec.TerminationGracePeriod.Duration)
 }
 
 // templateLocationText names the place from which the next pod gets its annotations. For a Job, that is the custom resource or CronJob that
@@ -77,7 +92,8 @@ func (guard protection) annotateRunningPods(builder fixBuilder, r check.Remedy) 
 	if len(names) == 0 || len(names) > maxPods {
 		return r // advice without a command
 	}
-	r.Summary = fmt.Sprintf("To prevent another eviction, annotate the running %s with %s: %q, and for later runs %s.", check.Noun(len(names), "pod"), guard.key, guard.value, templateLocationText(builder))
+	r.Summary = fmt.Sprintf("To %s, annotate the running %s with %s: %q, and for later runs %s.",
+		annotationEffect(builder, "another eviction"), check.Noun(len(names), "pod"), guard.key, guard.value, templateLocationText(builder))
 	r.Steps = change.AnnotatePods(builder.Subject.Namespace, names, guard.key, guard.value)
 	return r
 }

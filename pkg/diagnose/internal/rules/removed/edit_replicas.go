@@ -85,3 +85,9 @@ func rolloutSurges(w *facts.Workload) bool {
 	surge, _ := intstr.GetScaledValueFromIntOrPercent(maxSurge, replicas, true) // a percentage is rounded up
 	return surge > 0
 }
+
+// dropReplicasFix adds to r what the removal of spec.replicas from a manifest does.
+func dropReplicasFix(_ fixBuilder, r check.Remedy) (check.Remedy, bool) {
+	r.Warn(report.CautionAvailability, "The first apply without that field can scale to 1 replica, until the HPA reacts.")
+	return r, true
+}

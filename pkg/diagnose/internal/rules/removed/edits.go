@@ -60,6 +60,7 @@ var measureBuilders = [trace.EditCount]measureBuilder{
 	trace.LongerExpiry:      raiseExpireAfterFix,
 	trace.StopVPA:           stopVPAEvictionsFix,
 	trace.ForbidConcurrency: forbidConcurrencyFix,
+	trace.DropReplicas:      dropReplicasFix,
 	trace.FinishWork:        finishWorkFix,
 	trace.RaiseStorageLimit: raiseStorageLimitFix,
 	trace.ExplainNode:       explainNodeFix,

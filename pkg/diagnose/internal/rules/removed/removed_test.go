@@ -238,3 +238,39 @@ func TestAnUntracedReplacementMentionsHistory(t *testing.T) {
 		}
 	}
 }
+
+func TestTheScreenHasTheTimeAndNodeBesideAnyFix(t *testing.T) {
+	const ofHelm = "{metadata: {labels: {app.kubernetes.io/managed-by: Helm}, annotations: {meta.helm.sh/release-name: web, meta.helm.sh/release-namespace: shop}}, spec:"
+	longFixes := 0
+	for _, start := range []string{"{spec:", ofHelm} {
+		for _, replicas := range []int{1, 3} {
+			for _, events := range [][]string{once(byKarpenter), loop(byAutoscaler)} {
+				scene := slices.Concat(deployment(replicas, ""), events)
+				scene[3] = strings.Replace(scene[3], "{spec:", start, 1)
+				r, err := diagnose.Pod(removalstest.Snapshot(t, scene...), "shop", "web-5d8f-zzzzz", diagnose.Options{})
+				if err != nil {
+					t.Fatal(err)
+				}
+				if r.Answer.Brief.Table == nil {
+					longFixes++
+				}
+				if shown := fmt.Sprint(r.Answer.Brief.Facts, r.Answer.Brief.Table); !strings.Contains(shown, "11:0") || !strings.Contains(shown, "n1") {
+					t.Errorf("the time or the node is missing from %s", shown)
+				}
+			}
+		}
+	}
+	if longFixes == 0 {
+		t.Error("no fix was so long that it replaced the table")
+	}
+}
+
+func TestScanNamesAWorkloadWhoseSingleRemovalHasAFix(t *testing.T) {
+	for event, want := range map[string]int{byScheduler: 1, byKarpenter: 0} {
+		s := removalstest.Snapshot(t, slices.Concat(deployment(3, ""), once(event))...)
+		r, err := diagnose.Scan(s, diagnose.Scope{Pods: &workload.Selection{}}, diagnose.Options{})
+		if err != nil || len(r.Scan.Interrupted) != want {
+			t.Errorf("%s: got %+v, %v; want %d workloads", event, r.Scan, err, want)
+		}
+	}
+}
