@@ -185,7 +185,7 @@ func (o *BudgetsOptions) statedPools() (sets []poolSet, unread []report.FailedRe
 	}
 	printMessage(o.ErrOut, "note: starting from Karpenter's default budget; name a NodePool or pass -f to start from yours")
 	pool, err := defaultNodePool(o.karpenter.version)
-	return []poolSet{{pools: []karpenter.NodePool{pool}}}, nil, err
+	return []poolSet{{pools: []karpenter.NodePool{pool}, sources: map[string]diagnose.BudgetSource{pool.Name: {Default: true}}}}, nil, err
 }
 
 var errNoNodePool = errors.New("no Karpenter NodePools found in the cluster")

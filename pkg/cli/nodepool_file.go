@@ -167,7 +167,7 @@ func parseNodePool(object manifest.Object, version string) (pool karpenter.NodeP
 
 // defaultNodePool returns a NodePool with only Karpenter's default budget, for --block or --allow-only without a NodePool.
 func defaultNodePool(version string) (karpenter.NodePool, error) {
-	const object = `{"apiVersion":"karpenter.sh/v1","kind":"NodePool","metadata":{"name":"` + manifest.Unnamed + `"},"spec":{"template":{"spec":{"expireAfter":"Never"}}}}`
+	const object = `{"apiVersion":"karpenter.sh/v1","kind":"NodePool","metadata":{"name":"` + manifest.Unnamed + `"},"spec":{"template":{"spec":{}}}}`
 	pool, _, err := parseNodePool(manifest.Object{JSON: []byte(object)}, version)
 	return pool, err
 }

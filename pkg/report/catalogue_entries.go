@@ -376,6 +376,8 @@ var catalogue = []Entry{
 	{Code: "drift-loop", Group: GroupShrinking, Severity: Warning, Role: RoleCause, State: "replaced again and again",
 		Title: "new nodes drift soon after launch and are replaced repeatedly", ShortFix: "find the drift's cause",
 		Reasons: "Drifted"},
+	{Code: "startup-taint-undeclared", Group: GroupShrinking, Severity: Warning, Role: RoleCause, State: "stays",
+		Title: "new nodes have a taint that their NodePool does not declare", Heading: "Undeclared taint", ShortFix: "declare the taint"},
 	{Code: "budget-wish-unmet", Group: GroupShrinking, Severity: Warning, Role: RoleContext, State: "not as requested", Traits: Decisive | Budgeted,
 		Title: "the disruption budgets do not meet --block or --allow-only", ShortFix: "change the budgets"},
 	{Code: "budget-wish-met", Group: GroupShrinking, Severity: Info, Role: RoleContext, State: "as requested", Traits: Decisive,

@@ -164,6 +164,7 @@ const (
 	DestinationConsolidateAfter Code = "destination-consolidate-after"
 	HighTurnover                Code = "high-turnover"
 	DriftLoop                   Code = "drift-loop"
+	StartupTaintUndeclared      Code = "startup-taint-undeclared"
 	BudgetWishUnmet             Code = "budget-wish-unmet"
 	BudgetWishMet               Code = "budget-wish-met"
 	BudgetsSound                Code = "budgets-sound"

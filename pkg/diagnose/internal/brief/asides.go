@@ -24,6 +24,13 @@ func chooseAsides(brief *screen.Brief, r report.Report) {
 		brief.Note = caveats[0]
 		freeRows--
 	}
+	if note, ok := freezeNote(r); ok && freeRows > 0 {
+		brief.Also = append(brief.Also, note)
+		freeRows--
+		if answer.Fix != nil && len(answer.Fix.Week) > 1 { // the week and several changes to it leave room for only one aside
+			freeRows = 0
+		}
+	}
 	alternatives, alternativeCount := alternativesOf(r)
 	shown := 0
 	if len(alternatives) > 0 && freeRows > 0 {
@@ -43,6 +50,16 @@ func chooseAsides(brief *screen.Brief, r report.Report) {
 		shown++
 	}
 	brief.HasMore = brief.HasMore || shown < alternativeCount+len(caveats)+len(others)
+}
+
+// freezeNote returns a note that expiration ignores a NodePool's freeze. It takes priority over an alternative and over background,
+// because users rely on a freeze to evict no pod.
+func freezeNote(r report.Report) (screen.Row, bool) {
+	i := slices.IndexFunc(r.Findings, func(f report.Finding) bool { return f.Reason == check.ReasonIgnoresFreeze })
+	if i < 0 || i == r.LeadIndex() {
+		return screen.Row{}, false
+	}
+	return screen.Note.Row(r.Findings[i].Headline), true
 }
 
 // reservedCPUsNote returns a note that pods run on reserved CPUs, if the answer found no problem and is about something else. The note is

@@ -17,3 +17,6 @@ const TitlePartlyChecked = "Partly checked"
 
 // ReasonHeldByInitContainer marks a rejection for CPUs that completed init containers still hold.
 const ReasonHeldByInitContainer report.Reason = "HeldByInitContainer"
+
+// ReasonIgnoresFreeze marks the expiration of nodes whose NodePool has a disruption budget of 0, or gets one from a fix.
+const ReasonIgnoresFreeze report.Reason = "IgnoresFreeze"

@@ -132,6 +132,7 @@ func (a *assessment) checkPools(outlook *plan.Outlook, edits []edit[karpenter.No
 	before, beforeErr := a.settingFindings(a.before, oldPools)
 	after, afterErr := a.settingFindings(a.after, newPools)
 	for _, pool := range newPools {
+		a.noteExpiryInFreeze(&pool)
 		for _, finding := range addedFindings(before[pool.Name], after[pool.Name], reasonsInKey) {
 			a.addTitledFinding(finding.Subject, finding)
 		}

@@ -32,6 +32,8 @@ type PoolSource struct {
 	Invalid string
 	// UnknownFields lists the fields outside the budgets that no known version of Karpenter has.
 	UnknownFields string
+	// Default is set if the user gave no NodePool, so that it has only Karpenter's defaults.
+	Default bool
 }
 
 // BudgetQuestionOf returns the user's options for checking NodePool disruption budgets, with which the cluster was read.

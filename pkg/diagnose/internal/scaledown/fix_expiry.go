@@ -30,3 +30,14 @@ func RaiseExpireAfter(pool *karpenter.NodePool, provider support.Provider) check
 		Cautions: report.Warn(report.CautionRestart, "Existing nodes drift and are replaced once more."),
 	}
 }
+
+// ExpireAfterOf returns a NodePool's expireAfter as text, and whether its nodes expire.
+func ExpireAfterOf(pool *karpenter.NodePool) (age string, expires bool) {
+	after := pool.Spec.Template.Spec.ExpireAfter
+	return FormatDuration(after.Duration), after.Set && after.Duration > 0
+}
+
+// ExpiryIgnoresFreeze returns the clause that goes with a disruption budget of 0, for nodes that expire at the given age.
+func ExpiryIgnoresFreeze(age string) string {
+	return "expiration ignores a budget of 0 (expireAfter: " + age + ")"
+}

@@ -138,4 +138,6 @@ type PoolFindings struct {
 	Needs []Need
 	// WeekRemarks are the notes without which the week of the budgets would be misread, the most important first.
 	WeekRemarks []string
+	// RequestedWeek is the week after the fix, if the user asked for budgets without a NodePool.
+	RequestedWeek *report.BudgetWeek
 }

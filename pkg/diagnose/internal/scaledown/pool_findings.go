@@ -5,10 +5,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// RepeatsLead reports whether f, a finding about a NodePool's limit or budget, adds nothing to lead, the main finding of the answer, which
-// already explains why a node is needed.
+// RepeatsLead reports whether f adds nothing to lead, the main finding of the answer about a pool.
 func RepeatsLead(lead, f check.Finding) bool {
 	switch f.Code {
+	case report.AlreadyDisrupting:
+		return lead.Reason == ReasonManyLeaving
 	case report.NodePoolLimitReached:
 		return lead.Code == report.PodsFitNowhere && lead.Reason == "LimitsExceeded"
 	case report.BudgetOneBarsMultiNode:
@@ -20,4 +21,29 @@ func RepeatsLead(lead, f check.Finding) bool {
 // AppliesToWholePool reports whether the headline of a finding about one node is also true of its pool, without rewording.
 func AppliesToWholePool(f check.Finding) bool {
 	return f.Reason == "ExcludedByRequirement" || f.Code == report.CAMinSize
+}
+
+// IsIneffectiveWindow reports whether a finding is about a budget window that cannot allow more than the other budgets at the pool's
+// present size. It answers a question about budgets, although it is only an info.
+func IsIneffectiveWindow(f check.Finding) bool {
+	return f.Code == report.BudgetInert && f.Role == report.RoleCause
+}
+
+// ReasonManyLeaving marks the finding that a large part of a pool is being removed at once.
+const ReasonManyLeaving report.Reason = "ManyNodesLeaving"
+
+// StopsDrift reports whether a finding keeps Karpenter from replacing a drifted node for as long as nothing is changed.
+func StopsDrift(c *Cluster, f check.Finding) bool {
+	if f.Subject.Kind != "Node" || f.Passing || !HasDrifted(c, f.Subject.Name) {
+		return false
+	}
+	switch f.Code {
+	case report.DriftQueued:
+		return f.Reason != "" // only an obstacle has a reason
+	case report.PodsFitNowhere, report.NodeDoNotDisrupt:
+		return true
+	case report.PodDoNotDisrupt, report.PDBBlocks, report.SeveralPDBs:
+		return c.NodeNamed(f.Subject.Name).State.NodeClaim.Spec.TerminationGracePeriod == nil
+	}
+	return false
 }

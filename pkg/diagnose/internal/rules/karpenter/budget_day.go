@@ -8,8 +8,10 @@ import (
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/budget"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/floor"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/week"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -130,7 +132,7 @@ func zeroBudgetTimesText(p *Pool, i int, state ReasonState) string {
 	if w, ok := b.Current(p.At); ok && shorterThanDay(w) {
 		text += fmt.Sprintf(" from %s to %s", w.From.In(p.ClockZone()).Format("15:04"), w.To.In(p.ClockZone()).Format("15:04"))
 		if !state.willChange {
-			text += ", and other windows cover the rest"
+			text += ", and " + otherZeroWindowsText(p, i, state.Reason) + " the rest"
 		} else if state.until.After(w.To) {
 			text += ", and other windows follow it"
 		}
@@ -174,4 +176,18 @@ func (p *Pool) zeroHeadline(group []ReasonState, until string) string {
 
 func shorterThanDay(w budget.Window) bool {
 	return !w.From.IsZero() && !w.To.IsZero() && w.To.Sub(w.From) < 24*time.Hour
+}
+
+// otherZeroWindowsText names the budgets of 0 for a reason other than budget i, as in "budgets[2] covers".
+func otherZeroWindowsText(p *Pool, i int, reason karpenter.Reason) string {
+	var names []string
+	for k, entry := range p.Week().Entries {
+		if k != i && entry.Value == week.Zero && entry.AppliesTo(reason) {
+			names = append(names, fmt.Sprintf("budgets[%d]", k))
+		}
+	}
+	if len(names) == 0 {
+		return "its further windows cover"
+	}
+	return scaledown.JoinFirstFew(names) + check.Verb(len(names), " covers", " cover")
 }

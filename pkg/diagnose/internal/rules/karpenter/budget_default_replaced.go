@@ -188,9 +188,9 @@ func (p *Pool) otherIntentAlternatives(w week.Week, unlimited []karpenter.Reason
 		return nil
 	}
 	windows, reasons := sharedLimitedTimes(w, unlimited)
-	alternatives := p.intentAlternative("To evict pods only in the windows:", "--allow-only", windows, reasons)
+	alternatives := p.intentAlternative("To evict pods only in the windows, pass them to --allow-only.", "--allow-only", windows, reasons)
 	if len(p.budgets.scheduledBudgets()) == 1 {
-		alternatives = append(alternatives, p.intentAlternative("To evict no pods in the window:", "--block", windows, reasons)...)
+		alternatives = append(alternatives, p.intentAlternative("To evict no pods in the window, pass it to --block.", "--block", windows, reasons)...)
 	}
 	return alternatives
 }

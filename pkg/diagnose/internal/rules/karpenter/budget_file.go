@@ -70,6 +70,9 @@ func (p *Pool) withFileVerdict(findings []check.Finding) []check.Finding {
 	for i, f := range findings {
 		findings[i].Repeats = f.Repeats || f.Code == report.BudgetZeroNow // the weekly table already shows this
 	}
+	if slices.ContainsFunc(findings, scaledown.IsIneffectiveWindow) {
+		return findings
+	}
 	f := check.NewFinding(report.BudgetsSound, report.Proven, p.Subject(),
 		fmt.Sprintf("No mistakes were found in the disruption budgets of NodePool %s.", p.Object.Name),
 		p.Field("spec.disruption.budgets", check.Plural(len(p.Spec.Budgets), "budget"), "checked in every minute of the week"))

@@ -156,6 +156,10 @@ func (p *Pool) neverAppliesFinding(i int) (f check.Finding, found bool) {
 	default:
 		f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Schedule the disruption budget of %s for the time outside that window only.", w.Entries[o.overriders[0]].Nodes), Steps: p.editor.openEditor()}}
 	}
+	if atCurrentSize && p.BudgetsOnly {
+		f.Role = report.RoleCause
+		f.Remedies = append(f.Remedies, check.Instead("If the window is a cap for another size of the pool, keep it."))
+	}
 	return f, true
 }
 

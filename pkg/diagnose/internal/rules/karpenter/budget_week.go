@@ -9,19 +9,16 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
-	"github.com/noderes/kubectl-noderes/pkg/disruption/budget"
-	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/week"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 // weekFacts is the week as a report shows it. It is nil for a list that is longer than the API server accepts.
-func (p *Pool) weekFacts() *report.BudgetWeek {
-	w := p.Week()
+func (p *Pool) weekFacts(w week.Week, notes []string) *report.BudgetWeek {
 	if len(w.Entries) > week.MaxEntries {
 		return nil
 	}
-	out := &report.BudgetWeek{Zone: p.ClockZone().String(), Reasons: scaledown.ReasonNames(w.Reasons), Notes: p.weekNotes()}
+	out := &report.BudgetWeek{Zone: p.ClockZone().String(), Reasons: scaledown.ReasonNames(w.Reasons), Notes: notes}
 	switch offset := p.At.In(p.ClockZone()).Format("-07:00"); {
 	case len(week.OffsetsOf(p.ClockZone(), p.At)) > 1:
 		out.Zone += ", now UTC" + offset
@@ -40,19 +37,19 @@ func (p *Pool) weekFacts() *report.BudgetWeek {
 }
 
 // weekNotes returns all notes about the week: the remarks, plus those that the default screen shows elsewhere or omits.
-func (p *Pool) weekNotes() (notes []string) {
+func (p *Pool) weekNotes(withExpiry bool) (notes []string) {
 	if overlay := p.source().Overlay; overlay != "" {
 		notes = append(notes, "Built from the kustomization in "+overlay+".")
 	}
 	notes = append(notes, p.weekRemarks()...)
-	if scaledown.BudgetQuestionOf(p.Cluster.Cluster).Wish == nil {
-		notes = append(notes, expiryNote(p.Object, p.Spec)...)
+	if withExpiry {
+		age, _ := scaledown.ExpireAfterOf(p.Object)
+		notes = append(notes, fmt.Sprintf("Expiration ignores budgets: nodes are deleted after %s (expireAfter).", age))
 	}
 	return notes
 }
 
-// weekRemarks returns notes that correct common misreadings of the pool's settings. For example, a user who wants a freeze needs to know
-// that nodes still expire.
+// weekRemarks returns notes that correct common misreadings of the pool's settings.
 func (p *Pool) weekRemarks() (remarks []string) {
 	wish := scaledown.BudgetQuestionOf(p.Cluster.Cluster).Wish
 	remarks = slices.Concat(p.valuesNote(), week.ZoneDoubts(p.ClockZone(), p.At))
@@ -66,17 +63,20 @@ func (p *Pool) weekRemarks() (remarks []string) {
 	if i := slices.IndexFunc(p.Week().Entries, looksLikeRate); i >= 0 {
 		remarks = append(remarks, fmt.Sprintf("A budget is not a rate: while budgets[%d] is active, the next node is disrupted as soon as one is done.", i))
 	}
-	if wish != nil {
-		remarks = append(remarks, expiryNote(p.Object, p.Spec)...)
-	}
 	return remarks
 }
 
-func expiryNote(pool *karpenter.NodePool, spec budget.Pool) []string {
-	if age, ok := expiresDespiteBudgets(pool, spec); ok {
-		return []string{fmt.Sprintf("Expiration ignores budgets: nodes are deleted after %s (expireAfter).", scaledown.FormatDuration(age))}
+// requestedWeek returns the week that --block and --allow-only make of Karpenter's default budget. It is nil for a real NodePool.
+func (p *Pool) requestedWeek() *report.BudgetWeek {
+	if !p.source().Default {
+		return nil
 	}
-	return nil
+	edit, unmet := p.requested.edit(p.Week())
+	written, err := edit.week.Write()
+	if !unmet || err != nil {
+		return nil
+	}
+	return p.weekFacts(written, nil)
 }
 
 // looksLikeRate reports whether a budget looks like "one node an hour": it allows some nodes in a short window, or in one that repeats

@@ -11,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
@@ -122,6 +123,9 @@ func (n *nodeCase) timerStart(timer disruption.Timer) (string, []report.Evidence
 // explainGaps says how long the node was quiet between the pod events that are
 // still known. Where it was never quiet for long enough, it will not be.
 func (n *nodeCase) explainGaps(f *check.Finding, after time.Duration) {
+	if !n.pool.outlivedTimer(n.State.NodeClaim) {
+		return
+	}
 	events := n.podEvents()
 	if since := n.State.NodeClaim.Status.LastPodEventTime.Add(-4 * after); after < 1<<60 {
 		for len(events) > 0 && events[0].at.Before(since) {
@@ -155,6 +159,13 @@ func (n *nodeCase) explainGaps(f *check.Finding, after time.Duration) {
 	}, check.Instead(moveShortLived)}
 }
 
+// outlivedTimer reports whether a node is so old that its timer would have elapsed without later pod events. The timer of a newer node runs
+// in any case, from the arrival of its first pods.
+func (p *Pool) outlivedTimer(claim *karpenter.NodeClaim) bool {
+	settled := claim.CreationTimestamp.Add(passing.PodStart)
+	return !claim.Status.LastPodEventTime.IsZero() && p.Cluster.At.Sub(settled) >= p.Object.Disruption().ConsolidateAfter.Duration
+}
+
 // roundTimers are the values that a fix gives consolidateAfter, the longest first.
 var roundTimers = []time.Duration{12 * time.Hour, 8 * time.Hour, 4 * time.Hour, 2 * time.Hour, time.Hour, 30 * time.Minute, 15 * time.Minute, 10 * time.Minute,
 	5 * time.Minute, 2 * time.Minute, time.Minute, 30 * time.Second, 10 * time.Second}
@@ -174,16 +185,23 @@ func timerWithin(quiet time.Duration) (timer time.Duration, found bool) {
 // pods that came by chance, and waiting does not help.
 func (n *nodeCase) busyPool(f *check.Finding) {
 	const several = 3
-	if len(n.pool.Members) < several || !n.pool.NodesKnown() {
-		return
-	}
+	reset := 0
 	for _, other := range n.pool.Members {
 		if other.NodeClaim == nil || disruption.TimerOf(n.pool.Object, other.NodeClaim, n.At).State != disruption.TimerRunning {
 			return
 		}
+		if n.pool.outlivedTimer(other.NodeClaim) {
+			reset++
+		}
 	}
-	nodes := check.Plural(len(n.pool.Members), "node")
-	f.Figures = append(f.Figures, report.FigureNote.Row(fmt.Sprintf("Pod churn has reset the timer on all %s of the NodePool.", nodes)))
+	if reset < several || !n.pool.NodesKnown() {
+		return
+	}
+	nodes := "all " + check.Plural(reset, "node")
+	if reset < len(n.pool.Members) {
+		nodes = fmt.Sprintf("the %d older nodes", reset)
+	}
+	f.Figures = append(f.Figures, report.FigureNote.Row(fmt.Sprintf("Pod churn has reset the timer on %s of the NodePool.", nodes)))
 	f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("If this continues, shorten consolidateAfter in NodePool %s.", n.pool.Object.Name),
 		Cautions: report.Warn(report.CautionSideEffect, "This applies to every node in the NodePool.")}, check.Instead(moveShortLived)}
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/budget"
-	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -152,22 +151,32 @@ func formatAllowed(nodes int) string {
 	return fmt.Sprint(nodes)
 }
 
-// expiresDespiteBudgets returns the pool's expireAfter. It reports whether that is set while a budget has a schedule or is 0, because users
-// may expect such a budget to delay expiration.
-func expiresDespiteBudgets(pool *karpenter.NodePool, spec budget.Pool) (time.Duration, bool) {
-	age := pool.Spec.Template.Spec.ExpireAfter
-	return age.Duration, age.Set && age.Duration > 0 && slices.ContainsFunc(spec.Budgets, func(b budget.Budget) bool { return b.Schedule != nil || b.Nodes == "0" || b.Nodes == "0%" })
-}
-
-// poolExpiryFindings reports that expireAfter ignores the budgets, for a pool whose budgets restrict when nodes are disrupted.
-func (p *Pool) poolExpiryFindings() []check.Finding {
-	age := p.Object.Spec.Template.Spec.ExpireAfter
-	if _, ok := expiresDespiteBudgets(p.Object, p.Spec); !ok {
+// poolExpiryFindings reports that expireAfter ignores the budgets, if they have a window or a freeze. A freeze that the first fix of one
+// of the findings would write counts too.
+func (p *Pool) poolExpiryFindings(found []check.Finding) []check.Finding {
+	writesFreeze := func(f check.Finding) bool {
+		return len(f.Remedies) > 0 && hasFreeze(p.editor.budgetsAfter(f.Remedies[0]))
+	}
+	frozen := hasFreeze(p.Spec) || slices.ContainsFunc(found, writesFreeze)
+	restricted := frozen || len(p.budgets.scheduledBudgets()) > 0
+	age, expires := scaledown.ExpireAfterOf(p.Object)
+	if !expires || !restricted {
 		return nil
 	}
 	f := check.NewFinding(report.ExpiryIgnoresBudget, report.Proven, p.Subject(),
-		fmt.Sprintf("Nodes of NodePool %s are deleted %s after creation, at any time and in any number: expiration ignores disruption budgets.", p.Object.Name, scaledown.FormatDuration(age.Duration)),
-		p.Field("spec.template.spec.expireAfter", age.Text, "applies to new NodeClaims; existing ones keep their value"))
-	f.Headline = "nodes expire after " + scaledown.FormatDuration(age.Duration) + " (expireAfter), regardless of disruption budgets"
+		fmt.Sprintf("Nodes of NodePool %s are deleted %s after creation, at any time and in any number: expiration ignores disruption budgets.", p.Object.Name, age),
+		p.Field("spec.template.spec.expireAfter", p.Object.Spec.Template.Spec.ExpireAfter.Text, "applies to new NodeClaims; existing ones keep their value"))
+	f.Headline = "nodes expire after " + age + " (expireAfter), regardless of disruption budgets"
+	if p.source().Default {
+		age += " by default"
+	}
+	if frozen {
+		f.Reason = check.ReasonIgnoresFreeze
+		f.Headline = scaledown.ExpiryIgnoresFreeze(age)
+	}
 	return []check.Finding{f}
+}
+
+func hasFreeze(spec budget.Pool) bool {
+	return slices.ContainsFunc(spec.Budgets, func(b budget.Budget) bool { return allowsNoNodes(b.Nodes) })
 }

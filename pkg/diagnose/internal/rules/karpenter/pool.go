@@ -23,7 +23,7 @@ func (c *Cluster) NodePool(name string, others func(*scaledown.Node) []check.Fin
 	p.BudgetsOnly = false
 	RecordNodeGaps(c.Cluster)
 	capacity := p.capacityFacts()
-	findings := append(check.Apply(poolRules, p), check.Apply(budgetRules, p)...)
+	findings := slices.Concat(check.Apply(poolRules, p), check.Apply(budgetRules, p), manyNodesLeaving(p))
 	nodes := &scaledown.Tally{}
 	findings = p.withUnreadDataCaveat(append(findings, p.mergedNodeFindings(others, nodes)...))
 	summary, blocking := p.summarize(nodes)
@@ -80,9 +80,12 @@ func (c *Cluster) Budgets(name string) (answer scaledown.PoolFindings, ok bool) 
 	p.BudgetsOnly = true
 	RecordNodeGaps(c.Cluster)
 	facts := p.BudgetFacts()
-	facts.Week = p.weekFacts()
+	findings := check.Apply(budgetRules, p)
+	expiry := p.poolExpiryFindings(findings)
+	facts.Week = p.weekFacts(p.Week(), p.weekNotes(len(expiry) > 0))
+	answer.RequestedWeek = p.requestedWeek()
 	answer.WeekRemarks = p.weekRemarks()
-	answer.Findings = c.capConfidence(p.withFileVerdict(append(check.Apply(budgetRules, p), p.poolExpiryFindings()...)))
+	answer.Findings = c.capConfidence(p.withFileVerdict(append(findings, expiry...)))
 	answer.PoolResult = scaledown.PoolResult{UID: string(pool.UID), Budgets: []report.NodePoolBudgets{facts},
 		Timeline: p.Timeline(c.Ahead), Calendar: p.Calendar(c.Ahead), Now: p.AllowedNowFigure(), Recent: p.disruptionsFigure(p.recentDisruptions())}
 	return answer, true

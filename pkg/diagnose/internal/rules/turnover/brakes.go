@@ -147,6 +147,9 @@ func (p highTurnoverPool) nightlyWindowFixes(reason karpenter.Reason) []check.Re
 			Steps:  steps,
 			Effect: fmt.Sprintf("the budgets allow %s for %s a week instead of %s", reason, scaledown.FormatDuration(allowedAfter), scaledown.FormatDuration(allowedBefore)),
 		}
+		if age, expires := scaledown.ExpireAfterOf(p.nodePool); expires {
+			r.Warn(report.CautionSideEffect, check.Capitalize(scaledown.ExpiryIgnoresFreeze(age))+".")
+		}
 		if reason != karpenter.Drifted {
 			// The saving of consolidation is lost in proportion to the time that is no longer allowed.
 			lostShare := 1 - float64(allowedAfter)/float64(allowedBefore)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -13,12 +14,41 @@ import (
 const maxCandidates = check.TierSpacing
 
 // poolTiers returns the ranking tier of each finding about a pool, so that its faults or what keeps it from scaling down come first.
-func poolTiers(r check.Ranking, kind report.Kind, about report.Subject, pool scaledown.PoolFindings) []check.Tier {
+func poolTiers(c *scaledown.Cluster, r check.Ranking, kind report.Kind, about report.Subject, pool scaledown.PoolFindings) []check.Tier {
 	tiers := faultTiers(r, kind)
 	if isAnswerAboutSize(r.Findings, kind, pool) {
 		rankPoolBlockers(r, tiers, about, pool)
 	}
+	if pool.Summary != nil {
+		rankPoolActivity(c, r, tiers, pool.Summary)
+	}
 	return tiers
+}
+
+// rankPoolActivity changes tiers so that what is happening to a pool ranks before what keeps its nodes: many nodes that are leaving, or
+// else a drift that cannot finish. Faults and high turnover stay first.
+func rankPoolActivity(c *scaledown.Cluster, r check.Ranking, tiers []check.Tier, summary *report.PoolSummary) {
+	lead := r.Findings[check.Lead(r.Findings, tiers)]
+	isFault := lead.Severity != report.Info && !scaledown.IsAboutPoolSize(lead)
+	if isFault || lead.Code.Has(report.Churn) {
+		return
+	}
+	if i := slices.IndexFunc(r.Findings, func(f check.Finding) bool { return f.Reason == scaledown.ReasonManyLeaving }); i >= 0 {
+		tiers[i] = check.TierChurn
+		return
+	}
+	budgetStopsDrift := lead.Code == report.BudgetZeroAlways && slices.Contains(strings.Split(lead.Key, ","), string(karpenter.Drifted))
+	if budgetStopsDrift || scaledown.StopsDrift(c, lead) {
+		return
+	}
+	// A protected pod on a few drifted nodes is one blocker among others.
+	widespread := slices.ContainsFunc(r.Findings, func(f check.Finding) bool { return scaledown.IsWidespreadDrift(summary, f) })
+	i := slices.IndexFunc(r.Findings, func(f check.Finding) bool {
+		return scaledown.StopsDrift(c, f) && (widespread || !f.Code.Has(report.Liftable))
+	})
+	if i >= 0 {
+		tiers[i] = check.TierChurn
+	}
 }
 
 // faultTiers returns the ranking tier of each finding about a pool, with faults first and without simulating fixes. In a budget report,
@@ -35,6 +65,8 @@ func faultTiers(r check.Ranking, kind report.Kind) []check.Tier {
 		switch role := f.Plays(); {
 		case f.Severity != report.Info && kind == report.BudgetReport:
 			return check.TierProblem
+		case scaledown.IsIneffectiveWindow(f):
+			return check.TierDecisive
 		case budgetsOpen && f.Code.Has(report.PoolWide):
 			return check.TierMinor // it blocks nothing that a node is waiting for
 		case f.Passing:
@@ -161,7 +193,7 @@ func findingIndex(findings []check.Finding, b scaledown.Blocking) int {
 		switch {
 		case f.Code != b.Code:
 			continue
-		case f.Subject.Name == b.Example && f.Key == b.Key, f.Subject.Kind == "NodePool" && slices.Contains(strings.Split(f.Key, ","), b.Key):
+		case f.Subject.Name == b.Example && f.Key == b.Key, f.Subject.Kind == "NodePool" && b.Key != "" && slices.Contains(strings.Split(f.Key, ","), b.Key):
 			return i
 		case closest < 0, f.Key == b.Key && findings[closest].Key != b.Key:
 			closest = i

@@ -61,7 +61,8 @@ func (c *Cluster) addPoolWorkload(pool *report.PoolSummary, lead check.Finding, 
 	most := slices.MaxFunc(slices.Sorted(maps.Keys(counts)), func(a, b string) int { return counts[a] - counts[b] })
 	if 3*counts[most] >= len(pool.Nodes) {
 		text := fmt.Sprintf("only %s on %d of %s", most, counts[most], check.Plural(len(pool.Nodes), "node"))
-		addFigure(d, report.Figure{Name: "runs", Text: text, Wide: lead.Code.Has(report.Need)}) // the headline of a need names the workload
+		namesPod := lead.Code.Has(report.Need) && !scaledown.AppliesToWholePool(lead)
+		addFigure(d, report.Figure{Name: "runs", Text: text, Wide: namesPod})
 	}
 }
 

@@ -130,7 +130,7 @@ func (c *Cluster) poolQuestion(kind report.Kind, name string, pool scaledown.Poo
 			c.checkFix(about, &findings[i], true, goal)
 		},
 		CheckFixes: func(findings []check.Finding) { c.checkRemainingFixes(about, findings) },
-		Tiers:      func(ranking check.Ranking) []check.Tier { return poolTiers(ranking, kind, about, pool) },
+		Tiers:      func(ranking check.Ranking) []check.Tier { return poolTiers(c.Cluster, ranking, kind, about, pool) },
 		Gaps:       c.Gaps.List,
 		Describe:   c.poolDescriber(kind, name, pool),
 	}
@@ -161,6 +161,9 @@ func (c *Cluster) poolDescriber(kind report.Kind, name string, pool scaledown.Po
 			describePool(title, pool, findings, lead, d)
 			c.addPoolWorkload(pool.Summary, findings[lead], d)
 			addIdlePoolFigures(c, name, pool.Summary, d)
+		}
+		if scaledown.StopsDrift(c.Cluster, findings[lead]) {
+			d.Title = titleDriftBlocked
 		}
 		if d.Subject.Kind == "NodeGroup" {
 			d.SubjectText = "node group " + d.Subject.Name
@@ -204,7 +207,8 @@ func noNodePoolsError(s *snapshot.Snapshot, err error) error {
 	}
 	for absent, why := range map[error]string{fs.ErrNotExist: "is missing", snapshot.ErrNotCollected: "was not collected"} {
 		if errors.Is(err, absent) {
-			return errors.New("the bundle has no NodePools: cluster/nodepools.karpenter.sh.json " + why)
+			return errors.New("the bundle has no NodePools: cluster/nodepools.karpenter.sh.json " + why +
+				"; for Cluster Autoscaler's node groups, it needs ConfigMap kube-system/cluster-autoscaler-status")
 		}
 	}
 	return fmt.Errorf("NodePools: %w", err)

@@ -36,7 +36,7 @@ func addPoolSizeAndTurnover(pool *report.PoolSummary, out *check.Draft) {
 	size := report.Figure{Name: "nodes", Text: poolSizeText(pool), Wide: onlyWaits && isCrowded}
 	out.Figures = slices.Insert(slices.Clone(out.Figures), 0, size)
 	if note := turnoverNote(pool.Turnover); note != "" {
-		out.Figures = append(out.Figures, report.Figure{Kind: report.FigureNote, Name: "note", Text: note, Wide: mayFreeNodes(out.Remedies)})
+		out.Figures = append(out.Figures, report.Figure{Kind: report.FigureNote, Name: "note", Text: note, Wide: mayFreeNodes(out.Remedies) || out.Reason == scaledown.ReasonManyLeaving})
 	}
 	if pool.Turnover != nil && len(pool.Turnover.Surges) > 0 {
 		out.Figures = slices.Insert(out.Figures, 1, report.Figure{Kind: report.FigureNote, Name: "surge", ShownAs: screen.Detail, Text: surgeNote(pool.Turnover.Surges)})
@@ -93,16 +93,9 @@ func rewordForPool(result scaledown.PoolFindings, f check.Finding, out *check.Dr
 }
 
 // rewordNeed rewords the answer for a pool whose nodes are needed, and returns its headline. The headline gives the reason that f reports,
-// and the number of nodes that stay for it.
+// and the number of nodes that stay for it. The cause and the advice remain those of f.
 func rewordNeed(result scaledown.PoolFindings, f check.Finding, out *check.Draft) (headline string) {
-	out.Figures = nil
-	hasFix := mayFreeNodes(out.Remedies)
-	switch {
-	case !hasFix:
-		out.Remedies = []check.Remedy{check.NoChange("The pool can only shrink if its pods run with lower requests or fewer scheduling constraints.")}
-	case f.Subject.Kind == "Node":
-		out.Figures = slices.DeleteFunc(slices.Clone(f.Figures), func(row report.Figure) bool { return !row.Essential() })
-	}
+	out.Figures = slices.DeleteFunc(slices.Clone(f.Figures), func(row report.Figure) bool { return !row.Essential() })
 	need, known := needOf(result, f)
 	nodes := len(need.Nodes)
 	if !known {
@@ -191,19 +184,10 @@ func poolSizeText(pool *report.PoolSummary) string {
 		return text
 	case size(*pool.Settled) == size(pool.Now):
 		return text + "; no removal expected now"
-	case !isSmaller(*pool.Settled, pool.Now):
+	case pool.Settled.Nodes >= pool.Now.Nodes:
 		return text + "; expected to settle at " + size(*pool.Settled)
 	}
 	return text + "; expected to scale down to " + size(*pool.Settled)
-}
-
-// isSmaller reports whether after has fewer nodes than now, or as many at a lower or unknown cost. It is false for a pool that launches
-// nodes for pending pods.
-func isSmaller(after, now report.PlanSize) bool {
-	if priced := after.HourlyCost != nil && now.HourlyCost != nil; priced && after.Nodes == now.Nodes {
-		return *after.HourlyCost < *now.HourlyCost
-	}
-	return after.Nodes <= now.Nodes
 }
 
 // surgeNote names the workloads whose rollouts launched a node for a few minutes.

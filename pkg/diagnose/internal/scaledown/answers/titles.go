@@ -6,6 +6,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+const titleDriftBlocked = "Drift blocked"
+
 // titleSetter returns a function that titles untitled findings with the autoscaler's own term for a node that it does not remove.
 func titleSetter(byKarpenter bool) func([]check.Finding) []check.Finding {
 	return func(findings []check.Finding) []check.Finding {
@@ -16,7 +18,7 @@ func titleSetter(byKarpenter bool) func([]check.Finding) []check.Finding {
 			case entry.Heading != "":
 				findings[i].Title = entry.Heading
 			case f.Code.Has(report.PoolWide) && f.Key == "Drifted":
-				findings[i].Title = "Drift blocked"
+				findings[i].Title = titleDriftBlocked
 			case f.Category() == report.CategoryBlocked && !byKarpenter:
 				findings[i].Title = report.TitleScaleDownBlocked
 			}

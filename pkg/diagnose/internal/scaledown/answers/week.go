@@ -26,7 +26,15 @@ func (c *Cluster) addWeek(pool scaledown.PoolFindings, d *check.Draft) {
 	for _, remark := range pool.WeekRemarks {
 		addFigure(d, report.FigureNote.Row(remark))
 	}
-	table := compose.Week(budgets, "ALLOWED ("+c.ZoneName()+")")
+	head := "ALLOWED"
+	if pool.RequestedWeek != nil {
+		d.SubjectText = "Karpenter's default budget"
+	}
+	if pool.RequestedWeek != nil && len(pool.RequestedWeek.Dated) == 0 { // a week does not show dates
+		budgets.Week = pool.RequestedWeek
+		head = "AFTER THE FIX"
+	}
+	table := compose.Week(budgets, head+" ("+c.ZoneName()+")")
 	table.Rows = slices.Concat(table.Rows, datedRows(budgets), c.presentRows(budgets))
 	table.MaxLines = maxWeekLines
 	table.Essential = true
