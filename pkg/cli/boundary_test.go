@@ -154,7 +154,7 @@ func TestPlantedSecrets(t *testing.T) {
 			return value
 		}, plant)
 		for _, ask := range []struct{ args, formats []string }{
-			{c.args, []string{formatText, formatWide, formatJSON, formatYAML, formatMarkdown, formatPatch, formatJUnit, formatHTML}},
+			{c.args, []string{formatText, formatWide, formatJSON, formatYAML, formatMarkdown, formatPatch, formatKustomize, formatJUnit, formatHTML}},
 			{[]string{"scan"}, []string{formatJSON}},
 		} {
 			for _, format := range ask.formats {

@@ -20,21 +20,22 @@ import (
 )
 
 const (
-	formatText     = "text"
-	formatWide     = "wide"
-	formatJSON     = "json"
-	formatYAML     = "yaml"
-	formatJSONPath = "jsonpath"
-	formatMarkdown = "markdown"
-	formatName     = "name"
-	formatPatch    = "patch"
-	formatValues   = "values"
-	formatPrices   = "prices"
-	formatJUnit    = "junit"
-	formatCSV      = "csv"
-	formatJSONL    = "jsonl"
-	formatMetrics  = "prometheus"
-	formatHTML     = "html"
+	formatText      = "text"
+	formatWide      = "wide"
+	formatJSON      = "json"
+	formatYAML      = "yaml"
+	formatJSONPath  = "jsonpath"
+	formatMarkdown  = "markdown"
+	formatName      = "name"
+	formatPatch     = "patch"
+	formatKustomize = "kustomize"
+	formatValues    = "values"
+	formatPrices    = "prices"
+	formatJUnit     = "junit"
+	formatCSV       = "csv"
+	formatJSONL     = "jsonl"
+	formatMetrics   = "prometheus"
+	formatHTML      = "html"
 
 	colorAuto   = "auto"
 	colorAlways = "always"
@@ -76,7 +77,7 @@ func (o *outputOptions) addFlags(cmd *cobra.Command) {
 }
 
 func (o *outputOptions) addReportFlags(cmd *cobra.Command) {
-	fixes := []string{formatPatch}
+	fixes := []string{formatPatch, formatKustomize}
 	if cmd.PersistentFlags().Lookup("values") != nil {
 		fixes = append(fixes, formatValues)
 	}
@@ -175,7 +176,7 @@ func validateFormat(output string, allowed ...string) error {
 
 // forPrograms says whether the output is read by a program.
 func (o *outputOptions) forPrograms() bool {
-	return isTemplateFormat(o.output) || slices.Contains([]string{formatJSON, formatYAML, formatName, formatPatch, formatValues, formatPrices, formatJUnit, formatCSV, formatJSONL, formatMetrics}, o.output)
+	return isTemplateFormat(o.output) || slices.Contains([]string{formatJSON, formatYAML, formatName, formatPatch, formatKustomize, formatValues, formatPrices, formatJUnit, formatCSV, formatJSONL, formatMetrics}, o.output)
 }
 
 // write shows reports of one kind as one document: the bare report if one
@@ -199,8 +200,8 @@ func (o *outputOptions) reports(w io.Writer, reports []report.Report) error {
 		return o.writeHTML(w, reports, nil)
 	case formatName:
 		return render.Names(w, reports)
-	case formatPatch:
-		return render.Patches(w, reports)
+	case formatPatch, formatKustomize:
+		return o.writePatches(w, reports)
 	case formatValues:
 		return render.Values(w, reports)
 	case formatJUnit:

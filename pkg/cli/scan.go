@@ -92,8 +92,8 @@ func NewCmdScan(streams genericiooptions.IOStreams) *cobra.Command {
 	useLongTimeout(cmd)
 	o.cluster.access.addTableFlags(cmd, completeAgents(o.cluster))
 	o.addFailOnFlag(cmd)
-	o.addFormatFlags(cmd, "text, wide (each row in full), markdown, html, csv, jsonl, prometheus, junit, name, patch, json, yaml",
-		formatText, formatWide, formatMarkdown, formatHTML, formatCSV, formatJSONL, formatMetrics, formatJUnit, formatName, formatPatch, formatJSON, formatYAML, formatJSONPath)
+	o.addFormatFlags(cmd, "text, wide (each row in full), markdown, html, csv, jsonl, prometheus, junit, name, patch, kustomize, json, yaml",
+		formatText, formatWide, formatMarkdown, formatHTML, formatCSV, formatJSONL, formatMetrics, formatJUnit, formatName, formatPatch, formatKustomize, formatJSON, formatYAML, formatJSONPath)
 	o.karpenter.addFlags(cmd)
 	addNamespaceFlag(cmd, &o.namespaceFlag)
 	flags := cmd.Flags()

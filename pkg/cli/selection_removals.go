@@ -8,8 +8,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// maxRepeatedRemovals is how many removal records every replica's report repeats in a list.
-const maxRepeatedRemovals = 5
+// maxRepeatedRemovals is how many removal records every replica's report repeats in a list. Without a bound, the list would grow with the
+// product of replicas and removals. docs/automation.md states it.
+const maxRepeatedRemovals = 200
 
 // withoutRepeatedRemovals returns a copy of the report list in which a workload's long series of removals appears once, instead of in each
 // replica's report. Later reports keep only the latest removal and those that no earlier report has.

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"bytes"
 	"io"
 	"slices"
 	"strings"
@@ -8,132 +9,131 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 // patch is what is to change in one object.
 type patch struct {
 	comments []string
-	fields   map[string]any // nil for an edit that is no partial object
-	// target is set if kustomize builds the object.
-	target *change.Object
-}
-
-// document returns the patch as YAML: a partial object or, if it has a target, an item for the patches of a kustomization. That item omits
-// the namespace, because an overlay can replace it, and a mismatch would fail the whole build.
-func (p patch) document() ([]byte, error) {
-	if p.target == nil {
-		return yaml.Marshal(p.fields)
-	}
-	metadata, _ := p.fields["metadata"].(map[string]any)
-	delete(metadata, "namespace")
-	text, err := yaml.Marshal(p.fields)
-	if err != nil {
-		return nil, err
-	}
-	return yaml.Marshal(map[string]any{"target": map[string]any{"kind": p.target.Kind, "name": p.target.Name}, "patch": string(text)})
-}
-
-// isForKustomize reports whether a remedy edits the object in a source that kustomize builds.
-func isForKustomize(r report.Remedy, object change.Object) bool {
-	return slices.ContainsFunc(r.Steps, func(step change.Step) bool { return step.Kustomize && step.Edits[0].Object == object })
+	// edit is the first edit of the object. fields has all of its edits as a partial object, and is nil if edit has no such form.
+	edit   change.Edit
+	fields map[string]any
 }
 
 // Patches writes the edits of the fixes as one YAML document for each object. Where two edits want different
 // values for a field, the one of the answer wins, then that of the more severe finding.
 func Patches(w io.Writer, reports []report.Report) error {
-	set := patchSet{byObject: map[change.Object]*patch{}}
-	for _, r := range reports {
-		for _, remedy := range leadingRemedies(r) {
-			set.addRemedy(remedy)
+	var b strings.Builder
+	for _, p := range patchesOf(reports).ordered {
+		document := p.fields
+		if document == nil && p.edit.Type == change.TypeJSON {
+			document = p.edit.Kustomization()
+			p.comments = append(p.comments, "This is an item for the patches of a kustomization, because a partial object would replace the whole list.")
+		}
+		if err := writePatchDocument(&b, p.comments, document); err != nil {
+			return err
 		}
 	}
-	return writePatchDocuments(w, set.ordered)
+	_, err := io.WriteString(w, b.String())
+	return err
 }
+
+// ExtraPatches returns the codes of the findings whose edits [Patches] writes although no answer recommends them.
+func ExtraPatches(reports []report.Report) []string { return patchesOf(reports).extraCodes }
 
 // patchSet collects the patches of several remedies.
 type patchSet struct {
 	ordered []*patch
 	// byObject has the partial objects, into which later edits of the same object are merged.
-	byObject map[change.Object]*patch
+	byObject   map[change.Object]*patch
+	extraCodes []string
 }
 
-// addRemedy adds the edits of a remedy. Its warning and manual steps become a comment on the first patch that it changes.
-func (s *patchSet) addRemedy(remedy report.Remedy) {
-	caution := strings.TrimSpace(warningText("", essentialWarning(remedy)) + " " + otherManualSteps(remedy))
-	for _, e := range editsOf(remedy) {
-		if p := s.addEdit(remedy, e); p != nil && caution != "" {
-			p.comments = append(p.comments, caution)
-			caution = ""
+// patchesOf merges the edits of all findings.
+func patchesOf(reports []report.Report) patchSet {
+	set := patchSet{byObject: map[change.Object]*patch{}}
+	for _, r := range reports {
+		for _, remedy := range leadingRemedies(r) {
+			if set.addRemedy(remedy) && !isRecommended(remedy.Remedy, r) {
+				set.extraCodes = appendUnique(set.extraCodes, string(remedy.code))
+			}
 		}
 	}
+	return set
+}
+
+// isRecommended reports whether the screen advises all edits of a remedy.
+func isRecommended(remedy report.Remedy, r report.Report) bool {
+	if r.Answer == nil || !compose.AdvisesFix(*r.Answer) {
+		return false
+	}
+	for _, edit := range editsOf(remedy) {
+		isSame := func(advised change.Edit) bool {
+			return advised.Object == edit.Object && bytes.Equal(advised.Patch, edit.Patch)
+		}
+		if !slices.ContainsFunc(r.Answer.Fix.Edits, isSame) {
+			return false
+		}
+	}
+	return true
+}
+
+// addRemedy adds the edits of a remedy, and reports whether any was new. Its warning and manual steps become a comment on the first patch
+// that it changes.
+func (s *patchSet) addRemedy(remedy findingRemedy) (added bool) {
+	summary := strings.TrimSpace(remedy.Summary + " " + parenthesized(string(remedy.code)))
+	caution := strings.TrimSpace(warningText("", essentialWarning(remedy.Remedy)) + " " + otherManualSteps(remedy.Remedy))
+	for _, e := range editsOf(remedy.Remedy) {
+		p := s.addEdit(summary, e)
+		if p == nil {
+			continue
+		}
+		if !added && caution != "" {
+			p.comments = append(p.comments, caution)
+		}
+		added = true
+	}
+	return added
 }
 
 // addEdit merges an edit into the patch of its object, or adds a new patch. It returns that patch, or nil if the edit adds nothing.
-func (s *patchSet) addEdit(remedy report.Remedy, e change.Edit) *patch {
+func (s *patchSet) addEdit(summary string, e change.Edit) *patch {
 	fields, isPartialObject := e.Document()
-	p := s.byObject[e.Object]
+	if p := s.byObject[e.Object]; isPartialObject && p != nil {
+		if !mergeFields(p.fields, fields) {
+			return nil
+		}
+		p.comments = append(p.comments, summary)
+		return p
+	}
+	p := &patch{comments: []string{summary}, edit: e, fields: fields}
 	switch {
-	case !isPartialObject:
-		p = standalonePatch(remedy.Summary, e)
-		s.ordered = append(s.ordered, p)
-	case p == nil:
-		p = partialObjectPatch(remedy, e, fields)
-		s.byObject[e.Object] = p
-		s.ordered = append(s.ordered, p)
-	case mergeFields(p.fields, fields):
-		p.comments = append(p.comments, remedy.Summary)
-	default:
-		return nil
-	}
-	return p
-}
-
-// standalonePatch returns the patch for an edit that cannot be written as a partial object, such as a deletion or a JSON patch.
-func standalonePatch(summary string, e change.Edit) *patch {
-	if e.Type == change.TypeDelete {
-		return &patch{comments: []string{"Delete " + e.Object.String() + "; no patch can do that."}}
-	}
-	if e.Type == change.TypeJSON {
-		return &patch{comments: []string{summary, "This is an item for the patches of a kustomization, because a partial object would replace the whole list."}, fields: e.Kustomization()}
-	}
-	return &patch{comments: []string{summary, "JSON patch for " + e.Object.String() + ": " + string(e.Patch)}}
-}
-
-// partialObjectPatch returns a patch with the fields that an edit sets, and comments that say where to apply it.
-func partialObjectPatch(remedy report.Remedy, e change.Edit, fields map[string]any) *patch {
-	p := &patch{comments: []string{remedy.Summary}, fields: fields}
-	if isForKustomize(remedy, e.Object) {
-		p.target = &e.Object
-		p.comments = append(p.comments, "This is an item for the patches of the kustomization that has "+e.Object.String()+".")
-	}
-	if e.Kind == change.KubeletKind {
+	case e.Type == change.TypeDelete:
+		p.comments = append(p.comments, "Delete "+e.Object.String()+"; no patch can do that.")
+	case e.Kind == change.KubeletKind:
 		p.comments = append(p.comments, "For the kubelet of node "+e.Name+".")
 	}
+	if isPartialObject {
+		s.byObject[e.Object] = p
+	}
+	s.ordered = append(s.ordered, p)
 	return p
 }
 
-// writePatchDocuments writes each patch as a YAML document that starts with its comments. A patch without fields has only the comments.
-func writePatchDocuments(w io.Writer, patches []*patch) error {
-	var b strings.Builder
-	for _, p := range patches {
-		var text []byte
-		if p.fields != nil {
-			b.WriteString("---\n")
-			var err error
-			text, err = p.document()
-			if err != nil {
-				return err
-			}
-		}
-		for _, comment := range p.comments {
-			b.WriteString("# " + Escape(comment) + "\n")
-		}
-		for line := range strings.Lines(string(text)) {
-			b.WriteString(Escape(strings.TrimSuffix(line, "\n")) + "\n")
-		}
+// writePatchDocument writes a YAML document that starts with its comments. If document is nil, it writes only the comments.
+func writePatchDocument(b *strings.Builder, comments []string, document map[string]any) error {
+	if document != nil {
+		b.WriteString("---\n")
 	}
-	_, err := io.WriteString(w, b.String())
+	for _, comment := range comments {
+		b.WriteString("# " + Escape(comment) + "\n")
+	}
+	if document == nil {
+		return nil
+	}
+	text, err := yaml.Marshal(document)
+	b.WriteString(escapeLines(string(text)))
 	return err
 }
 
@@ -159,11 +159,17 @@ func editsOf(r report.Remedy) []change.Edit {
 	return r.Edits
 }
 
+// findingRemedy is a remedy with the code of its finding.
+type findingRemedy struct {
+	report.Remedy
+	code report.Code
+}
+
 // leadingRemedies returns the first remedy with edits of each finding, starting with the lead. A finding's other remedies must not be
 // applied together with it. A remedy that is marked as an alternative is chosen only if the finding's first remedy is marked too. Findings
 // that are consequences of others are skipped.
-func leadingRemedies(r report.Report) []report.Remedy {
-	var out []report.Remedy
+func leadingRemedies(r report.Report) []findingRemedy {
+	var out []findingRemedy
 	for _, f := range r.Findings {
 		i := slices.IndexFunc(f.Remedies, func(r report.Remedy) bool {
 			return len(editsOf(r)) > 0 && (!r.Alternative || f.Remedies[0].Alternative)
@@ -173,9 +179,9 @@ func leadingRemedies(r report.Report) []report.Remedy {
 		case i < 0 || f.Consequence || optional:
 			continue
 		case f.Lead:
-			out = slices.Insert(out, 0, f.Remedies[i])
+			out = slices.Insert(out, 0, findingRemedy{f.Remedies[i], f.Code})
 		default:
-			out = append(out, f.Remedies[i])
+			out = append(out, findingRemedy{f.Remedies[i], f.Code})
 		}
 	}
 	return out

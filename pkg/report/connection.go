@@ -46,6 +46,9 @@ func (r *Report) eachCommand(visit func(command *string)) {
 	}
 	for _, a := range r.answers() {
 		visit(&a.UnreadCommand)
+		if a.Brief != nil {
+			visit(&a.Brief.Advice.Command)
+		}
 		if a.Record != nil {
 			visit(&a.Record.Command)
 		}

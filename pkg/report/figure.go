@@ -45,6 +45,7 @@ const (
 	FigureKilled  FigureKind = "killed"  // when a container was killed or ended
 	FigureNote    FigureKind = "note"    // a remark, which a full screen may leave out
 	FigureOthers  FigureKind = "others"  // other containers or pods with the same problem
+	FigureRemoval FigureKind = "removal" // removed pods, for scripts; a screen has them as a table
 )
 
 // OthersFigure is the name of a figure of kind [FigureOthers].

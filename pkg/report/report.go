@@ -176,6 +176,8 @@ type Finding struct {
 	Repeats     bool     `json:"-"`
 	Alike       []string `json:"-"`
 	Consequence bool     `json:"-"`
+	// Folded names the objects that the finding only counts, because others already show their problem.
+	Folded []string `json:"-"`
 	// ShortFix overrides the fix of the code in a table.
 	ShortFix string `json:"-"`
 	// RunShows is what a recorded run would add to its cause or fix, see [RunOffer].

@@ -357,7 +357,7 @@ func patchBuildsInOverlay(s *fluxScene) {
 	s.applyKustomization("path: ./prod")
 	s.await(appsKustomize, "Ready")
 	s.starve()
-	item, err := yaml.YAMLToJSON([]byte(s.withoutSecret(s.t, "kubectl noderes explain deploy/web --access=api --sample=0 -o patch -n "+s.namespace)))
+	item, err := yaml.YAMLToJSON([]byte(s.withoutSecret(s.t, "kubectl noderes explain deploy/web --access=api --sample=0 -o kustomize -n "+s.namespace)))
 	noError(s.t, err)
 	s.commit("prod/kustomization.yaml", overlay+"patches: ["+string(item)+"]\n")
 	s.wantCured("deploy/web")

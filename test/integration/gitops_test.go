@@ -149,7 +149,7 @@ func TestOperatorPatch(t *testing.T) {
 	}
 }
 
-// TestKustomizePatch adds -o patch to the patches of a kustomization as it is, whether the base or the overlay sets the namespace.
+// TestKustomizePatch adds -o kustomize to the patches of a kustomization as it is, whether the base or the overlay sets the namespace.
 func TestKustomizePatch(t *testing.T) {
 	h := startHungry(t)
 	for namespace, c := range map[string]struct{ metadata, overlay string }{
@@ -168,7 +168,7 @@ func TestKustomizePatch(t *testing.T) {
 			if fix.Command != "" || !strings.Contains(fix.Steps[0].Manual, "Flux Kustomization apps") {
 				t.Errorf("%+v", fix)
 			}
-			item, err := yaml.YAMLToJSON([]byte(terminal.withoutSecret(t, explain+" -o patch")))
+			item, err := yaml.YAMLToJSON([]byte(terminal.withoutSecret(t, explain+" -o kustomize")))
 			noError(t, err)
 			terminal.write(t, "kustomization.yaml", c.overlay+"resources: [web.yaml]\npatches: ["+string(item)+"]")
 			terminal.must(t, apply)

@@ -55,7 +55,7 @@ func (j *Judged) rows(at time.Time) []*row {
 	checkFindings := check.FromReport(findings)
 	for i, f := range findings {
 		notable := f.Severity != report.Info || (i == lead && wastesMuch(j.Report.Pool, checkFindings[i]))
-		if !notable || (i != lead && redundant(findings, i, lead)) {
+		if !notable || len(f.Folded) > 0 || (i != lead && redundant(findings, i, lead)) {
 			continue
 		}
 		answer := j.answerForRow(checkFindings, i, lead)
@@ -73,12 +73,26 @@ func (j *Judged) rows(at time.Time) []*row {
 		}
 		out = append(out, r)
 	}
+	addFoldedNodes(out, findings)
 	unready := j.Down > 0 && !j.Begins
 	answered := j.Report.Answer != nil && len(findings) > 0
 	if len(out) > 0 || !unready || !answered {
 		return out
 	}
 	return j.unreadyPodRows(checkFindings, lead, at)
+}
+
+// addFoldedNodes counts the nodes without a finding of their own toward the row that shows their problem.
+func addFoldedNodes(rows []*row, findings []report.Finding) {
+	for _, f := range findings {
+		i := slices.IndexFunc(rows, func(r *row) bool { return r.Code == f.Code })
+		if i < 0 {
+			continue
+		}
+		for _, name := range f.Folded {
+			rows[i].nodes[name] = true
+		}
+	}
 }
 
 // unreadyPodRows returns one warning row for a pod that is not ready although no finding is notable. It returns nil if the pod may only be

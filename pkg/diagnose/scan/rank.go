@@ -35,7 +35,7 @@ func Rank(judged []Judged, at time.Time, into *report.Scan) []report.Finding {
 		}
 	}
 	slices.SortStableFunc(rows, func(left, right *row) int {
-		return cmp.Or(cmp.Compare(left.urgency(), right.urgency()), compareRows(left, right))
+		return cmp.Or(cmp.Compare(left.urgency(), right.urgency()), compareWorstBlockers(left.KeptBy, right.KeptBy), compareRows(left, right))
 	})
 	into.Rows = make([]report.ScanRow, len(rows))
 	findings := make([]report.Finding, len(rows))
@@ -48,9 +48,12 @@ func Rank(judged []Judged, at time.Time, into *report.Scan) []report.Finding {
 }
 
 // urgency returns the sort rank of a row, where lower is more urgent. Workloads without pods come first, then problems that keep pods from
-// serving, then the others by severity. Resolved problems come last.
+// serving, then the others by severity, then scale-down blockers. Resolved problems come last.
 func (r *row) urgency() int {
 	if r.Over {
+		return len(report.Severities()) + 1
+	}
+	if len(r.KeptBy) > 0 {
 		return len(report.Severities())
 	}
 	if r.noPods {

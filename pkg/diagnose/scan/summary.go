@@ -44,10 +44,21 @@ func blockersByObject(rows []report.ScanRow) (kept []report.ScanBlocker) {
 			kept[i].Summary += ", and " + check.Plural(others, "more cause")
 		}
 	}
-	slices.SortStableFunc(kept, func(left, right report.ScanBlocker) int {
-		return cmp.Or(compareSavings(right.Saves, left.Saves), right.Nodes-left.Nodes)
-	})
+	slices.SortStableFunc(kept, compareBlockers)
 	return kept
+}
+
+// compareBlockers orders blockers by saving and then by node count, the largest first.
+func compareBlockers(left, right report.ScanBlocker) int {
+	return cmp.Or(compareSavings(right.Saves, left.Saves), right.Nodes-left.Nodes)
+}
+
+// compareWorstBlockers orders two rows as the table of blockers does, so that all formats have the same lead.
+func compareWorstBlockers(left, right []report.ScanBlocker) int {
+	if len(left) == 0 || len(right) == 0 {
+		return len(left) - len(right)
+	}
+	return compareBlockers(slices.MinFunc(left, compareBlockers), slices.MinFunc(right, compareBlockers))
 }
 
 // compareSavings orders savings by their cost, and then by their CPUs. Either may be nil.

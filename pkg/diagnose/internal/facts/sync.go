@@ -32,11 +32,19 @@ func (o Origin) Sync() values.Sync {
 	return o.Deployer.Sync
 }
 
-// Troubled returns the first origin in the sync chain whose state stops changes, or else the first that reports any abnormal state. It
-// returns false if there is none.
-func (o Origin) Troubled() (Origin, bool) {
+// SyncFor returns the state of the deployer as it affects a fix of a workload. owner is nil for any other object.
+func (o Origin) SyncFor(owner *Workload) values.Sync {
+	if owner == nil {
+		return o.Sync()
+	}
+	return o.Sync().For(owner.Kind, owner.Namespace, owner.Name)
+}
+
+// Troubled returns the first origin in the sync chain whose state stops a fix of owner, or else the first that reports any abnormal state.
+// It returns false if there is none.
+func (o Origin) Troubled(owner *Workload) (Origin, bool) {
 	route := o.Route()
-	i := slices.IndexFunc(route, func(step Origin) bool { return step.Sync().State.Stops() })
+	i := slices.IndexFunc(route, func(step Origin) bool { return step.SyncFor(owner).State.Stops() })
 	if i < 0 {
 		i = slices.IndexFunc(route, func(step Origin) bool { return step.Sync().State != "" })
 	}

@@ -185,7 +185,7 @@ func (in intent) planUnappliedFix(w *facts.Workload, origin facts.Origin) plan {
 	trouble, _ := SyncTroubleOf(in.pod.Snap, origin, w, in.want.Container)
 	pendingText := fmt.Sprintf("Its %s already has %s, which is not applied yet.", unapplied.Key, describeLimits(unapplied))
 	// If trouble.State is about another deployer, "Its" would refer to the wrong one.
-	if troubled, _ := origin.Troubled(); troubled.Deployer != origin.Deployer {
+	if troubled, _ := origin.Troubled(w); troubled.Deployer != origin.Deployer {
 		pendingText = fmt.Sprintf("%s already has %s, which is not applied yet.", origin.Manager.Release(), describeLimits(unapplied))
 	}
 	p := plan{alreadyInTemplate: true, cautions: report.Warn(report.CautionSideEffect, trouble.RollsOut), short: trouble.Short}

@@ -28,11 +28,11 @@ type SyncTrouble struct {
 // SyncTroubleOf returns the problem that Flux or Argo CD reports between the source of an object and the cluster, or false if there is
 // none. owner is nil if the object is not a workload, and container may be empty.
 func SyncTroubleOf(s *snapshot.Snapshot, origin facts.Origin, owner *facts.Workload, container string) (SyncTrouble, bool) {
-	troubled, found := origin.Troubled()
+	troubled, found := origin.Troubled(owner)
 	if !found {
 		return SyncTrouble{}, false
 	}
-	sync := troubled.Sync()
+	sync := troubled.SyncFor(owner)
 	name := troubled.Manager.Release()
 	trouble := SyncTrouble{Blocks: sync.State.Stops(), Inspect: change.Describe(troubled.Deployer.Object), Short: "repair the sync"}
 	switch sync.State {
@@ -57,6 +57,9 @@ func SyncTroubleOf(s *snapshot.Snapshot, origin facts.Origin, owner *facts.Workl
 		trouble.State = fmt.Sprintf("The last sync of %s failed (%s).", name, sync.Reason)
 	default:
 		trouble.State = name + " has changes that it has not applied."
+		if sync.Reason == values.DependencyNotReady {
+			trouble.State = name + " syncs only once its dependencies are ready (DependencyNotReady)."
+		}
 	}
 	changes := unsyncedChanges(sync, troubled.Deployer.Object.Kind)
 	if owner != nil {

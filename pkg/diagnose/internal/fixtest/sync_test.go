@@ -60,6 +60,15 @@ func application(metadata, spec, status string) scene {
 	return scene{metadata: byApplication, objects: []string{object}}
 }
 
+// failedSync is an Application whose sync ended with these results, before its last wave.
+func failedSync(results string) scene {
+	return application("", automated+inGit, outOfSync+"operationState: {phase: Failed, syncResult: {resources: ["+results+"]}}")
+}
+
+func degraded(name string) string {
+	return "{kind: StatefulSet, namespace: shop, name: " + name + ", status: Synced, hookPhase: Failed},"
+}
+
 func chart(resources string) string {
 	return "source: {chart: shop, helm: {valuesObject: {resources: " + resources + "}}},"
 }
@@ -120,9 +129,11 @@ func syncCases() map[string]syncCase {
 		"suspended Kustomization": {kustomization(suspended, applied), next, []string{"is suspended"}, nil},
 		"broken build": {kustomization("", failing("BuildFailed")+", lastAttemptedRevision: 'main@sha1:"+strings.Repeat("ab", 20)+"'"), next,
 			[]string{"BuildFailed", "revision main@abababa"}, nil},
-		"failed health check": {kustomization("", failing("HealthCheckFailed")), fix, []string{"HealthCheckFailed", "memory: 1Gi"}, nil},
-		"patched":             {kustomization(limitPatch("256Mi"), applied), fix, []string{"spec.patches[0] of Flux Kustomization flux/apps"}, nil},
-		"merged in a patch":   {kustomization(suspended+limitPatch("1Gi"), applied), next, []string{"spec.patches[0] already has a memory limit of 1Gi"}, nil},
+		"waiting Kustomization": {kustomization("", failing("DependencyNotReady")), fix, []string{"DependencyNotReady", "memory: 1Gi"}, nil},
+		"waiting release":       {release(values, failing("DependencyNotReady")), fix, []string{"DependencyNotReady", "memory: 1Gi"}, nil},
+		"failed health check":   {kustomization("", failing("HealthCheckFailed")), fix, []string{"HealthCheckFailed", "memory: 1Gi"}, nil},
+		"patched":               {kustomization(limitPatch("256Mi"), applied), fix, []string{"spec.patches[0] of Flux Kustomization flux/apps"}, nil},
+		"merged in a patch":     {kustomization(suspended+limitPatch("1Gi"), applied), next, []string{"spec.patches[0] already has a memory limit of 1Gi"}, nil},
 
 		"synced Application":  {application("", automated+inGit, "").crashing(), fix, []string{"prod/web of git.example.com/team/apps", wait + "13m", deletion}, []string{"as you usually do"}},
 		"manual sync":         {application("", inGit, ""), fix, []string{"no automated sync"}, nil},
@@ -130,11 +141,16 @@ func syncCases() map[string]syncCase {
 		"automation disabled": {application("", "syncPolicy: {automated: {enabled: false}},"+inGit, ""), next, []string{"is suspended"}, nil},
 		"reconciliation skipped": {application("annotations: {argocd.argoproj.io/skip-reconcile: 'true'},", automated+inGit, ""), next,
 			[]string{"is suspended"}, nil},
-		"failed sync":      {application("", automated+inGit, outOfSync+"operationState: {phase: Failed}"), next, []string{"SyncFailed", "ConfigMap flags"}, nil},
-		"running sync":     {application("", automated+inGit, syncing(2, "")), fix, nil, []string{"does not end"}},
-		"stuck sync":       {application("", automated+inGit, syncing(30, "")).crashing(), next, []string{"does not end"}, []string{"delete pod"}},
-		"retried sync":     {application("", automated+inGit, outOfSync+syncing(2, "retryCount: 2,")), next, []string{"SyncFailed", "ConfigMap flags"}, []string{"Service old"}},
-		"retried for ever": {application("", automated+inGit, syncing(30, "retryCount: 12,")), next, []string{"does not end"}, nil},
+		"failed sync":                     {application("", automated+inGit, outOfSync+"operationState: {phase: Failed}"), next, []string{"SyncFailed", "ConfigMap flags"}, nil},
+		"failed by its own health":        {failedSync(degraded("web")), fix, []string{"SyncFailed", "ConfigMap flags", "memory: 1Gi"}, nil},
+		"failed by another's health":      {failedSync(degraded("db")), next, []string{"SyncFailed"}, nil},
+		"failed by the health of two":     {failedSync(degraded("db") + degraded("web")), next, []string{"SyncFailed"}, nil},
+		"failed by its health and a hook": {failedSync(degraded("web") + "{kind: Job, name: migrate, hookType: Sync, hookPhase: Failed}"), next, nil, nil},
+		"failed to apply it":              {failedSync(strings.Replace(degraded("web"), "Synced", "SyncFailed", 1)), next, nil, nil},
+		"running sync":                    {application("", automated+inGit, syncing(2, "")), fix, nil, []string{"does not end"}},
+		"stuck sync":                      {application("", automated+inGit, syncing(30, "")).crashing(), next, []string{"does not end"}, []string{"delete pod"}},
+		"retried sync":                    {application("", automated+inGit, outOfSync+syncing(2, "retryCount: 2,")), next, []string{"SyncFailed", "ConfigMap flags"}, []string{"Service old"}},
+		"retried for ever":                {application("", automated+inGit, syncing(30, "retryCount: 12,")), next, []string{"does not end"}, nil},
 		"retried with new commits": {application("", automated+inGit, syncing(30, "retryCount: 12, operation: {retry: {refresh: true}},")), fix,
 			[]string{"SyncFailed"}, []string{"does not end"}},
 		"pruning disabled for one object": {application("", "syncPolicy: {automated: {prune: true}},"+inGit, outOfSync), fix, nil, []string{"Service old"}},

@@ -44,6 +44,8 @@ type Sync struct {
 	State SyncState `json:"state,omitempty"`
 	// Reason is the tool's own word for a failure, such as UpgradeFailed.
 	Reason string `json:"reason,omitempty"`
+	// Degraded names the one object whose health failed a sync, as "Deployment shop/web", if nothing else failed.
+	Degraded string `json:"degraded,omitempty"`
 	// Revision is the commit or the chart version that it has fetched but not applied.
 	Revision string `json:"revision,omitempty"`
 	// OutOfSync names the first objects that an Application would change, as "Deployment web". More counts the rest.
@@ -62,6 +64,20 @@ type Sync struct {
 	Directory  string `json:"directory,omitempty"`
 	Kustomize  bool   `json:"kustomize,omitempty"`
 }
+
+// DependencyNotReady is Flux's reason while an object in dependsOn has not applied the latest revision.
+const DependencyNotReady = "DependencyNotReady"
+
+// For returns the state as it affects a fix of one workload. If only that workload's health has failed the sync, the fix is the cure, and
+// its commit starts a new sync.
+func (s Sync) For(kind, namespace, name string) Sync {
+	if s.State == Blocked && s.Degraded == objectName(kind, namespace, name) {
+		s.State = Unhealthy
+	}
+	return s
+}
+
+func objectName(kind, namespace, name string) string { return kind + " " + namespace + "/" + name }
 
 // Stops reports whether a new change does not arrive, or arrives together with one that has failed.
 func (s SyncState) Stops() bool {
@@ -83,13 +99,17 @@ func (s Sync) validated() Sync {
 	if !s.State.Stops() && s.State != Unhealthy && s.State != Behind {
 		s.State = ""
 	}
+	// Flux reports a wait for a dependency as a failure, and so do stored bundles.
+	if s.State == Blocked && s.Reason == DependencyNotReady {
+		s.State = Behind
+	}
 	if s.Remediation != Rollback && s.Remediation != Uninstall {
 		s.Remediation = ""
 	}
 	if !reasonWord().MatchString(s.Reason) {
 		s.Reason = ""
 	}
-	for _, text := range []*string{&s.Revision, &s.Repository, &s.Directory} {
+	for _, text := range []*string{&s.Degraded, &s.Revision, &s.Repository, &s.Directory} {
 		if !isPlainName(*text) {
 			*text = ""
 		}

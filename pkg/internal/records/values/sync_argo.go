@@ -41,6 +41,7 @@ func applicationSync(annotations map[string]string, spec, status Tree) Sync {
 	case syncFailed && len(sync.OutOfSync) > 0:
 		sync.State = Blocked
 		sync.Reason = "SyncFailed"
+		sync.Degraded = onlyDegradedObject(operation)
 	case syncFailed:
 		sync.State = Unhealthy
 		sync.Reason = "SyncFailed"
@@ -52,6 +53,24 @@ func applicationSync(annotations map[string]string, spec, status Tree) Sync {
 		sync.OutOfSync = append(sync.OutOfSync, obsolete...)
 	}
 	return sync
+}
+
+// onlyDegradedObject names the object that a sync applied and then found degraded. It returns "" if the sync had any other failure.
+func onlyDegradedObject(operation any) (name string) {
+	results, _ := valueAt(operation, "syncResult", "resources").([]any)
+	for _, result := range results {
+		phase := textAt(result, "hookPhase") // also set for objects that are not hooks
+		status := textAt(result, "status")
+		if phase != "Failed" && phase != "Error" && status != "SyncFailed" {
+			continue
+		}
+		isDegraded := phase == "Failed" && status == "Synced" && textAt(result, "hookType") == ""
+		if !isDegraded || name != "" {
+			return ""
+		}
+		name = objectName(textAt(result, "kind"), textAt(result, "namespace"), textAt(result, "name"))
+	}
+	return name
 }
 
 // isRetrying reports whether a sync has failed and is tried again. Its phase is then still Running.

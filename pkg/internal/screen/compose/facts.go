@@ -14,7 +14,7 @@ func Figures(status string, all []report.Figure) (figures []report.Figure) {
 	if status != "" {
 		figures = append(figures, report.FigureStatus.Row(status))
 	}
-	for _, figure := range all {
+	for _, figure := range report.Figures(all).Without(report.FigureRemoval) {
 		last := len(figures) - 1
 		if figure.Kind == report.FigureUptime && last >= 0 && figures[last].Kind == report.FigureKilled && figures[last].Marks == "" {
 			figures[last].Text += "; uptime " + figure.Text

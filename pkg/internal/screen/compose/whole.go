@@ -53,3 +53,8 @@ func replaceSteps(action []screen.Row, fix report.Fix) []screen.Row {
 	}
 	return slices.Insert(rows, at, steps...)
 }
+
+// AdvisesFix reports whether an answer advises its reader to apply its fix now.
+func AdvisesFix(answer report.Answer) bool {
+	return answer.Fix != nil && shouldShowSteps(*answer.Fix, answer.Action)
+}

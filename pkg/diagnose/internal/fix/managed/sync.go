@@ -73,7 +73,7 @@ func (r *routing) routeToManifest(step change.Step, o *managedObject, parts edit
 			r.warnAboutPatchSelector(o, patch.Path.String())
 		default:
 			place = o.PatchLocation(patch) + ", which overrides the manifest"
-			r.remedy.Warn(report.CautionNote, "A patch from -o patch takes effect only as the last item of that list.")
+			r.remedy.Warn(report.CautionNote, "An item from -o kustomize takes effect only as the last item of that list.")
 		}
 	}
 	return change.Steps{step}.In(place)
