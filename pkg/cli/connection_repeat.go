@@ -10,7 +10,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/collect"
-	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 // flagsToRepeat returns this run's connection flags, to be added to the commands that the plugin suggests. If no flag selects a
@@ -69,14 +68,6 @@ func (o *accessOptions) restrictedAccessLevel() string {
 // formatCommand formats a suggested command, with the connection flags of this run.
 func (o *clusterOptions) formatCommand(steps change.Steps) string {
 	return o.flagsToRepeat().Apply(steps.String())
-}
-
-// addConnectionFlagsToReports adds this run's connection flags, such as --context, to the commands that the reports suggest.
-func (o *clusterOptions) addConnectionFlagsToReports(reports []report.Report) {
-	c := o.flagsToRepeat()
-	for i := range reports {
-		reports[i].Connect(c)
-	}
 }
 
 // overridesCluster reports whether a flag replaces the cluster of the context.

@@ -81,6 +81,9 @@ func errNoSubject(cmd *cobra.Command, from string, s *snapshot.Snapshot) error {
 func (o *sourceOptions) defaultNode() (string, error) {
 	if name, isDemo := o.recording(); isDemo {
 		recording, err := demo.Find(name)
+		if s, openErr := o.open(); openErr == nil && recording.Node != "" && len(s.NodeNames()) > 1 {
+			printMessage(o.errOut(), fmt.Sprintf("note: this is %s, one of the recording's %d nodes; name a node to see another", recording.Node, len(s.NodeNames())))
+		}
 		return recording.Node, err
 	}
 	s, err := o.open()

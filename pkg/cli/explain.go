@@ -93,7 +93,7 @@ func (o *explainOptions) explainIn(ctx context.Context, s *snapshot.Snapshot, ki
 		return err
 	}
 	if len(reports) > 0 {
-		o.cluster.addConnectionFlagsToReports(reports)
+		o.addressCommandsOfAll(reports, o.output)
 		if err := o.write(o.Out, kind, reports, len(names) > 1); err != nil {
 			return err
 		}
@@ -117,7 +117,9 @@ func NewCmdExplain(streams genericiooptions.IOStreams) *cobra.Command {
 		Long: templates.LongDesc(`
 			The type is pod, node, nodeclaim, nodepool, a workload such as deploy or cronjob, or the kind
 			of any other controller of pods. For a workload, the least healthy pods are explained.
-			A name without a type is a pod, or else the one workload of that name.`),
+			A name without a type is a pod, or else the one workload of that name.
+
+			Before you apply a fix, save its undo from -o wide.`),
 		Example: templates.Examples(`
 			# Why was this pod OOMKilled? (built-in recording)
 			kubectl noderes explain pod shop/oom --from demo

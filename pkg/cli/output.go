@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -13,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 	"k8s.io/cli-runtime/pkg/printers"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/render"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -193,9 +195,9 @@ func (o *outputOptions) write(w io.Writer, kind report.Kind, reports []report.Re
 func (o *outputOptions) reports(w io.Writer, reports []report.Report) error {
 	switch o.output {
 	case formatWide:
-		return render.Text(w, reports, o.style(w))
+		return render.Text(w, worstFirstIfBudgets(reports), o.wideStyle(w))
 	case formatMarkdown:
-		return render.Markdown(w, reports)
+		return render.Markdown(w, worstFirstIfBudgets(reports))
 	case formatHTML:
 		return o.writeHTML(w, reports, nil)
 	case formatName:
@@ -236,6 +238,22 @@ func (o *outputOptions) style(w io.Writer) render.Style {
 
 		UnbrokenCommands: runtime.GOOS == "windows",
 	}
+}
+
+// wideStyle wraps -o wide as the screen is wrapped, also for a pager.
+func (o *outputOptions) wideStyle(w io.Writer) render.Style {
+	const pipedWidth = 80
+	style := o.style(w)
+	style.Width = cmp.Or(style.Width, pipedWidth)
+	return style
+}
+
+// worstFirstIfBudgets orders reports as the default screen does.
+func worstFirstIfBudgets(reports []report.Report) []report.Report {
+	if len(reports) > 0 && reports[0].Kind == report.BudgetReport {
+		return compose.WorstFirst(reports)
+	}
+	return reports
 }
 
 // checkFailOn is errFinding if a report holds a finding as grave as asked for, and otherwise an error if one is incomplete.

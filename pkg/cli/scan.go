@@ -318,7 +318,7 @@ func (o *ScanOptions) Run(ctx context.Context) (err error) {
 	}
 	scan.Keep(&r, o.filter)
 	sortScan(&r, o.sortBy)
-	r.Connect(o.cluster.flagsToRepeat())
+	o.addressCommands(&r, o.output)
 	if err := o.document(o.Out, r, func(w io.Writer) error { return o.printScan(w, r) }); err != nil {
 		return err
 	}

@@ -164,7 +164,7 @@ func (o *ExplainPodOptions) runSelection(ctx context.Context) (err error) {
 	if err := o.values.checkOneRelease(reports); err != nil {
 		return err
 	}
-	o.cluster.addConnectionFlagsToReports(reports)
+	o.addressCommandsOfAll(reports, o.output)
 	list := report.NewList(report.PodReport, reports)
 	list.Selection = &report.Selection{
 		Of: found.Of, Pods: max(len(pods), len(manifests)), Explained: len(reports),
@@ -183,7 +183,7 @@ func (o *ExplainPodOptions) runSelection(ctx context.Context) (err error) {
 		case formatText:
 			return render.SelectionAnswer(w, list, o.style(w))
 		case formatWide:
-			return render.Selection(w, list, o.style(w))
+			return render.Selection(w, list, o.wideStyle(w))
 		case formatHTML:
 			return o.writeHTML(w, list.Items, list.Selection)
 		}

@@ -189,7 +189,7 @@ func (o *WhatIfOptions) Run(ctx context.Context) (err error) {
 		}
 		reports = append(reports, r)
 	}
-	o.cluster.addConnectionFlagsToReports(reports)
+	o.addressCommandsOfAll(reports, o.output)
 	if err := o.write(o.Out, report.WhatIfReport, reports, len(pods) > 1); err != nil {
 		return err
 	}

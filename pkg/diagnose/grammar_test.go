@@ -99,11 +99,11 @@ func TestWideHasWhatTheScreenLeavesOut(t *testing.T) {
 func partsOf(r report.Report) []string {
 	answer := r.Answer
 	texts := []string{answer.Headline, answer.Status, answer.UnreadCommand, cmp.Or(answer.Record, &report.RunOffer{}).Command}
-	if !r.HasReadError() {
+	if isTheAction := answer.Fix == nil && answer.Action == report.ActionNext; !r.HasReadError() && !isTheAction {
 		texts = append(texts, answer.Unread)
 	}
 	for _, figure := range answer.Figures {
-		if figure.Marks == "" {
+		if figure.Marks+figure.Clause == "" && figure.Kind != report.FigureRemoval {
 			texts = append(texts, figure.Text)
 		}
 	}
@@ -111,7 +111,10 @@ func partsOf(r report.Report) []string {
 		texts = append(texts, slices.Concat(answer.Table.Rows...)...)
 	}
 	if fix := answer.Fix; fix != nil {
-		texts = slices.Concat(texts, []string{fix.Summary, fix.Verify}, fix.Instead, fix.Cautions.Texts(), strings.Split(fix.Command, "\n"))
+		texts = slices.Concat(texts, []string{fix.Verify}, fix.Cautions.Texts(), strings.Split(fix.Command, "\n"))
+		for _, summary := range append([]string{fix.Summary}, fix.Instead...) {
+			texts = append(texts, strings.Split(summary, ". ")...) // a sentence about harm moves to the warning
+		}
 	}
 	return texts
 }

@@ -43,11 +43,11 @@ func (p *page) answer(r report.Report) {
 // SelectionAnswer writes one answer for each group of pods with the same verdict, and counts the pods that it does not explain.
 func SelectionAnswer(w io.Writer, list report.List, s Style) error {
 	p := answerPage(s)
-	for i, screen := range compose.Selection(list) {
+	for i, group := range compose.Selection(list) {
 		if i > 0 {
 			p.blank()
 		}
-		writeScreen(&p, screen)
+		writeScreen(&p, group.Screen)
 	}
 	p.incomplete(report.Report{Incomplete: failedReadsOf(list.Items)}, false)
 	if text := unexplainedText(list.Selection); text != "" {

@@ -71,15 +71,6 @@ func ChangeRows(changes []change.FieldChange) (rows []ChangeRow) {
 	return rows
 }
 
-// changeLines aligns the rows in two columns, within a width (0 for none).
-func changeLines(changes []change.FieldChange, width int) (lines []string) {
-	return fieldLines(compose.CompactFields(changes, false), Style{Unicode: true}, max(0, width-1)) // the arrow takes two cells in ASCII
-}
-
-func (p *page) changes(indent, labelWidth int, changes []change.FieldChange) {
-	p.lines(indent, "Changes", labelWidth, p.palette.plain, changeLines(changes, p.room(indent+labelWidth)))
-}
-
 // fixAsPlainText returns a fix as lines of plain text, for formats without a layout.
 func fixAsPlainText(f report.Fix) string {
 	lines := []string{f.Summary}

@@ -75,12 +75,12 @@ func evidenceLines(s screen.Screen, style Style, room int) []string {
 		lines[last] = withHint(lines[last])
 		return lines
 	}
-	return append(lines, wrap(s.More, room)...)
+	return append(lines, wrap(style.printable(s.More), room)...)
 }
 
-// fitsWithCode reports whether a text and the finding code fit side by side in room cells.
+// fitsWithCode reports whether a text and the finding code fit side by side in room cells, where 0 is unlimited.
 func fitsWithCode(text, code string, room int) bool {
-	return lipgloss.Width(strings.TrimSpace(text+strings.Repeat(" ", gap)+code)) <= room
+	return room == 0 || lipgloss.Width(strings.TrimSpace(text+strings.Repeat(" ", gap)+code)) <= room
 }
 
 // writeEvidence writes the last row of an answer, with the finding code aligned to the right. The code gets its own line if it does not fit
@@ -92,7 +92,7 @@ func writeEvidence(p *page, s screen.Screen) {
 	last := len(lines) - 1
 	codeFits := fitsWithCode(lines[last], code, room)
 	if codeFits {
-		lines[last] = trimRight(pad(lines[last], room-lipgloss.Width(code), false) + code)
+		lines[last] = trimRight(pad(lines[last]+strings.Repeat(" ", gap), room-lipgloss.Width(code), false) + code)
 	}
 	p.lines(rowIndent, screen.Evidence.String(), labelCells, p.palette.faint, lines)
 	if !codeFits {

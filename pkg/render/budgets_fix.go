@@ -29,14 +29,6 @@ func ResultYAML(f report.Fix) string {
 	return strings.TrimSuffix(report.BudgetsYAML(f.Budgets), "\n")
 }
 
-// budgetResult writes the rows of the week that a fix changes, and the list that it results in.
-func (p *page) budgetResult(indent, labelWidth int, f report.Fix) {
-	p.lines(indent, "Week", labelWidth, p.palette.plain, changeLines(WeekChanges(f.Week), p.room(indent+labelWidth)))
-	if yaml := ResultYAML(f); yaml != "" {
-		p.lines(indent, "Result", labelWidth, p.palette.plain, strings.Split(strings.TrimSuffix(escapeLines(yaml), "\n"), "\n"))
-	}
-}
-
 // BudgetsBlock returns the YAML of the budgets after a plan step. Comments list the periods in which the allowed disruptions change.
 func BudgetsBlock(step report.PlanStep) string {
 	var b strings.Builder

@@ -1,8 +1,13 @@
 package render
 
 import (
+	"cmp"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -13,6 +18,9 @@ type paths struct {
 	labels  map[string]string // by directory, with its "node:"
 	order   []string
 	folding bool
+	// used are the directories whose label was written, and samples the times of the samples that were, by their suffix such as "@1".
+	used    map[string]bool
+	samples map[string]string
 }
 
 const (
@@ -26,7 +34,7 @@ const (
 // level, and others by a number. On a display without limit nothing is
 // shortened: only cgroups are listed.
 func foldPaths(r report.Report, s Style) paths {
-	p := paths{labels: map[string]string{}, folding: s.Width > 0}
+	p := paths{labels: map[string]string{}, folding: s.Width > 0, used: map[string]bool{}, samples: map[string]string{}}
 	taken := map[string]bool{}
 	label := func(dir, name string) {
 		if dir == "" || p.labels[dir] != "" {
@@ -85,20 +93,39 @@ func (p paths) fold(source string) string {
 		return source
 	}
 	if label := p.labels[source[:end]]; label != "" {
+		p.used[source[:end]] = true
 		return label + source[end:]
 	}
 	return source
 }
 
-// legend writes the directories in full.
-func (p *page) legend() {
-	if len(p.paths.order) == 0 {
-		return
+// shortSource returns the source of evidence with its time, escaped. The legend has the time of a sample.
+func (p paths) shortSource(e report.Evidence, observed metav1.Time) string {
+	source := trimRight(Escape(p.fold(e.Source)))
+	if e.At.IsZero() {
+		return source
 	}
-	p.section("PATHS", "")
+	at := clock(e.At, observed)
+	if start := strings.LastIndexByte(source, '@'); start >= 0 {
+		sample := source[start:]
+		p.samples[sample] = cmp.Or(p.samples[sample], at)
+		if p.samples[sample] == at {
+			return source
+		}
+	}
+	return strings.TrimSpace(source + " " + at)
+}
+
+// legend says what the short names in the report stand for.
+func (p paths) legend() table {
 	t := table{columns: make([]column, 2), gap: 2}
-	for _, dir := range p.paths.order {
-		t.add(Escape(p.paths.labels[dir]), Escape(dir))
+	for _, dir := range p.order {
+		if p.used[dir] {
+			t.add(Escape(p.labels[dir]), Escape(dir))
+		}
 	}
-	p.block(2, t, 0)
+	for _, sample := range slices.Sorted(maps.Keys(p.samples)) {
+		t.add(sample, "the sample of "+p.samples[sample])
+	}
+	return t
 }

@@ -64,10 +64,7 @@ func writePlanStep(p *page, number int, step report.PlanStep) {
 // them.
 func writePlanUndo(p *page, steps []report.PlanStep) {
 	for i, step := range slices.Backward(steps) {
-		if step.Undo != nil {
-			p.section(fmt.Sprint("TO UNDO STEP ", i+1), "")
-			p.undo(rowIndent, labelCells, step.Undo)
-		}
+		writeUndoSection(p, fmt.Sprint("TO UNDO STEP ", i+1), step.Undo)
 	}
 }
 

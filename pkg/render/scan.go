@@ -197,15 +197,14 @@ func age(now, at time.Time) string {
 // scanRow writes a row in full: its headline, figures, affected objects and fix.
 func (p *page) scanRow(r report.Report, i int) {
 	row := r.Scan.Rows[i]
-	answer := *row.Answer
-	answer.Subject = cmp.Or(answer.Subject, rowSubject(row))
-	answer.Brief = nil
-	s := compose.Answer(answer, row.Severity)
+	s := compose.ScanRow(row)
+	s.Subject = cmp.Or(s.Subject, rowSubject(row))
 	s.Facts = append(s.Facts, screen.Detail.Row("affects "+affectedText(row, r.ObservedAt.Time)))
 	if row.Owner != "" && row.Owner != row.Subject.Namespace {
 		s.Facts = append(s.Facts, screen.NoLabel.Row("owner: "+row.Owner))
 	}
-	writeScreen(p, compose.WithAllSteps(s, answer))
+	writeScreen(p, s)
+	writeUndoSection(p, "UNDO", compose.UndoOf(*row.Answer))
 }
 
 // affectedText describes how many pods or nodes a row affects, for how long, and in which workloads.
@@ -224,7 +223,7 @@ func affectedText(row report.ScanRow, now time.Time) string {
 		for _, subject := range row.Workloads {
 			names = append(names, qualified(subject.Namespace, subject.Name))
 		}
-		text += ": " + firstOf(names)
+		text += ": " + strings.Join(names, ", ")
 	}
 	return text
 }

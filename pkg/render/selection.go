@@ -6,15 +6,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// mostNames bounds the pods and nodes that a line names.
-const mostNames = 8
-
-// Selection writes the reports of a selection: how many pods it has, of each
-// verdict the first report whole and the others by name, and what is not
-// explained.
+// Selection writes the reports of a selection: of each verdict the first report whole and the others by name, then how many pods it has,
+// and what is not explained.
 func Selection(w io.Writer, list report.List, s Style) error {
 	p := page{style: s, palette: newPalette(s.Color)}
 	sel := list.Selection
@@ -28,26 +25,16 @@ func Selection(w io.Writer, list report.List, s Style) error {
 	case sel.Explained < sel.Pods:
 		parts = append(parts, part{fmt.Sprintf("explained: %d", sel.Explained), p.palette.plain})
 	}
-	p.heading("", 2, parts)
-	next := 0
-	for i, v := range sel.Verdicts {
-		if next >= len(list.Items) {
-			break
-		}
-		p.blank()
-		if i > 0 {
-			p.rule()
-		}
-		p.report(list.Items[next])
-		next += max(len(v.Pods), 1)
-		if len(v.Pods) > 1 {
+	for _, group := range compose.WideSelection(list) {
+		writeWideReport(&p, group.Report, group.Subject)
+		if len(group.Others) > 0 {
 			p.blank()
-			p.prose(0, p.palette.strong, same(v.Pods[1:]))
+			p.prose(0, p.palette.strong, same(group.Others))
 		}
-	}
-	if len(sel.NotExplained) > 0 {
-		p.blank()
 		p.rule()
+	}
+	p.heading("", 2, parts)
+	if len(sel.NotExplained) > 0 {
 		p.prose(0, p.palette.plain, notExplained(sel.NotExplained))
 	}
 	p.gaps(sel.Gaps)
@@ -64,7 +51,7 @@ func same(pods []report.Metadata) string {
 	return countOf(len(pods), "more pod") + " with the same findings" + on + ": " + names
 }
 
-// podNames are the first of several pods, and the nodes that they are on.
+// podNames are the names of several pods, and the nodes that they are on.
 func podNames(pods []report.Metadata) (of, on string) {
 	var names, nodes []string
 	for _, pod := range pods {
@@ -82,9 +69,9 @@ func podNames(pods []report.Metadata) (of, on string) {
 	case 1:
 		on = ", on node " + nodes[0]
 	default:
-		on = ", on nodes " + firstOf(nodes)
+		on = ", on nodes " + strings.Join(nodes, ", ")
 	}
-	return firstOf(names), on
+	return strings.Join(names, ", "), on
 }
 
 func notExplained(states []report.PodState) string {
@@ -95,14 +82,6 @@ func notExplained(states []report.PodState) string {
 		parts = append(parts, fmt.Sprintf("%d %s", s.Pods, s.State))
 	}
 	return countOf(total, "more pod") + " not explained (--max-pods): " + strings.Join(parts, ", ")
-}
-
-// firstOf are the first of many names.
-func firstOf(names []string) string {
-	if len(names) <= mostNames {
-		return strings.Join(names, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:mostNames], ", "), len(names)-mostNames)
 }
 
 func countOf(n int, noun string) string {

@@ -11,10 +11,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Text writes reports for reading: for each what was asked about, the findings
-// with their evidence, the facts they refer to, the full paths of shortened
-// sources and last what could not be read. Several reports are separated by a
-// rule.
+// Text writes the output of -o wide. For each report, that is the whole answer and its undo, its proof, the alternatives and other
+// problems, and last what could not be read. Several reports are separated by a rule.
 func Text(w io.Writer, reports []report.Report, s Style) error {
 	p := page{style: s, palette: newPalette(s.Color)}
 	for i, r := range reports {
@@ -22,7 +20,7 @@ func Text(w io.Writer, reports []report.Report, s Style) error {
 			p.blank()
 			p.rule()
 		}
-		p.report(r)
+		writeWideReport(&p, r, "")
 	}
 	return p.flush(w)
 }
@@ -91,18 +89,6 @@ func (p *page) labelled(indent int, label string, width int, style lipgloss.Styl
 	p.lines(indent, label, width, style, wrap(Escape(text), p.room(indent+width)))
 }
 
-// verbatim writes text that is to be copied: its own lines, never wrapped.
-func (p *page) verbatim(indent int, label string, width int, style lipgloss.Style, text string) {
-	var lines []string
-	for line := range strings.Lines(text) {
-		lines = append(lines, trimRight(Escape(strings.TrimSuffix(line, "\n"))))
-	}
-	for len(lines) > 0 && lines[len(lines)-1] == "" {
-		lines = lines[:len(lines)-1]
-	}
-	p.lines(indent, label, width, style, lines)
-}
-
 func (p *page) lines(indent int, label string, width int, style lipgloss.Style, lines []string) {
 	for i, line := range lines {
 		switch {
@@ -166,101 +152,6 @@ func (p *page) section(name, remark string) {
 		p.out.WriteString("  " + p.palette.faint.Render(remark))
 	}
 	p.blank()
-}
-
-func (p *page) report(r report.Report) {
-	p.paths, p.explained = foldPaths(r, p.style), false
-	p.subject(r)
-	p.incomplete(r, true)
-	writeWideAnswer(p, r)
-	p.verification(r.Verification)
-	p.lastRun(r.Run)
-	if len(r.Findings) == 0 {
-		p.blank()
-		p.line(0, p.palette.plain, "No findings.")
-	}
-	for _, f := range r.Findings {
-		p.blank()
-		p.finding(f, r)
-	}
-	p.whatIf(r.WhatIf)
-	p.tables(consolidationTables(r))
-	p.capacity(r.Capacity)
-	p.tables(budgets(r.Budgets))
-	for _, pool := range r.Budgets {
-		for _, note := range WeekNotes(pool) {
-			p.prose(2, p.palette.plain, note)
-		}
-	}
-	p.timeline(ViewOf(r))
-	if r.Resources != nil {
-		p.tables(resources(*r.Resources))
-	}
-	if r.Placement != nil {
-		p.placement(*r.Placement)
-	}
-	p.legend()
-	p.gaps(r.Gaps)
-	p.priceFile(r.PriceFile)
-}
-
-// subject writes what was asked about, when, and by whose rules.
-func (p *page) subject(r report.Report) {
-	name := kindNoun(r) + " " + qualified(r.Metadata.Namespace, r.Metadata.Name)
-	if r.Metadata.Node != "" && r.Metadata.Node != r.Metadata.Name {
-		name += " on " + Escape(r.Metadata.Node)
-	}
-	parts := []part{{name, p.palette.strong}}
-	add := func(prefix, text string) {
-		if text != "" {
-			parts = append(parts, part{prefix + Escape(text), p.palette.plain})
-		}
-	}
-	if r.Resources != nil {
-		add("", r.Resources.QOSClass)
-	}
-	if !r.ObservedAt.IsZero() {
-		add("observed ", rfc3339(r.ObservedAt))
-	}
-	p.heading("", 2, parts)
-
-	parts = nil
-	v := r.Versions
-	add("kubelet ", v.Kubelet)
-	add("kernel ", v.Kernel)
-	add("", v.ContainerRuntime)
-	add("karpenter ", v.Karpenter)
-	add("replayed with ", v.Replay)
-	if len(parts) > 0 {
-		for i := range parts {
-			parts[i].style = p.palette.faint
-		}
-		p.heading("", 2, parts)
-	}
-}
-
-// gaps writes what could not be read, what that costs and what would mend it.
-func (p *page) gaps(gaps []report.Gap) {
-	if len(gaps) == 0 {
-		return
-	}
-	p.section("MISSING", "data that could not be read")
-	// The words of whoever refused a node pod can be long, and are those of every
-	// file of the node.
-	const width, long = len("reason") + 2, 100
-	said := map[string]string{} // long reasons, and which gap has them
-	for _, g := range gaps {
-		reason := g.Reason
-		if first, again := said[reason]; again {
-			reason = "same as for " + first
-		} else if len(reason) > long {
-			said[reason] = g.Wanted
-		}
-		p.prose(2, p.palette.strong, g.Wanted)
-		p.labelled(4, "Reason", width, p.palette.plain, reason)
-		p.labelled(4, "Impact", width, p.palette.plain, g.Costs)
-		p.labelled(4, "Fix", width, p.palette.command, g.Fix)
-	}
 }
 
 // kindNoun gives the kind of thing that a report is about, escaped.

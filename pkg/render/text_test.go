@@ -65,14 +65,13 @@ func TestText(t *testing.T) {
 	}
 }
 
-// TestLongReasonOnce: what refused a node pod stands in one of the gaps that it
-// made, and the others name that one.
+// Gaps with the same reason state it once.
 func TestLongReasonOnce(t *testing.T) {
 	long := "Refused: " + strings.Repeat("violates PodSecurity ", 20)
 	r := bareReport()
 	r.Gaps = []report.Gap{{Wanted: "nodes/n1/kernel.log", Reason: long}, {Wanted: "nodes/n1/root/proc", Reason: long}, {Wanted: "a", Reason: "Timeout"}, {Wanted: "b", Reason: "Timeout"}}
 	out := written(t, func(w *bytes.Buffer) error { return Text(w, []report.Report{r}, Style{}) })
-	for want, times := range map[string]int{"Refused:": 1, "same as for nodes/n1/kernel.log": 1, "nodes/n1/root/proc": 1, "Timeout": 2} {
+	for want, times := range map[string]int{"Refused:": 1, "nodes/n1/kernel.log": 1, "nodes/n1/root/proc": 1, "Timeout": 1} {
 		if got := strings.Count(out, want); got != times {
 			t.Errorf("%q stands there %d times, not %d:\n%s", want, got, times, out)
 		}

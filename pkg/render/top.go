@@ -55,14 +55,18 @@ func Top(w io.Writer, top report.Top, o TopOptions, s Style) error {
 	p.block(0, t, 0)
 	if o.Legend && o.Headers && top.Since.IsZero() {
 		p.blank()
-		p.prose(0, p.palette.faint, topLegend(top))
+		p.prose(0, p.palette.faint, topLegend(top, t))
 	}
 	return p.flush(w)
 }
 
-func topLegend(top report.Top) string {
+func topLegend(top report.Top, shown table) string {
 	if len(top.Pods) > 0 {
-		return "THROTTLED: share of CFS periods. WAIT: share of the time spent waiting for a CPU. MEMORY%: of the limit, now. OOM-KILLS: processes killed."
+		wait := ""
+		if slices.ContainsFunc(shown.columns, func(c column) bool { return c.head == "WAIT" }) {
+			wait = "WAIT: share of the time spent waiting for a CPU. "
+		}
+		return "THROTTLED: share of CFS periods. " + wait + "MEMORY%: of the limit, now. OOM-KILLS: processes killed."
 	}
 	return "PSI-CPU: share of the time in which a task waited for a CPU. OOM-KILLS: processes killed in pods since the node started."
 }

@@ -28,14 +28,25 @@ func UndoText(u *report.Undo) (sentences, script string) {
 	return strings.Join(strings.Fields(sentences+" "+u.Manual+" "+u.Condition+" "+u.Irreversible), " "), script
 }
 
-func (p *page) undo(indent, width int, u *report.Undo) {
-	sentences, script := UndoText(u)
-	label := "Undo"
-	if sentences != "" {
-		p.labelled(indent, label, width, p.palette.plain, sentences)
-		label = ""
+// writeUndoSection writes an undo, set apart from its fix. It writes nothing if u is nil.
+func writeUndoSection(p *page, title string, u *report.Undo) {
+	if u != nil {
+		p.section(title, "commented out; save it before you make the change")
+		writeUndo(p, "", u)
 	}
-	p.verbatim(indent, label, width, p.palette.command, script)
+}
+
+// writeUndo writes an undo as comments, so that a paste of the whole output does not run it. Commands are not wrapped, so that each has
+// only one # to remove.
+func writeUndo(p *page, leadIn string, u *report.Undo) {
+	const mark = "# "
+	sentences, script := UndoText(u)
+	for _, line := range wrap(p.style.printable(strings.TrimSpace(leadIn+" "+sentences)), p.room(blockIndent+len(mark))) {
+		p.line(blockIndent, p.palette.faint, mark+line)
+	}
+	for line := range strings.Lines(escapeLines(script)) {
+		p.line(blockIndent, p.palette.plain, mark+strings.TrimPrefix(line, mark))
+	}
 }
 
 func markdownUndo(b *strings.Builder, label string, u *report.Undo) {

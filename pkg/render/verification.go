@@ -9,15 +9,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// verification writes what the watch of verify measured, which the findings do not have.
-func (p *page) verification(v *report.Verification) {
-	if v == nil {
-		return
-	}
-	p.undo(2, labelCells, v.Undo)
-	p.tables(watchedContainers(v))
-}
-
 func watchedContainers(v *report.Verification) []table {
 	if v == nil {
 		return nil

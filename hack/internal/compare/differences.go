@@ -26,6 +26,8 @@ type kind int
 
 const (
 	exitStatus kind = iota
+	changedShape
+	lostField
 	lead
 	fixEdits
 	otherJSON
@@ -33,11 +35,13 @@ const (
 )
 
 var headings = []string{
-	exitStatus: "Exit status",
-	lead:       "Lead: code, reason, confidence",
-	fixEdits:   "Edits of the fix",
-	otherJSON:  "Other JSON fields (+ added, - removed, ~ changed)",
-	textOnly:   "Text, with the same lead and edits",
+	exitStatus:   "Exit status",
+	changedShape: "Changed shape, which can break a script",
+	lostField:    "Lost fields, with the same lead",
+	lead:         "Lead: code, reason, confidence",
+	fixEdits:     "Edits of the fix",
+	otherJSON:    "Other JSON fields (+ added, - removed, ~ changed)",
+	textOnly:     "Text, with the same lead and edits",
 }
 
 type difference struct {
@@ -48,7 +52,7 @@ type difference struct {
 // summary lists the runs that show each difference.
 type summary map[difference][]string
 
-// add records how one run differs. Another lead or fix changes most of a report, so nothing else is listed for that run.
+// add records how one run differs. Another lead or fix changes most of a report, so what follows from it is not listed.
 func (s summary) add(name string, pairs []pair) {
 	found := map[difference]bool{}
 	for _, p := range pairs {
@@ -56,12 +60,14 @@ func (s summary) add(name string, pairs []pair) {
 			found[d] = true
 		}
 	}
-	most := otherJSON
+	kinds := map[kind]bool{}
 	for d := range found {
-		most = min(most, d.kind)
+		kinds[d.kind] = true
 	}
+	hasOtherAnswer := kinds[exitStatus] || kinds[lead] || kinds[fixEdits]
 	for d := range found {
-		if most == otherJSON || d.kind < otherJSON {
+		followsFromAnswer := (d.kind >= otherJSON && hasOtherAnswer) || (d.kind == lostField && kinds[lead])
+		if !followsFromAnswer {
 			s[d] = append(s[d], name)
 		}
 	}
@@ -88,11 +94,13 @@ func (p pair) differences() []difference {
 		message, _, _ := strings.Cut(cmp.Or(p.now.Stderr, p.was.Stderr), "\n")
 		return []difference{{exitStatus, fmt.Sprintf("%d -> %d %s", p.was.Status, p.now.Status, message)}}
 	}
+	found := p.shapeDifferences()
 	var was, now any
 	if p.format == "json" && json.Unmarshal([]byte(p.was.Stdout), &was) == nil && json.Unmarshal([]byte(p.now.Stdout), &now) == nil {
-		if found := jsonDifferences(flatten(was), flatten(now)); len(found) > 0 {
-			return found
-		}
+		found = append(found, jsonDifferences(flatten(was), flatten(now))...)
+	}
+	if len(found) > 0 {
+		return found
 	}
 	return []difference{{textOnly, p.format}}
 }

@@ -14,7 +14,7 @@ import (
 
 var (
 	scanFormats = []string{"csv", "jsonl", "prometheus"}
-	allFormats  = append([]string{"json", "text", "wide", "markdown", "html", "name", "patch", "junit", "yaml"}, scanFormats...)
+	allFormats  = append([]string{"json", "text", "wide", "markdown", "html", "name", "patch", "kustomize", "values", "junit", "yaml"}, scanFormats...)
 )
 
 // run is one command line, without its output format. Paths in args are relative to dir.

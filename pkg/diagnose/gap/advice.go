@@ -38,6 +38,9 @@ func (a Advice) withSources(sources string) Advice {
 // parseAdvice converts the advice that a bundle stores as text into an Advice, and extracts the flag that it names, if any.
 func parseAdvice(detail string) Advice {
 	const separator = ": "
+	if detail == "the nodes' own files were not asked for" { // older bundles name no flag
+		return adviceWithFlag("collect with", "--access=node")
+	}
 	if missing, flag := CutFlag(separator + detail); flag != "" {
 		return Advice{Text: detail, Flag: flag, Missing: strings.TrimPrefix(missing, separator)}
 	}

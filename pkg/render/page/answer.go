@@ -21,7 +21,7 @@ const maxListedRows = 12
 func (w *writer) writeAnswer(s section, v render.View) {
 	shown := screen.Screen{Title: report.TitleOf("not known"), Subject: v.Name()}
 	if s.Answer != nil {
-		shown = compose.WithAllSteps(compose.Report(s.Report), *s.Answer)
+		shown = compose.Whole(s.Report)
 	}
 	tone := toneClass(shown, severity(s.Report))
 	w.Open(markup.Header, markup.Class.Is("answer "+tone))
@@ -65,15 +65,9 @@ func sameFindingsRow(s section) screen.Row {
 // the undo.
 func (w *writer) writeAnswerDetails(r report.Report) {
 	answer := *r.Answer
-	rows := compose.OmittedFacts(answer)
-	if answer.Unread != "" && !r.HasReadError() {
-		rows = append(rows, screen.Row{Label: screen.Missing, Text: answer.Unread, Command: answer.UnreadCommand})
-	}
-	if offer := answer.Record; offer != nil {
-		rows = append(rows, screen.Row{Label: screen.Missing, Text: "To see " + offer.Shows + ", record the next run:", Command: offer.Command})
-	}
-	if answer.Fix != nil {
-		rows = append(rows, detailsOfFix(*answer.Fix)...)
+	rows := slices.Concat(compose.OmittedFacts(answer), compose.MissingRows(r))
+	if compose.AdvisesFix(answer) && answer.Fix.Check != nil {
+		rows = append(rows, compose.CheckRow(answer.Fix.Check))
 	}
 	w.Open(markup.Div, markup.Class.Is("folds"))
 	if table := answer.Table; table != nil && len(table.Rows) > maxListedRows {
@@ -82,43 +76,24 @@ func (w *writer) writeAnswerDetails(r report.Report) {
 		w.Shut()
 	}
 	if len(rows) > 0 {
-		w.openDetails("More facts, checks and alternatives", "")
+		w.openDetails("More facts and checks", "")
 		w.writeRows("", rows...)
 		w.Shut()
 	}
-	if answer.Fix != nil && answer.Action == report.ActionFix && answer.Fix.Safer == "" {
-		w.writeUndo(answer.Fix.Undo)
+	w.writeUndo(compose.UndoOf(answer))
+	if alternatives := compose.Alternatives(r); len(alternatives) > 0 {
+		w.openDetails("Instead:", alternatives[0].Summary)
+		for _, fix := range alternatives {
+			w.writeFix(fix)
+		}
+		w.Shut()
 	}
 	w.Shut()
 }
 
-// detailsOfFix returns rows for the harmless warnings of a fix, the result of its check, and its alternatives.
-func detailsOfFix(fix report.Fix) (rows []screen.Row) {
-	harmful := fix.Cautions.Harmful()
-	for _, caution := range fix.Cautions {
-		if !slices.Contains(harmful, caution) {
-			rows = append(rows, screen.Note.Row(caution.Text))
-		}
-	}
-	hasCheckResult := fix.Check != nil && (fix.Check.Reason != report.NotSimulated || fix.Check.ByServer())
-	if hasCheckResult {
-		rows = append(rows, screen.Evidence.Row(render.CheckText(*fix.Check)))
-	}
-	for _, other := range fix.Instead {
-		rows = append(rows, screen.Instead.Row(other))
-	}
-	for _, reading := range fix.Readings {
-		rows = append(rows, screen.Row{Label: screen.Instead, Text: reading.Manual, Command: reading.Command})
-	}
-	return rows
-}
-
-// writeFix writes a remedy of a finding in full, even if the answer advises something else.
-func (w *writer) writeFix(remedy report.Remedy) {
-	fix := remedy.AsFix()
-	safer := screen.Note.Row(fix.Safer)
-	fix.Safer = "" // the safer advice is shown as a note, so that it does not replace the fix
-	w.writeRows("fix", slices.Concat([]screen.Row{safer}, compose.WholeFix(fix, remedy.Action), detailsOfFix(fix))...)
+// writeFix writes a fix in full, even if the answer advises something else.
+func (w *writer) writeFix(fix compose.WholeFix) {
+	w.writeRows("fix", fix.Rows()...)
 	w.writeUndo(fix.Undo)
 }
 
@@ -133,7 +108,7 @@ func (w *writer) writeOtherProblems(v render.View) {
 		w.openProblem(f.Heading(), severityClass(f.Severity), joinWithColon(v.Subject(f), render.HeadlineOf(f)))
 		w.Put(markup.P, f.Summary)
 		if len(f.Remedies) > 0 && !f.Consequence {
-			w.writeFix(f.Remedies[0])
+			w.writeFix(compose.FixOf(f.Remedies[0]))
 		}
 		w.Shut()
 	}

@@ -71,12 +71,19 @@ func (w *writer) writeCollapsedTables(tables []render.Table, name, source string
 	if len(tables) == 0 {
 		return
 	}
-	w.openDetails("All numbers", "? = not known")
+	w.openDetails("All numbers", countOf(len(tables), "table"))
 	w.writeTables(tables, name)
+	if slices.ContainsFunc(tables, hasUnknownCell) {
+		w.Put(markup.P, "? = not known", markup.Class.Is("remark"))
+	}
 	if source != "" {
 		w.Put(markup.P, capitalize(source), markup.Class.Is("remark"))
 	}
 	w.Shut()
+}
+
+func hasUnknownCell(t render.Table) bool {
+	return slices.ContainsFunc(t.Rows, func(row []string) bool { return slices.Contains(row, "?") })
 }
 
 // writePlacement writes the node's CPU and memory allocation. own is the report's pod, which is highlighted.

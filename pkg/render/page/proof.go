@@ -3,6 +3,7 @@ package page
 import (
 	"strconv"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/render"
 	"github.com/noderes/kubectl-noderes/pkg/render/page/markup"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -94,10 +95,7 @@ func (w *writer) writeEvidence(exhibits []render.Exhibit, code string) {
 }
 
 func (w *writer) writeRemedy(remedy report.Remedy) {
-	w.writeFix(remedy)
-	if remedy.Effect != "" {
-		w.writeNote("Effect", remedy.Effect)
-	}
+	w.writeFix(compose.FixOf(remedy))
 	if remedy.Patch != "" {
 		w.openDetails("As a patch", "")
 		w.writeCommand(remedy.Patch)

@@ -96,9 +96,7 @@ func (w *writer) problemID(i int) string { return w.prefix + "-cause" + strconv.
 // it expands the section.
 func (w *writer) writeScanRow(r report.Report, v render.View, line render.ScanLine, i int) {
 	row := r.Scan.Rows[i]
-	answer := *row.Answer
-	answer.Brief = nil // all facts
-	shown := compose.WithAllSteps(compose.Answer(answer, row.Severity), answer)
+	shown := compose.ScanRow(row)
 	w.openProblem(shown.Title, severityClass(row.Severity), joinWithColon(shown.Subject, shown.Headline))
 	w.Open(markup.Div, markup.Class.Is("cause"), markup.ID.Is(w.problemID(i)))
 	w.writeRows("", append(shown.Facts, screen.Detail.Row("affects "+line.Whom))...)

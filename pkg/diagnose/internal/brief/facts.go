@@ -28,6 +28,7 @@ func chooseFacts(brief *screen.Brief, r report.Report) {
 		}
 		figures = append(causes, slices.DeleteFunc(figures, isCause)...)
 	}
+	all := slices.Clone(figures)
 	// These figures are only supporting evidence, so they do not count as omitted.
 	figures = slices.DeleteFunc(figures, func(f report.Figure) bool { return f.Wide || isAutoscalerEvent(f, answer) })
 	total := len(figures)
@@ -46,7 +47,7 @@ func chooseFacts(brief *screen.Brief, r report.Report) {
 	figures = mostImportant(figures, maxFacts)
 	brief.Facts = compose.Facts(figures)
 	isShown := func(figure report.Figure) bool { return slices.Contains(figures, figure) }
-	brief.OmittedFacts = compose.Facts(append(omittedCauses, slices.DeleteFunc(compose.Figures(answer.Status, answer.Figures), isShown)...))
+	brief.OmittedFacts = compose.Facts(append(omittedCauses, slices.DeleteFunc(all, isShown)...))
 	omitsTableRows := answer.Table != nil && (brief.Table == nil || brief.Table.Omitted > 0)
 	brief.HasMore = len(figures) < total || omitsTableRows
 }

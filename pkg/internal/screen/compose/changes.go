@@ -17,7 +17,8 @@ const (
 )
 
 // changeRows returns the old and new values of a fix: fields, a diff of budgets, or both if the fix changes both.
-func changeRows(fix report.Fix, steps shownSteps) []screen.Row {
+func changeRows(fix report.Fix, form fixForm) []screen.Row {
+	steps := form.steps
 	changes := fix.Changes
 	var budgets screen.Row
 	if len(fix.Budgets) > 0 {
@@ -31,7 +32,11 @@ func changeRows(fix report.Fix, steps shownSteps) []screen.Row {
 		changes = withoutChangesShownInSteps(changes, fix)
 	}
 	nameObjects := !showsCommand // otherwise the command names them
-	rows := withoutEmpty([]screen.Row{fieldsRow(withoutDuplicatePodChanges(changes), nameObjects), budgets})
+	fields := fieldsRow(withoutDuplicatePodChanges(changes), nameObjects)
+	if form.maxFields > 0 {
+		fields.Fields = truncateFields(fields.Fields, form.maxFields)
+	}
+	rows := withoutEmpty([]screen.Row{fields, budgets})
 	if len(rows) > 0 {
 		rows[0].Label = screen.Changes
 	}
@@ -73,7 +78,7 @@ func withoutDuplicatePodChanges(changes []change.FieldChange) []change.FieldChan
 	})
 }
 
-// fieldsRow returns a row that lists the first changed fields. If the same field changes in several workloads, the row lists those
+// fieldsRow returns a row that lists the changed fields. If the same field changes in several workloads, the row lists those
 // workloads instead.
 func fieldsRow(changes []change.FieldChange, nameObjects bool) (row screen.Row) {
 	if isOneFieldOfWorkloads(changes) {
@@ -84,7 +89,6 @@ func fieldsRow(changes []change.FieldChange, nameObjects bool) (row screen.Row) 
 	} else {
 		row.Fields = CompactFields(changes, nameObjects)
 	}
-	row.Fields = truncateFields(row.Fields, maxFields)
 	return row
 }
 

@@ -36,18 +36,30 @@ func layOutFix(fix report.Fix, action report.Action) fixLayout {
 		instead := sentences(strings.TrimRight(fix.Summary, ":.")+".", routineText(fix), fix.Cautions.Harmful().String())
 		return fixLayout{rows: []screen.Row{label.Row(fix.Safer), screen.Instead.Row(instead)}, omitted: omittedCommandText(fix)}
 	case label == screen.OK, label == screen.Wait:
-		return fixLayout{rows: []screen.Row{label.Row(fix.Summary), screen.Warning.Row(warningOf(fix))}, omitted: omittedCommandText(fix)}
+		return fixLayout{rows: []screen.Row{label.Row(fix.Summary), screen.Warning.Row(warningOf(fix, undoInWide))}, omitted: omittedCommandText(fix)}
 	}
-	return layOutFixWithSteps(fix, label)
+	return layOutFixWithSteps(fix, label, fixForm{steps: stepsOf(fix), maxFields: maxFields, routine: routineText(fix), undoPlace: undoInWide})
+}
+
+const undoInWide = "from -o wide"
+
+// fixForm is what differs between a fix on the default screen and a whole one.
+type fixForm struct {
+	steps shownSteps
+	// maxFields bounds the changed fields, unless it is 0.
+	maxFields int
+	// routine is about a rolling restart, and note has other side effects that do no harm.
+	routine, note string
+	undoPlace     string
 }
 
 // layOutFixWithSteps returns the rows of a fix that the user is advised to run: its summary, changes, warning, steps and verification.
-func layOutFixWithSteps(fix report.Fix, label screen.Label) fixLayout {
-	steps := stepsOf(fix)
-	summary := sentences(fix.Summary, effectOf(fix), routineText(fix))
+func layOutFixWithSteps(fix report.Fix, label screen.Label, form fixForm) fixLayout {
+	steps := form.steps
+	summary := sentences(fix.Summary, effectOf(fix), form.routine)
 	rows := []screen.Row{{Label: label, Text: summary, Fields: weekFields(fix.Week)}}
-	rows = append(rows, changeRows(fix, steps)...)
-	rows = withoutEmpty(append(rows, screen.Warning.Row(warningOf(fix))))
+	rows = append(rows, changeRows(fix, form)...)
+	rows = withoutEmpty(append(rows, screen.Note.Row(form.note), screen.Warning.Row(warningOf(fix, form.undoPlace))))
 	introducesCommand := strings.HasSuffix(summary, ":")
 	if label == screen.Fix && fix.Investigates && !introducesCommand {
 		rows = withLeadIn(rows, "To investigate:")
@@ -96,10 +108,10 @@ func routineText(fix report.Fix) string {
 }
 
 // HasAside reports whether a fix brings a Warning or an Instead row of its own.
-func HasAside(fix report.Fix) bool { return fix.Safer != "" || warningOf(fix) != "" }
+func HasAside(fix report.Fix) bool { return fix.Safer != "" || warningOf(fix, undoInWide) != "" }
 
 // warningOf returns one text with all risks of a fix, other than a rolling restart.
-func warningOf(fix report.Fix) string {
+func warningOf(fix report.Fix, undoPlace string) string {
 	harm := fix.Cautions.Harmful().String()
 	if len(fix.Cautions) == 0 {
 		harm = fix.Caution // a report without typed warnings has only this text
@@ -108,19 +120,19 @@ func warningOf(fix report.Fix) string {
 	if check == nil {
 		return harm
 	}
-	return sentences(harm, check.Unchecked, saveUndoReminder(fix), checkConcern(*check), Forbidden(check))
+	return sentences(harm, check.Unchecked, saveUndoReminder(fix, undoPlace), checkConcern(*check), Forbidden(check))
 }
 
 // saveUndoReminder returns a reminder to save the undo command of a checked fix that deletes old pods before new ones start, or "". The
 // reminder is shorter if it follows a warning about what was not checked.
-func saveUndoReminder(fix report.Fix) string {
+func saveUndoReminder(fix report.Fix, undoPlace string) string {
 	if !fix.Check.OldPodsGoFirst || fix.Undo == nil || fix.Undo.Command == "" {
 		return ""
 	}
 	if fix.Check.Unchecked != "" {
-		return "Save the undo from -o wide first."
+		return "Save the undo " + undoPlace + " first."
 	}
-	return "Old pods are deleted before new ones start: save the undo from -o wide first."
+	return "Old pods are deleted before new ones start: save the undo " + undoPlace + " first."
 }
 
 // checkConcern returns the detail of a check that found a problem with a fix but did not rule it out, or "".

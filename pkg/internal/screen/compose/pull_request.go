@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -83,12 +84,15 @@ func ConsequenceSentence(consequence report.PlanConsequence) string {
 	return Sentence(consequence.Headline)
 }
 
-// Sentence capitalizes a clause and adds a period.
+// Sentence turns a clause into a sentence.
 func Sentence(clause string) string {
 	if clause == "" {
 		return ""
 	}
-	return strings.ToUpper(clause[:1]) + clause[1:] + "."
+	if first := clause[0]; first < utf8.RuneSelf {
+		clause = strings.ToUpper(clause[:1]) + clause[1:]
+	}
+	return clause + "."
 }
 
 // changeNotes returns the note rows of plan -f: its notes, the unchecked objects that the user accepted, and the gaps that could change a

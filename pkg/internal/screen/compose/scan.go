@@ -20,3 +20,10 @@ func ScanKept(kept []report.ScanBlocker) screen.Table {
 	}
 	return t
 }
+
+// ScanRow returns the whole screen of a row of a scan, with all of its facts.
+func ScanRow(row report.ScanRow) screen.Screen {
+	answer := *row.Answer
+	answer.Brief = nil
+	return Whole(report.Report{Answer: &answer, Findings: []report.Finding{{Severity: row.Severity}}})
+}

@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,10 +10,18 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+// GroupScreen is the screen of a group of pods with the same verdict.
+type GroupScreen struct {
+	screen.Screen
+	// Report is that of the first pod, and Others are the further pods.
+	Report report.Report
+	Others []report.Metadata
+}
+
 // Selection returns a screen for each group of pods with the same verdict. A finding about a whole workload is shown once. If any group has
 // a problem, the groups without one get only a headline.
-func Selection(list report.List) (screens []screen.Screen) {
-	groups := groupsOf(list)
+func Selection(list report.List) (screens []GroupScreen) {
+	groups := slices.DeleteFunc(groupsOf(list), func(group podGroup) bool { return group.first.Answer == nil })
 	anyGroupHasProblem := slices.ContainsFunc(groups, func(group podGroup) bool { return !hasNoProblem(group.first) })
 	var shownNotes []screen.Row
 	var shownWorkloads []report.Subject
@@ -31,9 +40,24 @@ func Selection(list report.List) (screens []screen.Screen) {
 		case anyGroupHasProblem && hasNoProblem(group.first) && !hasFurtherProblem:
 			s = screen.Screen{Title: s.Title, Subject: group.names(), Headline: s.Headline, Tone: s.Tone}
 		case len(group.others) > 0:
-			s = withOtherPods(s, group, list.Selection.Pods)
+			s = withPodCount(s, group, list.Selection.Pods)
 		}
-		screens = append(screens, s)
+		screens = append(screens, GroupScreen{Screen: s, Report: group.first, Others: group.others})
+	}
+	return screens
+}
+
+// WideSelection returns the groups of [Selection], and then those that the default screen leaves out.
+func WideSelection(list report.List) []GroupScreen {
+	screens := Selection(list)
+	shown := map[report.Metadata]bool{}
+	for _, group := range screens {
+		shown[group.Report.Metadata] = true
+	}
+	for _, group := range groupsOf(list) {
+		if !shown[group.first.Metadata] {
+			screens = append(screens, GroupScreen{Report: group.first, Others: group.others})
+		}
 	}
 	return screens
 }
@@ -57,7 +81,7 @@ type podGroup struct {
 func groupsOf(list report.List) (groups []podGroup) {
 	firstItem := 0 // the index of the verdict's first report
 	for _, verdict := range list.Selection.Verdicts {
-		if firstItem < len(list.Items) && list.Items[firstItem].Answer != nil {
+		if firstItem < len(list.Items) {
 			otherPods := verdict.Pods[min(1, len(verdict.Pods)):]
 			groups = append(groups, podGroup{first: list.Items[firstItem], others: otherPods})
 		}
@@ -113,32 +137,16 @@ func removedPodsHaveAnswers(r report.Report, list report.List) bool {
 	})
 }
 
-// withOtherPods adds an Also row that names the other pods with the same answer. If the screen already has the maximum of Also rows, the
-// new row replaces the last one.
-func withOtherPods(s screen.Screen, group podGroup, totalPods int) screen.Screen {
-	text := "true of " + screen.FirstNames(group.otherNames())
-	if affected := len(group.others) + 1; affected <= totalPods {
-		text += fmt.Sprintf(" (%d of %d pods)", affected, totalPods)
-	}
-	// The new row makes a fact that counts the other pods redundant.
+// withPodCount adds to the subject how many pods have the same answer. -o wide names them.
+func withPodCount(s screen.Screen, group podGroup, totalPods int) screen.Screen {
+	affected := len(group.others) + 1
+	s.Subject += fmt.Sprintf(" (%d of %d pods)", affected, max(affected, totalPods))
+	s.More = cmp.Or(s.More, "more in -o wide")
+	// That makes a fact that counts the other pods redundant.
 	for _, figure := range group.first.Answer.Figures {
 		if countsOtherPods := figure.Kind == report.FigureOthers && figure.ShownAs == screen.Pods; countsOtherPods {
 			s.Facts = slices.DeleteFunc(slices.Clone(s.Facts), func(row screen.Row) bool { return row.Label == screen.Pods })
 		}
 	}
-	return withAlsoRow(s, text)
-}
-
-// withAlsoRow appends an Also row to a screen. If the screen already has the maximum of Also rows, the new row replaces the last one.
-func withAlsoRow(s screen.Screen, text string) screen.Screen {
-	firstAlso := slices.IndexFunc(s.Notes, isAlsoRow)
-	if firstAlso < 0 {
-		firstAlso = len(s.Notes)
-	}
-	if maxKept := firstAlso + screen.MaxAlso - 1; len(s.Notes) > maxKept {
-		s.Notes = s.Notes[:maxKept]
-		s.More = "-o wide has more findings"
-	}
-	s.Notes = append(s.Notes, screen.Also.Row(text))
 	return s
 }

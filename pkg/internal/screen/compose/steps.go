@@ -51,10 +51,22 @@ func stepsOf(fix report.Fix) shownSteps {
 	if len(commands) > 0 && (isShorterAsChanges || hasUnreadablePatch(fix)) {
 		return shownSteps{omitted: commandsText(len(commands))}
 	}
+	return allStepsOf(fix)
+}
+
+// allStepsOf returns a row for each step or command of a fix.
+func allStepsOf(fix report.Fix) shownSteps {
+	var rows []screen.Row
+	for _, step := range fix.Steps {
+		rows = append(rows, screen.Row{Text: step.Manual, Command: step.Command, YAML: step.YAML})
+	}
+	if len(rows) > 0 {
+		return shownSteps{rows: numberSteps(rows)}
+	}
+	commands := splitCommands(fix.Command)
 	if len(commands) <= 1 {
 		return shownSteps{rows: []screen.Row{{Command: fix.Command, YAML: fix.YAML}}}
 	}
-	var rows []screen.Row
 	for _, command := range commands {
 		rows = append(rows, screen.Row{Command: command})
 	}

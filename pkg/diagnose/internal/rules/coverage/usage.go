@@ -27,7 +27,7 @@ func addUsage(f *check.Finding, figures []report.Figure, because []report.Eviden
 		f.Figures = nil // the usage figures name the limits too
 		if f.Reason == check.ReasonNotChecked && f.Subject.Kind == "Pod" {
 			f.Title = check.TitlePartlyChecked
-			f.Headline = "current usage is known, but not whether it is throttled or short of memory"
+			f.Headline = "current usage is known, but not whether it is short of CPU or memory"
 		}
 	}
 	f.Figures = append(f.Figures, figures...)

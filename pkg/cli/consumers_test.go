@@ -1,0 +1,158 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	appsv1 "k8s.io/api/apps/v1"
+	"sigs.k8s.io/yaml"
+
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// These tests give each machine-read format to the real program that reads it.
+
+// consume runs a program in a new directory with the files, and returns its output.
+func consume(t *testing.T, files map[string]string, program string, args ...string) string {
+	t.Helper()
+	if _, err := exec.LookPath(program); err != nil && os.Getenv("CI") != "true" {
+		t.Skip(err)
+	}
+	command := exec.CommandContext(t.Context(), program, args...)
+	command.Dir = t.TempDir()
+	for name, text := range files {
+		path := filepath.Join(command.Dir, name)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(text), 0o644)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var stderr strings.Builder
+	command.Stderr = &stderr
+	out, err := command.Output()
+	if err != nil {
+		t.Fatalf("%s %v: %v: %s", program, args, err, &stderr)
+	}
+	return string(out)
+}
+
+const webManifest = `apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: web
+  namespace: shop
+spec:
+  template:
+    spec:
+      containers:
+      - name: app
+        image: app
+        resources: {limits: {memory: 300Mi}, requests: {cpu: 100m}}
+`
+
+// advisedLimit returns the memory limit that the answer to a question advises.
+func advisedLimit(t *testing.T, question []string) string {
+	t.Helper()
+	limit, _ := run(t, ExitReport, append(question, "-o", `jsonpath={.items[0].answer.fix.changes[?(@.field=="limits.memory")].new}`)...)
+	return strings.TrimSpace(limit)
+}
+
+// wantLimit checks that a manifest has the new memory limit, and has kept its image and CPU request.
+func wantLimit(t *testing.T, manifest, limit string) {
+	t.Helper()
+	var deployment appsv1.Deployment
+	if err := yaml.UnmarshalStrict([]byte(manifest), &deployment); err != nil {
+		t.Fatalf("%v in\n%s", err, manifest)
+	}
+	container := deployment.Spec.Template.Spec.Containers[0]
+	if container.Resources.Limits.Memory().String() != limit || container.Resources.Requests.Cpu().String() != "100m" || container.Image != "app" {
+		t.Errorf("want only the memory changed, to a limit of %s:\n%s", limit, manifest)
+	}
+}
+
+func TestKubectlAndKustomizeApplyThePatch(t *testing.T) {
+	t.Parallel()
+	for _, tool := range []string{"flux", "argo"} {
+		question := []string{"explain", "deploy/web", "-n", "shop", "--from", "testdata/consumers/" + tool + ".json"}
+		limit := advisedLimit(t, question)
+		patch, _ := run(t, ExitReport, append(question, "-o", "patch")...)
+		item, _ := run(t, ExitReport, append(question, "-o", "kustomize")...)
+		itemJSON, err := yaml.YAMLToJSON([]byte(item))
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Run(tool+"/kubectl patch", func(t *testing.T) {
+			files := map[string]string{"web.yaml": webManifest, "fix.yaml": patch}
+			wantLimit(t, consume(t, files, "kubectl", "patch", "--local", "-f", "web.yaml", "--patch-file", "fix.yaml", "-o", "yaml"), limit)
+		})
+		withoutNamespace := strings.Replace(webManifest, "  namespace: shop\n", "", 1)
+		for name, setup := range map[string]struct{ base, overlay string }{
+			"path":                  {webManifest, "patches: [{path: fix.yaml}]"},
+			"path and namespace":    {webManifest, "namespace: shop\npatches: [{path: fix.yaml}]"},
+			"path and target":       {withoutNamespace, "namespace: shop\npatches: [{path: fix.yaml, target: {kind: Deployment, name: web}}]"},
+			"patchesStrategicMerge": {webManifest, "patchesStrategicMerge: [fix.yaml]"},
+			"item":                  {webManifest, "patches: [" + string(itemJSON) + "]"},
+			"item and namespace":    {withoutNamespace, "namespace: shop\npatches: [" + string(itemJSON) + "]"},
+		} {
+			t.Run(tool+"/"+name, func(t *testing.T) {
+				files := map[string]string{"web.yaml": setup.base, "fix.yaml": patch, "kustomization.yaml": "resources: [web.yaml]\n" + setup.overlay}
+				wantLimit(t, consume(t, files, "kubectl", "kustomize", "."), limit)
+			})
+		}
+	}
+}
+
+func TestHelmRendersTheValues(t *testing.T) {
+	t.Parallel()
+	question := []string{"explain", "deploy/store-api", "--from", "demo/helm"}
+	values, _ := run(t, ExitReport, append(question, "-o", "values")...)
+	head, resources, _ := strings.Cut(webManifest, "resources: ")
+	files := map[string]string{
+		"chart/Chart.yaml":         "{apiVersion: v2, name: store, version: 1.0.0}",
+		"chart/values.yaml":        "api:\n  resources: " + resources,
+		"chart/templates/api.yaml": head + "resources: {{ toJson .Values.api.resources }}\n",
+		"fix.yaml":                 values,
+	}
+	wantLimit(t, consume(t, files, "helm", "template", "store", "./chart", "-f", "fix.yaml"), advisedLimit(t, question))
+}
+
+func TestJqFindsTheFiguresAndRemovalsOfEachReport(t *testing.T) {
+	t.Parallel()
+	document, _ := run(t, ExitReport, "explain", "deploy/media", "--from", "demo/removals", "-o", "json")
+	const filter = `[.items[] | [([.answer.figures[] | select(.text | startswith("media-"))] | length), ([.findings[].removals[]?] | length)]]`
+	if got := consume(t, map[string]string{"report.json": document}, "jq", "-c", filter, "report.json"); got != "[[3,3],[3,3],[3,3]]\n" {
+		t.Errorf("got %s, want 3 figures and 3 removals for each of 3 pods", got)
+	}
+}
+
+func TestPatchSaysIfItHasMoreThanTheAnswersFix(t *testing.T) {
+	t.Parallel()
+	out, note := run(t, ExitReport, "explain", "deploy/checkout", "--from", "demo/shop", "-o", "patch")
+	if note != "" || !strings.Contains(out, string(report.ContainerMemoryLimitOOM)) {
+		t.Errorf("want the finding's code and no note, got %q and\n%s", note, out)
+	}
+	_, note = run(t, ExitReport, "explain", "nodepool", "general", "--from", "demo/fleet", "-o", "patch")
+	if strings.Count(note, "\n") != 1 || !strings.Contains(note, string(report.PDBBlocks)) || strings.Contains(note, string(report.BudgetZeroAlways)) {
+		t.Errorf("want one line with the codes of the other findings, got %q", note)
+	}
+}
+
+func TestListRepeatsRemovalsUpToTheirBound(t *testing.T) {
+	for count, want := range map[int]int{26: 26, maxRepeatedRemovals: maxRepeatedRemovals, maxRepeatedRemovals + 1: 1} {
+		finding := report.Finding{OfWorkload: true}
+		for i := range count {
+			finding.Removals = append(finding.Removals, report.Removal{Subject: report.Subject{Name: fmt.Sprint("web-", i)}})
+		}
+		replica := report.Report{Findings: []report.Finding{finding}}
+		items := withoutRepeatedRemovals(report.NewList(report.PodReport, []report.Report{replica, replica})).Items
+		got := []int{len(items[0].Findings[0].Removals), len(items[1].Findings[0].Removals)}
+		if !slices.Equal(got, []int{count, want}) {
+			t.Errorf("the reports have %v of %d removals, want all and %d", got, count, want)
+		}
+	}
+}
