@@ -62,17 +62,13 @@ func followUpsOf(r *report.Report) (commands []*string) {
 	return commands
 }
 
-// withFrom adds --from and --at to a command of the plugin, if the input can answer it.
+// withFrom adds --from to a command of the plugin, if the input can answer it.
 func (o *sourceOptions) withFrom(command string, r *report.Report) string {
 	question, ok := parseFollowUp(command)
 	if !ok || !question.isAnsweredBy(o.opened, r) {
 		return command
 	}
-	command += " --from " + change.Quote(o.from)
-	if o.atFlag != "" && question.verb != "top" {
-		command += " --at " + change.Quote(o.atFlag)
-	}
-	return command
+	return command + " --from " + change.Quote(o.from)
 }
 
 // followUp is a suggested command of the plugin. TYPE/NAME counts as two arguments.
@@ -144,8 +140,8 @@ func (f followUp) hasNewSubject(s *snapshot.Snapshot, r *report.Report) bool {
 	found := false
 	for i := range pods {
 		pod := &pods[i]
-		owner, _ := workload.Of(&pod.ObjectMeta)
-		isNamed := (kind == "pod" && pod.Name == name) || owner.Argument() == kind+"/"+name
+		owner, owned := workload.Of(&pod.ObjectMeta)
+		isNamed := (kind == "pod" && pod.Name == name) || (owned && owner.Argument() == kind+"/"+name)
 		if !isNamed || pod.Namespace != f.flags["-n"] {
 			continue
 		}

@@ -14,6 +14,7 @@ import (
 
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
+	"github.com/noderes/kubectl-noderes/test/printed"
 	"github.com/noderes/kubectl-noderes/test/tlstest"
 )
 
@@ -112,7 +113,7 @@ func TestLiveIsWhatTheBundleTells(t *testing.T) {
 			args := append(append([]string{}, c...), "-o", format)
 			live, errOut := run(t, ExitReport, append(args, "--kubeconfig", config, "--access=api")...)
 			from, _ := run(t, ExitReport, append(args, asLive(bundle, config, "--access=api")...)...)
-			if live != from || errOut != "" || format != "text" && !strings.Contains(live, "n1") {
+			if !printed.SameButForFrom(live, from) || errOut != "" || format != "text" && !strings.Contains(live, "n1") {
 				t.Errorf("%v: %s\nlive:\n%s\nfrom:\n%s", args, errOut, live, from)
 			}
 		}
@@ -138,7 +139,7 @@ func TestSaveBundle(t *testing.T) {
 		if c[1] == "-o" { // the bundle is of one namespace, and is asked for it
 			from, _ = run(t, ExitReport, append(append(c, "-n", "shop"), asLive(bundle, config)...)...)
 		}
-		if live != from || errOut != "" || !strings.Contains(live, "web-0") {
+		if !printed.SameButForFrom(live, from) || errOut != "" || !strings.Contains(live, "web-0") {
 			t.Errorf("%v: %s\nlive:\n%s\nfrom:\n%s", c, errOut, live, from)
 		}
 	}
@@ -216,7 +217,7 @@ func TestLiveSelection(t *testing.T) {
 		if want != "" {
 			want += "note: to see the other pods, run: kubectl noderes explain pods sts/web --max-pods 3 --kubeconfig " + config + " -n shop\n"
 		}
-		if live != from || errOut != want || !strings.Contains(live, "web-1") {
+		if live != from || errOut != want || !strings.Contains(live, "web-2") {
 			t.Errorf("%v: %s\nlive:\n%s\nfrom:\n%s", args, errOut, live, from)
 		}
 	}

@@ -81,14 +81,14 @@ func TestPastedEventsGetAnAnswer(t *testing.T) {
 	}
 }
 
-func TestAListHasManyRemovalsOnce(t *testing.T) {
+func TestEachReportOfAListHasAllRemovals(t *testing.T) {
 	out, _ := run(t, ExitReport, "explain", "deploy/web", "-n", "big", "--max-pods=3", "-o", "json",
 		"--from", "../diagnose/testdata/removals/1502-scale-in-after-spam-filter/bundle.tar.gz")
 	var got []int
 	for _, finding := range removalFindings(t, out) {
 		got = append(got, len(finding.Removals))
 	}
-	if want := []int{10, 1, 1}; !slices.Equal(got, want) {
+	if want := []int{10, 10, 10}; !slices.Equal(got, want) {
 		t.Errorf("the reports have %v records, want %v", got, want)
 	}
 }

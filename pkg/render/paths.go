@@ -3,6 +3,7 @@ package render
 import (
 	"cmp"
 	"maps"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -120,9 +121,14 @@ func (p paths) shortSource(e report.Evidence, observed metav1.Time) string {
 func (p paths) legend() table {
 	t := table{columns: make([]column, 2), gap: 2}
 	for _, dir := range p.order {
-		if p.used[dir] {
-			t.add(Escape(p.labels[dir]), Escape(dir))
+		if !p.used[dir] {
+			continue
 		}
+		full := dir
+		if p.used[path.Dir(dir)] {
+			full = p.fold(dir)
+		}
+		t.add(Escape(p.labels[dir]), Escape(full))
 	}
 	for _, sample := range slices.Sorted(maps.Keys(p.samples)) {
 		t.add(sample, "the sample of "+p.samples[sample])

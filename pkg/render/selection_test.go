@@ -36,7 +36,7 @@ func TestSelection(t *testing.T) {
 	for _, want := range []string{
 		`46 pods · the 14 least healthy, according to the API server`,
 		"\n1 more pod with the same findings, on node n1: shop/slow-1\n",
-		"\n10 more pods with the same findings, on nodes n1, n2, n3, n4, n5, n6, n7, n8 and 2 more: shop/fine-1, shop/fine-2, shop/fine-3, shop/fine-4, shop/fine-5, shop/fine-6, shop/fine-7, shop/fine-8 and 2 more\n",
+		"\n10 more pods with the same findings, on nodes n1, n2, n3, n4, n5, n6, n7, n8, n9, n10: shop/fine-1, shop/fine-2, shop/fine-3, shop/fine-4, shop/fine-5, shop/fine-6, shop/fine-7, shop/fine-8, shop/fine-9, shop/fine-10\n",
 		"\n32 more pods not explained (--max-pods): 2 OOM", "30 Running\n", "TooLarge: 7 left out",
 	} {
 		if !strings.Contains(got, want) {
@@ -57,7 +57,7 @@ func TestSelection(t *testing.T) {
 
 	list.Selection = &report.Selection{Of: "deployment web", Pods: 1, Explained: 1, Partial: true, Verdicts: []report.Verdict{{Pods: pods(1, "x")}}}
 	list.Items = list.Items[len(list.Items)-1:]
-	if got := text(0); !strings.HasPrefix(got, "deployment web · 1 pod · the bundle may not include all pods\n\npod shop/x0 on n0\n") {
+	if got := text(0); !strings.HasSuffix(got, "deployment web · 1 pod · the bundle may not include all pods\n") {
 		t.Errorf("%q", got)
 	}
 }

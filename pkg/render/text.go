@@ -39,7 +39,9 @@ type page struct {
 	paths   paths
 	// explained: the report has said what absent means.
 	explained bool
-	out       strings.Builder
+	// shownBy has the finding under which each source, field and value of the report was written.
+	shownBy map[[3]string]*report.Finding
+	out     strings.Builder
 }
 
 func (p *page) flush(w io.Writer) error {

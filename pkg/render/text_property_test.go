@@ -131,6 +131,7 @@ func TestFoldedPathsAreInLegend(t *testing.T) {
 			full[cells[0]] = cells[1]
 		}
 	}
+	full["<app>"] = strings.Replace(full["<app>"], "<pod>", full["<pod>"], 1)
 	for _, label := range []string{"<app>", "<dir>"} {
 		if full[label] == "" {
 			t.Errorf("no %s in the legend:\n%s", label, legend)

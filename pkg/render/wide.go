@@ -14,9 +14,13 @@ func writeWideReport(p *page, r report.Report, subject string) {
 	findings := compose.SortFindings(r)
 	p.paths = foldPaths(r, p.style)
 	p.explained = false
+	p.shownBy = map[[3]string]*report.Finding{}
 	if r.Answer == nil {
 		p.line(0, p.palette.strong, ViewOf(r).Name())
 		p.incomplete(r, true)
+		if len(r.Findings) == 0 {
+			p.line(rowIndent, p.palette.plain, "No findings.")
+		}
 		writeViews(p, r)
 	} else {
 		answer, longTable := compose.WideAnswer(r)

@@ -64,12 +64,12 @@ func writeOtherFindings(p *page, r report.Report, findings []report.Finding) {
 	if len(findings) == 0 {
 		return
 	}
-	p.section("ALSO FOUND", "-o json and -o html have the details")
+	p.section("ALSO FOUND", "-o json and -o html have their codes and evidence")
 	var texts []string
 	subjects := map[string][]string{}
 	leadSubject := findingSubject(compose.LeadOf(r).Subject, r)
 	for _, finding := range findings {
-		text := Escape(string(finding.Code) + ": " + headlineOf(finding))
+		text := Escape(headlineOf(finding))
 		if subjects[text] == nil {
 			texts = append(texts, text)
 		}
@@ -79,8 +79,14 @@ func writeOtherFindings(p *page, r report.Report, findings []report.Finding) {
 			subjects[text] = append(subjects[text], findingSubject(finding.Subject, r))
 		}
 	}
+	containers := map[string]bool{} // the only container of a pod needs no name
+	for _, finding := range r.Findings {
+		if r.Kind == report.PodReport && finding.Subject.Container != "" {
+			containers[finding.Subject.Container] = true
+		}
+	}
 	for _, text := range texts {
-		if names := strings.Join(subjects[text], ", "); names != leadSubject && names != kindNoun(r) {
+		if names := strings.Join(subjects[text], ", "); names != leadSubject && names != kindNoun(r) && len(containers) != 1 {
 			text += " " + parenthesized(names)
 		}
 		writeHanging(p, rowIndent, text)

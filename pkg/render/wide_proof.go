@@ -50,26 +50,26 @@ func (s *sourcedFacts) add(next fact) {
 // factsBySource returns the evidence of findings, so that each source is named once and no finding repeats a value of an earlier one.
 func factsBySource(p *page, r report.Report, findings []report.Finding) (groups []sourcedFacts) {
 	index := map[string]int{}
-	shownBy := map[[3]string]int{}
-	for number, finding := range findings {
+	for i := range findings {
+		finding := &findings[i]
 		for _, evidence := range finding.Because {
 			key := [3]string{evidence.Source, evidence.Field, evidence.Value}
-			if first, shown := shownBy[key]; shown && first != number {
+			if first, shown := p.shownBy[key]; shown && first != finding {
 				continue
 			}
-			shownBy[key] = number
+			p.shownBy[key] = finding
 			source := p.paths.shortSource(evidence, r.ObservedAt)
-			i, known := index[source]
+			at, known := index[source]
 			if !known {
-				i = len(groups)
-				index[source] = i
+				at = len(groups)
+				index[source] = at
 				groups = append(groups, sourcedFacts{source: source})
 			}
 			values := shown(evidence.Value) + byteRemark(evidence)
 			if field := strings.TrimSpace(Escape(evidence.Field)); field != "" {
 				values = field + " = " + values
 			}
-			groups[i].add(fact{values, Escape(evidence.Means)})
+			groups[at].add(fact{values, Escape(evidence.Means)})
 		}
 	}
 	return groups

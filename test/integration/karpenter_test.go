@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -31,6 +30,7 @@ import (
 	"github.com/noderes/kubectl-noderes/test/integration/plane"
 	"github.com/noderes/kubectl-noderes/test/integration/prerequisite"
 	"github.com/noderes/kubectl-noderes/test/integration/standin"
+	"github.com/noderes/kubectl-noderes/test/printed"
 )
 
 // situations are those of pkg/diagnose/testdata/cases that are loaded, one after the other, and a code of each that must be found.
@@ -286,7 +286,7 @@ func TestKarpenterLive(t *testing.T) {
 					if err != nil {
 						t.Fatalf("%v: %v\n%s", args, err, errs)
 					}
-					if !bytes.Equal(got, from) {
+					if !printed.SameButForFrom(got, from) {
 						t.Errorf("%v: live\n%s\nfrom the bundle\n%s", args, got, from)
 					}
 					if format == "text" {

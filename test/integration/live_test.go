@@ -17,6 +17,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/test/integration/standin"
+	"github.com/noderes/kubectl-noderes/test/printed"
 )
 
 // A right is one verb on one resource of a group. Where name is not empty it is for that object alone.
@@ -199,7 +200,7 @@ func TestRoleIsEnough(t *testing.T) {
 			if err != nil {
 				t.Fatalf("%v: %v\n%s", args, err, errs)
 			}
-			if !bytes.Equal(got, want) {
+			if !printed.SameButForFrom(got, want) {
 				t.Errorf("%v: live\n%s\nfrom the bundle\n%s", args, got, want)
 			}
 		}

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/noderes/kubectl-noderes/test/printed"
 )
 
 // TestScan: a scan of the whole cluster finds what was recorded of its node, with the documented rights, and the bundle that it saves
@@ -28,7 +30,7 @@ func TestScan(t *testing.T) {
 		t.Errorf("a healthy pod has a row:\n%s", got)
 	}
 	want, errs, err := live.noderes(t, "", "scan", "-A", "--at", at, "--from", bundle)
-	if err != nil || !bytes.Equal(got, want) {
+	if err != nil || !printed.SameButForFrom(got, want) {
 		t.Errorf("%v\n%s\nlive\n%s\nfrom the bundle\n%s", err, errs, got, want)
 	}
 }

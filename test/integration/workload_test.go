@@ -16,6 +16,8 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
+
+	"github.com/noderes/kubectl-noderes/test/printed"
 )
 
 // workloads are made once for all tests, in the namespace default.
@@ -174,7 +176,7 @@ func TestWorkloadBundle(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%v\n%s", err, errs)
 		}
-		if !bytes.Equal(got, want) || !bytes.Contains(got, []byte(subject)) {
+		if !printed.SameButForFrom(got, want) || !bytes.Contains(got, []byte(subject)) {
 			t.Errorf("%s: live\n%s\nfrom the bundle\n%s", format, got, want)
 		}
 	}

@@ -2,7 +2,6 @@ package compose
 
 import (
 	"cmp"
-	"math"
 	"slices"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
@@ -25,10 +24,13 @@ func WideAnswer(r report.Report) (s screen.Screen, longTable *screen.Table) {
 	}
 	s.Notes = slices.DeleteFunc(s.Notes, func(row screen.Row) bool { return row.Label != screen.Note })
 	s.Notes = append(s.Notes, MissingRows(r)...)
-	s.EvidenceInFull = Evidence(answer, math.MaxInt)
-	s.Evidence = s.EvidenceInFull
-	if AdvisesFix(answer) {
-		s.More = CheckRow(answer.Fix.Check).Text
+	// The proof has the sources and the code of the lead.
+	if AdvisesFix(answer) && answer.Fix.Check != nil {
+		s.Evidence = Evidence(answer, 0) + ". " + CheckRow(answer.Fix.Check).Text
+		s.EvidenceInFull = s.Evidence
+	}
+	if answer.Code == LeadOf(r).Code {
+		s.Code = ""
 	}
 	return s, longTable
 }
@@ -81,7 +83,8 @@ func SortFindings(r report.Report) (sorted SortedFindings) {
 // isProblem reports whether a finding may need action: it is a warning, or it has a removal or an edit that is more than an option.
 func isProblem(finding report.Finding) bool {
 	hasEdits := slices.ContainsFunc(finding.Remedies, func(remedy report.Remedy) bool { return len(remedy.Edits) > 0 })
-	return finding.Severity != report.Info || len(finding.Removals) > 0 || (hasEdits && finding.Plays() != report.RoleHealthy)
+	isBackground := finding.Plays() == report.RoleHealthy || finding.Plays() == report.RoleContext
+	return finding.Severity != report.Info || len(finding.Removals) > 0 || (hasEdits && !isBackground)
 }
 
 // supports reports whether an informational finding has sources of the answer's figures. An all-clear rests on every check that passed.
