@@ -17,6 +17,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/records/podscope"
 )
 
 // kubeletTimeout bounds what is asked of a kubelet: one that is gone must not
@@ -123,7 +124,9 @@ func (c *collector) node(ctx context.Context, name string, object nodeObject) {
 		if err := c.list(ctx, "pods", "/api/v1/pods", query, as); err != nil {
 			// A path of its own: the pods of other nodes may well be there.
 			c.recordGap("nodes/"+name+"/pods.json", err, "list pods of all namespaces")
+			return
 		}
+		c.recordListedScopes(podscope.OfNode(name))
 	})
 	asked := map[string]string{"configz.json": "configz", "stats-summary.json": "stats/summary"}
 	if needsOnlyUsage && c.nodes.access == AccessAPI {

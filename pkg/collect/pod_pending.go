@@ -8,6 +8,8 @@ import (
 	"sync"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
 // pendingPods records what the selected pods wait for. Its fields are read after all pods have been noted.
@@ -15,7 +17,7 @@ type pendingPods struct {
 	mu sync.Mutex
 	// unschedulable is set if the scheduler found no node for a pod.
 	unschedulable bool
-	// volumeNamespaces has the namespaces of the pods that may wait for a volume.
+	// volumeNamespaces has the namespaces of the pods with claims. A value is true if a pod there may wait for a volume.
 	volumeNamespaces map[string]bool
 }
 
@@ -26,6 +28,10 @@ func (p *pendingPods) record(namespace string, spec *corev1.PodSpec, status *cor
 	defer p.mu.Unlock()
 	if mayWaitForVolume(spec, status) {
 		p.volumeNamespaces[namespace] = true
+	}
+	hasClaim := slices.ContainsFunc(spec.Volumes, func(volume corev1.Volume) bool { return volume.PersistentVolumeClaim != nil })
+	if hasClaim && !p.volumeNamespaces[namespace] {
+		p.volumeNamespaces[namespace] = false
 	}
 	for _, condition := range status.Conditions {
 		if spec.NodeName != "" || condition.Type != corev1.PodScheduled || condition.Reason != corev1.PodReasonUnschedulable {
@@ -55,22 +61,43 @@ func startWasAttempted(s corev1.ContainerStatus) bool {
 	return waiting == nil || (waiting.Reason != "ContainerCreating" && waiting.Reason != "PodInitializing")
 }
 
-// readVolumeClaims reads the PersistentVolumeClaims and their events in each namespace where a pod waits for a volume, and all
-// PersistentVolumes. If alreadyListed says that the claims and volumes were listed cluster-wide, it reads only the events.
+// readVolumeClaims reads the PersistentVolumeClaims in the namespaces of the pods that have any, and all PersistentVolumes, unless
+// alreadyListed says that both were listed cluster-wide. Where a pod waits for a volume, it also reads the events of the claims.
 func (c *collector) readVolumeClaims(ctx context.Context, alreadyListed bool) {
-	for namespace := range c.pending.volumeNamespaces {
-		namespacePath := "/api/v1/namespaces/" + url.PathEscape(namespace)
-		c.work.Go(func() { c.readMatchingEvents(ctx, namespace, ofKind("PersistentVolumeClaim")) })
-		if alreadyListed {
+	var anyWaits, anyListed bool
+	for namespace, waits := range c.pending.volumeNamespaces {
+		if waits {
+			anyWaits = true
+			c.work.Go(func() { c.readMatchingEvents(ctx, namespace, ofKind("PersistentVolumeClaim")) })
+		}
+		if alreadyListed || (c.objectsOnly && !waits) {
 			continue
 		}
+		anyListed = true
 		c.work.Go(func() {
-			if err := c.list(ctx, "persistentvolumeclaims", namespacePath+"/persistentvolumeclaims", nil, own); err != nil {
-				c.recordGap("cluster/persistentvolumeclaims.json", err, "list persistentvolumeclaims in namespace "+namespace)
-			}
+			err := c.list(ctx, "persistentvolumeclaims", "/api/v1/namespaces/"+url.PathEscape(namespace)+"/persistentvolumeclaims", nil, own)
+			c.recordStorageGap("persistentvolumeclaims", " in namespace "+namespace, err, waits)
 		})
 	}
-	if len(c.pending.volumeNamespaces) > 0 && !alreadyListed {
-		c.work.Go(func() { _ = c.whole(ctx, "persistentvolumes", "/api/v1/persistentvolumes", "") })
+	if anyListed {
+		c.work.Go(func() {
+			err := c.list(ctx, "persistentvolumes", "/api/v1/persistentvolumes", nil, ofCluster)
+			c.store.setComplete("persistentvolumes", err == nil)
+			c.recordStorageGap("persistentvolumes", "", err, anyWaits)
+		})
 	}
+}
+
+// recordStorageGap records a failed list. Unless a pod waits, only the check of a fix needs the list. That check reports the gap itself,
+// so the report stays complete.
+func (c *collector) recordStorageGap(resource, scope string, err error, podWaits bool) {
+	if err == nil {
+		return
+	}
+	read := newFailedRead("cluster/"+resource+".json", err, "list "+resource+scope)
+	if !podWaits {
+		read.Request = ""
+		read.Reason = snapshot.ReasonRefused
+	}
+	c.builder.FailedRead(read)
 }

@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc/cpuset"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 )
 
 // Percent formats a ratio as a percentage with at most one decimal, such as "12.5%".
@@ -180,10 +181,7 @@ func BytesWithExact(b uint64) string { return fmt.Sprintf("%s (%d bytes)", Bytes
 
 // CountedAmount returns a quantity as the integer that the kubelet and scheduler add up: millicores for CPU, and otherwise its plain value.
 func CountedAmount(name corev1.ResourceName, q resource.Quantity) int64 {
-	if name == corev1.ResourceCPU {
-		return q.MilliValue()
-	}
-	return q.Value()
+	return podfit.Amount(name, q)
 }
 
 // QuantityOrNone formats the named resource of a list, or returns "none" if it is not set.

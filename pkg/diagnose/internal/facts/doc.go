@@ -3,7 +3,7 @@
 //
 // These concepts have one owner each:
 //
-//   - Whether a node's filters admit a pod: [Filter]. Karpenter's simulator has its own.
+//   - Whether a pod can run on a node: package podfit, on the [SchedulerView]. Karpenter's simulator has its own rules.
 //   - The kubelet's whole admission of a new pod: managers.Admit.
 //   - A pod's workload, and its rollout and revisions: [Workload], [Rollout] and [PodSpecDifferences].
 //   - The tool that manages an object, and the first place that nothing overwrites: [ManagerOf] and [Origin].

@@ -14,6 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -316,12 +317,8 @@ func (p *Pod) SubgroupUnread(name string) bool {
 	return err != nil
 }
 
-// IsExtendedResource reports whether a resource is an extended one, which a device plugin
-// may serve.
-func IsExtendedResource(name corev1.ResourceName) bool {
-	domain, _, ok := strings.Cut(string(name), "/")
-	return ok && domain != "kubernetes.io" && !strings.HasSuffix(domain, ".kubernetes.io")
-}
+// IsExtendedResource reports whether a resource is an extended one, which a device plugin may serve.
+func IsExtendedResource(name corev1.ResourceName) bool { return podfit.IsExtendedResource(name) }
 
 // RequestsOf returns the requests of pod p as this node's kubelet version computes them.
 func (p *Pod) RequestsOf(pod *corev1.Pod) alloc.PodRequests { return alloc.RequestsOf(pod, p.Rules) }

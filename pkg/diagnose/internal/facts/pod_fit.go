@@ -2,12 +2,21 @@ package facts
 
 import (
 	"cmp"
-	"maps"
-	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
+	"github.com/noderes/kubectl-noderes/pkg/internal/records/podscope"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+)
+
+// Reasons of a pod that never fits a machine type, as opposed to one that does not fit a node now.
+const (
+	// ExceedsAllocatable: it requests more than the node has left after its daemons.
+	ExceedsAllocatable report.Reason = "ExceedsAllocatable"
+	// ExceedsNUMANode: no NUMA node has what it needs, even on an empty node.
+	ExceedsNUMANode report.Reason = "ExceedsNUMANode"
 )
 
 // Unrequested returns the allocatable amount of a resource that no pod on this node requests, in millicores for CPU. A surge replica
@@ -20,31 +29,13 @@ func (p *Pod) Unrequested(name corev1.ResourceName) (int64, bool) {
 	return max(fit.Free(name), 0), true
 }
 
-// CandidateNodes returns the nodes that pod may be scheduled to, the current one first. If pinned is set, it returns only the current one.
-func (p *Pod) CandidateNodes(pod *corev1.Pod, pinned bool) []*corev1.Node {
-	var out []*corev1.Node
-	if own := p.Node.Object; own != nil && (pinned || IsNodeEligible(pod, own)) {
-		out = append(out, own)
-	}
-	if pinned {
-		return out
-	}
-	nodes, _ := p.Snap.Nodes()
-	for i := range nodes {
-		if n := &nodes[i]; n.Name != p.Node.Name && IsNodeEligible(pod, n) {
-			out = append(out, n)
-		}
-	}
-	return out
-}
-
 // externalResources are the extended resources that the pod was scheduled with although its node does not advertise them.
 // A scheduler extender or a DRA driver provides those.
 var externalResources = MemoizePerPod(func(pod *Pod) (out []corev1.ResourceName) {
 	if pod.Node.Object == nil {
 		return nil
 	}
-	for name := range SchedulerRequests(pod.Object) {
+	for name := range podfit.Requests(pod.Object) {
 		if _, advertised := pod.Node.Object.Status.Allocatable[name]; !advertised && IsExtendedResource(name) {
 			out = append(out, name)
 		}
@@ -52,54 +43,86 @@ var externalResources = MemoizePerPod(func(pod *Pod) (out []corev1.ResourceName)
 	return out
 })
 
-// FitOn returns the scheduler's view of a node: its allocatable resources and the requests of its active pods, except the
-// excluded pods. known is false if the allocatable resources or the pods were not read.
-func (p *Pod) FitOn(node *corev1.Node, excluded ...*corev1.Pod) (fit Fit, known bool) {
-	if node == nil || node.Status.Allocatable.Memory().IsZero() || node.Status.Allocatable.Cpu().IsZero() {
-		return Fit{}, false
+// FitOn returns the scheduler's view of a node without the excluded pods. known is false if its allocatable resources or its pods were not
+// read.
+func (p *Pod) FitOn(node *corev1.Node, excluded ...*corev1.Pod) (host podfit.Host, known bool) {
+	if node == nil {
+		return host, false
 	}
-	pods := p.Pods
-	err := p.PodsErr
-	if node.Name != p.Node.Name {
-		pods, err = p.Snap.PodsOf(node.Name)
-		err = cmp.Or(err, p.Snap.Partial("nodes/"+node.Name+"/pods.json"), p.Snap.Partial("cluster/pods.json"))
+	if node.Name == p.Node.Name {
+		host = ownHost(p.Node)
+	} else if other := SchedulerView(p.Snap).Host(node.Name); other != nil {
+		host = *other
 	}
-	if err != nil {
-		return Fit{}, false
+	if host.Node == nil || host.Unread {
+		return podfit.Host{}, false
 	}
-	withAllPods := cachedSchedulerFit(fitsOf(p.Node), node, pods)
-	// Copy the cached fit, and subtract the requests of the excluded pods.
-	fit = withAllPods
-	fit.Pods = nil
-	fit.Used = maps.Clone(withAllPods.Used)
-	fit.external = externalResources(p)
-	for _, pod := range withAllPods.Pods {
-		if !slices.ContainsFunc(excluded, func(apiPod *corev1.Pod) bool { return apiPod.Name == pod.Name && apiPod.Namespace == pod.Namespace }) {
-			fit.Pods = append(fit.Pods, pod)
-			continue
-		}
-		for name, q := range SchedulerRequests(pod) {
-			fit.Used[name] = max(0, fit.Used[name]-check.CountedAmount(name, q))
-		}
+	host.Unlimited = externalResources(p)
+	for _, pod := range excluded {
+		host.Remove(pod)
 	}
-	return fit, true
+	return host, true
 }
 
-// cachedSchedulerFit returns the scheduler's view of a node with those of pods that are active, and stores it in cache on first use.
-func cachedSchedulerFit(cache map[string]Fit, node *corev1.Node, pods []corev1.Pod) Fit {
-	if fit, cached := cache[node.Name]; cached {
-		return fit
-	}
+var ownHost = MemoizePerNode(func(node *Node) podfit.Host {
 	var active []*corev1.Pod
-	for i := range pods {
-		if IsActivePod(&pods[i]) {
-			active = append(active, &pods[i])
+	for i := range node.Pods {
+		if IsActivePod(&node.Pods[i]) {
+			active = append(active, &node.Pods[i])
 		}
 	}
-	fit := SchedulerFit(node, active)
-	cache[node.Name] = fit
-	return fit
+	host := podfit.SchedulerHost(node.Object, active)
+	host.Unread = node.PodsErr != nil || !reportsCapacity(node.Object)
+	return host
+})
+
+func reportsCapacity(node *corev1.Node) bool {
+	return node != nil && !node.Status.Allocatable.Memory().IsZero() && !node.Status.Allocatable.Cpu().IsZero()
 }
 
-// fitsOf caches the summed requests of each node, because every fix of every pod needs them.
-var fitsOf = MemoizePerNode(func(*Node) map[string]Fit { return map[string]Fit{} })
+// TrialCluster returns a copy of the [SchedulerView] in which the replacements of a pod can be tried.
+func TrialCluster(pod *Pod) *podfit.Cluster {
+	cluster := SchedulerView(pod.Snap).Clone()
+	if own := cluster.Host(pod.Node.Name); own != nil && pod.Node.Object != nil {
+		*own = ownHost(pod.Node)
+	}
+	external := externalResources(pod)
+	for i := range cluster.Hosts {
+		cluster.Hosts[i].Unlimited = external
+	}
+	return cluster
+}
+
+type schedulerViewKey struct{}
+
+// SchedulerView returns a snapshot's nodes, active pods and volumes. The caller must not change them.
+func SchedulerView(s *snapshot.Snapshot) *podfit.Cluster {
+	return s.Derived(schedulerViewKey{}, func() any { return readSchedulerView(s) }).(*podfit.Cluster)
+}
+
+func readSchedulerView(s *snapshot.Snapshot) *podfit.Cluster {
+	pods, podsErr := s.Pods()
+	podsErr = cmp.Or(podsErr, s.Partial("cluster/pods.json"))
+	podsByNode := map[string][]*corev1.Pod{}
+	for i := range pods {
+		if pod := &pods[i]; IsActivePod(pod) {
+			podsByNode[pod.Spec.NodeName] = append(podsByNode[pod.Spec.NodeName], pod)
+		}
+	}
+	record, _ := s.File(podscope.File)
+	listed := podscope.Decode(record)
+	nodes, nodesErr := s.Nodes()
+	hosts := make([]podfit.Host, len(nodes))
+	for i := range nodes {
+		node := &nodes[i]
+		hasAllPods := (podsErr == nil || listed.Has(podscope.OfNode(node.Name))) && s.Partial("nodes/"+node.Name+"/pods.json") == nil
+		hosts[i] = podfit.SchedulerHost(node, podsByNode[node.Name])
+		hosts[i].Unread = !hasAllPods || !reportsCapacity(node)
+	}
+	// The filter answers "unknown" for a claim or volume that is missing.
+	claims, _ := s.PersistentVolumeClaims()
+	volumes, _ := s.PersistentVolumes()
+	cluster := podfit.NewCluster(hosts, podfit.NewStorage(claims, volumes))
+	cluster.Partial = cmp.Or(podsErr, nodesErr, s.Partial("cluster/nodes.json")) != nil
+	return cluster
+}

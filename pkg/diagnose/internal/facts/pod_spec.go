@@ -9,6 +9,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 )
 
 // Template returns the named container from the workload's current pod template, or nil if the template or container is missing.
@@ -117,5 +118,5 @@ func (p *Pod) OnWindows() bool {
 
 // RequestsMore reports whether the changed pod requests more of any resource than the old pod.
 func RequestsMore(old, changed *corev1.Pod) bool {
-	return !CoversResources(SchedulerRequests(old), SchedulerRequests(changed))
+	return !CoversResources(podfit.Requests(old), podfit.Requests(changed))
 }

@@ -157,11 +157,14 @@ func (e evaluation) withCheck(r check.Remedy) check.Remedy {
 			r.Steps = r.Steps.Manual()
 		}
 	}
+	if e.fitUnknown != "" {
+		e.unchecked = notChecked(FitUnknown, "The fit of the new pods was not checked: %s.", e.fitUnknown)
+	}
 	r.Check = e.checkResult(r.Check)
 	r.Check.OldPodsGoFirst = r.Steps.Runnable() && e.deletesOldPodsFirst()
 	r.Check.OldPodAdmitted = r.Check.OldPodsGoFirst && e.server.oldPodAdmitted
 	if len(r.Steps.Edits()) > 0 || r.Steps.Runnable() {
-		r.Check.Unchecked = e.uncheckedDeletionWarning()
+		r.Check.Unchecked = e.withFitWarning(e.uncheckedDeletionWarning())
 	}
 	return e.withSideEffectWarnings(r)
 }
@@ -178,7 +181,7 @@ func (e evaluation) checkResult(byRule *report.Check) *report.Check {
 	if passed := e.server.passedCheck(); passed != "" {
 		out.Passed = slices.Concat([]report.CheckName{passed}, e.passedChecks)
 	}
-	if ruleClears := byRule != nil && byRule.Outcome == report.Clears; ruleClears && e.noFit == nil && !e.kubeletUnchecked {
+	if ruleClears := byRule != nil && byRule.Outcome == report.Clears; ruleClears && e.noFit == nil && e.fitUnknown == "" && !e.kubeletUnchecked {
 		out.Outcome = report.Clears
 		for _, name := range byRule.Passed {
 			if !slices.Contains(out.Passed, name) {
@@ -196,7 +199,7 @@ func (e evaluation) checkResult(byRule *report.Check) *report.Check {
 func (e evaluation) preconditionText() string {
 	first := "Change that first"
 	switch e.rejection.Reason {
-	case NodeAllocatable, HostPortInUse, PodAntiAffinity, KubeletRejects:
+	case NodeAllocatable, HostPortInUse, PodAntiAffinity, SchedulingConstraint, KubeletRejects:
 		first = "Free resources on that node or use another"
 	case policy.QuotaExceeded:
 		first = "Raise the quota first"

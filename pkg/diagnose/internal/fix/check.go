@@ -31,6 +31,8 @@ const (
 	NodeAllocatable         report.Reason = "NodeAllocatable"
 	HostPortInUse           report.Reason = "HostPortInUse"
 	PodAntiAffinity         report.Reason = "PodAntiAffinity"
+	SchedulingConstraint    report.Reason = "SchedulingConstraint"
+	FitUnknown              report.Reason = "FitUnknown"
 	RolloutUnschedulable    report.Reason = "RolloutUnschedulable"
 	KubeletRejects          report.Reason = "KubeletRejects"
 )
@@ -44,6 +46,8 @@ type evaluation struct {
 	replacement policy.Replacement
 	// rejection is set if the pod is certain to be rejected. noFit means only that it fits on none of the nodes that were read.
 	rejection, noFit *policy.Violation
+	// fitUnknown says why it is not known whether the new pods can be scheduled.
+	fitUnknown string
 	// oldPodSurvives is set if the old pod is not lost when the new one never starts.
 	oldPodSurvives bool
 	// tooLarge is set if the pod would not fit even if those nodes ran only their DaemonSet pods.
@@ -211,7 +215,7 @@ func (e *evaluation) checkKubeletAdmission() {
 		deleted = nil
 	}
 	fit, known := pod.FitOn(pod.Node.Object, pod.Object)
-	doesNotFit := known && len(facts.Filter(e.predictedPod, fit)) > 0
+	doesNotFit := known && len(fit.CheckAlone(e.predictedPod).Misfits) > 0
 	unboundCopy := e.plan.delivery == deliverAsCopy && e.plan.node == ""
 	if doesNotFit || unboundCopy {
 		e.kubeletUnchecked = true

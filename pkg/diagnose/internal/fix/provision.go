@@ -10,6 +10,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 )
 
 // canProvisionNode reports whether Fargate, Autopilot or the NodePool of the pod's current node can launch a node that fits newPod.
@@ -65,7 +66,7 @@ func neededNodeShare(podFacts *facts.Pod, newPod *corev1.Pod) nodeShare {
 	}
 	var sum nodeShare
 	for _, pod := range pods {
-		s := shareOf(facts.SchedulerRequests(pod), podFacts.Node.Object)
+		s := shareOf(podfit.Requests(pod), podFacts.Node.Object)
 		sum = nodeShare{sum.cpu + s.cpu, sum.memory + s.memory}
 	}
 	return sum

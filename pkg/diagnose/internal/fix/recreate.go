@@ -84,7 +84,7 @@ func copyStaysOnNode(pod *facts.Pod, copied *corev1.Pod) bool {
 		return true
 	}
 	fit, known := pod.FitOn(pod.Node.Object)
-	return known && len(facts.Filter(copied, fit)) == 0
+	return known && len(fit.CheckAlone(copied).Misfits) == 0
 }
 
 // copyConflict describes the conflict between this pod and a running copy, or returns "" if none is known.

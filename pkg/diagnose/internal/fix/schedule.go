@@ -1,6 +1,7 @@
 package fix
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -8,61 +9,51 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/policy"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// checkScheduling records in e whether the new pods fit on the nodes that were read. With surge, the old pod still occupies its node.
+// checkScheduling records in e whether each new pod fits on a node that it can reach, among those that were read. With surge, the old pod
+// still occupies its node.
 func (e *evaluation) checkScheduling(surge bool) {
-	pod := e.intent.pod
-	owner := facts.WorkloadOf(e.intent.pod)
-	isDaemonSet := owner != nil && owner.Kind == "DaemonSet"
-	// A bound pod bypasses the scheduler. A pinned pod can run only on its current node.
-	bound := e.plan.delivery == deliverInPlace || e.plan.node != "" || pod.NamedNode() != ""
-	oneNodeOnly := bound || isDaemonSet || e.predictedPod.Spec.NodeSelector[corev1.LabelHostname] != ""
-	pinned := pod.Node.Name != "" && oneNodeOnly && !e.placementChanges()
-	replaced, leaving := podsReplacedBy(e.plan.delivery, pod, isDaemonSet, surge)
-	var podsThatFit, replacedOnReadNodes int64
-	var nearest facts.Misfit // why the pod does not fit on nearestNode, the node where it comes closest
-	var nearestNode string
-	tooLarge := true // whether the pod is too large for every node, even when emptied
-	for _, node := range pod.CandidateNodes(e.predictedPod, pinned) {
-		fit, known := pod.FitOn(node, leaving...)
-		if !known {
-			continue
-		}
-		n, misfit := facts.ReplicasThatFit(e.predictedPod, fit)
-		if affinityIgnored := bound && misfit.Predicate == facts.InterPodAffinity; misfit.ExcludesNode() || affinityIgnored {
-			// Only capacity counts: the pod already runs here despite this constraint, or its replacement bypasses the scheduler.
-			misfit = facts.Misfit{Predicate: facts.NodeResources}
-			n, misfit.Insufficient = fit.CapacityFor(e.predictedPod)
-		}
-		podsThatFit += n
-		if podsThatFit >= int64(max(len(replaced), 1)) {
-			e.passedChecks = append(e.passedChecks, report.CheckScheduler)
-			return
-		}
-		tooLarge = tooLarge && len(fit.Emptied().Insufficient(e.predictedPod)) > 0
-		for _, p := range replaced {
-			if p.Spec.NodeName == node.Name {
-				replacedOnReadNodes++
-			}
-		}
-		if nearestNode == "" || misfit.CloserToFitThan(nearest) {
-			nearest = misfit
-			nearestNode = node.Name
-		}
-	}
+	trial := newReplicaTrial(e, surge)
+	failed := trial.placeAll()
 	switch {
-	case nearestNode == "":
-		e.recordUnchecked(notChecked(NodeUnreadable, "Free capacity on the nodes was not read."))
-	case podsThatFit >= max(replacedOnReadNodes, 1): // Replicas on the other nodes are not checked.
-		e.passedChecks = append(e.passedChecks, report.CheckScheduler)
-	case pinned:
-		e.rejection = schedulingViolation(nearest, nearestNode)
+	case failed != nil:
+		e.recordMisfit(trial, failed)
+	case trial.unknown != "":
+		e.fitUnknown = trial.unknown
 	default:
-		e.noFit = schedulingViolation(nearest, nearestNode)
-		e.tooLarge = tooLarge
+		e.passedChecks = append(e.passedChecks, report.CheckScheduler)
 	}
+}
+
+// recordMisfit records in e why a replica found no node.
+func (e *evaluation) recordMisfit(trial *replicaTrial, failed *replica) {
+	hasClaims := len(podfit.ClaimNames(failed.pod)) > 0
+	noEligibleNode := failed.closest.Host == nil || (failed.closest.Reason().ExcludesNode() && (trial.cluster.Partial || !hasClaims))
+	switch {
+	case noEligibleNode && hasClaims:
+		e.fitUnknown = "the nodes that reach their volumes were not read"
+	case noEligibleNode:
+		e.recordUnchecked(notChecked(NodeUnreadable, "Free capacity on the nodes was not read."))
+	case trial.pinned || trial.filter.ForReplica(failed.pod).HasLocalVolume():
+		e.rejection = schedulingViolation(failed)
+	default:
+		e.noFit = schedulingViolation(failed)
+		e.tooLarge = trial.exceedsEmptyNodes(failed.pod)
+	}
+}
+
+// withFitWarning adds to the warning about a deleted pod that its replacement may find no node.
+func (e evaluation) withFitWarning(warning string) string {
+	switch {
+	case e.fitUnknown == "" || (e.oldPodSurvives && !e.deletesOldPodsFirst()):
+		return warning
+	case warning == "":
+		return "An old pod is deleted first, and its replacement may stay Pending: " + e.fitUnknown + "."
+	}
+	return warning + " New pods may stay Pending: " + e.fitUnknown + "."
 }
 
 // templateChangesPlacement reports whether the template's nodeSelector or affinity differs from the pod's. It is false for a DaemonSet,
@@ -84,7 +75,8 @@ func (e *evaluation) placementChanges() bool {
 func (e *evaluation) checkNewPlacement() {
 	pod := e.intent.pod
 	owner := facts.WorkloadOf(e.intent.pod)
-	if len(pod.CandidateNodes(e.predictedPod, false)) > 0 {
+	isEligible := func(host podfit.Host) bool { return podfit.IsNodeEligible(e.predictedPod, host.Node) }
+	if slices.ContainsFunc(facts.SchedulerView(pod.Snap).Hosts, isEligible) {
 		e.checkScheduling(e.replacement.Surge)
 		return
 	}
@@ -105,35 +97,19 @@ func isUnschedulable(pod *corev1.Pod) bool {
 	})
 }
 
-// schedulingViolation converts the reason why a pod does not fit on a node to a violation: a host port in use, anti-affinity or
-// insufficient resources.
-func schedulingViolation(m facts.Misfit, node string) *policy.Violation {
-	v := &policy.Violation{Reason: NodeAllocatable, Resource: m.Resource, RejectedBy: "node " + node}
-	switch m.Predicate {
-	case facts.NodePorts:
-		v.Reason = HostPortInUse
-		v.Detail = fmt.Sprintf("has host port %s in use by pod %s/%s", m.Port, m.ConflictingPod.Namespace, m.ConflictingPod.Name)
-	case facts.InterPodAffinity:
-		v.Reason = PodAntiAffinity
-		v.Detail = fmt.Sprintf("is excluded by anti-affinity with pod %s/%s", m.ConflictingPod.Namespace, m.ConflictingPod.Name)
-	default:
-		unit := facts.RoundingUnit(m.Resource)
-		free := facts.Quantity(m.Resource, m.Free()/unit*unit) // rounded down
-		v.Detail = fmt.Sprintf("has too little unrequested %s (%s)", m.Resource, &free)
-	}
-	return v
+var reasonByPredicate = map[podfit.Predicate]report.Reason{
+	podfit.NodeResources: NodeAllocatable, podfit.NodePorts: HostPortInUse, podfit.PodAntiAffinity: PodAntiAffinity,
 }
 
-// podsReplacedBy returns the pods that a fix replaces, and those of them that free their capacity before a new pod is scheduled.
-// A DaemonSet's pod is considered alone. With surge, or if the fix creates a copy, the pod itself keeps running.
-func podsReplacedBy(how delivery, pod *facts.Pod, isDaemonSet, surge bool) (replaced, leaving []*corev1.Pod) {
-	replaced = []*corev1.Pod{pod.Object}
-	if how == deliverByRollout && !isDaemonSet {
-		replaced = facts.ReplicasOf(pod)
+// schedulingViolation says why a replica does not fit on the node where it comes closest.
+func schedulingViolation(failed *replica) *policy.Violation {
+	misfit := failed.closest.Reason()
+	violation := &policy.Violation{
+		Reason: cmp.Or(reasonByPredicate[misfit.Predicate], SchedulingConstraint), Resource: misfit.Resource,
+		RejectedBy: "node " + failed.closest.Host.Node.Name, Detail: misfit.String(),
 	}
-	leaving = replaced
-	if surge || how == deliverAsCopy {
-		leaving = slices.DeleteFunc(slices.Clone(replaced), func(p *corev1.Pod) bool { return p == pod.Object })
+	if other := failed.outOfReach; other.Host != nil && other.Host != failed.closest.Host {
+		violation.Detail += fmt.Sprintf(", and %s %s", other.Host.Node.Name, other.Reason())
 	}
-	return replaced, leaving
+	return violation
 }

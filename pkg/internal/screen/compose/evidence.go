@@ -48,6 +48,8 @@ func checkedText(check *report.Check) string {
 	switch {
 	case check == nil:
 		return ""
+	case check.Reason == "FitUnknown":
+		return "node fit not checked"
 	case check.ByServer():
 		return "dry run passed"
 	case check.Outcome == report.Clears:

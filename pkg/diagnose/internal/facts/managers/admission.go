@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/alloc/trace"
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 )
 
 // Replay is the result of simulating the CPU, Memory and Topology Manager for one pod.
@@ -117,7 +118,7 @@ type Admission struct {
 	Pressure []corev1.NodeConditionType
 	// Managers is nil if they were not replayed.
 	Managers *Replay
-	Misfits  []facts.Misfit
+	Misfits  []podfit.Misfit
 	// FitKnown is false if the fit check was not reached, or lacked data.
 	FitKnown bool
 }
@@ -137,7 +138,7 @@ func (n *Node) Admit(host Host, pod *corev1.Pod, terminated ...types.UID) (a Adm
 	}
 	a.Misfits, a.FitKnown = n.FitFailures(pod, n.OtherActivePods(pod, terminated...), n.Requests())
 	if a.FitKnown && host.PodsUnknown { // Labels and taints can be checked without the other pods, but resources cannot.
-		a.FitKnown = slices.ContainsFunc(a.Misfits, func(m facts.Misfit) bool { return m.Predicate != facts.NodeResources })
+		a.FitKnown = slices.ContainsFunc(a.Misfits, func(m podfit.Misfit) bool { return m.Predicate != podfit.NodeResources })
 	}
 	return a, nil
 }
@@ -160,8 +161,8 @@ func (a Admission) RejectionReason() string {
 const reasonUnexpectedAdmissionError = "UnexpectedAdmissionError"
 
 // MisfitReason returns the status.reason, such as OutOfcpu or NodeAffinity, of a pod that fails the kubelet's fit check.
-func MisfitReason(m facts.Misfit) string {
-	if m.Predicate == facts.NodeResources {
+func MisfitReason(m podfit.Misfit) string {
+	if m.Predicate == podfit.NodeResources {
 		return "OutOf" + string(m.Resource)
 	}
 	return string(m.Predicate)

@@ -9,6 +9,7 @@ import (
 	"k8s.io/klog/v2"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 )
 
 // OtherActivePods returns the node's active pods as the kubelet sees them, except pod and those with the UIDs in excluded.
@@ -28,7 +29,7 @@ func (n *Node) OtherActivePods(pod *corev1.Pod, excluded ...types.UID) []*corev1
 
 // FitFailures returns why the kubelet's fit check rejects a pod on a node that runs others, in the kubelet's order. known is false without
 // the Node object, or if the result depends on a request that is invalid or overflows.
-func (n *Node) FitFailures(pod *corev1.Pod, others []*corev1.Pod, requests Requests) (misfits []facts.Misfit, known bool) {
+func (n *Node) FitFailures(pod *corev1.Pod, others []*corev1.Pod, requests Requests) (misfits []podfit.Misfit, known bool) {
 	if n.Object == nil {
 		n.Gaps.AddText("cluster/nodes.json", "the Node object was not collected", "whether the pod passes the kubelet's resource fit check", "get nodes")
 		return nil, false
@@ -39,8 +40,8 @@ func (n *Node) FitFailures(pod *corev1.Pod, others []*corev1.Pod, requests Reque
 			"whether a pod passes the kubelet's resource fit check", "")
 	}
 	// If a request cannot be counted, the resource check is unreliable. A failure of any other check still decides the result.
-	for _, m := range facts.Filter(pod, facts.KubeletFit(n.Object, others, requests.Counted)) {
-		if m.Predicate != facts.NodeResources || uncountable == "" {
+	for _, m := range podfit.KubeletHost(n.Object, others, requests.Counted).Misfits(pod) {
+		if m.Predicate != podfit.NodeResources || uncountable == "" {
 			misfits = append(misfits, m)
 		}
 	}

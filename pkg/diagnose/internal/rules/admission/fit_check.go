@@ -15,6 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -46,7 +47,7 @@ func (n *nodeView) fitCheckWithPods(pod *corev1.Pod, source string, others []*co
 	return n.describeFitFailures(found, pod, source), known
 }
 
-func (n *nodeView) describeFitFailures(found []facts.Misfit, pod *corev1.Pod, source string) (out []fitFailure) {
+func (n *nodeView) describeFitFailures(found []podfit.Misfit, pod *corev1.Pod, source string) (out []fitFailure) {
 	for _, m := range found {
 		out = append(out, n.describeFitFailure(m, pod, source))
 	}
@@ -54,25 +55,25 @@ func (n *nodeView) describeFitFailures(found []facts.Misfit, pod *corev1.Pod, so
 }
 
 // describeFitFailure converts a failed fit check to a fitFailure, with the kubelet's reason and message, and the evidence.
-func (n *nodeView) describeFitFailure(m facts.Misfit, pod *corev1.Pod, source string) fitFailure {
+func (n *nodeView) describeFitFailure(m podfit.Misfit, pod *corev1.Pod, source string) fitFailure {
 	out := fitFailure{reason: managers.MisfitReason(m)}
 	failed := "Predicate " + out.reason + " failed: node(s) "
 	switch m.Predicate {
-	case facts.PodOS:
+	case podfit.PodOS:
 		out.message = "Failed to admit pod as the OS field doesn't match node OS"
 		out.evidence = []report.Evidence{{Source: source, Field: "spec.os.name", Value: string(pod.Spec.OS.Name)}}
-	case facts.NodeAffinity:
+	case podfit.NodeAffinity:
 		out.message = failed + "didn't match Pod's node affinity/selector"
 		out.evidence = n.affinityEvidence(pod, source)
-	case facts.NodeName:
+	case podfit.NodeName:
 		out.message = failed + "didn't match the requested node name"
 		out.evidence = []report.Evidence{{Source: source, Field: "spec.nodeName", Value: pod.Spec.NodeName}}
-	case facts.NodePorts:
+	case podfit.NodePorts:
 		out.message = failed + "didn't have free ports for the requested pod ports"
 		out.key = m.Port
 		out.holder = m.ConflictingPod.Namespace + "/" + m.ConflictingPod.Name
 		out.evidence = []report.Evidence{{Source: source, Field: "hostPort", Value: m.Port}, {Source: "api:pods/" + out.holder, Field: "hostPort", Value: m.Port, Means: "in use"}}
-	case facts.TaintToleration:
+	case podfit.TaintToleration:
 		out.message = failed + "had taints that the pod didn't tolerate"
 		out.key = m.Taint.ToString()
 		out.evidence = []report.Evidence{n.APIEvidence("spec.taints", out.key, "not tolerated; the kubelet checks only NoExecute taints")}

@@ -21,6 +21,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -291,7 +292,7 @@ func (a *admissionReplay) lacksPageSize() (corev1.ResourceName, bool) {
 	if a.from.Config.Kubelet.MemoryManagerPolicy != "Static" {
 		return "", false
 	}
-	for _, name := range slices.Sorted(maps.Keys(facts.SchedulerRequests(a.pod.Pod))) {
+	for _, name := range slices.Sorted(maps.Keys(podfit.Requests(a.pod.Pod))) {
 		text, huge := strings.CutPrefix(string(name), corev1.ResourceHugePagesPrefix)
 		size, err := resource.ParseQuantity(text)
 		lacks := func(n topology.NUMANode) bool {

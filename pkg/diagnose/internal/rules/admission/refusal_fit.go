@@ -14,6 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -168,7 +169,7 @@ func (p *podView) explainExceedsAllocatable(f *check.Finding, failure fitFailure
 	if !isCPUOrMemory(failure.resource) {
 		return nil, false
 	}
-	maxAvailable := facts.KubeletFit(p.Node.Object, p.managers.OtherActivePods(p.Object), p.managers.CountedRequests).Emptied().Free(failure.resource)
+	maxAvailable := podfit.KubeletHost(p.Node.Object, p.managers.OtherActivePods(p.Object), p.managers.CountedRequests).Emptied().Free(failure.resource)
 	if failure.requested <= maxAvailable || maxAvailable <= 0 {
 		return nil, false
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -25,7 +26,7 @@ func (a *admissionReplay) rejectedWhenEmpty(n *nodeView) bool {
 	input := a.remedied()
 	var gone []types.UID
 	for _, p := range a.remedied().Pods {
-		if !facts.IsDaemon(p.Pod) {
+		if !podfit.IsDaemon(p.Pod) {
 			input = input.WithoutPod(string(p.UID))
 			gone = append(gone, p.UID)
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -90,7 +91,7 @@ func (n *nodeView) refit(pod *corev1.Pod, older []*corev1.Pod, requests managers
 	}
 	misfits, _ := n.fitCheckWithPods(pod, "api:pods/"+pod.Namespace+"/"+pod.Name, older, requests)
 	for _, m := range misfits {
-		if m.reason == string(facts.NodeAffinity) {
+		if m.reason == string(podfit.NodeAffinity) {
 			return m.reason, m.message, m.evidence
 		}
 		if _, told := n.Object.Status.Allocatable[m.resource]; !told {

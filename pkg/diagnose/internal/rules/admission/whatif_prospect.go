@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 )
 
 // nodeSuitability says how close a node is to being able to run the pod.
@@ -34,7 +34,8 @@ func (w *whatIf) suitability() nodeSuitability {
 		}
 	}
 	if w.pod.Spec.NodeName == "" && !suitability.excluded {
-		suitability.excluded = slices.ContainsFunc(facts.Filter(w.pod, facts.SchedulerFit(n.Object, n.managers.OtherActivePods(w.pod))), func(m facts.Misfit) bool { return m.Predicate != facts.NodeResources })
+		verdict := podfit.SchedulerHost(n.Object, n.managers.OtherActivePods(w.pod)).CheckAlone(w.pod)
+		suitability.excluded = slices.ContainsFunc(verdict.Misfits, func(m podfit.Misfit) bool { return m.Predicate != podfit.NodeResources })
 	}
 	for _, name := range slices.Sorted(maps.Keys(requestedDevices(w.pod))) {
 		if n.managers.LacksResource(string(name)) {

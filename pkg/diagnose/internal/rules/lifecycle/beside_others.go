@@ -10,47 +10,31 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// sameDomain reports whether two nodes are in the same topology domain.
-func sameDomain(key string, left, right *corev1.Node) bool {
-	value, ok := left.Labels[key]
-	return ok && value == right.Labels[key]
-}
-
-// conflictingTerm returns the first anti-affinity term that keeps a pod out of another pod's topology domain, or nil.
-func conflictingTerm(pod *corev1.Pod, other scheduledPod, candidate *corev1.Node) *corev1.PodAffinityTerm {
-	terms := facts.AntiAffinity(pod)
-	for i := range terms {
-		if facts.TermMatches(&terms[i], pod, other.pod) && sameDomain(terms[i].TopologyKey, other.node, candidate) {
-			return &terms[i]
-		}
-	}
-	return nil
-}
-
 // antiAffinityConflict names the pods that conflict with this one, by its anti-affinity or by theirs.
 func antiAffinityConflict(pod *facts.Pod) (explanation, bool) {
 	fits, _ := eligibleNodes(pod)
-	nodes, _ := pod.Snap.Nodes()
-	others := scheduledPods(pod, nodes)
-	var conflicts []antiAffinityClash // at most one for each eligible node
-	var texts []string
-	for _, fit := range fits {
-		if clash, found := firstAntiAffinityClash(pod.Object, fit.Node, others); found {
-			conflicts = append(conflicts, clash)
-			texts = append(texts, fmt.Sprintf("%s on %s", clash.other.pod.Name, clash.other.node.Name))
+	var conflicts []podfit.Misfit // at most one for each eligible node
+	var nodes []string
+	for i := range fits {
+		for _, misfit := range filterOf(pod).Check(&fits[i]).Misfits {
+			if misfit.Predicate == podfit.PodAntiAffinity {
+				conflicts = append(conflicts, misfit)
+				nodes = append(nodes, fits[i].Node.Name)
+			}
 		}
 	}
 	if len(conflicts) == 0 {
 		return explanation{}, false
 	}
-	first := conflicts[0].other.pod
-	key := conflicts[0].topologyKey
-	causedByOtherPod := conflicts[0].causedByOther
-	e := explanation{figures: []report.Figure{report.FigureCause.Row(check.Truncate("anti-affinity with "+joinDistinct(texts, 3), maxReasonLength/2))},
+	first := conflicts[0].ConflictingPod
+	key := conflicts[0].Key
+	causedByOtherPod := conflicts[0].ByOtherPod
+	e := explanation{figures: []report.Figure{report.FigureCause.Row(describeMisfit(conflicts[0], nodes))},
 		because: []report.Evidence{pod.PodField("spec.affinity.podAntiAffinity", key, "not beside "+first.Namespace+"/"+first.Name)}}
 	if causedByOtherPod {
 		e.because = []report.Evidence{{Source: "api:pods/" + first.Namespace + "/" + first.Name, Field: "spec.affinity.podAntiAffinity", Value: key, Means: "not beside this pod"}}
@@ -78,40 +62,19 @@ func antiAffinityConflict(pod *facts.Pod) (explanation, bool) {
 	return e, true
 }
 
-// antiAffinityClash is a scheduled pod that keeps a pending pod off a node.
-type antiAffinityClash struct {
-	other       scheduledPod
-	topologyKey string
-	// causedByOther is set if the anti-affinity is that of the scheduled pod.
-	causedByOther bool
-}
-
-// firstAntiAffinityClash returns the first of the other pods that keeps pod off the candidate node, by the anti-affinity of either pod.
-func firstAntiAffinityClash(pod *corev1.Pod, candidate *corev1.Node, others []scheduledPod) (antiAffinityClash, bool) {
-	for _, other := range others {
-		if term := conflictingTerm(pod, other, candidate); term != nil {
-			return antiAffinityClash{other: other, topologyKey: term.TopologyKey}, true
-		}
-		if term := conflictingTerm(other.pod, scheduledPod{pod, candidate}, other.node); term != nil {
-			return antiAffinityClash{other: other, topologyKey: term.TopologyKey, causedByOther: true}, true
-		}
-	}
-	return antiAffinityClash{}, false
-}
-
 // podAffinityTargets reports where the pods that its pod affinity selects run, or that there are none.
 func podAffinityTargets(pod *facts.Pod) (explanation, bool) {
-	a := pod.Object.Spec.Affinity
-	nodes, known := clusterNodes(pod)
-	if a == nil || a.PodAffinity == nil || !known {
+	if _, known := clusterNodes(pod); !known {
 		return explanation{}, false
 	}
-	others := scheduledPods(pod, nodes)
-	for _, term := range a.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution {
+	for _, term := range podfit.AffinityTerms(pod.Object) {
 		var locations []string
-		for _, scheduled := range others {
-			if facts.TermMatches(&term, pod.Object, scheduled.pod) {
-				locations = append(locations, fmt.Sprintf("%s on %s", scheduled.pod.Name, scheduled.node.Name))
+		best := term.Match(pod.Object) // the first pod of a self-affine group may run anywhere
+		for other, node := range facts.SchedulerView(pod.Snap).Pods {
+			match := term.Match(other)
+			best = max(best, match)
+			if match == podfit.Matches {
+				locations = append(locations, fmt.Sprintf("%s on %s", other.Name, node.Name))
 			}
 		}
 		selects := check.Clip(metav1.FormatLabelSelector(term.LabelSelector))
@@ -120,7 +83,7 @@ func podAffinityTargets(pod *facts.Pod) (explanation, bool) {
 		case len(locations) > 0:
 			return explanation{figures: []report.Figure{report.FigureCause.Row(check.Truncate("pod affinity requires a node with "+joinDistinct(locations, 3), maxReasonLength/2))}, because: because,
 				remedy: check.Remedy{Summary: "Free capacity on the nodes of those pods, or make the pod affinity preferred."}}, true
-		case allPodsKnown(pod) && !facts.TermMatches(&term, pod.Object, pod.Object): // the first pod of a self-affine group may run anywhere
+		case allPodsKnown(pod) && best == podfit.NoMatch:
 			return explanation{headline: fmt.Sprintf("its affinity wants it beside a pod with %s, and none runs", selects), because: because,
 				remedy: check.Remedy{Summary: "Start those pods first, correct the labels in the pod affinity, or make it preferred."}}, true
 		}

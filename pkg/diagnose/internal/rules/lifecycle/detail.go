@@ -9,6 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -66,31 +67,6 @@ func clusterNodes(pod *facts.Pod) ([]corev1.Node, bool) {
 	return nodes, err == nil && len(nodes) > 0 && pod.Snap.Partial("cluster/nodes.json") == nil
 }
 
-// scheduledPod is a pod that runs, with its node.
-type scheduledPod struct {
-	pod  *corev1.Pod
-	node *corev1.Node
-}
-
-// scheduledPods returns the active pods on the given nodes, each with its node.
-func scheduledPods(pod *facts.Pod, nodes []corev1.Node) []scheduledPod {
-	pods, err := pod.Snap.Pods()
-	if err != nil {
-		return nil
-	}
-	byName := make(map[string]*corev1.Node, len(nodes))
-	for i := range nodes {
-		byName[nodes[i].Name] = &nodes[i]
-	}
-	var out []scheduledPod
-	for i := range pods {
-		if n := byName[pods[i].Spec.NodeName]; n != nil && facts.IsActivePod(&pods[i]) {
-			out = append(out, scheduledPod{&pods[i], n})
-		}
-	}
-	return out
-}
-
 // allPodsKnown reports whether the pods of the whole cluster were read, so that a missing pod does not exist.
 func allPodsKnown(pod *facts.Pod) bool {
 	return pod.Snap.Partial("cluster/pods.json") == nil && hasPodsOfAllNamespaces(pod)
@@ -103,4 +79,16 @@ func joinDistinct(list []string, limit int) string {
 		list = append(list[:limit:limit], "others")
 	}
 	return check.Join(list)
+}
+
+// filterOf returns the scheduler's filter for a pod that has no node.
+var filterOf = facts.MemoizePerPod(func(pod *facts.Pod) *podfit.Filter { return facts.SchedulerView(pod.Snap).FilterFor(pod.Object) })
+
+// describeMisfit words the reason of the first node, and counts the others, which have a reason of the same kind.
+func describeMisfit(misfit podfit.Misfit, nodes []string) string {
+	text := nodes[0] + " " + misfit.String()
+	if len(nodes) > 1 {
+		text += "; likewise " + check.Plural(len(nodes)-1, "other node")
+	}
+	return text
 }

@@ -87,7 +87,7 @@ func TestDetails(t *testing.T) {
 		{"a label by its old name", labels, selects("node-role.kubernetes.io/master="), []string{"Select node-role.kubernetes.io/control-plane instead"}},
 		{"a node that is gone", labels, selects("kubernetes.io/hostname=n7"), []string{"it selects the node n7, and there is none of that name"}},
 		{"the node has the labels by now", labels, selects("zone=a"), []string{"none"}},
-		{"more replicas than nodes", apart, bundletest.InOrder(anti, ownedBy("web-1", "web-1")), []string{"each node that it may be on has a pod of the same Deployment already", "b on n1", "run fewer replicas"}},
+		{"more replicas than nodes", apart, bundletest.InOrder(anti, ownedBy("web-1", "web-1")), []string{"each node that it may be on has a pod of the same Deployment already", "pod ns/b", "run fewer replicas"}},
 		{"a rollout", apart, bundletest.InOrder(anti, ownedBy("web-2", "web-1")), []string{"Let its rollout end the old pods first", "deployment/web"}},
 		{"the anti-affinity of the other", apart, func(b *bundletest.Bundle) {
 			anti(b)

@@ -14,6 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/platform"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -229,7 +230,7 @@ func failuresOf(pod *facts.Pod, message string) filterFailures {
 func uncordonHelps(pod *facts.Pod, n corev1.Node) bool {
 	n.Spec.Unschedulable = false
 	n.Spec.Taints = slices.DeleteFunc(slices.Clone(n.Spec.Taints), func(t corev1.Taint) bool { return t.Key == corev1.TaintNodeUnschedulable })
-	return facts.IsNodeEligible(pod.Object, &n) && !platform.IsControlPlane(&n)
+	return podfit.IsNodeEligible(pod.Object, &n) && !platform.IsControlPlane(&n)
 }
 
 // describeFor returns the subject, such as "2 nodes", followed by the reason in its singular or plural form.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 )
 
 // unnamedTaints matches the messages of schedulers that do not name the taint: before 1.18, and since 1.34.
@@ -26,12 +27,12 @@ func withTaintNames(pod *facts.Pod, message string) string {
 	}
 	var all, selected []corev1.Taint
 	for i := range nodes {
-		taint, untolerated := facts.UntoleratedTaint(pod.Object, &nodes[i])
+		taint, untolerated := podfit.UntoleratedTaint(pod.Object, &nodes[i])
 		if !untolerated {
 			continue
 		}
 		all = append(all, taint)
-		if facts.MatchesNodeAffinity(pod.Object, &nodes[i]) {
+		if podfit.MatchesNodeAffinity(pod.Object, &nodes[i]) {
 			selected = append(selected, taint)
 		}
 	}

@@ -8,11 +8,11 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/platform"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -36,48 +36,11 @@ var machineLabels = []string{corev1.LabelHostname, corev1.LabelOSStable, corev1.
 
 const matchLabelsShortFix = "match a node's labels"
 
-// requiredLabel is a node label that a pod requires.
-type requiredLabel struct {
-	field       string
-	requirement corev1.NodeSelectorRequirement
-}
-
-func (r requiredLabel) text() string {
-	switch {
-	case r.requirement.Operator == corev1.NodeSelectorOpIn && len(r.requirement.Values) == 1:
-		return r.requirement.Key + "=" + r.requirement.Values[0]
-	case r.requirement.Operator == corev1.NodeSelectorOpExists:
-		return r.requirement.Key
-	}
-	return fmt.Sprintf("%s %s (%s)", r.requirement.Key, r.requirement.Operator, strings.Join(r.requirement.Values, ", "))
-}
-
-func (r requiredLabel) metBy(n *corev1.Node) bool {
-	s, err := nodeaffinity.NewNodeSelector(&corev1.NodeSelector{NodeSelectorTerms: []corev1.NodeSelectorTerm{{MatchExpressions: []corev1.NodeSelectorRequirement{r.requirement}}}})
-	return err != nil || s.Match(n)
-}
-
-// requiredLabels lists the node labels that a pod requires. A node affinity with alternative terms adds none.
-func requiredLabels(pod *corev1.Pod) []requiredLabel {
-	var out []requiredLabel
-	for _, key := range slices.Sorted(maps.Keys(pod.Spec.NodeSelector)) {
-		out = append(out, requiredLabel{"spec.nodeSelector[" + key + "]", corev1.NodeSelectorRequirement{Key: key, Operator: corev1.NodeSelectorOpIn, Values: []string{pod.Spec.NodeSelector[key]}}})
-	}
-	if a := pod.Spec.Affinity; a != nil && a.NodeAffinity != nil && a.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution != nil {
-		if terms := a.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution.NodeSelectorTerms; len(terms) == 1 {
-			for _, requirement := range terms[0].MatchExpressions {
-				out = append(out, requiredLabel{"spec.affinity.nodeAffinity.required[" + requirement.Key + "]", requirement})
-			}
-		}
-	}
-	return out
-}
-
 // explainSelectedNodesTainted explains a pod whose selected nodes all have an untolerated taint.
 func explainSelectedNodesTainted(pod *facts.Pod, selected []corev1.Node) (explanation, bool) {
 	var first corev1.Taint
 	for i := range selected {
-		taint, untolerated := facts.UntoleratedTaint(pod.Object, &selected[i])
+		taint, untolerated := podfit.UntoleratedTaint(pod.Object, &selected[i])
 		if _, isConditionTaint := conditionTaints[taint.Key]; !untolerated || isConditionTaint {
 			return explanation{}, false
 		}
@@ -104,12 +67,12 @@ func missingNodeLabel(pod *facts.Pod) (explanation, bool) {
 	if !ok {
 		return explanation{}, false
 	}
-	if selected := slices.DeleteFunc(slices.Clone(nodes), func(n corev1.Node) bool { return !facts.MatchesNodeAffinity(pod.Object, &n) }); len(selected) > 0 {
+	if selected := slices.DeleteFunc(slices.Clone(nodes), func(n corev1.Node) bool { return !podfit.MatchesNodeAffinity(pod.Object, &n) }); len(selected) > 0 {
 		return explainSelectedNodesTainted(pod, selected) // some nodes have the labels now
 	}
-	required := requiredLabels(pod.Object)
-	i := slices.IndexFunc(required, func(label requiredLabel) bool {
-		return !slices.ContainsFunc(nodes, func(n corev1.Node) bool { return label.metBy(&n) })
+	required := podfit.RequiredLabels(pod.Object)
+	i := slices.IndexFunc(required, func(label podfit.RequiredLabel) bool {
+		return !slices.ContainsFunc(nodes, func(n corev1.Node) bool { return label.MetBy(&n) })
 	})
 	if i < 0 {
 		return explainLabelsOnDifferentNodes(pod, required)
@@ -118,11 +81,11 @@ func missingNodeLabel(pod *facts.Pod) (explanation, bool) {
 }
 
 // explainLabelOnNoNode explains a required label that no node has, and lists the values that the nodes have for its key.
-func explainLabelOnNoNode(pod *facts.Pod, nodes []corev1.Node, label requiredLabel) explanation {
-	key := label.requirement.Key
-	out := explanation{reason: nodeAffinityMismatch, key: label.text(), shortFix: matchLabelsShortFix, headline: fmt.Sprintf("no node has the label %s that it selects", label.text()), because: []report.Evidence{pod.PodField(label.field, label.text(), "no node has it")}}
-	if key == corev1.LabelHostname && len(label.requirement.Values) == 1 {
-		out.headline = fmt.Sprintf("it selects the node %s, and there is none of that name", label.requirement.Values[0])
+func explainLabelOnNoNode(pod *facts.Pod, nodes []corev1.Node, label podfit.RequiredLabel) explanation {
+	key := label.Requirement.Key
+	out := explanation{reason: nodeAffinityMismatch, key: label.String(), shortFix: matchLabelsShortFix, headline: fmt.Sprintf("no node has the label %s that it selects", label.String()), because: []report.Evidence{pod.PodField(label.Field, label.String(), "no node has it")}}
+	if key == corev1.LabelHostname && len(label.Requirement.Values) == 1 {
+		out.headline = fmt.Sprintf("it selects the node %s, and there is none of that name", label.Requirement.Values[0])
 	}
 	has := labelValuesByFrequency(nodes, key)
 	out.remedy = missingLabelFix(pod, nodes, label, has)
@@ -149,13 +112,13 @@ func labelValuesByFrequency(nodes []corev1.Node, key string) []string {
 }
 
 // explainLabelsOnDifferentNodes explains a pod whose required labels each exist on some node, while no node has all of them.
-func explainLabelsOnDifferentNodes(pod *facts.Pod, required []requiredLabel) (explanation, bool) {
+func explainLabelsOnDifferentNodes(pod *facts.Pod, required []podfit.RequiredLabel) (explanation, bool) {
 	if len(required) < 2 {
 		return explanation{}, false
 	}
 	var texts []string
 	for _, label := range required {
-		texts = append(texts, label.text())
+		texts = append(texts, label.String())
 	}
 	return explanation{reason: nodeAffinityMismatch, key: strings.Join(texts, ", "), shortFix: matchLabelsShortFix, headline: "no node has all the labels that it selects", figures: []report.Figure{{Name: "selector", Text: check.Truncate(strings.Join(texts, ", ")+": each is on some node, but no node has all", maxReasonLength/2)}},
 		because: []report.Evidence{pod.PodField("spec.nodeSelector", check.Clip(strings.Join(texts, ", ")), "what its node has to have")},
@@ -165,8 +128,8 @@ func explainLabelsOnDifferentNodes(pod *facts.Pod, required []requiredLabel) (ex
 // missingLabelFix returns the fix for a required label that no node has. nodeValues are the values that the nodes have for its key. It
 // proposes to correct the pod's selector if the label was renamed, describes the machine or has a few other values, and otherwise to label
 // a node pool or a node.
-func missingLabelFix(pod *facts.Pod, nodes []corev1.Node, label requiredLabel, nodeValues []string) check.Remedy {
-	key := label.requirement.Key
+func missingLabelFix(pod *facts.Pod, nodes []corev1.Node, label podfit.RequiredLabel, nodeValues []string) check.Remedy {
+	key := label.Requirement.Key
 	if newKey := renamedLabels[key]; newKey != "" && len(nodeValues) == 0 && slices.ContainsFunc(nodes, func(n corev1.Node) bool { _, ok := n.Labels[newKey]; return ok }) {
 		return check.Remedy{Summary: fmt.Sprintf("Select %s instead, in the pod template: that is what the label is called by now.", newKey), Steps: change.Inspect("", "get", "nodes", "-L", newKey)}
 	}
@@ -174,19 +137,19 @@ func missingLabelFix(pod *facts.Pod, nodes []corev1.Node, label requiredLabel, n
 	case key == corev1.LabelHostname:
 		return check.Remedy{Action: report.ActionFix, Summary: "Correct the name in the pod template. If that node and its volume are permanently gone, recreate the PVC.", Steps: listNodes(pod)}
 	case slices.Contains(machineLabels, key):
-		return check.Remedy{Action: report.ActionFix, Summary: fmt.Sprintf("Add a node with %s, or select in the pod template what the nodes have.", label.text()), Steps: listLabels(pod)}
+		return check.Remedy{Action: report.ActionFix, Summary: fmt.Sprintf("Add a node with %s, or select in the pod template what the nodes have.", label.String()), Steps: listLabels(pod)}
 	case len(nodeValues) > 0 && len(nodeValues) <= 3:
 		return check.Remedy{Action: report.ActionFix, Summary: fmt.Sprintf("If the pod should run on a node with %s, correct the selector in the pod template. Otherwise, add the label to a node.", check.Join(nodeValues)), Steps: listLabels(pod)}
-	case label.requirement.Operator == corev1.NodeSelectorOpIn || label.requirement.Operator == corev1.NodeSelectorOpExists:
+	case label.Requirement.Operator == corev1.NodeSelectorOpIn || label.Requirement.Operator == corev1.NodeSelectorOpExists:
 		value := ""
-		if len(label.requirement.Values) > 0 {
-			value = label.requirement.Values[0]
+		if len(label.Requirement.Values) > 0 {
+			value = label.Requirement.Values[0]
 		}
 		if pool := commonPoolLabel(nodes); pool != "" {
-			return check.Remedy{Action: report.ActionFix, Summary: fmt.Sprintf("Add the label %s to the node pool (%s) for this pod, so that new nodes get it too, or remove it from the pod template.", label.text(), pool), Steps: listLabels(pod)}
+			return check.Remedy{Action: report.ActionFix, Summary: fmt.Sprintf("Add the label %s to the node pool (%s) for this pod, so that new nodes get it too, or remove it from the pod template.", label.String(), pool), Steps: listLabels(pod)}
 		}
 		canTakeLabel := func(n corev1.Node) bool { // another value would be overwritten, and other pods may select that one
-			_, untolerated := facts.UntoleratedTaint(pod.Object, &n)
+			_, untolerated := podfit.UntoleratedTaint(pod.Object, &n)
 			return !untolerated && n.Labels[key] == ""
 		}
 		if i := slices.IndexFunc(nodes, canTakeLabel); i >= 0 {

@@ -2,6 +2,7 @@ package lifecycle
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -9,6 +10,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -35,7 +38,7 @@ func formatWithResource(name corev1.ResourceName, v int64) string {
 // exceedsEveryNode explains a pod that requests more of a resource than any eligible node has. largest is the most that one node offers.
 // The causes are checked in this order: unhealthy devices, a large enough node that the pod cannot use, nodes that are too small, and a
 // resource that no node offers. An empty headline leaves the scheduler's reason as the headline.
-func exceedsEveryNode(pod *facts.Pod, fits []facts.Fit, name corev1.ResourceName, requested, largest int64) (headline, text string, remedy check.Remedy) {
+func exceedsEveryNode(pod *facts.Pod, fits []podfit.Host, name corev1.ResourceName, requested, largest int64) (headline, text string, remedy check.Remedy) {
 	requestText := "requests " + formatRounded(name, requested) + requestBreakdown(pod, name, requested)
 	if n, capacity := nodeWithUnhealthyDevices(fits, name); n != nil {
 		return "", fmt.Sprintf("%s; %s has %s, and %s can be used", requestText, n.Name, formatRounded(name, capacity), formatRounded(name, check.CountedAmount(name, n.Status.Allocatable[name]))), inspectDevicePluginFix(pod, n.Name, name)
@@ -77,10 +80,10 @@ func ineligibleLargeNode(pod *facts.Pod, name corev1.ResourceName, requested int
 		if check.CountedAmount(name, n.Status.Allocatable[name]) < requested {
 			continue
 		}
-		if !facts.MatchesNodeAffinity(pod.Object, n) {
+		if !podfit.MatchesNodeAffinity(pod.Object, n) {
 			return n, "does not have the labels that it selects", check.Remedy{Action: report.ActionFix, Summary: fmt.Sprintf("Make the pod template select %s too, or remove its node selector.", n.Name), Steps: listLabels(pod)}
 		}
-		taint, untolerated := facts.UntoleratedTaint(pod.Object, n)
+		taint, untolerated := podfit.UntoleratedTaint(pod.Object, n)
 		if state, isConditionTaint := conditionTaints[taint.Key]; untolerated && isConditionTaint {
 			return n, state, check.Remedy{Summary: fmt.Sprintf("Check why %s %s: no other node has enough %s.", n.Name, state, name), Steps: change.ExplainNode(n.Name)}
 		}
@@ -89,4 +92,44 @@ func ineligibleLargeNode(pod *facts.Pod, name corev1.ResourceName, requested int
 		}
 	}
 	return nil, "", fix
+}
+
+// scarcity is why the nodes have too little of a resource for a pod. The cause that is the hardest to remove comes first.
+type scarcity int
+
+const (
+	notOffered scarcity = iota
+	tooSmall
+	inUse
+)
+
+func scarcityOf(pod *facts.Pod, eligible []podfit.Host, name corev1.ResourceName) scarcity {
+	switch largest := maxFreeIfEmpty(eligible, name); {
+	case check.CountedAmount(name, requestsOf(pod.Object)[name]) <= largest:
+		return inUse
+	case largest > 0:
+		return tooSmall
+	}
+	return notOffered
+}
+
+// canNeverFit reports whether a pod requests more than any node could hold, and no other node is to be expected.
+func canNeverFit(pod *facts.Pod, w Wait) bool {
+	event, nodeExpected := lastAutoscalerEvent(pod)
+	nodes, _ := clusterNodes(pod)
+	mayStillReact := event == nil && (slices.ContainsFunc(nodes, isInPool) || hasAutoscaler(pod))
+	if nodeExpected || mayStillReact {
+		return false
+	}
+	capacity := explainCapacity(pod, w.message)
+	// A new node takes a moment to become Ready, and another to report its devices.
+	mayOfferMore := func(node corev1.Node) bool {
+		isNew := pod.At.Sub(node.CreationTimestamp.Time) < passing.Join
+		return isNew && (capacity.neverFits == "" || !podfit.IsNodeEligible(pod.Object, &node))
+	}
+	return capacity.exceedsAllNodes && !slices.ContainsFunc(nodes, mayOfferMore)
+}
+
+func isInPool(node corev1.Node) bool {
+	return slices.ContainsFunc(poolLabels, func(label string) bool { return node.Labels[label] != "" })
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -86,6 +87,10 @@ func podUnschedulable(pod *facts.Pod, w Wait) check.Finding {
 	if w.cause == notScheduled {
 		return noSchedulerFinding(pod, w)
 	}
+	return podUnschedulableAs(pod, w, w.Code)
+}
+
+func podUnschedulableAs(pod *facts.Pod, w Wait, code report.Code) check.Finding {
 	fs := failuresOf(pod, w.message)
 	scaleUp := scaleUpStatusOf(pod, w)
 	e, remedies := whyUnschedulable(pod, w, fs, scaleUp)
@@ -93,7 +98,7 @@ func podUnschedulable(pod *facts.Pod, w Wait) check.Finding {
 		e.figures = slices.Insert(e.figures, 0, report.Figure{Name: "nodes", Text: check.Truncate(scaleUp.message, maxReasonLength/2)})
 	}
 	e.because = slices.Concat(scaleUp.because, e.because)
-	f := w.finding(pod, w.Code, e)
+	f := w.finding(pod, code, e)
 	if len(remedies) > 0 {
 		f.Remedies = remedies
 	}
@@ -150,8 +155,8 @@ func explainWithCapacity(pod *facts.Pod, w Wait, fs filterFailures, scaleUp scal
 // selectedLabels are the labels that the pod requires of its node, or only their keys if it has alternatives.
 func selectedLabels(pod *facts.Pod) string {
 	var texts []string
-	for _, label := range requiredLabels(pod.Object) {
-		texts = append(texts, label.text())
+	for _, label := range podfit.RequiredLabels(pod.Object) {
+		texts = append(texts, label.String())
 	}
 	if len(texts) == 0 {
 		texts = selectorKeys(pod.Object)

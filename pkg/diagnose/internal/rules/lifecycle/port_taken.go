@@ -9,14 +9,15 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
 // explainHostPortConflict names the pod that holds the host port: an older pod of the same rollout, or one of another workload.
-func explainHostPortConflict(pod *facts.Pod, fits []facts.Fit) (f report.Figure, because report.Evidence, remedy check.Remedy, taken bool) {
+func explainHostPortConflict(pod *facts.Pod, fits []podfit.Host) (f report.Figure, because report.Evidence, remedy check.Remedy, taken bool) {
 	for _, fit := range fits {
-		port, holder := facts.PortConflict(pod.Object, fit.Pods)
+		port, holder := podfit.PortConflict(pod.Object, fit.Pods)
 		if holder == nil {
 			continue
 		}
@@ -51,13 +52,4 @@ func mayBeRollingOut(ref workload.Ref, pod, holder *corev1.Pod) bool {
 		return pod.Labels[hash] != holder.Labels[hash]
 	}
 	return ref.Kind.Kind == "DaemonSet"
-}
-
-func activePods(pods []corev1.Pod) (out []*corev1.Pod) {
-	for i := range pods {
-		if facts.IsActivePod(&pods[i]) {
-			out = append(out, &pods[i])
-		}
-	}
-	return out
 }

@@ -5,10 +5,10 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 )
 
 func TestPortTaken(t *testing.T) {
@@ -37,29 +37,12 @@ func TestPortTaken(t *testing.T) {
 		{"another workload", pod("a", "DaemonSet", "web", ""), pod("b", "DaemonSet", "proxy", ""),
 			"443 is taken on n1 by net/b", "Only one of the two can have the port on a node: remove one, or give it another hostPort.", ""},
 	} {
-		f, because, remedy, taken := explainHostPortConflict(&facts.Pod{Object: c.pod}, []facts.Fit{{Node: node}, {Node: node, Pods: []*corev1.Pod{c.holder}}})
+		f, because, remedy, taken := explainHostPortConflict(&facts.Pod{Object: c.pod}, []podfit.Host{{Node: node}, {Node: node, Pods: []*corev1.Pod{c.holder}}})
 		if !taken || f.Text != c.port || because.Source != "api:pods/net/"+c.holder.Name || !strings.Contains(remedy.Summary, c.fix) || !strings.Contains(remedy.Steps.String(), c.command) || (c.command == "") != (remedy.Steps.String() == "") {
 			t.Errorf("%s: %q, %+v, %+v", c.name, f.Text, because, remedy)
 		}
 	}
-	if _, _, _, taken := explainHostPortConflict(&facts.Pod{Object: pod("a", "DaemonSet", "web", "")}, []facts.Fit{{Node: node}}); taken {
+	if _, _, _, taken := explainHostPortConflict(&facts.Pod{Object: pod("a", "DaemonSet", "web", "")}, []podfit.Host{{Node: node}}); taken {
 		t.Error("nobody has it")
-	}
-}
-
-// A node whose host port another pod has is none with room.
-func TestRoomByNowHeedsPorts(t *testing.T) {
-	pod := func(name string) *corev1.Pod {
-		return &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "web", Ports: []corev1.ContainerPort{{ContainerPort: 8080, HostPort: 443}}}}}}
-	}
-	with := func(name string, running ...*corev1.Pod) facts.Fit {
-		return facts.SchedulerFit(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}, Status: corev1.NodeStatus{Allocatable: corev1.ResourceList{corev1.ResourcePods: resource.MustParse("9")}}}, running)
-	}
-	podFacts := &facts.Pod{Object: pod("a")}
-	if at := nodeThatFitsNow(podFacts, []facts.Fit{with("n1", pod("b"))}); at != "" {
-		t.Error(at)
-	}
-	if at := nodeThatFitsNow(podFacts, []facts.Fit{with("n1", pod("b")), with("n2")}); at != "n2" {
-		t.Error(at)
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -48,6 +49,8 @@ type capacityAnalysis struct {
 	fits bool
 	// neverFits is a resource of which the pod requests more than any eligible node has left after its daemons.
 	neverFits corev1.ResourceName
+	// exceedsAllNodes is also set for a resource that no eligible node offers.
+	exceedsAllNodes bool
 }
 
 // maxFigures is the number of figures shown in addition to the scheduler's message.
@@ -64,6 +67,7 @@ func explainCapacity(pod *facts.Pod, message string) capacityAnalysis {
 	}
 	figures, because, remedies := describeUnavailableNodes(pod, fs, unavailable)
 	analysis := capacityAnalysis{figures: figures, because: because, remedies: remedies}
+	eligible = withinReach(pod, eligible)
 	if len(eligible) == 0 {
 		return analysis
 	}
@@ -86,7 +90,7 @@ func explainCapacity(pod *facts.Pod, message string) capacityAnalysis {
 }
 
 // addHostPortConflict adds the pod that holds a host port on an eligible node, if there is one.
-func (a *capacityAnalysis) addHostPortConflict(pod *facts.Pod, eligible []facts.Fit) {
+func (a *capacityAnalysis) addHostPortConflict(pod *facts.Pod, eligible []podfit.Host) {
 	if figure, evidence, remedy, taken := explainHostPortConflict(pod, eligible); taken {
 		a.figures = append(a.figures, figure)
 		a.because = append(a.because, evidence)
@@ -95,7 +99,7 @@ func (a *capacityAnalysis) addHostPortConflict(pod *facts.Pod, eligible []facts.
 }
 
 // addPodSlots adds an eligible node that has reached its maximum number of pods, if there is one.
-func (a *capacityAnalysis) addPodSlots(pod *facts.Pod, eligible []facts.Fit) {
+func (a *capacityAnalysis) addPodSlots(pod *facts.Pod, eligible []podfit.Host) {
 	fit, ok := nodeWithoutPodSlots(eligible)
 	if !ok {
 		return
@@ -107,15 +111,19 @@ func (a *capacityAnalysis) addPodSlots(pod *facts.Pod, eligible []facts.Fit) {
 }
 
 // addShortfalls compares the pod's request for each named resource with what the eligible nodes have, until there are maxFigures figures.
-func (a *capacityAnalysis) addShortfalls(pod *facts.Pod, eligible []facts.Fit, names []corev1.ResourceName, hasAllPods bool) {
+func (a *capacityAnalysis) addShortfalls(pod *facts.Pod, eligible []podfit.Host, names []corev1.ResourceName, hasAllPods bool) {
+	slices.SortStableFunc(names, func(left, right corev1.ResourceName) int {
+		return cmp.Compare(scarcityOf(pod, eligible, left), scarcityOf(pod, eligible, right))
+	})
+	a.exceedsAllNodes = len(names) > 0 && scarcityOf(pod, eligible, names[0]) != inUse
 	for _, name := range names {
 		if name == corev1.ResourcePods || len(a.figures) >= maxFigures {
 			continue
 		}
 		headline, figures, because, remedies := describeShortfall(pod, eligible, name, hasAllPods)
 		a.headline = cmp.Or(a.headline, headline)
-		if most := maxFreeIfEmpty(eligible, name); most > 0 && check.CountedAmount(name, requestsOf(pod.Object)[name]) > most {
-			a.neverFits = cmp.Or(a.neverFits, name)
+		if name == names[0] && scarcityOf(pod, eligible, name) == tooSmall {
+			a.neverFits = name
 		}
 		if len(figures) > 1 && (len(a.figures) > 0 || len(names) > 1) {
 			figures = figures[:1] // with several resources, show only the shortfall
@@ -213,9 +221,9 @@ func verifiableFromNodes(fs filterFailures) bool {
 }
 
 // nodeThatFitsNow is a node that passes the scheduler's filters, "" if none does.
-func nodeThatFitsNow(pod *facts.Pod, fits []facts.Fit) string {
+func nodeThatFitsNow(pod *facts.Pod, fits []podfit.Host) string {
 	for _, fit := range fits {
-		if len(facts.Filter(pod.Object, fit)) == 0 {
+		if filterOf(pod).Check(&fit).Fits() {
 			return fit.Node.Name
 		}
 	}
@@ -225,10 +233,17 @@ func nodeThatFitsNow(pod *facts.Pod, fits []facts.Fit) string {
 // nodeThatFitsIfEmpty is a node that would take the pod if it ran only its daemons.
 func nodeThatFitsIfEmpty(pod *facts.Pod) string {
 	fits, _ := eligibleNodes(pod)
-	for i, fit := range fits {
-		fits[i] = fit.Emptied()
+	for _, fit := range withinReach(pod, fits) {
+		if len(fit.Emptied().CheckAlone(pod.Object).Misfits) == 0 {
+			return fit.Node.Name
+		}
 	}
-	return nodeThatFitsNow(pod, fits)
+	return ""
+}
+
+// withinReach returns the nodes that the pod's volumes do not rule out.
+func withinReach(pod *facts.Pod, eligible []podfit.Host) []podfit.Host {
+	return slices.DeleteFunc(eligible, func(host podfit.Host) bool { return filterOf(pod).Check(&host).Reason().ExcludesNode() })
 }
 
 // conditionTaints describes the taints that mirror node conditions.
@@ -244,27 +259,23 @@ var conditionTaints = map[string]string{
 
 // eligibleNodes returns the nodes whose labels and taints allow the pod, with their pods. unavailable lists the matching nodes that a
 // condition taint, such as NotReady or cordoned, excludes.
-func eligibleNodes(pod *facts.Pod) (out []facts.Fit, unavailable []unavailableNode) {
-	nodes, err := pod.Snap.Nodes()
-	if err != nil || pod.Snap.Partial("cluster/nodes.json") != nil || pod.Snap.Partial("cluster/pods.json") != nil {
+func eligibleNodes(pod *facts.Pod) (out []podfit.Host, unavailable []unavailableNode) {
+	cluster := facts.SchedulerView(pod.Snap)
+	if cluster.Partial {
 		return nil, nil
 	}
-	for i := range nodes {
-		n := &nodes[i]
-		if !facts.MatchesNodeAffinity(pod.Object, n) {
+	for _, host := range cluster.Hosts {
+		n := host.Node
+		if !podfit.MatchesNodeAffinity(pod.Object, n) {
 			continue
 		}
-		if taint, untolerated := facts.UntoleratedTaint(pod.Object, n); untolerated {
+		if taint, untolerated := podfit.UntoleratedTaint(pod.Object, n); untolerated {
 			if _, ok := conditionTaints[taint.Key]; ok {
 				unavailable = append(unavailable, unavailableNode{n.Name, taint})
 			}
 			continue
 		}
-		pods, err := pod.Snap.PodsOf(n.Name)
-		if err != nil {
-			return nil, nil
-		}
-		out = append(out, facts.SchedulerFit(n, activePods(pods)))
+		out = append(out, host)
 	}
 	return out, unavailable
 }
@@ -289,18 +300,18 @@ func hasAllCountedNodes(pod *facts.Pod, message string) bool {
 }
 
 // nodeWithoutPodSlots returns the node with the fewest free pod slots, or false if it has a free one.
-func nodeWithoutPodSlots(fits []facts.Fit) (facts.Fit, bool) {
-	freeSlots := func(fit facts.Fit) int64 {
+func nodeWithoutPodSlots(fits []podfit.Host) (podfit.Host, bool) {
+	freeSlots := func(fit podfit.Host) int64 {
 		q := fit.Node.Status.Allocatable[corev1.ResourcePods]
 		return q.Value() - int64(len(fit.Pods))
 	}
-	fit := slices.MinFunc(fits, func(first, second facts.Fit) int { return cmp.Compare(freeSlots(first), freeSlots(second)) })
+	fit := slices.MinFunc(fits, func(first, second podfit.Host) int { return cmp.Compare(freeSlots(first), freeSlots(second)) })
 	return fit, freeSlots(fit) <= 0
 }
 
 // maxFreeIfEmpty returns the largest amount of a resource that any node would have free if it ran only its daemon pods. If the daemons use
 // all of it on every node, it returns the largest allocatable amount instead, because then the daemons must change.
-func maxFreeIfEmpty(fits []facts.Fit, name corev1.ResourceName) int64 {
+func maxFreeIfEmpty(fits []podfit.Host, name corev1.ResourceName) int64 {
 	var free, allocatable int64
 	for _, fit := range fits {
 		free = max(free, fit.Emptied().Free(name))
@@ -311,9 +322,9 @@ func maxFreeIfEmpty(fits []facts.Fit, name corev1.ResourceName) int64 {
 
 // describeShortfall explains why the pod's request for a resource fits none of the nodes, and returns nothing if it may fit. Unless
 // hasAllPods is set, the free amounts are unreliable, so only a request that exceeds even an empty node is reported.
-func describeShortfall(pod *facts.Pod, fits []facts.Fit, name corev1.ResourceName, hasAllPods bool) (headline string, figures []report.Figure, because []report.Evidence, remedies []check.Remedy) {
+func describeShortfall(pod *facts.Pod, fits []podfit.Host, name corev1.ResourceName, hasAllPods bool) (headline string, figures []report.Figure, because []report.Evidence, remedies []check.Remedy) {
 	requested := check.CountedAmount(name, requestsOf(pod.Object)[name])
-	freest := slices.MaxFunc(fits, func(left, right facts.Fit) int { return cmp.Compare(left.Free(name), right.Free(name)) })
+	freest := slices.MaxFunc(fits, func(left, right podfit.Host) int { return cmp.Compare(left.Free(name), right.Free(name)) })
 	largest := maxFreeIfEmpty(fits, name)
 	free := max(freest.Free(name), 0)
 	mayFit := free >= requested || (!hasAllPods && requested <= largest)
@@ -341,7 +352,7 @@ func describeShortfall(pod *facts.Pod, fits []facts.Fit, name corev1.ResourceNam
 // adviceForShortfall returns the fix for a request that exceeds what is free on freest, the node with the most room. A request from a
 // LimitRange, a pending resize on the node and a DaemonSet pod each have their own fix, and the last one that applies wins. The first two
 // are also added to the figure.
-func adviceForShortfall(pod *facts.Pod, figure report.Figure, freest facts.Fit, name corev1.ResourceName, requested int64) (report.Figure, check.Remedy) {
+func adviceForShortfall(pod *facts.Pod, figure report.Figure, freest podfit.Host, name corev1.ResourceName, requested int64) (report.Figure, check.Remedy) {
 	free := max(freest.Free(name), 0)
 	amount := func(v int64) string { return formatRounded(name, v) }
 	remedy := check.Remedy{Summary: fmt.Sprintf("Request at most %s of %s, free capacity on a node, or add a node.", amount(free), name)}
@@ -386,7 +397,7 @@ func inspectDevicePluginFix(pod *facts.Pod, node string, name corev1.ResourceNam
 }
 
 // nodeWithIdlePlugin returns a node on which the resource's device plugin runs, but advertises no devices.
-func nodeWithIdlePlugin(pod *facts.Pod, fits []facts.Fit, name corev1.ResourceName) string {
+func nodeWithIdlePlugin(pod *facts.Pod, fits []podfit.Host, name corev1.ResourceName) string {
 	for _, fit := range fits {
 		if pods, err := pod.Snap.PodsOf(fit.Node.Name); err == nil && facts.IsExtendedResource(name) && facts.DevicePlugin(pods, name) != nil {
 			return fit.Node.Name
@@ -397,7 +408,7 @@ func nodeWithIdlePlugin(pod *facts.Pod, fits []facts.Fit, name corev1.ResourceNa
 
 // requestsOf returns a pod's requests as the scheduler counts them.
 func requestsOf(pod *corev1.Pod) corev1.ResourceList {
-	return facts.SchedulerRequests(pod)
+	return podfit.Requests(pod)
 }
 
 func isCountedInBytes(name corev1.ResourceName) bool {
@@ -417,7 +428,7 @@ func amountText(name corev1.ResourceName, v int64) string {
 
 // nodeWithUnhealthyDevices returns the node with the most devices among those that have unhealthy ones, and its device capacity. The node
 // is nil if there is none.
-func nodeWithUnhealthyDevices(fits []facts.Fit, name corev1.ResourceName) (node *corev1.Node, maxCapacity int64) {
+func nodeWithUnhealthyDevices(fits []podfit.Host, name corev1.ResourceName) (node *corev1.Node, maxCapacity int64) {
 	for _, fit := range fits {
 		capacity := check.CountedAmount(name, fit.Node.Status.Capacity[name])
 		if facts.IsExtendedResource(name) && capacity > maxCapacity && capacity > check.CountedAmount(name, fit.Node.Status.Allocatable[name]) {

@@ -40,6 +40,11 @@ func TestRoomOnNodes(t *testing.T) {
 		}, "describe limitranges"},
 		{"it would fit by now", "0/1 nodes are available: 1 Insufficient cpu", asks("cpu", "5"), "n1 has enough free capacity"},
 		{"it would fit by now, but for a volume", "0/1 nodes are available: 1 Insufficient cpu, 1 node(s) had volume node affinity conflict", asks("cpu", "5"), ""},
+		{"it would fit by now, but for a host port", "0/1 nodes are available: 1 Insufficient cpu", func(b *bundletest.Bundle) {
+			for i := range b.Pods {
+				b.Pods[i].Spec.Containers[0].Ports = []corev1.ContainerPort{{HostPort: 443}}
+			}
+		}, ""},
 		{"a device that no node has", "0/1 nodes are available: 1 Insufficient nvidia.com/gpu", asks("nvidia.com/gpu", "1"), "no eligible node has any"},
 		{"a device that is not healthy", "0/1 nodes are available: 1 Insufficient nvidia.com/gpu", func(b *bundletest.Bundle) {
 			asks("nvidia.com/gpu", "1")(b)

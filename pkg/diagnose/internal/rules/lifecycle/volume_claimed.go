@@ -14,6 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -154,7 +155,7 @@ func mountedSince(pod *facts.Pod, failure, later corev1.Event) bool {
 	}
 	volume := volumeInMessage(pod, failure.Message).volume
 	// The message may name a PVC's PersistentVolume instead of the pod's volume.
-	identified := volume != nil && (volume.Name == m[1] || claimOf(pod.Object, volume) != "")
+	identified := volume != nil && (volume.Name == m[1] || podfit.ClaimName(pod.Object, volume) != "")
 	return identified && !slices.Contains(strings.Fields(list), volume.Name)
 }
 
@@ -181,11 +182,11 @@ func volumeHeldOnOtherNode(pod *facts.Pod, claims []corev1.PersistentVolumeClaim
 	if holder == nil {
 		return e, false
 	}
-	holderClaims := claimNames(holder)
+	holderClaims := podfit.ClaimNames(holder)
 	volumes, _ := pod.Snap.PersistentVolumes()
 	for i := range claims {
 		claim := &claims[i]
-		if claim.Namespace != pod.Object.Namespace || !slices.Contains(holderClaims, claim.Name) || !slices.Contains(claimNames(pod.Object), claim.Name) {
+		if claim.Namespace != pod.Object.Namespace || !slices.Contains(holderClaims, claim.Name) || !slices.Contains(podfit.ClaimNames(pod.Object), claim.Name) {
 			continue
 		}
 		k := slices.IndexFunc(volumes, func(v corev1.PersistentVolume) bool { return v.Name == claim.Spec.VolumeName })

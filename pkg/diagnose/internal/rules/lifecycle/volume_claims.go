@@ -16,22 +16,12 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
 var claimErrors = signatures.Load("volume-claims")
-
-// claimNames returns the names of the pod's PVCs.
-func claimNames(pod *corev1.Pod) []string {
-	var out []string
-	for i := range pod.Spec.Volumes {
-		if name := claimOf(pod, &pod.Spec.Volumes[i]); name != "" {
-			out = append(out, name)
-		}
-	}
-	return out
-}
 
 // maxProvisionerRetry is a provisioner's longest retry interval. An older failure has been resolved.
 const maxProvisionerRetry = 15 * time.Minute
@@ -102,7 +92,7 @@ func claimWaitsForScheduler(pod *facts.Pod, claims []string) (explanation, bool)
 // unboundClaimNames lists the pod's PVCs that are not known to be bound.
 func unboundClaimNames(pod *facts.Pod) []string {
 	claims, _ := pod.Snap.PersistentVolumeClaims()
-	return slices.DeleteFunc(claimNames(pod.Object), func(name string) bool {
+	return slices.DeleteFunc(podfit.ClaimNames(pod.Object), func(name string) bool {
 		return slices.ContainsFunc(claims, func(p corev1.PersistentVolumeClaim) bool {
 			return p.Namespace == pod.Object.Namespace && p.Name == name && p.Status.Phase == corev1.ClaimBound
 		})
@@ -116,7 +106,7 @@ func deletedStatefulSetClaim(pod *facts.Pod) (explanation, bool) {
 		return explanation{}, false
 	}
 	claims, err := pod.Snap.PersistentVolumeClaims()
-	for _, name := range claimNames(pod.Object) {
+	for _, name := range podfit.ClaimNames(pod.Object) {
 		exists := err == nil && slices.ContainsFunc(claims, func(p corev1.PersistentVolumeClaim) bool {
 			return p.Namespace == pod.Object.Namespace && p.Name == name
 		})

@@ -14,6 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -192,14 +193,14 @@ func otherPodUsingClaim(pod *facts.Pod, match func(*corev1.Pod) bool) *corev1.Po
 	if err != nil {
 		return nil
 	}
-	claims := claimNames(pod.Object)
+	claims := podfit.ClaimNames(pod.Object)
 	for i := range pods {
 		p := &pods[i]
 		otherScheduledPod := p.Namespace == pod.Object.Namespace && p.Name != pod.Object.Name && p.Spec.NodeName != ""
 		if !otherScheduledPod || !match(p) || !facts.IsActivePod(p) {
 			continue
 		}
-		if slices.ContainsFunc(claimNames(p), func(name string) bool { return slices.Contains(claims, name) }) {
+		if slices.ContainsFunc(podfit.ClaimNames(p), func(name string) bool { return slices.Contains(claims, name) }) {
 			return p
 		}
 	}
@@ -218,7 +219,7 @@ func readWriteOncePodHolder(pod *facts.Pod) (explanation, bool) {
 		return e, true
 	}
 	e.headline = check.Headline(fmt.Sprintf("pod %s uses its volume, which only one at a time may", other.Name))
-	e.because = []report.Evidence{{Source: "api:pods/" + other.Namespace + "/" + other.Name, Field: "spec.volumes", Value: joinDistinct(claimNames(other), 3), Means: "the same claim"}}
+	e.because = []report.Evidence{{Source: "api:pods/" + other.Namespace + "/" + other.Name, Field: "spec.volumes", Value: joinDistinct(podfit.ClaimNames(other), 3), Means: "the same claim"}}
 	e.figures = []report.Figure{{Name: "used by", Text: fmt.Sprintf("%s on %s", other.Name, other.Spec.NodeName)}}
 	if remedy, ok := recreateStrategyFix(pod, other); ok {
 		e.remedy = remedy

@@ -14,6 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -41,7 +42,7 @@ func volumeInMessage(pod *facts.Pod, message string) volumeRef {
 	for i := range pod.Object.Spec.Volumes {
 		v := &pod.Object.Spec.Volumes[i]
 		ref := volumeRef{volume: v}
-		if claimName := claimOf(pod.Object, v); claimName != "" {
+		if claimName := podfit.ClaimName(pod.Object, v); claimName != "" {
 			ref.claim, ref.persistentVolume = findClaimAndVolume(claims, volumes, pod.Object.Namespace, claimName)
 			withClaim = append(withClaim, ref)
 		}
@@ -133,17 +134,6 @@ func (v volumeRef) driver() string {
 		return v.persistentVolume.Spec.CSI.Driver
 	case v.volume != nil && v.volume.CSI != nil:
 		return v.volume.CSI.Driver
-	}
-	return ""
-}
-
-// claimOf is the name of the volume's claim, "" for none.
-func claimOf(pod *corev1.Pod, v *corev1.Volume) string {
-	switch {
-	case v.PersistentVolumeClaim != nil:
-		return v.PersistentVolumeClaim.ClaimName
-	case v.Ephemeral != nil:
-		return pod.Name + "-" + v.Name
 	}
 	return ""
 }
@@ -262,7 +252,7 @@ func driverNotRunning(pod *facts.Pod, message string) (e explanation, ok bool) {
 	e.figures = []report.Figure{{Name: "driver", Text: check.Truncate(fmt.Sprintf("pod %s/%s runs on %s, none on %s", elsewhere.Namespace, elsewhere.Name, elsewhere.Spec.NodeName, pod.Object.Spec.NodeName), maxReasonLength/2)}}
 	e.remedy = check.Remedy{Summary: "Its DaemonSet leaves the node out: let it tolerate the node's taints, and correct its node selector.", Steps: change.Inspect(elsewhere.Namespace, "get", "daemonsets")}
 	if pod.Node.Object != nil {
-		if taint, barred := facts.UntoleratedTaint(elsewhere, pod.Node.Object); barred {
+		if taint, barred := podfit.UntoleratedTaint(elsewhere, pod.Node.Object); barred {
 			e.remedy.Summary = fmt.Sprintf("Its DaemonSet does not tolerate the node's taint %s: add that to its tolerations.", taint.Key)
 		}
 	}

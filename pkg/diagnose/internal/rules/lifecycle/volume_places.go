@@ -12,6 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -33,26 +34,19 @@ func (z zonalClaim) locationPhrase() string {
 
 func (z zonalClaim) location() string { return check.Join(z.values[:min(len(z.values), 3)]) }
 
+func (z zonalClaim) isInLocation(node corev1.Node) bool {
+	return slices.Contains(z.values, topologyLabelValue(&node, z.key))
+}
+
 // zonalClaims lists the pod's PVCs whose volumes have a node affinity.
-func zonalClaims(pod *facts.Pod) []zonalClaim {
-	claims, err := pod.Snap.PersistentVolumeClaims()
-	volumes, errVolumes := pod.Snap.PersistentVolumes()
-	if err != nil || errVolumes != nil {
-		return nil
-	}
-	names := claimNames(pod.Object)
-	var out []zonalClaim
-	for i := range claims {
-		claim := &claims[i]
-		if claim.Namespace != pod.Object.Namespace || !slices.Contains(names, claim.Name) || claim.Spec.VolumeName == "" {
+func zonalClaims(pod *facts.Pod) (out []zonalClaim) {
+	for _, name := range podfit.ClaimNames(pod.Object) {
+		claim, volume := facts.SchedulerView(pod.Snap).Storage.Claim(pod.Object.Namespace, name)
+		if volume == nil {
 			continue
 		}
-		j := slices.IndexFunc(volumes, func(v corev1.PersistentVolume) bool { return v.Name == claim.Spec.VolumeName })
-		if j < 0 {
-			continue
-		}
-		if key, values := volumeTopology(&volumes[j]); len(values) > 0 {
-			out = append(out, zonalClaim{claim, &volumes[j], key, values})
+		if key, values := volumeTopology(volume); len(values) > 0 {
+			out = append(out, zonalClaim{claim, volume, key, values})
 		}
 	}
 	return out
@@ -101,7 +95,7 @@ func conflictingVolumes(left, right zonalClaim) explanation {
 // explainNodesNearVolume explains why the pod cannot run on the nodes that can reach its volume. conclusive is false if only a lack of
 // resources can be the cause.
 func explainNodesNearVolume(pod *facts.Pod, claim zonalClaim, nodes []corev1.Node) (e explanation, conclusive bool) {
-	reachable := slices.DeleteFunc(slices.Clone(nodes), func(n corev1.Node) bool { return !slices.Contains(claim.values, topologyLabelValue(&n, claim.key)) })
+	reachable := slices.DeleteFunc(slices.Clone(nodes), func(n corev1.Node) bool { return !podfit.Reaches(&n, claim.volume) })
 	e = explanation{because: claim.evidence(), figures: []report.Figure{{Name: "volume", Text: check.Truncate(fmt.Sprintf("of claim %s is %s", claim.claim.Name, claim.locationPhrase()), maxReasonLength/2)}}}
 	switch {
 	case claim.key == corev1.LabelHostname && len(reachable) == 0:
@@ -113,10 +107,14 @@ func explainNodesNearVolume(pod *facts.Pod, claim zonalClaim, nodes []corev1.Nod
 		if claim.volume.Annotations["pv.kubernetes.io/provisioned-by"] == "" { // created by hand, not by a provisioner
 			e.remedy = check.Remedy{Summary: fmt.Sprintf("Recreate the PersistentVolume with an existing node in spec.nodeAffinity, such as %s.", nodes[0].Name), Steps: change.Inspect("", "get", "nodes")}
 		}
+	case len(reachable) == 0 && slices.ContainsFunc(nodes, claim.isInLocation):
+		e.headline = fmt.Sprintf("its volume is %s, where no node matches its node affinity", claim.locationPhrase())
+		e.remedy = check.Next("Compare the volume's node affinity with the labels of the nodes. A CSI driver adds its labels once it runs on a node.",
+			change.Inspect("", "describe", "persistentvolume", claim.volume.Name))
 	case len(reachable) == 0:
 		e.headline = fmt.Sprintf("its volume is %s, where the cluster has no node", claim.locationPhrase())
 		e.remedy = check.Remedy{Summary: fmt.Sprintf("Add a node %s.", claim.locationPhrase()), Cautions: report.Warn(report.CautionPrecondition, "An autoscaler needs a node group in that zone alone to choose it.")}
-	case !slices.ContainsFunc(reachable, func(n corev1.Node) bool { return facts.MatchesNodeAffinity(pod.Object, &n) }):
+	case !slices.ContainsFunc(reachable, func(n corev1.Node) bool { return podfit.MatchesNodeAffinity(pod.Object, &n) }):
 		e.headline = fmt.Sprintf("its volume is %s, which its node selector excludes", claim.locationPhrase())
 		e.remedy = check.Remedy{Summary: fmt.Sprintf("Make the pod select %s, or recreate the PVC so that its volume is provisioned where the pod can run.", claim.location()), Cautions: report.Warn(report.CautionDataLoss, "A new PVC starts without the old one's data.")}
 	default:
@@ -131,7 +129,7 @@ func describeEligibleNodesNearVolume(pod *facts.Pod, claim zonalClaim, reachable
 	var states []string
 	var lastTaint corev1.Taint
 	for i := range reachable {
-		if taint, untolerated := facts.UntoleratedTaint(pod.Object, &reachable[i]); untolerated {
+		if taint, untolerated := podfit.UntoleratedTaint(pod.Object, &reachable[i]); untolerated {
 			lastTaint = taint
 			states = append(states, fmt.Sprintf("%s %s", reachable[i].Name, cmp.Or(conditionTaints[taint.Key], "has the taint "+taint.Key)))
 		}

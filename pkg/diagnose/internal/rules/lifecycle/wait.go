@@ -54,11 +54,13 @@ func (w Wait) IsUnusual(pod *facts.Pod) bool {
 	return overdue || untimedFailure || w.isPermanent(pod)
 }
 
-// isPermanent reports whether the kubelet's retries fail the same way until somebody changes the pod or the registry.
+// isPermanent reports whether retries fail the same way until somebody changes the pod, the nodes or the registry.
 func (w Wait) isPermanent(pod *facts.Pod) bool {
 	switch w.Code {
 	case report.ImageNotPulled:
 		return w.reason == "InvalidImageName" || whyNotPulled(pod, w, imageOf(pod, w.Container)).reason == imageNotFound
+	case report.PodUnschedulable:
+		return canNeverFit(pod, w)
 	case report.ContainerNotCreated, report.SandboxNotCreated:
 		return diagnosis.LimitTooSmall(pod, w.Container, w.message, &check.Finding{})
 	default:
@@ -263,14 +265,12 @@ func (w Wait) Finding(pod *facts.Pod, code report.Code) check.Finding {
 	case w.scaleUpMessage != "":
 		return w.waitingForNewNodeFinding(pod, code)
 	case w.Code == report.PodUnschedulable && len(parseFailures(w.message).list) > 0:
-		fs := failuresOf(pod, w.message)
-		e, remedies := fs.withObjectDetails(pod, fs.explain(pod))
-		f = w.finding(pod, code, e)
-		if len(remedies) > 0 {
-			f.Remedies = remedies
-		}
+		f = podUnschedulableAs(pod, w, code)
 	default:
 		return w.finding(pod, code, explanation{})
+	}
+	if f.Remedies[0].Action == report.ActionWait {
+		return f
 	}
 	f.Remedies[0].Action = report.ActionWait
 	f.Remedies[0].Summary = "This can take a few minutes. If the pod still has not started then: " + f.Remedies[0].Summary

@@ -11,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -44,7 +45,7 @@ func requestBreakdown(pod *facts.Pod, name corev1.ResourceName, total int64) str
 }
 
 // largestRequests shows the total that a node's pods request of a resource, and the largest requests.
-func largestRequests(fit facts.Fit, name corev1.ResourceName) (f report.Figure, ok bool) {
+func largestRequests(fit podfit.Host, name corev1.ResourceName) (f report.Figure, ok bool) {
 	type holder struct {
 		name string
 		asks int64

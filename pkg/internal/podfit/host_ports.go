@@ -1,4 +1,4 @@
-package facts
+package podfit
 
 import (
 	"fmt"
@@ -62,4 +62,9 @@ func hostPorts(pod *corev1.Pod) []hostPort {
 func (p hostPort) conflictsWith(other hostPort) bool {
 	overlappingIPs := p.ip == other.ip || p.ip == anyIP || other.ip == anyIP
 	return p.port == other.port && p.protocol == other.protocol && overlappingIPs
+}
+
+// SameHostPorts reports whether two pods use the same host ports.
+func SameHostPorts(left, right *corev1.Pod) bool {
+	return slices.Equal(hostPorts(left), hostPorts(right))
 }
