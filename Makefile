@@ -178,7 +178,7 @@ scheduled:
 	.ci/scheduled
 
 ##@ Comparisons with the real components
-.PHONY: conformance conformance-build conformance-all conformance-karpenter conformance-karpenter-build conformance-plan integration integration-build integration-flux integration-karpenter integration-karpenter-build integration-history integration-history-build integration-victoria
+.PHONY: conformance conformance-build conformance-all conformance-karpenter conformance-karpenter-build conformance-plan integration integration-build integration-scheduler integration-flux integration-karpenter integration-karpenter-build integration-history integration-history-build integration-victoria
 
 ## conformance: compare the replay with the code of kubelet 1.37
 conformance: conformance-build
@@ -219,11 +219,15 @@ conformance-plan: build conformance-karpenter-build
 	bin/conformance-karpenter -plans $(BIN) -n $(CLUSTERS)0 -seed $(SEED)
 
 ## integration: run the plugin and its fixes on a real control plane
-integration: integration-build
+integration: integration-scheduler
 	cd test/integration && $(GO) test -count=1 -timeout 50m -skip '^TestFlux$$'
 
 integration-build:
 	cd test/integration && $(GO) run .
+
+## integration-scheduler: compare the pod filter with kube-scheduler in SCENES generated clusters
+integration-scheduler: integration-build
+	cd test/integration && $(GO) test -count=1 -timeout 20m -v ./scheduler -scenes $(or $(SCENES),60)
 
 ## integration-flux: follow the fixes under Flux's real controllers
 integration-flux:

@@ -290,28 +290,25 @@ func (p *Plane) startAPI(ctx context.Context) error {
 }
 
 func (p *Plane) startControllers() error {
-	for _, c := range []struct {
-		program, user, port string
-		more                []string
-	}{
-		{"kube-scheduler", "system:kube-scheduler", "scheduler", nil},
-		{"kube-controller-manager", "system:kube-controller-manager", "controllers", append([]string{
-			"--service-account-private-key-file=" + p.path("sa.key"), "--root-ca-file=" + p.path("ca.crt"), "--use-service-account-credentials",
-		}, p.controllerFlags...)},
-	} {
-		config, err := p.Kubeconfig(c.user)
-		if err != nil {
-			return err
-		}
-		args := append([]string{
-			"--kubeconfig=" + config, "--authentication-kubeconfig=" + config, "--authorization-kubeconfig=" + config,
-			"--bind-address=127.0.0.1", "--secure-port=" + p.ports[c.port], "--leader-elect=false",
-		}, c.more...)
-		if err := p.launchClient(c.program, args...); err != nil {
-			return err
-		}
+	if err := p.StartScheduler(); err != nil {
+		return err
 	}
-	return nil
+	flags := []string{"--service-account-private-key-file=" + p.path("sa.key"), "--root-ca-file=" + p.path("ca.crt"), "--use-service-account-credentials"}
+	return p.startComponent("kube-controller-manager", "controllers", append(flags, p.controllerFlags...)...)
+}
+
+// StartScheduler adds kube-scheduler to a plane from [StartStill].
+func (p *Plane) StartScheduler() error { return p.startComponent("kube-scheduler", "scheduler") }
+
+func (p *Plane) startComponent(program, port string, flags ...string) error {
+	config, err := p.Kubeconfig("system:" + program)
+	if err != nil {
+		return err
+	}
+	return p.launchClient(program, append([]string{
+		"--kubeconfig=" + config, "--authentication-kubeconfig=" + config, "--authorization-kubeconfig=" + config,
+		"--bind-address=127.0.0.1", "--secure-port=" + p.ports[port], "--leader-elect=false",
+	}, flags...)...)
 }
 
 // StartKwok starts kwok with the stages of a file. It takes over every node, and every pod that has a node: what is to keep its status
