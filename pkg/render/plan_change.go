@@ -17,6 +17,8 @@ func writeFilesPlan(w io.Writer, r report.Report, s Style, wide bool) error {
 	summary := compose.Change(r)
 	if wide {
 		summary.More = ""
+	} else {
+		r.Plan.Applied.Lists.Shorten(&summary)
 	}
 	writeScreen(&p, summary)
 	p.incomplete(r, wide)

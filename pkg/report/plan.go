@@ -166,6 +166,8 @@ type PlanApplied struct {
 	Nodes string `json:"nodes,omitempty"`
 	// Notes name what was assumed or left out.
 	Notes []string `json:"notes,omitempty"`
+	// Lists are the lists in these texts that the default screen shortens.
+	Lists screen.Lists `json:"-"`
 
 	Drift []PlanDrift `json:"drift,omitempty"`
 	// MayDrift are the other nodes that drift if the cloud resolves changed selector terms to something else.
@@ -263,6 +265,6 @@ type PlanDrift struct {
 	AtOnce  int         `json:"atOnce"`
 	Batches int         `json:"batches,omitempty"`
 	Starts  metav1.Time `json:"starts,omitzero"`
-	// Remaining is how many are still there once the cluster has settled with today's budgets.
+	// Remaining is how many are still there once the cluster has settled over a full cycle of its budgets.
 	Remaining int `json:"remaining"`
 }

@@ -175,6 +175,9 @@ const (
 	DoubtPrices        DoubtReason = "the prices of instance types are not known"
 	DoubtSizes         DoubtReason = "the size of a cheaper instance type is not known"
 	DoubtTypeLabels    DoubtReason = "it is not known whether a cheaper instance type has the required labels"
+	DoubtGated         DoubtReason = "it has scheduling gates"
+	DoubtExpendable    DoubtReason = "Cluster Autoscaler ignores pods of its priority"
+	DoubtNewNode       DoubtReason = "it needs a new node, and the prices or sizes of the instance types are not known"
 	DoubtReserved      DoubtReason = "it is not known how much of a capacity reservation is left"
 )
 

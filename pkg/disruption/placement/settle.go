@@ -20,7 +20,7 @@ type Settlement struct {
 	Pending []*corev1.Pod
 	// Unfit are the pods of [Known.Probes] that no node, old or new, takes.
 	Unfit []*corev1.Pod
-	// LeftOut are the pods that had no node and that were not scheduled, because their claims are not simulated.
+	// LeftOut are the pods without a node, and the probes, for which the simulation does not decide. Any other is placed, Pending or Unfit.
 	LeftOut []Doubt
 	// Simulated is false where a list that decides was not read: Settled is then the same as Now.
 	Simulated bool

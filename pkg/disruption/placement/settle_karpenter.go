@@ -16,6 +16,7 @@ func (s *settler) provision() {
 	command := Command{Step: Provisioning}
 	withoutKarpenter := len(s.cluster.Pools) == 0
 	t := s.runTrial(trialRequest{maxNewNodes: anyNumber, scheduler: withoutKarpenter, autoscaler: withoutKarpenter, scored: withoutKarpenter})
+	s.recordUndecided(t)
 	launched := map[*claim]*host{}
 	for _, c := range t.claims {
 		r := cheapestLaunch(c)
@@ -38,6 +39,21 @@ func (s *settler) provision() {
 	s.poolBudgetCache = nil
 	if len(command.Removed)+len(command.Launched) > 0 {
 		s.commands = append(s.commands, command)
+	}
+}
+
+// recordUndecided adds to s.leftOut the pods that a trial has placed without knowing that they can run there.
+func (s *settler) recordUndecided(t *trial) {
+	unknown := map[*claim]bool{}
+	for _, c := range t.claims {
+		unknown[c] = cheapestLaunch(c) == nil
+	}
+	for _, placed := range t.placed {
+		if unknown[placed.at.claim] {
+			s.leftOut = append(s.leftOut, Doubt{placed.pod, DoubtNewNode})
+		} else if slices.Contains(s.doubtsOf(placed.resident, t.scheduler), DoubtNamespaces) {
+			s.leftOut = append(s.leftOut, Doubt{placed.pod, DoubtNamespaces})
+		}
 	}
 }
 

@@ -119,7 +119,8 @@ func (s *settler) unfitProbes() (unfit []*corev1.Pod) {
 	s.waiting = nil
 	withoutKarpenter := len(s.cluster.Pools) == 0
 	for _, probe := range s.probes {
-		s.runTrial(trialRequest{pods: []*resident{probe}, maxNewNodes: anyNumber, scheduler: withoutKarpenter, autoscaler: withoutKarpenter})
+		t := s.runTrial(trialRequest{pods: []*resident{probe}, maxNewNodes: anyNumber, scheduler: withoutKarpenter, autoscaler: withoutKarpenter})
+		s.recordUndecided(t)
 		if probe.placedAt.host == nil && probe.placedAt.claim == nil && s.effort > 0 {
 			unfit = append(unfit, probe.pod)
 		}

@@ -25,7 +25,7 @@ type simulator struct {
 
 	residents []*resident
 	waiting   []*resident // pending pods and those of nodes that are being deleted: part of every trial
-	leftOut   []Doubt     // the pending pods that are not among them
+	leftOut   []Doubt     // see Settlement.LeftOut
 	probes    []*resident // see Known.Probes
 
 	relaxationPlans map[relaxationKey]*relaxationPlan
@@ -108,7 +108,9 @@ func (p *Planner) simulator() *simulator {
 	}
 	s.addPendingPods()
 	for _, pod := range p.known.Probes {
-		s.probes = append(s.probes, s.addPod(pod, nil))
+		if probe := s.addPod(pod, nil); !s.leaveOutForClaims(probe) {
+			s.probes = append(s.probes, probe)
+		}
 	}
 	s.rankPods()
 	s.catalog = s.readCatalog()
@@ -117,23 +119,35 @@ func (p *Planner) simulator() *simulator {
 	return s
 }
 
-// addPendingPods adds the pending pods that an autoscaler would try to schedule. As in Karpenter, a pod that claims devices or whose
-// volume claims are not usable is left out, and is recorded in s.leftOut.
+// addPendingPods adds the pending pods that an autoscaler would try to schedule, and records the others in s.leftOut.
 func (s *simulator) addPendingPods() {
 	for _, pod := range s.known.Pending {
-		if !disruption.IsReschedulable(pod) || len(pod.Spec.SchedulingGates) > 0 || s.isExpendable(pod) {
-			continue
-		}
-		r := s.addPod(pod, nil)
 		switch {
-		case len(pod.Spec.ResourceClaims) > 0:
-			s.leftOut = append(s.leftOut, Doubt{pod, DoubtDevices})
-		case r.storage.unresolved, r.storage.unknown && len(s.cluster.Pools) > 0: // kube-scheduler handles local volumes
-			s.leftOut = append(s.leftOut, Doubt{pod, DoubtVolume})
+		case !disruption.IsReschedulable(pod):
+			continue
+		case len(pod.Spec.SchedulingGates) > 0:
+			s.leftOut = append(s.leftOut, Doubt{pod, DoubtGated})
+		case s.isExpendable(pod):
+			s.leftOut = append(s.leftOut, Doubt{pod, DoubtExpendable})
 		default:
-			r.waiting = true
+			r := s.addPod(pod, nil)
+			r.waiting = !s.leaveOutForClaims(r)
 		}
 	}
+}
+
+// leaveOutForClaims records a pod that claims devices or whose volume claims are not usable, and reports whether it did. Karpenter ignores
+// such a pod too.
+func (s *simulator) leaveOutForClaims(r *resident) bool {
+	switch {
+	case len(r.pod.Spec.ResourceClaims) > 0:
+		s.leftOut = append(s.leftOut, Doubt{r.pod, DoubtDevices})
+	case r.storage.unresolved, r.storage.unknown && len(s.cluster.Pools) > 0: // kube-scheduler handles local volumes
+		s.leftOut = append(s.leftOut, Doubt{r.pod, DoubtVolume})
+	default:
+		return false
+	}
+	return true
 }
 
 // addHost adds a node and its pods to the simulation, and computes its free resources.

@@ -37,7 +37,7 @@ func (a *assessment) reportCost(outlook *plan.Outlook, all *workloads) {
 
 // describeAmount returns the size of a plan's saving or cost, such as "$280/month (50%)".
 func describeAmount(forecast *report.Plan) string {
-	amount := check.Cores(math.Abs(forecast.Saves.CPUs)) + " CPUs"
+	amount := check.Cores(math.Abs(forecast.Saves.CPUs))
 	if cost := cmp.Or(forecast.Saves.HourlyCost, forecast.Saves.PricedCost); cost != nil {
 		amount = scaledown.FormatMonthlyCost(math.Abs(*cost))
 	}
@@ -105,7 +105,7 @@ func (a *assessment) reportSpot(outlook *plan.Outlook, pools []edit[karpenter.No
 	}
 	a.raiseRisk(report.Interruptions)
 	a.addConsequence(report.PlanConsequence{
-		Kind: report.ConsequenceSpot, Severity: report.Warning, Title: "Spot", Headline: "this change allows spot nodes for " + joinAbbreviated(names),
+		Kind: report.ConsequenceSpot, Severity: report.Warning, Title: "Spot", Headline: "this change allows spot nodes for " + a.list(names),
 		Pods: "The provider can interrupt a spot node with 2 minutes' notice or less, whatever PodDisruptionBudgets, budgets and do-not-disrupt say.",
 	})
 }

@@ -6,56 +6,84 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/utils/ptr"
 
-	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/internal/objectref"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 )
 
-// rollOutDaemonSet simulates the rollout of a changed DaemonSet to each node that it selects. It returns the nodes that have no room for
-// the new pod because of the change. No autoscaler adds a node for such a pod.
-func (a *assessment) rollOutDaemonSet(schedule *schedule, rollout *Rollout) (full []string) {
+// deletedFirstAndNewLast lets a DaemonSet have the host ports and the room that another one gives up in the same change.
+func deletedFirstAndNewLast(left, right *Rollout) int {
+	rank := func(rollout *Rollout) int {
+		switch {
+		case rollout.After == nil:
+			return -1
+		case rollout.Before == nil:
+			return 1
+		}
+		return 0
+	}
+	return cmp.Compare(rank(left), rank(right))
+}
+
+// rollOutDaemonSet simulates the rollout of a changed DaemonSet to each node that it selects. It returns the verdicts of the nodes that
+// reject the new pod because of the change. No autoscaler adds a node for such a pod.
+func (a *assessment) rollOutDaemonSet(schedule *schedule, rollout *Rollout) (rejections []podfit.Verdict) {
 	if rollout.After != nil && deepEqual(rollout.Before, rollout.After) {
 		return nil
 	}
-	running := map[string]*corev1.Pod{}
+	hasPod := map[string]bool{}
 	for _, pod := range rollout.pods {
-		running[pod.Spec.NodeName] = pod
+		hasPod[pod.Spec.NodeName] = true
 		schedule.remove(pod)
 	}
 	if rollout.After == nil {
 		return nil
 	}
-	for i, state := range a.after.Cluster.Nodes {
+	template := schedule.dropUnboundVolumes(rollout.newReplica(rollout.After, 0, a.now()))
+	template.Spec.Affinity = rollout.templates.next.Spec.Affinity // the controller pins each pod to its node
+	template.Spec.TopologySpreadConstraints = nil                 // so that node is the only domain
+	filter := schedule.cluster.FilterFor(template)
+	unknown := ""
+	for _, state := range a.after.Cluster.Nodes {
 		if state.Node == nil || state.MarkedForDeletion() {
 			continue
 		}
-		node := schedule.hosts[state.Node.Name]
-		pod := schedule.dropUnboundVolumes(rollout.newReplica(rollout.After, i, a.now()))
-		pod.Spec.Affinity = rollout.templates.next.Spec.Affinity // the controller pins each pod to its node
-		if newlyFull := placeDaemonPod(schedule, rollout, node, running[node.node.Name], pod); newlyFull {
-			full = append(full, node.node.Name)
+		node := state.Node
+		selectedBefore := rollout.templates.old != nil && selects(withTolerationsOf(rollout.Before, rollout.templates.old), node)
+		// If a pod runs on a node that the old template does not seem to select, the node is assumed to stay selected.
+		if staysSelected := hasPod[node.Name] && !selectedBefore; !staysSelected && !selects(template, node) {
+			continue
+		}
+		pod := new(*template)
+		pod.Name = rollout.Name + "-" + node.Name
+		replica := filter.ForReplica(pod)
+		verdict := replica.Check(schedule.cluster.Host(node.Name))
+		verdict.Misfits = slices.DeleteFunc(verdict.Misfits, isDecidedByController)
+		if hasPod[node.Name] {
+			verdict = causedByChange(verdict, rollout.Before, rollout.After)
+		}
+		if len(verdict.Misfits) == 0 || schedule.preempt(replica, verdict.Victims(pod)) {
+			schedule.add(replica, pod, verdict.Host)
+			unknown = cmp.Or(unknown, verdict.Unknown)
+		} else if wasPending := selectedBefore && !hasPod[node.Name]; !wasPending {
+			rejections = append(rejections, verdict)
 		}
 	}
-	return full
+	if unknown != "" {
+		a.addUndecided(rollout.String(), unknown)
+	}
+	return rejections
 }
 
-// placeDaemonPod adds the new pod of a DaemonSet to a node, if the DaemonSet selects the node and the pod fits. old is the pod that it
-// replaces there, or nil. It reports whether the node has no room for the pod because of the change.
-func placeDaemonPod(schedule *schedule, rollout *Rollout, node *host, old, pod *corev1.Pod) (newlyFull bool) {
-	selectedBefore := rollout.templates.old != nil && node.admits(withTolerationsOf(rollout.Before, rollout.templates.old))
-	// If a pod runs on a node that the old template does not seem to select, the node is assumed to stay selected.
-	staysSelected := old != nil && !selectedBefore
-	if !staysSelected && !node.admits(pod) {
-		return false
-	}
-	fitsInOldRequests := old != nil && !exceeds(requestsOf(pod), requestsOf(old))
-	if fitsInOldRequests || schedule.makeRoom(node, pod) {
-		node.add(pod)
-		return false
-	}
-	wasPending := old == nil && selectedBefore
-	return !wasPending
+// selects reports whether the DaemonSet controller creates a pod for a node. It adds the toleration for a cordon itself.
+func selects(template *corev1.Pod, node *corev1.Node) bool {
+	pod := &corev1.Pod{Spec: template.Spec}
+	pod.Spec.Tolerations = append(slices.Clip(pod.Spec.Tolerations), corev1.Toleration{Key: corev1.TaintNodeUnschedulable, Operator: corev1.TolerationOpExists})
+	return podfit.IsNodeEligible(pod, node)
+}
+
+func isDecidedByController(misfit podfit.Misfit) bool {
+	return misfit.Predicate == podfit.NodeAffinity || misfit.Predicate == podfit.TaintToleration
 }
 
 // withTolerationsOf returns a pod with the spec of template and the tolerations of pod, which include those that the controller and
@@ -66,29 +94,16 @@ func withTolerationsOf(pod, template *corev1.Pod) *corev1.Pod {
 	return tolerant
 }
 
-// makeRoom reports whether a pod fits on a node. If necessary, it preempts pods of a lower priority, which become pending.
-func (s *schedule) makeRoom(node *host, pod *corev1.Pod) bool {
-	if node.hasRoomFor(pod) {
-		return true
-	}
-	priority := func(pod *corev1.Pod) int32 { return ptr.Deref(pod.Spec.Priority, 0) }
-	victims := slices.DeleteFunc(slices.Clone(node.pods), func(other *corev1.Pod) bool {
-		return priority(other) >= priority(pod) || !disruption.IsReschedulable(other)
-	})
-	slices.SortStableFunc(victims, func(left, right *corev1.Pod) int { return cmp.Compare(priority(left), priority(right)) })
-	// Remove the victims from a copy of the node until the pod fits. If it never does, lastVictim is -1 and no pod is preempted.
-	trial := &host{node: node.node, pods: slices.Clone(node.pods)}
-	lastVictim := slices.IndexFunc(victims, func(victim *corev1.Pod) bool {
-		trial.remove(victim)
-		return trial.hasRoomFor(pod)
-	})
-	for _, victim := range victims[:lastVictim+1] {
-		node.remove(victim)
+// preempt makes the victims pending, and reports whether there are any.
+func (s *schedule) preempt(filter *podfit.Filter, victims []*corev1.Pod) bool {
+	for _, victim := range victims {
+		filter.Remove(victim)
+		s.removed[victim] = true
 		recreated := *victim
 		recreated.Spec.NodeName = ""
 		s.addPending(&recreated)
 	}
-	return lastVictim >= 0
+	return len(victims) > 0
 }
 
 // replaceDaemonSets applies the changed DaemonSets to the list that the forecast uses to reserve capacity on every node.

@@ -160,6 +160,9 @@ func decodeHPA(object map[string]any) (*autoscalingv2.HorizontalPodAutoscaler, e
 // decodeWorkload returns the replicas and the pod template of a workload. It returns an error if the template has no containers, or if the
 // replicas are out of range.
 func decodeWorkload(kind string, object map[string]any) (*workloadSpec, error) {
+	if _, isQuoted := revision.At(object, "spec", "replicas").(string); isQuoted {
+		return nil, errors.New("spec.replicas must be a number without quotes")
+	}
 	spec, err := decodeAs[struct {
 		Replicas *int32
 		Template corev1.PodTemplateSpec

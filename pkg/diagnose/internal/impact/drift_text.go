@@ -17,10 +17,10 @@ func (a *assessment) reportDrift(outlook *plan.Outlook) {
 		a.result.Drift[i].Remaining = len(slices.DeleteFunc(slices.Clone(drift.Nodes), outlook.After.Removed))
 	}
 	if len(a.result.Drift) > 0 {
-		a.addConsequence(describeDrift(a.result.Drift, a.Cluster.At, "replaces", "drifts"))
+		a.addConsequence(a.describeDrift(a.result.Drift, "replaces", "drifts"))
 	}
 	if len(a.result.MayDrift) > 0 {
-		possible := describeDrift(a.result.MayDrift, a.Cluster.At, "may replace", "may drift")
+		possible := a.describeDrift(a.result.MayDrift, "may replace", "may drift")
 		possible.Cause += " Only the cloud provider knows what the new terms select."
 		a.addConsequence(possible)
 	}
@@ -28,8 +28,8 @@ func (a *assessment) reportDrift(outlook *plan.Outlook) {
 
 // stuckNodes returns the number of drifted nodes that the forecast did not replace, although the disruption budgets allow it and nothing
 // blocks them.
-func stuckNodes(drift report.PlanDrift, now time.Time) int {
-	if drift.AtOnce == 0 || drift.Starts.After(now) {
+func stuckNodes(drift report.PlanDrift) int {
+	if drift.AtOnce == 0 {
 		return 0
 	}
 	return max(drift.Remaining-drift.Held, 0)
@@ -44,11 +44,11 @@ type driftTally struct {
 }
 
 // tallyDrift adds up the drifted nodes of several NodePools, and merges their causes, blockers and moved workloads.
-func tallyDrift(all []report.PlanDrift, now time.Time) (tally driftTally) {
+func tallyDrift(all []report.PlanDrift) (tally driftTally) {
 	for _, drift := range all {
 		tally.nodes += len(drift.Nodes)
 		tally.blocked += drift.Held
-		tally.stuck += stuckNodes(drift, now)
+		tally.stuck += stuckNodes(drift)
 		tally.blockedByBudget = tally.blockedByBudget || drift.AtOnce == 0
 		tally.pools = append(tally.pools, drift.NodePool)
 		tally.causes = sortedUnion(tally.causes, driftCauses(drift))
@@ -62,24 +62,26 @@ func tallyDrift(all []report.PlanDrift, now time.Time) (tally driftTally) {
 
 // describeDrift returns the consequence for the drifted nodes of some NodePools. Its headline uses replaceVerb if all of them would be
 // replaced, and otherwise driftVerb.
-func describeDrift(all []report.PlanDrift, now time.Time, replaceVerb, driftVerb string) report.PlanConsequence {
-	tally := tallyDrift(all, now)
+func (a *assessment) describeDrift(all []report.PlanDrift, replaceVerb, driftVerb string) report.PlanConsequence {
+	now := a.Cluster.At
+	tally := tallyDrift(all)
 	verb := replaceVerb
 	if tally.blockedByBudget || tally.blocked+tally.stuck > 0 {
 		verb = driftVerb
 	}
 	consequence := report.PlanConsequence{
 		Kind: report.ConsequenceDrift, Severity: report.Warning, Title: "Drift",
-		Headline: fmt.Sprintf("this change %s %s of %s %s", verb, check.Plural(tally.nodes, "node"), check.Noun(len(all), "NodePool"), joinAbbreviated(tally.pools)),
-		Cause:    "It edits " + joinAbbreviated(tally.causes) + ".",
-		Pods:     describeMoves(tally.movedWorkloads),
+		Headline: fmt.Sprintf("this change %s %s of %s %s", verb, check.Plural(tally.nodes, "node"), check.Noun(len(all), "NodePool"), a.list(tally.pools)),
+		Cause:    "It edits " + a.list(tally.causes) + ".",
 	}
 	if tally.blocked > 0 {
-		consequence.Pods = check.Sentences(consequence.Pods, fmt.Sprintf("%s cannot be replaced: %s.", check.Plural(tally.blocked, "node"), joinAbbreviated(tally.blockers)))
+		consequence.Pods = check.Sentences(consequence.Pods, fmt.Sprintf("%s cannot be replaced: %s.", check.Plural(tally.blocked, "node"), a.list(tally.blockers)))
 	}
 	if tally.stuck > 0 {
 		consequence.Pods = check.Sentences(consequence.Pods, fmt.Sprintf("The simulation found no replacement for %s.", check.Plural(tally.stuck, "node")))
 	}
+	// The longest list comes last, because a comment has limited room.
+	consequence.Pods = check.Sentences(consequence.Pods, a.describeMoves(tally.movedWorkloads))
 	if len(all) == 1 {
 		consequence.Headline += driftPace(all[0], now)
 		return consequence

@@ -20,6 +20,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/internal/revision"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -66,6 +67,10 @@ type assessment struct {
 	before, after scaledown.Overlay
 	// nodesByPool caches the nodes of each NodePool. It is nil until it is needed.
 	nodesByPool map[string][]*disruption.Node
+	// remaining has the nodes of after that are not being deleted, and unscheduled counts each workload's pods without a node. Both are nil
+	// until a Pending pod needs its reason.
+	remaining   *podfit.Cluster
+	unscheduled map[string]int
 }
 
 // Check applies a change to a copy of the cluster, and returns what is new. [Conclude] then adds the verdict.
@@ -97,7 +102,8 @@ func Check(question Question) (*Result, error) {
 // simulate applies the changed objects, forecasts both clusters, and records the consequences.
 func (a *assessment) simulate(objects *changes) (*plan.Outlook, error) {
 	if objects.count == 0 {
-		return plan.OutlookOf(a.Cluster, a.Options, &a.before, &a.before)
+		unchanged := overFullCycle(a.before)
+		return plan.OutlookOf(a.Cluster, a.Options, unchanged, unchanged)
 	}
 	workloads, err := a.applyWorkloads(objects)
 	if err != nil {
@@ -112,7 +118,7 @@ func (a *assessment) simulate(objects *changes) (*plan.Outlook, error) {
 	if err := a.applyDrift(objects); err != nil {
 		return nil, err
 	}
-	outlook, err := plan.OutlookOf(a.Cluster, a.Options, &a.before, &a.after)
+	outlook, err := plan.OutlookOf(a.Cluster, a.Options, overFullCycle(a.before), overFullCycle(a.after))
 	if err != nil {
 		return nil, err
 	}
@@ -139,6 +145,9 @@ func (a *assessment) addUnchecked(object, why string) {
 func (a *assessment) addNote(format string, args ...any) {
 	a.result.Notes = append(a.result.Notes, fmt.Sprintf(format, args...))
 }
+
+// list joins all names for a sentence, and records the list so that the default screen can shorten it.
+func (a *assessment) list(names []string) string { return a.result.Lists.Join(names) }
 
 func (a *assessment) raiseRisk(risk report.Risk) { a.risk = scaledown.HigherRisk(a.risk, risk) }
 

@@ -3,15 +3,18 @@ package impact
 import (
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/plan"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -25,13 +28,13 @@ func (a *assessment) reportPending(outlook *plan.Outlook, all *workloads) (allSc
 	}
 	a.reportPendingJobs(outlook, all)
 	for _, rollout := range all.rollouts {
-		if nodes := all.fullNodes[rollout]; len(nodes) > 0 {
-			a.addPendingDaemonSet(rollout, nodes)
+		if rejections := all.rejections[rollout]; len(rejections) > 0 {
+			a.addPendingDaemonSet(rollout, rejections)
 		}
 	}
 	slices.Sort(a.result.Pending)
-	hasUnsimulatedPods := a.reportUnsimulated(outlook)
-	return !hasUnsimulatedPods && len(pending) == 0
+	hasUndecidedPods := a.reportUndecided(outlook, all)
+	return !hasUndecidedPods && len(pending) == 0
 }
 
 // reportPendingJobs reports the Jobs and CronJobs whose trial pod fits on no node, unless it fits on none without the change either.
@@ -47,13 +50,18 @@ func (a *assessment) reportPendingJobs(outlook *plan.Outlook, all *workloads) {
 	}
 }
 
+func countByWorkload(pods []*corev1.Pod) map[string]int {
+	counts := map[string]int{}
+	for _, pod := range pods {
+		counts[scaledown.WorkloadName(pod)]++
+	}
+	return counts
+}
+
 // surplusByWorkload returns, by workload, the pods in after that exceed the workload's number of pods in before. It compares counts, so a
 // pod that only replaces another one is not returned.
 func surplusByWorkload(before, after []*corev1.Pod) map[string][]*corev1.Pod {
-	remaining := map[string]int{}
-	for _, pod := range before {
-		remaining[scaledown.WorkloadName(pod)]++
-	}
+	remaining := countByWorkload(before)
 	surplus := map[string][]*corev1.Pod{}
 	for _, pod := range after {
 		workload := scaledown.WorkloadName(pod)
@@ -69,7 +77,7 @@ func surplusByWorkload(before, after []*corev1.Pod) map[string][]*corev1.Pod {
 // simulated, it records the workload as unchecked instead.
 func (a *assessment) addPending(workload string, pods []*corev1.Pod, headline string) {
 	if groups := scaledown.GroupsWithoutSample(a.Cluster); len(groups) > 0 {
-		a.addUnchecked(workload, "its pods fit on no known node, and what a new node of "+joinAbbreviated(groups)+" would be like is not known")
+		a.addUnchecked(workload, "its pods fit on no known node, and what a new node of "+check.Join(groups)+" would be like is not known")
 		return
 	}
 	for _, pod := range pods {
@@ -81,58 +89,130 @@ func (a *assessment) addPending(workload string, pods []*corev1.Pod, headline st
 	} else if len(a.Cluster.NodeGroups()) > 0 {
 		whyNoNewNode = "no node group can add one below its maximum size"
 	}
+	closest := a.closestNode(pods)
+	cause := fmt.Sprintf("No node fits %s, and %s.", describeNeed(pods[0], closest.Reason()), whyNoNewNode)
+	if len(closest.Misfits) > 0 {
+		cause += fmt.Sprintf(" The closest, %s, %s.", closest.Host.Node.Name, closest.Reason())
+	}
 	a.addConsequence(report.PlanConsequence{
-		Kind: report.ConsequencePending, Severity: report.Warning, Title: "Pending", Headline: headline,
-		Cause: fmt.Sprintf("No node fits %s and the pod's constraints, and %s.", describeRequests(pods[0]), whyNoNewNode),
-		Fix:   "Lower the requests, relax the constraints or add capacity",
+		Kind: report.ConsequencePending, Severity: report.Warning, Title: "Pending", Headline: headline, Cause: cause,
+		Fix: adviceFor(closest.Reason()) + ", or add a node that fits",
 	})
 }
 
-// addPendingDaemonSet reports that a DaemonSet's pods would stay Pending on the given nodes, which have no room for them.
-func (a *assessment) addPendingDaemonSet(daemonSet *Rollout, nodes []string) {
-	for _, node := range nodes {
-		a.result.Pending = append(a.result.Pending, daemonSet.Namespace+"/"+daemonSet.Name+"-"+node)
+// closestNode returns the best verdict for the Pending pods of a workload, once its other new pods have taken their places on today's
+// nodes. It has no misfit if the new pods of other workloads take the room.
+func (a *assessment) closestNode(pending []*corev1.Pod) podfit.Verdict {
+	if a.remaining == nil {
+		a.remaining = clusterOf(&a.after, slices.DeleteFunc(slices.Clone(a.after.Cluster.Nodes), (*disruption.Node).MarkedForDeletion))
+		a.unscheduled = countByWorkload(a.after.Known.Pending)
+	}
+	cluster := a.remaining.Clone()
+	filter := cluster.FilterFor(pending[0])
+	others := a.unscheduled[scaledown.WorkloadName(pending[0])] - len(pending)
+	for progress := true; progress; {
+		progress = false
+		for i := range cluster.Hosts {
+			if others > 0 && filter.Check(&cluster.Hosts[i]).Fits() {
+				filter.Add(&cluster.Hosts[i])
+				others--
+				progress = true
+			}
+		}
+	}
+	return filter.Best()
+}
+
+var adviceByPredicate = map[podfit.Predicate]string{
+	podfit.NodeResources:   "Lower the requests",
+	podfit.NodeAffinity:    "Correct the node selector or affinity",
+	podfit.TaintToleration: "Tolerate the taint",
+	podfit.NodePorts:       "Use another host port",
+	podfit.VolumeAffinity:  "Select the nodes that reach the volume",
+	podfit.VolumeInUse:     "Use another claim",
+	podfit.PodAffinity:     "Relax the pod affinity",
+	podfit.PodAntiAffinity: "Relax the anti-affinity",
+	podfit.TopologySpread:  "Relax the topology spread constraint",
+}
+
+func adviceFor(misfit podfit.Misfit) string {
+	if advice := adviceByPredicate[misfit.Predicate]; advice != "" && misfit.Resource != corev1.ResourcePods {
+		return advice
+	}
+	return "Run fewer pods"
+}
+
+// addPendingDaemonSet reports that a DaemonSet's pods would stay Pending on some nodes.
+func (a *assessment) addPendingDaemonSet(daemonSet *Rollout, rejections []podfit.Verdict) {
+	var nodes []string
+	for _, verdict := range rejections {
+		nodes = append(nodes, verdict.Host.Node.Name)
+		a.result.Pending = append(a.result.Pending, daemonSet.Namespace+"/"+daemonSet.Name+"-"+verdict.Host.Node.Name)
+	}
+	misfit := rejections[0].Reason()
+	advice := adviceFor(misfit)
+	if misfit.Predicate == podfit.NodeResources {
+		advice += ", or set a priorityClassName that preempts other pods"
 	}
 	a.addConsequence(report.PlanConsequence{
-		Kind: report.ConsequencePending, Severity: report.Warning, Title: "Pending",
+		Kind: report.ConsequencePending, Severity: report.Warning, Title: "Pending", Fix: advice,
 		Headline: fmt.Sprintf("%s of %s would stay Pending", check.Plural(len(nodes), "pod"), daemonSet),
-		Cause:    fmt.Sprintf("There is no room for %s on %s, and no autoscaler makes room for a DaemonSet.", describeRequests(daemonSet.After), joinAbbreviated(nodes)),
-		Fix:      "Lower the requests, or set a priorityClassName that preempts other pods",
+		Cause:    fmt.Sprintf("Node %s %s.", nodes[0], misfit),
+		Pods:     fmt.Sprintf("No autoscaler makes room for %s on %s.", describeNeed(daemonSet.After, misfit), a.list(nodes)),
 	})
 }
 
-// describeRequests returns a phrase with a pod's total requests, such as "its requests (cpu 8, memory 4Gi)".
-func describeRequests(pod *corev1.Pod) string {
-	requests := requestsOf(pod)
-	delete(requests, corev1.ResourcePods)
-	var amounts []string
-	for _, name := range slices.Sorted(maps.Keys(requests)) {
-		amount := requests[name]
-		amounts = append(amounts, string(name)+" "+amount.String())
+// describeNeed names the pod, with the request that a node has too little for.
+func describeNeed(pod *corev1.Pod, misfit podfit.Misfit) string {
+	if amount, isRequested := requestsOf(pod)[misfit.Resource]; isRequested {
+		return fmt.Sprintf("the pod (requests.%s: %s)", misfit.Resource, &amount)
 	}
-	if len(amounts) == 0 {
-		return "one more pod"
-	}
-	return "its requests (" + strings.Join(amounts, ", ") + ")"
+	return "the pod"
 }
 
-// reportUnsimulated records each workload whose new pods the simulator cannot model as unchecked, and reports whether there is any.
-func (a *assessment) reportUnsimulated(outlook *plan.Outlook) bool {
+// reportUndecided records each workload as unchecked that has undecided pods because of the change, and reports whether there is any.
+func (a *assessment) reportUndecided(outlook *plan.Outlook, all *workloads) bool {
+	// A pod that was undecided before says nothing about one that needs more, or about another kind of new node.
+	demanding := map[string]bool{}
+	newNodesDiffer := !maps.EqualFunc(a.before.Cluster.Pools, a.after.Cluster.Pools, launchSameNodes)
+	for _, rollout := range all.rollouts {
+		if rollout.After != nil && (rollout.Before == nil || needsMore(rollout.Before, rollout.After)) {
+			demanding[scaledown.WorkloadName(rollout.After)] = true
+			newNodesDiffer = newNodesDiffer || rollout.Kind == "DaemonSet"
+		}
+	}
+	var before, after []*corev1.Pod
+	for _, doubt := range outlook.Before.LeftOut {
+		if getsOtherNode := newNodesDiffer && doubt.Why == placement.DoubtNewNode; !getsOtherNode && !demanding[scaledown.WorkloadName(doubt.Pod)] {
+			before = append(before, doubt.Pod)
+		}
+	}
 	reasons := map[*corev1.Pod]placement.DoubtReason{}
-	podsOf := func(doubts []placement.Doubt) (pods []*corev1.Pod) {
-		for _, doubt := range doubts {
-			pods = append(pods, doubt.Pod)
-			reasons[doubt.Pod] = doubt.Why
-		}
-		return pods
+	for _, doubt := range outlook.After.LeftOut {
+		after = append(after, doubt.Pod)
+		reasons[doubt.Pod] = doubt.Why
 	}
-	leftOut := surplusByWorkload(podsOf(outlook.Before.LeftOut), podsOf(outlook.After.LeftOut))
-	for _, workload := range slices.Sorted(maps.Keys(leftOut)) {
-		why := "ResourceClaims are not simulated"
-		if reasons[leftOut[workload][0]] == placement.DoubtVolume {
-			why = "a volume is local to a node or was not read"
-		}
-		a.addUnchecked(workload, "its new pods may stay Pending or need more nodes: "+why)
+	undecided := surplusByWorkload(before, after)
+	for _, workload := range slices.Sorted(maps.Keys(undecided)) {
+		a.addUndecided(workload, describeDoubt(reasons[undecided[workload][0]]))
 	}
-	return len(leftOut) > 0
+	return len(undecided) > 0
+}
+
+func launchSameNodes(left, right *karpenter.NodePool) bool {
+	return reflect.DeepEqual(left.Spec.Template, right.Spec.Template) && deepEqual(left.Spec.Limits, right.Spec.Limits)
+}
+
+func describeDoubt(why placement.DoubtReason) string {
+	switch why {
+	case placement.DoubtVolume:
+		return "a volume is local to a node or was not read"
+	case placement.DoubtNewNode:
+		return string(why) + "; pass --prices FILE"
+	}
+	return string(why)
+}
+
+func (a *assessment) addUndecided(workload, why string) {
+	a.addUnchecked(workload, "a new pod may stay Pending: "+why)
 }

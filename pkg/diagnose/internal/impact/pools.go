@@ -80,7 +80,7 @@ func (a *assessment) deletePool(name string) {
 		Kind: report.ConsequenceDeletion, Severity: report.Warning, Title: "Deletion",
 		Headline: fmt.Sprintf("this change deletes NodePool %s and its %s", name, check.Plural(len(members), "node")),
 		Cause:    "A tool that prunes deletes the NodePool. Its nodes are then drained at once, whatever its disruption budgets allow.",
-		Pods:     describeMoves(workloadsOn(members)),
+		Pods:     a.describeMoves(workloadsOn(members)),
 		Fix:      "Keep the NodePool until its nodes are gone",
 	})
 }
@@ -99,20 +99,11 @@ func workloadsOn(nodes []*disruption.Node) []string {
 }
 
 // describeMoves returns a sentence that names the workloads whose pods would move, or "" if there are none.
-func describeMoves(workloads []string) string {
+func (a *assessment) describeMoves(workloads []string) string {
 	if len(workloads) == 0 {
 		return ""
 	}
-	return "Pods of " + joinAbbreviated(workloads) + " would move."
-}
-
-// joinAbbreviated joins up to three names. A longer list is shortened to the first two and a count, such as "a, b and 5 more".
-func joinAbbreviated(names []string) string {
-	const maxNames = 3
-	if len(names) <= maxNames {
-		return check.Join(names)
-	}
-	return check.Join(append(slices.Clone(names[:maxNames-1]), fmt.Sprintf("%d more", len(names)-maxNames+1)))
+	return "Pods of " + a.list(workloads) + " would move."
 }
 
 // notePoolsWithoutFile adds a note about the NodePools that have nodes but are missing from the files, because a new NodePool may be one of
@@ -129,7 +120,7 @@ func (a *assessment) notePoolsWithoutFile() {
 		}
 	}
 	if len(lacking) > 0 {
-		note := fmt.Sprintf("The files add a NodePool and lack %s. If a NodePool was renamed, a tool that prunes deletes the old one with all its nodes.", scaledown.JoinFirstFew(lacking))
+		note := fmt.Sprintf("The files add a NodePool and lack %s. If a NodePool was renamed, a tool that prunes deletes the old one with all its nodes.", a.list(lacking))
 		a.result.Notes = slices.Insert(a.result.Notes, 0, note)
 	}
 }
@@ -147,7 +138,7 @@ func (a *assessment) deleteClass(class diff.Change) {
 	}
 	a.addConsequence(report.PlanConsequence{
 		Kind: report.ConsequenceDeletion, Severity: report.Warning, Title: "Deletion",
-		Headline: fmt.Sprintf("this change deletes %s, the class of %s %s", class, check.Noun(len(users), "NodePool"), joinAbbreviated(users)),
+		Headline: fmt.Sprintf("this change deletes %s, the class of %s %s", class, check.Noun(len(users), "NodePool"), a.list(users)),
 		Cause:    "A NodePool whose class is being deleted is not ready, and launches no node.",
 		Fix:      "Keep the class, or point nodeClassRef to another",
 	})

@@ -101,10 +101,20 @@ func (a *assessment) applyHPA(rollout *Rollout, oldHPA, hpa *facts.HPA, load fac
 	consequence := describeScaling(rollout, hpa, forecast)
 	if isUnintendedScaling(rollout, baseline, forecast) {
 		consequence.Severity = report.Warning
+	} else if forecast.Unknown && mayScaleFurther(oldHPA, hpa, current) {
+		a.addUnchecked(rollout.String(), "HPA "+hpa.Name+" may add replicas, and their usage is not known")
 	}
 	if consequence.Severity != "" || forecast.Replicas != current {
 		a.addConsequence(consequence)
 	}
+}
+
+// mayScaleFurther reports whether an added or edited HPA can want more replicas of a running workload than old does at the same usage.
+func mayScaleFurther(old, hpa *facts.HPA, current int) bool {
+	if current == 0 || int(hpa.Spec.MaxReplicas) <= current {
+		return false
+	}
+	return old == nil || int(old.Spec.MaxReplicas) <= current || !deepEqual(old.Spec.Metrics, hpa.Spec.Metrics)
 }
 
 // isUnintendedScaling reports whether changed requests may make an HPA add replicas, or the HPA loses a request that it needs. baseline

@@ -11,7 +11,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/impact/diff"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/internal/objectref"
 	"github.com/noderes/kubectl-noderes/pkg/internal/revision"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -156,7 +155,7 @@ func (a *assessment) withoutUnknownParts(rollout *Rollout, pair templates, keys 
 		}
 	}
 	if len(admissionInputs) > 0 {
-		a.addUnchecked(rollout.String(), "it changes "+scaledown.JoinFirstFew(admissionInputs)+", so what admission adds to its pods is not known")
+		a.addUnchecked(rollout.String(), "it changes "+a.list(admissionInputs)+", so what admission adds to its pods is not known")
 	}
 	// A pod of an older revision can differ from the template without any override by admission.
 	if mayBeOutdated := rollout.stored != nil && !rollout.stored.ReplacesAllPods(); mayBeOutdated {
@@ -164,7 +163,7 @@ func (a *assessment) withoutUnknownParts(rollout *Rollout, pair templates, keys 
 	}
 	pair, overridden := pair.withoutOverridden(rollout.newestPod)
 	if len(overridden) > 0 {
-		a.addUnchecked(rollout.String(), "a VerticalPodAutoscaler or a webhook sets "+scaledown.JoinFirstFew(overridden)+" in its pods, so the new value is not known")
+		a.addUnchecked(rollout.String(), "a VerticalPodAutoscaler or a webhook sets "+a.list(overridden)+" in its pods, so the new value is not known")
 	}
 	return pair
 }

@@ -1,116 +1,171 @@
 package impact
 
 import (
+	"maps"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/api/resource"
 	podresource "k8s.io/component-helpers/resource"
-	scheduling "k8s.io/component-helpers/scheduling/corev1"
-	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
-	"k8s.io/klog/v2"
+	"k8s.io/utils/ptr"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 )
 
 // schedule collects changes of pods, and applies them to an overlay in one pass.
 type schedule struct {
 	overlay *scaledown.Overlay
-	hosts   map[string]*host
-	// removed has the overlay's pending pods that the change deletes.
+	cluster *podfit.Cluster
 	removed map[*corev1.Pod]bool
-	// pending has the new pods without a node.
+	// added has the new pods by their node, and pending those without one.
+	added   map[string][]*corev1.Pod
 	pending []*corev1.Pod
-	// boundClaims has the PersistentVolumeClaims that are bound, by namespace and name. It is nil if the claims were not read.
-	boundClaims map[[2]string]bool
-}
-
-// host is a node whose pods are being changed.
-type host struct {
-	node *corev1.Node
-	pods []*corev1.Pod
-	// free is nil until it is needed.
-	free corev1.ResourceList
 }
 
 func newSchedule(overlay *scaledown.Overlay) *schedule {
-	s := &schedule{overlay: overlay, hosts: map[string]*host{}, removed: map[*corev1.Pod]bool{}}
-	for _, node := range overlay.Cluster.Nodes {
-		if node.Node != nil {
-			s.hosts[node.Node.Name] = &host{node: node.Node, pods: slices.Clone(node.Pods)}
+	return &schedule{overlay: overlay, cluster: clusterOf(overlay, overlay.Cluster.Nodes), removed: map[*corev1.Pod]bool{}, added: map[string][]*corev1.Pod{}}
+}
+
+// clusterOf returns the scheduler's view of some nodes of an overlay.
+func clusterOf(overlay *scaledown.Overlay, nodes []*disruption.Node) *podfit.Cluster {
+	var hosts []podfit.Host
+	for _, node := range nodes {
+		if node.Node == nil {
+			continue
 		}
+		active := slices.DeleteFunc(slices.Clone(node.Pods), func(pod *corev1.Pod) bool { return !facts.IsActivePod(pod) })
+		host := podfit.SchedulerHost(node.Node, active)
+		host.Unlimited = []corev1.ResourceName{corev1.ResourceEphemeralStorage} // every node has a disk
+		hosts = append(hosts, host)
 	}
-	if overlay.Known.Claims != nil {
-		s.boundClaims = map[[2]string]bool{}
-		for _, claim := range *overlay.Known.Claims {
-			s.boundClaims[[2]string{claim.Namespace, claim.Name}] = claim.Spec.VolumeName != ""
-		}
-	}
-	return s
+	return podfit.NewCluster(hosts, podfit.NewStorage(ptr.Deref(overlay.Known.Claims, nil), ptr.Deref(overlay.Known.Volumes, nil)))
 }
 
 func (s *schedule) remove(pod *corev1.Pod) {
-	if node := s.hosts[pod.Spec.NodeName]; node != nil {
-		node.remove(pod)
-	} else {
-		s.removed[pod] = true
+	s.removed[pod] = true
+	if host := s.cluster.Host(pod.Spec.NodeName); host != nil {
+		host.Remove(pod)
 	}
 }
 
-// replace removes a running pod and puts next on its node. If next does not fit there, it becomes pending.
-func (s *schedule) replace(running, next *corev1.Pod) {
-	node := s.hosts[running.Spec.NodeName]
-	if onUnreadNode := node == nil && running.Spec.NodeName != ""; onUnreadNode {
-		return
+// add puts a pod on a host. filter is that of this pod.
+func (s *schedule) add(filter *podfit.Filter, pod *corev1.Pod, host *podfit.Host) {
+	pod.Spec.NodeName = host.Node.Name
+	filter.Add(host)
+	s.added[host.Node.Name] = append(s.added[host.Node.Name], pod)
+}
+
+// replace replaces running pods of a workload. A successor that is not known to fit on the same node is left to the forecast's scheduler.
+func (s *schedule) replace(rollout *Rollout, pods []*corev1.Pod) {
+	template := *rollout.After
+	if maps.Equal(rollout.Before.Labels, template.Labels) { // the terms hold as before, and counting them takes a pass over all pods
+		template.Spec.Affinity = nil
+		template.Spec.TopologySpreadConstraints = nil
 	}
-	s.remove(running)
-	if node != nil && node.canReplace(running, next) {
-		if !deepEqual(next.Spec.Volumes, running.Spec.Volumes) {
+	filter := s.cluster.FilterFor(&template)
+	for _, running := range pods {
+		host := s.cluster.Host(running.Spec.NodeName)
+		if onUnreadNode := host == nil && running.Spec.NodeName != ""; onUnreadNode {
+			continue
+		}
+		filter.Remove(running)
+		s.removed[running] = true
+		next := rollout.successorOf(running)
+		if !sameClaims(running, next) {
+			next.Spec.NodeName = ""
 			next = s.dropUnboundVolumes(next)
 		}
-		node.add(next)
-		return
+		replica := filter.ForReplica(next)
+		if host != nil && !hasNewPlacement(running, next) && causedByChange(replica.Check(host), running, next).Fits() {
+			s.add(replica, next, host)
+			continue
+		}
+		next.Spec.NodeName = ""
+		s.addPending(next)
 	}
-	next.Spec.NodeName = ""
-	s.addPending(next)
 }
 
-func (s *schedule) addPending(pod *corev1.Pod) {
-	s.pending = append(s.pending, s.dropUnboundVolumes(pod))
+// hasNewPlacement reports whether the affinity or the spread changes. Even a preference can move a pod, and make Karpenter launch a node.
+func hasNewPlacement(old, next *corev1.Pod) bool {
+	hasNewAffinity := next.Spec.Affinity != nil && !deepEqual(next.Spec.Affinity, old.Spec.Affinity)
+	spread := next.Spec.TopologySpreadConstraints
+	return hasNewAffinity || (spread != nil && !deepEqual(spread, old.Spec.TopologySpreadConstraints))
+}
+
+func sameClaims(old, next *corev1.Pod) bool {
+	return slices.Equal(podfit.ClaimNames(old), podfit.ClaimNames(next)) && deepEqual(old.Spec.ResourceClaims, next.Spec.ResourceClaims)
+}
+
+// causedByChange returns the part of a verdict that depends on a field in which a pod differs from its predecessor on that node.
+func causedByChange(verdict podfit.Verdict, old, next *corev1.Pod) podfit.Verdict {
+	sameTerms := maps.Equal(old.Labels, next.Labels) && !hasNewPlacement(old, next)
+	verdict.Misfits = slices.DeleteFunc(verdict.Misfits, func(misfit podfit.Misfit) bool {
+		switch misfit.Predicate {
+		case podfit.NodeResources:
+			return misfit.Resource == corev1.ResourcePods || misfit.Requested <= podfit.Amount(misfit.Resource, requestsOf(old)[misfit.Resource])
+		case podfit.NodeAffinity:
+			return maps.Equal(old.Spec.NodeSelector, next.Spec.NodeSelector)
+		case podfit.TaintToleration:
+			return deepEqual(old.Spec.Tolerations, next.Spec.Tolerations)
+		case podfit.NodePorts:
+			return podfit.SameHostPorts(old, next)
+		case podfit.VolumeAffinity, podfit.VolumeInUse:
+			return sameClaims(old, next)
+		}
+		return sameTerms
+	})
+	if sameTerms && sameClaims(old, next) {
+		verdict.Unknown = ""
+	}
+	return verdict
+}
+
+// needsMore reports whether a node that takes old might reject next.
+func needsMore(old, next *corev1.Pod) bool {
+	sameNodes := maps.Equal(old.Spec.NodeSelector, next.Spec.NodeSelector) && deepEqual(old.Spec.Tolerations, next.Spec.Tolerations)
+	sameAttachments := podfit.SameHostPorts(old, next) && sameClaims(old, next)
+	return !sameNodes || !sameAttachments || hasNewPlacement(old, next) || exceeds(requestsOf(next), requestsOf(old))
 }
 
 // dropUnboundVolumes removes the volumes that do not exist yet from a new pod, and returns the pod. They are assumed to be provisioned
 // wherever the pod is scheduled.
 func (s *schedule) dropUnboundVolumes(pod *corev1.Pod) *corev1.Pod {
 	pod.Spec.Volumes = slices.DeleteFunc(slices.Clone(pod.Spec.Volumes), func(volume corev1.Volume) bool {
-		claim := volume.PersistentVolumeClaim
-		isUnbound := claim != nil && s.boundClaims != nil && !s.boundClaims[[2]string{pod.Namespace, claim.ClaimName}]
-		return isUnbound || volume.Ephemeral != nil
+		if volume.PersistentVolumeClaim == nil || s.overlay.Known.Claims == nil {
+			return volume.Ephemeral != nil
+		}
+		claim, _ := s.cluster.Storage.Claim(pod.Namespace, volume.PersistentVolumeClaim.ClaimName)
+		return claim == nil || claim.Spec.VolumeName == ""
 	})
 	return pod
 }
 
 // commit applies the changes to the overlay.
 func (s *schedule) commit() {
+	isRemoved := func(pod *corev1.Pod) bool { return s.removed[pod] }
 	s.overlay.MapNodes(func(node *disruption.Node) *disruption.Node {
-		if node.Node == nil || slices.Equal(node.Pods, s.hosts[node.Node.Name].pods) {
+		if node.Node == nil {
 			return node
 		}
 		edited := *node
-		edited.Pods = s.hosts[node.Node.Name].pods
+		edited.Pods = slices.DeleteFunc(slices.Concat(node.Pods, s.added[node.Node.Name]), isRemoved)
+		if slices.Equal(node.Pods, edited.Pods) {
+			return node
+		}
 		return &edited
 	})
-	kept := slices.DeleteFunc(slices.Clone(s.overlay.Known.Pending), func(pod *corev1.Pod) bool { return s.removed[pod] })
-	s.overlay.Known.Pending = append(kept, s.pending...)
+	s.overlay.Known.Pending = slices.DeleteFunc(slices.Concat(s.overlay.Known.Pending, s.pending), isRemoved)
 }
 
-// requestsOf returns a pod's total requests, including 1 of the resource "pods".
+func (s *schedule) addPending(pod *corev1.Pod) {
+	s.pending = append(s.pending, s.dropUnboundVolumes(pod))
+}
+
+// requestsOf returns the total requests in a pod's spec.
 func requestsOf(pod *corev1.Pod) corev1.ResourceList {
-	requests := podresource.PodRequests(pod, podresource.PodResourcesOptions{})
-	requests[corev1.ResourcePods] = *resource.NewQuantity(1, resource.DecimalSI)
-	return requests
+	return podresource.PodRequests(pod, podresource.PodResourcesOptions{})
 }
 
 // exceeds reports whether any of the amounts is above its bound. An absent bound is zero.
@@ -121,85 +176,4 @@ func exceeds(amounts, bounds corev1.ResourceList) bool {
 		}
 	}
 	return false
-}
-
-func (h *host) remove(pod *corev1.Pod) {
-	h.pods = slices.DeleteFunc(h.pods, func(other *corev1.Pod) bool { return other == pod })
-	h.updateFree(pod, (*resource.Quantity).Add)
-}
-
-func (h *host) add(pod *corev1.Pod) {
-	pod.Spec.NodeName = h.node.Name
-	h.pods = append(h.pods, pod)
-	h.updateFree(pod, (*resource.Quantity).Sub)
-}
-
-// updateFree adds a pod's requests to the node's free resources or subtracts them, depending on apply.
-func (h *host) updateFree(pod *corev1.Pod, apply func(*resource.Quantity, resource.Quantity)) {
-	if h.free == nil || !facts.IsActivePod(pod) {
-		return
-	}
-	for name, amount := range requestsOf(pod) {
-		free := h.free[name].DeepCopy()
-		apply(&free, amount)
-		h.free[name] = free
-	}
-}
-
-// hasRoomFor reports whether a pod's requests fit beside the node's other pods.
-func (h *host) hasRoomFor(pod *corev1.Pod) bool {
-	if h.free == nil {
-		h.free = facts.MergeResourceLists(h.node.Status.Allocatable, nil)
-		for _, other := range h.pods {
-			h.updateFree(other, (*resource.Quantity).Sub)
-		}
-	}
-	for name, amount := range requestsOf(pod) {
-		_, isReported := h.node.Status.Allocatable[name]
-		isOnEveryNode := name == corev1.ResourcePods || name == corev1.ResourceEphemeralStorage
-		if isOnEveryNode && !isReported {
-			continue // the node has this resource, but its amount is unknown
-		}
-		if !amount.IsZero() && amount.Cmp(h.free[name]) > 0 {
-			return false
-		}
-	}
-	return true
-}
-
-// admits reports whether the node's labels and taints allow a pod.
-func (h *host) admits(pod *corev1.Pod) bool {
-	matches, err := nodeaffinity.GetRequiredNodeAffinity(pod).Match(h.node)
-	_, untolerated := scheduling.FindMatchingUntoleratedTaint(klog.Background(), h.node.Spec.Taints, pod.Spec.Tolerations, func(taint *corev1.Taint) bool {
-		return taint.Effect != corev1.TaintEffectPreferNoSchedule
-	}, false)
-	return err == nil && matches && !untolerated
-}
-
-// canReplace reports whether next can run on the node in place of running, which has been removed. It returns false for a new affinity,
-// spread constraint, resource claim or host port, which the scheduler must evaluate.
-func (h *host) canReplace(running, next *corev1.Pod) bool {
-	old := &running.Spec
-	spec := &next.Spec
-	hasNewAffinity := spec.Affinity != nil && !deepEqual(spec.Affinity, old.Affinity)
-	hasNewSpread := spec.TopologySpreadConstraints != nil && !deepEqual(spec.TopologySpreadConstraints, old.TopologySpreadConstraints)
-	if hasNewAffinity || hasNewSpread || len(spec.ResourceClaims) > len(old.ResourceClaims) || !slices.Equal(hostPorts(next), hostPorts(running)) {
-		return false
-	}
-	sameNodeConstraints := deepEqual(spec.NodeSelector, old.NodeSelector) && deepEqual(spec.Tolerations, old.Tolerations)
-	if !sameNodeConstraints && h.admits(running) && !h.admits(next) {
-		return false
-	}
-	return !exceeds(requestsOf(next), requestsOf(running)) || h.hasRoomFor(next)
-}
-
-func hostPorts(pod *corev1.Pod) (ports []int32) {
-	for _, container := range pod.Spec.Containers {
-		for _, port := range container.Ports {
-			if port.HostPort != 0 {
-				ports = append(ports, port.HostPort)
-			}
-		}
-	}
-	return ports
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -96,7 +97,7 @@ func incompleteHeadline(unchecked []report.PlanUnchecked) string {
 	if len(names) == 0 {
 		return headline
 	}
-	return headline + ": " + joinAbbreviated(names)
+	return headline + ": " + screen.Abbreviate(names)
 }
 
 // passingVerdict returns the verdict of a passed check. If some objects were not rendered, the headline says so and makes no claim about
@@ -111,7 +112,7 @@ func passingVerdict(applied *report.PlanApplied) report.PlanVerdict {
 	verdict := report.PlanVerdict{Title: "Passed"}
 	switch {
 	case len(unrendered) > 0:
-		verdict.Headline = joinAbbreviated(unrendered) + check.Verb(len(unrendered), " was", " were") + " not rendered; only harmless keys change"
+		verdict.Headline = screen.Abbreviate(unrendered) + check.Verb(len(unrendered), " was", " were") + " not rendered; only harmless keys change"
 	case len(applied.Changed) > 0:
 		verdict.Headline = "this change drifts no node and adds no problem"
 	case applied.Base && len(applied.Ignored) == 0:

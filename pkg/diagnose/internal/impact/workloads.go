@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/objectref"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -28,8 +29,8 @@ type workloads struct {
 	rollouts []*Rollout
 	// withoutPods name the changed workloads of which only the template is known.
 	withoutPods []string
-	// fullNodes has, for each DaemonSet, the nodes without room for its pod.
-	fullNodes map[*Rollout][]string
+	// rejections has, for each DaemonSet, the verdicts of the nodes on which its pod stays Pending.
+	rejections map[*Rollout][]podfit.Verdict
 	// jobByProbe maps each pod that represents a Job or CronJob in a forecast to that workload.
 	jobByProbe map[*corev1.Pod]*Rollout
 }
@@ -42,7 +43,7 @@ func (a *assessment) readWorkloads() *workloads {
 	all := &workloads{
 		stored: map[objectref.Object]*facts.Workload{}, podsOf: map[objectref.Object][]*corev1.Pod{}, limitRanges: map[string][]corev1.LimitRange{},
 		priorities: map[string]*int32{"system-cluster-critical": new(int32(2_000_000_000)), "system-node-critical": new(int32(2_000_001_000))},
-		usage:      plan.ReadUsage(a.Cluster, a.Options), fullNodes: map[*Rollout][]string{}, jobByProbe: map[*corev1.Pod]*Rollout{},
+		usage:      plan.ReadUsage(a.Cluster, a.Options), rejections: map[*Rollout][]podfit.Verdict{}, jobByProbe: map[*corev1.Pod]*Rollout{},
 	}
 	index := facts.ReadWorkloads(a.Cluster.Snap)
 	for object, workload := range index {
@@ -71,7 +72,7 @@ func (a *assessment) applyWorkloads(objects *changes) (*workloads, error) {
 	}
 	a.applyHPAs(all, objects.hpas)
 	if len(all.withoutPods) > 0 {
-		a.addNote("Only the template of %s was checked, because no pod shows what admission adds.", scaledown.JoinFirstFew(all.withoutPods))
+		a.addNote("Only the template of %s was checked, because no pod shows what admission adds.", a.list(all.withoutPods))
 	}
 	schedule := newSchedule(&a.after)
 	added := 0
@@ -89,9 +90,9 @@ func (a *assessment) applyWorkloads(objects *changes) (*workloads, error) {
 		a.rollOut(schedule, rollout)
 	}
 	// DaemonSets and Jobs follow, so that they see the nodes as the rollouts above leave them.
-	for _, rollout := range all.rollouts {
+	for _, rollout := range slices.SortedStableFunc(slices.Values(all.rollouts), deletedFirstAndNewLast) {
 		if rollout.Kind == "DaemonSet" {
-			all.fullNodes[rollout] = a.rollOutDaemonSet(schedule, rollout)
+			all.rejections[rollout] = a.rollOutDaemonSet(schedule, rollout)
 		} else if !rollout.hasReplicas() {
 			a.addJobProbes(schedule, all, rollout)
 		}
@@ -108,13 +109,12 @@ func isRunning(pod *corev1.Pod) bool {
 // rollOut replaces the pods of a Deployment or StatefulSet. A new pod stays on its predecessor's node if it fits there. The other pods, and
 // added replicas, are left to the forecast's scheduler.
 func (a *assessment) rollOut(schedule *schedule, rollout *Rollout) {
-	isEdited := !deepEqual(rollout.Before, rollout.After)
-	for i, running := range rollout.pods {
-		if i >= rollout.replicas {
-			schedule.remove(running)
-		} else if isEdited {
-			schedule.replace(running, rollout.successorOf(running))
-		}
+	kept := rollout.pods[:min(len(rollout.pods), rollout.replicas)]
+	for _, surplus := range rollout.pods[len(kept):] {
+		schedule.remove(surplus)
+	}
+	if len(kept) > 0 && !deepEqual(rollout.Before, rollout.After) {
+		schedule.replace(rollout, kept)
 	}
 	if rollout.After == nil {
 		return
