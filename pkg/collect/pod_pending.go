@@ -30,7 +30,8 @@ func (p *pendingPods) record(namespace string, spec *corev1.PodSpec, status *cor
 		p.volumeNamespaces[namespace] = true
 	}
 	hasClaim := slices.ContainsFunc(spec.Volumes, func(volume corev1.Volume) bool { return volume.PersistentVolumeClaim != nil })
-	if hasClaim && !p.volumeNamespaces[namespace] {
+	neverRan := spec.NodeName != "" && status.Phase == corev1.PodPending && len(status.InitContainerStatuses) == 0 // so no fix resizes it
+	if hasClaim && !neverRan && !p.volumeNamespaces[namespace] {
 		p.volumeNamespaces[namespace] = false
 	}
 	for _, condition := range status.Conditions {

@@ -21,6 +21,7 @@ func TestRoundTripsWithoutKubelet(t *testing.T) {
 	nestedMap(killed, "status")["containerStatuses"] = []any{map[string]any{"name": "app", "restartCount": 5,
 		"state":     map[string]any{"waiting": map[string]any{"reason": "CrashLoopBackOff"}},
 		"lastState": map[string]any{"terminated": map[string]any{"exitCode": 137, "reason": "OOMKilled"}}}}
+	nestedMap(killed, "spec")["volumes"] = []any{map[string]any{"name": "data", "persistentVolumeClaim": map[string]any{"claimName": "data"}}}
 	s.owned("pods", "web-2-a", "ReplicaSet", "web-2", map[string]string{"app": "web", "pod-template-hash": "2"}, killed)
 	slowLinkWithoutKubelet := func(r *http.Request) (*http.Response, error) {
 		time.Sleep(roundTrip)

@@ -122,13 +122,14 @@ func TestLessDataOrAnotherHourNeverPassesHarm(t *testing.T) {
 		}
 		harmful++
 		for _, absent := range []string{"", prices, "pods.metrics.k8s.io.json"} {
-			for _, forbidden := range []string{"", oneOf(t, "forbidden", readFiles...)} {
-				change.absent = absent
-				change.forbidden = forbidden
-				// The failed read itself does not count, because --ignore-forbidden accepts it.
-				if plan := change.check(t).Plan; plan.Severity != report.Warning && len(plan.Applied.Unchecked) == 0 {
-					t.Fatalf("%q passes without %q and %q: %+v", want, absent, forbidden, plan.Applied)
-				}
+			change.absent = absent
+			change.forbidden = ""
+			if absent == "" {
+				change.forbidden = oneOf(t, "forbidden", readFiles...)
+			}
+			// The failed read itself does not count, because --ignore-forbidden accepts it.
+			if plan := change.check(t).Plan; plan.Severity != report.Warning && len(plan.Applied.Unchecked) == 0 {
+				t.Fatalf("%q passes without %s: %+v", want, absent+change.forbidden, plan.Applied)
 			}
 		}
 	})

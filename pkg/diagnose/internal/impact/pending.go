@@ -214,5 +214,5 @@ func describeDoubt(why placement.DoubtReason) string {
 }
 
 func (a *assessment) addUndecided(workload, why string) {
-	a.addUnchecked(workload, "a new pod may stay Pending: "+why)
+	a.addUnchecked(workload, "a new pod may stay Pending, because "+why)
 }
