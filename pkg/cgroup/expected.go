@@ -10,7 +10,7 @@ import (
 type Value struct {
 	// Text is the content as the kernel shows it: "20000 100000", "max", "39".
 	Text string
-	// Rule says in a few words which rule gives it: "exact", "linear formula".
+	// Rule says in a few words which rule gives it: "exact", "20 ms in each 100 ms".
 	Rule string
 	// Arithmetic is the computation: "200m × 100000 µs / 1000 = 20000 µs".
 	// It is empty where nothing is computed.
@@ -56,7 +56,6 @@ func DefaultText(file string) (string, bool) {
 
 const (
 	ruleExact   = "exact"
-	ruleLinear  = "linear formula"
 	ruleSystemd = "rounded up to 1 % of a CPU by systemd"
 )
 
@@ -75,7 +74,7 @@ func (e *expectation) addSliceWeight(milli int64, request string) {
 	shares := MilliCPUToShares(milli)
 	e.add("cpu.weight", Value{
 		Text:       strconv.FormatUint(WeightLinear(shares), 10),
-		Rule:       ruleLinear,
+		Rule:       fmt.Sprintf("%d shares, kubelet's formula", shares),
 		Arithmetic: sharesArithmetic(milli, request, shares) + "; " + linearArithmetic(shares),
 	})
 }
@@ -107,11 +106,13 @@ func (e *expectation) quotaValues(milli int64, limit string, libraryRounds *bool
 	period := e.settings.periodUsec()
 	quota := MilliCPUToQuota(milli, period)
 	arithmetic := fmt.Sprintf("%dm × %d µs / 1000 = %d µs", milli, period, quota)
+	rule := fmt.Sprintf("%g ms in each %g ms", float64(quota)/1000, float64(period)/1000)
 	if quota == minQuotaUsec && mulDiv(uint64(max(milli, 0)), period, 1000) < minQuotaUsec {
 		arithmetic = fmt.Sprintf("%dm × %d µs / 1000, at least %d µs", milli, period, quota)
+		rule = "raised to the minimum of 1 ms"
 	}
 	arithmetic = derivation(limit, fmt.Sprintf("%dm", milli)) + arithmetic
-	exact := Value{Text: fmt.Sprintf("%d %d", quota, period), Rule: ruleExact, Arithmetic: arithmetic}
+	exact := Value{Text: fmt.Sprintf("%d %d", quota, period), Rule: rule, Arithmetic: arithmetic}
 
 	rounded := SystemdRoundedQuota(quota, period)
 	if !e.settings.Systemd || rounded == quota {

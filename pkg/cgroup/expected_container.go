@@ -54,7 +54,7 @@ func (e *expectation) addScopeWeight(pod *corev1.Pod, c *corev1.Container) {
 	if linear == quadratic {
 		e.add("cpu.weight", Value{
 			Text:       strconv.FormatUint(linear, 10),
-			Rule:       "linear and quadratic formula",
+			Rule:       fmt.Sprintf("%d shares", shares),
 			Arithmetic: arithmetic + "; " + linearArithmetic(shares),
 		})
 		return
@@ -62,12 +62,12 @@ func (e *expectation) addScopeWeight(pod *corev1.Pod, c *corev1.Container) {
 	e.add("cpu.weight",
 		Value{
 			Text:       strconv.FormatUint(quadratic, 10),
-			Rule:       "quadratic formula",
+			Rule:       fmt.Sprintf("%d shares, newer runtime", shares),
 			Arithmetic: arithmetic + "; " + quadraticArithmetic(shares),
 		},
 		Value{
 			Text:       strconv.FormatUint(linear, 10),
-			Rule:       ruleLinear,
+			Rule:       fmt.Sprintf("%d shares, older runtime", shares),
 			Arithmetic: arithmetic + "; " + linearArithmetic(shares),
 		})
 }

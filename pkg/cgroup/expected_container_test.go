@@ -12,10 +12,10 @@ func TestContainerValues(t *testing.T) {
 	got := containerValues(t, pod, "app", Desired, kubeletAt(37))
 	want := []FileValues{
 		{"cpu.weight", []Value{
-			{"17", "quadratic formula", "100m × 1024 / 1000 = 102 shares; L = log2(102), ceil(10^((L² + 125 L) / 612 − 7/34)) = 17"},
-			{"4", "linear formula", "100m × 1024 / 1000 = 102 shares; 1 + (102 − 2) × 9999 / 262142 = 4"},
+			{"17", "102 shares, newer runtime", "100m × 1024 / 1000 = 102 shares; L = log2(102), ceil(10^((L² + 125 L) / 612 − 7/34)) = 17"},
+			{"4", "102 shares, older runtime", "100m × 1024 / 1000 = 102 shares; 1 + (102 − 2) × 9999 / 262142 = 4"},
 		}},
-		{"cpu.max", []Value{{"20000 100000", "exact", "200m × 100000 µs / 1000 = 20000 µs"}}},
+		{"cpu.max", []Value{{"20000 100000", "20 ms in each 100 ms", "200m × 100000 µs / 1000 = 20000 µs"}}},
 		{"memory.max", []Value{{"178257920", "exact", "170Mi = 178257920 bytes"}}},
 		{"memory.high", []Value{{"max", "reset while MemoryQoS is off", ""}}},
 		{"memory.oom.group", []Value{{"1", "singleProcessOOMKill is false", ""}}},

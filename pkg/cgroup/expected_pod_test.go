@@ -9,7 +9,7 @@ import (
 
 func TestPodQuota(t *testing.T) {
 	small := podOf(containerOf("app", resourceList("cpu", "10m"), resourceList("cpu", "125m")))
-	exact := Value{"12500 100000", "exact", "125m × 100000 µs / 1000 = 12500 µs"}
+	exact := Value{"12500 100000", "12.5 ms in each 100 ms", "125m × 100000 µs / 1000 = 12500 µs"}
 	rounded := Value{"13000 100000", "rounded up to 1 % of a CPU by systemd",
 		"125m × 100000 µs / 1000 = 12500 µs; up to a whole percent of 100000 µs = 13000 µs"}
 	wantFile(t, PodValues(small, Desired, kubeletAt(34)), "cpu.max", exact, rounded)
@@ -36,7 +36,7 @@ func TestPodQuota(t *testing.T) {
 	wantFile(t, PodValues(small, Desired, kubeletAt(37)), "cpu.max")
 	small.Spec.Resources = &corev1.ResourceRequirements{Limits: resourceList("cpu", "300m")}
 	wantFile(t, PodValues(small, Desired, kubeletAt(37)), "cpu.max",
-		Value{"30000 100000", "exact", "pod-level 300m; 300m × 100000 µs / 1000 = 30000 µs"})
+		Value{"30000 100000", "30 ms in each 100 ms", "pod-level 300m; 300m × 100000 µs / 1000 = 30000 µs"})
 	withoutGate := kubeletAt(37)
 	withoutGate.PodLevelResources = false
 	wantFile(t, PodValues(small, Desired, withoutGate), "cpu.max")
@@ -61,7 +61,7 @@ func TestPodSums(t *testing.T) {
 	setup := resourceList("cpu", "150m", "memory", "256Mi")
 	pod.Spec.InitContainers = []corev1.Container{containerOf("setup", setup, setup)}
 	got := PodValues(pod, Desired, kubeletAt(37))
-	wantFile(t, got, "cpu.max", Value{"25000 100000", "exact",
+	wantFile(t, got, "cpu.max", Value{"25000 100000", "25 ms in each 100 ms",
 		"100m + 100m + overhead 50m = 250m; 250m × 100000 µs / 1000 = 25000 µs"})
 	wantFile(t, got, "memory.max", Value{"285212672", "exact",
 		"max(256Mi, 64Mi + 64Mi) + overhead 16Mi = 285212672 bytes"})
@@ -69,7 +69,7 @@ func TestPodSums(t *testing.T) {
 	for range maxTerms {
 		pod.Spec.Containers = append(pod.Spec.Containers, containerOf("more", amounts, amounts))
 	}
-	wantFile(t, PodValues(pod, Desired, kubeletAt(37)), "cpu.max", Value{"85000 100000", "exact",
+	wantFile(t, PodValues(pod, Desired, kubeletAt(37)), "cpu.max", Value{"85000 100000", "85 ms in each 100 ms",
 		"sum of 8 containers + overhead 50m = 850m; 850m × 100000 µs / 1000 = 85000 µs"})
 }
 
@@ -90,12 +90,12 @@ func TestNodeValues(t *testing.T) {
 	got := NodeValues(node, []*corev1.Pod{burstablePod, ended, nil, burstablePod, podOf(containerOf("x", nil, nil))}, Desired, s)
 	want := NodeSlices{
 		Kubepods: []FileValues{
-			{"cpu.weight", []Value{{"469", "linear formula",
+			{"cpu.weight", []Value{{"469", "12288 shares, kubelet's formula",
 				"16000m − 4000m reserved = 12000m; 12000m × 1024 / 1000 = 12288 shares; 1 + (12288 − 2) × 9999 / 262142 = 469"}}},
 			{"memory.max", []Value{{"7516192768", "exact", "8589934592 − 1073741824 reserved = 7516192768 bytes"}}},
 			{"pids.max", []Value{{"31768", "pid capacity minus reserved", ""}}},
 		},
-		Burstable: []FileValues{{"cpu.weight", []Value{{"39", "linear formula",
+		Burstable: []FileValues{{"cpu.weight", []Value{{"39", "1024 shares, kubelet's formula",
 			"requests of 2 Burstable pods = 1000m; 1000m × 1024 / 1000 = 1024 shares; 1 + (1024 − 2) × 9999 / 262142 = 39"}}}},
 		BestEffort: []FileValues{{"cpu.weight", []Value{{"1", "always 2 shares", "1 + (2 − 2) × 9999 / 262142 = 1"}}}},
 	}

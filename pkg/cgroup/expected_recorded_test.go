@@ -129,7 +129,7 @@ func TestRecordedSidecarPod(t *testing.T) {
 			continue
 		}
 		want := []Value{{
-			Text: "40000 100000", Rule: "exact",
+			Text: "40000 100000", Rule: "40 ms in each 100 ms",
 			Arithmetic: "max(400m, 100m + 300m) = 400m; 400m × 100000 µs / 1000 = 40000 µs",
 		}}
 		wantFile(t, PodValues(p.Pod, Desired, node.settings()), "cpu.max", want...)

@@ -33,40 +33,60 @@ const sidecarScoreCappedSince = 32
 // running processes. The error is for a container that the pod does not have
 // and for a capacity that is not known.
 func OOMScoreAdj(pod *corev1.Pod, container string, memoryCapacity int64, minor int) (adj int, arithmetic string, err error) {
+	score, err := oomScoreOf(pod, container, memoryCapacity, minor)
+	return score.adj, score.arithmetic, err
+}
+
+// oomScore is an oom_score_adj, with the rule and the computation that give it.
+type oomScore struct {
+	adj              int
+	rule, arithmetic string
+}
+
+func fixedOOMScore(adj int, class string) oomScore {
+	return oomScore{adj, "fixed for " + class, fmt.Sprintf("%s = %d", class, adj)}
+}
+
+func oomScoreOf(pod *corev1.Pod, container string, memoryCapacity int64, minor int) (oomScore, error) {
 	c, ok := FindContainer(pod, container)
 	if !ok {
-		return 0, "", fmt.Errorf("pod has no container %q", cut(container))
+		return oomScore{}, fmt.Errorf("pod has no container %q", cut(container))
 	}
 	if isCritical(pod) && pod.Spec.PriorityClassName == systemNodeCritical {
-		return OOMScoreAdjGuaranteed, systemNodeCritical + " = -997", nil
+		return fixedOOMScore(OOMScoreAdjGuaranteed, systemNodeCritical), nil
 	}
-	switch podQOS(pod, minor, true) {
+	switch class := podQOS(pod, minor, true); class {
 	case corev1.PodQOSGuaranteed:
-		return OOMScoreAdjGuaranteed, "Guaranteed = -997", nil
+		return fixedOOMScore(OOMScoreAdjGuaranteed, string(class)), nil
 	case corev1.PodQOSBestEffort:
-		return OOMScoreAdjBestEffort, "BestEffort = 1000", nil
+		return fixedOOMScore(OOMScoreAdjBestEffort, string(class)), nil
 	}
 	if memoryCapacity <= 0 {
-		return 0, "", errors.New("memory capacity of the node is not known")
+		return oomScore{}, errors.New("memory capacity of the node is not known")
 	}
 
 	own := c.Resources.Requests.Memory().Value()
 	rest := unassignedPodRequest(pod)
 	score, text := burstableOOMScore(own, rest, memoryCapacity)
+	rule := fmt.Sprintf("%g%% of the node's memory", float64(1000-score)/10)
+	if rest > 0 {
+		rule += ", with its part of the pod's request"
+	}
 	if least, ok := leastAppRequest(pod); ok && isSidecar(pod, c) && (minor == 0 || minor >= sidecarScoreCappedSince) {
 		// A sidecar never dies before the app container with the smallest request.
 		app, appText := burstableOOMScore(least, rest, memoryCapacity)
 		if app < score {
 			score, text = app, fmt.Sprintf("sidecar: smallest app request: %s, below its own %d", appText, score)
+			rule = "a sidecar gets at most the app's"
 		}
 	}
 	switch {
 	case score < minBurstableOOMScoreAdj:
-		return minBurstableOOMScoreAdj, text + ", raised to 3", nil
+		return oomScore{minBurstableOOMScoreAdj, "the minimum for Burstable", text + ", raised to 3"}, nil
 	case score > maxBurstableOOMScoreAdj:
-		return maxBurstableOOMScoreAdj, text + ", lowered to 999", nil
+		return oomScore{maxBurstableOOMScoreAdj, "the maximum for Burstable", text + ", lowered to 999"}, nil
 	}
-	return int(score), text, nil
+	return oomScore{int(score), rule, text}, nil
 }
 
 func burstableOOMScore(request, rest, capacity int64) (int64, string) {

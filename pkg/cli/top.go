@@ -38,8 +38,8 @@ func NewCmdTop(streams genericiooptions.IOStreams) *cobra.Command {
 	o := &topOptions{IOStreams: streams}
 	o.cluster = &clusterOptions{}
 	cmd := &cobra.Command{
-		Use:   "top (pods | nodes)",
-		Short: "Compare pods or nodes by throttling, pressure, memory, OOM kills",
+		Use:   "top (pods | nodes | cgroups)",
+		Short: "Compare pods, nodes or cgroups by throttling and memory",
 		Long: templates.LongDesc(`
 			Usage comes from the kubelets (get nodes/proxy), or else from metrics.k8s.io, which has no
 			throttling. Rates need two samples, and so --watch.
@@ -61,7 +61,7 @@ func NewCmdTop(streams genericiooptions.IOStreams) *cobra.Command {
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return usageErrorf(cmd, "%q is not a known type: use top pods or top nodes", args[0])
+				return usageErrorf(cmd, "%q is not a known type: use top pods, top nodes or top cgroups", args[0])
 			}
 			return cmd.Help()
 		},
@@ -73,7 +73,7 @@ func NewCmdTop(streams genericiooptions.IOStreams) *cobra.Command {
 	o.outputOptions.addTableFlags(cmd)
 	cmd.PersistentFlags().StringVarP(&o.selector, "selector", "l", "", "Label selector for pods or nodes")
 	mustRegisterCompletion(cmd, "selector", cobra.NoFileCompletions)
-	cmd.AddCommand(newCmdTopPods(NewTopPodsOptions(o)), newCmdTopNodes(NewTopNodesOptions(o)))
+	cmd.AddCommand(newCmdTopPods(NewTopPodsOptions(o)), newCmdTopNodes(NewTopNodesOptions(o)), newCmdTopCgroups(streams))
 	return cmd
 }
 
@@ -136,6 +136,9 @@ func (o *topOptions) top(ctx context.Context, q topQuery) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
+	if o.isHTML() {
+		s = redactSnapshot(s)
+	}
 	return o.show(s, q)
 }
 
@@ -147,7 +150,7 @@ func (o *topOptions) table(q topQuery) render.TopOptions {
 // being shown.
 func (o *topOptions) show(s *snapshot.Snapshot, q topQuery) error {
 	top, err := q.table(s, q.of)
-	rows := len(top.Pods) + len(top.Nodes)
+	rows := len(top.Pods) + len(top.Nodes) + len(top.Cgroups)
 	if err != nil && rows == 0 {
 		return err
 	}
@@ -158,6 +161,9 @@ func (o *topOptions) show(s *snapshot.Snapshot, q topQuery) error {
 		if rows == 0 {
 			printMessage(o.ErrOut, noResourcesMessage(q.of.Namespace))
 			return nil
+		}
+		if o.isHTML() {
+			return o.writeCgroupsPage(w, s, top)
 		}
 		table, style := o.table(q), o.style(w)
 		table.Legend = style.Width > 0 // only a terminal has a width

@@ -87,6 +87,7 @@ func (o *topOptions) live(ctx context.Context, q topQuery) error {
 	defer line.clear()
 	q.want.NodePods.Warn = func(text string) { line.above("warning: " + render.Escape(text)) }
 	q.want.NodePods.Making, q.want.NodePods.Connection = o.cluster.making(line), o.cluster.flagsToRepeat()
+	q.want.NodePods.ResetsTimer = o.cluster.resetsTimer(line)
 	q.want.MostNodes, q.want.Tool = o.watch.maxNodes, "kubectl-noderes "+versionInfo().Version
 	// A large cluster has tens of thousands of rows, and what they are made from is
 	// soon garbage.
@@ -102,7 +103,9 @@ func (o *topOptions) live(ctx context.Context, q topQuery) error {
 		}
 		return dryRunOutput{plan, o.cluster.output}
 	}
-	q.of.Node, q.of.Labels = "", nil // no others are read
+	if !q.want.OfCgroups {
+		q.of.Node, q.of.Labels = "", nil // no others are read
+	}
 	line.say("reading nodes")
 	read := func(ctx context.Context) (collect.TopReading, error) {
 		defer line.clear()
@@ -221,7 +224,7 @@ func (o *topOptions) tick(d *display, q topQuery, reading collect.TopReading, us
 	if hint := o.unseenKills(top, q); hint != "" {
 		notes = append(notes, hint)
 	}
-	rows := len(top.Pods) + len(top.Nodes)
+	rows := len(top.Pods) + len(top.Nodes) + len(top.Cgroups)
 	if err != nil && rows == 0 {
 		return err
 	}
@@ -245,6 +248,9 @@ func (o *topOptions) tick(d *display, q topQuery, reading collect.TopReading, us
 
 // sampled says whether there is a rate of two samples.
 func sampled(top report.Top) bool {
+	if top.Tree != nil {
+		return top.Tree.SampleSeconds != nil
+	}
 	return slices.ContainsFunc(top.Pods, func(r report.TopPod) bool { return r.SampleSeconds != nil }) ||
 		slices.ContainsFunc(top.Nodes, func(r report.TopNode) bool { return r.SampleSeconds != nil })
 }

@@ -28,6 +28,8 @@ import (
 type TopRequest struct {
 	// OfNodes asks for nodes, those of Names or all.
 	OfNodes bool
+	// OfCgroups asks for the cgroup tree of Node, or for that of the one pod in Names.
+	OfCgroups bool
 	// Namespace and Node keep a table of pods to those of one; "" is all.
 	Namespace, Node string
 	// Names are the pods, of one namespace, or the nodes.
@@ -65,6 +67,7 @@ func NewTop(client *Client, want TopRequest) *Top {
 	t := &Top{client: client, want: want, once: map[string][]byte{}}
 	if want.Access == AccessNode {
 		t.streams = debugpods.NewStreams(client.api, want.NodePods.config(), want.Runs, want.Inspect)
+		t.streams.Scope = want.scope()
 	}
 	return t
 }
@@ -110,7 +113,7 @@ func (t *Top) Read(ctx context.Context, now time.Time) (TopReading, error) {
 	}
 	if t.want.Access == AccessExec && !t.want.OfNodes {
 		c.nodes.access, c.nodes.mark = AccessExec, t.want.NodePods.Mark
-		c.selectExecPods(names, func(*corev1.Pod) bool { return true })
+		c.selectExecPods(names, t.want.isRow)
 	}
 	var mu sync.Mutex
 	used, noPods := map[string][]byte{}, map[string]error{}

@@ -41,6 +41,10 @@ type listedPod struct {
 // chooseNodes lists and stores the pods or nodes of the top table. It returns the nodes to read usage from, at most maxNodes and those with
 // the most pods first, and the number of nodes that were skipped.
 func (t *Top) chooseNodes(ctx context.Context, c *collector) (chosen []topNode, skipped int, err error) {
+	if t.want.OfCgroups {
+		chosen, err = t.cgroupsNodes(ctx, c)
+		return chosen, 0, err
+	}
 	nodes, err := t.listByNode(ctx, c)
 	slices.SortFunc(nodes, func(left, right topNode) int {
 		return cmp.Or(cmp.Compare(len(right.listed), len(left.listed)), cmp.Compare(left.name, right.name))

@@ -11,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/capacity"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/nodes"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown/answers"
@@ -57,6 +58,7 @@ func Node(s *snapshot.Snapshot, name string, o Options) (report.Report, error) {
 	q.Tiers = func(r check.Ranking) []check.Tier { return raiseRemovals(r, scaleDown.Tiers(r, supposed)) }
 	var placed *report.Placement
 	var gaps []report.Gap
+	var resources []report.NodeResource
 	q.Describe = func(findings []check.Finding, lead int, d *check.Draft) {
 		describeNode(n, d)
 		scaleDown.Describe(findings, lead, d)
@@ -66,6 +68,10 @@ func Node(s *snapshot.Snapshot, name string, o Options) (report.Report, error) {
 			if problems := podProblems(n); len(problems) > 0 {
 				describePodProblems(n, problems, d)
 			}
+		}
+		if !supposed { // other settings may reserve other amounts
+			resources = capacity.Of(n)
+			describeCapacity(resources, d)
 		}
 		describeVersion(n, d)
 	}
@@ -80,6 +86,7 @@ func Node(s *snapshot.Snapshot, name string, o Options) (report.Report, error) {
 		Findings:      check.Output(findings),
 		Placement:     placed,
 		Consolidation: scaleDown.Verdict(findings),
+		NodeResources: resources,
 		Gaps:          gaps,
 	})), nil
 }

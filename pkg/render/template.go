@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"slices"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -29,7 +30,7 @@ func Columns(w io.Writer, document any, printer printers.ResourcePrinter) error 
 	case report.List:
 		rows = toAnySlice(d.Items)
 	case report.Top:
-		rows = append(toAnySlice(d.Pods), toAnySlice(d.Nodes)...)
+		rows = slices.Concat(toAnySlice(d.Pods), toAnySlice(d.Nodes), toAnySlice(d.Cgroups))
 	case report.Report:
 		rows = []any{d}
 		if d.Scan != nil {

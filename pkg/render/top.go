@@ -29,6 +29,8 @@ type TopOptions struct {
 func Top(w io.Writer, top report.Top, o TopOptions, s Style) error {
 	var t table
 	switch {
+	case top.Tree != nil:
+		return writeCgroups(w, top, o, s)
 	case len(top.Pods) > 0 && !top.Since.IsZero():
 		t = pastPods(top.Pods)
 	case len(top.Pods) > 0:

@@ -86,6 +86,8 @@ func writeViews(p *page, r report.Report) {
 	p.whatIf(r.WhatIf)
 	p.tables(withoutAnswerTable(consolidationTables(r), r))
 	p.capacity(r.Capacity)
+	writeNodeResources(p, r)
+	writePredictedFiles(p, r.WhatIf)
 	p.tables(budgets(r.Budgets))
 	for _, pool := range r.Budgets {
 		for _, note := range WeekNotes(pool) {

@@ -58,6 +58,8 @@ type Report struct {
 	Gaps          []Gap        `json:"gaps,omitempty"`
 	// Incomplete lists the reads that failed and could have changed the answer. A report that has any is no all-clear.
 	Incomplete []FailedRead `json:"incomplete,omitempty"`
+	// NodeResources says where the CPU, memory and pods of a node went.
+	NodeResources []NodeResource `json:"nodeResources,omitempty"`
 	// PriceFile is a file for --prices to fill in. It is set for a plan or a pool with a node that has no price.
 	PriceFile string `json:"priceFile,omitempty"`
 	// Run is the recorded run of the container that the answer is about.

@@ -19,7 +19,10 @@ type Top struct {
 	// Of the two only what was asked for is not nil.
 	Pods  []TopPod  `json:"pods,omitzero"`
 	Nodes []TopNode `json:"nodes,omitzero"`
-	Gaps  []Gap     `json:"gaps,omitempty"`
+	// Tree and Cgroups are set instead for the cgroups of one node.
+	Tree    *CgroupTree `json:"tree,omitempty"`
+	Cgroups []TopCgroup `json:"cgroups,omitzero"`
+	Gaps    []Gap       `json:"gaps,omitempty"`
 }
 
 // TopPod is a pod, or a container where Container is set. What is not known is

@@ -12,6 +12,8 @@ type WhatIf struct {
 	Containers []WhatIfContainer `json:"containers,omitempty"`
 	// Replicas is how many pods of a workload that has several the node would take; nil for a pod alone.
 	Replicas *WhatIfReplicas `json:"replicas,omitempty"`
+	// Cgroups is what the requests and limits of an admitted pod would become.
+	Cgroups *PodCgroups `json:"cgroups,omitempty"`
 	// Nearest are changes with which the pod would be admitted, each found by
 	// running it.
 	Nearest []Nearest `json:"nearest,omitempty"`

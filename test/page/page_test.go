@@ -74,6 +74,7 @@ func TestPages(t *testing.T) {
 		{"nodepool", []string{"explain", "nodepool", "--from", "demo/karpenter"}},
 		{"whatif", []string{"whatif", "pod/reject-topology", "-n", "shop", "--node", "smt2", "--from", "demo"}},
 		{"scan", []string{"scan", "--from", "demo"}},
+		{"cgroups", []string{"top", "cgroups", "pod/sidecar", "--from", "demo"}},
 		{"scan-fleet", []string{"scan", "-A", "--from", "demo/fleet"}},
 		{"budgets-fleet", []string{"budgets", "--from", "demo/fleet"}},
 		{"plan", []string{"plan", "--from", "demo/fleet"}},

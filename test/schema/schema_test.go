@@ -110,6 +110,7 @@ func TestEveryCommand(t *testing.T) {
 	for _, command := range []string{
 		"explain pod oom --from demo", "explain pods -n shop --from demo", "explain node --from demo", "placement --from demo/numa4",
 		"whatif pod/reject-topology -n shop --from demo", "scan --from demo", "verify pod/oom --from demo", "top pods --from demo", "top nodes --from demo",
+		"top cgroups --from demo/shop", "top cgroups pod/burst --from demo", "whatif pod/burst --from demo",
 		"explain nodepool --from demo/karpenter", "budgets --for 7d --from demo/karpenter", "plan --from demo/karpenter",
 	} {
 		if err := s.Validate(output(t, strings.Fields(command)...)); err != nil {

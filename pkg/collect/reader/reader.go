@@ -65,7 +65,9 @@ func (o Options) Script() string {
 	set("pods", request(o.Pods))
 	set("checkpoint", names.checkpoint)
 	set("levels", names.levels)
-	set("asked", map[bool]string{true: "1"}[o.Scope == Table])
+	set("asked", map[bool]string{true: "1"}[o.Scope.isOnRequest()])
+	set("services", map[bool]string{true: "1"}[o.Scope == NodeTree])
+	set("sample_processes", map[bool]string{true: "1"}[o.Scope.isOnRequest() && len(names.process) > 0])
 	set("later", map[bool]string{true: "later"}[len(names.otherPodsOnce) > 0])
 	for _, f := range names.fileLists() {
 		// A name is a pattern of the shell, which it replaces by what is there.

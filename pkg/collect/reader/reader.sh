@@ -29,9 +29,12 @@ frame() { printf '==> %s%s <==\n' "$mark" "$1"; }
 # names ends each name by what none can hold, or else nearly none.
 names() { printf "%s$end" "$@"; }
 
+wanted_groups='kubepods|/pod[0-9a-f]'
+[ -z "$services" ] || wanted_groups='[^./]$' # all but the root, which has the kernel's threads
+
 end='\0'
 read_named() { xargs -0 -s 100000 head -v -c "$most" "$mark/dev/null"; }
-in_pods() { names "$base"/proc/[0-9]*/cgroup | xargs -0 -s 100000 grep -E 'kubepods|/pod[0-9a-f]' /dev/null; }
+in_pods() { names "$base"/proc/[0-9]*/cgroup | xargs -0 -s 100000 grep -E "$wanted_groups" /dev/null; }
 # An error for each file that is not there would be too many.
 errors_of() { grep -v 'No such file or directory$' | tail -n "$most_errors"; }
 
@@ -123,6 +126,8 @@ groups() { # PART FOLDER top|way|pods
 			way-kind* | way-libpod* | way-podman* | *machine* | way-????????????????????????????????????????????????????????????????)
 			is_group "$folder" && groups "$1" "$folder" way
 			;;
+		*.mount | *.socket | *.swap) ;;
+		*) [ "$1-$services" = own-1 ] && is_group "$folder" && own "$folder" ;;
 		esac
 	done
 }
@@ -136,6 +141,10 @@ sample() { # NUMBER
 	clock
 	[ -z "$levels" ] || send groups beside "$top" top
 	[ "$1" != "$last" ] || [ -z "$later" ] || send groups later "$top" top
+	[ -z "$sample_processes" ] || {
+		found=$(in_pods 2>/dev/null)
+		send processes
+	}
 	frame done
 }
 
@@ -145,7 +154,7 @@ first() {
 	threads
 }
 
-# processes names files of those in a pod. Paths in /proc/PID/cgroup may begin at this
+# processes names files of those in a pod, or with $services in any cgroup. Paths in /proc/PID/cgroup may begin at this
 # pod's own group, with /../ for each level above.
 processes() {
 	previous=
@@ -157,6 +166,7 @@ processes() {
 		case ${line#*/cgroup:} in
 		*"${skip:-//}"*) ;;
 		*kubepods* | */pod[0-9a-f]*) process "${line%%/cgroup:*}" ;;
+		*[!./]) [ -z "$services" ] || process "${line%%/cgroup:*}" ;;
 		esac
 	done
 }

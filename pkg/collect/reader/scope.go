@@ -24,7 +24,13 @@ const (
 	Container Scope = "container"
 	// Table is for tables, which request samples repeatedly: see [Samples].
 	Table Scope = "table"
+	// NodeTree and PodTree are sampled like [Table], for the cgroup tree of a node with its services, or for that of a pod.
+	NodeTree Scope = "node-tree"
+	PodTree  Scope = "pod-tree"
 )
+
+// isOnRequest reports whether the script waits to be asked for each sample.
+func (s Scope) isOnRequest() bool { return s == Table || s == NodeTree || s == PodTree }
 
 const cgroupRoot = "sys/fs/cgroup"
 
@@ -61,6 +67,14 @@ var (
 		"cpu.max", "cpu.pressure", "cpu.stat", "cpu.stat.local",
 		"memory.current", "memory.events", "memory.events.local", "memory.max", "memory.peak", "memory.pressure", "memory.stat",
 	}
+	tableNodeFiles = []string{
+		"proc/stat", "proc/meminfo", "proc/pressure/*", "sys/devices/system/cpu/online",
+		"sys/fs/cgroup/cgroup.controllers", "var/lib/kubelet/cpu_manager_state",
+	}
+	treeCgroupFiles = []string{"cpu.max", "cpu.pressure", "cpu.stat", "cpu.weight", "memory.current", "memory.max", "memory.stat"}
+	// specCgroupFiles are the further files that a pod's spec decides.
+	specCgroupFiles  = []string{"hugetlb.*B.max", "memory.high", "memory.low", "memory.min", "memory.oom.group", "memory.swap.max", "pids.max"}
+	treeProcessFiles = []string{"cgroup", "oom_score_adj", "status"}
 
 	nodeCounterFiles = []string{"proc/stat", "proc/meminfo", "proc/loadavg", "proc/uptime", "proc/vmstat", "proc/pressure/*"}
 	nodeStaticFiles  = []string{
@@ -109,11 +123,14 @@ var filesByScope = map[Scope]scopeFiles{
 	Container: {selectedPods: slices.Concat(cgroupCounterFiles, cgroupStateFiles), nodeOnce: []string{"proc/self/cgroup"}},
 	Table: {
 		selectedPods: tableCgroupFiles, levels: "0",
-		otherPods: []string{"cpu.max"}, // shows which of several trees is in use
-		nodeEachSample: []string{
-			"proc/stat", "proc/meminfo", "proc/pressure/*", "sys/devices/system/cpu/online",
-			"sys/fs/cgroup/cgroup.controllers", "var/lib/kubelet/cpu_manager_state",
-		},
+		otherPods:      []string{"cpu.max"}, // shows which of several trees is in use
+		nodeEachSample: tableNodeFiles,
+	},
+	NodeTree: {selectedPods: treeCgroupFiles, otherPods: treeCgroupFiles, levels: "0", nodeEachSample: tableNodeFiles, process: treeProcessFiles},
+	PodTree: {
+		selectedPods: slices.Concat(treeCgroupFiles, specCgroupFiles), levels: "0",
+		otherPods:      []string{"memory.current", "memory.stat"}, // for the order of eviction
+		nodeEachSample: tableNodeFiles, process: treeProcessFiles,
 	},
 }
 

@@ -174,6 +174,7 @@ func (w *writer) writeWhatIf(whatIf report.WhatIf, v render.View) {
 		w.writeReadmitted(*r)
 	}
 	w.writeTables(v.Places(whatIf), "Allocation on "+whatIf.Node)
+	w.writeAllCgroupFiles(whatIf.Cgroups)
 	if len(whatIf.Nearest) > 0 {
 		w.Put(markup.P, "The simulation admits the pod with any one of these changes:")
 		w.Open(markup.UL)

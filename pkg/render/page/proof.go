@@ -155,7 +155,7 @@ func (w *writer) writeTables(tables []render.Table, name string) {
 		for _, row := range t.Rows {
 			w.Open(markup.TR)
 			for c, cell := range row {
-				if c == 0 {
+				if c == 0 && cell != "" {
 					w.Put(markup.TH, cell, markup.Scope.Is("row"))
 					continue
 				}

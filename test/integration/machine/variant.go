@@ -20,6 +20,8 @@ type Variant struct {
 	CRI string
 	// Kubelet has more fields of the kubelet's configuration, as YAML.
 	Kubelet string
+	// Cgroupfs replaces the systemd driver, in the kubelet and in containerd.
+	Cgroupfs bool
 }
 
 var (
@@ -64,6 +66,10 @@ func (v Variant) change(files map[string][]byte) {
 	config := insertBefore(files["containerd.toml"], "sandbox_image", v.CRI)
 	if v.Runtime != "" {
 		config = insertBefore(config, "SystemdCgroup", "BinaryName = '"+v.Runtime+"'\n")
+	}
+	if v.Cgroupfs {
+		config = bytes.Replace(config, []byte("SystemdCgroup = true"), []byte("SystemdCgroup = false"), 1)
+		files["kubelet.yaml"] = bytes.Replace(files["kubelet.yaml"], []byte("cgroupDriver: systemd"), []byte("cgroupDriver: cgroupfs"), 1)
 	}
 	files["containerd.toml"] = config
 }

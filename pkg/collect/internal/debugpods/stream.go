@@ -34,6 +34,9 @@ const (
 // Streams are the node pods of a table that is shown again and again: one on a
 // node, and in it one command that sends a sample each time it is asked.
 type Streams struct {
+	// Scope is what a sample reads. It may be changed before the first one.
+	Scope reader.Scope
+
 	pods *Manager
 	run  context.Context // ends them all
 	end  context.CancelFunc
@@ -48,7 +51,7 @@ type Streams struct {
 
 // NewStreams starts no pod yet. recorder may be nil. With inspect, its samples include reduced command lines.
 func NewStreams(client *apiclient.Client, o Config, recorder *runs.Recorder, inspect bool) *Streams {
-	s := &Streams{of: map[string]*nodeStream{}, runs: recorder, inspect: inspect}
+	s := &Streams{Scope: reader.Table, of: map[string]*nodeStream{}, runs: recorder, inspect: inspect}
 	s.run, s.end = context.WithCancel(context.Background())
 	s.pods = NewManager(s.run, client, o)
 	s.pods.left = s.left
@@ -230,7 +233,7 @@ func (n *nodeStream) open(start time.Duration, before *streamPod) *streamPod {
 		}
 		p.err = n.pods.with(starting, nodepod.Run{Node: n.node, Life: nodepod.MaxLife}, func(at place) error {
 			p.ran, p.kubelet = true, at.kubelet
-			o := reader.Options{Scope: reader.Table, Mark: n.pods.Mark, Records: n.runs != nil, Programs: reader.Programs{CommandLines: n.inspect}}
+			o := reader.Options{Scope: n.Scope, Mark: n.pods.Mark, Records: n.runs != nil, Programs: reader.Programs{CommandLines: n.inspect}}
 			return n.pods.client.SampleIn(ctx, at.namespace, at.pod, at.container, at.readerOptions(o), func(ctx context.Context, samples *reader.Samples) error {
 				return n.serve(ctx, p, samples)
 			})

@@ -9,6 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cgroupfiles"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -59,7 +60,7 @@ func withDefaults(wants []cgroup.FileValues, files []string) []cgroup.FileValues
 // CompareFile returns a finding if a cgroup file holds none of the accepted values. cgroupName names the cgroup in the text, such as
 // "container app". A file that was not read is recorded as a gap.
 func CompareFile(n *facts.Node, code report.Code, subject report.Subject, cgroupName string, g cgroup.Group, want cgroup.FileValues) []check.Finding {
-	got, err := fileText(g, want.File)
+	got, err := cgroupfiles.Text(g, want.File)
 	if len(want.Accept) == 0 {
 		return nil
 	}
@@ -67,9 +68,7 @@ func CompareFile(n *facts.Node, code report.Code, subject report.Subject, cgroup
 		n.Gaps.AddError(n.FilePath(g.File(want.File)), err, want.File+" of "+cgroupName+" is not compared with the spec", "")
 		return nil
 	}
-	if slices.ContainsFunc(want.Accept, func(v cgroup.Value) bool {
-		return haveSameEffect(want.File, v.Text, got)
-	}) {
+	if _, ok := cgroupfiles.Match(want, got); ok {
 		return nil
 	}
 	confidence := report.Proven
@@ -109,13 +108,6 @@ func addFileMismatchRemedy(f *check.Finding, n *facts.Node, g cgroup.Group, file
 	}
 }
 
-// haveSameEffect reports whether two contents of a cgroup file have the same effect. Without a quota, the period in cpu.max
-// is irrelevant, and systemd writes its own of 100 ms.
-func haveSameEffect(file, a, b string) bool {
-	bothUnlimited := file == "cpu.max" && strings.HasPrefix(a, "max ") && strings.HasPrefix(b, "max ")
-	return a == b || bothUnlimited
-}
-
 // FormatAcceptedValues formats the accepted values of a cgroup file as a list joined by "or", each with the rule that it comes from.
 func FormatAcceptedValues(values []cgroup.Value) string {
 	var parts []string
@@ -130,32 +122,6 @@ func FormatAcceptedValues(values []cgroup.Value) string {
 		return parts[0]
 	}
 	return strings.Join(parts[:len(parts)-1], ", ") + " or " + parts[len(parts)-1]
-}
-
-// fileText returns a cgroup file's content in the kernel's format, or an error if it cannot be parsed.
-func fileText(g cgroup.Group, file string) (string, error) {
-	switch file {
-	case "cpu.max":
-		cpuMax, err := g.CPUMax()
-		return cpuMax.String(), err
-	case "cpu.weight":
-		v, err := g.CPUWeight()
-		return strconv.FormatUint(v, 10), err
-	case "memory.oom.group":
-		v, err := g.MemoryOOMGroup()
-		if v {
-			return "1", err
-		}
-		return "0", err
-	}
-	read, ok := map[string]func() (cgroup.Limit, error){
-		"memory.max": g.MemoryMax, "memory.high": g.MemoryHigh, "memory.low": g.MemoryLow, "memory.min": g.MemoryMin,
-	}[file]
-	if !ok {
-		return g.Text(file)
-	}
-	limit, err := read()
-	return limit.String(), err
 }
 
 // KubepodsDiffer returns a finding for each of the named files of the kubepods cgroup whose value is not the one that the kubelet sets.

@@ -9,6 +9,7 @@
 //   - The tool that manages an object, and the first place that nothing overwrites: [ManagerOf] and [Origin].
 //   - The replicas at which an HPA settles: [HPA.Settle].
 //   - Who removed a pod or node: removals.Log. workload.Owners finds the workload of a pod that is gone.
+//   - A pod's cgroup files against its spec: package cgroupfiles. The order of eviction: nodepressure.RankForEviction.
 //   - A recorded run as evidence: package lastrun.
 //   - CPU throttling and memory usage, from any source: cputime.Measurement and inuse.Memory.
 //   - The present value of a program's setting, and its source: profile.Profile.EffectiveValue.

@@ -1,6 +1,7 @@
 package facts
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"math"
@@ -35,7 +36,7 @@ func (n *Node) StaticCPU() (static, known bool) {
 func (n *Node) Settings(uid string) cgroup.Settings {
 	s := cgroup.Settings{
 		Minor:                n.Rules.Minor,
-		Systemd:              n.Tree.Driver == cgroup.Systemd,
+		Systemd:              cmp.Or(n.Tree.Driver, cgroup.Driver(n.Config.CgroupDriver)) == cgroup.Systemd,
 		CFSQuota:             n.Config.CPUCFSQuota,
 		CFSPeriodUsec:        uint64(n.Config.CPUCFSQuotaPeriod.Microseconds()),
 		SingleProcessOOMKill: n.SingleProcessOOMKill(),

@@ -15,10 +15,10 @@ import (
 
 // NodeUsageFigures returns report rows with a node's CPU and memory usage, and their evidence.
 func NodeUsageFigures(n *facts.Node) (figures []report.Figure, evidence []report.Evidence) {
-	add := func(name string, used, total float64, text string, e ...report.Evidence) {
+	add := func(kind report.FigureKind, name string, used, total float64, text string, e ...report.Evidence) {
 		if total > 0 {
 			share := min(used/total, 1)
-			figures = append(figures, report.Figure{Name: name, Share: &share, Text: text})
+			figures = append(figures, report.Figure{Kind: kind, Name: name, Share: &share, Text: text})
 			evidence = append(evidence, e...)
 		}
 	}
@@ -33,12 +33,12 @@ func NodeUsageFigures(n *facts.Node) (figures []report.Figure, evidence []report
 	if cpu := stats.Node.CPU; cpu != nil && cpu.NanoCores != nil {
 		used := float64(*cpu.NanoCores) / 1e9
 		total := capacity.Cpu().AsApproximateFloat64()
-		add("cpu", used, total, fmt.Sprintf("%.2f of %g CPUs in use", used, total), statsEvidence("node.cpu.usageNanoCores", *cpu.NanoCores))
+		add(report.FigureCPU, "cpu", used, total, fmt.Sprintf("%.2f of %g CPUs in use", used, total), statsEvidence("node.cpu.usageNanoCores", *cpu.NanoCores))
 	}
 	m := stats.Node.Memory
 	total := uint64(max(capacity.Memory().Value(), 0))
 	if m != nil && m.WorkingSet != nil {
-		add("memory", float64(*m.WorkingSet), float64(total), fmt.Sprintf("%s of %s in use now (working set)", check.Bytes(*m.WorkingSet), check.Bytes(total)), statsEvidence("node.memory.workingSetBytes", *m.WorkingSet))
+		add(report.FigureMemory, "memory", float64(*m.WorkingSet), float64(total), fmt.Sprintf("%s of %s in use now (working set)", check.Bytes(*m.WorkingSet), check.Bytes(total)), statsEvidence("node.memory.workingSetBytes", *m.WorkingSet))
 	}
 	if f, e, ok := lowAllocatableFigure(n); ok {
 		figures = append(figures, f)
@@ -50,7 +50,7 @@ func NodeUsageFigures(n *facts.Node) (figures []report.Figure, evidence []report
 	}
 	info, _ := cgroup.ReadMeminfo(n.FS)
 	if free, ok := info["MemAvailable"]; ok {
-		add("available", float64(free), float64(info["MemTotal"]), fmt.Sprintf("%s of %s, caches included", check.Bytes(free), check.Bytes(info["MemTotal"])),
+		add("", "available", float64(free), float64(info["MemTotal"]), fmt.Sprintf("%s of %s, caches included", check.Bytes(free), check.Bytes(info["MemTotal"])),
 			n.FileEvidence("proc/meminfo", "MemAvailable", fmt.Sprintf("%d kB", free>>10), "memory available to programs"),
 			n.FileEvidence("proc/meminfo", "MemTotal", fmt.Sprintf("%d kB", info["MemTotal"]>>10), "all memory"))
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cgroupfiles"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -202,6 +203,7 @@ func (q *whatIf) answer() (report.WhatIf, []check.Finding) {
 	}
 	t, agreed := q.placementInAllLayouts(t, w)
 	fact.Admitted, fact.Containers, fact.Replicas = new(true), q.places(t), q.admitReplicas(t, w)
+	fact.Cgroups = cgroupfiles.Predict(q.changed.Node, q.pod, fact.Containers)
 	if !agreed {
 		for i, c := range fact.Containers {
 			fact.Containers[i] = report.WhatIfContainer{Name: c.Name, Init: c.Init, Exclusive: c.Exclusive}

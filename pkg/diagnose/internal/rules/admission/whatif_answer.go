@@ -10,6 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -138,6 +139,9 @@ func describeWhatIf(findings []check.Finding, nodes []nodeAnswer, existing *core
 	} else if admitted {
 		out.Headline = admittingHeadline(nodes[0])
 		out.Figures = admittingFigures(nodes[0])
+		if result := nodes[0].result; out.Table == nil && !slices.ContainsFunc(result.Containers, func(c report.WhatIfContainer) bool { return c.Exclusive }) {
+			out.Table = compose.CgroupFiles(result.Cgroups, false)
+		}
 	}
 }
 

@@ -103,19 +103,7 @@ func (c *Pod) waited(l *Level) *uint64 {
 }
 
 func memoryFacts(g cgroup.Group, events memcg.Events) *report.MemoryFacts {
-	f := report.MemoryFacts{
-		Max: facts.LimitOrNil(g.MemoryMax()), High: facts.LimitOrNil(g.MemoryHigh()), Low: facts.LimitOrNil(g.MemoryLow()), Min: facts.LimitOrNil(g.MemoryMin()),
-		Current: facts.ValueOrNil(g.MemoryCurrent()), Peak: facts.ValueOrNil(g.MemoryPeak()),
-	}
-	if stat, err := g.MemoryStat(); err == nil {
-		f.Anon, f.File, f.Shmem = present(stat.Anon()), present(stat.File()), present(stat.Shmem())
-		if v, _, ok := stat.Kernel(); ok {
-			f.Kernel = &v
-		}
-		if f.Current != nil {
-			f.WorkingSet = present(cgroup.WorkingSet(*f.Current, stat))
-		}
-	}
+	f := memcg.Facts(g)
 	get := events.LocalCount
 	if events.Group.FS != nil && events.LocalErr != nil {
 		get = events.SubtreeCount

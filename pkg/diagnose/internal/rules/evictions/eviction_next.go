@@ -47,11 +47,11 @@ func evictionNext(n *facts.Node) (check.Finding, string, bool) {
 		if !pressure.NearThreshold() {
 			continue
 		}
-		queue, ok := rankForEviction(n, pressure.Signal)
+		queue, ok := nodepressure.RankForEviction(n, pressure.Signal)
 		if !ok {
 			continue
 		}
-		next, rank, ok := queue.next()
+		next, rank, ok := queue.Next()
 		if !ok {
 			continue
 		}
@@ -62,24 +62,24 @@ func evictionNext(n *facts.Node) (check.Finding, string, bool) {
 
 // evictionNextFinding returns the finding about next, the pod that the kubelet would evict first under the pressure p. rank is its index in
 // the queue.
-func evictionNextFinding(n *facts.Node, p nodepressure.Pressure, queue evictionQueue, next eviction.Candidate, rank int) check.Finding {
+func evictionNextFinding(n *facts.Node, p nodepressure.Pressure, queue nodepressure.Queue, next eviction.Candidate, rank int) check.Finding {
 	pod := next.Pod
 	intro := "The kubelet would evict this pod next"
 	if p.ThresholdMet() && !p.Threshold.Soft {
 		intro = "The kubelet evicts this pod next"
 	}
 	f := check.NewFinding(report.EvictionNext, report.Likely, report.Subject{Kind: "Pod", Namespace: pod.Namespace, Name: pod.Name},
-		fmt.Sprintf("%s: %s; pod %s/%s %s, and ranks first of %s%s.", intro, p.Text(), pod.Namespace, pod.Name, describeRank(p, next), check.Plural(len(queue.order), "pod"), tieText(p, queue, rank)))
+		fmt.Sprintf("%s: %s; pod %s/%s %s, and ranks first of %s%s.", intro, p.Text(), pod.Namespace, pod.Name, describeRank(p, next), check.Plural(len(queue.Order), "pod"), tieText(p, queue, rank)))
 	f.Reason = report.Reason(nodepressure.ConditionOf(p.Name))
-	if len(queue.unknown) > 0 {
+	if len(queue.Unknown) > 0 {
 		f.Cap(report.Possible)
-		n.Gaps.AddText("nodes/"+n.Name+"/stats-summary.json", fmt.Sprintf("the usage of %s is unknown, including %s", check.Plural(len(queue.unknown), "pod"), queue.unknown[0]),
+		n.Gaps.AddText("nodes/"+n.Name+"/stats-summary.json", fmt.Sprintf("the usage of %s is unknown, including %s", check.Plural(len(queue.Unknown), "pod"), queue.Unknown[0]),
 			"another pod may be evicted before this one", facts.KubeletEndpointAdvice(statsErr(n), "/stats/summary"))
 	}
 	f.Headline = fmt.Sprintf("the node has %s; it evicts below %s", freeText(n, p), p.FormatAmount(p.Level))
 	f.Figures = []report.Figure{{Name: "signal", Text: fmt.Sprintf("%s: %s of %s", p.Name, p.FormatAmount(p.Available), p.FormatAmount(p.Capacity))}, {Name: "rank", Text: "this pod is evicted first, because it " + describeRank(p, next)}}
 	addNextEvictionEvidence(n, &f, p, queue)
-	if !queue.fromKubeletStats {
+	if !queue.FromKubeletStats {
 		n.Gaps.AddError("nodes/"+n.Name+"/stats-summary.json", statsErr(n), "the ranking uses cgroup stats instead of the kubelet's stats", facts.KubeletEndpointAdvice(statsErr(n), "/stats/summary"))
 	}
 	addNextEvictionFixes(n, &f, p, next)
@@ -87,7 +87,7 @@ func evictionNextFinding(n *facts.Node, p nodepressure.Pressure, queue evictionQ
 }
 
 // addNextEvictionEvidence adds to f the signal with its threshold and calculation, and the order in which pods would be evicted.
-func addNextEvictionEvidence(n *facts.Node, f *check.Finding, p nodepressure.Pressure, queue evictionQueue) {
+func addNextEvictionEvidence(n *facts.Node, f *check.Finding, p nodepressure.Pressure, queue nodepressure.Queue) {
 	f.Because = append(f.Because, p.Evidence...)
 	f.Because = append(f.Because, n.ConfigEvidence(p.Threshold.Field, p.Threshold.Text, describeThreshold(n, p)))
 	if condition, ok := nodepressure.ConditionEvidence(n, p.Name); ok {
@@ -215,8 +215,8 @@ func freeText(n *facts.Node, p nodepressure.Pressure) string {
 }
 
 // tieText notes that the pod shares its rank with the next one, or returns "".
-func tieText(p nodepressure.Pressure, q evictionQueue, rank int) string {
-	if rank+1 < len(q.order) && eviction.Tied(q.order[rank], q.order[rank+1], p.Name == nodepressure.SignalPIDs) {
+func tieText(p nodepressure.Pressure, q nodepressure.Queue, rank int) string {
+	if rank+1 < len(q.Order) && eviction.Tied(q.Order[rank], q.Order[rank+1], p.Name == nodepressure.SignalPIDs) {
 		return " (tied with the next pod, so either can be evicted)"
 	}
 	return ""
@@ -267,16 +267,16 @@ func onImageDisk(n *facts.Node, p nodepressure.Pressure) bool {
 }
 
 // rankEvidence lists the first pods in the order of eviction.
-func rankEvidence(p nodepressure.Pressure, q evictionQueue) (out []report.Evidence) {
+func rankEvidence(p nodepressure.Pressure, q nodepressure.Queue) (out []report.Evidence) {
 	const rows = 6
-	for i, c := range q.order {
+	for i, c := range q.Order {
 		if i == rows {
 			break
 		}
-		e, measured := q.evidence[cgroup.PodUID(c.Pod)]
+		e, measured := q.Evidence[cgroup.PodUID(c.Pod)]
 		if !measured {
 			e = report.Evidence{Source: "api:pods/" + c.Pod.Namespace + "/" + c.Pod.Name, Field: "status.phase", Value: string(c.Pod.Status.Phase)}
-			if q.fromKubeletStats {
+			if q.FromKubeletStats {
 				e = report.Evidence{Source: nodepressure.StatsSource, Field: "pods[" + c.Pod.Namespace + "/" + c.Pod.Name + "]", Value: "absent"}
 			}
 		}

@@ -48,7 +48,7 @@ func pidsDiffer(pod *facts.Pod) []check.Finding {
 	return nil
 }
 
-// swapDiffers reports containers that use more swap than the kubelet allows. The limit is lost when systemd reloads, for example.
+// swapDiffers reports containers that can use more swap than the kubelet allows. The limit is lost when systemd reloads, for example.
 func swapDiffers(pod *facts.Pod) []check.Finding {
 	var out []check.Finding
 	for _, container := range pod.Containers() {
@@ -56,8 +56,11 @@ func swapDiffers(pod *facts.Pod) []check.Finding {
 		if !exists {
 			continue
 		}
-		used, err := g.MemorySwapCurrent()
-		if noSwap := used == 0 && pod.SwapCapacity() <= 0; err != nil || noSwap {
+		used, usedErr := g.MemorySwapCurrent()
+		limit, limitErr := g.MemorySwapMax()
+		hasSwap := used > 0 || pod.SwapCapacity() > 0
+		isUnused := usedErr == nil && used == 0
+		if unread := usedErr != nil && limitErr != nil; unread || (isUnused && !hasSwap) {
 			continue
 		}
 		for _, want := range acceptedSwapValues(pod, container.Name) {
@@ -65,9 +68,9 @@ func swapDiffers(pod *facts.Pod) []check.Finding {
 				continue
 			}
 			differs := diagnosis.CompareFile(pod.Node, report.MemoryFilesDifferFromSpec, pod.Subject(container.Name), "container "+container.Name, g, want)
-			if used == 0 {
+			if isUnused || !hasSwap {
 				differs = downgradeToInfo(differs)
-			} else if limit, err := g.MemorySwapMax(); err == nil && limit.Max && pod.HasDocker() {
+			} else if used > 0 && limit.Max && pod.HasDocker() {
 				for i := range differs {
 					differs[i].Headline = fmt.Sprintf("%s is in swap: cri-dockerd does not limit swap", check.Bytes(used))
 					differs[i].Remedies = []check.Remedy{{

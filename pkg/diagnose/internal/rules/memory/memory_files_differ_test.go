@@ -44,6 +44,10 @@ func memoryFilesFamily() bundletest.Family {
 			b.SetSwap("app", "max", 4096, 1<<30)
 			b.Object().Status.NodeInfo.ContainerRuntimeVersion = "docker://26.0.0"
 		}, Loose: true, Want: []string{app}, Has: details{Values: []string{"cri-dockerd", "containerd CRI-O"}}},
+		{Name: "no limit of swap, and its usage was not read", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
+			b.SetSwap("app", "max", 0, 1<<30)
+			b.Drop("app", "memory.swap.current")
+		}, Loose: true, Want: []string{app}, Has: details{Severities: []report.Severity{report.Warning}}},
 		{Name: "no limit of swap, and none used", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.SetSwap("app", "max", 0, 1<<30) }, Want: []string{app},
 			HasNot: details{Severities: []report.Severity{report.Warning}}},
 		{Name: "barred from swap before the kubelet allowed it", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {

@@ -1,0 +1,88 @@
+// Package capacity says where a node's CPU, memory and pods went.
+package capacity
+
+import (
+	"math"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/nodepressure"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// Of returns the resources of which the Node has an allocatable amount.
+func Of(n *facts.Node) []report.NodeResource {
+	if n.Object == nil {
+		return nil
+	}
+	requested := requestsOn(n)
+	var resources []report.NodeResource
+	for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory, corev1.ResourcePods} {
+		resource := report.NodeResource{Name: string(name), Allocatable: podfit.Amount(name, n.Object.Status.Allocatable[name])}
+		if resource.Allocatable <= 0 {
+			continue
+		}
+		if capacity := podfit.Amount(name, n.Object.Status.Capacity[name]); capacity >= resource.Allocatable {
+			resource.Capacity = &capacity
+			resource.Reserved = new(capacity - resource.Allocatable)
+		}
+		if requested != nil {
+			resource.Requested = new(requested[name])
+		}
+		switch {
+		case name == corev1.ResourceCPU:
+			resource.Used, resource.UsedSource = usedCPU(n)
+		case name == corev1.ResourceMemory:
+			resource.Used, resource.UsedSource = usedMemory(n)
+		case requested != nil:
+			resource.Used = new(runningPods(n))
+		}
+		resources = append(resources, resource)
+	}
+	return resources
+}
+
+// requestsOn returns the requests and the number of a node's pods as the scheduler counts them, or nil if pods may be missing.
+func requestsOn(n *facts.Node) map[corev1.ResourceName]int64 {
+	if _, err := n.Snap.PodsOf(n.Name); err != nil || n.PodsErr != nil {
+		return nil
+	}
+	var active []*corev1.Pod
+	for i := range n.Pods {
+		if facts.IsActivePod(&n.Pods[i]) {
+			active = append(active, &n.Pods[i])
+		}
+	}
+	requested := podfit.SchedulerHost(n.Object, active).Used
+	requested[corev1.ResourcePods] = int64(len(active))
+	return requested
+}
+
+func runningPods(n *facts.Node) (count int64) {
+	for i := range n.Pods {
+		if n.Pods[i].Status.Phase == corev1.PodRunning {
+			count++
+		}
+	}
+	return count
+}
+
+// usedCPU returns the kubelet's average, because a report on a node takes only one sample.
+func usedCPU(n *facts.Node) (milli *int64, source string) {
+	if stats, _ := n.Stats(); stats.Node.CPU != nil && stats.Node.CPU.NanoCores != nil {
+		return new(int64(*stats.Node.CPU.NanoCores / 1e6)), nodepressure.StatsSource
+	}
+	return nil, ""
+}
+
+func usedMemory(n *facts.Node) (bytes *int64, source string) {
+	if stats, _ := n.Stats(); stats.Node.Memory != nil && stats.Node.Memory.WorkingSet != nil {
+		return new(int64(min(*stats.Node.Memory.WorkingSet, math.MaxInt64))), nodepressure.StatsSource
+	}
+	if signal, ok := nodepressure.MemorySignal(n); ok {
+		return new(signal.Capacity - signal.Available), signal.Source()
+	}
+	return nil, ""
+}

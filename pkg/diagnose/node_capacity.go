@@ -1,0 +1,35 @@
+package diagnose
+
+import (
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// describeCapacity shows where a node's capacity went, if the answer has no problem to show.
+func describeCapacity(resources []report.NodeResource, draft *check.Draft) {
+	foundNoProblem := (draft.Code.Has(report.Coverage) || draft.Code.Has(report.Minor)) && draft.Reason != report.PodsInTrouble
+	if !foundNoProblem || draft.Table != nil || len(resources) == 0 {
+		return
+	}
+	draft.Table = compose.NodeResources(resources)
+	draft.Figures = slices.Clone(draft.Figures)
+	for i := range draft.Figures {
+		if figure := &draft.Figures[i]; figure.Kind == report.FigureCPU || figure.Kind == report.FigureMemory {
+			figure.Wide = true // the table has the usage
+		}
+	}
+	for _, resource := range resources {
+		isFull := resource.Requested != nil && *resource.Requested >= resource.Allocatable
+		if isFull && resource.Name == string(corev1.ResourcePods) {
+			text := fmt.Sprintf("%d of %d allowed (maxPods), so the node takes no more", *resource.Requested, resource.Allocatable)
+			draft.PrependFigure(report.Figure{Name: "pods", ShownAs: screen.Pods, Text: text})
+		}
+	}
+}

@@ -1,0 +1,47 @@
+package diagnose
+
+import (
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+func TestNodeCapacityFromAPIObjects(t *testing.T) {
+	b := bundletest.ThrottledPod(t)
+	bundletest.OnlyAPI(b)
+	b.Events = nil
+	b.Object().Status.Capacity = bundletest.Amounts("cpu", "4", "memory", "16Gi", "pods", "1")
+	b.Object().Status.Allocatable = bundletest.Amounts("cpu", "3920m", "memory", "14Gi", "pods", "1")
+	b.Container("app").Resources.Requests = bundletest.Amounts("cpu", "50m", "memory", "64Mi")
+	finished := b.Pod().DeepCopy()
+	finished.Name = "finished"
+	finished.UID = "finished"
+	finished.Status = corev1.PodStatus{Phase: corev1.PodSucceeded}
+	b.Pods = append(b.Pods, *finished)
+	r, err := Node(b.Open(), b.Node, Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	known := func(amount int64) *int64 { return &amount }
+	want := []report.NodeResource{
+		{Name: "cpu", Capacity: known(4000), Reserved: known(80), Allocatable: 3920, Requested: known(50)},
+		{Name: "memory", Capacity: known(16 << 30), Reserved: known(2 << 30), Allocatable: 14 << 30, Requested: known(64 << 20)},
+		{Name: "pods", Capacity: known(1), Reserved: known(0), Allocatable: 1, Requested: known(1), Used: known(1)},
+	}
+	if diff := cmp.Diff(want, r.NodeResources); diff != "" {
+		t.Error(diff)
+	}
+	if brief := r.Answer.Brief; brief.Table == nil || len(brief.Facts) == 0 || brief.Facts[0].Label != screen.Pods {
+		t.Errorf("the screen lacks the table or the pod limit: %+v", brief)
+	}
+
+	b.Files["gaps.json"] = `[{"path": "nodes/` + b.Node + `/pods.json", "reason": "Forbidden"}]`
+	if r, err := Node(b.Open(), b.Node, Options{}); err != nil || r.NodeResources[0].Requested != nil {
+		t.Errorf("requests are summed over some of the pods: %+v, %v", r.NodeResources, err)
+	}
+}

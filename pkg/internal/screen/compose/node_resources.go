@@ -1,0 +1,48 @@
+package compose
+
+import (
+	"fmt"
+	"math"
+	"strconv"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// NodeResources returns the table of where a node's capacity went. Requests are a share of what is allocatable, and usage is a share of
+// the capacity, because it includes the system's.
+func NodeResources(resources []report.NodeResource) *screen.Table {
+	table := &screen.Table{Columns: screen.Columns("RESOURCE"), Noun: "resource"}
+	for _, head := range []string{"CAPACITY", "RESERVED", "ALLOCATABLE", "REQUESTED", "USED"} {
+		table.Columns = append(table.Columns, screen.Column{Head: head, Right: true})
+	}
+	for _, resource := range resources {
+		amount := func(value *int64) string { return nodeAmount(resource.Name, value) }
+		table.Add(resource.Name, amount(resource.Capacity), amount(resource.Reserved), amount(&resource.Allocatable),
+			amount(resource.Requested)+shareSuffix(resource.Requested, &resource.Allocatable),
+			amount(resource.Used)+shareSuffix(resource.Used, resource.Capacity))
+	}
+	return table
+}
+
+func nodeAmount(resource string, value *int64) string {
+	switch {
+	case value == nil:
+		return "?"
+	case resource == "memory" && *value > 0:
+		return RoundedBytes(uint64(*value))
+	case resource == "cpu" && *value%1000 == 0:
+		return strconv.FormatInt(*value/1000, 10)
+	case resource == "cpu":
+		return strconv.FormatInt(*value, 10) + "m"
+	}
+	return strconv.FormatInt(*value, 10)
+}
+
+// shareSuffix rounds down, as kubectl describe node does.
+func shareSuffix(part, whole *int64) string {
+	if part == nil || whole == nil || *whole <= 0 {
+		return ""
+	}
+	return fmt.Sprintf(" (%.0f%%)", math.Floor(100*float64(*part)/float64(*whole)))
+}

@@ -1,0 +1,25 @@
+package render
+
+import (
+	"slices"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// writeNodeResources writes where a node's capacity went, with its sources. It does not repeat the table of the answer.
+func writeNodeResources(p *page, r report.Report) {
+	if len(r.NodeResources) == 0 {
+		return
+	}
+	p.section("CAPACITY", "from the Node and its pods")
+	resources := compose.NodeResources(r.NodeResources)
+	if isShown := r.Answer != nil && r.Answer.Table != nil && slices.Equal(r.Answer.Table.Columns, resources.Columns); !isShown {
+		writeTableAt(p, resources, rowIndent)
+	}
+	for _, resource := range r.NodeResources {
+		if resource.UsedSource != "" {
+			p.prose(rowIndent, p.palette.faint, resource.Name+" used: "+resource.UsedSource)
+		}
+	}
+}
