@@ -19,6 +19,9 @@ func (e Edit) Document() (map[string]any, bool) {
 	if json.Unmarshal(patch, &document) != nil || document == nil {
 		return nil, false
 	}
+	if e.CopyOf != "" {
+		delete(document, "status") // a manifest has none to remove
+	}
 	document["kind"] = e.Kind
 	if e.APIVersion != "" {
 		document["apiVersion"] = e.APIVersion

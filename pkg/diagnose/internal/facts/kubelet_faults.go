@@ -34,6 +34,8 @@ var (
 	NoCgroupV2 = KubeletFault{"does not support cgroup v2", "1.0.0", []string{"1.19.0"}}
 	// LosesKubepods: #125923, of cgroup v2 under systemd.
 	LosesKubepods = KubeletFault{"can delete the kubepods cgroup at startup", "1.25.0", []string{"1.32.0"}}
+	// MissesResize: #138760. The patch releases are the first whose source was seen to have the fix, #140387.
+	MissesResize = KubeletFault{"does not resize the pod's cgroup while the container is stopped", "1.0.0", []string{"1.35.11", "1.36.7"}}
 )
 
 // Fault describes a known kubelet bug and the version that fixes it. It returns "" if this node's version is unaffected or
@@ -56,6 +58,15 @@ func (n *Node) Fault(f KubeletFault) string {
 		}
 	}
 	return ""
+}
+
+// HasFixFor reports whether the kubelet's version is known, and does not have the bug.
+func HasFixFor(n *Node, f KubeletFault) bool {
+	if n.Object == nil {
+		return false
+	}
+	_, err := version.ParseGeneric(n.Object.Status.NodeInfo.KubeletVersion)
+	return err == nil && n.Fault(f) == ""
 }
 
 // NewerThanServer reports whether the kubelet's minor version is later than the API server's, which the version skew policy forbids. In an

@@ -30,7 +30,7 @@ func (in intent) planInSource(w *facts.Workload, edit change.Steps, where string
 		return p
 	}
 	after, cautions := in.stepsAfterSource(w, origin)
-	p.steps = p.steps.Then(after)
+	p.steps = in.stepAgainstRollback(w, origin).Then(p.steps).Then(after)
 	p.cautions = cautions
 	return p
 }
@@ -107,18 +107,28 @@ func upgradeWouldFail(w *facts.Workload, origin facts.Origin, followUp rolloutFo
 	return blocksRollout && origin.Sync().AwaitsPods && origin.Generator == nil
 }
 
-// failedUpgradeCaution returns a warning about what Flux does after a failing pod fails the Helm upgrade, or nil if the upgrade would pass.
+// failedUpgradeCaution returns a warning about what Flux does after a failing pod fails the Helm upgrade. It returns nil if the upgrade would
+// pass, and for a rollback, which [intent.stepAgainstRollback] names.
 func failedUpgradeCaution(w *facts.Workload, origin facts.Origin, followUp rolloutFollowUp) report.Cautions {
-	const avoid = " To avoid that, set spec.upgrade.disableWait: true until the pods are Ready."
 	switch {
-	case !upgradeWouldFail(w, origin, followUp):
+	case !upgradeWouldFail(w, origin, followUp), origin.Sync().Remediation == values.Rollback:
 		return nil
 	case origin.Sync().Remediation == values.Uninstall:
-		return report.Warn(report.CautionDataLoss, "The failing pod fails the upgrade, and Flux then uninstalls the release."+avoid)
-	case origin.Sync().Remediation == values.Rollback:
-		return report.Warn(report.CautionReverted, "The failing pod fails the upgrade, and Flux then rolls it back."+avoid)
+		return report.Warn(report.CautionDataLoss, "Without the first step, Flux uninstalls the release.")
 	}
-	return report.Warn(report.CautionSideEffect, "The failing pod leaves the HelmRelease failed until its next change."+avoid)
+	return report.Warn(report.CautionSideEffect, "The failing pod leaves the HelmRelease failed until its next change. To avoid that, set spec.upgrade.disableWait: true until the pods are Ready.")
+}
+
+// stepAgainstRollback returns the step that keeps Flux from reverting the fix of pods that cannot be resized, or nil if Flux would not.
+func (in intent) stepAgainstRollback(w *facts.Workload, origin facts.Origin) change.Steps {
+	if !upgradeWouldFail(w, origin, followUpOf(in.pod, w)) || origin.Sync().Remediation == "" {
+		return nil
+	}
+	const instruction = "Set spec.upgrade.disableWait: true in the HelmRelease until the pods are Ready, or the upgrade fails"
+	if origin.Sync().Remediation == values.Rollback {
+		return change.ByHand(instruction + " and Flux rolls it back.")
+	}
+	return change.ByHand(instruction + ".")
 }
 
 // resizeAgainstRollback returns the commands that resize the failing pods in place, so that Flux does not roll the fix back. It returns
@@ -190,13 +200,21 @@ func (in intent) planUnappliedFix(w *facts.Workload, origin facts.Origin) plan {
 	}
 	p := plan{alreadyInTemplate: true, cautions: report.Warn(report.CautionSideEffect, trouble.RollsOut), short: trouble.Short}
 	resize, resizable := in.resizeAgainstRollback(w, origin)
-	switch sync := origin.Sync(); {
-	case resizable && sync.State != values.Suspended && sync.State != values.Blocked:
+	stopWaiting := in.stepAgainstRollback(w, origin)
+	upgrades := origin.Sync().State != values.Suspended && origin.Sync().State != values.Blocked
+	switch {
+	case resizable && upgrades:
 		p.summary = check.Sentences(trouble.State, pendingText, "The failing pod fails each upgrade, so resize it in place.")
 		p.steps = resize
 		p.short = "resize in place"
 		p.delivery = deliverInPlace
 		p.overrides = in.want
+	case len(stopWaiting) > 0 && upgrades:
+		after, cautions := in.stepsAfterSource(w, origin)
+		p.summary = check.Sentences(trouble.State, pendingText, "The failing pod fails each upgrade.")
+		p.steps = stopWaiting.Then(after)
+		p.cautions = p.cautions.And(cautions)
+		p.short = "set disableWait"
 	case trouble.Blocks:
 		p.summary = check.Sentences(trouble.State, pendingText, trouble.Advice)
 		p.steps = trouble.Inspect

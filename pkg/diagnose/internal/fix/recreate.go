@@ -74,7 +74,16 @@ func copyPodSteps(pod *corev1.Pod, name, node string, want change.Resources) (st
 	if facts.IsActivePod(pod) {
 		cautions = report.Warn(report.CautionPrecondition, fmt.Sprintf("This creates a copy, %s. Delete %s once the copy is ready.", name, pod.Name))
 	}
-	return change.Copy(change.Pod(pod.Namespace, pod.Name), name, nil, spec), cautions
+	return change.Copy(change.Pod(pod.Namespace, pod.Name), name, oldLimitsMetadata(pod, want), spec), cautions
+}
+
+// oldLimitsMetadata returns the metadata by which verify learns what a copy of the pod has changed. It is empty if want changes no limit.
+func oldLimitsMetadata(pod *corev1.Pod, want change.Resources) map[string]any {
+	metadata := map[string]any{}
+	if old := facts.FormatOldLimits(withoutInfeasibleResize(pod), &changedPod(pod, want).Spec); old != "" {
+		metadata["annotations"] = map[string]any{facts.OldLimitsAnnotation: old}
+	}
+	return metadata
 }
 
 // copyStaysOnNode reports whether a copy of the pod should be bound to the same node, because it uses a hostPath or fits there.
@@ -146,10 +155,24 @@ func (in intent) planJob(job *facts.Workload) plan {
 		p.summary += " This resizes only this pod: change the Job's manifest too."
 		return p
 	}
-	if !jobNeedsRerun(job, pod.Object) || job.Spec == nil || ptr.Deref(job.Job.Spec.ManualSelector, false) {
+	replaceable := jobNeedsRerun(job, pod.Object) || in.jobOnlyRetries(job)
+	if !replaceable || job.Spec == nil || ptr.Deref(job.Job.Spec.ManualSelector, false) {
 		return plan{summary: in.summaryWithPlaceAndValues("a new Job (the template of this one is immutable)"), steps: edit, delivery: deliverFromTemplate, overrides: in.want}
 	}
 	return planJobCopy(in, job)
+}
+
+// jobOnlyRetries reports whether a Job has a single pod, whose container keeps restarting and cannot be resized. Stopping that Job loses no
+// work.
+func (in intent) jobOnlyRetries(job *facts.Workload) bool {
+	container, _ := in.pod.ContainerNamed(in.want.Container)
+	if job.Job == nil || in.pod.Ended() || in.pod.Object.Spec.RestartPolicy != corev1.RestartPolicyOnFailure {
+		return false
+	}
+	spec := job.Job.Spec
+	singlePod := ptr.Deref(spec.Completions, 1) == 1 && ptr.Deref(spec.Parallelism, 1) == 1 && !ptr.Deref(spec.Suspend, false)
+	failed := container.End() != nil && container.End().ExitCode != 0
+	return singlePod && failed && facts.MayMissResize(in.pod, container)
 }
 
 // jobNeedsRerun reports whether a Job has failed, or has completed although one of the processes of its pod was killed.
@@ -163,7 +186,7 @@ func jobNeedsRerun(job *facts.Workload, pod *corev1.Pod) bool {
 	})
 }
 
-// planJobCopy plans to run a finished Job again, as a copy that has a new name and the fix.
+// planJobCopy plans to run a Job again, as a copy that has a new name and the fix. A Job that still retries is suspended.
 func planJobCopy(in intent, job *facts.Workload) plan {
 	pod := in.pod
 	// The API server generates the selector and these labels, and rejects those of another Job.
@@ -176,9 +199,17 @@ func planJobCopy(in intent, job *facts.Workload) plan {
 		metadata = map[string]any{"labels": nil} // defaulted from the template
 	}
 	name := copyName(job.Name, func(name string) bool { return facts.FindNamed(pod.Snap.Jobs, job.Namespace, name) != nil })
-	spec := map[string]any{"selector": nil, "template": map[string]any{"metadata": change.Field(generated, "labels"), "spec": in.want.Spec()}}
-	return plan{summary: in.summary + " A Job's template is immutable, so this needs a new Job.", cautions: report.Warn(report.CautionSideEffect, fmt.Sprintf("This runs the Job again, as %s.", name)),
+	podMetadata := oldLimitsMetadata(pod.Object, in.want)
+	podMetadata["labels"] = generated
+	spec := map[string]any{"selector": nil, "template": map[string]any{"metadata": podMetadata, "spec": in.want.Spec()}}
+	p := plan{summary: in.summary + " A Job's template is immutable, so this needs a new Job.", cautions: report.Warn(report.CautionSideEffect, fmt.Sprintf("This runs the Job again, as %s.", name)),
 		steps: change.Copy(job.Object, name, metadata, spec), delivery: deliverFromTemplate, overrides: in.want}
+	if !jobNeedsRerun(job, pod.Object) {
+		p.steps[0].Gate = true
+		p.steps = p.steps.Then(change.MergePatch(job.Object, change.Field(true, "spec", "suspend")))
+		p.cautions = report.Warn(report.CautionSideEffect, fmt.Sprintf("This starts the Job again, as %s, and suspends %s, which deletes its pod.", name, job.Name))
+	}
+	return p
 }
 
 // StaticPodAdvice returns the sentence that tells the user how to recreate a static pod.

@@ -55,7 +55,7 @@ func withoutUnchangedResources(pod *corev1.Pod, want change.Resources) change.Re
 	return out
 }
 
-// resizeBlocker returns why the API server or the kubelet would reject the change as an in-place resize, or "" if neither would.
+// resizeBlocker returns why the API server or the kubelet would reject or miss the change as an in-place resize, or "" if neither would.
 // It mirrors ValidatePodResize, canResizePod of kubelet 1.33, and podResizesAdmitHandler of kubelet 1.34 to 1.38.
 func (in intent) resizeBlocker() string {
 	pod := in.pod
@@ -96,6 +96,8 @@ func (in intent) resizeBlocker() string {
 		return "the kubelet's static CPU or memory policy forbids a resize"
 	case resizeForbidden(pod):
 		return "your RBAC permissions do not include pods/resize"
+	case facts.MayMissResize(pod, container):
+		return "its kubelet may not resize a restarting container"
 	}
 	return newSizeBlocker(pod, want, class)
 }
@@ -207,6 +209,48 @@ func EffectiveResources(pod *facts.Pod, container facts.Container) corev1.Resour
 	}
 	actual := container.Status.Resources
 	return corev1.ResourceRequirements{Requests: facts.MergeResourceLists(container.Resources.Requests, actual.Requests), Limits: facts.MergeResourceLists(container.Resources.Limits, actual.Limits)}
+}
+
+// RevertResize returns the command that takes back an infeasible resize. It returns nil if the status does not show the old values, or if
+// the resize added a request or limit, which no resize can remove.
+func RevertResize(pod *facts.Pod) change.Steps {
+	var parts []change.Resources
+	for _, container := range pod.Containers() {
+		if container.Status == nil || container.Status.Resources == nil {
+			continue
+		}
+		old := *container.Status.Resources
+		old.Requests = facts.MergeResourceLists(old.Requests, container.Status.AllocatedResources)
+		amounts, revertible := revertedResources(container.Resources, old)
+		if !revertible {
+			return nil
+		}
+		if part := (change.Resources{Container: container.Name, Init: container.Init, Own: amounts}); !part.Empty() {
+			parts = append(parts, part)
+		}
+	}
+	if len(parts) == 0 || pod.Object.Spec.Resources != nil { // the status of pod-level resources includes the overhead
+		return nil
+	}
+	return change.Resize(change.Pod(pod.Object.Namespace, pod.Object.Name), joinContainers(parts))
+}
+
+// revertedResources returns the CPU and memory amounts of old that differ from spec. It returns false if old lacks one that spec has.
+func revertedResources(spec, old corev1.ResourceRequirements) (corev1.ResourceRequirements, bool) {
+	revertible := true
+	differing := func(spec, old corev1.ResourceList) corev1.ResourceList {
+		out := corev1.ResourceList{}
+		for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
+			before, had := old[name]
+			if now, has := spec[name]; has && !now.Equal(before) {
+				out[name] = before
+				revertible = revertible && had
+			}
+		}
+		return out
+	}
+	amounts := corev1.ResourceRequirements{Requests: differing(spec.Requests, old.Requests), Limits: differing(spec.Limits, old.Limits)}
+	return amounts, revertible
 }
 
 // withoutInfeasibleResize returns a copy of the pod with an Infeasible resize reverted, or the pod itself if it has none.

@@ -7,6 +7,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
@@ -175,6 +176,7 @@ func (v *Verdict) Describe(d *check.Draft) {
 		for _, f := range v.changeFigure() {
 			d.PrependFigure(f)
 		}
+		d.Remedies = v.withoutAllClear(d.Remedies, d.Subject)
 	} else {
 		first := slices.Concat(v.changeFigure(), v.throttledFigure())
 		last := slices.Concat(v.unmeasuredFigure(), v.timeFigure())
@@ -183,6 +185,20 @@ func (v *Verdict) Describe(d *check.Draft) {
 	if IsVerdictFinding(d.Finding) {
 		d.Proof = verdictSourcesText(v, all)
 	}
+}
+
+// withoutAllClear returns the remedies for a failed verdict. A rule sees one moment, and may advise doing nothing about what the watch saw
+// fail.
+func (v *Verdict) withoutAllClear(remedies []check.Remedy, subject report.Subject) []check.Remedy {
+	remedies = slices.DeleteFunc(slices.Clone(remedies), func(r check.Remedy) bool { return r.Does() == report.ActionOK })
+	if slices.ContainsFunc(remedies, func(r check.Remedy) bool { return !r.Alternative && !check.Failed(r) }) {
+		return remedies
+	}
+	object := change.Pod(v.log.Ref.Namespace, cmp.Or(v.Pod, &Pod{Name: subject.Name}).Name)
+	if v.Pod == nil && v.log.Workload != nil {
+		object = v.log.Workload.Object
+	}
+	return append([]check.Remedy{check.Next("Check its events for the cause.", change.Describe(object))}, remedies...)
 }
 
 // verdictSourcesText names the data that a verdict is based on, such as "12 samples of cgroup files, pod status".

@@ -86,7 +86,7 @@ type Pod struct {
 	Job      string `json:"job,omitempty"`
 	// Resized: its spec may have changed in place, so an earlier failure says nothing about the present limits.
 	Resized bool `json:"resized,omitempty"`
-	// BeforeResize has the limits that a resize was seen to replace.
+	// BeforeResize has the limits that a resize was seen to replace, or that the original of a copy had.
 	BeforeResize []Container `json:"beforeResize,omitempty"`
 	// WasLive and WasReady hold for any reading.
 	WasLive  bool `json:"wasLive,omitempty"`

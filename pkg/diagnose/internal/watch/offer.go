@@ -160,7 +160,8 @@ func objectToVerify(pod *facts.Pod, r check.Remedy) (workload.Ref, bool) {
 		return refOf(edits[i].Object), true
 	}
 	if owner == nil { // only a pod without a controller keeps its name
-		return ref, len(r.Settings) > 0 && metav1.GetControllerOfNoCopy(pod.Object) == nil
+		editsPod := slices.ContainsFunc(edits, func(e change.Edit) bool { return e.Kind == "Pod" && e.Type == change.TypeStrategic })
+		return ref, (editsPod || len(r.Settings) > 0) && metav1.GetControllerOfNoCopy(pod.Object) == nil
 	}
 	sizesPods := func(e change.Edit) bool { return e.Object == owner.Object || e.Kind == "VerticalPodAutoscaler" }
 	changes := len(r.Settings) > 0 || r.Values != nil || slices.ContainsFunc(edits, sizesPods)

@@ -22,6 +22,9 @@ func (l *Log) update(p *Pod, pod *corev1.Pod) {
 	p.WasLive = p.WasLive || p.Live
 	l.updateRevision(p, pod)
 	p.updateResize(pod)
+	if p.BeforeResize == nil && !p.Resized {
+		p.BeforeResize = limitsBeforeCopy(pod)
+	}
 	for _, c := range pod.Status.Conditions {
 		if c.Type == corev1.PodReady && p.Live {
 			p.Ready = c.Status == corev1.ConditionTrue
@@ -88,6 +91,17 @@ func (p *Pod) updateResize(pod *corev1.Pod) {
 		p.Resized = true
 		p.BeforeResize = before
 	}
+}
+
+// limitsBeforeCopy returns the limits of the original, for a pod that a fix created as a copy, or else nil.
+func limitsBeforeCopy(pod *corev1.Pod) (before []Container) {
+	if pod.Annotations[facts.OldLimitsAnnotation] == "" {
+		return nil
+	}
+	for _, container := range facts.ContainersOf(pod) {
+		before = append(before, limitsOnly(container, facts.MergeResourceLists(container.Resources.Limits, facts.LimitsBeforeCopy(pod, container.Name))))
+	}
+	return before
 }
 
 func limitsOnly(container facts.Container, limits corev1.ResourceList) Container {
@@ -176,7 +190,7 @@ func (l *Log) mayBeFixed(p *Pod, pod *corev1.Pod, container facts.Container, end
 		return true
 	case pod.Status.Phase == corev1.PodFailed:
 		return l.isLongRunning()
-	case p.Resized, pod.DeletionTimestamp != nil:
+	case p.Resized && !failedAfterResize(pod, end), pod.DeletionTimestamp != nil:
 		return true
 	case !container.Running(): // it counts as fixed if it has since completed, unless the failure was an OOM kill
 		return !end.OOM() && container.Status.State.Terminated != nil && container.Status.State.Terminated.ExitCode == 0
@@ -186,4 +200,12 @@ func (l *Log) mayBeFixed(p *Pod, pod *corev1.Pod, container facts.Container, end
 		return uptime > max(2*end.RunTime(), time.Minute)
 	}
 	return container.Status.RestartCount < 2 || uptime > 2*end.RunTime() // a single restart may only be a wait for a dependency
+}
+
+// failedAfterResize reports whether a failure is known to have followed the last resize of the container's memory, by more time than the
+// kubelet needs to apply one.
+func failedAfterResize(pod *corev1.Pod, failure Failure) bool {
+	const timeToApply = 15 * time.Second
+	at, dated := facts.MemoryResizedAt(pod, failure.Container)
+	return dated && failure.At.Sub(at) > timeToApply
 }

@@ -7,6 +7,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -187,9 +188,20 @@ func (v *Verdict) CanSizeCPURequest(container string) bool {
 	return true
 }
 
-// RaisedCPU reports whether the latest revision raised or removed a CPU limit.
+// RaisedCPU reports whether the latest revision or a resize raised or removed a CPU limit.
 func (v *Verdict) RaisedCPU() bool {
-	return slices.ContainsFunc(v.runs(), func(r run) bool { return r.cpu.raised() })
+	return slices.ContainsFunc(v.runs(), func(r run) bool { return r.cpu.raised() || r.wasThrottledBeforeResize() })
+}
+
+// wasThrottledBeforeResize reports whether the counters of a resized container show frequent throttling before the watch. A finished
+// resize leaves no other trace of the old limit.
+func (r run) wasThrottledBeforeResize() bool {
+	if !r.pod.Resized || r.cpu.known || len(r.Samples) == 0 {
+		return false
+	}
+	const mostPeriods = 0.5 // more than a start-up leaves behind
+	first := r.Samples[0]
+	return first.Periods >= cgroup.LeastPeriods && float64(first.Throttled) >= mostPeriods*float64(first.Periods)
 }
 
 // SampledCgroups reports whether the usage of every container that keeps running was read from its cgroup.

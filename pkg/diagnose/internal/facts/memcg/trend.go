@@ -2,6 +2,7 @@ package memcg
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
@@ -70,9 +71,7 @@ func TrendOf(pod *facts.Pod, container facts.Container) (Trend, bool) {
 	}
 	before, okBefore := readUnreclaimableBytes(cgroup.Group{FS: pod.First.Files, Path: g.Path})
 	now, okNow := readUnreclaimableBytes(cgroup.Group{FS: pod.Last.Files, Path: g.Path})
-	// A pod's cgroup with this little memory held only the sandbox at the first sample, so the container had not restarted yet.
-	const maxSandboxBytes = 1 << 20
-	onlySandbox := !container.Running() && before < maxSandboxBytes
+	onlySandbox := !container.Running() && !(holdsContainer(cgroup.Group{FS: pod.First.Files, Path: g.Path}) && holdsContainer(cgroup.Group{FS: pod.Last.Files, Path: g.Path}))
 	if !okBefore || !okNow || onlySandbox {
 		return Trend{}, false
 	}
@@ -80,6 +79,13 @@ func TrendOf(pod *facts.Pod, container facts.Container) (Trend, bool) {
 	t := Trend{Before: before, Now: now, Interval: time.Duration(min(pod.WallUsec, maxUsec)) * time.Microsecond, Age: max(pod.Last.Time.Sub(started), 0)}
 	t.Because = []report.Evidence{pod.FileEvidence(g.File("memory.stat"), "unreclaimable", fmt.Sprint(now), fmt.Sprintf("%d bytes %s earlier", before, t.Interval.Round(time.Millisecond)))}
 	return t, true
+}
+
+// holdsContainer reports whether a pod's cgroup has that of a container beside the sandbox's.
+func holdsContainer(pod cgroup.Group) bool {
+	children, _ := pod.Children()
+	containers := slices.DeleteFunc(children, func(name string) bool { return cgroup.ParsePath(pod.Child(name).Path).Level != cgroup.Container })
+	return len(containers) > 1
 }
 
 // GrowthBytes returns the increase in unreclaimable memory between the two samples, or 0 if it decreased.

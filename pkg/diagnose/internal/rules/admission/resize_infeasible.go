@@ -14,6 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/alloc"
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -138,7 +139,6 @@ func (c *podView) resizeRule(cond corev1.PodCondition) (resizeRule, bool) {
 
 // citeStaticPolicy adds the evidence for a resize that a manager's static policy forbids.
 func (c *podView) citeStaticPolicy(r *resizeRule, field, policy, gate string) {
-	r.remedies = append(r.remedies, check.Instead("Revert the resize. The pod keeps running with its allocated resources."))
 	r.evidence = []report.Evidence{c.PodField("status.qosClass", string(alloc.QOSClass(c.Object, c.Rules)), "")}
 	if c.ConfigErr != nil {
 		return
@@ -155,7 +155,7 @@ func shortageRule(s Shortage) resizeRule {
 	switch {
 	case s.Resource == string(corev1.ResourcePods):
 	case r.never:
-		r.reason, r.shortFix = "ExceedsAllocatable", "lower the request"
+		r.reason, r.shortFix = facts.ExceedsAllocatable, "lower the request"
 		r.remedies = []check.Remedy{{Summary: "Request no more than the node's allocatable."}, check.Instead("Recreate the pod on a larger node.")}
 	default:
 		r.remedies = []check.Remedy{{Summary: "Move other pods off the node. The kubelet retries when capacity is freed, and every 3 minutes.",
@@ -193,6 +193,9 @@ func (c *podView) resizeInfeasible(cond corev1.PodCondition, rule resizeRule) ch
 	f.Reason, f.Key, f.ShortFix = rule.reason, rule.key, rule.shortFix
 	if rule.recreate {
 		c.recreates(f.Remedies, changes)
+	}
+	if len(changes) > 0 {
+		f.Remedies = withRevert(f.Remedies, fix.RevertResize(c.Pod), rule.reason == facts.ExceedsAllocatable)
 	}
 	return f
 }
@@ -358,7 +361,7 @@ func (cs resizeChanges) figures() []report.Figure {
 		if ch.list == "requests" || !slices.ContainsFunc(cs, func(o resizeChange) bool {
 			return o.list == "requests" && o.name == ch.name && o.resource == ch.resource
 		}) {
-			has, want = append(has, string(ch.resource)+" "+ch.has), append(want, string(ch.resource)+" "+ch.want)
+			has, want = append(has, string(ch.resource)+" "+ch.has), append(want, string(ch.resource)+" "+plainAmount(ch.resource, ch.want))
 		}
 	}
 	if len(has) == 0 {

@@ -261,8 +261,8 @@ func (w *Contention) outweighed() bool {
 
 // fills says whether the container itself uses nearly all of the CPUs it may
 // run on: what it lacks then is CPUs, whatever its neighbours do.
-// The same holds if it has most of them and wants more than there are.
+// The same holds if it has most of them and wants them all.
 func (w *Contention) fills() bool {
 	cpus := float64(w.set.Size())
-	return w.usedKnown && w.setKnown && (w.used >= busyShare*cpus || w.used > cpus/2 && w.minDemandCPUs() > cpus)
+	return w.usedKnown && w.setKnown && (w.used >= busyShare*cpus || w.used > cpus/2 && w.minDemandCPUs() >= cpus)
 }

@@ -76,6 +76,9 @@ func (p *Pod) classifyContention(contention Contention) (byWeight, crowded repor
 	} else if ok && usage.sampled && usage.used < busyShare {
 		return "", "" // the whole node used less than one CPU
 	}
+	if p.waitsBehindDebugPods(contention) {
+		return "", ""
+	}
 	fullyMeasured := contention.sure && contention.together && contention.busyKnown && contention.setKnown && contention.complete()
 	pool, inPool := p.poolFor(contention)
 	if inPool && pool.tooSmall() {

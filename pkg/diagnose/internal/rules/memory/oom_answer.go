@@ -153,8 +153,8 @@ func reachedLimitBytes(pod *facts.Pod, v oomVerdict) uint64 {
 	}
 	switch v.limit {
 	case limitContainer:
-		if resizedSinceKill(pod, v) {
-			return limitDuringPendingResize(v.container)
+		if resizeOrderOf(pod, v) != killedAtPresentLimit {
+			return limitBeforeResize(pod, v)
 		}
 		if own := memcg.ContainerLimits(v.container); len(own) > 0 {
 			return own[0]

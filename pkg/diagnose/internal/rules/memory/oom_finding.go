@@ -126,10 +126,11 @@ func summarizeOOMKill(pod *facts.Pod, v oomVerdict, limit string, f *check.Findi
 
 // addOOMKillFixes adds the fixes for the limit that was hit. If the container was resized after the kill, it describes that resize instead.
 func addOOMKillFixes(pod *facts.Pod, v oomVerdict, f *check.Finding) {
-	switch {
-	case limitRaisedSinceKill(v):
-		describeRaisedLimit(pod, v, f)
-	case resizedSinceKill(pod, v):
+	switch order := resizeOrderOf(pod, v); {
+	case order == resizeMissed:
+		missedResizeCause(pod, v).addTo(f)
+		f.Explains = append(f.Explains, report.MemoryFilesDifferFromSpec)
+	case order == killedBeforeResize:
 		describeResized(pod, v, f)
 	case v.limit == limitContainer || v.limit == limitPod:
 		exhaustedLimitAtKill(pod, v).diagnose().addTo(f)
@@ -172,7 +173,7 @@ func limitText(pod *facts.Pod, v oomVerdict) (string, []report.Evidence) {
 		if i := slices.IndexFunc(readings, func(r limitReading) bool { return r.wasHit }); i >= 0 {
 			text = check.BytesWithExact(readings[i].bytes)
 		}
-		if resizedSinceKill(pod, v) { // the current limit is not the one that was hit
+		if resizeOrderOf(pod, v) != killedAtPresentLimit { // the current limit is not the one that was hit
 			text = "unknown size"
 			if reachedLimitBytes(pod, v) > 0 {
 				text = check.BytesWithExact(reachedLimitBytes(pod, v))

@@ -173,30 +173,3 @@ func describeSizing(pod *facts.Pod, f *check.Finding) {
 		f.Reason = reasonLimitAbovePeak
 	}
 }
-
-// limitRaisedSinceKill reports whether the container's limit is now at least 1.5 times that of its last kill, and it has not exited again
-// since that kill.
-func limitRaisedSinceKill(v oomVerdict) bool {
-	s := v.container.Status
-	end := v.container.End()
-	if hasResources := s != nil && s.Resources != nil; v.limit != limitContainer || len(v.kills) == 0 || !hasResources {
-		return false
-	}
-	last := v.kills[len(v.kills)-1]
-	raised := last.limitBytes() > 0 && uint64(s.Resources.Limits.Memory().Value())/3*2 >= last.limitBytes()
-	noLaterExit := end == nil || (last.Time.HasWall && end.FinishedAt.Sub(last.Time.Wall) < killLag)
-	return raised && noLaterExit
-}
-
-// describeRaisedLimit describes a kill after which the pod was resized in place. It is no longer a warning once the container runs.
-func describeRaisedLimit(pod *facts.Pod, v oomVerdict, f *check.Finding) {
-	container := v.container
-	f.Remedies = []check.Remedy{check.NoChange(fmt.Sprintf("Monitor the container. limits.memory was raised to %s after the last kill.", container.Status.Resources.Limits.Memory()))}
-	if s, ok := measureLimitSizing(pod, container); ok {
-		f.Severity = report.Info
-		f.Past = true
-		f.Figures = nil
-		f.Headline = check.Headline(f.Headline + " before the limit was raised")
-		s.addTo(pod, f)
-	}
-}
