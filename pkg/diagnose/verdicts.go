@@ -1,6 +1,7 @@
 package diagnose
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,6 +15,7 @@ import (
 // the worst first, each in the order that the reports had. The same findings by
 // code, reason, key, severity, confidence and what they are about are the same verdict,
 // whatever their numbers, unless their fixes edit different workloads or name different settings.
+// Replicas whose answers change their workload for the same cause are one verdict too, led by the largest change.
 func Verdicts(reports []report.Report) []report.Verdict {
 	type group struct {
 		weight  []int
@@ -22,7 +24,7 @@ func Verdicts(reports []report.Report) []report.Verdict {
 	index := map[string]int{}
 	var groups []group
 	for _, r := range reports {
-		key := verdictKey(r) + fixKey(r)
+		key := cmp.Or(workloadCauseKey(r), verdictKey(r)) + fixKey(r)
 		i, known := index[key]
 		if !known {
 			i = len(groups)
@@ -30,14 +32,18 @@ func Verdicts(reports []report.Report) []report.Verdict {
 			groups = append(groups, group{weight: weigh(r)})
 		}
 		groups[i].reports = append(groups[i].reports, r)
+		groups[i].weight = slices.MinFunc([][]int{groups[i].weight, weigh(r)}, slices.Compare)
 	}
 	slices.SortStableFunc(groups, func(a, b group) int { return slices.Compare(a.weight, b.weight) })
 	verdicts := make([]report.Verdict, 0, len(groups))
 	n := 0
 	for _, g := range groups {
 		v := report.Verdict{Codes: []report.Code{}}
+		if workloadCauseKey(g.reports[0]) != "" {
+			slices.SortStableFunc(g.reports, largestChangeFirst)
+		}
 		for _, f := range g.reports[0].Findings {
-			if !slices.Contains(v.Codes, f.Code) {
+			if !slices.Contains(v.Codes, f.Code) && allHave(g.reports, f.Code) {
 				v.Codes = append(v.Codes, f.Code)
 			}
 		}

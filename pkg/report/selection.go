@@ -14,7 +14,7 @@ type Selection struct {
 	// Partial says that the data hold a part of the pods of their cluster, so that
 	// there may be more.
 	Partial bool `json:"partial,omitempty"`
-	// Verdicts are groups of items with the same findings, the worst first, in the
+	// Verdicts are groups of items with the same findings, or with one fix of their workload for one cause, the worst first, in the
 	// order of the items.
 	Verdicts []Verdict `json:"verdicts"`
 	// NotExplained are the others by how they look, and JudgedBy to whom.

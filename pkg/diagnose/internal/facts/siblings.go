@@ -16,36 +16,43 @@ const maxSiblings = 8
 // Siblings returns up to maxSiblings other pods of the workload, on any node, whose cgroups were read and in which the container
 // has never terminated. Their failed reads are not added to this pod's report.
 func (p *Pod) Siblings(container string) []*Pod {
+	return otherReplicas(p, container)
+}
+
+// MeasuredReplicas is like [Pod.Siblings], but includes the replicas whose containers have failed.
+func MeasuredReplicas(pod *Pod) []*Pod { return otherReplicas(pod, "") }
+
+func otherReplicas(p *Pod, healthyContainer string) []*Pod {
 	if _, ok := workload.Of(&p.Object.ObjectMeta); !ok || p.Snap == nil {
 		return nil
 	}
-	key := replicaKey{workload.SubjectOf(&p.Object.ObjectMeta), container}
+	key := replicaKey{workload.SubjectOf(&p.Object.ObjectMeta), healthyContainer}
 	index := replicaIndexOf(p.Node)
-	healthy, ok := index.healthy[key]
+	found, ok := index.found[key]
 	if !ok {
-		healthy = index.findHealthy(p.Node, key)
+		found = index.find(p.Node, key)
 	}
-	out := slices.DeleteFunc(slices.Clone(healthy), func(pod *Pod) bool { return pod.Object.UID == p.Object.UID })
+	out := slices.DeleteFunc(slices.Clone(found), func(pod *Pod) bool { return pod.Object.UID == p.Object.UID })
 	return out[:min(len(out), maxSiblings)]
 }
 
-// replicaKey names a container of a workload.
+// replicaKey selects the replicas of a workload in which a container has never terminated, or all of them if container is "".
 type replicaKey struct {
 	workload  workload.Subject
 	container string
 }
 
-// replicaIndex caches the healthy replicas of workloads, and their nodes. All pods of a node share it.
+// replicaIndex caches the replicas of workloads, and their nodes. All pods of a node share it.
 type replicaIndex struct {
-	healthy map[replicaKey][]*Pod // the first healthy replicas whose cgroups were read
-	nodes   map[string]*Node
+	found map[replicaKey][]*Pod // the first replicas whose cgroups were read
+	nodes map[string]*Node
 }
 
 var replicaIndexOf = MemoizePerNode(func(n *Node) replicaIndex {
 	own := *n
 	own.Gaps = &gap.Log{}
 	own.memo = nil
-	return replicaIndex{healthy: map[replicaKey][]*Pod{}, nodes: map[string]*Node{n.Name: &own}}
+	return replicaIndex{found: map[replicaKey][]*Pod{}, nodes: map[string]*Node{n.Name: &own}}
 })
 
 // neverTerminated reports whether a container is still in its first run.
@@ -56,13 +63,13 @@ func neverTerminated(p *corev1.Pod, container string) bool {
 	})
 }
 
-// findHealthy finds and caches the replicas whose container has never terminated and whose cgroups were read. It keeps one more than
+// find finds and caches the replicas that key selects and whose cgroups were read. It keeps one more than
 // maxSiblings, because the caller's own pod may be among them.
-func (r replicaIndex) findHealthy(from *Node, key replicaKey) []*Pod {
+func (r replicaIndex) find(from *Node, key replicaKey) []*Pod {
 	var out []*Pod
 	for _, p := range from.Snap.Replicas(key.workload) {
 		name := p.Spec.NodeName
-		if name == "" || !neverTerminated(p, key.container) {
+		if name == "" || (key.container != "" && !neverTerminated(p, key.container)) {
 			continue
 		}
 		if r.nodes[name] == nil {
@@ -75,7 +82,7 @@ func (r replicaIndex) findHealthy(from *Node, key replicaKey) []*Pod {
 			break
 		}
 	}
-	r.healthy[key] = out
+	r.found[key] = out
 	return out
 }
 

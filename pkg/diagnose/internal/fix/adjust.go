@@ -323,8 +323,8 @@ type sizeRange struct {
 }
 
 // smallerSizes returns the range of amounts to try between the current and the requested amount of a resource. Each amount adds at least
-// 10%, because less is not worth a restart, and at least minShare of the requested increase. It returns false if the fix does not raise the
-// resource.
+// 10%, because less is not worth a restart, and at least minShare of the requested increase. None is below the measured usage. It returns
+// false if the fix does not raise the resource.
 func (e evaluation) smallerSizes(name corev1.ResourceName, minShare float64) (sizeRange, bool) {
 	in := e.intent
 	kind, current, wanted := in.resourceChange(name)
@@ -338,6 +338,9 @@ func (e evaluation) smallerSizes(name corev1.ResourceName, minShare float64) (si
 		s.step = 1000
 	}
 	minIncrease := max(current/10, int64(minShare*float64(wanted-current)), 1)
+	if name != corev1.ResourceCPU {
+		minIncrease = max(minIncrease, in.measured-current)
+	}
 	s.minSteps = (current+minIncrease-1)/s.step + 1 // rounded up
 	s.maxSteps = (wanted - 1) / s.step
 	return s, true

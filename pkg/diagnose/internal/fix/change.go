@@ -57,6 +57,16 @@ func CompleteResources(pod *facts.Pod, container string, amounts corev1.Resource
 	return containerChange(pod, container, amounts.Requests, amounts.Limits).Own
 }
 
+// NotBelow returns the fix with a lower bound for the size that [CheckChange] may offer instead. used is the measured usage in bytes.
+func NotBelow(r check.Remedy, used int64) check.Remedy {
+	if in, ok := r.Intent.(*intent); ok {
+		bounded := *in
+		bounded.measured = used
+		r.Intent = &bounded
+	}
+	return r
+}
+
 // Recreate returns a fix that sets a container's requests and limits in a new pod, for values that take effect at pod admission. Unlike
 // [Change], it never resizes in place, and its values are not lowered.
 func Recreate(pod *facts.Pod, container, summary string, requests, limits corev1.ResourceList) check.Remedy {
@@ -130,6 +140,8 @@ type intent struct {
 	restoresRevision bool
 	// alreadyInTemplate is set if the workload's template already has the change.
 	alreadyInTemplate bool
+	// measured is the usage in bytes below which the size must not be lowered.
+	measured int64
 	// lowered is set if the size was reduced to satisfy a constraint, and the summary says so.
 	lowered bool
 	// mayReleaseRollout is set if the fix may release a held rollout, together with all other changes in the template.

@@ -12,8 +12,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// RaiseTogether extends the fix of each OOMKilled container of a pod with the new limits of the other OOMKilled containers, so that one
-// rollout fixes them all. It updates findings in place, before their fixes are checked.
+// RaiseTogether extends the fix of each OOMKilled container of a pod with the new limits of the other OOMKilled containers, and with a
+// higher CPU limit if it is throttled too, so that one rollout fixes them all. It updates findings in place, before their fixes are checked.
 func RaiseTogether(findings []check.Finding) {
 	var increases []intent
 	for _, f := range findings {
@@ -30,7 +30,48 @@ func RaiseTogether(findings []check.Finding) {
 		for j, r := range f.Remedies {
 			findings[i].Remedies[j] = withOtherIncreases(r, increases)
 		}
+		throttled := slices.IndexFunc(findings, func(other check.Finding) bool {
+			return other.Subject == f.Subject && other.Code.Has(report.Throttling) && other.Severity != report.Info
+		})
+		if throttled >= 0 && !f.Past {
+			joinCPUFix(&findings[i], &findings[throttled])
+		}
 	}
+}
+
+// joinCPUFix gives a container's OOM kill and its throttling one fix, if the first fix of each is a plain change. They stay apart if the new
+// CPU limit would keep the memory fix from being applied as it is.
+func joinCPUFix(killed, throttled *check.Finding) {
+	memory, hasMemoryFix := leadingPlainChange(*killed)
+	cpu, hasCPUFix := leadingPlainChange(*throttled)
+	if !hasMemoryFix || !hasCPUFix || cpu.hasSizedSettings() || cpu.isNonResourceChange() {
+		return
+	}
+	both := memory
+	both.want.Own.Limits = facts.MergeResourceLists(cpu.want.Own.Limits, memory.want.Own.Limits)
+	both.want.Own.Requests = facts.MergeResourceLists(cpu.want.Own.Requests, memory.want.Own.Requests)
+	both.want.NoLimit = cpu.want.NoLimit
+	both.summary = check.Sentences(memory.summary, "The container is throttled too, so this also lifts limits.cpu.")
+	if e := both.evaluate(); e.rejection != nil || e.noFit != nil || e.plan.delivery != memory.buildPlan().delivery {
+		return
+	}
+	joined := replanned(killed.Remedies[0], memory, both)
+	// The memory fix alone stays behind it, in case the API server denies the CPU limit.
+	killed.Remedies = slices.Insert(killed.Remedies, 0, joined)
+	joined.Short = throttled.Remedies[0].Short
+	throttled.Remedies = slices.Insert(slices.Clone(throttled.Remedies), 0, joined)
+}
+
+// leadingPlainChange returns the intent of a finding's first fix, if that still has to change a container in a pod spec.
+func leadingPlainChange(f check.Finding) (intent, bool) {
+	if len(f.Remedies) == 0 || f.Remedies[0].Alternative {
+		return intent{}, false
+	}
+	in, ok := f.Remedies[0].Intent.(*intent)
+	if !ok || in.alreadyInTemplate || !in.isPlainContainerChange() {
+		return intent{}, false
+	}
+	return *in, true
 }
 
 func isOOMKill(f check.Finding) bool {
@@ -89,7 +130,11 @@ func withOtherIncreases(r check.Remedy, increases []intent) check.Remedy {
 	if len(in.want.Others) == 0 {
 		return r
 	}
-	// Keep the warnings that the rule added to the original fix.
+	return replanned(r, *original, in)
+}
+
+// replanned returns the fix r of the original intent with the steps of a wider one. It keeps the warnings that the rule added.
+func replanned(r check.Remedy, original, in intent) check.Remedy {
 	before := original.buildPlan()
 	combined := in.buildFix()
 	ruleCautions := slices.DeleteFunc(slices.Clone(r.Cautions), func(c report.Caution) bool { return slices.Contains(before.cautions, c) })

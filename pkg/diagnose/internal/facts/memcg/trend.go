@@ -32,6 +32,23 @@ func PeakOf(pod *facts.Pod, g cgroup.Group) (Peak, bool) {
 	}}, true
 }
 
+// MinPeakOf is like [PeakOf] for a cgroup on a node that ran out of memory. The kernel has then reclaimed page cache that memory.peak
+// includes, so that is subtracted too.
+func MinPeakOf(pod *facts.Pod, g cgroup.Group) (Peak, bool) {
+	peak, measured := PeakOf(pod, g)
+	if !measured {
+		return Peak{}, false
+	}
+	now, _ := readUnreclaimableBytes(g)
+	stat, _ := g.MemoryStat()
+	reclaimedPages, counted := stat.Get("pgsteal")
+	if !counted || reclaimedPages > peak.Bytes/PageSize {
+		reclaimedPages = peak.Bytes / PageSize
+	}
+	peak.Bytes = max(now, peak.Bytes-reclaimedPages*PageSize)
+	return peak, true
+}
+
 // readUnreclaimableBytes returns a cgroup's unreclaimable memory according to memory.stat, or false if it is unknown or implausibly large.
 func readUnreclaimableBytes(g cgroup.Group) (uint64, bool) {
 	stat, err := g.MemoryStat()

@@ -56,6 +56,7 @@ func RaiseLimit(pod *facts.Pod, container facts.Container, podLevel bool, need N
 	const demandUnknown = "the size is a guess."
 	want := RoundUp(need.Limit)
 	measured := need.Limit > limit // whether the new limit comes from a measurement
+	var used uint64
 	if want <= limit {
 		want = NextLimitOnNode(pod, limit)
 	}
@@ -65,6 +66,7 @@ func RaiseLimit(pod *facts.Pod, container facts.Container, podLevel bool, need N
 			want = WithHeadroom(replicas.Peak)
 			need.Why = peakText
 			measured = true
+			used = min(replicas.Peak, maxBytes)
 		} else { // the healthy replicas fit in the limit, so their peak does not show this pod's demand
 			need.Why = strings.TrimSuffix(cmp.Or(need.Why, demandUnknown), ".") + "; " + peakText
 		}
@@ -85,7 +87,7 @@ func RaiseLimit(pod *facts.Pod, container facts.Container, podLevel bool, need N
 	if need.Condition != "" { // the screen shows no changes for an alternative
 		summary = fmt.Sprintf("%s, raise %s to %s.", need.Condition, field, amounts.Limits.Memory())
 	}
-	r := fix.Change(pod, container.Name, summary, amounts.Requests, amounts.Limits)
+	r := fix.NotBelow(fix.Change(pod, container.Name, summary, amounts.Requests, amounts.Limits), int64(used))
 	if podLevel {
 		r = fix.ChangePod(pod, summary, amounts.Requests, amounts.Limits)
 	}

@@ -1,6 +1,7 @@
 package evictions
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -34,7 +35,7 @@ var SizeAfterEvictions = check.Combiner[*facts.Pod]{Combine: func(pod *facts.Pod
 		findings[own].Explains = append(findings[own].Explains, report.WorkloadEvicted)
 	} else if code == report.EvictedLocalStorage {
 		findings[i].Remedies = withStorageLimitFix(pod, findings[i].Remedies)
-	} else if eviction, ok := largestEviction(pod); ok {
+	} else if eviction, ok := largestEviction(pod, ""); ok {
 		findings[i].Remedies = withRequestFix(pod, eviction, findings[i].Remedies)
 	}
 	return findings
@@ -74,18 +75,19 @@ func raiseSizeLimitFix(pod *facts.Pod, volume string, size resource.Quantity) ch
 }
 
 // largestEviction returns the node-pressure eviction of a replica with the highest usage, among those whose usage exceeds this pod's
-// request.
-func largestEviction(pod *facts.Pod) (largest nodepressure.Eviction, ok bool) {
+// request. starved is the resource that the node was low on, or "" for any.
+func largestEviction(pod *facts.Pod, starved string) (largest nodepressure.Eviction, ok bool) {
 	var maxUsed int64
 	log := removals.Read(pod.Snap, pod.At)
 	for _, r := range log.PodRemovalsOfWorkload(log.WorkloadOf(pod.Object)) {
-		if r.Cause != trace.NodePressure || r.PodTrace == nil {
+		recorded := cmp.Or(r.PodTrace, r.Status)
+		if r.Cause != trace.NodePressure || recorded == nil {
 			continue
 		}
-		eviction := nodepressure.Eviction{Message: eviction.ParseMessage(r.PodTrace.Event.Message), At: r.At.Time}
+		eviction := nodepressure.Eviction{Message: eviction.ParseMessage(recorded.Event.Message), At: r.At.Time}
 		consumer, used, _ := usageToRequest(eviction)
 		container, exists := pod.ContainerNamed(consumer.Name)
-		if !exists {
+		if !exists || cmp.Or(starved, eviction.Resource) != eviction.Resource {
 			continue
 		}
 		if request := container.Resources.Requests[corev1.ResourceName(eviction.Resource)]; used > max(maxUsed, request.Value()) {

@@ -74,13 +74,20 @@ func storageRequestAlternative(pod *facts.Pod, container string, used int64, suf
 	return []check.Remedy{r}
 }
 
-// requestAboveUsageFixes returns fixes that raise the request of the largest consumer above its usage at the eviction, which is a lower
-// bound of its demand. If the node cannot hold that, they advise a larger node. It returns false if no request helps.
+// requestAboveUsageFixes returns fixes that raise the request of the largest consumer above its highest usage at an eviction of any
+// replica, a lower bound of its demand. If the node cannot hold that, they advise a larger node. It returns false if no request helps.
 func requestAboveUsageFixes(pod *facts.Pod, eviction nodepressure.Eviction) ([]check.Remedy, bool) {
 	name := corev1.ResourceName(eviction.Resource)
 	consumer, used, usedBy := usageToRequest(eviction)
 	if used <= 0 {
 		return nil, false
+	}
+	if largest, found := largestEviction(pod, eviction.Resource); found {
+		if other, usedByOther, _ := usageToRequest(largest); other.Name == consumer.Name && usedByOther > used {
+			eviction = largest
+			used = usedByOther
+			usedBy = "another replica"
+		}
 	}
 	want := int64(memsize.WithHeadroom(uint64(used)))
 	why := fmt.Sprintf("Raise requests.%s above the %s that %s used, because pods below their request are evicted last.", name, check.Bytes(uint64(used)), usedBy)
@@ -107,7 +114,7 @@ func memoryRequestFixes(pod *facts.Pod, evicted nodepressure.Eviction, consumer 
 	}
 	if consumer.Pod {
 		r, ok := podRequestFix(pod, want, why)
-		return []check.Remedy{r}, ok
+		return []check.Remedy{fix.NotBelow(r, used)}, ok
 	}
 	r, ok := containerRequestFix(pod, consumer.Name, corev1.ResourceMemory, used, want, why)
 	if fillsNode {
@@ -229,5 +236,5 @@ func containerRequestFix(pod *facts.Pod, container string, name corev1.ResourceN
 	if want.Cmp(containerFacts.Resources.Requests[name]) <= 0 {
 		return check.Remedy{}, false
 	}
-	return fix.Change(pod, container, why, corev1.ResourceList{name: want}, nil), true
+	return fix.NotBelow(fix.Change(pod, container, why, corev1.ResourceList{name: want}, nil), used), true
 }

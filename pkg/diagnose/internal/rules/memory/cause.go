@@ -83,6 +83,7 @@ var (
 // diagnose returns the cause of the full limit, with notes on memory settings that were ignored or not read.
 func (e exhaustedLimit) diagnose() cause {
 	why := e.firstCause()
+	e.weighEarlierRaise(&why)
 	why.recordingWouldShow = e.whatRecordingWouldShow(why)
 	if text, because, ok := memsize.DescribeIgnoredHeapFlag(e.Profile); ok && !e.podLevel {
 		why.addSettingNote(text)

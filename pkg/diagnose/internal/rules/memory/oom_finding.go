@@ -12,8 +12,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memcg"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -145,7 +143,9 @@ func addOOMKillFixes(pod *facts.Pod, v oomVerdict, f *check.Finding) {
 		f.Figures = append(report.Figures{report.FigureCause.Row(o.cause())}, f.Figures...).Top(report.MaxFigures)
 		f.Remedies = o.fixes()
 	default:
-		f.Remedies = fixesForKillAbovePod(pod, v)
+		demand := workloadDemand(pod, v)
+		f.Because = append(f.Because, demand.Because...)
+		f.Remedies = fixesForKillAbovePod(pod, v, demand.Bytes)
 	}
 }
 
@@ -320,11 +320,11 @@ func killArithmetic(e oomEvidence) string {
 	return fmt.Sprintf("oom_kill %d − oom_group_kill %d = %s (the kernel counts the first victim of a group kill twice)", kills, groups, check.Plural(kills-groups, "process"))
 }
 
-// fixesForKillAbovePod returns the fixes for a kill at a limit above the pod, or for a node OOM.
-func fixesForKillAbovePod(pod *facts.Pod, v oomVerdict) []check.Remedy {
+// fixesForKillAbovePod returns the fixes for a kill at a limit above the pod, or for a node OOM. used is the container's demand.
+func fixesForKillAbovePod(pod *facts.Pod, v oomVerdict, used uint64) []check.Remedy {
 	switch v.limit {
 	case limitAllocatable:
-		return append(raiseRequestFixes(pod, v), check.Remedy{
+		return append(raiseRequestFixes(pod, v, used), check.Remedy{
 			Summary: "Raise the memory requests of this node's pods to their peak usage, so that the scheduler puts fewer of them on one node.",
 			Effect:  "The kubepods limit is capacity minus kubeReserved and systemReserved. The kubelet did not evict in time.",
 		}, check.Instead("Move some pods to other nodes."))
@@ -332,30 +332,11 @@ func fixesForKillAbovePod(pod *facts.Pod, v oomVerdict) []check.Remedy {
 		if l, ok := findNodeContainerLimit(pod, v); ok {
 			return slices.Concat(unlimitedContainerFixes(pod, v), nodeContainerLimitFixes(pod.Node, l))
 		}
-		return append(slices.Concat(raiseRequestFixes(pod, v), unlimitedContainerFixes(pod, v), evictionThresholdFixes(pod.Node)), check.Remedy{
+		return append(slices.Concat(raiseRequestFixes(pod, v, used), unlimitedContainerFixes(pod, v), evictionThresholdFixes(pod.Node)), check.Remedy{
 			Summary: "Set requests.memory close to actual usage. On the node, raise systemReserved, kubeReserved or evictionHard memory.available.",
 			Effect:  "The kernel picks the victim by usage above the request, so an accurate request protects the pod.",
 		})
 	}
-}
-
-// raiseRequestFixes returns the fix that raises requests.memory to what the killed container used, if that was between 20% and 90% of the
-// node's memory and not below its request.
-func raiseRequestFixes(pod *facts.Pod, v oomVerdict) []check.Remedy {
-	const (
-		minNodeShare = 0.2
-		maxNodeShare = 0.9
-	)
-	used := v.victimRSS()
-	request := v.container.Resources.Requests.Memory()
-	capacity := nodeMemory(pod)
-	if used < uint64(max(request.Value(), 0)) || capacity == 0 || float64(used) < minNodeShare*float64(capacity) || float64(used) > maxNodeShare*float64(capacity) {
-		return nil
-	}
-	amount := memsize.Quantity(memsize.RoundUp(used))
-	// A resize in place, or a request that is cut to fit this node, would leave the pod where the memory ran out.
-	return []check.Remedy{fix.Recreate(pod, v.container.Name, fmt.Sprintf("Raise requests.memory to cover the %s that the container used, so that it is scheduled on a node with enough memory.", check.Bytes(used)),
-		corev1.ResourceList{corev1.ResourceMemory: *amount}, nil)}
 }
 
 // unlimitedContainerFixes returns the fix for a container that can fill the node, because it has no memory limit or one above the node's

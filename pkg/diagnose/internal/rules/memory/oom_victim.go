@@ -53,7 +53,7 @@ func describeOtherConsumers(pod *facts.Pod, f *check.Finding, v oomVerdict) {
 	kill := v.lastLoggedKill()
 	if name, ok := processLargerThanVictim(pod, v); ok {
 		f.Figures = slices.Insert(f.Figures, 0, report.Figure{Name: "largest", Text: largestPrograms(kill)})
-		f.Remedies = slices.Insert(f.Remedies, 0, check.Remedy{Summary: fmt.Sprintf("Set a memory limit for %s, the largest process. To protect this container, set requests.memory close to its usage.", quoteName(name))})
+		f.Remedies = slices.Insert(f.Remedies, 0, check.Remedy{Summary: fmt.Sprintf("Set a memory limit for %s, which filled the node. To protect this container, set requests.memory close to its usage.", quoteName(name))})
 	}
 	describeNonProcessMemory(pod.Node, kill, f)
 }
@@ -65,13 +65,23 @@ func joinText(a, b string) string {
 	return a + "; " + b
 }
 
-// processLargerThanVictim returns the largest process at the last kill. It reports whether that is another program that used over four
-// times as much as the victim's program, and over an eighth of the node's memory.
+// processLargerThanVictim returns the program that filled the node at the last kill, if that is not the victim's. It must have used over
+// four times as much as the victim's program, and an eighth of the node's memory in one process or half of it in all its processes.
 func processLargerThanVictim(pod *facts.Pod, v oomVerdict) (string, bool) {
 	if len(v.kills) == 0 {
 		return "", false
 	}
 	kill := v.lastLoggedKill()
-	name, largestBytes := largestProcess(kill)
-	return name, v.victimRSS() > 0 && name != kill.Task && largestBytes > 4*max(v.victimRSS(), rssOfProgram(kill, kill.Task)) && largestBytes > nodeMemory(pod)/8
+	victim := max(v.victimRSS(), rssOfProgram(kill, kill.Task))
+	dwarfsVictim := func(name string, bytes uint64) bool { return victim > 0 && name != kill.Task && bytes > 4*victim }
+	if name, bytes := largestProcess(kill); dwarfsVictim(name, bytes) && bytes > nodeMemory(pod)/8 {
+		return name, true
+	}
+	names, pages, _ := residentPagesByProgram(kill)
+	for _, name := range names {
+		if bytes := pages[name] * kill.PageKB() << 10; dwarfsVictim(name, bytes) && bytes > nodeMemory(pod)/2 {
+			return name, true
+		}
+	}
+	return "", false
 }

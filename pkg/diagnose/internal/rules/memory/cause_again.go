@@ -1,0 +1,42 @@
+package memory
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
+)
+
+// weighEarlierRaise revises the cause of a kill under a limit that was recently doubled or more. That raise was the test for a leak, so steady
+// growth gets no second one. Without measured growth, the raise may also have been too small.
+func (e exhaustedLimit) weighEarlierRaise(why *cause) {
+	unexplained := why.reason == "" && why.shortFix == ""
+	if !e.killed || e.podLevel || !(unexplained || why.reason == reasonUnboundedGrowth) {
+		return
+	}
+	before := e.limitBeforeRaise()
+	if setting, sized := e.memorySetting(); before == 0 || before > e.limit/2 || (sized && setting.FillsByDesign) {
+		return
+	}
+	if unexplained {
+		why.addSettingNote(fmt.Sprintf("The limit was already raised from %s, so this may be a leak, or a program that fills any limit", memsize.FormatSize(before)))
+		return
+	}
+	why.text = fmt.Sprintf("Most likely a leak: usage still grows steadily after the limit was raised from %s", memsize.FormatSize(before))
+	why.shortFix = "find the memory leak"
+	why.fixes = append([]check.Remedy{profileMemoryFix(cmp.Or(e.Runtime.Profiler, "a heap profiler"))},
+		e.raiseLimitFixes(memsize.Need{Condition: "To make the kills rarer meanwhile"})...)
+}
+
+// limitBeforeRaise returns the limit that the container had before a rollout, a copy or a resize, or 0 if none is known.
+func (e exhaustedLimit) limitBeforeRaise() uint64 {
+	if limit, changed := facts.MemoryLimitBeforeChange(e.Pod, e.Container.Name); changed {
+		return uint64(max(limit.Value(), 0))
+	}
+	if kills := oomOf(e.Pod).of(e.Container.Name); len(kills) > 0 && facts.WasResized(e.Pod.Object) {
+		return kills[0].limitBytes()
+	}
+	return 0
+}

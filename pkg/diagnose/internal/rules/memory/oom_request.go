@@ -1,0 +1,88 @@
+package memory
+
+import (
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memcg"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// This file sizes the request of a container that was killed because its node was full.
+
+// workloadDemand returns the most memory that a killed container has used in any replica. A victim alone shows too little, because it dies
+// while it is still allocating.
+func workloadDemand(pod *facts.Pod, v oomVerdict) memcg.Peak {
+	demand := memcg.Peak{Bytes: v.victimRSS()}
+	if v.container.Name == "" {
+		return demand
+	}
+	for _, replica := range append([]*facts.Pod{pod}, facts.MeasuredReplicas(pod)...) {
+		for _, kill := range oomOf(replica).of(v.container.Name) {
+			if used := victimBytes(kill.Kill); used > demand.Bytes {
+				demand = memcg.Peak{Bytes: used, Because: []report.Evidence{killEvidence(kill, "the largest victim of this workload")}}
+			}
+		}
+		g, read := replica.ContainerGroup(v.container.Name)
+		if replica.GroupsErr == nil && replica.OnlyContainerName() != "" { // the pod's cgroup outlives the killed runs
+			g = replica.Groups.Pod
+		} else if !read {
+			continue
+		}
+		if peak, measured := memcg.MinPeakOf(replica, g); measured && peak.Bytes > demand.Bytes {
+			demand = peak
+		}
+	}
+	return demand
+}
+
+// raiseRequestFixes returns the fix that raises requests.memory to used, if that is at least 20% of the node's memory and not below the
+// request. Above 90%, no request helps on such a node.
+func raiseRequestFixes(pod *facts.Pod, v oomVerdict, used uint64) []check.Remedy {
+	const (
+		minNodeShare = 0.2
+		maxNodeShare = 0.9
+	)
+	capacity := nodeMemory(pod)
+	if capacity == 0 || used < memsize.Bytes(v.container.Resources.Requests) {
+		return nil
+	}
+	switch share := float64(used) / float64(capacity); {
+	case share > maxNodeShare && v.limit == limitAllocatable:
+		return []check.Remedy{{Short: "use a larger node", Summary: fmt.Sprintf("Reduce memory usage or use a larger node. The container alone used %s.", check.Bytes(used))}}
+	case share > maxNodeShare, share < minNodeShare:
+		return nil
+	}
+	request := memsize.RoundUp(used)
+	if limit := memsize.Bytes(v.container.Resources.Limits); limit > 0 {
+		request = min(request, limit)
+	}
+	if request <= memsize.Bytes(v.container.Resources.Requests) {
+		return nil
+	}
+	// A resize in place, or a request that is cut to fit this node, would leave the pod where the memory ran out.
+	r := fix.Recreate(pod, v.container.Name, fmt.Sprintf("Raise requests.memory to the container's peak of %s, so that it is scheduled on a node with that much room.", check.Bytes(used)),
+		corev1.ResourceList{corev1.ResourceMemory: *memsize.Quantity(request)}, nil)
+	r.Warn(report.CautionSideEffect, replicasWithoutRoomText(pod, request))
+	return []check.Remedy{r}
+}
+
+// replicasWithoutRoomText says that the pod's node can hold only some of the replicas that it has now with a new request, or returns "".
+func replicasWithoutRoomText(pod *facts.Pod, request uint64) string {
+	onNode := slices.DeleteFunc(slices.Clone(facts.ReplicasOf(pod)), func(replica *corev1.Pod) bool { return replica.Spec.NodeName != pod.Node.Name })
+	fit, known := pod.FitOn(pod.Node.Object, onNode...)
+	if !known {
+		return ""
+	}
+	room := uint64(max(fit.Free(corev1.ResourceMemory), 0)) / request
+	if room == 0 || room >= uint64(len(onNode)) { // the fix's check reports a pod that does not fit at all
+		return ""
+	}
+	return fmt.Sprintf("Node %s then holds only %d of its %d replicas. The rest stay Pending unless another node has room.", pod.Node.Name, room, len(onNode))
+}

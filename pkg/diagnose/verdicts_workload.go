@@ -1,0 +1,68 @@
+package diagnose
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/api/resource"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// workloadCauseKey identifies the cause of a report whose answer changes the requests or limits of a workload, and is "" for any other. It
+// leaves out what replicas differ in by chance, such as the evidence on their nodes, but not the problems of other containers.
+func workloadCauseKey(r report.Report) string {
+	if len(r.Findings) == 0 || len(newSizes(r)) == 0 {
+		return ""
+	}
+	lead := r.Findings[r.LeadIndex()]
+	if lead.Severity == report.Info {
+		return ""
+	}
+	key := fmt.Sprintf("%q %q %q %q %q", r.Answer.Fix.Changes[0].Object, lead.Code, lead.Reason, lead.Key, lead.Subject.Container)
+	for _, f := range r.Findings {
+		if container := f.Subject.Container; f.Severity != report.Info && container != "" && container != lead.Subject.Container {
+			key += fmt.Sprintf(" %q %q", f.Code, container)
+		}
+	}
+	return key
+}
+
+// newSizes returns the requests and limits that a report's fix gives a workload, memory first. A removed limit is infinite.
+func newSizes(r report.Report) (sizes []float64) {
+	if r.Answer == nil || r.Answer.Fix == nil {
+		return nil
+	}
+	for _, field := range []string{"limits.memory", "requests.memory", "limits.cpu", "requests.cpu", "limits.ephemeral-storage", "requests.ephemeral-storage"} {
+		size := 0.0
+		for _, c := range r.Answer.Fix.Changes {
+			if c.Field != field || c.Object.Kind == "Pod" {
+				continue
+			}
+			if amount, err := resource.ParseQuantity(c.New); err == nil {
+				size += amount.AsApproximateFloat64()
+			} else if c.New == change.None {
+				size = math.Inf(1)
+			}
+		}
+		sizes = append(sizes, size)
+	}
+	if slices.Max(sizes) == 0 {
+		return nil
+	}
+	return sizes
+}
+
+// largestChangeFirst orders the reports of replicas so that the fix of the first is enough for all. Among equals the worst comes first.
+func largestChangeFirst(left, right report.Report) int {
+	return cmp.Or(slices.Compare(newSizes(right), newSizes(left)), slices.Compare(weigh(left), weigh(right)))
+}
+
+func allHave(reports []report.Report, code report.Code) bool {
+	return !slices.ContainsFunc(reports, func(r report.Report) bool {
+		return !slices.ContainsFunc(r.Findings, func(f report.Finding) bool { return f.Code == code })
+	})
+}
