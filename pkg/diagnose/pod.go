@@ -140,6 +140,7 @@ func describePod(c *facts.Pod, findings []check.Finding, d *check.Draft) {
 		}
 	}
 	coverage.WithdrawUncheckedVerdict(c, findings, d)
+	showServingState(c, d)
 	describeVersion(c.Node, d)
 	if !c.Snap.Unnamed() && !fragment.IsUnknown(c.Object.Name) && !fragment.IsUnknown(c.Object.Namespace) {
 		d.RerunCommand = rerunCommand(c)

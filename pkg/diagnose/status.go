@@ -20,7 +20,7 @@ import (
 type statusReasons struct {
 	pod, waiting, terminated string
 	container                facts.Container
-	// exitCodeMissing is true if the input is partial and ends before the exit code.
+	// exitCodeMissing is true if the input is partial and ends before the exit code, or if the kubelet made it up.
 	exitCodeMissing bool
 }
 
@@ -43,7 +43,7 @@ func statusReasonsOf(pod *facts.Pod, container string) statusReasons {
 		if end := ctr.End(); end != nil && (end.ExitCode != 0 || end.Reason == "OOMKilled") {
 			s.terminated = end.Reason
 		}
-		s.exitCodeMissing = pod.Unseen(fragment.ExitCode(ctr.Name))
+		s.exitCodeMissing = pod.Unseen(fragment.ExitCode(ctr.Name)) || facts.HasPlaceholderExitCode(ctr.End())
 		s.container = ctr
 		if s.waiting != "" || s.terminated != "" {
 			break
@@ -132,6 +132,22 @@ func (s statusReasons) withFailedExit(parts []string, reasonInHeadline string) [
 		return []string{fmt.Sprintf("Terminated with exit code %d", end.ExitCode)}
 	}
 	return append(parts, fmt.Sprintf("exit code %d", end.ExitCode))
+}
+
+// showServingState adds to the Status line that a pod is terminating, or runs without being Ready, unless the answer is about just that.
+// A container that is not running shows by its own reason that the pod is not Ready.
+func showServingState(pod *facts.Pod, d *check.Draft) {
+	unready := slices.ContainsFunc(pod.Object.Status.Conditions, func(condition corev1.PodCondition) bool {
+		return condition.Type == corev1.PodReady && condition.Status == corev1.ConditionFalse
+	})
+	switch {
+	case d.OfWorkload, pod.Ended():
+		return
+	case pod.Object.DeletionTimestamp != nil:
+		d.Status = strings.TrimSuffix("Terminating, "+d.Status, ", ")
+	case unready && statusReasonsOf(pod, d.Subject.Container).container.Running() && d.Plays() != report.RoleHealthy && d.Happened() != "not ready":
+		d.Status = cmp.Or(d.Status, "Running") + ", not Ready"
+	}
 }
 
 // setStatusTitles sets the title of each of the pod's findings to the status reason that it explains.

@@ -218,6 +218,14 @@ func TerminatedByNodeRestart(end *corev1.ContainerStateTerminated) bool {
 	return end != nil && end.ExitCode == 255 && end.Reason == "Unknown"
 }
 
+// ReasonRestartingAllContainers is the reason of a container that the kubelet removed for a RestartAllContainers rule.
+const ReasonRestartingAllContainers = "RestartingAllContainers"
+
+// HasPlaceholderExitCode reports whether the kubelet made up the exit code. It writes 137 for a container that it has lost or removed.
+func HasPlaceholderExitCode(end *corev1.ContainerStateTerminated) bool {
+	return end != nil && (end.Reason == "ContainerStatusUnknown" || end.Reason == ReasonRestartingAllContainers)
+}
+
 // EndField returns the path of the status field from which [Container.End] is read.
 func (c Container) EndField() string {
 	if c.Status != nil && c.Status.State.Terminated != nil {

@@ -200,11 +200,10 @@ func (s symptom) limitIsTooLow(d facts.Difference) bool {
 // failsProbe reports whether a container runs without becoming Ready, or was stopped by SIGTERM or SIGKILL, as happens after a failed
 // probe.
 func (s symptom) failsProbe() bool {
-	const exitSIGTERM = 143
 	if s.failure == nil {
 		return s.reason == RolloutStuck && s.pod != nil && s.pod.Ran
 	}
-	return !s.failure.OOM() && (s.failure.ExitCode == exits.SIGKILL || s.failure.ExitCode == exitSIGTERM)
+	return !s.failure.OOM() && (s.failure.ExitCode == exits.SIGKILL || s.failure.ExitCode == exits.SIGTERM)
 }
 
 // failsFromTheStart reports whether the new pods cannot start where the old ones could. A later failure may have any cause.

@@ -26,9 +26,7 @@ func Disruption(pod *facts.Pod) (removals.Record, bool) {
 	if !ok || DeletedByControlPlane(pod) {
 		return r, ok
 	}
-	killed := slices.ContainsFunc(pod.Containers(), func(container facts.Container) bool {
-		return container.End() != nil && container.End().ExitCode == SIGKILL
-	})
+	killed := slices.ContainsFunc(pod.Containers(), func(container facts.Container) bool { return BySIGKILL(container.End()) })
 	byReason := r.Status != nil && !r.Status.OfCondition() && r.Status.Role == trace.Removes && pod.Object.Status.Phase == corev1.PodFailed
 	evictedByKubelet := r.Cause == trace.NodePressure || r.Cause == trace.StorageLimit
 	return r, byReason && !killed && !evictedByKubelet

@@ -16,7 +16,13 @@ import (
 const (
 	SIGBUS  = 135
 	SIGKILL = 137
+	SIGTERM = 143
 )
+
+// BySIGKILL reports whether SIGKILL really terminated a container. end may be nil.
+func BySIGKILL(end *corev1.ContainerStateTerminated) bool {
+	return end != nil && end.ExitCode == SIGKILL && !facts.HasPlaceholderExitCode(end)
+}
 
 // TerminationFigures returns report rows with the time at which a container terminated and the length of its last run. label names the
 // first row, and suffix is appended to its time.

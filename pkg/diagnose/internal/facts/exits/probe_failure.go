@@ -72,12 +72,23 @@ func FindProbeFailure(pod *facts.Pod, container facts.Container, end *corev1.Con
 	if p.Reason == StartupProbeFailed {
 		p.Probe = container.StartupProbe
 	}
+	p.InRun = p.InRun || p.isCountedDuring(end)
 	if p.isStale(end) {
 		return p, false
 	}
 	p.stoppedEarly = p.InRun && !p.gotResponse() && p.stoppedBeforeFirstPass(container, end)
 	p.refusedAtStartup = (p.InRun || failedInRun) && !p.stoppedEarly && refusedDuringUnprotectedStart(p.UnhealthyEvent, container, end)
 	return p, true
+}
+
+// isCountedDuring reports whether a repeated Killing event can include the stop of a run: it began before the run's end and went on after
+// it, and the run was long enough for the probe to fail.
+func (p ProbeFailure) isCountedDuring(end *corev1.ContainerStateTerminated) bool {
+	if p.KillingEvent == nil || p.Probe == nil {
+		return false
+	}
+	encloses := !facts.FirstSeen(*p.KillingEvent).After(end.FinishedAt.Time) && facts.LastSeen(*p.KillingEvent).After(end.FinishedAt.Time)
+	return encloses && runSeconds(end) >= minSecondsToStop(p.Probe)
 }
 
 // refusedDuringUnprotectedStart reports whether a probe's connection was refused in a run that lasted only a few minutes, in a container
@@ -211,6 +222,8 @@ var probeResultPrefix = lazyregexp.New(`probe (?:failed: |errored(?: and resulte
 func (p ProbeFailure) Fix() string {
 	_, fix := p.ResultAndFix()
 	switch {
+	case p.KillingEvent == nil && p.UnhealthyEvent == nil:
+		return "Check the log for what preceded the stop. After the next restart, the Unhealthy event shows the probe's result for an hour."
 	case p.undeclaredPortAdvice() != "": // fix already has that advice, which takes precedence
 		return fix
 	case p.Reason == StartupProbeFailed && !p.gotResponse():
@@ -243,10 +256,15 @@ func (p ProbeFailure) Figures() []report.Figure {
 
 // suggestsSlowness reports whether the probe timed out, or failed because the program had not finished starting.
 func (p ProbeFailure) suggestsSlowness() bool {
-	if p.stoppedEarly || p.refusedAtStartup || p.RespondedTooSlowly() {
+	if p.stoppedEarly || p.refusedAtStartup || p.RespondedTooSlowly() || p.timedOutConnecting() {
 		return true
 	}
 	return p.Reason == StartupProbeFailed && !p.gotResponse()
+}
+
+// timedOutConnecting reports whether the probe got no connection in time. A gRPC probe reports a closed port in the same way.
+func (p ProbeFailure) timedOutConnecting() bool {
+	return p.result() == "ConnectTimeout" || p.result() == "GRPCConnectFailed"
 }
 
 // connectionRefused reports whether nothing listened on the probe's port.

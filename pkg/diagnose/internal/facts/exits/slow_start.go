@@ -1,7 +1,6 @@
 package exits
 
 import (
-	"cmp"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -35,9 +34,8 @@ func FindNeverPassedProbe(pod *facts.Pod, container facts.Container, current boo
 // including the termination grace period.
 func endedWithinProbeBudget(pod *facts.Pod, container facts.Container, probe *corev1.Probe, end *corev1.ContainerStateTerminated) bool {
 	const slackSeconds = 10
-	grace := cmp.Or(probe.TerminationGracePeriodSeconds, pod.Object.Spec.TerminationGracePeriodSeconds, new(int64(corev1.DefaultTerminationGracePeriodSeconds)))
 	beyondProbeBudget := end.FinishedAt.Sub(end.StartedAt.Time) - facts.StartupProbeBudget(&container.Container)
-	return beyondProbeBudget.Seconds() <= float64(*grace)+slackSeconds
+	return beyondProbeBudget.Seconds() <= graceSeconds(pod, probe)+slackSeconds
 }
 
 // MayBeCausedByCPUShortage reports whether too little CPU could explain the probe failure. It is false if the probe's result shows another

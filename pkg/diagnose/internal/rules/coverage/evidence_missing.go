@@ -125,7 +125,7 @@ func terminatedPodFinding(pod *facts.Pod) check.Finding {
 		f.Headline = check.Headline(statusText)
 		f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(statusText))}
 	}
-	if failed := pod.FailedContainers(); len(failed) > 0 {
+	if failed := pod.FailedContainers(); len(failed) > 0 && !facts.HasPlaceholderExitCode(failed[0].End()) {
 		signal := ""
 		if known, ok := facts.SignalOf(failed[0].End().ExitCode); ok {
 			signal = " (" + known.Name + ")"
@@ -172,7 +172,7 @@ func exitsEvidence(pod *facts.Pod) []report.Evidence {
 // explainExitCode returns a remark in parentheses that names the signal behind an exit code above 128, or says that the code is a
 // placeholder. Otherwise it returns "".
 func explainExitCode(end *corev1.ContainerStateTerminated) string {
-	if end.Reason == "ContainerStatusUnknown" {
+	if facts.HasPlaceholderExitCode(end) {
 		return " (a placeholder: the kubelet could not get the container's status; it does not indicate an OOM kill)"
 	}
 	s, ok := facts.SignalOf(end.ExitCode)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/ptr"
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/cgroup/kernlog"
@@ -72,7 +73,7 @@ type sigkill struct {
 // sigkillOf returns what is known about a container's exit by SIGKILL. It returns nil if the exit was not by SIGKILL, or if the data point
 // to an OOM kill.
 func sigkillOf(pod *facts.Pod, container facts.Container, end *corev1.ContainerStateTerminated) *sigkill {
-	if end == nil || end.ExitCode != exits.SIGKILL || end.Reason == "ContainerStatusUnknown" {
+	if !exits.BySIGKILL(end) {
 		return nil
 	}
 	if _, stale := oomOf(pod).killsBefore(end); end.Reason == facts.ReasonOOMKilled && !stale {
@@ -87,7 +88,17 @@ func sigkillOf(pod *facts.Pod, container facts.Container, end *corev1.ContainerS
 	}
 	kill := &sigkill{notOOM: noKill == facts.Yes, because: because}
 	kill.sender, kill.senderKnown = findSIGKILLSender(pod, container, end)
+	if probeKill, found := exits.FindProbeKill(pod, container); found && !kill.senderKnown && (kill.notOOM || !mayBeOOMKill(pod, container, end)) {
+		kill.sender = sigkillAfterProbeFailure(pod, probeKill, end)
+		kill.senderKnown = true
+	}
 	return kill
+}
+
+// mayBeOOMKill reports whether there is a sign of an OOM kill, which outweighs a probe that no event records.
+func mayBeOOMKill(pod *facts.Pod, container facts.Container, end *corev1.ContainerStateTerminated) bool {
+	_, nodeLow := nodeLowOnMemory(pod, end)
+	return nodeLow || explainedElsewhere(pod, container, end)
 }
 
 // explainedElsewhere reports whether another rule has an explanation for a SIGKILL without a known sender.
@@ -230,11 +241,7 @@ func findSIGKILLSender(pod *facts.Pod, container facts.Container, end *corev1.Co
 			stop = &e
 		}
 	}
-	grace := int64(corev1.DefaultTerminationGracePeriodSeconds)
-	if g := pod.Object.Spec.TerminationGracePeriodSeconds; g != nil {
-		grace = *g
-	}
-	graceEvidence := pod.PodField("spec.terminationGracePeriodSeconds", fmt.Sprint(grace), "seconds between SIGTERM and SIGKILL")
+	grace, graceEvidence := gracePeriodOf(pod)
 	if stop != nil && exits.DuringRun(end, facts.LastSeen(*stop)) {
 		return sigkillAfterStop(pod, container, end, stop, grace, graceEvidence), true
 	}
@@ -246,8 +253,8 @@ func findSIGKILLSender(pod *facts.Pod, container facts.Container, end *corev1.Co
 	if s, ok := exits.FindKubeletRestart(pod, container, end); ok {
 		return sigkillCause{reason: s.Reason, shortFix: s.ShortFix, text: s.Headline, headline: s.Headline, fix: s.Fix, duringThisRun: s.Certain, evidence: []report.Evidence{s.Event}}, true
 	}
-	if p, failed := exits.FindProbeFailure(pod, container, end); failed {
-		return sigkillAfterProbeFailure(p, end, grace, graceEvidence), true
+	if p, found := exits.FindProbeKill(pod, container); found && p.HasEvents() {
+		return sigkillAfterProbeFailure(pod, p, end), true
 	}
 	// deletionTimestamp is the time of the request plus the grace period. A deletion requested after the exit did not cause it.
 	if t := pod.Object.DeletionTimestamp; t != nil && !t.Add(-time.Duration(grace)*time.Second).After(end.FinishedAt.Time) {
@@ -256,6 +263,12 @@ func findSIGKILLSender(pod *facts.Pod, container facts.Container, end *corev1.Co
 			evidence: []report.Evidence{pod.PodField("metadata.deletionTimestamp", check.UTC(t.Time), ""), graceEvidence}}, true
 	}
 	return sigkillCause{}, false
+}
+
+// gracePeriodOf returns the pod's termination grace period in seconds.
+func gracePeriodOf(pod *facts.Pod) (int64, report.Evidence) {
+	grace := ptr.Deref(pod.Object.Spec.TerminationGracePeriodSeconds, corev1.DefaultTerminationGracePeriodSeconds)
+	return grace, pod.PodField("spec.terminationGracePeriodSeconds", fmt.Sprint(grace), "seconds between SIGTERM and SIGKILL")
 }
 
 // sigkillAfterStop explains a SIGKILL that followed the kubelet's event for stopping the container. The program or its preStop hook
@@ -284,19 +297,21 @@ func sigkillAfterStop(pod *facts.Pod, container facts.Container, end *corev1.Con
 	return cause
 }
 
-// sigkillAfterProbeFailure explains a SIGKILL that followed a failed probe. grace is the grace period in seconds.
-func sigkillAfterProbeFailure(p exits.ProbeFailure, end *corev1.ContainerStateTerminated, grace int64, graceEvidence report.Evidence) sigkillCause {
-	cause := sigkillCause{reason: "ProbeFailed", key: exits.ProbeKind(p.Reason), shortFix: "check the failing probe", ignoredSIGTERM: p.InRun, duringThisRun: p.InRun, headline: "the " + p.Name() + " failed", fix: p.Fix(), figures: p.Figures(),
+// sigkillAfterProbeFailure explains a SIGKILL that followed a failed probe.
+func sigkillAfterProbeFailure(pod *facts.Pod, p exits.ProbeKill, end *corev1.ContainerStateTerminated) sigkillCause {
+	grace, graceEvidence := gracePeriodOf(pod)
+	cause := sigkillCause{reason: "ProbeFailed", key: exits.ProbeKind(p.Reason), shortFix: "check the failing probe", ignoredSIGTERM: p.InRun, duringThisRun: p.InRun, headline: p.Headline(), fix: p.Fix(), figures: p.Figures(),
 		text: "the " + p.Name() + " failed, the container ignored SIGTERM, and SIGKILL followed after the grace period"}
 	if p.KillingEvent != nil && exits.DuringRun(end, facts.LastSeen(*p.KillingEvent)) {
 		at := facts.LastSeen(*p.KillingEvent)
 		cause.text = fmt.Sprintf("the %s failed: the kubelet sent SIGTERM at %s, the container ignored it, and SIGKILL followed %s later (grace period %ds)", p.Name(), check.UTC(at), end.FinishedAt.Sub(at).Round(time.Second), grace)
 	}
-	if !cause.duringThisRun {
-		cause.headline = "most likely " + cause.headline
+	if !p.HasEvents() {
+		cause.text = "most likely " + cause.text + "; no event is left, but the run was just as long as that takes"
+	} else if !p.InRun {
 		cause.text += "; the events are from earlier runs (not every repeated event is recorded), and this run most likely failed the same way"
 	}
-	cause.evidence = append(p.Evidence(), graceEvidence)
+	cause.evidence = append(p.Because, graceEvidence)
 	return cause
 }
 

@@ -138,7 +138,7 @@ func oomVictims(c *facts.Pod, e oomEvidence) []facts.Container {
 	var killed []facts.Container
 	for _, k := range c.Containers() {
 		end := k.End()
-		if end == nil || end.ExitCode != 137 || exits.StartFailed(c, k) {
+		if !exits.BySIGKILL(end) || exits.StartFailed(c, k) {
 			continue
 		}
 		if cause, found := findSIGKILLSender(c, k, end); !found || !cause.duringThisRun {

@@ -31,6 +31,10 @@ func unexplainedSIGKILLFinding(pod *facts.Pod, container facts.Container, end *c
 	if _, err := pod.KernelLog(); err != nil {
 		f.Remedies = slices.Insert(f.Remedies, 0, check.Remedy{Summary: "Check the kernel log for an OOM kill and the limit that caused it.", Steps: nodefix.ReadOOMKills(pod.Node)})
 	}
+	if container.LivenessProbe != nil && !pod.Ended() && !exits.EventsWouldShowStop(pod, container) {
+		f.Figures = append(f.Figures, report.FigureCause.Row("possibly its liveness probe, whose events last an hour, or an OOM kill that the runtime missed"))
+		f.CapCause(report.Possible)
+	}
 	if kubeletMayHaveStopped(pod, container) || oomOf(pod).logWouldShow(end) {
 		return f // there is no reason to suspect a missed OOM kill
 	}

@@ -152,7 +152,7 @@ func describeBackOffCause(pod *facts.Pod, f *check.Finding, container facts.Cont
 		f.Remedies = []check.Remedy{{Summary: exits.HookFix}}
 	}
 	// Kills, crashes and failed starts have findings of their own.
-	plainExit := end != nil && end.ExitCode != exits.SIGKILL && end.ExitCode != exitSIGTERM && !isCrashSignal(end)
+	plainExit := end != nil && end.ExitCode != exits.SIGKILL && end.ExitCode != exits.SIGTERM && !isCrashSignal(end)
 	if plainExit && !exits.StartFailed(pod, container) && f.Reason == "" {
 		describePlainExit(pod, f, container, end, restarts)
 	}

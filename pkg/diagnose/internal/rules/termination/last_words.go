@@ -74,7 +74,7 @@ func exitResourceError(pod *facts.Pod, container facts.Container) (resourceError
 		if m.Signature().Runtime != "" {
 			lines = maxTraceLines
 		}
-		stopped := end.ExitCode == exitSIGTERM || killedForTimeout(log, m)
+		stopped := end.ExitCode == exits.SIGTERM || killedForTimeout(log, m)
 		return !stopped && m.FromEnd <= lines && loggedWithin(m, time.Minute, end.FinishedAt.Time)
 	})
 }

@@ -2,10 +2,12 @@ package termination
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
@@ -27,9 +29,33 @@ func programEnded(pod *facts.Pod) []check.Finding {
 	for _, container := range pod.Containers() {
 		if exit := ownExitOf(pod, container); exit != nil {
 			out = append(out, ownExitFinding(pod, container, exit))
+		} else if restartedAllContainers(pod, container) {
+			out = append(out, restartRuleFinding(pod, container))
 		}
 	}
 	return out
+}
+
+// restartedAllContainers reports whether a container with a RestartAllContainers rule was repeatedly restarted by such a rule, the last
+// time within a day.
+func restartedAllContainers(pod *facts.Pod, container facts.Container) bool {
+	if end := container.End(); end == nil || end.Reason != facts.ReasonRestartingAllContainers || !container.Running() {
+		return false
+	}
+	hasRule := slices.ContainsFunc(container.RestartPolicyRules, func(rule corev1.ContainerRestartRule) bool { return rule.Action == "RestartAllContainers" })
+	return hasRule && container.Status.RestartCount >= 2 && pod.At.Sub(container.Status.State.Running.StartedAt.Time) <= 24*time.Hour
+}
+
+// restartRuleFinding reports such a container. The kubelet has removed it, and with it the real exit code and the log.
+func restartRuleFinding(pod *facts.Pod, container facts.Container) check.Finding {
+	f := check.NewFinding(report.ProgramEnded, report.Likely, pod.Subject(container.Name),
+		fmt.Sprintf("An exit matched a RestartAllContainers rule, which container %s has. The kubelet then restarted the whole pod.", container.Name),
+		pod.EndEvidence(container, "the kubelet writes this exit code for a container that it removes"))
+	f.Reason = facts.ReasonRestartingAllContainers
+	f.Headline = "an exit matched its RestartAllContainers rule"
+	f.Remedies = []check.Remedy{check.Next("Follow the log until the next exit. The kubelet deletes it at each such restart.",
+		change.Inspect(pod.Object.Namespace, "logs", pod.Object.Name, "-c", container.Name, "--follow"))}
+	return f
 }
 
 // ownExit is how a container's program ended by itself.
@@ -65,12 +91,11 @@ func ownExitOf(pod *facts.Pod, container facts.Container) *ownExit {
 	if _, exhausted := exitResourceError(pod, container); exhausted {
 		return nil // reported as ProgramLackedMemory
 	}
-	probe, probeFailed := exits.FindProbeFailure(pod, container, end)
-	if probeFailed && probe.InRun {
+	if _, stopped := probeKillOf(pod, container); stopped {
 		return nil // reported as RestartedByProbe
 	}
 	exit := &ownExit{terminated: terminated, keepsExiting: keepsExiting, willRestart: willRestart(pod, container) && !pod.Ended(), exitsCleanly: exitsCleanly}
-	if probeFailed {
+	if probe, failed := exits.FindProbeFailure(pod, container, end); failed {
 		exit.earlierProbe = probe.Name()
 	}
 	return exit

@@ -31,6 +31,9 @@ func slowedStart(pod *facts.Pod, findings []check.Finding) []check.Finding {
 		if containerIndex < 0 || !aboutProbe {
 			continue
 		}
+		if KilledByProbe(*f) && failsRestartingProbe(findings, f.Subject) {
+			f.Explains = append(f.Explains, report.ProbeFailing)
+		}
 		if hasThrottlingVerdict(findings, f.Subject) {
 			f.Figures = report.Figures(f.Figures).Without(report.FigureCPU)
 		}
@@ -45,6 +48,13 @@ func slowedStart(pod *facts.Pod, findings []check.Finding) []check.Finding {
 		}
 	}
 	return findings
+}
+
+// failsRestartingProbe reports whether a finding says that the container's liveness or startup probe fails in its current run.
+func failsRestartingProbe(findings []check.Finding, subject report.Subject) bool {
+	return slices.ContainsFunc(findings, func(f check.Finding) bool {
+		return f.Subject == subject && f.Code == report.ProbeFailing && f.Reason != exits.ReadinessProbeFailed
+	})
 }
 
 // hasThrottlingVerdict reports whether one of the findings already says whether the container is throttled.
