@@ -91,7 +91,8 @@ func hasOwnFix(finding report.Finding, r report.Report) bool {
 	}
 	remedy := finding.Remedies[0]
 	shown := r.Answer.Fix
-	repeats := shown != nil && len(remedy.Changes) > 0 && slices.Equal(remedy.Changes, shown.Changes) && finding.Subject == leadOf(r).Subject
+	isNew := func(c change.FieldChange) bool { return !slices.Contains(shown.Changes, c) }
+	repeats := shown != nil && len(remedy.Changes) > 0 && !slices.ContainsFunc(remedy.Changes, isNew) && finding.Subject == leadOf(r).Subject
 	return remedy.Action != report.ActionOK && remedy.Action != report.ActionWait && !repeats
 }
 

@@ -34,16 +34,16 @@ func RaiseTogether(findings []check.Finding) {
 			return other.Subject == f.Subject && other.Code.Has(report.Throttling) && other.Severity != report.Info
 		})
 		if throttled >= 0 && !f.Past {
-			joinCPUFix(&findings[i], &findings[throttled])
+			joinCPUFix(&findings[i], findings[throttled])
 		}
 	}
 }
 
-// joinCPUFix gives a container's OOM kill and its throttling one fix, if the first fix of each is a plain change. They stay apart if the new
+// joinCPUFix extends the first fix of a container's OOM kill with that of its throttling, if both are plain changes. They stay apart if the new
 // CPU limit would keep the memory fix from being applied as it is.
-func joinCPUFix(killed, throttled *check.Finding) {
+func joinCPUFix(killed *check.Finding, throttled check.Finding) {
 	memory, hasMemoryFix := leadingPlainChange(*killed)
-	cpu, hasCPUFix := leadingPlainChange(*throttled)
+	cpu, hasCPUFix := leadingPlainChange(throttled)
 	if !hasMemoryFix || !hasCPUFix || cpu.hasSizedSettings() || cpu.isNonResourceChange() {
 		return
 	}
@@ -55,11 +55,8 @@ func joinCPUFix(killed, throttled *check.Finding) {
 	if e := both.evaluate(); e.rejection != nil || e.noFit != nil || e.plan.delivery != memory.buildPlan().delivery {
 		return
 	}
-	joined := replanned(killed.Remedies[0], memory, both)
 	// The memory fix alone stays behind it, in case the API server denies the CPU limit.
-	killed.Remedies = slices.Insert(killed.Remedies, 0, joined)
-	joined.Short = throttled.Remedies[0].Short
-	throttled.Remedies = slices.Insert(slices.Clone(throttled.Remedies), 0, joined)
+	killed.Remedies = slices.Insert(killed.Remedies, 0, replanned(killed.Remedies[0], memory, both))
 }
 
 // leadingPlainChange returns the intent of a finding's first fix, if that still has to change a container in a pod spec.

@@ -86,7 +86,7 @@ func killOfEarlierRun(pod *facts.Pod, container facts.Container) (unattributedKi
 	if pod.GroupsErr == nil || end == nil || container.Status.RestartCount == 0 {
 		return unattributedKill{}, "", false
 	}
-	if end.Reason == facts.ReasonOOMKilled || end.ExitCode == exits.SIGKILL {
+	if end.Reason == facts.ReasonOOMKilled || exits.BySIGKILL(end) {
 		return unattributedKill{}, "", false
 	}
 	for _, kill := range slices.Backward(oomOf(pod).lone) {
@@ -227,7 +227,7 @@ func killMatchesExit(pod *facts.Pod, kill kernlog.Kill, container facts.Containe
 		}
 	}
 	if !kill.Time.HasWall && matchKill(pod.Object, pod.Node, container, kill).sameName && victimFitsLimit(pod, kill, container) {
-		return end.Reason == facts.ReasonOOMKilled || end.ExitCode == exits.SIGKILL
+		return end.Reason == facts.ReasonOOMKilled || exits.BySIGKILL(end)
 	}
 	if len(kill.Victims) == 0 || !kill.Victims[0].HasOOMScoreAdj || pod.Node.Object == nil {
 		return false
@@ -239,7 +239,7 @@ func killMatchesExit(pod *facts.Pod, kill kernlog.Kill, container facts.Containe
 
 // isOnlyPossibleVictim reports whether a kill without a timestamp fits this container, and no other on the node exited by SIGKILL.
 func isOnlyPossibleVictim(pod *facts.Pod, kill kernlog.Kill, container facts.Container, end *corev1.ContainerStateTerminated) bool {
-	if kill.Time.HasWall || end.ExitCode != exits.SIGKILL {
+	if kill.Time.HasWall || !exits.BySIGKILL(end) {
 		return false
 	}
 	if !victimFitsLimit(pod, kill, container) || matchKill(pod.Object, pod.Node, container, kill).sameScoreAdj == facts.No {
@@ -248,7 +248,7 @@ func isOnlyPossibleVictim(pod *facts.Pod, kill kernlog.Kill, container facts.Con
 	for i := range pod.Pods {
 		for _, other := range facts.ContainersOf(&pod.Pods[i]) {
 			itself := pod.Pods[i].UID == pod.Object.UID && other.Name == container.Name
-			if last := other.End(); last != nil && last.ExitCode == exits.SIGKILL && !itself {
+			if last := other.End(); exits.BySIGKILL(last) && !itself {
 				return false
 			}
 		}
@@ -260,7 +260,7 @@ func isOnlyPossibleVictim(pod *facts.Pod, kill kernlog.Kill, container facts.Con
 // if the pod's counters were read, because they decide.
 func exitedByUnattributedKill(pod *facts.Pod, container facts.Container, end *corev1.ContainerStateTerminated) bool {
 	e := oomOf(pod)
-	if _, counted := e.Slice.SubtreeCount("oom_kill"); counted || end.ExitCode != exits.SIGKILL {
+	if _, counted := e.Slice.SubtreeCount("oom_kill"); counted || !exits.BySIGKILL(end) {
 		return false
 	}
 	fits := slices.ContainsFunc(e.lone, func(kill unattributedKill) bool {

@@ -111,7 +111,7 @@ func likelyVictimContainer(n *facts.Node, kill kernlog.Kill) (owner, bool) {
 			match := matchKill(pod, n, container, kill)
 			end := container.End()
 			o := owner{Pod: pod, PodUID: string(pod.UID), Container: container.Name}
-			killed := end != nil && end.ExitCode == exits.SIGKILL
+			killed := exits.BySIGKILL(end)
 			switch {
 			case invoked && slices.Contains(container.IDs(), id):
 				return o, true
@@ -136,7 +136,7 @@ func likelyVictimContainer(n *facts.Node, kill kernlog.Kill) (owner, bool) {
 // exitedBySIGKILL reports whether the container's last exit code was 137.
 func exitedBySIGKILL(o owner) bool {
 	return slices.ContainsFunc(facts.ContainersOf(o.Pod), func(container facts.Container) bool {
-		return container.Name == o.Container && container.End() != nil && container.End().ExitCode == exits.SIGKILL
+		return container.Name == o.Container && exits.BySIGKILL(container.End())
 	})
 }
 

@@ -30,7 +30,7 @@ func memoryHealthy(pod *facts.Pod) []check.Finding {
 	because = append(because, eventsEvidence(pod.Node, e.Slice, false, "the pod's cgroup", "oom", "oom_kill", "max")...)
 	var parts []string
 	for _, container := range pod.Containers() {
-		if end := container.End(); end != nil && (end.Reason == facts.ReasonOOMKilled || end.ExitCode == 137 || exits.StartFailed(pod, container)) {
+		if end := container.End(); end != nil && (end.Reason == facts.ReasonOOMKilled || exits.BySIGKILL(end) || exits.StartFailed(pod, container)) {
 			return nil
 		}
 		g, ok := pod.ContainerGroup(container.Name)

@@ -66,7 +66,7 @@ func systemOOMNear(pod *facts.Pod, at time.Time) []corev1.Event {
 // exitedAtNodeOOM reports whether a container exited by SIGKILL at a SystemOOM event, with no other known cause. The runtime does
 // not report every such kill as OOMKilled. It is false if the pod's counters were read, because they decide.
 func exitedAtNodeOOM(pod *facts.Pod, container facts.Container, end *corev1.ContainerStateTerminated) bool {
-	if _, counted := oomOf(pod).Slice.SubtreeCount("oom_kill"); counted || end.ExitCode != exits.SIGKILL || len(systemOOMNear(pod, end.FinishedAt.Time)) == 0 {
+	if _, counted := oomOf(pod).Slice.SubtreeCount("oom_kill"); counted || !exits.BySIGKILL(end) || len(systemOOMNear(pod, end.FinishedAt.Time)) == 0 {
 		return false
 	}
 	cause, found := findSIGKILLSender(pod, container, end)

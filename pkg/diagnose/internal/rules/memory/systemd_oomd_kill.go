@@ -97,7 +97,7 @@ func containersSIGKILLedWith(pod *facts.Pod, k facts.UserKill) []string {
 	var names []string
 	for _, container := range pod.Containers() {
 		end := container.End()
-		if end == nil || end.ExitCode != exits.SIGKILL || end.Reason == facts.ReasonOOMKilled {
+		if !exits.BySIGKILL(end) || end.Reason == facts.ReasonOOMKilled {
 			continue
 		}
 		if exitedAtUserKill(end, k) {
@@ -136,7 +136,7 @@ func containerKilledByEarlyOOM(pod *facts.Pod, kill facts.UserKill) (string, boo
 		if end == nil || end.Reason == facts.ReasonOOMKilled {
 			continue
 		}
-		bySignal := end.ExitCode == 137 || end.ExitCode == 143 // SIGKILL or SIGTERM
+		bySignal := exits.BySIGKILL(end) || end.ExitCode == exits.SIGTERM
 		if !bySignal || !exitedAtUserKill(end, kill) {
 			continue
 		}
@@ -272,7 +272,7 @@ func exitMatchesUserKill(end *corev1.ContainerStateTerminated, kill oomdKill) bo
 	if kill.Killer == kernlog.EarlyOOM {
 		return kill.container != "" && check.AbsDuration(end.FinishedAt.Sub(kill.Time.Wall)) <= oomdSlack
 	}
-	if end.ExitCode != 137 { // SIGKILL
+	if !exits.BySIGKILL(end) {
 		return false
 	}
 	namesContainer := strings.Contains(kill.Cgroup, cgroup.ContainerID(end.ContainerID))
