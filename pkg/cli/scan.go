@@ -278,7 +278,7 @@ func (o *ScanOptions) printText(w io.Writer, r report.Report) error {
 		return render.Scan(w, r, true, o.style(w))
 	}
 	liveNodePool := o.from == "" && o.scope.NodePool != ""
-	table := render.ScanOptions{Namespaces: o.allNamespaces || liveNodePool}
+	table := render.ScanOptions{Namespaces: o.allNamespaces || liveNodePool, Unfolded: cmp.Or(o.sortBy, scanOrders[0]) != scanOrders[0]}
 	if o.noHeaders {
 		table.Summary = o.ErrOut
 	}

@@ -258,7 +258,7 @@ func (s *scanner) explainGroup(group *workload.Look, examples []*corev1.Pod) {
 		r := host.podReport(pod, s.options)
 		result := scan.Judged{
 			Report: r, Of: scan.SubjectOf(group.Of), Pods: group.Pods, Down: group.Down, Nodes: len(group.On), Since: s.problemStart(group, pod), Last: group.Last,
-			Owner: s.ownerOf(pod.Labels, pod.Namespace), Pool: s.poolOf(pod.Spec.NodeName), Begins: s.isStarting(pod),
+			Owner: s.ownerOf(pod.Labels, pod.Namespace), Pool: s.poolOf(pod.Spec.NodeName), Begins: s.isStarting(pod), Restarts: restartCounts(pod),
 		}
 		if since, notReady := s.notReadySince[pod.Spec.NodeName]; notReady && scan.OfNode(r) {
 			result.Since = since

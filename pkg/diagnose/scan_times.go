@@ -1,6 +1,7 @@
 package diagnose
 
 import (
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -78,4 +79,13 @@ func earliest(left, right time.Time) time.Time {
 		return right
 	}
 	return left
+}
+
+// restartCounts returns the restart count of each container.
+func restartCounts(pod *corev1.Pod) map[string]int {
+	counts := map[string]int{}
+	for _, status := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
+		counts[status.Name] = int(max(status.RestartCount, 0))
+	}
+	return counts
 }

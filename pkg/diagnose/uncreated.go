@@ -63,7 +63,7 @@ func (s *scanner) addRejectedPods() {
 		}
 		report := rejectionReport(n, r)
 		s.results = append(s.results, scan.Judged{Report: report, Of: report.Findings[0].Subject, Pods: missing, Down: down, Last: r.At,
-			Owner: s.ownerOf(templates.lookup(r), r.Of.Namespace), NoPods: r.Wants > 0 && r.Has == 0})
+			Owner: s.ownerOf(templates.lookup(r), r.Of.Namespace), Uncreated: true, NoPods: r.Wants > 0 && r.Has == 0})
 	}
 }
 

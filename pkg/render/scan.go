@@ -70,7 +70,7 @@ func Unmeasured(s report.Scan) string {
 	if s.Manifests > 0 && s.Pods.Total == 0 {
 		return fmt.Sprintf("Only the spec was checked for %s: not usage, throttling, node fit, injected containers, or settings in images and ConfigMaps.", countOf(s.Manifests, "manifest"))
 	}
-	if s.Pods.Total-s.Pods.Measured <= s.Pods.Hurt {
+	if s.Pods.Total-s.Pods.Measured <= s.Pods.Hurt-s.Pods.Uncreated {
 		return ""
 	}
 	unmeasured := fmt.Sprintf("%d of %s", s.Pods.Total-s.Pods.Measured, countOf(s.Pods.Total, "pod"))
@@ -103,8 +103,12 @@ func Scanned(s report.Scan) string {
 // problemCountSummary returns the summary of a scan that has rows, such as "2 problems affect 3 of 40 pods".
 func problemCountSummary(s report.Scan) string {
 	var affected []string
-	if s.Pods.Hurt != 0 {
+	s.Pods.Hurt -= s.Pods.Uncreated
+	if s.Pods.Hurt > 0 {
 		affected = append(affected, affectedOfTotal(s.Pods, "pod"))
+	}
+	if s.Pods.Uncreated > 0 {
+		affected = append(affected, countOf(s.Pods.Uncreated, "missing pod"))
 	}
 	if s.Nodes.Hurt != 0 {
 		affected = append(affected, affectedOfTotal(s.Nodes, "node"))

@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
@@ -25,6 +26,8 @@ type ScanOptions struct {
 	Namespaces bool
 	// Summary, if set, takes the summary and the warnings, and the table has every row and no header.
 	Summary io.Writer
+	// Unfolded keeps a row for each resolved restart.
+	Unfolded bool
 }
 
 // ScanTable writes a scan as kubectl lists objects, with a summary and the next command below it.
@@ -34,16 +37,21 @@ func ScanTable(w io.Writer, r report.Report, o ScanOptions, s Style) error {
 	}
 	p := answerPage(s)
 	hasBlockerTable := len(r.Scan.KeptBy) > 0
-	problems := problemsTable(r, o.Namespaces, !hasBlockerTable)
-	hasMore := false // whether rows or columns were omitted
+	folded := resolvedRestarts(r.Scan.Rows)
+	if o.Unfolded || len(folded) < 2 {
+		folded = nil
+	}
+	problems := problemsTable(r, o.Namespaces, countedReasons(r), func(row report.ScanRow) bool {
+		return (hasBlockerTable && len(row.KeptBy) > 0) || (folded != nil && isResolvedRestart(row))
+	})
+	hasMore := folded != nil // whether rows or columns were omitted
 	if len(problems.Rows) > 0 {
-		if s.Width > 0 { // only a terminal limits the rows
-			problems = *problems.First(maxScanLines)
-		}
-		dropEmptyColumns(&problems, "PODS", "AGE", "FIX")
-		dropped := dropColumnsToFit(&problems, p.style, "AGE", "PODS")
-		hasMore = dropped || problems.Omitted > 0
-		writeTableAt(&p, &problems, 0)
+		hasMore = writeProblems(&p, problems, s.Width) || hasMore
+	}
+	if folded != nil {
+		p.prose(0, p.palette.faint, resolvedRestartsText(folded, r.ObservedAt.Time))
+	}
+	if len(problems.Rows)+len(folded) > 0 {
 		p.blank()
 	}
 	if hasBlockerTable {
@@ -66,9 +74,53 @@ func ScanTable(w io.Writer, r report.Report, o ScanOptions, s Style) error {
 	return p.flush(w)
 }
 
+// writeProblems writes each problem on one line. width is that of the terminal, or 0 without one. It reports whether it left out rows or
+// columns.
+func writeProblems(p *page, problems screen.Table, width int) (hasMore bool) {
+	if width > 0 {
+		problems = *problems.First(maxScanLines)
+	}
+	dropEmptyColumns(&problems, "PODS", "LAST", "AGE", "FIX")
+	dropped := width > 0 && dropColumnsToFit(&problems, p.style, "AGE", "PODS", "OWNER", "FIX", "LAST")
+	style := p.style
+	p.style.Width = 0 // no cell wraps
+	writeTableAt(p, &problems, 0)
+	p.style = style
+	return dropped || problems.Omitted > 0
+}
+
+func isResolvedRestart(row report.ScanRow) bool { return row.Over && row.Restarts > 0 }
+
+func resolvedRestarts(rows []report.ScanRow) []report.ScanRow {
+	return slices.DeleteFunc(slices.Clone(rows), func(row report.ScanRow) bool { return !isResolvedRestart(row) })
+}
+
+// resolvedRestartsText returns the line that stands for the rows of old restarts.
+func resolvedRestartsText(rows []report.ScanRow, now time.Time) string {
+	latest := slices.MaxFunc(rows, func(left, right report.ScanRow) int { return left.Last.Compare(right.Last.Time) })
+	text := fmt.Sprintf("Resolved: restarts of %s and %d more", scanName(latest), len(rows)-1)
+	if ago := age(now, latest.Last.Time); ago != none {
+		text += ", last " + ago + " ago"
+	}
+	return text
+}
+
+// countedReasons returns the reason of each row with its number of restarts, as in "OOMKilled x12".
+func countedReasons(r report.Report) []string {
+	reasons := scanReasons(r)
+	for i, row := range r.Scan.Rows {
+		if row.Restarts > 1 {
+			reasons[i] += fmt.Sprintf(" x%d", row.Restarts)
+		}
+	}
+	return reasons
+}
+
 // writeScanWithoutHeaders writes each problem on one line with the same columns, for a script.
 func writeScanWithoutHeaders(w io.Writer, r report.Report, o ScanOptions, s Style) error {
-	t := tableOf(problemsTable(r, o.Namespaces, true))
+	problems := problemsTable(r, o.Namespaces, scanReasons(r), func(report.ScanRow) bool { return false })
+	problems.Drop("LAST") // scripts count the columns
+	t := tableOf(problems)
 	for i := range t.columns {
 		t.columns[i].head = ""
 	}
@@ -80,15 +132,14 @@ func writeScanWithoutHeaders(w io.Writer, r report.Report, o ScanOptions, s Styl
 	return cmp.Or(p.flush(w), summary.flush(o.Summary))
 }
 
-// problemsTable returns the table of a scan's problems, including scale-down blockers if withBlockers is set. It has a NAMESPACE column if
+// problemsTable returns the table of a scan's problems, without the rows that are shown elsewhere. It has a NAMESPACE column if
 // the rows span several namespaces or namespaces is set, and an OWNER column if an owner differs from its namespace.
-func problemsTable(r report.Report, namespaces, withBlockers bool) screen.Table {
-	t := screen.Table{Noun: "row", Columns: screen.Columns("NAMESPACE", "NAME", "PODS", "REASON", "AGE", "OWNER", "FIX")}
+func problemsTable(r report.Report, namespaces bool, reasons []string, shownElsewhere func(report.ScanRow) bool) screen.Table {
+	t := screen.Table{Noun: "row", Columns: screen.Columns("NAMESPACE", "NAME", "PODS", "REASON", "LAST", "AGE", "OWNER", "FIX")}
 	seen := map[string]bool{}
 	hasOwners := false
-	reasons := scanReasons(r)
 	for i, row := range r.Scan.Rows {
-		if len(row.KeptBy) > 0 && !withBlockers {
+		if shownElsewhere(row) {
 			continue
 		}
 		namespace := row.Subject.Namespace
@@ -100,7 +151,11 @@ func problemsTable(r report.Report, namespaces, withBlockers bool) screen.Table 
 		if row.Pods > 0 {
 			pods = strconv.Itoa(row.Pods)
 		}
-		t.Add(orNone(namespace), scanName(row), pods, reasons[i], age(r.ObservedAt.Time, row.Since.Time), withOthers(orNone(row.Owner), len(row.Owners)), orNone(row.Fix))
+		last := none
+		if row.Restarts > 0 || row.Last.After(row.Since.Time) {
+			last = age(r.ObservedAt.Time, row.Last.Time)
+		}
+		t.Add(orNone(namespace), scanName(row), pods, reasons[i], last, age(r.ObservedAt.Time, row.Since.Time), withOthers(orNone(row.Owner), len(row.Owners)), orNone(row.Fix))
 	}
 	if needed := len(seen) > 1 || (namespaces && len(seen) > 0); !needed {
 		t.Drop("NAMESPACE")
@@ -120,25 +175,22 @@ func dropEmptyColumns(t *screen.Table, heads ...string) {
 	}
 }
 
-// dropColumnsToFit drops the named columns in order until each row fits on one line. If dropping all of them is not enough, it leaves the
-// table unchanged. It reports whether it dropped any.
-func dropColumnsToFit(t *screen.Table, s Style, heads ...string) bool {
-	fits := func(t *screen.Table) bool {
-		whole := layOutTable(t, Style{Unicode: s.Unicode}, 0)
-		whole.width = s.Width
-		return whole.roomToWrap() >= whole.widths[whole.wrapping]
-	}
-	narrower := *t
-	for _, head := range heads {
-		if !fits(&narrower) {
-			narrower.Drop(head)
+// dropColumnsToFit drops those of the named columns for which a line has no room, and reports whether it dropped any. heads has the least
+// important first.
+func dropColumnsToFit(t *screen.Table, s Style, heads ...string) (dropped bool) {
+	for i, head := range slices.Backward(heads) {
+		trial := *t
+		for _, lessImportant := range heads[:i] {
+			trial.Drop(lessImportant)
+		}
+		layout := layOutTable(&trial, Style{Unicode: s.Unicode}, 0)
+		layout.width = s.Width
+		if t.Index(head) >= 0 && layout.roomToWrap() < layout.widths[layout.wrapping] {
+			t.Drop(head)
+			dropped = true
 		}
 	}
-	if !fits(&narrower) || len(narrower.Columns) == len(t.Columns) {
-		return false
-	}
-	*t = narrower
-	return true
+	return dropped
 }
 
 func withOthers(name string, others int) string {

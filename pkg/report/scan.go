@@ -39,6 +39,8 @@ type ScanCount struct {
 	// AtLeast is true if the list was incomplete, so Total is a lower bound.
 	AtLeast bool `json:"atLeast,omitempty"`
 	Hurt    int  `json:"hurt"`
+	// Uncreated is the part of Hurt that the API server rejected, and that Total therefore lacks.
+	Uncreated int `json:"uncreated,omitempty"`
 	// Measured counts those whose CPU and memory usage was checked, and not only their status.
 	Measured int `json:"measured"`
 	// UsageOnly counts further pods whose usage is from the Metrics API, which does not report throttling.
@@ -64,6 +66,8 @@ type ScanRow struct {
 	// Since and Last are the first and the last time at which the data show the problem.
 	Since metav1.Time `json:"since,omitzero"`
 	Last  metav1.Time `json:"last,omitzero"`
+	// Restarts is the highest restart count among the containers that were examined, for a cause that ends a container.
+	Restarts int `json:"restarts,omitempty"`
 	// Over marks a problem that has ended and keeps no pod from serving. Such a row is an info, and ranks last.
 	Over bool `json:"over,omitempty"`
 	// Fix is a short form of the fix; Answer has the command.

@@ -33,6 +33,10 @@ type Judged struct {
 	Begins bool
 	// NoPods is set for a workload that has none of the pods that it wants.
 	NoPods bool
+	// Uncreated is set if Pods counts pods that do not exist.
+	Uncreated bool
+	// Restarts has the restart count of each container of the pod.
+	Restarts map[string]int
 	// Pool is the node's NodePool or node group, from its labels.
 	Pool string
 }
@@ -44,6 +48,8 @@ type row struct {
 	pool    string
 	nodes   map[string]bool
 	noPods  bool
+	// idle is how long ago ready pods last failed. It is 0 for a problem that lasts.
+	idle time.Duration
 }
 
 // rows returns the table rows for one report: one for each distinct problem. Without any, it returns one row if the pod has long been
@@ -64,6 +70,9 @@ func (j *Judged) rows(at time.Time) []*row {
 			f.Subject = report.Subject{Kind: "NodePool", Name: j.Report.Metadata.Name} // the saving is the pool's, whichever node shows it
 		}
 		r := j.newRow(f, &answer)
+		if j.Pods > 0 && j.Down == 0 && isEvent(f) && !r.Last.IsZero() && r.Restarts > 0 {
+			r.idle = max(at.Sub(r.Last.Time), 0)
+		}
 		if f.Past || j.recovered(f, r.Last.Time, at) {
 			r.Over = true
 			if j.Pods > 0 {
@@ -222,6 +231,9 @@ func (j *Judged) newRow(f report.Finding, answer *report.Answer) *row {
 	}}
 	if f.Subject.Kind == "ClusterAutoscaler" {
 		r.ExplainedBy = j.explainArgument()
+	}
+	if category := f.Category(); (category == report.CategoryOOMKill || category == report.CategoryTerminated) && !f.Code.Has(report.ChildProcess) {
+		r.Restarts = j.Restarts[f.Subject.Container]
 	}
 	r.Subject.Container = ""
 	r.finding.Lead = false

@@ -39,13 +39,18 @@ func Keep(r *report.Report, f Filter) {
 	// A pod can be in several rows, so each subject counts with its largest row.
 	pods := map[report.Subject]int{}
 	nodes := map[report.Subject]int{}
+	uncreated := 0
 	for _, row := range rows {
+		if row.Code == report.PodNotCreated {
+			uncreated += row.Pods
+		}
 		pods[row.Subject] = max(pods[row.Subject], row.Pods)
 		if row.Pods == 0 {
 			nodes[row.Subject] = max(nodes[row.Subject], row.Nodes)
 		}
 	}
 	r.Scan.Pods.Hurt = sum(pods)
+	r.Scan.Pods.Uncreated = min(uncreated, r.Scan.Pods.Uncreated)
 	r.Scan.Nodes.Hurt = sum(nodes)
 }
 

@@ -103,6 +103,8 @@ func (r *row) merge(other *row) {
 	}
 	r.Pods += other.Pods
 	r.Down += other.Down
+	r.Restarts = max(r.Restarts, other.Restarts)
+	r.idle = min(r.idle, other.idle)
 	r.noPods = r.noPods || other.noPods
 	for node := range other.nodes {
 		r.nodes[node] = true

@@ -13,13 +13,23 @@ import (
 // resolvedAfter is the time without a new failure after which the problem of ready pods counts as resolved.
 const resolvedAfter = 24 * time.Hour
 
+// currentFor is the time after a restart of ready pods in which it counts as happening now.
+const currentFor = time.Hour
+
 // Rank fills the scan with its rows, the worst first, and with the counts of affected pods and nodes. It returns the finding of each row.
 func Rank(judged []Judged, at time.Time, into *report.Scan) []report.Finding {
 	var rows []*row
+	ofPods := problemsOfPods(judged)
 	for i := range judged {
 		causes := judged[i].rows(at)
+		if judged[i].Of == (report.Subject{}) { // a node's report can repeat a finding of one of its pods
+			causes = slices.DeleteFunc(causes, func(r *row) bool { return ofPods[problem{r.Code, r.finding.Subject}] })
+		}
 		if slices.ContainsFunc(causes, func(r *row) bool { return r.Severity != report.Info }) {
 			into.Pods.Hurt += judged[i].Pods
+			if judged[i].Uncreated {
+				into.Pods.Uncreated += judged[i].Pods
+			}
 		} else {
 			into.Starting += judged[i].Down
 		}
@@ -47,13 +57,35 @@ func Rank(judged []Judged, at time.Time, into *report.Scan) []report.Finding {
 	return findings
 }
 
+// problem identifies a finding about a pod.
+type problem struct {
+	code report.Code
+	pod  report.Subject
+}
+
+// problemsOfPods returns the problems that the reports of pods have about those pods.
+func problemsOfPods(judged []Judged) map[problem]bool {
+	found := map[problem]bool{}
+	for i := range judged {
+		for _, f := range judged[i].Report.Findings {
+			if judged[i].Of != (report.Subject{}) && f.Subject.Kind == "Pod" && f.Severity != report.Info {
+				found[problem{f.Code, f.Subject}] = true
+			}
+		}
+	}
+	return found
+}
+
 // urgency returns the sort rank of a row, where lower is more urgent. Workloads without pods come first, then problems that keep pods from
-// serving, then the others by severity, then scale-down blockers. Resolved problems come last.
+// serving, then the others by severity, then restarts that are not current, then scale-down blockers. Resolved problems come last.
 func (r *row) urgency() int {
 	if r.Over {
-		return len(report.Severities()) + 1
+		return len(report.Severities()) + 2
 	}
 	if len(r.KeptBy) > 0 {
+		return len(report.Severities()) + 1
+	}
+	if r.idle > currentFor {
 		return len(report.Severities())
 	}
 	if r.noPods {
@@ -65,11 +97,12 @@ func (r *row) urgency() int {
 	return r.Severity.Rank()
 }
 
-// compareRows orders rows with the worst first: by unready pods, severity, affected pods and nodes, confidence, and position in the
-// catalogue.
+// compareRows orders rows with the worst first: by unready pods, severity, affected pods and nodes, hours since the last restart,
+// number of restarts, confidence, and position in the catalogue.
 func compareRows(left, right *row) int {
 	return cmp.Or(
 		cmp.Compare(right.Down, left.Down), cmp.Compare(left.Severity.Rank(), right.Severity.Rank()), cmp.Compare(right.Pods, left.Pods), cmp.Compare(right.Nodes, left.Nodes),
+		cmp.Compare(left.idle/currentFor, right.idle/currentFor), cmp.Compare(right.Restarts, left.Restarts),
 		cmp.Compare(left.finding.Confidence.Rank(), right.finding.Confidence.Rank()), cmp.Compare(left.Code.Position(), right.Code.Position()),
 		cmp.Compare(right.finding.Harm, left.finding.Harm), compareSubjects(left.Subject, right.Subject), strings.Compare(left.finding.Subject.Name, right.finding.Subject.Name))
 }
