@@ -33,6 +33,8 @@ type Manager struct {
 	Name string
 	// InValues: the object comes from a chart. Operator: the tool derives it from a custom resource.
 	InValues, Operator bool
+	// Provider is set for an add-on that the cluster's provider reconciles, so that users cannot edit it anywhere.
+	Provider bool
 }
 
 // Tools that apply objects.
@@ -59,7 +61,7 @@ func ManagerOf(object *metav1.ObjectMeta, pod *corev1.Pod) Manager {
 	}
 	m := metadata.detectManager()
 	// If the object is part of a release or belongs to OLM, that tool also applies its owner, so the owner is not the place for a change.
-	if m.release == "" && m.Tool != OLM {
+	if m.release == "" && m.Tool != OLM && !m.Provider {
 		m.Owner = CustomResourceOwner(object)
 	}
 	if m.Owner != nil {
@@ -141,6 +143,8 @@ func (m Manager) Source(object string) string {
 // editLocation names where the manager reads the object's definition, such as "the values of Helm release shop".
 func (m Manager) editLocation() string {
 	switch {
+	case m.Provider:
+		return "the add-on's settings at " + m.Tool
 	case m.Tool == OLM:
 		return "spec.config of the operator's Subscription"
 	case m.Owner != nil:

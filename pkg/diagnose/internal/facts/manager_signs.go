@@ -73,8 +73,6 @@ var toolSignatures = []toolSignature{
 		source: "helm/helm, pkg/action/validate.go"},
 	{tool: "Rancher", keys: []string{"resourcequota.management.cattle.io/default-resource-quota"},
 		source: "rancher/rancher, pkg/controllers/managementuser/resourcequota/resource_quota_sync.go"},
-	{tool: "the cluster's add-on manager", keys: []string{"addonmanager.kubernetes.io/mode=Reconcile"},
-		source: "kubernetes/kubernetes, cluster/addons/addon-manager/README.md"},
 	{tool: "kapp", keys: []string{"kapp.k14s.io/app"},
 		source: "carvel-dev/kapp, pkg/kapp/app/recorded_app.go"},
 
@@ -101,8 +99,14 @@ func (s toolSignature) matches(metadata markers) bool {
 	return (metadata.has(s.keys...) || metadata.writtenBy(s.fieldManagers...)) && (s.extraCheck == nil || s.extraCheck(metadata))
 }
 
-// detectManager returns the first known tool whose labels, annotations or field managers match, or else the one in the managed-by label.
+// detectManager returns the provider of an add-on, or the first known tool whose labels, annotations or field managers match, or else the one in the managed-by label.
 func (metadata markers) detectManager() Manager {
+	if provider := metadata.provider(); provider != "" {
+		if metadata.isDefaultForUser() {
+			return Manager{}
+		}
+		return Manager{Tool: provider, Provider: true}
+	}
 	if i := slices.IndexFunc(toolSignatures, func(s toolSignature) bool { return s.matches(metadata) }); i >= 0 {
 		return toolSignatures[i].managerFor(metadata)
 	}

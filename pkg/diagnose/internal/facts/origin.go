@@ -44,6 +44,9 @@ func (all Sources) traceOrigin(object *metav1.ObjectMeta, pod *corev1.Pod, visit
 			o.Applied = &metav1.ObjectMeta{Namespace: pod.Namespace, Labels: pod.Labels, Annotations: pod.Annotations}
 		}
 	}
+	if o.Manager.Provider {
+		return o
+	}
 	if !o.Manager.OwnerIsGenerated() {
 		o = all.followCustomResourceOwners(o, visited)
 	}

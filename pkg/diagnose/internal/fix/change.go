@@ -233,6 +233,9 @@ func (p plan) toRemedy() check.Remedy {
 // buildPlan returns the steps that apply the requested change where the pod's spec comes from, or a plan that explains why no
 // command can do so.
 func (in intent) buildPlan() plan {
+	if p, ok := in.planAddon(); ok {
+		return p
+	}
 	in.summary = check.Sentences(in.summary, otherContainersText(in.want))
 	p, ok := in.planWithoutEdit()
 	if !ok {

@@ -9,6 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
 // runsOnce are the owner kinds that represent a single run, such as builds and CI jobs.
@@ -55,4 +56,19 @@ func customOwnerSource(pod *facts.Pod, owner *metav1.OwnerReference) string {
 // unknownOwnerCheck returns the NotChecked result for a pod whose controller is not modelled.
 func unknownOwnerCheck(o *metav1.OwnerReference) *report.Check {
 	return notChecked(UnknownOwner, "How the controller of %s %s creates its pods is not known.", o.Kind, o.Name)
+}
+
+// planAddon returns advice instead of a change if the pod belongs to an add-on of the cluster's provider. Its pods can still be recreated.
+func (in intent) planAddon() (plan, bool) {
+	changesNothing := in.want.Empty() && len(in.program.Arguments)+len(in.program.Settings) == 0
+	if changesNothing || in.pod.IsManifest() {
+		return plan{}, false
+	}
+	manager := in.pod.Manager()
+	if !manager.Provider {
+		return plan{}, false
+	}
+	owner := workload.SubjectOf(&in.pod.Object.ObjectMeta)
+	summary := manager.AddonAdvice(facts.KindAndName(owner.Kind, owner.Name)) + " If there is none, ask its support for this change."
+	return plan{summary: summary, short: facts.AddonShortFix, action: report.ActionNext}, true
 }

@@ -9,15 +9,17 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/platform"
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
 // IsAddon reports whether the cluster's provider reconciles a workload, so that users cannot change it anywhere.
 func IsAddon(c *Cluster, o change.Object) bool {
-	w := c.allWorkloads()[o]
-	return w != nil && w.Meta != nil && w.Meta.Labels["addonmanager.kubernetes.io/mode"] == "Reconcile"
+	_, isWorkload := workload.Selectable(o.Kind)
+	return isWorkload && c.managerOf(o).Provider
 }
 
 // IsAddonPod reports whether the pod belongs to a workload that the cluster's provider reconciles.
@@ -49,8 +51,11 @@ func WithoutAddonEdits(c *Cluster, remedies []check.Remedy) []check.Remedy {
 		return kept
 	}
 	addon, _ := editedAddon(c, remedies[0].Steps)
-	return []check.Remedy{{Short: "see the add-on's settings",
-		Action: report.ActionNext, Summary: fmt.Sprintf("Look for a setting of the add-on at your provider, which reconciles %s and reverts any edit of it.", addon)}}
+	return addonAdvice(c.managerOf(addon), addon)
+}
+
+func addonAdvice(provider facts.Manager, addon change.Object) []check.Remedy {
+	return []check.Remedy{{Short: facts.AddonShortFix, Action: report.ActionNext, Summary: provider.AddonAdvice(addon.String())}}
 }
 
 // systemTaints reserve nodes for the cluster's own software.

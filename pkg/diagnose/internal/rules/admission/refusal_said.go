@@ -60,6 +60,9 @@ func (p *podView) rejectionFromStatus(currentState string) []check.Finding {
 	f.Remedies = p.retryOnOtherNodeFixes(fallback)
 	f.Remedies[0].Effect = strings.TrimSpace(currentState)
 	offered := uncheckedFixes(p.candidateFixes())
+	if len(offered) > 0 && f.Remedies[0].Steps.Runnable() {
+		f.Remedies = f.Remedies[:1] // the offered fixes recreate the pod, so that is no alternative to them
+	}
 	f.Remedies = slices.Concat(offered, f.Remedies)
 	if code == report.CPUsExhausted {
 		p.noteJustTerminated(&f, " the CPU Manager releases their CPUs after a delay.", "the kubelet had probably not released their CPUs yet")

@@ -41,6 +41,10 @@ func podFitsNoOtherNode(node *Node) []check.Finding {
 		f.Figures = []report.Figure{report.FigureCause.Row(detail)}
 	}
 	addConstraintAdvice(node, &f, c, workload)
+	ownConstraints := []placement.ConstraintKind{placement.BySpread, placement.ByPodAntiAffinity, placement.ByHostPort, placement.ByTaint, placement.ByNodeAffinity}
+	if slices.Contains(ownConstraints, c.Kind) && !node.verdict.EmptiedNodeCounts {
+		f.Remedies = node.RespectOwner(need.Pod, f.Remedies)
+	}
 	return asNeededFinding(f)
 }
 
@@ -78,6 +82,11 @@ func addConstraintAdvice(node *Node, f *check.Finding, c placement.Constraint, w
 	case placement.ByHostPort:
 		f.Reason = "NodePorts"
 		f.Key = workload
+		if node.verdict.Need.Pod.Spec.HostNetwork { // the API server would add the hostPort again
+			f.ShortFix = "run fewer replicas"
+			advise("Run fewer replicas of %s. With hostNetwork, its ports allow only one pod per node.", workload)
+			return
+		}
 		f.ShortFix = "remove the hostPort"
 		advise("Remove the hostPort of %s, which allows only one pod per node.", workload)
 		instead("To keep the hostPort, run fewer replicas of %s.", workload)

@@ -28,6 +28,7 @@ func (n *nodeCase) constraintFindings(need *need) []check.Finding {
 		f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("If the replicas of %s can share a node, remove its anti-affinity.", workload),
 			Effect: "a preferred anti-affinity would not help: by default Karpenter treats it as required if a new node could satisfy it"},
 			check.Instead(fmt.Sprintf("To keep them apart, run fewer replicas of %s.", workload))}
+		f.Remedies = n.RespectOwner(need.Pod, f.Remedies)
 	case placement.ByOthersAntiAffinity:
 		f = n.needFinding(report.AntiAffinityFloor, need)
 		f.Key = workload

@@ -55,8 +55,8 @@ func annotationEffect(builder fixBuilder, eviction string) string {
 	return "delay " + eviction + " by up to " + scaledown.FormatDuration(builder.pool.Spec.Template.Spec.TerminationGracePeriod.Duration)
 }
 
-// templateLocationText names the place from which the next pod gets its annotations. For a Job, that is the custom resource or CronJob that
-// created it, or else its manifest.
+// templateLocationText names the place from which the next pod gets its annotations. That is the custom resource that generates the
+// workload, if there is one. For a Job, it is the CronJob that created it, or else its manifest.
 func templateLocationText(builder fixBuilder) string {
 	name := facts.KindAndName(builder.Workload.Kind, builder.Workload.Name)
 	switch {
@@ -64,12 +64,11 @@ func templateLocationText(builder fixBuilder) string {
 		return "the pod in its manifest"
 	case builder.Workload.Name == "":
 		return "the pod template"
-	case builder.Workload.Kind != workload.Job.Kind:
-		return "the pod template of " + name
-	}
-	if builder.owner != nil && facts.CustomResourceOwner(builder.owner.Meta) != nil {
+	case builder.owner != nil && facts.CustomResourceOwner(builder.owner.Meta) != nil:
 		creator := facts.CustomResourceOwner(builder.owner.Meta)
 		return "the pod template in " + facts.KindAndName(creator.Kind, creator.Name)
+	case builder.Workload.Kind != workload.Job.Kind:
+		return "the pod template of " + name
 	}
 	if cronJob, scheduled := workload.CronJobOf(builder.Workload.Name); scheduled && builder.owner == nil {
 		return "the pod template of " + facts.KindAndName(workload.CronJob.Kind, cronJob)
