@@ -122,7 +122,7 @@ func NewCmdExplain(streams genericiooptions.IOStreams) *cobra.Command {
 			Before you apply a fix, save its undo from -o wide.`),
 		Example: templates.Examples(`
 			# Why was this pod OOMKilled? (built-in recording)
-			kubectl noderes explain pod shop/oom --from demo
+			kubectl noderes explain deploy/checkout -n shop --from demo/shop
 
 			# What is wrong with the pods of a Deployment?
 			kubectl noderes explain deploy/web -n shop

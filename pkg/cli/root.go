@@ -22,7 +22,7 @@ func NewCmdNoderes(streams genericiooptions.IOStreams) *cobra.Command {
 			verify does not answer fixed.`),
 		Example: templates.Examples(`
 			# Try it without a cluster
-			kubectl noderes explain pod shop/oom --from demo
+			kubectl noderes explain deploy/checkout -n shop --from demo/shop
 
 			# List the problems in a namespace, worst first
 			kubectl noderes scan -n shop

@@ -18,10 +18,12 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/removed"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/termination"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/watch"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/scan"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
 // Pod explains one pod. Without a namespace the only pod of that name is
@@ -72,6 +74,7 @@ func explainPod(s *snapshot.Snapshot, pod *corev1.Pod, o Options) (report.Report
 		Placement:  placed,
 		Resources:  resources,
 		Gaps:       n.Gaps.List(),
+		Workload:   scan.SubjectOf(workload.SubjectOf(&pod.ObjectMeta)),
 	}
 	r.Run = reportedRun(c, findings[r.LeadIndex()])
 	if c.IsFragment() {

@@ -140,12 +140,13 @@ func showServingState(pod *facts.Pod, d *check.Draft) {
 	unready := slices.ContainsFunc(pod.Object.Status.Conditions, func(condition corev1.PodCondition) bool {
 		return condition.Type == corev1.PodReady && condition.Status == corev1.ConditionFalse
 	})
+	runs := pod.Object.Status.Phase == corev1.PodRunning && statusReasonsOf(pod, d.Subject.Container).container.Running()
 	switch {
 	case d.OfWorkload, pod.Ended():
 		return
 	case pod.Object.DeletionTimestamp != nil:
 		d.Status = strings.TrimSuffix("Terminating, "+d.Status, ", ")
-	case unready && statusReasonsOf(pod, d.Subject.Container).container.Running() && d.Plays() != report.RoleHealthy && d.Happened() != "not ready":
+	case unready && runs && d.Plays() != report.RoleHealthy && d.Happened() != "not ready":
 		d.Status = cmp.Or(d.Status, "Running") + ", not Ready"
 	}
 }

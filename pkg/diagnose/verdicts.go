@@ -24,7 +24,7 @@ func Verdicts(reports []report.Report) []report.Verdict {
 	index := map[string]int{}
 	var groups []group
 	for _, r := range reports {
-		key := cmp.Or(workloadCauseKey(r), verdictKey(r)) + fixKey(r)
+		key := cmp.Or(workloadCauseKey(r), verdictKey(r)+fixKey(r))
 		i, known := index[key]
 		if !known {
 			i = len(groups)

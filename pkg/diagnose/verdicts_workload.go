@@ -12,17 +12,18 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// workloadCauseKey identifies the cause of a report whose answer changes the requests or limits of a workload, and is "" for any other. It
+// workloadCauseKey identifies the cause of a report whose answer is a fix of a workload's CPU or memory, and is "" for any other. It
 // leaves out what replicas differ in by chance, such as the evidence on their nodes, but not the problems of other containers.
 func workloadCauseKey(r report.Report) string {
-	if len(r.Findings) == 0 || len(newSizes(r)) == 0 {
+	if r.Workload.Kind == "" || r.Workload.Kind == "Pod" || r.Answer == nil || r.Answer.Fix == nil {
 		return ""
 	}
 	lead := r.Findings[r.LeadIndex()]
-	if lead.Severity == report.Info {
+	aboutSize := lead.Code.Group() == report.GroupMemory || lead.Code.Group() == report.GroupCPU
+	if lead.Severity == report.Info || !aboutSize || r.Answer.Action != report.ActionFix {
 		return ""
 	}
-	key := fmt.Sprintf("%q %q %q %q %q", r.Answer.Fix.Changes[0].Object, lead.Code, lead.Reason, lead.Key, lead.Subject.Container)
+	key := fmt.Sprintf("%q %q %q %q %q", r.Workload, lead.Code, lead.Reason, lead.Key, lead.Subject.Container)
 	for _, f := range r.Findings {
 		if container := f.Subject.Container; f.Severity != report.Info && container != "" && container != lead.Subject.Container {
 			key += fmt.Sprintf(" %q %q", f.Code, container)
@@ -33,9 +34,6 @@ func workloadCauseKey(r report.Report) string {
 
 // newSizes returns the requests and limits that a report's fix gives a workload, memory first. A removed limit is infinite.
 func newSizes(r report.Report) (sizes []float64) {
-	if r.Answer == nil || r.Answer.Fix == nil {
-		return nil
-	}
 	for _, field := range []string{"limits.memory", "requests.memory", "limits.cpu", "requests.cpu", "limits.ephemeral-storage", "requests.ephemeral-storage"} {
 		size := 0.0
 		for _, c := range r.Answer.Fix.Changes {
@@ -49,9 +47,6 @@ func newSizes(r report.Report) (sizes []float64) {
 			}
 		}
 		sizes = append(sizes, size)
-	}
-	if slices.Max(sizes) == 0 {
-		return nil
 	}
 	return sizes
 }

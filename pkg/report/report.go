@@ -66,6 +66,8 @@ type Report struct {
 	Run *Run `json:"run,omitempty"`
 	// Verification is set in a [VerifyReport].
 	Verification *Verification `json:"verification,omitempty"`
+	// Workload is the controller of the pod that a [PodReport] is about, or else that pod.
+	Workload Subject `json:"-"`
 	// Connection is for the commands that a renderer adds, see [Report.Connect].
 	Connection change.Connection `json:"-"`
 }

@@ -227,12 +227,12 @@ func resizesBeforeRollback(s *fluxScene) {
 	}
 }
 
-// warnsOfRollback asks as a user who cannot resize, and takes the advice of the warning.
+// warnsOfRollback asks as a user who cannot resize, and follows the steps.
 func warnsOfRollback(s *fluxScene) {
 	merge := s.install("StatefulSet", withRemediation+inlineValues)
 	s.must(s.t, "kubectl create role reader --verb=get,list --resource=pods,events,statefulsets,helmreleases && kubectl create rolebinding reader --role=reader --user=reader")
 	answer := s.explain("sts/web", "--as=reader")
-	s.wantText(answer.Fix.Caution, "rolls it back", "spec.upgrade.disableWait: true")
+	s.wantText(answer.Fix.Steps[0].Manual, "rolls it back", "spec.upgrade.disableWait: true")
 	s.patchRelease(`{"spec": {"upgrade": {"disableWait": true}}}`)
 	for i, step := range answer.Fix.Steps {
 		answer.Fix.Steps[i].Command = strings.ReplaceAll(step.Command, "--as reader ", "")

@@ -28,7 +28,7 @@ func twinObjects() string {
 	}
 	return strings.Join([]string{"",
 		`{apiVersion: v1, kind: ServiceAccount, metadata: {name: default}}`,
-		`{apiVersion: v1, kind: Node, metadata: {name: worker}, status: {allocatable: {cpu: 4, memory: 16Gi, pods: 20}, nodeInfo: {kubeletVersion: v1.34.0}, conditions: [{type: Ready, status: "True"}]}}`,
+		`{apiVersion: v1, kind: Node, metadata: {name: worker}, status: {allocatable: {cpu: 4, memory: 16Gi, pods: 20}, nodeInfo: {kubeletVersion: v1.37.2}, conditions: [{type: Ready, status: "True"}]}}`,
 		`{apiVersion: v1, kind: Node, metadata: {name: cordoned}, spec: {unschedulable: true}, status: {conditions: [{type: Ready, status: "True"}]}}`,
 		workload("Deployment", "web"), workload("StatefulSet", "db"),
 		"PODS", pod("web-5d7f9c8b6b-x2x4z", owned("ReplicaSet", "web-5d7f9c8b6b", "app: web, pod-template-hash: 5d7f9c8b6b")),

@@ -15,3 +15,11 @@ func TestBuiltInNodePoolIsEditedInACopy(t *testing.T) {
 		}
 	}
 }
+
+func TestDefaultNodePoolOfAKSIsTheUsers(t *testing.T) {
+	pool := &metav1.ObjectMeta{Name: "default", Labels: map[string]string{"helm.toolkit.fluxcd.io/name": "karpenter-overlay"},
+		Annotations: map[string]string{releaseNameAnnotation: "aks-managed-karpenter-overlay"}}
+	if m := ManagerOf(pool, nil); m.Known() {
+		t.Errorf("got %+v, want no manager", m)
+	}
+}

@@ -105,8 +105,10 @@ func resized(resources string) string {
 	return `strategic Pod/web-0/resize {"spec":` + inSpec(resources) + `}`
 }
 
+const oldLimits = `"annotations":{"noderes.dev/old-limits":"app.memory=256Mi"}`
+
 func copied(spec string) string {
-	return `create Pod/web-0-2 {"metadata":{"name":"web-0-2"},"spec":` + spec + `}`
+	return `create Pod/web-0-2 {"metadata":{` + oldLimits + `,"name":"web-0-2"},"spec":` + spec + `,"status":null}`
 }
 
 func (s scene) snapshot(t *testing.T) *snapshot.Snapshot {
@@ -296,7 +298,7 @@ func TestChangeReachesAWorkloadsPod(t *testing.T) {
 		"Job that restarts its container": {metadata: ofJob, spec: "restartPolicy: OnFailure,", lists: map[string]string{"jobs": web("", "", burstable, "")},
 			edits: []string{resized(limit("512Mi"))}, command: true},
 		"failed Job": {metadata: ofJob, status: "phase: Failed,", lists: map[string]string{"jobs": web("", "", burstable, `conditions: [{type: Failed, status: "True"}]`)}, command: true,
-			edits: []string{`create Job/web-2 {"metadata":{"labels":null,"name":"web-2"},"spec":{"selector":null,"template":{"metadata":{"labels":` +
+			edits: []string{`create Job/web-2 {"metadata":{"labels":null,"name":"web-2"},"spec":{"selector":null,"template":{"metadata":{` + oldLimits + `,"labels":` +
 				`{"batch.kubernetes.io/controller-uid":null,"batch.kubernetes.io/job-name":null,"controller-uid":null,"job-name":null}},"spec":` + inSpec(limit("512Mi")) + `}}}`}},
 		"CronJob": {metadata: ofJob, command: true, edits: []string{`strategic CronJob/nightly {"spec":{"jobTemplate":{"spec":{"template":{"spec":` + inSpec(limit("512Mi")) + `}}}}}`},
 			lists: map[string]string{"jobs": web(ownedBy("batch/v1", "CronJob", "nightly", ""), "", burstable, ""),

@@ -70,6 +70,11 @@ func (s scene) snapshot(t *testing.T) *snapshot.Snapshot {
 		  status: {phase: Running, conditions: [{type: Ready, status: '` + ready + `'}], containerStatuses: [` + strings.Join(statuses, ", ") + `]}}`,
 		"{apiVersion: v1, kind: LimitRange, metadata: {name: none, namespace: shop}}",
 	}, s.objects...)
+	return snapshotOf(t, objects...)
+}
+
+func snapshotOf(t *testing.T, objects ...string) *snapshot.Snapshot {
+	t.Helper()
 	text := strings.ReplaceAll("{apiVersion: v1, kind: List, items: ["+strings.Join(objects, ",")+"]}", "\t", " ")
 	list, err := yaml.YAMLToJSON([]byte(text))
 	if err != nil {

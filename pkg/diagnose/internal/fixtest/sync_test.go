@@ -117,8 +117,10 @@ func syncCases() map[string]syncCase {
 		"failed for its pods":                  {release(values, failing("UpgradeFailed")+", history: [{status: failed}]"), fix, []string{"UpgradeFailed", "memory: 1Gi"}, nil},
 		"values that do not render":            {release(values, notRendered), next, []string{"UpgradeFailed"}, nil},
 
-		"crashing under remediation": {release(remediate+values, applied).crashing(), fix, []string{resize, "memory: 1Gi"}, []string{"delete pod"}},
-		"crashing and merged":        {release(remediate+merged, reverted).crashing(), fix, []string{resize, "already has"}, []string{"Merge this"}},
+		"crashing under remediation": {release(remediate+values, applied, nodeWith(newKubelet)).crashing(), fix, []string{resize, "memory: 1Gi"}, []string{"delete pod"}},
+		"crashing and merged":        {release(remediate+merged, reverted, nodeWith(newKubelet)).crashing(), fix, []string{resize, "already has"}, []string{"Merge this"}},
+		"crashing on an old kubelet": {release(remediate+values, applied, nodeWith(oldKubelet)).crashing(), fix, []string{"disableWait", "memory: 1Gi", deletion}, []string{resize}},
+		"merged on an old kubelet":   {release(remediate+merged, reverted, nodeWith(oldKubelet)).crashing(), fix, []string{"disableWait", deletion}, []string{resize, "Merge this"}},
 		"crashing, no remediation":   {release(values, applied).crashing(), fix, []string{wait + "40m", deletion, "leaves the HelmRelease failed"}, []string{resize}},
 		"crashing, Flux does not wait": {release("upgrade: {disableWait: true, remediation: {retries: 3}},"+values, applied).crashing(), fix,
 			[]string{deletion}, []string{resize, "disableWait"}},

@@ -140,6 +140,17 @@ func evenly(b *bundletest.Bundle) {
 	write(b, "/system.slice", "cpu.weight", "235")
 }
 
+// besideDebugPod makes the container wait for a share of the sample, while a pod that is not listed uses some CPUs.
+func besideDebugPod(cpus, waited float64) func(*bundletest.Bundle) {
+	return func(b *bundletest.Bundle) {
+		b.Pods = []corev1.Pod{*b.Pod(), *other(b, "nolimit")}
+		usesCPUs(b, 0.65, b.Dir(bundletest.PodGroup))
+		usesCPUs(b, 2, otherDir(b, "nolimit", ""))
+		usesCPUs(b, 2.65+cpus, "/kubepods.slice")
+		b.SetCPUPressure("app", int64(waited*38.294e6))
+	}
+}
+
 func contentionFamily() bundletest.Family {
 	weight := "cpu-starved-by-weight@app "
 	crowded := "cpu-shared-pool-crowded@app "
@@ -152,6 +163,9 @@ func contentionFamily() bundletest.Family {
 		{Name: "busy enough", On: starvedPod, Edit: func(b *bundletest.Bundle) { idle(b, 10, 0, 4, 5) }, Want: []string{weight + "proven"}},
 		{Name: "9.9% of the time", On: starvedPod, Edit: func(b *bundletest.Bundle) { b.SetCPUPressure("app", 3_791_000) }, Want: nil},
 		{Name: "10% of the time", On: starvedPod, Edit: func(b *bundletest.Bundle) { b.SetCPUPressure("app", 3_830_000) }, Want: []string{weight + "likely", crowded + "likely"}},
+		{Name: "15% of the time", On: starvedPod, Edit: besideDebugPod(0, 0.15), Want: []string{weight + "likely", crowded + "likely"}},
+		{Name: "15% of the time, behind a debug pod", On: starvedPod, Edit: besideDebugPod(0.1, 0.15), Want: nil},
+		{Name: "longer than a debug pod explains", On: starvedPod, Edit: besideDebugPod(0.1, 0.3), Want: []string{weight + "likely", crowded + "likely"}},
 		{Name: "a busy thread that gets its CPU", On: noLimitPod, Want: nil},
 		{Name: "more than its weight is sure of was all it wanted", On: noLimitPod, Edit: func(b *bundletest.Bundle) {
 			idle(b, 0)

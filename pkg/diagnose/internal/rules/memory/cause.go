@@ -83,8 +83,8 @@ var (
 // diagnose returns the cause of the full limit, with notes on memory settings that were ignored or not read.
 func (e exhaustedLimit) diagnose() cause {
 	why := e.firstCause()
-	e.weighEarlierRaise(&why)
 	why.recordingWouldShow = e.whatRecordingWouldShow(why)
+	e.weighEarlierRaise(&why)
 	if text, because, ok := memsize.DescribeIgnoredHeapFlag(e.Profile); ok && !e.podLevel {
 		why.addSettingNote(text)
 		why.because = append(slices.Clip(why.because), because)

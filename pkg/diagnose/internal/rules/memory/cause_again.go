@@ -25,6 +25,7 @@ func (e exhaustedLimit) weighEarlierRaise(why *cause) {
 		return
 	}
 	why.text = fmt.Sprintf("Most likely a leak: usage still grows steadily after the limit was raised from %s", memsize.FormatSize(before))
+	why.recordingWouldShow = ""
 	why.shortFix = "find the memory leak"
 	why.fixes = append([]check.Remedy{profileMemoryFix(cmp.Or(e.Runtime.Profiler, "a heap profiler"))},
 		e.raiseLimitFixes(memsize.Need{Condition: "To make the kills rarer meanwhile"})...)

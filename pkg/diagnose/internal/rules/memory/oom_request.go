@@ -2,7 +2,6 @@ package memory
 
 import (
 	"fmt"
-	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -69,20 +68,5 @@ func raiseRequestFixes(pod *facts.Pod, v oomVerdict, used uint64) []check.Remedy
 	// A resize in place, or a request that is cut to fit this node, would leave the pod where the memory ran out.
 	r := fix.Recreate(pod, v.container.Name, fmt.Sprintf("Raise requests.memory to the container's peak of %s, so that it is scheduled on a node with that much room.", check.Bytes(used)),
 		corev1.ResourceList{corev1.ResourceMemory: *memsize.Quantity(request)}, nil)
-	r.Warn(report.CautionSideEffect, replicasWithoutRoomText(pod, request))
 	return []check.Remedy{r}
-}
-
-// replicasWithoutRoomText says that the pod's node can hold only some of the replicas that it has now with a new request, or returns "".
-func replicasWithoutRoomText(pod *facts.Pod, request uint64) string {
-	onNode := slices.DeleteFunc(slices.Clone(facts.ReplicasOf(pod)), func(replica *corev1.Pod) bool { return replica.Spec.NodeName != pod.Node.Name })
-	fit, known := pod.FitOn(pod.Node.Object, onNode...)
-	if !known {
-		return ""
-	}
-	room := uint64(max(fit.Free(corev1.ResourceMemory), 0)) / request
-	if room == 0 || room >= uint64(len(onNode)) { // the fix's check reports a pod that does not fit at all
-		return ""
-	}
-	return fmt.Sprintf("Node %s then holds only %d of its %d replicas. The rest stay Pending unless another node has room.", pod.Node.Name, room, len(onNode))
 }
