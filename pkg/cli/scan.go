@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"os"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -279,6 +281,7 @@ func (o *ScanOptions) printText(w io.Writer, r report.Report) error {
 	}
 	liveNodePool := o.from == "" && o.scope.NodePool != ""
 	table := render.ScanOptions{Namespaces: o.allNamespaces || liveNodePool, Unfolded: cmp.Or(o.sortBy, scanOrders[0]) != scanOrders[0]}
+	table.Columns, _ = strconv.Atoi(os.Getenv("COLUMNS")) // 0 unless it is a number
 	if o.noHeaders {
 		table.Summary = o.ErrOut
 	}

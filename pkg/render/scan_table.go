@@ -28,6 +28,8 @@ type ScanOptions struct {
 	Summary io.Writer
 	// Unfolded keeps a row for each resolved restart.
 	Unfolded bool
+	// Columns is the width for output that is not a terminal. With 0, it has every column at any length.
+	Columns int
 }
 
 // ScanTable writes a scan as kubectl lists objects, with a summary and the next command below it.
@@ -46,7 +48,10 @@ func ScanTable(w io.Writer, r report.Report, o ScanOptions, s Style) error {
 	})
 	hasMore := folded != nil // whether rows or columns were omitted
 	if len(problems.Rows) > 0 {
-		hasMore = writeProblems(&p, problems, s.Width) || hasMore
+		if s.Width > 0 { // only a terminal limits the rows
+			problems = *problems.First(maxScanLines)
+		}
+		hasMore = writeProblems(&p, problems, cmp.Or(s.Width, o.Columns)) || hasMore
 	}
 	if folded != nil {
 		p.prose(0, p.palette.faint, resolvedRestartsText(folded, r.ObservedAt.Time))
@@ -74,14 +79,10 @@ func ScanTable(w io.Writer, r report.Report, o ScanOptions, s Style) error {
 	return p.flush(w)
 }
 
-// writeProblems writes each problem on one line. width is that of the terminal, or 0 without one. It reports whether it left out rows or
-// columns.
+// writeProblems writes each problem on one line. A width of 0 is unlimited. It reports whether rows or columns are left out.
 func writeProblems(p *page, problems screen.Table, width int) (hasMore bool) {
-	if width > 0 {
-		problems = *problems.First(maxScanLines)
-	}
 	dropEmptyColumns(&problems, "PODS", "LAST", "AGE", "FIX")
-	dropped := width > 0 && dropColumnsToFit(&problems, p.style, "AGE", "PODS", "OWNER", "FIX", "LAST")
+	dropped := width > 0 && dropColumnsToFit(&problems, Style{Width: width, Unicode: p.style.Unicode}, "AGE", "PODS", "OWNER", "FIX", "LAST")
 	style := p.style
 	p.style.Width = 0 // no cell wraps
 	writeTableAt(p, &problems, 0)
