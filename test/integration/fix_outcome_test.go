@@ -16,6 +16,8 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
 )
 
 // setUp is a namespace with a node of its own, and pods that are OOMKilled at 256Mi. The plugin's first step is 1Gi.
@@ -86,6 +88,7 @@ func setUps() map[string]setUp {
 	const (
 		recreate    = "strategy: {type: Recreate},"
 		unresizable = `annotations: {` + noResize + `: "yes"},`
+		oldKubelet  = `kubectl patch node "$NAMESPACE" --subresource=status -p '{"status":{"nodeInfo":{"kubeletVersion":"v1.34.3"}}}'`
 	)
 	// The quota must have room for the surge pod of the next rollout too.
 	const rolledOut = "kubectl rollout status deploy/web --timeout=2m"
@@ -108,6 +111,8 @@ func setUps() map[string]setUp {
 		"job-failed": {workload: `{apiVersion: batch/v1, kind: Job, metadata: {name: web}, spec: ` + jobSpec("Never") + `}`,
 			before: "kubectl wait --for=condition=Failed job/web", limit: "1Gi"},
 		"job-running": {workload: `{apiVersion: batch/v1, kind: Job, metadata: {name: web}, spec: ` + jobSpec("OnFailure") + `}`, limit: "1Gi"},
+		"job-old-kubelet": {workload: `{apiVersion: batch/v1, kind: Job, metadata: {name: web}, spec: ` + jobSpec("OnFailure") + `}`, limit: "1Gi",
+			before: oldKubelet, after: "kubectl wait --for=condition=Suspended job/web"},
 		"cronjob": {workload: `{apiVersion: batch/v1, kind: CronJob, metadata: {name: web}, spec: {schedule: "@yearly", jobTemplate: {spec: ` + jobSpec("Never") + `}}}`,
 			after: "kubectl create job second --from=cronjob/web", limit: "1Gi"},
 
@@ -119,6 +124,7 @@ func setUps() map[string]setUp {
 		"podlevel": {workload: strings.Replace(apps("Deployment", "", "", "{}"), "nodeSelector:", "resources: "+usual+", nodeSelector:", 1), limit: "1Gi"},
 
 		"bare-resized":      {workload: bare("", podSpec(usual, "")), limit: "1Gi"},
+		"bare-old-kubelet":  {workload: bare("", podSpec(usual, "")), before: oldKubelet, after: "kubectl get pod web-2", limit: "1Gi"},
 		"bare-no-rbac":      {workload: bare("", podSpec(usual, "")), role: "no-resize", limit: "1Gi", outcome: "notChecked", reason: "NodeUnreadable"},
 		"bare-debugged":     {workload: bare(unresizable, podSpec(usual, "")), before: "kubectl debug web --image=app.invalid/debug --profile=general", limit: "1Gi"},
 		"bare-limitrange":   {policy: limitRange(`{type: Container, max: {memory: 600Mi}}`), workload: bare(unresizable, podSpec(usual, "")), limit: "600Mi", reason: "LimitRangeMax"},
@@ -182,6 +188,7 @@ type printedFix struct {
 func TestFixOutcome(t *testing.T) {
 	h := startHungry(t)
 	t.Run("pdb-under-hpa", h.replicaOutlastsTheHPA)
+	t.Run("copy-changes-class", h.copyGetsItsOwnClass)
 	for name, s := range setUps() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -234,6 +241,18 @@ func TestFixOutcome(t *testing.T) {
 			h.starved.Delete(name) // an undo can wait until the old pods are Ready
 			admin.undo(t, fix, original)
 		})
+	}
+}
+
+// copyGetsItsOwnClass: the API server keeps a status.qosClass that it is sent.
+func (h *hungry) copyGetsItsOwnClass(t *testing.T) {
+	t.Parallel()
+	const name = "copy-changes-class"
+	admin, _ := h.prepare(t, name, setUp{workload: bare("", podSpec(guarantee, ""))})
+	burstable := change.Resources{Container: "app", Own: corev1.ResourceRequirements{Limits: corev1.ResourceList{corev1.ResourceMemory: resource.MustParse("1Gi")}}}
+	admin.must(t, change.Copy(change.Pod(name, "web"), "web-2", nil, burstable.Spec()).String())
+	if got := admin.output(t, "kubectl get pod web web-2 -o 'jsonpath={.items[*].status.qosClass}'"); got != "Guaranteed Burstable" {
+		t.Errorf("got the classes %s, want Guaranteed and Burstable", got)
 	}
 }
 

@@ -32,9 +32,9 @@ const (
 // A report is the part of the plugin's JSON that the loop acts on. No sentence is read, except for the name and the place of a setting.
 type report struct {
 	Answer struct {
-		State, Role, Code, Reason, Confidence, CauseConfidence string
-		Fix                                                    fix
-		Record                                                 struct{ Command string }
+		State, Title, Role, Code, Reason, Confidence, CauseConfidence string
+		Fix                                                           fix
+		Record                                                        struct{ Command string }
 	}
 	Run recordedRun
 	// Items are the reports of a workload's pods.
@@ -54,8 +54,8 @@ type fix struct {
 	Settings        []setting
 	Steps           []struct{ Manual string }
 	Edits           []struct {
-		Kind, Name, Subresource string
-		Patch                   json.RawMessage
+		Kind, Name, Subresource, CopyOf string
+		Patch                           json.RawMessage
 	}
 }
 

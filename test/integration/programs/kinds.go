@@ -23,9 +23,11 @@ var kinds = []incident{
 		cause: demand, cheapest: "104Mi",
 		truth: "The pod of a StatefulSet holds 96 MiB and is never Ready for long, which blocks its rollout. Cure: 104Mi, and deleting that pod.",
 	},
-	{
-		name: "scratch", kind: barePod, memory: "64Mi", entrypoint: entrypoint{program: holdTable}, judge: repeats,
-		cause: demand, cheapest: "104Mi",
-		truth: "A pod without a controller holds 96 MiB. Cure: an in-place resize to 104Mi.",
-	},
+	scratch,
+}
+
+var scratch = incident{
+	name: "scratch", kind: barePod, memory: "64Mi", entrypoint: entrypoint{program: holdTable}, judge: repeats,
+	cause: demand, cheapest: "104Mi", lesson: &lesson{code: limitOOM, ending: endsFixed, delivery: byCopy},
+	truth: "A pod without a controller holds 96 MiB. Cure: a copy with 104Mi, because this kubelet does not resize a stopped container.",
 }

@@ -18,7 +18,7 @@ import (
 )
 
 var (
-	names       = flag.String("incidents", "", "comma-separated names of incidents or sets (known, healthy, holdout, cases, fresh, kinds, placed, capped, moments); the default is known,healthy")
+	names       = flag.String("incidents", "", "comma-separated names of incidents or sets (known, healthy, holdout, cases, fresh, kinds, placed, capped, moments, textbook); the default is known,healthy")
 	bundles     = flag.String("bundles", "", "directory for the bundle and the screen of every question")
 	record      = flag.Bool("record", false, "apply no fix; ask while the program runs, when it has failed, and in back-off")
 	check       = flag.Bool("check", false, "do not run the plugin; only check that each workload fails or works as its truth says")
@@ -85,6 +85,9 @@ func run(ctx context.Context) error {
 	if *waitLoops {
 		return l.askLoops(ctx, chosen)
 	}
+	if !slices.ContainsFunc(chosen, func(in incident) bool { return in.lesson == nil }) {
+		return l.runLessons(ctx, chosen)
+	}
 	return score(runAll(ctx, l, chosen))
 }
 
@@ -97,8 +100,8 @@ func choose(list string) ([]incident, error) {
 		}
 	}
 	sets := map[string][]incident{"known": known, "healthy": healthy, "holdout": holdout, "cases": cases, "fresh": fresh, "kinds": kinds, "placed": placed,
-		"capped": capped, "moments": moments, "loops": loops}
-	for _, in := range slices.Concat(known, healthy, holdout, cases, fresh, kinds, placed, capped, moments, loops) {
+		"capped": capped, "moments": moments, "loops": loops, "textbook": textbook}
+	for _, in := range slices.Concat(known, healthy, holdout, cases, fresh, kinds, placed, capped, moments, loops, textbook) {
 		sets[in.name] = []incident{in}
 	}
 	var shared, alone []incident

@@ -29,7 +29,7 @@ const (
 	deployment kind = iota
 	statefulSet
 	job
-	// cronJob is suspended: the lab starts each Job. barePod has no controller, so a fix resizes it in place.
+	// cronJob is suspended: the lab starts each Job. barePod has no controller, so a fix resizes or copies it.
 	cronJob
 	barePod
 )
@@ -77,6 +77,11 @@ type incident struct {
 	unbounded bool // no limit cures it
 	alone     bool // other workloads would change its result
 	neighbor  *incident
+
+	replicas int32                 // of a Deployment; 1 unless set
+	shape    func(*corev1.PodSpec) // changes what the fields above cannot say
+	// lesson is set for a scenario of the set textbook.
+	lesson *lesson
 }
 
 var (
@@ -137,6 +142,9 @@ func (in incident) podSpec() corev1.PodSpec {
 			Resources: corev1.ResourceRequirements{Requests: resources("20m", "32Mi"), Limits: resources("", "32Mi")},
 		})
 	}
+	if in.shape != nil {
+		in.shape(&spec)
+	}
 	return spec
 }
 
@@ -184,7 +192,7 @@ func (l *lab) deploy(ctx context.Context, in incident) (err error) {
 	switch in.kind {
 	case deployment:
 		_, err = l.client.AppsV1().Deployments(namespace).Create(ctx,
-			&appsv1.Deployment{ObjectMeta: meta, Spec: appsv1.DeploymentSpec{Selector: selector, Template: template}}, metav1.CreateOptions{})
+			&appsv1.Deployment{ObjectMeta: meta, Spec: appsv1.DeploymentSpec{Replicas: new(max(in.replicas, 1)), Selector: selector, Template: template}}, metav1.CreateOptions{})
 	case statefulSet:
 		_, err = l.client.AppsV1().StatefulSets(namespace).Create(ctx,
 			&appsv1.StatefulSet{ObjectMeta: meta, Spec: appsv1.StatefulSetSpec{Selector: selector, Template: template}}, metav1.CreateOptions{})

@@ -1,0 +1,226 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
+// This file runs the set textbook as a newcomer would: scan, explain, the pasted fix and the printed verify.
+
+// A lesson is what must come of a scenario.
+type lesson struct {
+	// code is that of the first answer, "" for a healthy pod. shows is a value that its screen must have.
+	code, shows string
+	// delivery is how the first fix reaches the pod, "" if none is applied.
+	delivery string
+	ending   ending
+	// quota limits the namespace from the start. resizeTo is a number of CPUs to which the running pod is resized.
+	quota, resizeTo string
+}
+
+// An ending is the answer of verify after the first fix. Without one, verify is not run.
+type ending int
+
+const (
+	endsFixed ending = iota + 1
+	endsFailing
+	endsAsLeak
+)
+
+const (
+	byResize   = "resize"
+	byCopy     = "copy"
+	byTemplate = "template"
+)
+
+func (f fix) delivery() string {
+	switch {
+	case f.script() == "" || len(f.Edits) == 0:
+		return ""
+	case f.Edits[0].CopyOf != "":
+		return byCopy
+	}
+	return cmp.Or(f.Edits[0].Subresource, byTemplate)
+}
+
+func (e ending) isMetBy(r report) bool {
+	switch e {
+	case endsFixed:
+		return r.Answer.State == stateFixed && r.Answer.Title == "Fixed"
+	case endsAsLeak:
+		return r.Answer.State == stateFailing && (r.stated() == growth || strings.Contains(strings.Join(strings.Fields(r.screen), " "), "fills any limit"))
+	}
+	return r.Answer.State == stateFailing
+}
+
+// runLessons runs one scenario at a time, because several use the whole node or namespace. It fails unless all pass.
+func (l *lab) runLessons(ctx context.Context, chosen []incident) error {
+	var errs []error
+	for _, in := range chosen {
+		logf("%s: %s", in.name, in.truth)
+		err := (&trial{lab: l, incident: in}).runLesson(ctx)
+		_, quotaErr := l.shell(context.WithoutCancel(ctx), nil, "kubectl -n "+namespace+" delete quota lesson --ignore-not-found")
+		if err := errors.Join(quotaErr, l.remove(ctx, in)); err != nil {
+			logf("%s: not removed: %v", in.name, err)
+		}
+		switch {
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case err != nil:
+			logf("RESULT FAIL %s: %v", in.name, err)
+			errs = append(errs, fmt.Errorf("%s: %w", in.name, err))
+		default:
+			logf("RESULT PASS %s", in.name)
+		}
+	}
+	logf("%d of %d scenarios passed", len(chosen)-len(errs), len(chosen))
+	return errors.Join(errs...)
+}
+
+func (t *trial) runLesson(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, *timeLimit)
+	defer cancel()
+	if err := t.stageLesson(ctx); err != nil {
+		return fmt.Errorf("the scenario was not set up: %w", err)
+	}
+	rows, _, err := t.lab.follow(ctx, []string{"scan"})
+	if err != nil {
+		return err
+	}
+	logf("%s: scan\n%s", t.name, rows)
+	first, err := t.askWithDefaults(ctx, "1", []string{"explain", t.workload()})
+	if err != nil {
+		return err
+	}
+	if err := t.lesson.checkFirst(first); err != nil || t.lesson.delivery == "" {
+		return err
+	}
+	if err := t.paste(ctx, first.Answer.Fix); err != nil || t.lesson.ending == 0 {
+		return err
+	}
+	printed := strings.Fields(first.Answer.Fix.Verify) // kubectl noderes verify SUBJECT FLAGS
+	if len(printed) < 4 {
+		return errors.New("the fix has no verify command")
+	}
+	verified, err := t.askWithDefaults(ctx, "verify", printed[2:4], printed[4:]...)
+	if err == nil && !t.lesson.ending.isMetBy(verified) {
+		err = fmt.Errorf("verify answers %q: %s", verified.Answer.Title, verified)
+	}
+	return err
+}
+
+func (l *lesson) checkFirst(r report) error {
+	switch {
+	case l.code == "" && len(r.warnings()) > 0:
+		return fmt.Errorf("a false alarm: %v", r.warnings())
+	case l.code != "" && r.Answer.Code != l.code:
+		return fmt.Errorf("the answer is %s, not %s", r, l.code)
+	case !strings.Contains(r.screen, l.shows):
+		return fmt.Errorf("the screen lacks %s", l.shows)
+	case l.delivery != "" && r.Answer.Fix.delivery() != l.delivery:
+		return fmt.Errorf("the fix is delivered by %q, not by %s", r.Answer.Fix.delivery(), l.delivery)
+	}
+	return nil
+}
+
+// stageLesson creates the scenario, and waits until its pod is unschedulable, has failed, or has run for a while.
+func (t *trial) stageLesson(ctx context.Context) error {
+	kubectl := func(args string) error {
+		_, err := t.lab.shell(ctx, nil, "kubectl -n "+namespace+" "+args)
+		return err
+	}
+	if t.lesson.quota != "" {
+		return errors.Join(kubectl("create quota lesson --hard="+t.lesson.quota), kubectl("wait --for=jsonpath={.status.used} quota/lesson"),
+			t.lab.deploy(ctx, t.incident), kubectl("wait --for=condition=ReplicaFailure "+t.workload()))
+	}
+	if err := t.lab.deploy(ctx, t.incident); err != nil {
+		return err
+	}
+	err := t.await(ctx, 2*patience, "", func(context.Context) bool {
+		status := appStatus(t.pod)
+		ranAWhile := status.State.Running != nil && time.Since(status.State.Running.StartedAt.Time) > 2*time.Minute
+		pending := slices.ContainsFunc(t.pod.Status.Conditions, func(c corev1.PodCondition) bool { return c.Reason == corev1.PodReasonUnschedulable })
+		return ranAWhile || pending || status.RestartCount >= 2 || t.pod.Status.Phase == corev1.PodFailed
+	})
+	if err == nil && t.kind == job {
+		t.awaitRetry(ctx)
+	}
+	if err != nil || t.lesson.resizeTo == "" {
+		return err
+	}
+	patch := fmt.Sprintf(`{"spec":{"containers":[{"name":%q,"resources":{"requests":{"cpu":%q},"limits":{"cpu":%[2]q}}}]}}`, appContainer, t.lesson.resizeTo)
+	return errors.Join(kubectl("patch "+t.workload()+" --subresource resize -p '"+patch+"'"), kubectl("wait --timeout=2m --for=condition=PodResizePending "+t.workload()))
+}
+
+// askWithDefaults adds only the flag that saves the bundle, from which the report is read.
+func (t *trial) askWithDefaults(ctx context.Context, label string, command []string, flags ...string) (report, error) {
+	base, err := t.lab.savedAs(t.name + "." + label)
+	if err != nil {
+		return report{}, err
+	}
+	bundle := base + ".tar.gz"
+	os.Remove(bundle)
+	screen, _, err := t.lab.follow(ctx, slices.Concat(command, flags, []string{"--save-bundle", bundle}))
+	if err != nil {
+		return report{}, err
+	}
+	logf("%s: answer %s\n%s", t.name, label, screen)
+	r, err := t.lab.replay(ctx, bundle, command...)
+	r.screen = string(screen)
+	return r, err
+}
+
+// paste runs a fix, deletes the original of a copy as its warning says, and waits for the new size in the cgroups.
+func (t *trial) paste(ctx context.Context, f fix) error {
+	original := t.pod.Name
+	if err := t.runCommand(ctx, f); err != nil {
+		return err
+	}
+	if t.kind == barePod && f.delivery() == byCopy {
+		if err := t.lab.client.CoreV1().Pods(namespace).Delete(ctx, original, metav1.DeleteOptions{}); err != nil {
+			return err
+		}
+	}
+	if t.lesson.ending == endsFailing || t.lesson.ending == endsAsLeak { // the container does not live long enough to be read
+		return nil
+	}
+	var script, want string
+	var got []byte
+	if t.await(ctx, patience, "", func(ctx context.Context) bool {
+		script, want = expectedCgroups(t.pod)
+		got, _ = t.lab.onNode(ctx, nil, script) // it fails until the container runs
+		return string(got) == want
+	}) != nil {
+		return fmt.Errorf("%s prints %q, want %q", script, got, want)
+	}
+	return nil
+}
+
+// expectedCgroups returns a script that prints the limits of a pod's cgroup and of its only container's, and what it must print. It looks
+// for them under the QoS class of the spec, whatever the status says.
+func expectedCgroups(pod *corev1.Pod) (script, want string) {
+	amounts := appOf(&pod.Spec).Resources
+	class := "burstable"
+	if len(amounts.Limits) == 2 && equality.Semantic.DeepEqual(amounts.Requests, amounts.Limits) {
+		class = "."
+	}
+	orMax := func(value int64) string {
+		if value == 0 {
+			return "max"
+		}
+		return fmt.Sprint(value)
+	}
+	_, id, _ := strings.Cut(appStatus(pod).ContainerID, "://")
+	limits := fmt.Sprintf("%s\n%s 100000\n", orMax(amounts.Limits.Memory().Value()), orMax(100*amounts.Limits.Cpu().MilliValue()))
+	return fmt.Sprintf("cd /sys/fs/cgroup/kubepods/%s/pod%s && cat memory.max cpu.max %s/memory.max %[3]s/cpu.max", class, pod.UID, id), limits + limits
+}
