@@ -111,7 +111,7 @@ func TestJUnit(t *testing.T) {
 	}
 }
 
-// No line of the table is wider than the screen but one with a name alone.
+// No line of the table is wider than the screen but one with a name and its reason alone.
 func TestScanTableFits(t *testing.T) {
 	r := scanOf(strings.Repeat("long-", 20) + "name")
 	r.Scan.Rows[0].Answer = &report.Answer{State: "OOM-killed", Headline: "killed"}
@@ -121,7 +121,7 @@ func TestScanTableFits(t *testing.T) {
 			t.Fatal(err)
 		}
 		for line := range strings.Lines(b.String()) {
-			if n := len(strings.TrimRight(line, "\n")); n > max(width, answerWidth) && len(strings.Fields(line)) > 1 {
+			if n := len(strings.TrimRight(line, "\n")); n > max(width, answerWidth) && len(strings.Fields(line)) > 2 {
 				t.Errorf("width %d: %d cells: %s", width, n, line)
 			}
 		}
@@ -169,19 +169,19 @@ func TestJUnitSkipsWhatWasNotChecked(t *testing.T) {
 	}
 }
 
-// A narrow terminal folds a row between its cells, and loses none.
-func TestScanTableFolds(t *testing.T) {
+// A narrow terminal drops columns, and keeps each row on one line.
+func TestScanTableDropsColumns(t *testing.T) {
 	r := scanOf("web")
 	r.Scan.Rows[0].Owner = ""
 	r.Scan.Rows[0].Answer = &report.Answer{Title: "TopologyAffinityError"}
-	for width, lines := range map[int]int{0: 2, 80: 2, 40: 5} {
+	const whole = "NAME PODS REASON AGE FIX deploy/web 3 TopologyAffinityError 3h raise the memory limit"
+	for width, want := range map[int]string{0: whole, 80: whole, 40: "NAME PODS REASON deploy/web 3 TopologyAffinityError"} {
 		var b bytes.Buffer
 		if err := Scan(&b, r, false, Style{Width: width}); err != nil {
 			t.Fatal(err)
 		}
 		table, _, _ := strings.Cut(b.String(), "\n\n")
-		want := "NAME PODS REASON AGE FIX deploy/web 3 TopologyAffinityError 3h raise the memory limit"
-		if strings.Count(table, "\n")+1 != lines || strings.Join(strings.Fields(table), " ") != want {
+		if strings.Count(table, "\n") != 1 || strings.Join(strings.Fields(table), " ") != want {
 			t.Errorf("width %d:\n%s", width, table)
 		}
 	}

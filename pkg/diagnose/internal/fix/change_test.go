@@ -469,7 +469,7 @@ func TestRestart(t *testing.T) {
 		"Deployment": {metadata: ofDeployment, lists: map[string]string{"deployments": web("", "", burstable, "")}, ask: restart, command: true},
 		"paused":     {metadata: ofDeployment, lists: map[string]string{"deployments": web("", "paused: true,", burstable, "")}, ask: restart, edits: []string{deleteWeb0}, command: true},
 		"unready":    {metadata: ofStatefulSet, ask: restart, edits: []string{deleteWeb0}, command: true},
-		"bare":       {ask: restart, edits: []string{`create Pod/web-0-2 {"metadata":{"name":"web-0-2"}}`}, command: true},
+		"bare":       {ask: restart, edits: []string{`create Pod/web-0-2 {"metadata":{"name":"web-0-2"},"status":null}`}, command: true},
 		"static":     {metadata: "annotations: {kubernetes.io/config.mirror: x},", ask: restart, outcome: "none", says: "manifest"},
 	})
 }

@@ -56,7 +56,11 @@ func exitsFamily() bundletest.Family {
 	proven := "exit-137-not-oom@app proven"
 	likely := "exit-137-not-oom@app likely"
 	limit := "container-memory-limit-oom@app proven"
-	noEvents := func(b *bundletest.Bundle) { b.Events = []corev1.Event{} }
+	// noEvents also makes the probe too slow to account for the run's length.
+	noEvents := func(b *bundletest.Bundle) {
+		b.Events = []corev1.Event{}
+		b.Container("app").LivenessProbe.InitialDelaySeconds = 600
+	}
 	// earlier is a log of the whole run, with a kill of an earlier container.
 	earlier := func(more string) func(*bundletest.Bundle) {
 		return func(b *bundletest.Bundle) {

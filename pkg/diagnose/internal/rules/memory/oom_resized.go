@@ -65,7 +65,8 @@ func resizeOrderOf(pod *facts.Pod, v oomVerdict) resizeOrder {
 	if n := len(v.kills); n > 0 && v.kills[n-1].limitBytes() > 0 {
 		logged := v.kills[n-1]
 		logLacksLastKill := endedByKill && logged.Time.HasWall && end.FinishedAt.Sub(logged.Time.Wall) >= killLag
-		resized := facts.WasResized(pod.Object) || (len(own) > 1 && isBelow(logged.limitBytes(), own[1]))
+		isLastExit := end.FinishedAt.IsZero() || (logged.Time.HasWall && end.FinishedAt.Sub(logged.Time.Wall) < killLag)
+		resized := facts.WasResized(pod.Object) || (isLastExit && len(own) > 1 && isBelow(logged.limitBytes(), own[1]))
 		before = resized && isBelow(logged.limitBytes(), own[0]) && (before || !logLacksLastKill)
 	}
 	if before {

@@ -66,7 +66,7 @@ func endsFamily() bundletest.Family {
 		}), Want: []string{probe}, Reason: "LivenessProbeFailed", Has: details{Values: []string{"10s", "timeoutSeconds"}}},
 		{Name: "the segmentation fault", On: sigkillPod, Edit: exit(139), Want: []string{crash}, Reason: "SIGSEGV"},
 		{Name: "an instruction that the CPU lacks", On: sigkillPod, Edit: exit(132), Want: []string{crash}, Reason: "SIGILL"},
-		{Name: "an exit code of the program's", On: sigkillPod, Edit: exit(1), Want: nil},
+		{Name: "an exit code of the program's", On: sigkillPod, Edit: bundletest.InOrder(neverProbed, exit(1)), Want: nil},
 		{Name: "a pod that a taint ended", On: sigkillPod, Edit: bundletest.InOrder(exit(0), func(b *bundletest.Bundle) {
 			at := metav1.NewTime(b.LastExit("app").FinishedAt.Add(time.Minute))
 			b.Pod().DeletionTimestamp = &at
@@ -89,10 +89,10 @@ func endsFamily() bundletest.Family {
 			b.LastExit("app").Message = "Failed to create thread: Resource temporarily unavailable (11)\nAborted (core dumped)\n"
 			b.SetKubeletConfig(map[string]any{"podPidsLimit": 100})
 		}), Want: []string{"program-lacked-memory@app likely"}, Reason: "ThreadLimit", Has: details{Values: []string{"100", "podPidsLimit"}}},
-		{Name: "last words of something else", On: sigkillPod, Edit: bundletest.InOrder(exit(1), func(b *bundletest.Bundle) {
+		{Name: "last words of something else", On: sigkillPod, Edit: bundletest.InOrder(neverProbed, exit(1), func(b *bundletest.Bundle) {
 			b.LastExit("app").Message = "no such table: users"
 		}), Want: nil},
-		{Name: "a node that does not answer", On: sigkillPod, Edit: bundletest.InOrder(exit(1), func(b *bundletest.Bundle) {
+		{Name: "a node that does not answer", On: sigkillPod, Edit: bundletest.InOrder(neverProbed, exit(1), func(b *bundletest.Bundle) {
 			for i := range b.Nodes[0].Status.Conditions {
 				b.Nodes[0].Status.Conditions[i].Status = corev1.ConditionUnknown
 			}
@@ -198,7 +198,7 @@ func backOffFamily() bundletest.Family {
 func keepsEndingFamily() bundletest.Family {
 	ended := "program-ended@app proven"
 	again := func(restarts int32, before time.Duration, message string) func(*bundletest.Bundle) {
-		return bundletest.InOrder(bundletest.WithEnd("app", "Error", 1), func(b *bundletest.Bundle) {
+		return bundletest.InOrder(neverProbed, bundletest.WithEnd("app", "Error", 1), func(b *bundletest.Bundle) {
 			s := b.Status("app")
 			end := b.LastExit("app").DeepCopy()
 			end.Message = message
@@ -223,6 +223,12 @@ func keepsEndingFamily() bundletest.Family {
 		{Name: "twice, as when a database is not there yet", On: sigkillPod, Edit: again(2, time.Hour, ""), Want: nil},
 		{Name: "long ago", On: sigkillPod, Edit: again(29, 30*time.Hour, ""), Want: nil},
 	}}
+}
+
+// neverProbed removes the liveness probe and its events.
+func neverProbed(b *bundletest.Bundle) {
+	b.Events = []corev1.Event{}
+	b.Container("app").LivenessProbe = nil
 }
 
 // over is a pod that is not started again.
