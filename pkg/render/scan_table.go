@@ -51,7 +51,7 @@ func ScanTable(w io.Writer, r report.Report, o ScanOptions, s Style) error {
 		if s.Width > 0 { // only a terminal limits the rows
 			problems = *problems.First(maxScanLines)
 		}
-		hasMore = writeProblems(&p, problems, cmp.Or(s.Width, o.Columns)) || hasMore
+		hasMore = writeProblemRows(&p, problems, cmp.Or(s.Width, o.Columns)) || hasMore
 	}
 	if folded != nil {
 		p.prose(0, p.palette.faint, resolvedRestartsText(folded, r.ObservedAt.Time))
@@ -79,8 +79,8 @@ func ScanTable(w io.Writer, r report.Report, o ScanOptions, s Style) error {
 	return p.flush(w)
 }
 
-// writeProblems writes each problem on one line. A width of 0 is unlimited. It reports whether rows or columns are left out.
-func writeProblems(p *page, problems screen.Table, width int) (hasMore bool) {
+// writeProblemRows writes each problem on one line. A width of 0 is unlimited. It reports whether rows or columns are left out.
+func writeProblemRows(p *page, problems screen.Table, width int) (hasMore bool) {
 	dropEmptyColumns(&problems, "PODS", "LAST", "AGE", "FIX")
 	dropped := width > 0 && dropColumnsToFit(&problems, Style{Width: width, Unicode: p.style.Unicode}, "AGE", "PODS", "OWNER", "FIX", "LAST")
 	style := p.style
