@@ -56,7 +56,7 @@ LDFLAGS := -s -w -X $(CLI).version=$(VERSION) -X $(CLI).commit=$(COMMIT) -X $(CL
 demo:
 	@$(MAKE) --no-print-directory --silent build
 	@for question in 'explain deploy/checkout deploy/search --from demo/shop' 'verify deploy/search --from demo/shop-fixed' \
-		'explain pod reject-topology --from demo' 'explain nodepool --from demo/karpenter'; do \
+		'placement pod/excl-a --from demo' 'explain pod reject-topology --from demo' 'explain nodepool --from demo/karpenter'; do \
 		echo "\$$ kubectl noderes $$question" && $(BIN) $$question && echo || exit 1; \
 	done
 
@@ -300,6 +300,11 @@ bench-reader:
 ## bench-growth: measure CPU time for 10 and 100 times the input
 bench-growth:
 	$(GO) test ./test/growth -count=1 -v -copies 10
+
+## bench-views: compare each view with explain node, on 8 NUMA nodes with 250 pods
+.PHONY: bench-views
+bench-views:
+	$(GO) test ./test/growth -count=1 -v -run '^TestLargeNode$$' -rounds 5
 
 ## bench-plan: measure plan for NODES nodes
 bench-plan: build

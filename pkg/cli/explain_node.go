@@ -59,13 +59,17 @@ func newCmdExplainNode(o *ExplainNodeOptions) *cobra.Command {
 		ValidArgsFunction: completeNodes(&o.sourceOptions),
 		RunE:              o.execute,
 	}
-	cmd.Flags().StringArrayVar(&o.set, "set", nil, "Simulate a kubelet setting: FIELD=VALUE or FIELD.KEY=VALUE of the KubeletConfiguration, or kubeletVersion=1.MINOR. Can be repeated")
-	mustRegisterCompletion(cmd, "set", completeSettings)
+	addSetFlag(cmd, &o.set)
 	o.karpenter.addFlags(cmd)
 	o.karpenter.addPriceFlags(cmd)
 	o.karpenter.addZoneFlag(cmd)
 	o.history.addFlags(cmd)
 	return cmd
+}
+
+func addSetFlag(cmd *cobra.Command, set *[]string) {
+	cmd.Flags().StringArrayVar(set, "set", nil, "Simulate a kubelet setting: FIELD=VALUE or FIELD.KEY=VALUE of the KubeletConfiguration, or kubeletVersion=1.MINOR. Can be repeated")
+	mustRegisterCompletion(cmd, "set", completeSettings)
 }
 
 func (o *ExplainNodeOptions) execute(cmd *cobra.Command, args []string) error {

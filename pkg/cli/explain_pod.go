@@ -25,6 +25,8 @@ type ExplainPodOptions struct {
 	*explainOptions
 	namespaceFlag string
 	container     string
+	// placement is set by the placement command, which asks another question about the same pods.
+	placement bool
 
 	// Instead of names: pods of workloads, or those that labels select.
 	selector      string
@@ -46,12 +48,17 @@ func NewExplainPodOptions(shared *explainOptions) *ExplainPodOptions {
 }
 
 func (o *ExplainPodOptions) addFlags(cmd *cobra.Command) {
-	addNamespaceFlag(cmd, &o.namespaceFlag)
-	cmd.Flags().StringVarP(&o.container, "container", "c", "", "Report only on this container and the pod")
-	addMaxPodsFlag(cmd, &o.maxPods)
+	o.addPodFlags(cmd)
 	o.wait.addFlag(cmd)
 	o.history.addFlags(cmd)
 	o.karpenter.addZoneFlag(cmd)
+}
+
+// addPodFlags are those of every question about pods.
+func (o *ExplainPodOptions) addPodFlags(cmd *cobra.Command) {
+	addNamespaceFlag(cmd, &o.namespaceFlag)
+	cmd.Flags().StringVarP(&o.container, "container", "c", "", "Report only on this container and the pod")
+	addMaxPodsFlag(cmd, &o.maxPods)
 	mustRegisterCompletion(cmd, "namespace", completeNamespaces(&o.sourceOptions))
 	mustRegisterCompletion(cmd, "container", completeContainers(o))
 }
@@ -183,10 +190,10 @@ func (o *ExplainPodOptions) Validate(cmd *cobra.Command) error {
 
 // Run explains each pod.
 func (o *ExplainPodOptions) Run(ctx context.Context) error {
-	if o.cluster.answerFirst = true; o.wait.limit > 0 {
+	if o.cluster.answerFirst = !o.placement; o.wait.limit > 0 {
 		o.readCluster = o.collectWithNextRun
 	}
-	o.explainsPods = true
+	o.explainsPods = !o.placement
 	if o.selection != nil {
 		err := o.runSelection(ctx)
 		if refs := o.selection.Workloads; len(refs) == 1 && !o.allNamespaces {
@@ -226,7 +233,7 @@ func (o *ExplainPodOptions) Run(ctx context.Context) error {
 			want.Pods = append(want.Pods, types.NamespacedName{Namespace: namespace, Name: name})
 		}
 	}
-	options := diagnose.Options{At: o.at, Container: o.container, Zone: o.karpenter.zone}
+	options := diagnose.Options{At: o.at, Container: o.container, Placement: o.placement, Zone: o.karpenter.zone}
 	o.cluster.check.reports = podReportsFunc(want, options, o.history.read)
 	return o.explain(ctx, report.PodReport, o.names, want, func(s *snapshot.Snapshot, name string) (report.Report, error) {
 		if options.History == nil {

@@ -120,8 +120,6 @@ func argsToReproduce(reports []report.Report) []string {
 			words = []string{"explain", "nodepool", m.Name}
 		case report.BudgetReport:
 			words = []string{"budgets", m.Name}
-		case report.PlacementReport:
-			words = []string{"placement", m.Name}
 		case report.WhatIfReport:
 			words = []string{"whatif", "-f", "pod.yaml"}
 			if m.Node != "" {

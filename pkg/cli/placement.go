@@ -2,6 +2,9 @@ package cli
 
 import (
 	"context"
+	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
@@ -17,33 +20,46 @@ import (
 type PlacementOptions struct {
 	explainOptions
 
-	names []string
+	names    []string
+	set      []string
+	settings diagnose.Settings
 }
 
-// NewCmdPlacement maps who holds which CPUs and memory of a node.
+// NewCmdPlacement maps who holds which CPUs and memory of a node, or shows how pods got theirs.
 func NewCmdPlacement(streams genericiooptions.IOStreams) *cobra.Command {
 	o := &PlacementOptions{explainOptions: explainOptions{IOStreams: streams}}
 	o.cluster = &clusterOptions{}
+	pods := NewExplainPodOptions(&o.explainOptions)
+	pods.placement = true
+	pods.history.url = noPrometheus
 	cmd := &cobra.Command{
-		Use:   "placement (NODE... | node/NODE...)",
-		Short: "Show which containers hold a node's CPUs and NUMA memory",
+		Use:   "placement (NODE... | node/NODE... | pod/NAME... | WORKLOAD/NAME...)",
+		Short: "Show who holds a node's CPUs, or why a pod got its CPUs",
 		Long: templates.LongDesc(`
-			The map shows the node's sockets, NUMA nodes, caches, cores and threads, and whether each
-			CPU is exclusive, reserved or shared.
+			For a pod or workload, the plugin replays the kubelet's CPU, Memory and Topology Manager. It
+			shows what each resource needed, what each NUMA node had, and which one was chosen.
 
-			The plugin replays the kubelet's CPU, Memory and Topology Manager for the node's pods and
-			compares the result with the checkpoints. If they differ, it reports whether deleted pods
-			can explain the difference.
-
-			The name is optional if a bundle has only one node.`),
+			For a node, a map shows whether each CPU is exclusive, reserved or shared. With --set, a table
+			shows which pods other kubelet settings would pin, move or reject. The name is optional if a
+			bundle has only one node.`),
 		Example: templates.Examples(`
+			# Why did this pod get these CPUs? (built-in recording)
+			kubectl noderes placement pod/excl-a --from demo
+
 			# Show the node of the built-in recording
 			kubectl noderes placement --from demo
 
-			# Read a bundle and print JSON
-			kubectl noderes placement worker-1 --from ./bundle -o json`),
-		ValidArgsFunction: completeNodes(&o.sourceOptions),
+			# Which pods would the static policy pin or reject?
+			kubectl noderes placement worker-1 --set cpuManagerPolicy=static`),
+		ValidArgsFunction: completeOne(&o.sourceOptions, &pods.namespaceFlag, collect.Nodes),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			args = joinTypeAndNames(args)
+			if len(args) > 0 && namesPods(args[0]) {
+				return o.runPods(cmd, pods, args)
+			}
+			if pods.container != "" {
+				return usageErrorf(cmd, "--container applies only to pods")
+			}
 			if err := o.Complete(args); err != nil {
 				return err
 			}
@@ -56,7 +72,33 @@ func NewCmdPlacement(streams genericiooptions.IOStreams) *cobra.Command {
 	o.sourceOptions.addFlags(cmd)
 	o.cluster.addFlags(cmd)
 	o.outputOptions.addFlags(cmd)
+	o.cluster.check.addFlag(cmd)
+	addSetFlag(cmd, &o.set)
+	pods.addPodFlags(cmd)
 	return cmd
+}
+
+// namesPods reports whether an argument is a pod or a workload. A name without a type is a node.
+func namesPods(arg string) bool {
+	resource, _, typed := strings.Cut(arg, "/")
+	kind := resourceKind(resource)
+	return typed && kind != kindNode && kind != kindNodePool
+}
+
+// runPods shows how each pod was placed.
+func (o *PlacementOptions) runPods(cmd *cobra.Command, pods *ExplainPodOptions, args []string) error {
+	if len(o.set) > 0 {
+		return usageErrorf(cmd, "--set applies only to nodes; for a pod, use whatif --set")
+	}
+	if err := pods.Complete(cmd, args); err != nil {
+		return err
+	}
+	if err := pods.Validate(cmd); err != nil {
+		return err
+	}
+	o.readsOnce()
+	o.asked = slices.Concat(pods.commandWords(), args, nonEmptyFlags("-n", pods.namespace, "-c", pods.container))
+	return pods.Run(cmd.Context())
 }
 
 // Complete fills what arguments and flags imply.
@@ -64,8 +106,11 @@ func (o *PlacementOptions) Complete(args []string) error {
 	if err := o.explainOptions.complete(); err != nil {
 		return err
 	}
-	names, err := resourceNames(kindNode, args)
-	o.names = names
+	var err error
+	if o.settings, err = diagnose.ParseSettings(o.set); err != nil {
+		return fmt.Errorf("--set: %w", err)
+	}
+	o.names, err = resourceNames(kindNode, args)
 	return err
 }
 
@@ -75,7 +120,7 @@ func (o *PlacementOptions) Validate(cmd *cobra.Command) error {
 		return err
 	}
 	if len(o.names) == 0 && o.from == "" {
-		return usageErrorf(cmd, "specify a node")
+		return usageErrorf(cmd, "specify a node, pod/NAME or a workload")
 	}
 	return nil
 }
@@ -90,7 +135,11 @@ func (o *PlacementOptions) Run(ctx context.Context) error {
 		o.names = []string{name}
 	}
 	o.readsOnce()
+	o.asked = append([]string{"placement"}, o.names...)
+	for _, setting := range o.set {
+		o.asked = append(o.asked, "--set", setting)
+	}
 	return o.explain(ctx, report.PlacementReport, o.names, collect.Request{Nodes: o.names}, func(s *snapshot.Snapshot, name string) (report.Report, error) {
-		return diagnose.Placement(s, name, diagnose.Options{At: o.at})
+		return diagnose.Placement(s, name, diagnose.Options{At: o.at, Set: o.settings})
 	})
 }

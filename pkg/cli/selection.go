@@ -60,9 +60,17 @@ func workloadNames(args []string) (refs []workload.Ref, others []string, err err
 	return refs, others, nil
 }
 
+// commandWords start a command that asks the same question about some pods.
+func (o *ExplainPodOptions) commandWords() []string {
+	if o.placement {
+		return []string{"placement"}
+	}
+	return []string{"explain", "pods"}
+}
+
 // selectionArgs are the arguments that select the same pods again.
 func (o *ExplainPodOptions) selectionArgs(sel workload.Selection) []string {
-	args := []string{"explain", "pods"}
+	args := o.commandWords()
 	for _, ref := range sel.Workloads {
 		args = append(args, ref.Argument())
 	}
@@ -103,7 +111,7 @@ func (o *ExplainPodOptions) runSelection(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	o.cluster.check.reports = podReportsFunc(want, diagnose.Options{At: o.at, Container: o.container}, o.history.read)
+	o.cluster.check.reports = podReportsFunc(want, diagnose.Options{At: o.at, Container: o.container, Placement: o.placement}, o.history.read)
 	s, failed, err := o.read(ctx, want)
 	if o.isEmptyNamespace(err) {
 		return o.writeNoPods(sel)
@@ -116,7 +124,7 @@ func (o *ExplainPodOptions) runSelection(ctx context.Context) (err error) {
 	}
 	o.data, o.live = s, o.from == ""
 	o.asked = o.selectionArgs(sel)
-	options := diagnose.Options{At: o.at, Container: o.container, OfWorkload: true, Zone: o.karpenter.zone, History: o.history.read(s)}
+	options := diagnose.Options{At: o.at, Container: o.container, Placement: o.placement, OfWorkload: true, Zone: o.karpenter.zone, History: o.history.read(s)}
 	var errs []error
 	reports := diagnose.NotCreated(s, sel, options)
 	manifests := diagnose.Manifests(s, sel, options)
@@ -244,7 +252,7 @@ func (o *ExplainPodOptions) writeNoPods(sel workload.Selection) error {
 func (o *ExplainPodOptions) restCommand(sel workload.Selection, pods int) string {
 	words := []string{"top", "pods"}
 	if len(sel.Workloads) > 0 || o.fieldSelector != "" {
-		words = []string{"explain", "pods"}
+		words = o.commandWords()
 		for _, ref := range sel.Workloads {
 			words = append(words, ref.Argument())
 		}
@@ -255,7 +263,7 @@ func (o *ExplainPodOptions) restCommand(sel workload.Selection, pods int) string
 	if o.fieldSelector != "" {
 		words = append(words, "--field-selector", o.fieldSelector)
 	}
-	if words[0] == "explain" {
+	if words[0] != "top" {
 		words = append(words, "--max-pods", strconv.Itoa(min(pods, mostMaxPods)))
 	}
 	switch {

@@ -17,6 +17,8 @@ type Options struct {
 	Container string
 	// OfWorkload says that the pod was selected with its replicas, so that a printed rerun names its workload.
 	OfWorkload bool
+	// Placement asks how a pod was placed, instead of what is wrong with it.
+	Placement bool
 	// Zone adds the local time to the answer about a pod.
 	Zone *time.Location
 	// Set supposes other settings of the kubelet, or another version. It is for

@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/capacity"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/admission"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/nodes"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown/answers"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
@@ -36,12 +37,13 @@ func Node(s *snapshot.Snapshot, name string, o Options) (report.Report, error) {
 	n := facts.NewNode(s, name, o.At)
 	q := nodeQuestion(n)
 	found, versions, supposed := q.Run(), n.Versions(), len(o.Set) > 0
+	preview := &admission.Preview{}
 	if supposed {
-		restarted, changed, err := simulator.Restart(n, o.Set, found)
-		if err != nil {
+		var err error
+		if preview, err = simulator.Restart(n, o.Set, found); err != nil {
 			return report.Report{}, err
 		}
-		found, versions.Replay = restarted, changed.Versions().Replay
+		found, versions.Replay = preview.Findings, preview.Node.Versions().Replay
 	}
 	removal := o.scaleDownState(s, n.Gaps)
 	scaleDown := removal.explainer.AskNode(name, found)
@@ -73,6 +75,7 @@ func Node(s *snapshot.Snapshot, name string, o Options) (report.Report, error) {
 			resources = capacity.Of(n)
 			describeCapacity(resources, d)
 		}
+		preview.Describe(findings, d)
 		describeVersion(n, d)
 	}
 	findings, answer := withFinalizedFixes(s, q).Answer()
@@ -85,6 +88,7 @@ func Node(s *snapshot.Snapshot, name string, o Options) (report.Report, error) {
 		Answer:        answer,
 		Findings:      check.Output(findings),
 		Placement:     placed,
+		Restart:       preview.Restart,
 		Consolidation: scaleDown.Verdict(findings),
 		NodeResources: resources,
 		Gaps:          gaps,

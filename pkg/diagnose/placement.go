@@ -12,20 +12,31 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/admission"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/placement"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
 // Placement lays out who holds which CPUs and memory of a node, and whether the
-// kubelet's rules give exactly that. Errors: *NotFoundError.
+// kubelet's rules give exactly that, or what a restart with o.Set would change. Errors: *NotFoundError.
 func Placement(s *snapshot.Snapshot, name string, o Options) (report.Report, error) {
 	if known := s.NodeNames(); !slices.Contains(known, name) {
 		return report.Report{}, &facts.NotFoundError{What: "nodes", Name: name, Known: known}
 	}
 	n := facts.NewNode(s, name, o.At)
-	found := placementFindings(n)
-	placement.CheckNodeSettings(n, found)
+	preview := &admission.Preview{Node: n}
+	var found []check.Finding
+	if len(o.Set) > 0 {
+		var err error
+		if preview, err = simulator.Restart(n, o.Set, nil); err != nil {
+			return report.Report{}, err
+		}
+		found = preview.Findings
+	} else {
+		found = placementFindings(n)
+		placement.CheckNodeSettings(n, found)
+	}
 	q := questionOf(s, found)
 	m := managers.Of(n)
 	m.RecordDeviceNUMAGaps(m.AllDevices())
@@ -34,11 +45,19 @@ func Placement(s *snapshot.Snapshot, name string, o Options) (report.Report, err
 		placed.Layout = m.Layout()
 	}
 	q.Tiers, q.Gaps = placementTiers, n.Gaps.List
-	q.Describe = func(_ []check.Finding, _ int, d *check.Draft) {
-		describePlacement(n, d)
+	q.Describe = func(findings []check.Finding, _ int, d *check.Draft) {
+		// Events have no bearing on who has which CPUs.
+		d.Gaps = gap.Without(d.Gaps, report.SourceEvents)
+		if len(o.Set) == 0 {
+			describePlacement(n, d)
+		}
+		preview.Describe(findings, d)
 		describeVersion(n, d)
 		if !n.Snap.Unnamed() {
 			d.RerunCommand = change.Plugin("placement", n.Name)
+			for _, setting := range o.Set.Texts() {
+				d.RerunCommand = d.RerunCommand.Flags("--set", setting)
+			}
 		}
 	}
 	findings, answer := q.Answer()
@@ -47,10 +66,11 @@ func Placement(s *snapshot.Snapshot, name string, o Options) (report.Report, err
 		Kind:       report.PlacementReport,
 		Metadata:   nodeMetadata(n),
 		ObservedAt: metav1.NewTime(n.At),
-		Versions:   n.Versions(),
+		Versions:   preview.Node.Versions(),
 		Answer:     answer,
 		Findings:   check.Output(findings),
 		Placement:  placed,
+		Restart:    preview.Restart,
 		Gaps:       n.Gaps.List(),
 	}), nil
 }
@@ -89,8 +109,6 @@ func firstOf(findings []check.Finding) []check.Finding {
 
 // describePlacement says who has the node's CPUs, after what is wrong with that.
 func describePlacement(n *facts.Node, d *check.Draft) {
-	// Events have no bearing on who has which CPUs.
-	d.Gaps = gap.Without(d.Gaps, report.SourceEvents)
 	text, figures := managers.Of(n).ExclusiveCPUSummary()
 	switch {
 	case d.Severity != report.Info && len(d.Figures) > 0:

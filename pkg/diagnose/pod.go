@@ -61,7 +61,7 @@ func explainPod(s *snapshot.Snapshot, pod *corev1.Pod, o Options) (report.Report
 	}
 	n := facts.NewNode(s, pod.Spec.NodeName, o.At)
 	c := facts.NewPod(n, pod)
-	findings, answer := podQuestion(c, o).Answer()
+	findings, answer, decision := answerWithDecision(c, o)
 	placed, resources := managers.PlacementOf(c), cpu.Resources(c)
 	r := report.Report{
 		APIVersion: report.APIVersion,
@@ -72,6 +72,7 @@ func explainPod(s *snapshot.Snapshot, pod *corev1.Pod, o Options) (report.Report
 		Answer:     answer,
 		Findings:   check.Output(findings),
 		Placement:  placed,
+		Decision:   decision,
 		Resources:  resources,
 		Gaps:       n.Gaps.List(),
 		Workload:   scan.SubjectOf(workload.SubjectOf(&pod.ObjectMeta)),

@@ -25,6 +25,9 @@ func Verdicts(reports []report.Report) []report.Verdict {
 	var groups []group
 	for _, r := range reports {
 		key := cmp.Or(workloadCauseKey(r), verdictKey(r)+fixKey(r))
+		if r.Decision != nil && r.Answer.Code.Group() == report.GroupPlacement && r.Answer.Table != nil { // each pod has its own CPUs
+			key += strconv.Quote(r.Metadata.Namespace + "/" + r.Metadata.Name)
+		}
 		i, known := index[key]
 		if !known {
 			i = len(groups)

@@ -18,6 +18,8 @@ func (p *page) whatIf(nodes []report.WhatIf) {
 		p.whatIfAnswer(w)
 		p.tables([]table{whatIfPlaces(w.Containers)})
 		p.nearest(w.Nearest)
+		writeRestart(p, w.Readmitted, nil)
+		writeDecision(p, w.Decision)
 	}
 }
 

@@ -45,6 +45,9 @@ type Report struct {
 	WhatIf    []WhatIf          `json:"whatif,omitempty"`
 	Budgets   []NodePoolBudgets `json:"budgets,omitempty"`
 	Timeline  []TimelineSegment `json:"timeline,omitempty"`
+	// Decision is how a pod was placed or why it was rejected. Restart is what --set does to the pods of a node.
+	Decision *Decision   `json:"decision,omitempty"`
+	Restart  *Readmitted `json:"restart,omitempty"`
 	// Calendar replaces Timeline for a NodePool whose nodes are not known.
 	Calendar []CalendarSegment `json:"calendar,omitempty"`
 	// Zone is that of the reader, if one was asked for.

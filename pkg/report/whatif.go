@@ -10,6 +10,8 @@ type WhatIf struct {
 	Message string `json:"message,omitempty"`
 	// Containers is what each would get; none where the pod is refused.
 	Containers []WhatIfContainer `json:"containers,omitempty"`
+	// Decision is set if the pod needs anything that the managers align.
+	Decision *Decision `json:"decision,omitempty"`
 	// Replicas is how many pods of a workload that has several the node would take; nil for a pod alone.
 	Replicas *WhatIfReplicas `json:"replicas,omitempty"`
 	// Cgroups is what the requests and limits of an admitted pod would become.
@@ -42,6 +44,9 @@ type WhatIfContainer struct {
 	Exclusive bool          `json:"exclusive"`
 	NUMANodes []int         `json:"numaNodes,omitempty"`
 	Memory    []MemoryBlock `json:"memory,omitempty"`
+	// PodPool is set if CPUs is the pod's own shared pool. SharedBecause is the condition for exclusive CPUs that the container does not meet.
+	PodPool       bool   `json:"podPool,omitempty"`
+	SharedBecause string `json:"sharedBecause,omitempty"`
 }
 
 // Nearest is one change and the place that the pod would get with it.
@@ -63,6 +68,8 @@ type Readmitted struct {
 	CheckpointsRemoved []string         `json:"checkpointsRemoved,omitempty"`
 	Admitted           int              `json:"admitted"`
 	Refused            []ReadmitRefusal `json:"refused,omitempty"`
+	// Pods has each pod before and after, the most affected first.
+	Pods []RestartedPod `json:"pods,omitempty"`
 }
 
 // ReadmitRefusal is a pod of the node that the kubelet would refuse at that start.

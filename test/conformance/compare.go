@@ -111,8 +111,10 @@ func (k *Kubelet) compare() error {
 		return err
 	}
 	differ, byChance, varies, steps := 0, 0, 0, 0
+	var choices, hints int
 	for i := range *count {
 		s := scenario.Generate(k.Version, *seed, i/len(profiles), profiles[i%len(profiles)])
+		s.WithDecisions = k.RecordsHints && len(s.Topology.NUMA) <= 8 // a report omits the further sets of a larger machine
 		replayed := scenario.Run(&s)
 		want, err := k.within(&s, replayed.Error == "timeout")
 		if err != nil {
@@ -124,6 +126,12 @@ func (k *Kubelet) compare() error {
 			}
 		}
 		steps += len(want.Steps)
+		for _, step := range want.Steps {
+			for _, choice := range step.Decision {
+				choices++
+				hints += len(choice.Preferred)
+			}
+		}
 		possible := replayed.Possible(want)
 		switch at := slices.IndexFunc(possible, func(o scenario.Output) bool { return cmp.Equal(want, o) }); {
 		case at == 0:
@@ -143,6 +151,9 @@ func (k *Kubelet) compare() error {
 	}
 	fmt.Printf("%d scenarios with %d steps: %d differ; in %d the kubelet took another of the possible outcomes that the replay names\n",
 		*count, steps, differ, byChance)
+	if k.RecordsHints {
+		fmt.Printf("the comparison includes %d choices of NUMA nodes with %d hints, as a report shows them\n", choices, hints)
+	}
 	if varies > 0 {
 		fmt.Printf("in %d the kubelet's result varies between runs, and the replay names only some of its results\n", varies)
 	}

@@ -22,6 +22,8 @@ type Kubelet struct {
 	QOS      func(*corev1.Pod) corev1.PodQOSClass
 	// ReleasesInAnyOrder: memory groups can overlap, and the order of a map then decides which NUMA node gets memory back.
 	ReleasesInAnyOrder bool
+	// RecordsHints is set if the hint providers call [Node.Offered].
+	RecordsHints bool
 }
 
 // Managers are a kubelet's CPU manager, memory manager and topology manager. Each version of the kubelet has its own names and arguments

@@ -29,6 +29,8 @@ type Node struct {
 	pods  []*corev1.Pod
 	asked chan struct{} // gets a token whenever the managers ask for the active pods
 	specs map[types.UID]*scenario.Pod
+	// decision is that of the admission in progress, if it is compared.
+	decision scenario.Decision
 }
 
 // newNode makes a node with the state files of a scenario.
@@ -117,6 +119,17 @@ func (n *Node) DeviceHints(pod *corev1.Pod, container string) map[string][]scena
 		}
 	}
 	return answer
+}
+
+// Offered records the hints of a resource for a container, or for the whole pod if there is no name. A hint for any NUMA node stands for
+// no preference.
+func (n *Node) Offered(container, resource string, hints []scenario.Hint) {
+	if n.decision == nil || slices.ContainsFunc(hints, func(h scenario.Hint) bool { return h.NUMA == nil }) {
+		return
+	}
+	for _, h := range hints {
+		n.decision.Add(container, resource, h)
+	}
 }
 
 // configured reads what the configuration reserves. The reservation of cpu is the number of reservedSystemCPUs if there are any.

@@ -1,6 +1,7 @@
 package conformance
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"slices"
@@ -17,7 +18,8 @@ type runner struct {
 	managers Managers
 	starts   int // of containers
 
-	resetGates func()
+	resetGates    func()
+	withDecisions bool
 }
 
 // Run runs a scenario on the kubelet's code.
@@ -34,7 +36,7 @@ func (k *Kubelet) Run(s *scenario.Scenario) (out scenario.Output) {
 		out.Error = err.Error()
 		return out
 	}
-	r := &runner{kubelet: k, node: n, resetGates: func() {}}
+	r := &runner{kubelet: k, node: n, resetGates: func() {}, withDecisions: s.WithDecisions}
 	defer func() { r.resetGates() }()
 	defer func() {
 		if p := recover(); p != nil {
@@ -134,7 +136,12 @@ func (r *runner) step(s *scenario.Step) (scenario.StepResult, error) {
 func (r *runner) add(spec *scenario.Pod, result *scenario.StepResult) {
 	pod := r.node.add(spec)
 	result.UID, result.QOS = spec.UID, string(r.kubelet.QOS(pod))
+	if r.withDecisions {
+		result.Decision = scenario.Decision{}
+	}
+	r.node.decision = result.Decision
 	answer := r.managers.Admit(pod)
+	r.node.decision = nil
 	result.Admit, result.Reason, result.Message = &answer.Admit, answer.Reason, answer.Message
 	state := r.managers.State()
 	if !answer.Admit {
@@ -147,6 +154,9 @@ func (r *runner) add(spec *scenario.Pod, result *scenario.StepResult) {
 		for j := range list {
 			c := r.managers.Container(pod, &list[j])
 			c.Name, c.Init = list[j].Name, i == 0
+			if choice := cmp.Or(result.Decision[c.Name], result.Decision[""]); choice != nil && c.MergedHint.NUMA != nil {
+				choice.Chosen = c.MergedHint
+			}
 			result.Containers = append(result.Containers, c)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/alloc"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/hint"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/node"
+	"github.com/noderes/kubectl-noderes/pkg/alloc/trace"
 )
 
 // maxAlternatives bounds the number of possible results that are told.
@@ -38,6 +39,8 @@ type runner struct {
 	given []int // the outcomes to take, the first of each beyond
 	taken []int
 	ways  []int // how many there were
+
+	withDecisions bool
 }
 
 func (r *runner) choose(n int) int {
@@ -61,7 +64,7 @@ func (r *runner) others(from int) [][]int {
 }
 
 func run(s *Scenario, given []int) *runner {
-	r := &runner{out: Output{ID: s.ID}, given: given}
+	r := &runner{out: Output{ID: s.ID}, given: given, withDecisions: s.WithDecisions}
 	if err := r.run(s); err != nil {
 		var crash *hint.Crash
 		switch {
@@ -183,9 +186,16 @@ func (r *runner) add(p *Pod, rules alloc.Rules, result *StepResult) error {
 	}
 	result.UID = p.UID
 	result.QOS = string(alloc.QOSClass(pod.Pod, rules))
-	answer, err := r.node.Admit(pod, nil)
+	var record *trace.Trace
+	if r.withDecisions {
+		record = &trace.Trace{}
+	}
+	answer, err := r.node.Admit(pod, record)
 	if err != nil {
 		return err
+	}
+	if r.withDecisions {
+		result.Decision = decisionOf(record.Choices(), answer.Admit)
 	}
 	result.Admit, result.Reason, result.Message = &answer.Admit, answer.Reason, answer.Message
 	if !answer.Admit {
@@ -195,7 +205,7 @@ func (r *runner) add(p *Pod, rules alloc.Rules, result *StepResult) error {
 	result.Containers = r.containers(pod.Pod, answer.Hints)
 	result.PodCPUs = r.node.CPU.State.PodEntries[p.UID].String()
 	result.PodMemory = blocksOf(r.node.Memory.State.PodEntries[p.UID])
-	return nil
+	return checkPicks(record.Picks(), result)
 }
 
 func (r *runner) restart(s *Step, config *node.Config, version string, result *StepResult) error {

@@ -12,6 +12,8 @@ type Scenario struct {
 	Kubelet  Kubelet    `json:"kubelet"`
 	State    *SeedState `json:"state,omitempty"`
 	Steps    []Step     `json:"steps"`
+	// WithDecisions adds the decision to the result of each admission.
+	WithDecisions bool `json:"-"`
 }
 
 // SeedState is the state files that the kubelet finds: each an object, or a string with the text of the file.
@@ -138,6 +140,7 @@ type StepResult struct {
 	Containers []ContainerResult `json:"containers,omitempty"`
 	PodCPUs    string            `json:"podCPUs,omitempty"`
 	PodMemory  []Block           `json:"podMemory,omitempty"`
+	Decision   Decision          `json:"-"`
 	AtReject   *State            `json:"atReject,omitempty"` // before what the pod got was collected
 	Restart    *SetupResult      `json:"restart,omitempty"`
 	Readmit    []Readmit         `json:"readmit,omitempty"`

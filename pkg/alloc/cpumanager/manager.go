@@ -158,6 +158,11 @@ func (m *Manager) Get(uid, container string) (set cpuset.Set, own bool) {
 	return m.State.Default, false
 }
 
+// Available returns the CPUs that the next container of a pod can get: the free ones, and those that its init containers leave.
+func (m *Manager) Available(uid string) cpuset.Set {
+	return m.State.Default.Difference(m.Reserved).Union(m.reuse.of(uid))
+}
+
 // take takes n CPUs. nodes is the number of NUMA nodes that the topology manager chose for them, 0 for none.
 func (m *Manager) take(available cpuset.Set, n, nodes int) (cpuset.Set, error) {
 	if !m.options.acrossNUMA {

@@ -63,6 +63,10 @@ func (m *Manager) AllocatePod(p *alloc.PodRequests, near hint.Hint, tr *trace.Tr
 		m.State.PodEntries = map[string]cpuset.Set{}
 	}
 	m.State.PodEntries[p.UID] = whole
+	if tr != nil {
+		tr.Add(trace.Step{Allocate: &trace.Allocate{CPUs: whole}})
+		m.acc.trace = nil // the containers only divide these CPUs
+	}
 	return m.shareOut(p, whole, nodes, nil)
 }
 

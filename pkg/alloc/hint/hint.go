@@ -73,6 +73,9 @@ func ScoreOf(allocatable, free uint64) uint8 {
 type Resource struct {
 	Name  string
 	Hints []Hint
+	// Requested and Free are the numbers of devices behind the hints. Free is by NUMA node, and nil unless each device is on exactly one.
+	Requested uint64         `json:"-"`
+	Free      map[int]uint64 `json:"-"`
 }
 
 // maxNodes bounds the nodes whose subsets are enumerated. The kubelet has no bound; with so many nodes it would take hours.

@@ -55,6 +55,19 @@ func (m *Manager) PodHints(p *alloc.PodRequests) (Hints, error) {
 	return m.offer(p.UID, p.Memory)
 }
 
+// Available returns the bytes that the next container of a pod can get on each NUMA node, including those that its init containers leave.
+func (m *Manager) Available(uid string, memory corev1.ResourceName) map[int]uint64 {
+	free := make(map[int]uint64, len(m.State.Nodes))
+	for i := range m.State.Nodes {
+		node := &m.State.Nodes[i]
+		if table := node.table(memory); table != nil {
+			mask, _ := hint.MaskOf(node.ID)
+			free[node.ID] = table.Free + m.reuse.size(uid, mask, memory)
+		}
+	}
+	return free
+}
+
 func (m *Manager) offer(uid string, requests []alloc.MemoryRequest) (Hints, error) {
 	all, err := m.calculate(uid, requests)
 	h := Hints{Types: requests, All: all}

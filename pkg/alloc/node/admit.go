@@ -161,6 +161,9 @@ func (n *Node) admit(a *activePod, tr *trace.Trace) (Result, error) {
 	var near hint.Hint
 	pod := n.topology.Scope == topologymanager.PodScope
 	if pod {
+		if err := n.traceRequest(p, nil, a.devices.Pod, tr); err != nil {
+			return result, err
+		}
 		best, admit, err := n.merge(a, nil, a.devices.Pod, tr)
 		switch {
 		case err != nil:
@@ -183,11 +186,16 @@ func (n *Node) admit(a *activePod, tr *trace.Trace) (Result, error) {
 	}
 	for i := range p.Containers {
 		c := &p.Containers[i]
-		if n.topology.Scope == topologymanager.ContainerScope {
-			devices := a.devices.Containers[c.Name]
-			if a.devices.After != nil {
-				devices = a.devices.After(result.Hints)
+		devices := a.devices.Containers[c.Name]
+		if !pod && a.devices.After != nil {
+			devices = a.devices.After(result.Hints)
+		}
+		if !pod {
+			if err := n.traceRequest(p, c, devices, tr); err != nil {
+				return result, err
 			}
+		}
+		if n.topology.Scope == topologymanager.ContainerScope {
 			best, admit, err := n.merge(a, c, devices, tr)
 			switch {
 			case err != nil:
@@ -306,7 +314,7 @@ func (n *Node) merge(a *activePod, c *alloc.ContainerRequests, devices []hint.Re
 
 	best, admit, err := n.topology.Merge(n.lists, n.weights)
 	if tr != nil && err == nil {
-		tr.Add(trace.Step{Container: container, Merge: &trace.Merge{Best: best, Admit: admit, Lost: lost(n.lists, best)}})
+		tr.Add(trace.Step{Container: container, Merge: n.mergeRecord(best, admit)})
 	}
 	return best, admit, err
 }

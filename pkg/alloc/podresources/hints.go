@@ -104,9 +104,26 @@ func (r *Resources) hintsFor(limits corev1.ResourceList, m Machine, used, reusab
 		if err != nil {
 			return nil, err
 		}
-		out = append(out, hint.Resource{Name: name, Hints: hints})
+		out = append(out, hint.Resource{Name: name, Hints: hints, Requested: uint64(q.Value()), Free: r.freeByNode(name, used, reusable)})
 	}
 	return out, nil
+}
+
+// freeByNode counts the available devices of a resource on each NUMA node. It returns nil unless each device is on exactly one.
+func (r *Resources) freeByNode(name string, used, reusable map[deviceID]bool) map[int]uint64 {
+	free := map[int]uint64{}
+	for _, d := range r.Devices {
+		if d.Resource != name {
+			continue
+		}
+		if len(d.Nodes) != 1 {
+			return nil
+		}
+		if id := (deviceID{d.Resource, d.ID}); !used[id] || reusable[id] {
+			free[d.Nodes[0]]++
+		}
+	}
+	return free
 }
 
 func (r *Resources) resourceNames() []string {

@@ -68,7 +68,13 @@ func TestHints(t *testing.T) {
 		limits := corev1.ResourceList{corev1.ResourceName("x.com/" + tc.resource): resource.MustParse(tc.count), "cpu": resource.MustParse("2")}
 		pod.Spec.Containers = []corev1.Container{{Name: "c", Resources: corev1.ResourceRequirements{Limits: limits}}, {Name: "d"}}
 		got, err := r.Hints(pod, tc.machine, func(string, string) bool { return tc.aHolds })
-		want := []hint.Resource{{Name: "x.com/" + tc.resource, Hints: tc.want}}
+		want := []hint.Resource{{Name: "x.com/" + tc.resource, Hints: tc.want, Requested: uint64(tc.count[0] - '0')}}
+		if tc.resource == "gpu" {
+			want[0].Free = map[int]uint64{0: 2, 1: 2}
+		}
+		if tc.aHolds {
+			want[0].Free[0]--
+		}
 		if err != nil || !cmp.Equal(want, got.Pod) || !cmp.Equal(map[string][]hint.Resource{"c": want}, got.Containers) {
 			t.Errorf("%s: %v\n%s", tc.name, err, cmp.Diff(want, got.Pod))
 		}

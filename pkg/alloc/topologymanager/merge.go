@@ -1,6 +1,9 @@
 package topologymanager
 
-import "github.com/noderes/kubectl-noderes/pkg/alloc/hint"
+import (
+	"github.com/noderes/kubectl-noderes/pkg/alloc/hint"
+	"github.com/noderes/kubectl-noderes/pkg/alloc/trace"
+)
 
 // merger walks all choices of one hint from each list, the first list slowest (policy.go, HintMerger).
 type merger struct {
@@ -189,6 +192,19 @@ func (m *Manager) better(h, current hint.Hint) bool {
 		}
 	}
 	return h.Mask < current.Mask
+}
+
+// Tiebreak names the comparison by which best wins over another set that every resource prefers.
+func (m *Manager) Tiebreak(best, rival hint.Mask) trace.Outcome {
+	switch {
+	case best.Count() != rival.Count():
+		return trace.Wider
+	case m.closest && m.average(best) != m.average(rival):
+		return trace.Farther
+	case m.ScoresHints():
+		return trace.LostByScore
+	}
+	return trace.LostByID
 }
 
 // average is the mean distance between the nodes of the mask, each to itself included. The rows hold one value for each online node,

@@ -4,6 +4,7 @@ package trace
 import (
 	"github.com/noderes/kubectl-noderes/pkg/alloc/cpuset"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/hint"
+	"github.com/noderes/kubectl-noderes/pkg/alloc/topology"
 )
 
 // Trace is the record of one admission. A nil *Trace records nothing, and every method may be called on it.
@@ -12,11 +13,19 @@ type Trace struct{ Steps []Step }
 // Step is one decision; exactly one of its pointers is set.
 type Step struct {
 	Container string // "": the whole pod
+	Request   *Request
 	Hints     *Hints
 	Merge     *Merge
 	Take      *Take
 	Spread    *Spread
 	Allocate  *Allocate
+}
+
+// Request starts the steps of a container, or of the whole pod under pod scope.
+type Request struct {
+	Needs []Need
+	// Machine has the NUMA nodes and their CPUs.
+	Machine *topology.Topology
 }
 
 // Hints is what one provider (device, cpu, memory) offered. No resources: it has no preference.
@@ -29,6 +38,8 @@ type Hints struct {
 type Merge struct {
 	Best  hint.Hint
 	Admit bool
+	// SingleNode is set if the policy ignores hints with several NUMA nodes.
+	SingleNode bool
 	// Lost are the offered hints on other nodes than the best, in the order of the offers; of very many the first.
 	Lost []Lost
 }
@@ -39,6 +50,8 @@ type Lost struct {
 	List int
 	Hint hint.Hint
 	Why  Loss
+	// Tiebreak is the comparison that a Beaten hint lost.
+	Tiebreak Outcome
 }
 
 // Loss is why a hint was not chosen.
@@ -79,7 +92,7 @@ type Spread struct {
 	Balance   float64 // standard deviation of what stays free
 }
 
-// Allocate is a result: CPUs or memory.
+// Allocate is a result: CPUs or memory. In a step without a container, it has the CPUs of a pod with pod-level resources.
 type Allocate struct {
 	CPUs   cpuset.Set
 	Memory []Memory

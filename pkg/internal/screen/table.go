@@ -16,6 +16,8 @@ type Table struct {
 	MaxLines int
 	// Essential keeps the table on the screen beside a long fix.
 	Essential bool
+	// WithMap keeps a map of CPUs on the screen beside the table.
+	WithMap bool
 }
 
 // Column is a column of a [Table]. Head is in upper case.

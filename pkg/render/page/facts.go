@@ -2,10 +2,12 @@ package page
 
 import (
 	"maps"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/render"
 	"github.com/noderes/kubectl-noderes/pkg/render/page/markup"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -16,8 +18,10 @@ import (
 func (w *writer) writeFacts(r report.Report, v render.View) {
 	w.writeLastRun(r.Run)
 	w.writeHistories(r, v)
+	w.writeDecision(r.Decision)
 	for _, whatIf := range r.WhatIf {
 		w.writeWhatIf(whatIf, v)
+		w.writeDecision(whatIf.Decision)
 	}
 	if tables := v.Watch(); len(tables) > 0 {
 		w.openSection("watch", "Watch")
@@ -172,6 +176,7 @@ func (w *writer) writeWhatIf(whatIf report.WhatIf, v render.View) {
 	w.writeTerms([]term{{"reason", whatIf.Reason}, {"message", whatIf.Message}, {"settings", strings.Join(whatIf.Settings, ", ")}})
 	if r := whatIf.Readmitted; r != nil {
 		w.writeReadmitted(*r)
+		w.writeScreenTable(compose.RestartTable(r, math.MaxInt), "Pods of "+whatIf.Node+" before and after")
 	}
 	w.writeTables(v.Places(whatIf), "Allocation on "+whatIf.Node)
 	w.writeAllCgroupFiles(whatIf.Cgroups)

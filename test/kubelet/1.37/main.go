@@ -16,9 +16,10 @@ func main() {
 	// Nothing of the kubelet's log, and no flags of its own: it has one line for each hint.
 	klog.SetLogger(logr.Discard())
 	conformance.Main(&conformance.Kubelet{
-		Version: "1.37",
-		Start:   start,
-		Unsaved: startUnsaved,
+		Version:      "1.37",
+		Start:        start,
+		RecordsHints: true,
+		Unsaved:      startUnsaved,
 		SetGates: func(gates map[string]bool) (func(), error) {
 			return conformance.SetGates(utilfeature.DefaultMutableFeatureGate.(featuregate.MutableVersionedFeatureGate), gates)
 		},

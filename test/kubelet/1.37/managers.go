@@ -71,9 +71,9 @@ func start(n *conformance.Node) (conformance.Managers, scenario.SetupResult, err
 	if m.memory, err = memorymanager.NewManager(log, k.MemoryManagerPolicy, info, n.Reservation, memory, n.Folder, m.topology); err != nil {
 		return failed("memory", err)
 	}
-	m.topology.AddHintProvider(log, devices{n})
-	m.topology.AddHintProvider(log, m.cpu)
-	m.topology.AddHintProvider(log, m.memory)
+	m.topology.AddHintProvider(log, recorder{devices{n}, n})
+	m.topology.AddHintProvider(log, recorder{m.cpu, n})
+	m.topology.AddHintProvider(log, recorder{m.memory, n})
 
 	ctx := klog.NewContext(context.Background(), log)
 	if err := m.cpu.Start(ctx, n.ActivePods, allReady{}, noStatus{}, noRuntime{}, containermap.NewContainerMap()); err != nil {

@@ -38,18 +38,34 @@ func chooseFacts(brief *screen.Brief, r report.Report) {
 	if table := answer.Table; table != nil && (table.Essential || !hasLongFix(answer)) {
 		brief.Table = table.First(cmp.Or(table.MaxLines, screen.MaxTableRows))
 	}
-	if brief.Table != nil || hasDiff(answer) { // a table or diff replaces the charts
+	keepsMap := brief.Table != nil && brief.Table.WithMap && !hasLongFix(answer)
+	if (brief.Table != nil && !keepsMap) || hasDiff(answer) { // a table or diff replaces the charts
 		figures = slices.DeleteFunc(figures, compose.IsPicture)
 	}
 	if brief.Table != nil || hasDiff(answer) || slices.ContainsFunc(figures, compose.IsPicture) {
 		maxFacts = screen.MaxFactsBesideTable
 	}
-	figures = mostImportant(figures, maxFacts)
+	figures = mostImportant(figures, maxFacts+continuedRows(r, figures))
 	brief.Facts = compose.Facts(figures)
 	isShown := func(figure report.Figure) bool { return slices.Contains(figures, figure) }
 	brief.OmittedFacts = compose.Facts(append(omittedCauses, slices.DeleteFunc(all, isShown)...))
 	omitsTableRows := answer.Table != nil && (brief.Table == nil || brief.Table.Omitted > 0)
 	brief.HasMore = len(figures) < total || omitsTableRows
+}
+
+// continuedRows counts the rows without a label of their own in an answer about placement, where a list of containers is one fact. It
+// returns 0 if the answer has more labels than fit beside a table.
+func continuedRows(r report.Report, figures []report.Figure) int {
+	if r.Kind != report.WhatIfReport && r.Decision == nil {
+		return 0
+	}
+	rows := compose.Facts(slices.DeleteFunc(slices.Clone(figures), compose.IsPicture))
+	all := len(rows)
+	labels := len(slices.DeleteFunc(rows, func(row screen.Row) bool { return row.Label == screen.NoLabel }))
+	if labels > screen.MaxFactsBesideTable {
+		return 0
+	}
+	return all - labels
 }
 
 func hasLongFix(answer report.Answer) bool {

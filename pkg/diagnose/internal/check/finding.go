@@ -13,6 +13,8 @@ type Finding struct {
 	KillsInHeadline uint64
 	// Starved is set if the container waits for a CPU so long that this can explain a failed probe.
 	Starved bool
+	// Decision is the replay that explains a rejection.
+	Decision *report.Decision
 }
 
 // NewFinding returns a finding with the severity that the catalogue gives its code.

@@ -84,16 +84,6 @@ func (n *Node) SingleProcessOOMKill() bool {
 	return n.Config.SingleProcessOOMKill != nil && *n.Config.SingleProcessOOMKill
 }
 
-// OwnsCPUs reports whether the CPU Manager's checkpoint assigns exclusive CPUs to the container of the pod with this UID.
-func (n *Node) OwnsCPUs(uid, container string) bool {
-	state, err := n.CPUState()
-	if err != nil && !errors.Is(err, checkpoint.ErrCorrupt) { // a corrupt checkpoint can still have readable entries
-		return false
-	}
-	_, owns := state.Entries[uid][container]
-	return owns
-}
-
 // OnlineCPUs returns the online CPUs from sysfs, or false if the list cannot be read.
 func (n *Node) OnlineCPUs() (cpuset.Set, bool) {
 	data, err := fs.ReadFile(n.FS, "sys/devices/system/cpu/online")

@@ -1,11 +1,13 @@
 package facts
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/alloc"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/checkpoint"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/cpuset"
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
@@ -22,8 +24,46 @@ func (n *Node) CPUCheckpoint() (checkpoint.CPUState, bool) {
 	return state, err == nil
 }
 
-// OwnedCPUs returns the CPUs that the CPU Manager's checkpoint assigns to a container. It returns false without a valid entry.
+// OwnsCPUs reports whether the kubelet has given exclusive CPUs to the container of the pod with this UID. An entry in the checkpoint is
+// not enough: if the pod has CPUs of its own, its other containers get an entry with the rest of those, which they share.
+func (n *Node) OwnsCPUs(uid, container string) bool {
+	state, err := n.CPUState()
+	if err != nil && !errors.Is(err, checkpoint.ErrCorrupt) { // a corrupt checkpoint can still have readable entries
+		return false
+	}
+	_, assigned := state.Entries[uid][container]
+	if _, hasPodCPUs := state.PodEntries[uid]; !assigned || !hasPodCPUs {
+		return assigned
+	}
+	for i := range n.Pods {
+		if pod := &n.Pods[i]; cgroup.PodUID(pod) == uid {
+			return IsExclusive(pod, container, n.Rules)
+		}
+	}
+	return false
+}
+
+// IsExclusive reports whether the CPUs that the CPU Manager has assigned to a container are for it alone, and not its pod's shared pool.
+func IsExclusive(pod *corev1.Pod, container string, rules alloc.Rules) bool {
+	if pod.Spec.Resources == nil {
+		return true
+	}
+	// The assignment shows that the managers handled the pod, whatever the gates are now.
+	rules.PodLevelResourceManagers = rules.PodLevelResourceManagers || !rules.PodLevelIgnored
+	cpus, _ := alloc.GuaranteedCPUs(pod, container, rules)
+	return cpus > 0
+}
+
+// OwnedCPUs returns a container's exclusive CPUs. It returns false without a valid checkpoint.
 func (n *Node) OwnedCPUs(uid, container string) (cpuset.Set, bool) {
+	if !n.OwnsCPUs(uid, container) {
+		return cpuset.Set{}, false
+	}
+	return n.AssignedCPUs(uid, container)
+}
+
+// AssignedCPUs returns a container's exclusive CPUs, or its pod's shared pool. It returns false without a valid entry in the checkpoint.
+func (n *Node) AssignedCPUs(uid, container string) (cpuset.Set, bool) {
 	state, ok := n.CPUCheckpoint()
 	if !ok {
 		return cpuset.Set{}, false
@@ -34,7 +74,7 @@ func (n *Node) OwnedCPUs(uid, container string) (cpuset.Set, bool) {
 
 // OwnershipEvidence quotes a container's entry in the CPU Manager's checkpoint. It returns nil if there is none.
 func (c *Pod) OwnershipEvidence(container string) []report.Evidence {
-	set, ok := c.OwnedCPUs(c.UID, container)
+	set, ok := c.AssignedCPUs(c.UID, container)
 	if !ok {
 		return nil
 	}

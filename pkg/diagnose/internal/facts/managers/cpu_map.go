@@ -7,8 +7,11 @@ import (
 	"slices"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/noderes/kubectl-noderes/pkg/alloc/cpuset"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/topology"
+	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -334,8 +337,11 @@ func (n *Node) ExclusiveCPUOwnerFigures() []report.Figure {
 func (n *Node) cpuHolders() []CPUHolder {
 	var holders []CPUHolder
 	for i := range n.Pods {
-		pod := facts.NewPod(withoutGapRecording(n.Node), &n.Pods[i])
+		pod := n.possibleHolder(&n.Pods[i])
 		var all cpuset.Set
+		if state, ok := n.CPUCheckpoint(); ok && facts.IsActivePod(pod.Object) {
+			all = state.PodEntries[pod.UID]
+		}
 		for _, pinned := range PinnedContainers(pod) {
 			all = all.Union(pinned.CPUs)
 		}
@@ -347,6 +353,14 @@ func (n *Node) cpuHolders() []CPUHolder {
 		}
 	}
 	return append(holders, n.UnlistedCPUHolders()...)
+}
+
+// possibleHolder returns the facts that show a pod's exclusive CPUs. They include its cgroups only if the checkpoint is not enough.
+func (n *Node) possibleHolder(pod *corev1.Pod) *facts.Pod {
+	if static, _ := n.StaticCPU(); static && !CheckpointUnread(n.Node) {
+		return facts.NewPodWithoutCgroups(n.Node, pod)
+	}
+	return facts.NewPod(withoutGapRecording(n.Node), pod)
 }
 
 // drawCPUs returns one map character for each CPU of a set.
@@ -379,7 +393,7 @@ func (n *Node) UnlistedCPUHolders() []CPUHolder {
 	}
 	known := map[string]bool{}
 	for i := range n.Pods {
-		known[facts.NewPod(n.Node, &n.Pods[i]).UID] = true
+		known[cgroup.PodUID(&n.Pods[i])] = true
 	}
 	var out []CPUHolder
 	for _, uid := range slices.Sorted(maps.Keys(state.Entries)) {

@@ -24,7 +24,7 @@ type InitHold struct {
 func InitContainerCPUsOf(pod *facts.Pod) (InitHold, bool) {
 	h := InitHold{Pod: pod}
 	for _, container := range pod.Containers() {
-		set, ok := pod.OwnedCPUs(pod.UID, container.Name)
+		set, ok := pod.AssignedCPUs(pod.UID, container.Name)
 		switch {
 		case !ok:
 			continue
@@ -53,7 +53,7 @@ func (h InitHold) Text() string {
 func (n *Node) InitContainerCPUsByPod() []InitHold {
 	var out []InitHold
 	for i := range n.Pods {
-		if !facts.IsActivePod(&n.Pods[i]) {
+		if !facts.IsActivePod(&n.Pods[i]) || len(n.Pods[i].Spec.InitContainers) == 0 {
 			continue
 		}
 		if h, ok := InitContainerCPUsOf(facts.NewPod(n.Node, &n.Pods[i])); ok {

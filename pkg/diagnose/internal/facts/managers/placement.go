@@ -124,14 +124,14 @@ func placementContainers(pod *facts.Pod) []report.PlacementContainer {
 	var out []report.PlacementContainer
 	for _, container := range pod.Containers() {
 		p := report.PlacementContainer{Namespace: pod.Object.Namespace, Pod: pod.Object.Name, Container: container.Name, UID: pod.UID, Init: container.Init}
-		if set, exclusive := pod.OwnedCPUs(pod.UID, container.Name); exclusive {
+		if set, assigned := pod.AssignedCPUs(pod.UID, container.Name); assigned {
 			p.CPUs = check.CPUSetText(set)
-			p.Exclusive = true
+			p.Exclusive = pod.OwnsCPUs(pod.UID, container.Name)
 			p.NUMANodes = pod.NUMANodesOf(set)
 			p.Source = pod.Source(facts.CPUStatePath)
 		} else if listed, ok := podResourcesCPUs(pod, container.Name); ok && !stateKnown {
 			p.CPUs = check.CPUSetText(listed)
-			p.Exclusive = true
+			p.Exclusive = facts.IsExclusive(pod.Object, container.Name, pod.Rules)
 			p.NUMANodes = pod.NUMANodesOf(listed)
 			p.Source = PodResourcesSource
 			pod.Gaps.AddText(pod.FilePath(facts.CPUStatePath)+" (PodResources instead)", "the checkpoint was not read", "the shared pool and the CPUs of regular init containers, which PodResources does not report", "the debug pod")

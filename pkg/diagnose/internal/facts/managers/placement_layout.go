@@ -74,17 +74,21 @@ func (n *Node) cpuUses() func(int) report.PlacementCPU {
 	reserved, _ := n.ReservedCPUs()
 	owners := map[int]string{}
 	for i := range n.Pods {
-		c := facts.NewPod(n.Node, &n.Pods[i])
+		c := n.possibleHolder(&n.Pods[i])
 		if !facts.IsActivePod(c.Object) {
 			continue
 		}
 		for _, k := range c.Containers() {
-			set, _ := c.OwnedCPUs(c.UID, k.Name)
+			set, assigned := c.AssignedCPUs(c.UID, k.Name)
+			owner := k.Name
+			if assigned && !c.OwnsCPUs(c.UID, k.Name) {
+				owner = "(pod's shared pool)"
+			}
 			if p, ok := pinnedByOtherAllocator(c, k); ok {
 				set = p.CPUs
 			}
 			for id := range set.All() {
-				owners[id] = c.Object.Namespace + "/" + c.Object.Name + "/" + k.Name
+				owners[id] = c.Object.Namespace + "/" + c.Object.Name + "/" + owner
 			}
 		}
 	}

@@ -123,12 +123,11 @@ func podNotPickedUp(pod *podView) []check.Finding {
 
 // readmissionHangs reports a pod whose admission would hang or crash the kubelet at its next start.
 func (n *nodeView) readmissionHangs() []check.Finding {
-	_, rejected, crash, err := n.restart()
-	if err != nil || crash == nil {
+	run, err := restartOf(n.Node)()
+	if err != nil || run.crash == nil {
 		return nil
 	}
-	crashingPod := rejected[len(rejected)-1].pod
-	return []check.Finding{n.crashFinding(crashingPod, crash)}
+	return []check.Finding{n.crashFinding(run.crashedAt, run.crash)}
 }
 
 // crashFinding returns the finding that the kubelet would hang or crash when it readmits pod p at its next start. crash is the simulation's

@@ -29,7 +29,7 @@ func (c *podView) heldParts(m managers.ReplayInput) []heldPart {
 	for _, r := range c.RequestsOf(managers.KubeletPod(c.Object).Pod).Containers {
 		var p heldPart
 		var texts []string
-		if set, ok := c.OwnedCPUs(c.UID, r.Name); ok {
+		if set, ok := c.AssignedCPUs(c.UID, r.Name); ok {
 			var nodes []int
 			for _, n := range m.Config.Topology.NUMANodes {
 				if !set.Intersection(n.CPUs).IsEmpty() {

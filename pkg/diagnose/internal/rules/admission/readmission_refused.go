@@ -74,7 +74,7 @@ func (c *podView) refusalEvent() (corev1.Event, bool) {
 func (c *podView) heldEvidence() []report.Evidence {
 	var out []report.Evidence
 	for _, k := range c.Containers() {
-		if set, ok := c.OwnedCPUs(c.UID, k.Name); ok {
+		if set, ok := c.AssignedCPUs(c.UID, k.Name); ok {
 			out = append(out, c.FileEvidence(facts.CPUStatePath, "entries["+c.UID+"]["+k.Name+"]", set.String(), "CPUs still allocated to container "+k.Name))
 		}
 	}
@@ -86,7 +86,7 @@ func (c *podView) heldEvidence() []report.Evidence {
 func (c *podView) heldAll() bool {
 	p := managers.KubeletPod(c.Object)
 	for _, r := range c.RequestsOf(p.Pod).Containers {
-		if _, ok := c.OwnedCPUs(c.UID, r.Name); !ok && r.CPUs > 0 {
+		if _, ok := c.AssignedCPUs(c.UID, r.Name); !ok && r.CPUs > 0 {
 			return false
 		}
 	}

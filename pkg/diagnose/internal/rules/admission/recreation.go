@@ -97,6 +97,12 @@ func (n *nodeView) recreationChanges(simulated *nodeView, rejected []readmit) (c
 		return nil, false
 	}
 	complete = true
+	// A pod that the managers ignore under both settings neither changes nor affects another.
+	ignored := func(pod node.Pod) bool {
+		return alloc.QOSClass(pod.Pod, n.Rules) != corev1.PodQOSGuaranteed && alloc.QOSClass(pod.Pod, simulated.Rules) != corev1.PodQOSGuaranteed && !managers.RequestsExtendedResources(pod.Pod)
+	}
+	currentInput.Pods = slices.DeleteFunc(slices.Clone(currentInput.Pods), ignored)
+	simulatedInput.Pods = currentInput.Pods
 	for _, p := range currentInput.Pods {
 		if slices.ContainsFunc(rejected, func(r readmit) bool { return r.pod.UID == p.UID }) {
 			continue
@@ -105,8 +111,8 @@ func (n *nodeView) recreationChanges(simulated *nodeView, rejected []readmit) (c
 			complete = false
 			continue
 		}
-		before, ok := replayRecreation(currentInput, p)
-		after, okAfter := replayRecreation(simulatedInput, p)
+		before, ok := replayRecreation(currentInput, n.managers.WithCurrentDeviceHints(p))
+		after, okAfter := replayRecreation(simulatedInput, simulated.managers.WithCurrentDeviceHints(p))
 		if !ok || !okAfter {
 			complete = false
 			continue

@@ -56,6 +56,8 @@ type admissionReplay struct {
 	// present is what remedies are run on then.
 	past    bool
 	present *managers.ReplayInput
+	// basis is the state that the replay starts from. It is empty for a pod that already holds its allocation.
+	basis report.DecisionBasis
 	// offered are the candidates of a rejected pod, each with its outcome.
 	offered []check.Remedy
 }
@@ -141,6 +143,12 @@ func (n *nodeView) refusals(a *admissionReplay, subject report.Subject) []check.
 			fmt.Sprintf("The kubelet's resource managers would reject the pod: %s: %s.", reason, check.Clip(a.result.Message)))
 		f.Headline = reason
 		out = append(out, f)
+	}
+	if a.basis != "" {
+		decision := n.managers.Decision(a.pod.Pod, &a.trace, a.basis)
+		for i := range out {
+			out[i].Decision = decision
+		}
 	}
 	return a.withGeneralFixes(n, out)
 }

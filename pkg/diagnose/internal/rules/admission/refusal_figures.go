@@ -8,6 +8,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc/cpuset"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -64,7 +65,11 @@ func (a *admissionReplay) figures(hints resourceHints, first report.Figure) []re
 	cpus := a.cpuMap()
 	for _, id := range hints.nodes() {
 		if node, ok := a.from.Config.Topology.NUMANode(id); ok && hints.name == "cpu" {
-			out = append(out, cpus.Figure(node))
+			figure := cpus.Figure(node)
+			if figure.Marks == "" {
+				figure.Kind = diagnosis.FigureSupply
+			}
+			out = append(out, figure)
 			continue
 		}
 		out = append(out, hints.allocationFigure([]int{id}))
@@ -108,7 +113,7 @@ func (r resourceHints) formatShort(v uint64) string {
 func (r resourceHints) allocationFigure(nodes []int) report.Figure {
 	free := r.free[nodes[0]]
 	total := r.total[nodes[0]]
-	f := report.Figure{Name: "NUMA " + ids(nodes), Text: fmt.Sprintf("%s of %s allocated, %s free", r.amount(total-min(free, total)), r.formatShort(total), r.amount(free))}
+	f := report.Figure{Kind: diagnosis.FigureSupply, Name: "NUMA " + ids(nodes), Text: fmt.Sprintf("%s of %s allocated, %s free", r.amount(total-min(free, total)), r.formatShort(total), r.amount(free))}
 	if len(nodes) > 1 {
 		f.Text += " on each"
 	}
@@ -137,21 +142,9 @@ func (a *admissionReplay) cpuMap() managers.CPUMap {
 	return managers.NewCPUMap(a.from.Config.Topology, a.node.CPU.Reserved, holders)
 }
 
-// freeText lists the free CPUs per NUMA node when the figures are CPU maps, which have no counts.
-func (r resourceHints) freeText() string {
-	if !r.hasLinePerNode() || r.name != "cpu" {
-		return ""
-	}
-	var terms []string
-	for _, id := range r.nodes() {
-		terms = append(terms, r.amount(r.free[id]))
-	}
-	return "; the NUMA nodes have " + check.Join(terms) + " free"
-}
-
 // requirementText describes the alignment that the policy required for a resource.
 func (r resourceHints) requirementText(a *admissionReplay, node string) string {
-	return fmt.Sprintf("%s on %s of %s (%s)%s", r.text(), numaNodeCountText(r.allowedNUMANodeCount(a)), node, a.from.Config.Kubelet.TopologyManagerPolicy, r.freeText())
+	return fmt.Sprintf("%s on %s of %s (%s)", r.text(), numaNodeCountText(r.allowedNUMANodeCount(a)), node, a.from.Config.Kubelet.TopologyManagerPolicy)
 }
 
 func numaNodeCountText(nodes int) string {
@@ -167,4 +160,11 @@ func onlyFreeText(amount string) string {
 		return "none is free"
 	}
 	return "only " + amount + " free"
+}
+
+// ShowRejection gives the answer about a rejected pod the table of the decision, unless no NUMA node could have changed that.
+func ShowRejection(d *check.Draft) {
+	if d.Reason != notWholeCores && d.Code != report.PodPoolEmpty {
+		diagnosis.ShowDecision(d, d.Decision, d.Subject.Container)
+	}
 }

@@ -399,7 +399,7 @@ func (a *admissionReplay) podsWhoseRemovalAdmits(n *nodeView) []string {
 		hasCPUs := input.Recorded.CPU != nil && len(input.Recorded.CPU.Entries[uid]) > 0
 		hasMemory := input.Recorded.Memory != nil && len(input.Recorded.Memory.Entries[uid]) > 0
 		hasAllocation := hasCPUs || hasMemory || managers.RequestsExtendedResources(p.Pod)
-		if !hasAllocation || uid == string(a.pod.UID) {
+		if !hasAllocation || uid == string(a.pod.UID) || isReplicaOf(p.Pod, a.pod.Pod) {
 			continue
 		}
 		tried++
@@ -411,6 +411,13 @@ func (a *admissionReplay) podsWhoseRemovalAdmits(n *nodeView) []string {
 		}
 	}
 	return names
+}
+
+// isReplicaOf reports whether two pods belong to one workload. Deleting one for the other interrupts the service, and gains no replica.
+func isReplicaOf(pod, other *corev1.Pod) bool {
+	own, owned := workload.Of(&pod.ObjectMeta)
+	others, _ := workload.Of(&other.ObjectMeta)
+	return owned && own.String() == others.String()
 }
 
 // removeOtherPodFixes returns a fix that names the pods whose removal would get the pod admitted. It is only an alternative, because it

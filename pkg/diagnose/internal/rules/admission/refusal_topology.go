@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/alloc/node"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/trace"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -134,7 +135,7 @@ func (n *nodeView) tellTopology(a *admissionReplay, f *check.Finding, wishes []r
 	}
 	for _, w := range conflicting(wishes, policy) {
 		names = append(names, cmp.Or(map[string]string{"cpu": "CPUs"}[w.name], w.name))
-		f.Figures = append(f.Figures, report.Figure{Name: w.label(), Text: w.fitText(policy)})
+		f.Figures = append(f.Figures, report.Figure{Kind: diagnosis.FigureSupply, Name: w.label(), Text: w.fitText(policy)})
 	}
 	f.Headline = check.Headline(fmt.Sprintf("%s cannot be on the same NUMA nodes", check.Join(names)))
 	f.Figures = report.Figures(f.Figures).Top(maxFigures)

@@ -133,6 +133,10 @@ func (c *podView) replayedRefusal() (out []check.Finding, now string) {
 		return out, now
 	}
 	if c.sameAnswer(a) {
+		a.basis = report.BasisAdmission
+		if _, _, later := c.atRefusal(m); len(later) > 0 {
+			a.basis = report.BasisSimulated
+		}
 		return c.explained(a), now
 	}
 	if a.result.Admit {
@@ -153,6 +157,7 @@ func (c *podView) refusedWhenEmpty() []check.Finding {
 	if err != nil || a.crash != nil || a.result.Admit || a.result.Reason != c.Object.Status.Reason {
 		return nil
 	}
+	a.basis = report.BasisEmptyNode
 	out := c.explained(a)
 	for i := range out {
 		f := &out[i]
@@ -190,6 +195,7 @@ func (c *podView) thenRefused(m managers.ReplayInput, pod node.Pod, now string) 
 			continue
 		}
 		a.gone = gone
+		a.basis = report.BasisAdmission
 		found := c.explained(a)
 		for j := range found {
 			found[j].Because = append(found[j].Because, report.Evidence{Source: "api:pods", Field: "metadata.name", Value: namesOf(left, 6),

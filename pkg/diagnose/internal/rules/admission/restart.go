@@ -9,7 +9,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/noderes/kubectl-noderes/pkg/alloc/node"
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
@@ -29,44 +28,6 @@ type readmit struct {
 	pod             *corev1.Pod
 	reason, message string
 	evidence        []report.Evidence
-}
-
-// restart replays a start of the kubelet on the recorded state: every pod is
-// admitted again in the order of creation, by the managers and then by the fit
-// check, whose sums count the older pods only. refused are the running pods that
-// do not get through. crash is what ends the kubelet instead. The error says
-// what the replay lacks; a kubelet that does not start at all is not its matter.
-func (n *nodeView) restart() (admitted int, refused []readmit, crash error, err error) { //nolint:revive // crash is a finding of the replay
-	m, err := n.managers.ReplayInput()
-	if err != nil {
-		return 0, nil, nil, err
-	}
-	m = n.restartManagers(m)
-	nd, err := node.Start(m.Config, m.Recorded, m.Pods...)
-	if err != nil && !node.MayStart(err) {
-		return 0, nil, nil, err
-	}
-	var older []*corev1.Pod
-	requests := n.managers.Requests()
-	for _, p := range m.Pods {
-		result, err := nd.Admit(p, nil)
-		if err != nil {
-			return admitted, append(refused, readmit{pod: p.Pod}), err, nil
-		}
-		r := readmit{pod: p.Pod, reason: result.Reason, message: result.Message}
-		if result.Admit {
-			r.reason, r.message, r.evidence = n.refit(p.Pod, older, requests)
-		}
-		if r.reason == "" {
-			admitted++
-			older = append(older, p.Pod)
-			continue
-		}
-		if p.Status.Phase == corev1.PodRunning {
-			refused = append(refused, r)
-		}
-	}
-	return admitted, refused, nil, nil
 }
 
 // restartManagers is what a start reads: to 1.36 the CPU Manager's from the
@@ -126,11 +87,11 @@ var refusedAtRestart = facts.MemoizePerNode(func(of *facts.Node) []readmit {
 	if !n.RulesKnown || !n.RulesExact {
 		return nil
 	}
-	_, refused, crash, err := n.restart()
-	if err != nil || crash != nil {
+	run, err := restartOf(of)()
+	if err != nil || run.crash != nil {
 		return nil
 	}
-	return slices.DeleteFunc(refused, func(r readmit) bool { return len(n.managers.ResourcesWithUnlocatedDevices(r.pod)) > 0 })
+	return slices.DeleteFunc(slices.Clone(run.rejected), func(r readmit) bool { return len(n.managers.ResourcesWithUnlocatedDevices(r.pod)) > 0 })
 })
 
 // podRestartRefuses says it in the pod's report.
@@ -158,6 +119,7 @@ func (n *nodeView) wouldRefuse(r readmit, supposed string) check.Finding {
 		fmt.Sprintf("The pod is running, but restarting the kubelet on %s%s would reject it: %s (%s). Its containers would be killed, and the pod would fail.", n.Name, with, r.reason, strings.TrimSuffix(check.Clip(r.message), ".")),
 		report.Evidence{Source: "api:pods/" + r.pod.Namespace + "/" + r.pod.Name, Field: "replayed answer", Value: r.reason, Means: check.Clip(r.message)})
 	f.Reason, f.Key = rejectionIdentity(corev1.PodStatus{Reason: r.reason})
+	f.Headline = "it runs now, but a kubelet restart rejects it: " + r.reason
 	f.Because = append(f.Because, r.evidence...)
 	f.Because = append(f.Because, n.held(r.pod)...)
 	if n.Rules.SMTCheckFirst && r.reason == "SMTAlignmentError" {
@@ -177,11 +139,11 @@ var startCodes = []report.Code{
 // Restart answers for a kubelet of other settings or another version, started on
 // this node's checkpoints with its pods: in place of what is found of the next
 // start as it is.
-func (sim Simulator) Restart(present *facts.Node, set facts.Settings, findings []check.Finding) ([]check.Finding, *facts.Node, error) {
+func (sim Simulator) Restart(present *facts.Node, set facts.Settings, findings []check.Finding) (*Preview, error) {
 	n := nodeOf(present)
 	c, err := n.withSettings(set)
 	if err != nil {
-		return nil, nil, fmt.Errorf("--set: %w", err)
+		return nil, fmt.Errorf("--set: %w", err)
 	}
 	// No kubelet has run with these settings, which would show that they are taken.
 	c.Config.Served = false
@@ -197,12 +159,13 @@ func (sim Simulator) Restart(present *facts.Node, set facts.Settings, findings [
 		because = append(because, report.Evidence{Source: facts.SetSource, Field: strings.TrimSuffix(s.Field+"."+s.Key, "."), Value: cmp.Or(s.Value, "removed"), Means: "assumed by --set" + c.managers.Replaced(s)})
 	}
 	found := sim.startFindings(c)
-	if len(found) == 0 {
-		found = c.supposedRestart(n, supposed)
+	preview := &Preview{Node: c.Node}
+	if starts := !slices.ContainsFunc(found, func(f check.Finding) bool { return f.Code != report.KubeletCheckpointInvalid }); starts {
+		found = append(found, c.supposedRestart(n, supposed, preview)...)
 	} else if mended, ok := withoutGates(set, found); ok {
 		// What the kubelet does once the gates are out that keep it from starting.
 		if later, err := n.withSettings(mended); err == nil {
-			found = append(found, slices.DeleteFunc(later.supposedRestart(n, supposed), func(f check.Finding) bool { return f.Code == report.WouldBeAdmittedNow })...)
+			found = append(found, slices.DeleteFunc(later.supposedRestart(n, supposed, &Preview{}), func(f check.Finding) bool { return f.Code == report.WouldBeAdmittedNow })...)
 		}
 	}
 	for i := range found {
@@ -210,8 +173,10 @@ func (sim Simulator) Restart(present *facts.Node, set facts.Settings, findings [
 			found[i].Summary = "With " + supposed + ": " + found[i].Summary
 		}
 		found[i].Because = append(found[i].Because, because...)
+		adaptFixesToSimulatedSettings(c, &found[i])
 	}
-	return append(out, found...), c.Node, nil
+	preview.Findings = append(out, found...)
+	return preview, nil
 }
 
 // namesSettings are the findings whose summaries name the simulated settings.
@@ -243,8 +208,9 @@ func (n *nodeView) supposedly() string {
 }
 
 // supposedRestart is what the start with other settings does to the pods, at once and when they are made anew. present is the node as it is.
-func (n *nodeView) supposedRestart(present *nodeView, supposed string) []check.Finding {
-	admitted, refused, crash, err := n.restart()
+// It adds the pods to the preview.
+func (n *nodeView) supposedRestart(present *nodeView, supposed string, preview *Preview) []check.Finding {
+	run, err := restartOf(n.Node)()
 	if err != nil {
 		if !errors.Is(err, facts.ErrNoNode) {
 			n.Gaps.AddText("nodes/"+n.Name, facts.ShortReadError(err), "whether the pods would be readmitted", "")
@@ -252,20 +218,31 @@ func (n *nodeView) supposedRestart(present *nodeView, supposed string) []check.F
 		f := check.NewFinding(report.EvidenceMissing, report.Proven, n.Subject(), "The kubelet's startup cannot be replayed: "+check.Clip(err.Error())+".")
 		return []check.Finding{f}
 	}
-	if crash != nil {
-		return []check.Finding{n.crashFinding(refused[len(refused)-1].pod, crash)}
+	if run.crash != nil {
+		return []check.Finding{n.crashFinding(run.crashedAt, run.crash)}
 	}
+	admitted, refused := len(run.after.Pods), run.rejected
 	var out []check.Finding
 	for _, r := range refused {
 		now := n.wouldRefuse(r, supposed)
 		f := check.NewFinding(report.ReadmissionRefused, report.Likely, now.Subject,
-			fmt.Sprintf("Started with %s and these checkpoints, the kubelet on %s would reject the running pod %s/%s: %s (%s).", supposed, n.Name, r.pod.Namespace, r.pod.Name, r.reason, strings.TrimSuffix(check.Clip(r.message), ".")), now.Because...)
+			fmt.Sprintf("Started with %s, the kubelet on %s would reject the running pod %s/%s: %s (%s).", supposed, n.Name, r.pod.Namespace, r.pod.Name, r.reason, strings.TrimSuffix(check.Clip(r.message), ".")), now.Because...)
 		f.State, f.Headline = "would be refused", r.reason+" after a kubelet restart "+n.supposedly()
 		f.Reason, f.Key, f.Remedies = now.Reason, now.Key, now.Remedies
 		now.Cap(report.Likely)
 		out = append(out, f, now)
 	}
+	preview.run = run
+	if len(run.removed) > 0 { // the drain recreates every pod
+		preview.Restart = run.beforeAndAfter(nil)
+		if !n.managers.FailsToStart() {
+			preview.Restart = nil
+			out = append(out, check.NewFinding(report.EvidenceMissing, report.Proven, n.Subject(), "The data that was read does not show whether the kubelet accepts its checkpoints."))
+		}
+		return out
+	}
 	changes, all := present.recreationChanges(n, refused)
+	preview.Restart = run.beforeAndAfter(changes)
 	out = append(out, n.changedOnRecreation(changes, supposed)...)
 	if len(refused) > 0 {
 		return out
@@ -275,7 +252,9 @@ func (n *nodeView) supposedRestart(present *nodeView, supposed string) []check.F
 		fmt.Sprintf("Started with %s, the kubelet restores the checkpoints and readmits %s with unchanged allocations.", supposed, check.Plural(admitted, "pod")),
 		n.FileEvidence(facts.CPUStatePath, "policyName", cmp.Or(state.PolicyName, "not read"), "the checkpoint that the replayed startup restores"))
 	f.State, f.Headline = "keeps its pods", fmt.Sprintf("%s the node readmits %s", n.supposedly(), check.Plural(admitted, "pod"))
-	if all && len(changes) == 0 {
+	if moved := effectsText(run.beforeAndAfter(nil).Pods); moved != "" {
+		f.Summary = fmt.Sprintf("Started with %s, the kubelet restores the checkpoints and readmits %s, but %s.", supposed, check.Plural(admitted, "pod"), moved)
+	} else if all && len(changes) == 0 {
 		f.Summary += " Each pod would also get the same placement if recreated."
 		f.Figures = []report.Figure{report.FigureNote.Row("each pod would get the same CPUs and memory if recreated")}
 	}

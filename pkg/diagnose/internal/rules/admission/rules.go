@@ -28,13 +28,7 @@ type Simulator struct {
 	Placement []check.Rule[*facts.Pod]
 }
 
-// startFindings returns the findings about a kubelet that would not start, with fixes that are adapted to the simulated settings.
+// startFindings returns the findings about a kubelet that would not start.
 func (sim Simulator) startFindings(n *nodeView) []check.Finding {
-	found := slices.Concat(check.Apply(sim.Start, n.Node), nodeWouldHang(n), cgroupV1AfterUpgrade(n))
-	if len(n.Supposed) > 0 {
-		for i := range found {
-			adaptFixesToSimulatedSettings(n, &found[i])
-		}
-	}
-	return found
+	return slices.Concat(check.Apply(sim.Start, n.Node), nodeWouldHang(n), cgroupV1AfterUpgrade(n))
 }

@@ -7,24 +7,28 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc/kubeletconfig"
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// adaptFixesToSimulatedSettings adapts the fixes of a kubelet that fails to start only with the settings of --set. An edit belongs in those
-// settings, so it has no command for the node. If only the version is simulated, the fixes still apply to the node's own configuration.
+// adaptFixesToSimulatedSettings removes the commands from the fixes of a finding that holds only with the settings of --set. The node does
+// not have these settings, so a drain or a restart would evict its pods for nothing. An edit of the kubelet belongs in the new settings.
 func adaptFixesToSimulatedSettings(n *nodeView, f *check.Finding) {
+	if len(n.Supposed) == 0 {
+		return
+	}
 	onlyVersion := len(n.Supposed) == 1 && n.SupposedVersion != ""
 	f.Remedies = slices.Clone(f.Remedies)
 	for i := range f.Remedies {
 		switch r := &f.Remedies[i]; {
-		case len(r.Steps) == 0 || onlyVersion:
-			continue
-		case len(r.Steps.Edits()) > 0:
+		case check.ChangesKubelet(*r) && onlyVersion:
+			r.Steps = r.Steps.Manual().In("the kubelet's configuration, before you change its version")
+		case check.ChangesKubelet(*r):
 			r.Summary = "In the new settings: " + r.Summary
 			r.Steps = r.Steps.Manual().In("the settings that you plan to apply")
-		default:
-			r.Summary = "When you apply these settings: " + r.Summary
+		case r.Steps.Runnable() && r.Steps.Effect() != change.Reads && r.Intent == nil:
+			*r = check.Remedy{Summary: "When you apply these settings: " + r.Summary, Alternative: r.Alternative}
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/noderes/kubectl-noderes/pkg/alloc"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/cpuset"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/hint"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/node"
@@ -17,6 +18,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cgroupfiles"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -64,13 +66,16 @@ func (sim Simulator) WhatIf(s *snapshot.Snapshot, t Template, nodes []string, o 
 		}
 		q.rules = sim
 		fact, findings := q.answer()
+		for j := range findings {
+			adaptFixesToSimulatedSettings(q.changed, &findings[j])
+		}
 		if len(nodes) > 1 {
 			nameNode(findings, name)
 		}
 		if o.AllNodes {
 			dropAskNodes(findings)
 		}
-		answers = append(answers, nodeAnswer{fact, findings, q.changes, q.suitability(), n.UnknownVersion()})
+		answers = append(answers, nodeAnswer{fact, findings, q.changes, q.suitability(), n.UnknownVersion(), q})
 		r.WhatIf = append(r.WhatIf, fact)
 		// Admission depends on neither cgroups nor events.
 		for _, g := range gap.Without(n.Gaps.List(), report.SourceCgroupTree, report.SourceCgroupFile, report.SourceEvents) {
@@ -142,6 +147,8 @@ type whatIf struct {
 	wanted  int // pods of the workload
 	// changes are those with which a rejected pod would be admitted.
 	changes []nearChange
+	// restart is the one that applies the settings. It is nil without them.
+	restart *restartRun
 }
 
 func newWhatIf(n *nodeView, t Template, set facts.Settings) (*whatIf, error) {
@@ -179,6 +186,7 @@ func (q *whatIf) run(n *nodeView, w world, pod *corev1.Pod, gone ...types.UID) (
 	if a.Managers != nil {
 		t.admissionReplay = replayOf(a.Managers)
 		t.source, t.gone = q.source, gone
+		t.basis = report.BasisSimulated
 	}
 	return t, err
 }
@@ -206,9 +214,12 @@ func (q *whatIf) answer() (report.WhatIf, []check.Finding) {
 	fact.Cgroups = cgroupfiles.Predict(q.changed.Node, q.pod, fact.Containers)
 	if !agreed {
 		for i, c := range fact.Containers {
-			fact.Containers[i] = report.WhatIfContainer{Name: c.Name, Init: c.Init, Exclusive: c.Exclusive}
+			fact.Containers[i] = report.WhatIfContainer{Name: c.Name, Init: c.Init, Exclusive: c.Exclusive, PodPool: c.PodPool, SharedBecause: c.SharedBecause}
 		}
 		return fact, []check.Finding{q.admittedFinding(t, w, fact)}
+	}
+	if t.admissionReplay != nil && t.basis != "" { // a guessed layout of the devices is no state to show
+		fact.Decision = q.changed.managers.Decision(q.pod, &t.trace, t.basis)
 	}
 	findings := []check.Finding{q.admittedFinding(t, w, fact)}
 	if !q.taken(t).IsEmpty() {
@@ -221,6 +232,7 @@ func (q *whatIf) answer() (report.WhatIf, []check.Finding) {
 func (q *whatIf) rejected(fact report.WhatIf, t trial, w world) (report.WhatIf, []check.Finding) {
 	fact.Admitted = new(false)
 	refusals := q.refusals(t, w)
+	fact.Decision = refusals[0].Decision
 	fact.Reason, fact.Message = t.answerText()
 	q.changes = q.nearest(t, w)
 	for _, c := range q.changes {
@@ -321,6 +333,7 @@ func (q *whatIf) places(t trial) []report.WhatIfContainer {
 func (q *whatIf) place(t trial, name string, init bool) report.WhatIfContainer {
 	c := report.WhatIfContainer{Name: name, Init: init}
 	if t.admissionReplay == nil || t.from.Config.Kubelet.CPUManagerPolicy != "static" {
+		c.SharedBecause = string(alloc.PolicyNone)
 		if topo, err := q.now.Topology(); err == nil {
 			c.CPUs = check.CPUSetText(topo.AllCPUs())
 		}
@@ -331,7 +344,10 @@ func (q *whatIf) place(t trial, name string, init bool) report.WhatIfContainer {
 	uid := string(q.pod.UID)
 	if t.from.Config.Kubelet.CPUManagerPolicy == "static" {
 		set, own := t.node.CPU.Get(uid, name)
-		c.CPUs, c.Exclusive = check.CPUSetText(set), own
+		admitted := t.pod.Pod // a nearest change has other requests than q.pod
+		c.CPUs, c.Exclusive = check.CPUSetText(set), own && facts.IsExclusive(admitted, name, q.changed.Rules)
+		c.PodPool = own && !c.Exclusive
+		c.SharedBecause = string(managers.SharedBecause(admitted, name, q.changed.Rules, true))
 		c.NUMANodes = q.now.NUMANodesOf(set)
 	}
 	for _, b := range t.node.Memory.Get(uid, name) {

@@ -7,8 +7,10 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/alloc/trace"
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -22,6 +24,7 @@ type nodeAnswer struct {
 	suitability nodeSuitability
 	// versionNote says that the rules of another kubelet version were used, or is "".
 	versionNote string
+	question    *whatIf
 }
 
 func (a nodeAnswer) admits() bool { return a.result.Admitted != nil && *a.result.Admitted }
@@ -138,11 +141,14 @@ func describeWhatIf(findings []check.Finding, nodes []nodeAnswer, existing *core
 		out.Figures = nodeFigures(nodes)
 	} else if admitted {
 		out.Headline = admittingHeadline(nodes[0])
-		out.Figures = admittingFigures(nodes[0])
+		describeAdmission(nodes[0], out)
 		if result := nodes[0].result; out.Table == nil && !slices.ContainsFunc(result.Containers, func(c report.WhatIfContainer) bool { return c.Exclusive }) {
 			out.Table = compose.CgroupFiles(result.Cgroups, false)
 		}
+	} else {
+		ShowRejection(out)
 	}
+	warnOfRestart(nodes, out)
 }
 
 // versionNote returns the note of the first node that was simulated with the rules of another kubelet version, or "" if there is none.
@@ -189,9 +195,30 @@ func admittingHeadline(a nodeAnswer) string {
 	return "on node " + a.result.Node
 }
 
-// admittingFigures returns the figures for a node that admits the pod: the placement, why further replicas are rejected, and any drawbacks.
-func admittingFigures(a nodeAnswer) []report.Figure {
-	figures := placementFigures(a.result.Containers)
+// describeAdmission shows what a pod would get on the one node that was asked, and why.
+func describeAdmission(a nodeAnswer, d *check.Draft) {
+	placed := diagnosis.Placed{Pod: a.question.pod, Rules: a.question.changed.Rules, Containers: a.result.Containers, Decision: a.result.Decision}
+	caveats := caveatFigures(a)
+	d.Figures = append(placementFigures(placed), caveats...)
+	// A table leaves room for two labels, so the reason then continues the rows of the containers.
+	if cause := placed.Cause(); cause != "" && len(caveats) == 0 {
+		d.Figures = append(d.Figures, report.FigureCause.Row(cause))
+	} else if cause != "" {
+		d.Figures = append(d.Figures, report.Figure{Name: "CPUs", Text: cause})
+	}
+	if needsCPUsOrDevices(a.result.Decision) {
+		diagnosis.ShowDecision(d, a.result.Decision, placed.Main().Name)
+	}
+}
+
+func needsCPUsOrDevices(decision *report.Decision) bool {
+	return decision != nil && slices.ContainsFunc(decision.Choices, func(choice trace.Choice) bool {
+		return slices.ContainsFunc(choice.Needs, func(need trace.Need) bool { return need.Device || need.Resource == string(corev1.ResourceCPU) })
+	})
+}
+
+// caveatFigures says for a node that admits the pod why further replicas are rejected, and names any drawbacks.
+func caveatFigures(a nodeAnswer) (figures []report.Figure) {
 	if r := a.result.Replicas; r != nil && r.Reason != "" {
 		figures = append(figures, report.FigureOthers.Row(check.Clip(r.Reason+": "+r.Message)))
 	}
@@ -225,8 +252,12 @@ func nearestFix(nodes []nodeAnswer, fallback []check.Remedy) []check.Remedy {
 		if lessSuitable := a.suitability.excluded && !best.suitability.excluded; len(a.changes) == 0 || lessSuitable {
 			continue
 		}
-		action := nearChangeInstruction(a.changes[0])
-		return []check.Remedy{{Summary: fmt.Sprintf("%s. Node %s then admits the pod (simulated).", action, a.result.Node)}}
+		first := max(0, slices.IndexFunc(a.changes, func(c nearChange) bool { return c.roundsUp }))
+		fix := check.Remedy{Summary: fmt.Sprintf("%s. Node %s then admits the pod (simulated).", nearChangeInstruction(a.changes[first]), a.result.Node)}
+		if first > 0 {
+			return fix.WithInstead(nearChangeInstruction(a.changes[0]) + ".")
+		}
+		return []check.Remedy{fix}
 	}
 	if len(nodes) == 1 {
 		return fallback
@@ -253,10 +284,11 @@ func nearChangeInstruction(c nearChange) string {
 }
 
 // placementFigures shows the CPUs and memory that the first containers would get.
-func placementFigures(containers []report.WhatIfContainer) []report.Figure {
+func placementFigures(placed diagnosis.Placed) []report.Figure {
+	containers := placed.Containers
 	var out []report.Figure
 	for _, c := range containers[:min(maxFigures, len(containers))] {
-		out = append(out, report.Figure{Name: "container", ShownAs: screen.CPU, Text: "container " + c.Name + " " + placeText(c)})
+		out = append(out, report.Figure{Name: "container", ShownAs: screen.CPU, Text: strings.TrimSuffix("container "+c.Name+" "+placeText(c)+": "+placed.Detail(c), ": ")})
 	}
 	return out
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc/node"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -89,10 +90,8 @@ func placeText(c report.WhatIfContainer) string {
 		if len(c.NUMANodes) > 0 {
 			out += " on " + numaText(c.NUMANodes)
 		}
-	case c.CPUs != nil:
-		out = "shares CPUs " + *c.CPUs
 	default:
-		out = "shares CPUs"
+		out = diagnosis.SharedCPUsText(c)
 	}
 	seen := map[string]bool{}
 	for _, b := range c.Memory {

@@ -31,6 +31,8 @@ type nearChange struct {
 	// endsPod is set if another pod has to end, and setting if the kubelet's configuration changes.
 	endsPod bool
 	setting change.Steps
+	// roundsUp is set for a request that is raised to whole cores, which takes nothing from the pod.
+	roundsUp bool
 }
 
 const maxRuns = 500
@@ -231,6 +233,7 @@ func (s *search) moreCPUs(container string) {
 	for n, tries := milli/1000+1, 0; n <= int64(topo.NumCPUs) && tries < 80; n, tries = n+1, tries+1 {
 		q := *resource.NewQuantity(n, resource.DecimalSI)
 		if s.try(s.world, s.with(container, corev1.ResourceCPU, q), changeText(container, corev1.ResourceCPU, milliQuantity(milli), q)) {
+			s.found[len(s.found)-1].roundsUp = s.refused.admissionReplay != nil && s.refused.result.Reason == "SMTAlignmentError"
 			return
 		}
 	}

@@ -1,10 +1,7 @@
 package admission
 
 import (
-	"errors"
-
 	"github.com/noderes/kubectl-noderes/pkg/alloc/node"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -18,14 +15,11 @@ type world struct {
 	nextStart error
 }
 
-// world is the node now, or with other settings as its kubelet's start with
-// them leaves it: the state files are kept where that kubelet takes them, else
-// removed as one has to; then the pods are admitted again in the order of their
-// creation. A *node.StartError: that kubelet does not start.
+// world is the node now, or with other settings as its kubelet's restart leaves it. A *node.StartError: that kubelet does not start.
 func (q *whatIf) world(n *nodeView) (world, error) {
 	h, err := n.managers.ManagerState(n == q.now)
 	w := world{Host: h}
-	if err != nil || h.Unmanaged {
+	if err != nil || h.Unmanaged && n == q.now {
 		return w, err
 	}
 	if n == q.now {
@@ -35,42 +29,17 @@ func (q *whatIf) world(n *nodeView) (world, error) {
 		_, err := h.Start()
 		return w, err
 	}
-	w.readmitted = &report.Readmitted{}
-	var nd *node.Node
-	for {
-		nd, err = node.Start(w.Config, w.Recorded, w.Pods...)
-		var start *node.StartError
-		if !errors.As(err, &start) || node.MayStart(err) {
-			break
-		}
-		switch {
-		case start.Stage == node.CPUManagerStart && w.Recorded.CPU != nil:
-			w.Recorded.CPU = nil
-			w.readmitted.CheckpointsRemoved = append(w.readmitted.CheckpointsRemoved, "/"+facts.CPUStatePath)
-		case start.Stage == node.MemoryManagerStart && w.Recorded.Memory != nil:
-			w.Recorded.Memory = nil
-			w.readmitted.CheckpointsRemoved = append(w.readmitted.CheckpointsRemoved, "/"+facts.MemoryStatePath)
-		default:
-			return w, err
-		}
-	}
-	pods := w.Pods
-	w.Pods = nil
-	for _, p := range pods {
-		result, err := nd.Admit(p, nil)
-		if err != nil {
-			return w, err
-		}
-		if !result.Admit {
-			w.readmitted.Refused = append(w.readmitted.Refused, report.ReadmitRefusal{Namespace: p.Namespace, Pod: p.Name, Reason: result.Reason, Message: result.Message})
-			continue
-		}
-		w.readmitted.Admitted++
-		w.Pods = append(w.Pods, p)
-	}
-	if err := nd.Collect(); err != nil {
+	run, err := restartOf(n.Node)()
+	switch {
+	case err != nil && h.Unmanaged: // the new pod does not depend on the checkpoints
+		return w, nil
+	case err != nil:
 		return w, err
+	case run.crash != nil:
+		return w, run.crash
 	}
-	w.Recorded = nd.State()
+	q.restart = run
+	w.ReplayInput = run.after
+	w.readmitted = run.beforeAndAfter(nil)
 	return w, nil
 }

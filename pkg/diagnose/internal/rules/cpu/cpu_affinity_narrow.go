@@ -70,7 +70,7 @@ func (p *Pod) allowedCPUs(container facts.Container) (cpuset.Set, bool) {
 			return set, true
 		}
 	}
-	if _, owns := p.OwnedCPUs(p.UID, container.Name); owns {
+	if _, owns := p.AssignedCPUs(p.UID, container.Name); owns {
 		return cpuset.Set{}, false
 	}
 	return p.OnlineCPUs()

@@ -47,7 +47,8 @@ func cpuSharedPoolCrowded(c *Pod) []check.Finding {
 		judged[k.Name] = waits[k.Name] || c.waitingKnown(k) || c.heldAnywhere(k)
 	}
 	for _, k := range c.Containers() {
-		if judged[k.Name] || c.OwnsCPUs(c.UID, k.Name) || k.Init && !k.Sidecar || !k.Running() {
+		_, assigned := c.AssignedCPUs(c.UID, k.Name)
+		if judged[k.Name] || assigned || c.OwnsCPUs(c.UID, k.Name) || k.Init && !k.Sidecar || !k.Running() {
 			continue
 		}
 		f := check.NewFinding(report.CPUSharedPoolCrowded, report.Likely, c.Subject(k.Name),

@@ -91,7 +91,7 @@ func podReservedInSharedPool(c *podView) []check.Finding {
 	var names []string
 	var live []report.Evidence
 	for _, k := range c.Containers() {
-		if _, owns := c.OwnedCPUs(c.UID, k.Name); owns || k.Finished() {
+		if _, owns := c.AssignedCPUs(c.UID, k.Name); owns || k.Finished() {
 			continue
 		}
 		if set, file, ok := c.LiveCPUs(k.Name); ok {

@@ -263,7 +263,7 @@ func podUnevenCores(pod *podView) []check.Finding {
 	doublyAssigned, _ := pod.host.doublyAssignedCPUs()
 	reserved, _ := pod.managers.ReservedCPUs()
 	for _, container := range pod.Containers() {
-		set, ok := pod.OwnedCPUs(pod.UID, container.Name)
+		set, ok := pod.AssignedCPUs(pod.UID, container.Name)
 		conflicting := set.Intersection(doublyAssigned)
 		if !ok || conflicting.IsEmpty() {
 			continue

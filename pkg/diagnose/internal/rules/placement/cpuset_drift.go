@@ -77,7 +77,7 @@ func containerCheckpointDrift(p *podView, container facts.Container, sharedCPUs 
 	if err != nil {
 		return check.Finding{}, false
 	}
-	want, owns := p.OwnedCPUs(p.UID, container.Name)
+	want, owns := p.AssignedCPUs(p.UID, container.Name)
 	what := "its exclusive CPUs"
 	if !owns {
 		want = sharedCPUs

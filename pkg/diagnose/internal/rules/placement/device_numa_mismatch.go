@@ -19,7 +19,7 @@ func init() {
 	podRule(forAnyAllocator(deviceNUMAMismatch, "CPUs on the NUMA node of its devices", "allocate near the devices"), report.DeviceNUMAMismatch)
 }
 
-// deviceNUMAMismatch reports a container whose device is on another NUMA node than its CPUs.
+// deviceNUMAMismatch reports a container whose device is on another NUMA node than its CPUs or its other devices.
 func deviceNUMAMismatch(pod *podView) []check.Finding {
 	if pod.Object.Status.Phase == corev1.PodRunning {
 		managers.UnreadAllocations(pod.Pod) // called only to record gaps
@@ -32,13 +32,13 @@ func deviceNUMAMismatch(pod *podView) []check.Finding {
 	var out []check.Finding
 	for _, pinned := range managers.PinnedInTopology(pod.Pod, topo) {
 		nodes := nodeIDs(numaNodesWith(topo, pinned.CPUs))
-		remoteDevices := pod.devicesOutside(pinned, nodes)
+		remoteDevices := pod.devicesOutside(pinned.Name, nodes)
 		if len(remoteDevices) == 0 {
 			continue
 		}
 		out = append(out, remoteDevicesFinding(pod, topo, pinned, nodes, remoteDevices))
 	}
-	return out
+	return append(out, scatteredDevices(pod)...)
 }
 
 // remoteDevicesFinding returns the finding for a container whose CPUs are on the given NUMA nodes, and whose remoteDevices are on others.
@@ -71,7 +71,7 @@ func addRemoteDeviceFixes(pod *podView, f *check.Finding, topo *topology.Topolog
 		f.Because = append(f.Because, pod.ConfigEvidence("topologyManagerPolicy", pod.Config.TopologyManagerPolicy, "how strictly the kubelet enforces NUMA alignment"))
 		f.Remedies = pod.alignmentFixes()
 	}
-	if deviceNodes := pod.deviceNUMANodes(pinned); len(deviceNodes) > 1 {
+	if deviceNodes := pod.deviceNUMANodes(pinned.Name); len(deviceNodes) > 1 {
 		f.Remedies = pod.spreadLikeDevicesFixes(topo, pinned, len(deviceNodes))
 		f.Reason = "DevicesSpanNUMANodes"
 		f.ShortFix = "spread the CPUs too"
@@ -85,9 +85,9 @@ func addRemoteDeviceFixes(pod *podView, f *check.Finding, topo *topology.Topolog
 }
 
 // deviceNUMANodes returns the NUMA nodes of the container's devices.
-func (p *podView) deviceNUMANodes(pinned managers.Pinned) []int {
+func (p *podView) deviceNUMANodes(container string) []int {
 	var on []int
-	for _, d := range p.devicesOutside(pinned, nil) { // all devices whose NUMA nodes are known
+	for _, d := range p.devicesOutside(container, nil) { // all devices whose NUMA nodes are known
 		on = append(on, d.Nodes...)
 	}
 	slices.Sort(on)
@@ -122,8 +122,8 @@ func (p *podView) spreadLikeDevicesFixes(topo *topology.Topology, pinned manager
 }
 
 // devicesOutside returns the container's devices whose NUMA nodes are known, and are not among nodes.
-func (p *podView) devicesOutside(pinned managers.Pinned, nodes []int) []managers.Device {
-	return slices.DeleteFunc(p.managers.DevicesOf(p.Object, pinned.Name), func(d managers.Device) bool {
+func (p *podView) devicesOutside(container string, nodes []int) []managers.Device {
+	return slices.DeleteFunc(p.managers.DevicesOf(p.Object, container), func(d managers.Device) bool {
 		return len(d.Nodes) == 0 || slices.ContainsFunc(d.Nodes, func(id int) bool { return slices.Contains(nodes, id) })
 	})
 }

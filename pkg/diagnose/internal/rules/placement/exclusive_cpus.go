@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -70,7 +71,7 @@ func exclusiveCPUsFinding(pod *podView, container facts.Container, pinned manage
 			Steps: change.Inspect(pod.Object.Namespace, "exec", pod.Object.Name, "-c", container.Name, "--", "grep", "Cpus_allowed_list", "/proc/self/status")}}
 	}
 	if _, s, ok := pod.pastStep(); ok {
-		f.Arithmetic = whyThese(s.Trace, container.Name)
+		f.Arithmetic = compose.PicksText(s.Trace.Picks(), container.Name)
 	}
 	return f
 }

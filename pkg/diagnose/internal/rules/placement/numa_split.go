@@ -35,7 +35,7 @@ func numaSplit(pod *podView) []check.Finding {
 	var out []check.Finding
 	for _, pinned := range managers.PinnedInTopology(pod.Pod, topo) {
 		nodes := numaNodesWith(topo, pinned.CPUs)
-		deviceNodes := pod.deviceNUMANodes(pinned)
+		deviceNodes := pod.deviceNUMANodes(pinned.Name)
 		lacksDevice := func(id int) bool { return !slices.Contains(deviceNodes, id) }
 		if len(nodes) < 2 || (len(deviceNodes) > 1 && !slices.ContainsFunc(nodeIDs(nodes), lacksDevice)) {
 			continue // not split, or split only across the NUMA nodes of its devices
@@ -126,10 +126,10 @@ func (p *podView) explainSplit(topo *topology.Topology, pinned managers.Pinned, 
 	}
 	f.Remedies = p.alignmentFixes()
 	why := "one NUMA node is large enough, but " + p.whyPolicyAllowedSplit()
-	if deviceNodes := p.deviceNUMANodes(pinned); len(deviceNodes) > 0 && policy == "best-effort" {
+	if deviceNodes := p.deviceNUMANodes(pinned.Name); len(deviceNodes) > 0 && policy == "best-effort" {
 		why = "the devices are on NUMA nodes " + facts.FormatIDList(deviceNodes)
 		if len(deviceNodes) == 1 {
-			device := check.Clip(p.devicesOutside(pinned, nil)[0].Resource)
+			device := check.Clip(p.devicesOutside(pinned.Name, nil)[0].Resource)
 			why = fmt.Sprintf("device %s is on NUMA %d, so policy %s takes that node's free CPUs first and the rest elsewhere", device, deviceNodes[0], policy)
 			f.Remedies = p.deviceNodeFullFixes(topo, pinned, device, deviceNodes[0], f.Remedies)
 		}
@@ -218,7 +218,7 @@ func numaAligned(pod *podView) []check.Finding {
 		}
 		blocks := pod.MemoryBlocks(pod.UID, pinned.Name)
 		elsewhere := slices.ContainsFunc(blocks, func(b report.MemoryBlock) bool { return !slices.Equal(b.NUMANodes, []int{nodes[0].ID}) })
-		if elsewhere || len(pod.devicesOutside(pinned, nodeIDs(nodes))) > 0 {
+		if elsewhere || len(pod.devicesOutside(pinned.Name, nodeIDs(nodes))) > 0 {
 			continue
 		}
 		f := check.NewFinding(report.NUMAAligned, pinned.Confidence, pod.Subject(pinned.Name), "", pinned.Because...)
@@ -231,10 +231,10 @@ func numaAligned(pod *podView) []check.Finding {
 			}
 			f.Summary = fmt.Sprintf("%s (%s) and its allocated memory are on NUMA node %d.", what, pinned.CPUs, nodes[0].ID)
 		}
-		for _, d := range pod.devicesOutside(pinned, nil) {
+		for _, d := range pod.devicesOutside(pinned.Name, nil) {
 			f.Because = append(f.Because, d.Evidence())
 		}
-		if count := len(pod.devicesOutside(pinned, nil)); count > 0 {
+		if count := len(pod.devicesOutside(pinned.Name, nil)); count > 0 {
 			f.Summary += fmt.Sprintf(" So %s %s.", check.Verb(count, "is its", "are its"), check.Noun(count, "device"))
 		}
 		out = append(out, f)

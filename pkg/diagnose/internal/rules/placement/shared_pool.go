@@ -12,7 +12,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/alloc"
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -38,13 +40,9 @@ func sharedPool(pod *podView) []check.Finding {
 			out = append(out, findings...)
 			continue
 		}
-		exclusiveCPUCount, why := alloc.GuaranteedCPUs(pod.Object, container.Name, pod.Rules)
-		if static && exclusiveCPUCount > 0 {
-			continue // the container qualifies for exclusive CPUs, so the replay explains why it has none
-		}
-		code, text, because := pod.sharedPoolReason(container, static, why)
+		code, text, because := pod.sharedPoolReason(container, managers.SharedBecause(pod.Object, container.Name, pod.Rules, static))
 		if code == "" {
-			continue
+			continue // the container qualifies for exclusive CPUs, so the replay explains why it has none
 		}
 		pool, poolEvidence := pod.sharedPoolOf(container)
 		summary := fmt.Sprintf("Container %s has no exclusive CPUs: %s", container.Name, text)
@@ -53,7 +51,11 @@ func sharedPool(pod *podView) []check.Finding {
 		}
 		f := check.NewFinding(code, report.Proven, pod.Subject(container.Name), summary+".", append(because, poolEvidence...)...)
 		f.Harm = container.Resources.Requests.Cpu().AsApproximateFloat64()
-		pod.addExclusiveCPUsFix(&f, container)
+		if _, inPodPool := pod.AssignedCPUs(pod.UID, container.Name); inPodPool {
+			f.Summary += " Only containers of this pod share them."
+		} else {
+			pod.addExclusiveCPUsFix(&f, container)
+		}
 		out = append(out, f)
 	}
 	return out
@@ -88,9 +90,7 @@ func (p *podView) addExclusiveCPUsFix(f *check.Finding, container facts.Containe
 		offenders := alloc.QOSOffenders(p.Object, p.Rules)
 		if isOffender := slices.ContainsFunc(offenders, func(o alloc.Offender) bool { return o.Container == container.Name }); isOffender && alloc.IsWhole(*request) {
 			f.Headline = "no exclusive CPUs: " + notGuaranteedBecause(container)
-			for _, o := range offenders[:min(3, len(offenders))] {
-				f.Figures = append(f.Figures, offenderFigure(o))
-			}
+			f.Figures = offenderFigures(offenders)
 			f.Remedies = p.guaranteedQoSFixes(offenders)
 			f.Remedies[0].Summary = prefix + strings.ToLower(f.Remedies[0].Summary[:1]) + f.Remedies[0].Summary[1:]
 		}
@@ -105,19 +105,18 @@ func (p *podView) addExclusiveCPUsFix(f *check.Finding, container facts.Containe
 
 // sharedPoolReason returns the finding code, the explanation and the evidence for why a container has no exclusive CPUs. The code is empty
 // if why is not a known reason.
-func (p *podView) sharedPoolReason(container facts.Container, static bool, why alloc.NoExclusive) (report.Code, string, []report.Evidence) {
+func (p *podView) sharedPoolReason(container facts.Container, why alloc.NoExclusive) (report.Code, string, []report.Evidence) {
 	requests := p.PodField(container.Field("spec")+".resources.requests.cpu", check.QuantityOrNone(container.Resources.Requests, corev1.ResourceCPU), "")
-	if !static {
+	text := diagnosis.WhyShared(p.Object, container.Name, p.Rules, why)
+	switch why {
+	case alloc.PolicyNone:
 		because := p.ConfigEvidence("cpuManagerPolicy", p.Config.CPUManagerPolicy, "no container on the node gets exclusive CPUs")
 		if p.ConfigErr != nil {
 			state, _ := p.CPUState()
 			because = p.FileEvidence(facts.CPUStatePath, "policyName", state.PolicyName, "no container on the node gets exclusive CPUs")
 		}
-		return report.SharedPolicyNone, "the kubelet's CPU Manager policy is none", []report.Evidence{because}
-	}
-	switch why {
+		return report.SharedPolicyNone, text, []report.Evidence{because}
 	case alloc.NotGuaranteed:
-		text := "the pod is " + string(alloc.QOSClass(p.Object, p.Rules)) + ", not Guaranteed"
 		because := []report.Evidence{p.PodField("status.qosClass", string(alloc.QOSClass(p.Object, p.Rules)), "")}
 		offenders, offenderEvidence := p.describeQoSOffenders()
 		if offenders != "" {
@@ -125,21 +124,14 @@ func (p *podView) sharedPoolReason(container facts.Container, static bool, why a
 		}
 		because = append(because, offenderEvidence...)
 		return report.SharedNotGuaranteed, text, because
-	case alloc.Fractional:
-		return report.SharedFractionalCPU, fmt.Sprintf("it requests %s, which is not a whole number of CPUs", container.Resources.Requests.Cpu()), []report.Evidence{requests}
-	case alloc.Uncountable:
-		return report.SharedFractionalCPU, fmt.Sprintf("it requests %s CPUs, which overflows int64 in millicores and fails the kubelet's integer check", container.Resources.Requests.Cpu()), []report.Evidence{requests}
+	case alloc.Fractional, alloc.Uncountable:
+		return report.SharedFractionalCPU, text, []report.Evidence{requests}
 	case alloc.NoRequest:
-		if q, ok := container.Resources.Requests[corev1.ResourceCPU]; ok {
-			return report.SharedNoLimit, fmt.Sprintf("its CPU request is %s, not above zero", q.String()), []report.Evidence{requests}
-		}
-		return report.SharedNoLimit, "it has no CPU request", []report.Evidence{requests}
+		return report.SharedNoLimit, text, []report.Evidence{requests}
 	case alloc.PodLevelResources:
-		return report.SharedPodLevel, "the pod has pod-level resources, and the PodLevelResourceManagers feature gate is off",
-			[]report.Evidence{p.PodField("spec.resources", podLevelText(p.Object), "")}
+		return report.SharedPodLevel, text, []report.Evidence{p.PodField("spec.resources", podLevelText(p.Object), "")}
 	case alloc.ContainerNotGuaranteed:
-		return report.SharedPodLevel, "the pod has pod-level resources, and the container does not set equal CPU and memory requests and limits",
-			[]report.Evidence{p.PodField("spec.resources", podLevelText(p.Object), ""), requests}
+		return report.SharedPodLevel, text, []report.Evidence{p.PodField("spec.resources", podLevelText(p.Object), ""), requests}
 	default:
 		return "", "", nil
 	}
@@ -149,6 +141,9 @@ func (p *podView) sharedPoolReason(container facts.Container, static bool, why a
 func (p *podView) sharedPoolOf(container facts.Container) (string, []report.Evidence) {
 	if live, file, ok := p.LiveCPUs(container.Name); ok {
 		return live, []report.Evidence{p.FileEvidence(file, "", live, "the cgroup's cpuset")}
+	}
+	if podPool, ok := p.AssignedCPUs(p.UID, container.Name); ok {
+		return podPool.String(), p.OwnershipEvidence(container.Name)
 	}
 	if state, ok := p.CPUCheckpoint(); ok && state.PolicyName == "static" {
 		return state.Default.String(), []report.Evidence{p.FileEvidence(facts.CPUStatePath, "defaultCpuSet", state.Default.String(), "the shared pool")}
@@ -194,10 +189,7 @@ func (p *podView) notGuaranteedFindings() []check.Finding {
 			name, alloc.QOSClass(p.Object, p.Rules), parts)
 		first := offenders[0]
 		f.Headline = "no exclusive CPUs: the pod is not Guaranteed because of " + cmp.Or(first.Container, "its pod-level resources")
-		const maxOffenders = 3
-		for _, o := range offenders[:min(maxOffenders, len(offenders))] {
-			f.Figures = append(f.Figures, offenderFigure(o))
-		}
+		f.Figures = offenderFigures(offenders)
 		f.Remedies = p.guaranteedQoSFixes(offenders)
 		if first.Limit != nil && !first.Limit.IsZero() {
 			f.ShortFix = "raise requests to the limits"
@@ -245,12 +237,26 @@ func (p *podView) describeQoSOffenders() (string, []report.Evidence) {
 	return strings.Join(parts, "; "), because
 }
 
-func offenderFigure(o alloc.Offender) report.Figure {
-	text := fmt.Sprintf("%s request %s, limit %s", o.Resource, orNone(o.Request), orNone(o.Limit))
-	if o.Container == "" {
-		return report.Figure{Name: "pod", Text: text}
+// offenderFigures has one row for each container that keeps the pod from being Guaranteed, and counts those that do not fit.
+func offenderFigures(offenders []alloc.Offender) (figures []report.Figure) {
+	for i, o := range offenders {
+		text := fmt.Sprintf("%s request %s, limit %s", o.Resource, orNone(o.Request), orNone(o.Limit))
+		if o.Request == nil && o.Limit == nil {
+			text = fmt.Sprintf("%s not set", o.Resource)
+		}
+		switch {
+		case i > 0 && offenders[i-1].Container == o.Container:
+			figures[len(figures)-1].Text += "; " + text
+		case o.Container == "":
+			figures = append(figures, report.Figure{Name: "pod", Text: text})
+		default:
+			figures = append(figures, report.Figure{Name: "container", Text: o.Container + ": " + text})
+		}
 	}
-	return report.Figure{Name: "container", Text: o.Container + ": " + text}
+	if shown := report.MaxFigures - 1; len(figures) > report.MaxFigures {
+		return append(figures[:shown], report.FigureOthers.Row(fmt.Sprintf("and %d more containers", len(figures)-shown)))
+	}
+	return figures
 }
 
 // offenderText describes a request and limit that keep the pod from being Guaranteed.

@@ -1,0 +1,134 @@
+package diagnose
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+func placementOf(t *testing.T, b *bundletest.Bundle) report.Report {
+	t.Helper()
+	r, err := Pod(b.Open(), b.Pod().Namespace, b.Pod().Name, Options{Placement: true})
+	if err != nil || r.Decision == nil {
+		t.Fatalf("no decision: %v", err)
+	}
+	for _, fault := range bundletest.GrammarFaults(r) {
+		t.Error(fault)
+	}
+	return r
+}
+
+// decisionLines has the basis, each set with what it had of the first resource, and the steps.
+func decisionLines(decision *report.Decision) []string {
+	lines := []string{string(decision.Basis)}
+	for _, choice := range decision.Choices {
+		for _, set := range choice.Sets {
+			need := choice.Needs[0]
+			lines = append(lines, strings.TrimSpace(fmt.Sprintf("%s %v %d of %d %s", choice.Container, set.NUMANodes, need.Amount, need.FreeOn(set.NUMANodes), set.Outcome)))
+		}
+	}
+	for _, pick := range decision.Picks {
+		lines = append(lines, fmt.Sprintf("%s takes %d %s %s", pick.Container, pick.Count, pick.Unit, pick.CPUs))
+	}
+	return lines
+}
+
+func TestDecision(t *testing.T) {
+	on := bundletest.OnMachine
+	holds := bundletest.CPUAssignments
+	pod := bundletest.GuaranteedPod
+	two := bundletest.AdjacentThreads(8, 2, 4, 4)
+	single := map[string]any{"topologyManagerPolicy": "single-numa-node"}
+	pair := pod("a", 1, "2")
+	second := *pair.Spec.Containers[0].DeepCopy()
+	second.Name = "b"
+	pair.Spec.Containers = append(pair.Spec.Containers, second)
+	withInit := pod("a", 1, "2")
+	withInit.Spec.InitContainers = []corev1.Container{second}
+	rejected := pod("a", 2, "4")
+	rejected.Status = corev1.PodStatus{Phase: corev1.PodFailed, Reason: "TopologyAffinityError", Message: "Pod was rejected: Resources cannot be allocated with Topology locality"}
+	for name, tc := range map[string]struct {
+		on   func(testing.TB) *bundletest.Bundle
+		want string
+	}{
+		"no policy": {on(bundletest.AdjacentThreads(8, 2, 8, 8), nil, "0,4-7", holds("a app 1-3"), pod("a", 1, "3")),
+			"Admission; app [0] 3 of 7 Used; app takes 1 Core 2-3; app takes 1 CPU 1"},
+		"a whole cache": {on(bundletest.AdjacentThreads(16, 2, 16, 4), bundletest.WithOptions("prefer-align-cpus-by-uncorecache"), "0-3,8-15", holds("a app 4-7"), pod("a", 1, "4")),
+			"Admission; app [0] 4 of 15 Used; app takes 1 UncoreCache 4-7"},
+		"spread": {on(bundletest.AdjacentThreads(8, 1, 4, 4), bundletest.WithOptions("distribute-cpus-across-numa"), "0,7", holds("a app 1-6"), pod("a", 1, "6")),
+			"Admission; app [1] 6 of 4 Used; app [0] 6 of 3 Used; app takes 6 Core 1-6"},
+		"a tie, before a later pod came": {on(two, single, "0-1", holds("a app 2-3", "b app 4-7"), pod("a", 1, "2"), pod("b", 2, "4")),
+			"Admission; app [0] 2 of 3 Chosen; app [1] 2 of 4 LostByID; app [0 1] 2 of 7 SeveralNodes; app takes 1 Core 2-3"},
+		"container scope": {on(two, single, "0-1,6-7", holds("a app 2-3", "a b 4-5"), pair),
+			"Admission; app [0] 2 of 3 Chosen; app [1] 2 of 4 LostByID; app [0 1] 2 of 7 SeveralNodes; " +
+				"b [1] 2 of 4 Chosen; b [0] 2 of 1 NotPossible; b [0 1] 2 of 5 SeveralNodes; app takes 1 Core 2-3; b takes 1 Core 4-5"},
+		"pod scope": {on(two, map[string]any{"topologyManagerPolicy": "restricted", "topologyManagerScope": "pod"}, "0-3", holds("a app 4-5", "a b 6-7"), pair),
+			"Admission; [1] 4 of 4 Chosen; [0] 4 of 3 NotPossible; [0 1] 4 of 7 NotPreferred; app takes 1 Core 4-5; b takes 1 Core 6-7"},
+		"the CPUs of an init container are reused": {on(two, single, "0-1,4-7", holds("a app 2-3", "a b 2-3"), withInit),
+			"Admission; b [0] 2 of 3 Chosen; b [1] 2 of 4 LostByID; b [0 1] 2 of 7 SeveralNodes; " +
+				"app [0] 2 of 3 Chosen; app [1] 2 of 4 NotPossible; app [0 1] 2 of 7 SeveralNodes; b takes 1 Core 2-3; app takes 1 Core 2-3"},
+		"no past is invented for deleted pods": {on(two, single, "0-3,6-7", holds("a app 4-5"), pod("a", 1, "2")),
+			"Present; app [1] 2 of 2 Used; app [0] 2 of 3"},
+		"a rejection": {on(two, single, "0-3,6-7", holds("b app 4-5"), rejected, pod("b", 1, "2")),
+			"Admission; app [0] 4 of 3 NotPossible; app [1] 4 of 2 NotPossible; app [0 1] 4 of 5 SeveralNodes"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := placementOf(t, tc.on(t))
+			if got := strings.Join(decisionLines(r.Decision), "; "); got != tc.want {
+				t.Errorf("got  %s\nwant %s", got, tc.want)
+			}
+			if r.Answer.Brief.Table == nil {
+				t.Error("the screen has no table")
+			}
+		})
+	}
+}
+
+// placement, explain node and whatif simulate the same restart, and none of them prints a command that disrupts the node.
+func TestPreviewsAgreeAndHaveNoDrain(t *testing.T) {
+	pod := bundletest.GuaranteedPod
+	s := bundletest.OnMachine(bundletest.AdjacentThreads(16, 2, 8, 8), nil, "0-1,9-15", bundletest.CPUAssignments("a app 2-5", "b app 6-8"),
+		pod("a", 1, "4"), pod("b", 2, "3"), pod("c", 3, "500m"))(t).Open()
+	template, err := PodTemplate(s, "ns", "c")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for setting, want := range map[string]string{
+		"cpuManagerPolicy=none":                                               "a Unpinned, b Unpinned, c SharedPoolChanged",
+		"reservedSystemCPUs=0-3":                                              "a Moved, b Moved, c SharedPoolChanged",
+		"topologyManagerPolicy=single-numa-node":                              "b Rejected, c SharedPoolChanged, a Unchanged",
+		"reservedSystemCPUs=0-3,cpuManagerPolicyOptions.full-pcpus-only=true": "b Rejected, a Moved, c SharedPoolChanged",
+	} {
+		set, setErr := ParseSettings([]string{setting})
+		placed, placedErr := Placement(s, "n1", Options{Set: set})
+		node, nodeErr := Node(s, "n1", Options{Set: set})
+		whatIf, whatIfErr := WhatIf(s, template, []string{"n1"}, WhatIfOptions{Set: set})
+		if err := errors.Join(setErr, placedErr, nodeErr, whatIfErr); err != nil {
+			t.Fatal(err)
+		}
+		for i, restart := range []*report.Readmitted{placed.Restart, node.Restart, whatIf.WhatIf[0].Readmitted} {
+			var effects []string
+			for _, pod := range restart.Pods {
+				effects = append(effects, pod.Pod+" "+string(pod.Effect))
+			}
+			if got := strings.Join(effects, ", "); got != want {
+				t.Errorf("%s, command %d: got %s, want %s", setting, i, got, want)
+			}
+		}
+		for _, r := range []report.Report{placed, node, whatIf} {
+			if faults := bundletest.GrammarFaults(r); len(faults) > 0 || r.Answer.Action != report.ActionNext {
+				t.Errorf("%s, %s: action %s, faults %q", setting, r.Kind, r.Answer.Action, faults)
+			}
+			if text, _ := json.Marshal(r); strings.Contains(string(text), "kubectl drain") || strings.Contains(string(text), "sudo rm") {
+				t.Errorf("%s, %s has a drain or an rm", setting, r.Kind)
+			}
+		}
+	}
+}

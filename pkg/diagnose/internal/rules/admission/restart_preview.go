@@ -1,0 +1,194 @@
+package admission
+
+import (
+	"cmp"
+	"fmt"
+	"path"
+	"slices"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/alloc"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// Preview is what a restart of a kubelet with other settings would do.
+type Preview struct {
+	// Node has the simulated settings.
+	Node     *facts.Node
+	Findings []check.Finding
+	// Restart is nil if the kubelet would not start, or was not replayed.
+	Restart *report.Readmitted
+	run     *restartRun
+}
+
+type effectWords struct {
+	effect report.RestartEffect
+	verb   string
+}
+
+// effects are those that change a pod, the worst first.
+var effects = []effectWords{
+	{report.RestartRejects, "be rejected"},
+	{report.RestartRejectsLater, "be rejected once recreated"},
+	{report.RestartUnpins, "lose exclusive CPUs"},
+	{report.RestartPins, "get exclusive CPUs"},
+	{report.RestartMoves, "move"},
+	{report.RestartMovesLater, "move once recreated"},
+	{report.RestartChangesPool, "share other CPUs"},
+}
+
+func effectRank(effect report.RestartEffect) int {
+	if i := slices.IndexFunc(effects, func(words effectWords) bool { return words.effect == effect }); i >= 0 {
+		return i
+	}
+	return len(effects)
+}
+
+func isAboutRestart(code report.Code) bool {
+	return code == report.KubeletCheckpointInvalid || slices.Contains(namesSettings, code)
+}
+
+// Describe shows the pods before and after in an answer that is about the restart.
+func (p *Preview) Describe(findings []check.Finding, d *check.Draft) {
+	if p.Restart == nil || !isAboutRestart(d.Code) {
+		return
+	}
+	const maxList = 20
+	d.Title = "Simulated"
+	d.SubjectText = "node " + p.Node.Name
+	d.Table = compose.RestartTable(p.Restart, maxList)
+	d.Cap(report.Likely)
+	if headline := effectsText(p.Restart.Pods); headline != "" {
+		d.Headline = headline
+		d.Figures = nil
+	} else if len(p.run.removed) > 0 {
+		d.Headline = "every pod would get the same CPUs and memory"
+	}
+	if p.run.losesPodEntries {
+		d.PrependFigure(report.FigureCause.Row(fmt.Sprintf("kubelet 1.%d loses the pod-level entries of cpu_manager_state", p.Node.Rules.Minor)))
+	}
+	if advice, needed := p.run.advice(p.Node); needed {
+		d.Remedies = []check.Remedy{advice}
+	}
+	d.Proof = "a simulated restart"
+	for i, f := range findings { // the table has these
+		findings[i].Repeats = f.Repeats || (!f.Lead && isAboutRestart(f.Code))
+	}
+}
+
+// effectsText counts the pods with the two worst effects, as in "1 pod would be rejected, and 2 would get exclusive CPUs".
+func effectsText(pods []report.RestartedPod) string {
+	counts := map[report.RestartEffect]int{}
+	for _, pod := range pods {
+		counts[pod.Effect]++
+	}
+	text := ""
+	for _, words := range effects {
+		count := counts[words.effect]
+		if count > 0 && text == "" {
+			text = check.Plural(count, "pod") + " would " + words.verb
+		} else if count > 0 && words.effect != report.RestartChangesPool {
+			return fmt.Sprintf("%s, and %d would %s", text, count, words.verb)
+		}
+	}
+	return text
+}
+
+// advice says what to do before the change. It has no command, because the node does not have the settings yet.
+func (r *restartRun) advice(n *facts.Node) (advice check.Remedy, needed bool) {
+	switch {
+	case len(r.rejected) > 0:
+		advice = check.Next("Before you make this change, "+r.rescueText()+".", nil)
+	case len(r.removed) > 0:
+		advice = check.Next("Plan a drain of "+n.Name+" for this change.", nil)
+	default:
+		return advice, false
+	}
+	if text := r.checkpointWarning(n); text != "" {
+		advice.Warn(report.CautionRestart, text)
+	}
+	return advice, true
+}
+
+// rescueText says how to keep the rejected pods running.
+func (r *restartRun) rescueText() string {
+	machine := r.after.Config.Topology
+	threads := max(1, machine.NumCPUs/max(1, machine.NumCores))
+	splitsCore := func(container alloc.ContainerRequests) bool { return container.CPUs%threads != 0 }
+	var request int
+	for _, rejected := range r.rejected {
+		containers := alloc.RequestsOf(rejected.pod, r.after.Config.Rules).Containers
+		i := slices.IndexFunc(containers, splitsCore)
+		if rejected.reason != "SMTAlignmentError" || i < 0 {
+			return "move " + r.rejectedNames() + " to another node"
+		}
+		request = containers[i].CPUs
+	}
+	if below := request / threads * threads; len(r.rejected) == 1 && below > 0 {
+		return fmt.Sprintf("give %s %d or %d CPUs: %d are not whole cores", r.rejectedNames(), below, below+threads, request)
+	}
+	return fmt.Sprintf("give %s whole cores (a multiple of %d CPUs)", r.rejectedNames(), threads)
+}
+
+func (r *restartRun) rejectedNames() string {
+	var names []string
+	for _, rejected := range r.rejected {
+		names = append(names, rejected.pod.Namespace+"/"+rejected.pod.Name)
+	}
+	return screen.FirstNames(names)
+}
+
+// checkpointWarning names the checkpoints to delete, and what the drain for that destroys. It is empty if the kubelet keeps them.
+func (r *restartRun) checkpointWarning(n *facts.Node) string {
+	if len(r.removed) == 0 {
+		return ""
+	}
+	var files []string
+	for _, file := range r.removed {
+		files = append(files, path.Base(file))
+	}
+	text := "The kubelet starts with these settings only after you drain the node and delete " + check.Join(files) + "."
+	bare := 0
+	for i := range n.Pods {
+		if facts.IsActivePod(&n.Pods[i]) && metav1.GetControllerOf(&n.Pods[i]) == nil {
+			bare++
+		}
+	}
+	if bare > 0 {
+		text += " No controller would recreate " + check.Plural(bare, "pod") + "."
+	}
+	return text
+}
+
+// warnOfRestart adds to the answer of whatif what the settings do to the pods that are already there, on the node where that is worst.
+func warnOfRestart(nodes []nodeAnswer, d *check.Draft) {
+	restarted := slices.DeleteFunc(slices.Clone(nodes), func(a nodeAnswer) bool { return a.question.restart == nil })
+	if len(restarted) == 0 {
+		return
+	}
+	worst := slices.MaxFunc(restarted, func(left, right nodeAnswer) int {
+		a := left.question.restart
+		b := right.question.restart
+		return cmp.Or(len(a.rejected)-len(b.rejected), len(a.removed)-len(b.removed))
+	}).question
+	run := worst.restart
+	advice, needed := run.advice(worst.changed.Node)
+	if !needed {
+		return
+	}
+	if len(run.rejected) > 0 {
+		advice.Warn(report.CautionRestart, fmt.Sprintf("These settings reject the running %s %s on %s (%s).",
+			check.Noun(len(run.rejected), "pod"), run.rejectedNames(), worst.now.Name, run.rejected[0].reason))
+	}
+	if len(d.Remedies) == 0 {
+		d.Remedies = []check.Remedy{advice}
+		return
+	}
+	d.Remedies = slices.Clone(d.Remedies)
+	d.Remedies[0].Cautions = slices.Concat(d.Remedies[0].Cautions, advice.Cautions)
+}

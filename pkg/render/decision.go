@@ -1,0 +1,36 @@
+package render
+
+import (
+	"math"
+	"reflect"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// writeDecision writes the hints of each container with their merge, and the steps in which the CPUs were taken.
+func writeDecision(p *page, decision *report.Decision) {
+	if decision == nil {
+		return
+	}
+	p.section("DECISION", "* is a preferred hint")
+	for i, choice := range decision.Choices {
+		if i > 0 {
+			p.blank()
+		}
+		p.prose(rowIndent, p.palette.strong, compose.ChoiceName(decision, choice))
+		writeTableAt(p, compose.HintsTable(choice), rowIndent)
+		p.prose(rowIndent, p.palette.plain, choice.Error)
+	}
+	writeTable(p, compose.PicksTable(decision.Picks))
+}
+
+// writeRestart writes the pods of a node before and after a restart with other settings, unless the answer has the same table.
+func writeRestart(p *page, restart *report.Readmitted, answer *report.Answer) {
+	if restart == nil {
+		return
+	}
+	if table := compose.RestartTable(restart, math.MaxInt); answer == nil || !reflect.DeepEqual(table, answer.Table) {
+		writeTable(p, table)
+	}
+}
