@@ -83,6 +83,10 @@ func writeSources(p *page, r report.Report) {
 func writeViews(p *page, r report.Report) {
 	p.tables(watchedContainers(r.Verification))
 	p.lastRun(r.Run)
+	if compose.ShowsDecision(r) {
+		writeDecision(p, r.Decision)
+	}
+	writeRestart(p, r.Restart, r.Answer)
 	p.whatIf(r.WhatIf)
 	p.tables(withoutAnswerTable(consolidationTables(r), r))
 	p.capacity(r.Capacity)

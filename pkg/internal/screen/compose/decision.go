@@ -22,9 +22,9 @@ const (
 
 var basisHeads = map[report.DecisionBasis]string{
 	report.BasisAdmission: "AT ADMISSION",
-	report.BasisSimulated: "SIMULATED",
+	report.BasisSimulated: "IF TRIED NOW",
 	report.BasisEmptyNode: "IF EMPTY",
-	report.BasisPresent:   "NOW",
+	report.BasisPresent:   "AT PRESENT",
 }
 
 var offerTexts = map[trace.Offer]string{

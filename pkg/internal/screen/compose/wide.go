@@ -127,10 +127,21 @@ func groupProblems(findings []report.Finding, shown []WholeFix) (problems []Prob
 // ShowsCgroups reports whether -o wide has the counters of all cgroups. The proof of a pod's answer already has those that matter.
 func ShowsCgroups(r report.Report) bool { return !isAnsweredPod(r) }
 
-// ShowsPlacement reports whether -o wide has the node's CPUs and NUMA nodes. For a pod, they must bear on the answer.
+// ShowsPlacement reports whether -o wide has the node's CPUs and NUMA nodes. For a pod, they must bear on the answer. A decision or a restart
+// replaces them, unless they name devices.
 func ShowsPlacement(r report.Report) bool {
+	replaced := (r.Decision != nil || r.Restart != nil) && len(r.Placement.Devices) == 0
+	return !replaced && (!isAnsweredPod(r) || isAboutPlacement(r))
+}
+
+// ShowsDecision reports whether -o wide has a pod's hints and allocation steps: if they bear on the answer, or gave it exclusive CPUs.
+func ShowsDecision(r report.Report) bool {
+	return r.Decision != nil && (isAboutPlacement(r) || len(r.Decision.Picks) > 0)
+}
+
+func isAboutPlacement(r report.Report) bool {
 	group := LeadOf(r).Code.Group()
-	return !isAnsweredPod(r) || group == report.GroupPlacement || group == report.GroupAdmission
+	return group == report.GroupPlacement || group == report.GroupAdmission
 }
 
 func isAnsweredPod(r report.Report) bool {

@@ -42,7 +42,7 @@ func PodMapFigures(pod *facts.Pod) []report.Figure {
 		figures = append(figures, figure)
 	}
 	if more := len(nodes) - maxRows; more > 0 {
-		figures[maxRows-1].Text += "; -o wide has " + check.Plural(more, "more NUMA node")
+		figures[maxRows-1].Text += "; -o html has " + check.Plural(more, "more NUMA node")
 	}
 	return figures
 }

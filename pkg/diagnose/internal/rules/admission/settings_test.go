@@ -90,10 +90,11 @@ func TestSupposedNodeIsMadeAnew(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	findings, supposed, err := simulator.Restart(n.Node, set, nil)
-	if err != nil || len(findings) != 1 {
-		t.Fatalf("%v, %v", findings, err)
+	preview, err := simulator.Restart(n.Node, set, nil)
+	if err != nil || len(preview.Findings) == 0 {
+		t.Fatalf("%v, %v", preview, err)
 	}
+	findings, supposed := preview.Findings, preview.Node
 	if f := findings[0]; !strings.Contains(f.Summary, `not all reserved cpus: "0-2" are present in defaultCpuSet: "0-1,6-7"`) {
 		t.Error(f.Summary)
 	}
