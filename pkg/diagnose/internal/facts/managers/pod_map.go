@@ -13,7 +13,7 @@ import (
 func PodMapFigures(pod *facts.Pod) []report.Figure {
 	const (
 		maxRows  = 2
-		maxWidth = 68 // the legend then has its own line
+		maxWidth = 68 // beside the label, at 80 columns
 	)
 	m := Of(pod.Node).CPUMap()
 	i := slices.IndexFunc(m.holders, func(h CPUHolder) bool { return h.Name == pod.Object.Namespace+"/"+pod.Object.Name })
