@@ -49,6 +49,9 @@ func podPlacementQuestion(pod *facts.Pod, decision *report.Decision) check.Quest
 			view.Describe(findings, d)
 			describeVersion(pod.Node, d)
 			d.RerunCommand = change.Plugin("placement", "pod/"+pod.Object.Name, "-n", pod.Object.Namespace)
+			if pod.Only != "" {
+				d.RerunCommand = d.RerunCommand.Flags("-c", pod.Only)
+			}
 		},
 	}
 }

@@ -14,7 +14,7 @@ func (w *writer) writeDecision(decision *report.Decision) {
 	}
 	w.openSection("decision", "Choice of NUMA nodes")
 	for _, choice := range decision.Choices {
-		w.Put(markup.P, capitalize(compose.ChoiceName(decision, choice))+". A bar is what was free, and its line is what is needed.", markup.Class.Is("remark"))
+		w.Put(markup.P, capitalize(compose.ChoiceName(decision, choice))+". A bar is the free amount, and its line is the need.", markup.Class.Is("remark"))
 		w.Open(markup.Div, markup.Class.Is("contenders"))
 		sets := compose.Contenders(choice)
 		for _, set := range sets {
@@ -44,7 +44,7 @@ func (w *writer) writeContender(choice trace.Choice, set trace.NUMASet, all []tr
 	w.Put(markup.Span, " "+compose.OutcomeText(choice, set))
 	w.Shut()
 	for i, need := range choice.Needs {
-		text := need.Resource + ": needs " + compose.NeedAmount(need, need.Amount) + ", " + compose.OfferText(choice, set, i)
+		text := need.Resource + ": needs " + compose.NeedAmount(need, need.Amount) + "; " + compose.OfferText(choice, set, i)
 		w.Put(markup.P, text)
 		if need.Free == nil {
 			continue

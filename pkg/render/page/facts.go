@@ -18,7 +18,9 @@ import (
 func (w *writer) writeFacts(r report.Report, v render.View) {
 	w.writeLastRun(r.Run)
 	w.writeHistories(r, v)
-	w.writeDecision(r.Decision)
+	if compose.ShowsDecision(r) {
+		w.writeDecision(r.Decision)
+	}
 	for _, whatIf := range r.WhatIf {
 		w.writeWhatIf(whatIf, v)
 		w.writeDecision(whatIf.Decision)

@@ -76,8 +76,8 @@ func (p *Preview) Describe(findings []check.Finding, d *check.Draft) {
 		d.Remedies = []check.Remedy{advice}
 	}
 	d.Proof = "a simulated restart"
-	for i, f := range findings { // the table has these
-		findings[i].Repeats = f.Repeats || (!f.Lead && isAboutRestart(f.Code))
+	for i, f := range findings { // the table has these, and notes on the present settings may no longer hold
+		findings[i].Repeats = f.Repeats || (!f.Lead && (isAboutRestart(f.Code) || f.Severity == report.Info))
 	}
 }
 

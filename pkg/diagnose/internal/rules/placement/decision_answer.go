@@ -107,6 +107,11 @@ func (v View) describeCPUs(findings []check.Finding, d *check.Draft) {
 	if !main.Exclusive && len(d.Remedies) > 0 { // shared CPUs are no fault
 		d.Remedies = []check.Remedy{check.NoChange("Shared CPUs suit most workloads."), check.Instead(d.Remedies[0].Summary)}
 	}
+	for i, f := range findings {
+		if f.Lead { // the other containers have rows
+			findings[i].Alike = nil
+		}
+	}
 	if i := check.Index(findings, report.PlacementReplayed); i >= 0 {
 		d.Cap(findings[i].Confidence)
 	}
