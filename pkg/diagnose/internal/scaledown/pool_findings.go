@@ -8,14 +8,12 @@ import (
 // RepeatsLead reports whether f adds nothing to lead, the main finding of the answer about a pool.
 func RepeatsLead(lead, f check.Finding) bool {
 	switch f.Code {
-	case report.AlreadyDisrupting:
-		return lead.Reason == ReasonManyLeaving
 	case report.NodePoolLimitReached:
 		return lead.Code == report.PodsFitNowhere && lead.Reason == "LimitsExceeded"
 	case report.BudgetOneBarsMultiNode:
 		return f.Severity == report.Info && lead.Code.Has(report.Need)
 	}
-	return false
+	return lead.Reason == ReasonManyLeaving && f.Code == lead.Code
 }
 
 // AppliesToWholePool reports whether the headline of a finding about one node is also true of its pool, without rewording.
@@ -26,7 +24,7 @@ func AppliesToWholePool(f check.Finding) bool {
 // IsIneffectiveWindow reports whether a finding is about a budget window that cannot allow more than the other budgets at the pool's
 // present size. It answers a question about budgets, although it is only an info.
 func IsIneffectiveWindow(f check.Finding) bool {
-	return f.Code == report.BudgetInert && f.Role == report.RoleCause
+	return f.Code.Has(report.Budgeted) && !f.Code.Has(report.Blocker) && f.Role == report.RoleCause
 }
 
 // ReasonManyLeaving marks the finding that a large part of a pool is being removed at once.
@@ -37,13 +35,13 @@ func StopsDrift(c *Cluster, f check.Finding) bool {
 	if f.Subject.Kind != "Node" || f.Passing || !HasDrifted(c, f.Subject.Name) {
 		return false
 	}
-	switch f.Code {
-	case report.DriftQueued:
+	switch {
+	case HasDriftFinding([]check.Finding{f}):
 		return f.Reason != "" // only an obstacle has a reason
-	case report.PodsFitNowhere, report.NodeDoNotDisrupt:
-		return true
-	case report.PodDoNotDisrupt, report.PDBBlocks, report.SeveralPDBs:
+	case f.Code.Has(report.Need):
+		return !BlocksOnlyConsolidation(f)
+	case f.Code.Has(report.BlocksEviction) || f.Code == report.PodDoNotDisrupt:
 		return c.NodeNamed(f.Subject.Name).State.NodeClaim.Spec.TerminationGracePeriod == nil
 	}
-	return false
+	return f.Code == report.NodeDoNotDisrupt
 }
