@@ -204,6 +204,7 @@ conformance-karpenter: build conformance-karpenter-build
 	bin/conformance-karpenter -n $(SCENARIOS) -seed $(SEED)
 	bin/conformance-karpenter -placement -n $(SCENARIOS) -seed $(SEED)
 	bin/conformance-karpenter -consolidation -n $(SCENARIOS) -seed $(SEED)
+	bin/conformance-karpenter -forecast $(BIN) -n 1200 -seed $(SEED)
 
 # Karpenter 1.15 asks for a newer Go than the plugin; the go command fetches it.
 conformance-karpenter-build:

@@ -5,52 +5,70 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// consolidationTables returns the tables of a NodePool's blockers and nodes or, for a report about one node, a table with that node.
-func consolidationTables(r report.Report) []table {
+// consolidationViews returns the tables of a NodePool's blockers and nodes or, for a report about one node, a table with that node.
+func consolidationViews(r report.Report) []titledTable {
 	if r.Pool == nil {
 		if r.Consolidation == nil {
 			return nil
 		}
-		return []table{nodeVerdictsTable([]report.NodeVerdict{*r.Consolidation})}
+		return []titledTable{nodeVerdictsTable([]report.NodeVerdict{*r.Consolidation})}
 	}
-	causes := table{title: "WHY NODES STAY", remark: "a node counts for each of its blockers", keys: 1,
-		columns: []column{{head: "CAUSE"}, {head: "NODES", figure: true}, {head: "NEEDED ANYWAY", figure: true}}}
+	causes := screen.Table{Noun: "cause", Columns: []screen.Column{{Head: "CAUSE", Wraps: true}, {Head: "NODES", Right: true}, {Head: "NEEDED ANYWAY", Right: true}}}
 	for _, c := range r.Pool.Causes {
 		needed := none
 		if c.Needed > 0 {
 			needed = strconv.Itoa(c.Needed)
 		}
-		causes.add(Escape(c.Summary), strconv.Itoa(c.Nodes), needed)
+		causes.Add(c.Summary, strconv.Itoa(c.Nodes), needed)
 	}
-	return []table{causes, nodeVerdictsTable(r.Pool.Nodes)}
+	return []titledTable{{"WHY NODES STAY", "a node counts for each of its blockers", causes}, nodeVerdictsTable(r.Pool.Nodes)}
+}
+
+func consolidationTables(r report.Report) []table { return convertTables(consolidationViews(r)) }
+
+// writeConsolidation leaves out the table of a pool's blockers, which is the first, if the answer already lists them.
+func writeConsolidation(p *page, r report.Report) {
+	views := consolidationViews(r)
+	if shown := answerTable(r); r.Pool != nil && shown.Noun == views[0].table.Noun && len(shown.Rows) == len(r.Pool.Causes) {
+		views = views[1:]
+	}
+	writeTitledTables(p, views)
 }
 
 // nodeVerdictsTable returns a table with each node's requests, usage, cost and consolidation verdict.
-func nodeVerdictsTable(nodes []report.NodeVerdict) table {
-	t := table{title: "CONSOLIDATION", remark: "each node simulated alone", keys: 1, columns: []column{{head: "NODE"}, {head: "TYPE"},
-		{head: "CPU REQ", figure: true}, {head: "CPU USED", figure: true}, {head: "MEM REQ", figure: true}, {head: "MEM USED", figure: true},
-		{head: "COST/MO", figure: true}, {head: "SAVES/MO", figure: true}, {head: "VERDICT"}, {head: "DETAIL"}}}
-	share := func(amount *int64, of report.NodeUse) string {
-		if amount == nil || of.Allocatable <= 0 {
-			return absent
-		}
-		return fmt.Sprintf("%.0f%%", 100*float64(*amount)/float64(of.Allocatable))
-	}
-	money := func(hourly *float64, without string) string {
-		if hourly == nil {
-			return without
-		}
-		return compose.Monthly(*hourly)
-	}
+func nodeVerdictsTable(nodes []report.NodeVerdict) titledTable {
+	verdicts := screen.Table{Columns: []screen.Column{{Head: "NODE"}, {Head: "TYPE"}, {Head: "CPU", Right: true}, {Head: "MEM", Right: true},
+		{Head: "COST/MO", Right: true}, {Head: "VERDICT"}}}
+	amounts := "requested"
 	for _, n := range nodes {
-		t.add(Escape(n.Name), Escape(strings.TrimSpace(n.InstanceType+" "+n.CapacityType)), share(&n.CPU.Requested, n.CPU), share(n.CPU.Used, n.CPU),
-			share(&n.Memory.Requested, n.Memory), share(n.Memory.Used, n.Memory), money(n.HourlyCost, absent), money(n.HourlySaving, none), Escape(string(n.Verdict)), Escape(verdictDetail(n)))
+		cost := absent
+		if n.HourlyCost != nil {
+			cost = compose.Monthly(*n.HourlyCost)
+		}
+		if n.CPU.Used != nil {
+			amounts = "used/requested"
+		}
+		offering := strings.TrimSpace(n.InstanceType + " " + strings.TrimPrefix(n.CapacityType, "on-demand"))
+		verdicts.Add(n.Name, offering, nodeShares(n.CPU), nodeShares(n.Memory), cost, strings.TrimSuffix(string(n.Verdict)+": "+verdictDetail(n), ": "))
 	}
-	return t
+	return titledTable{"CONSOLIDATION", "each node simulated alone; CPU and memory " + amounts, verdicts}
+}
+
+// nodeShares returns the usage, if it is known, and the requests as percentages of what is allocatable.
+func nodeShares(use report.NodeUse) string {
+	if use.Allocatable <= 0 {
+		return absent
+	}
+	percent := func(amount int64) float64 { return 100 * float64(amount) / float64(use.Allocatable) }
+	if use.Used == nil {
+		return fmt.Sprintf("%.0f%%", percent(use.Requested))
+	}
+	return fmt.Sprintf("%.0f/%.0f%%", percent(*use.Used), percent(use.Requested))
 }
 
 // verdictDetail lists a node's blockers, followed by its replacement or by what needs the node.
@@ -60,12 +78,12 @@ func verdictDetail(n report.NodeVerdict) string {
 		parts = append(parts, string(code))
 	}
 	switch {
+	case n.StaysInForecast:
+		parts = append(parts, "but others go first")
 	case n.Replacement != "":
 		parts = append(parts, "fits "+n.Replacement)
 	case n.NeededBy != "":
 		parts = append(parts, "needed by "+n.NeededBy)
-	case len(parts) == 0:
-		return none
 	}
 	return strings.Join(parts, ", ")
 }

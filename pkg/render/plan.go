@@ -34,6 +34,7 @@ func writeWholePlan(p *page, r report.Report) {
 		writePlanStep(p, i+1, step)
 	}
 	writePlanUndo(p, plan.Steps)
+	writeForecast(p, r)
 	if len(plan.Pools) > 1 {
 		writeTitledTable(p, planPoolsTable(plan).titled("POOLS", ""))
 	}

@@ -27,6 +27,10 @@ func markdownWholePlan(b *strings.Builder, r report.Report) {
 			writeCollapsed(b, fmt.Sprint("Undo of step ", i+1), func() { markdownUndo(b, "Undo", step.Undo) })
 		}
 	}
+	for _, t := range forecastTables(r) {
+		b.WriteString("\n**" + t.title + "** " + t.remark + "\n")
+		writeMarkdownTable(b, t)
+	}
 	writeCollapsed(b, "Pools, idle workloads, why nodes stay, and missing data", func() {
 		writeMarkdownTable(b, planPoolsTable(plan))
 		writeMarkdownTable(b, idleWorkloadsTable(plan))

@@ -88,7 +88,8 @@ func writeViews(p *page, r report.Report) {
 	}
 	writeRestart(p, r.Restart, r.Answer)
 	p.whatIf(r.WhatIf)
-	p.tables(withoutAnswerTable(consolidationTables(r), r))
+	writeForecast(p, r)
+	writeConsolidation(p, r)
 	p.capacity(r.Capacity)
 	writeNodeResources(p, r)
 	writePredictedFiles(p, r.WhatIf)
@@ -105,14 +106,6 @@ func writeViews(p *page, r report.Report) {
 	if r.Placement != nil && compose.ShowsPlacement(r) {
 		p.placement(*r.Placement)
 	}
-}
-
-// withoutAnswerTable drops the table of a pool's blockers, which is the first, if the answer already lists them.
-func withoutAnswerTable(tables []table, r report.Report) []table {
-	if r.Pool == nil || r.Answer == nil || r.Answer.Table == nil || len(r.Answer.Table.Rows) != len(r.Pool.Causes) {
-		return tables
-	}
-	return tables[1:]
 }
 
 // gaps writes what could not be read and what that leaves open. Gaps with the same reason state it once.

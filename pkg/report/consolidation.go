@@ -35,6 +35,10 @@ type NodeVerdict struct {
 	HourlySaving *float64 `json:"hourlySaving,omitempty"`
 	// StaysAfter is an empty node that the pods would move to. Karpenter removes that node first, so this one probably stays.
 	StaysAfter string `json:"staysAfter,omitempty"`
+	// Step is the step of the forecast that removes the node. Only the report of a node has it.
+	Step *ForecastStep `json:"step,omitempty"`
+	// StaysInForecast is set if the node could be removed alone, but the forecast removes others first and then keeps it.
+	StaysInForecast bool `json:"staysInForecast,omitempty"`
 	// NeededBy is the pod, as namespace/name, that fits on no other node, and Constraint says why.
 	NeededBy   string `json:"neededBy,omitempty"`
 	Constraint string `json:"constraint,omitempty"`
@@ -63,6 +67,8 @@ type PoolSummary struct {
 	// where the simulation stopped at its limit, which Bounded says.
 	Settled *PlanSize `json:"settled,omitempty"`
 	Bounded bool      `json:"bounded,omitempty"`
+	// Forecast are the steps that remove nodes of the pool, now or once a budget window or a timer ends.
+	Forecast []ForecastStep `json:"forecast,omitempty"`
 	// Causes are why nodes stay, blockers first and then by their number of nodes.
 	Causes []PoolCause   `json:"causes,omitempty"`
 	Nodes  []NodeVerdict `json:"nodes,omitempty"`

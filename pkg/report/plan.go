@@ -21,6 +21,10 @@ type Plan struct {
 	Pools   []PlanPool `json:"pools"`
 	// Later is what budget windows and timers add to Settled.
 	Later []PlanLater `json:"later,omitempty"`
+	// Forecast are the removals that lead to Settled and Later. It is absent with -f.
+	Forecast []ForecastStep `json:"forecast,omitempty"`
+	// Prices are the sources of the nodes' prices.
+	Prices []PriceSource `json:"prices,omitempty"`
 	// Steps are cumulative. With -f there is one, for the files.
 	Steps []PlanStep `json:"steps"`
 	// Saves is what all steps save together, and SavesShare its part of Settled: of the cost, or of the CPUs without prices. Both are

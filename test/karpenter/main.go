@@ -33,6 +33,7 @@ func main() {
 	settles := flag.Bool("consolidation", false, "compare instead the consolidation simulator, on a cluster for every ten scenarios: the verdict on each node, and where the pools settle")
 	plugin := flag.String("plans", "", "apply instead the edits that this binary of the plugin plans, on a cluster for every ten scenarios, and ask the real code what they save")
 	writer := flag.String("budgets", "", "ask instead this binary of the plugin for the budgets of n wishes and mistakes, and the real code what they allow")
+	forecaster := flag.String("forecast", "", "compare instead the first step that this binary of the plugin forecasts, and its reason for a node that stays, on a cluster for every ten scenarios")
 	flag.Parse()
 	klog.SetLogger(logr.Discard())
 	if *timed {
@@ -45,7 +46,7 @@ func main() {
 	if *seed == 0 {
 		*seed = time.Now().UnixNano()
 	}
-	if *places || *settles || *plugin != "" || *writer != "" {
+	if *places || *settles || *plugin != "" || *writer != "" || *forecaster != "" {
 		compare := comparePlaces
 		switch {
 		case *writer != "":
@@ -53,6 +54,10 @@ func main() {
 		case *plugin != "":
 			compare = func(seed int64, n int, out io.Writer) (bool, error) {
 				return comparePlans(*plugin, seed, (n+9)/10, out)
+			}
+		case *forecaster != "":
+			compare = func(seed int64, n int, out io.Writer) (bool, error) {
+				return compareForecasts(*forecaster, seed, (n+9)/10, out)
 			}
 		case *settles:
 			compare = func(seed int64, n int, out io.Writer) (bool, error) {

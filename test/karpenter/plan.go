@@ -24,8 +24,9 @@ const (
 
 // planned is what is read of a PlanReport.
 type planned struct {
-	Settled struct{ HourlyCost float64 }
-	Steps   []struct {
+	Settled  struct{ HourlyCost float64 }
+	Forecast []forecastStep
+	Steps    []struct {
 		Summary string
 		After   struct{ HourlyCost float64 }
 		Edits   []edit
@@ -113,8 +114,18 @@ func (r random) usage(f *fleet) (items []any) {
 	return items
 }
 
-// ask runs the plugin on the fleet as a bundle.
+// ask returns the plugin's plan for the fleet.
 func (f *fleet) ask(plugin string, usage []any) (*planned, error) {
+	text, err := f.run(plugin, usage, "plan")
+	if err != nil {
+		return nil, err
+	}
+	var plan struct{ Plan planned }
+	return &plan.Plan, json.Unmarshal(text, &plan)
+}
+
+// run runs the plugin on the fleet as a bundle, and returns its JSON output.
+func (f *fleet) run(plugin string, usage []any, args ...string) ([]byte, error) {
 	in, err := f.input("")
 	if err != nil {
 		return nil, err
@@ -153,14 +164,9 @@ func (f *fleet) ask(plugin string, usage []any) (*planned, error) {
 			return nil, err
 		}
 	}
-	cmd := exec.Command(plugin, "plan", "--from", dir, "-o", "json")
+	cmd := exec.Command(plugin, append(args, "--from", dir, "-o", "json")...)
 	cmd.Stderr = os.Stderr
-	text, err := cmd.Output()
-	if err != nil {
-		return nil, err
-	}
-	var report struct{ Plan planned }
-	return &report.Plan, json.Unmarshal(text, &report)
+	return cmd.Output()
 }
 
 func convert(from, to any) error {
@@ -201,13 +207,16 @@ func (f *fleet) savedAs(edited *fleet) (float64, error) {
 func (f *fleet) settled() (*fleet, error) {
 	copied := f.clone()
 	copied.countPDBs()
-	var settings []corev1.Pod
-	for _, pod := range all[*corev1.Pod](copied.store) {
-		settings = append(settings, *pod)
-	}
-	_, err := copied.settle(settings)
+	_, err := copied.settle(copied.pods())
 	copied.countPDBs()
 	return copied, err
+}
+
+func (f *fleet) pods() (pods []corev1.Pod) {
+	for _, pod := range all[*corev1.Pod](f.store) {
+		pods = append(pods, *pod)
+	}
+	return pods
 }
 
 func (f *fleet) settledCost() (cost float64, err error) {

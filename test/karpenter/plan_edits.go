@@ -70,11 +70,13 @@ func (e edit) patched(o client.Object) ([]byte, error) {
 	return nil, fmt.Errorf("unknown type %q", e.Type)
 }
 
-// rollOut gives a workload's pods the annotations and containers of its template. They stay on their nodes.
+// rollOut gives a workload's pods the annotations, containers and constraints of its template. They stay on their nodes.
 func (f *fleet) rollOut(selector *metav1.LabelSelector, template *corev1.PodTemplateSpec) {
 	for _, pod := range f.selectedBy(selector) {
 		own := template.DeepCopy()
 		pod.Annotations = own.Annotations
 		pod.Spec.Containers = own.Spec.Containers
+		pod.Spec.NodeSelector = own.Spec.NodeSelector
+		pod.Spec.TopologySpreadConstraints = own.Spec.TopologySpreadConstraints
 	}
 }

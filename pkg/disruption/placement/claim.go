@@ -1,6 +1,7 @@
 package placement
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -25,8 +26,10 @@ type claim struct {
 // one. It returns nil if none can.
 func (t *trial) placeOnNewNode(r *resident, attempt *schedulingAttempt, rules []topologyRule) *claim {
 	slices.SortStableFunc(t.claims, func(left, right *claim) int { return len(left.pods) - len(right.pods) })
+	var notShared PoolRefusal
 	for _, c := range t.claims {
-		if t.addToClaim(c, r, attempt, rules).Kind == "" {
+		notShared = t.addToClaim(c, r, attempt, rules)
+		if notShared.Kind == "" {
 			return c
 		}
 	}
@@ -34,6 +37,10 @@ func (t *trial) placeOnNewNode(r *resident, attempt *schedulingAttempt, rules []
 		c, refusal := t.newClaim(tmpl, r, attempt, rules)
 		if refusal.Kind != "" {
 			continue
+		}
+		t.firstNodePool = cmp.Or(t.firstNodePool, tmpl.Name)
+		if t.explain && len(t.claims) == 1 {
+			t.split = splitBy(notShared, r, attempt, rules)
 		}
 		t.claims = append(t.claims, c)
 		c.subtractFromLimits(t.remainingLimits[tmpl])
@@ -80,7 +87,7 @@ func (t *trial) newClaim(tmpl *template, r *resident, attempt *schedulingAttempt
 // applyPoolLimits drops the claim's instance types that would exceed the NodePool's spec.limits. It returns a resource for which it dropped
 // one, or "".
 func (t *trial) applyPoolLimits(c *claim, r *resident) (exceeded corev1.ResourceName) {
-	if len(c.Spec.Limits) == 0 {
+	if len(c.Spec.Limits) == 0 || t.limitsLifted {
 		return ""
 	}
 	remaining := t.remainingLimitsOf(c)

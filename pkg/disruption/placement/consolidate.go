@@ -11,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/internal/requirement"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/support"
 )
 
 // Decision is what consolidation does with a node that nothing blocks.
@@ -63,8 +64,20 @@ type Verdict struct {
 	Need *Need
 	// NewNodes is how many its pods need, and Cheaper how many cheaper instance types would hold them if that is one.
 	NewNodes, Cheaper int
+	// NodePool is the one that Karpenter chose for the first new node.
+	NodePool string
+	// Split is the first pod that cannot share that new node, with the reason. It is set for SeveralNodes.
+	Split *Need
+	// WithoutGate is the reason that would remain with SpotToSpotConsolidation, if one is known. [Planner.Consolidate] also sets it to
+	// the reason that would remain without the spec.limits that prevent a new node.
+	WithoutGate Why
+	// Behind is the verdict without the constraint of Need, if that is a topology spread, an anti-affinity or a volume. Only
+	// [Planner.Consolidate] sets it.
+	Behind *Verdict
 
 	Doubts []Doubt
+
+	score float64 // the lowest under the policy Balanced
 }
 
 // Goes reports whether Karpenter deletes or replaces the node without any change.
@@ -88,10 +101,18 @@ type Replacement struct {
 // Consolidate simulates what Karpenter does with one of its nodes. It returns nil for any other node.
 func (p *Planner) Consolidate(n *disruption.Node) *Verdict {
 	s := p.simulator()
-	if h := s.hostOf[n]; h != nil && n.Managed() {
-		return s.verdict(h)
+	h := s.hostOf[n]
+	if h == nil || !n.Managed() {
+		return nil
 	}
-	return nil
+	v := s.verdict(h)
+	if v.Decision != Replace {
+		s.withoutConstraint(h, v.Need, false, func() { v.Behind = s.verdict(h) })
+	}
+	if v.Why == NoPlace && v.Need != nil && slices.ContainsFunc(v.Need.Pools, func(r PoolRefusal) bool { return r.Kind == ByLimits }) {
+		v.WithoutGate = s.whyWithoutLimits(h)
+	}
+	return v
 }
 
 // blockersVerdict returns a verdict with only the node's blockers and budget state, without simulating where its pods go.
@@ -147,6 +168,8 @@ func (s *simulator) computeConsolidation(leaving []*host, explain bool) (*Verdic
 	t := s.runTrial(request)
 	v.Need = t.need
 	v.NewNodes = len(t.claims)
+	v.NodePool = t.firstNodePool
+	v.Split = t.split
 	v.Doubts = t.doubts
 	if len(v.Doubts) == 0 {
 		switch {
@@ -223,6 +246,9 @@ func (s *simulator) chooseReplacement(v *Verdict, leaving []*host, c *claim) {
 	v.Why = s.whyNoReplacement(fullyKnown, c, singleSpot)
 	switch {
 	case spotToSpot && !s.known.SpotToSpot:
+		if v.Priced && doubt != DoubtPrices {
+			v.WithoutGate = s.whyNoReplacement(cheaper, c, singleSpot)
+		}
 		v.Why = SpotToSpotOff
 	case !v.Priced:
 		v.Doubts = []Doubt{{nil, DoubtPrices}}
@@ -342,12 +368,34 @@ func (s *simulator) applyBalancedPolicy(v *Verdict, leaving []*host) {
 		if share.Cost != total {
 			saving *= share.Cost / total
 		}
+		score := disruption.ScoreMove(saving, share.Disruption, s.poolBudgets()[nodePool].Totals)
+		v.score = min(cmp.Or(v.score, math.MaxFloat32), score.Value())
 		switch {
 		case !v.Priced || s.poolBudgets()[nodePool].unpriced:
 			v.Doubts = addDoubt(v.Doubts, nil, DoubtPrices)
-		case !disruption.ScoreMove(saving, share.Disruption, s.poolBudgets()[nodePool].Totals).Approved():
+		case !score.Approved():
 			v.Decision = Needed
 			v.Why = BelowThreshold
 		}
 	}
+}
+
+// Nominees returns the pods for which Karpenter's provisioner nominates the node: pending pods, and those of nodes that are being deleted.
+func (p *Planner) Nominees(n *disruption.Node) []*corev1.Pod {
+	s := p.simulator()
+	if s.nominees == nil {
+		s.nominees = map[*disruption.Node][]*corev1.Pod{}
+		request := trialRequest{maxNewNodes: anyNumber}
+		if p.cluster.Rules.Has(support.PlansProtectedPods) {
+			request.pods = slices.DeleteFunc(slices.Clone(s.residents), func(r *resident) bool {
+				return r.waiting || !r.reschedulable || r.on == nil || !r.on.node.MarkedForDeletion()
+			})
+		}
+		for _, placed := range s.runTrial(request).placed {
+			if to := placed.at.host; to != nil {
+				s.nominees[to.node] = append(s.nominees[to.node], placed.pod)
+			}
+		}
+	}
+	return s.nominees[n]
 }

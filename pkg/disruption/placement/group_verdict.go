@@ -72,6 +72,8 @@ type GroupVerdict struct {
 	Utilization autoscaler.Utilization
 	Need        *Need
 	Doubts      []Doubt
+	// Behind is the need that remains without the constraint of Need, as for [Verdict.Behind]. Only [Autoscaler.Verdict] sets it.
+	Behind *Need
 	// Pods count for the utilization. They include the pending pods that fit on the node.
 	Pods []*corev1.Pod
 	// Moves are where the pods fit.
@@ -127,7 +129,11 @@ func (p *Planner) Autoscaler(cluster *disruption.Cluster, known Known) *Autoscal
 // Verdict returns whether Cluster Autoscaler would remove the node as a member of the group, and why not. The group need not be one of
 // Known.Groups.
 func (a *Autoscaler) Verdict(n *disruption.Node, g *NodeGroup) *GroupVerdict {
-	return a.settler.groupVerdict(g, a.settler.hostOf[n])
+	s := a.settler
+	h := s.hostOf[n]
+	v := s.groupVerdict(g, h)
+	s.withoutConstraint(h, v.Need, true, func() { v.Behind = s.groupVerdict(g, h).Need })
+	return v
 }
 
 // hasOnlyClusterAutoscaler reports whether Cluster Autoscaler scales the cluster and Karpenter does not.

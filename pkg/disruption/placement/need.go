@@ -13,7 +13,8 @@ import (
 // Need is why a pod has no place on the nodes that stay, at its turn in a simulation: larger pods have taken theirs already.
 type Need struct {
 	Pod *corev1.Pod
-	// Constraint is the one that rejects the nodes that came closest to taking the pod; zero where no other node is left.
+	// Constraint is the one that rejects the nodes that came closest to taking the pod; zero where no other node is left, or
+	// only nodes whose taints reserve them for other pods.
 	Constraint Constraint
 	// All are the constraints that reject any node, the closest first. Each node counts for the first that it fails.
 	All []Constraint
@@ -74,6 +75,7 @@ func (t *trial) explainNoFit(r *resident, attempt *schedulingAttempt) *Need {
 	need := &Need{Pod: r.pod}
 	rules := t.topologyRules(r, attempt)
 	t.spend(len(t.hosts))
+	tolerationHelps := map[string]bool{} // by the key of the taint
 	for _, h := range t.hosts {
 		if h.leaving || h.gone || h.node.MarkedForDeletion() {
 			continue
@@ -82,6 +84,10 @@ func (t *trial) explainNoFit(r *resident, attempt *schedulingAttempt) *Need {
 			continue
 		}
 		c := t.rejectingConstraint(h, r, attempt, rules)
+		// Karpenter launches a node for such a pod, so the taints of other nodes are not why it keeps one.
+		if c.Kind == ByTaint && t.scheduler && !tolerationHelps[c.Key] {
+			tolerationHelps[c.Key] = h.unallocated.lacks(r.need.most) < 0 && len(attempt.required.Unsatisfied(h.labels.Labels)) == 0
+		}
 		i := slices.IndexFunc(need.All, func(constraint Constraint) bool {
 			return constraint.Kind == c.Kind && constraint.Key == c.Key && constraint.Preferred == c.Preferred
 		})
@@ -102,10 +108,35 @@ func (t *trial) explainNoFit(r *resident, attempt *schedulingAttempt) *Need {
 	slices.SortStableFunc(need.All, func(left, right Constraint) int {
 		return cmp.Or(slices.Index(constraintCheckOrder, right.Kind)-slices.Index(constraintCheckOrder, left.Kind), right.Nodes-left.Nodes)
 	})
-	if len(need.All) > 0 {
-		need.Constraint = need.All[0]
+	isCause := func(c Constraint) bool { return c.Kind != ByTaint || c.Preferred || tolerationHelps[c.Key] }
+	if i := slices.IndexFunc(need.All, isCause); i >= 0 {
+		need.Constraint = need.All[i]
 	}
 	return need
+}
+
+// blameTaintOf makes a taint the constraint of a need that has none, if the pod's own NodePool now rejects the pod for it.
+func (n *Need) blameTaintOf(own *pool) {
+	if n.Constraint.Kind != "" || own == nil {
+		return
+	}
+	for _, c := range n.All {
+		if slices.Contains(n.Pools, PoolRefusal{NodePool: own.Name, Kind: c.Kind, Key: c.Key}) {
+			n.Constraint = c
+		}
+	}
+}
+
+// splitBy returns the need of a pod that a new node has rejected.
+func splitBy(refusal PoolRefusal, r *resident, attempt *schedulingAttempt, rules []topologyRule) *Need {
+	constraint := Constraint{Kind: refusal.Kind, Key: refusal.Key}
+	if i := slices.IndexFunc(rules, func(rule topologyRule) bool { return rule.kind == refusal.Kind && rule.key == refusal.Key }); i >= 0 {
+		constraint.Preferred = rules[i].preferred
+	} else if refusal.Kind == ByNodeAffinity {
+		_, required := attempt.required[refusal.Key]
+		constraint.Preferred = !required
+	}
+	return &Need{Pod: r.pod, Constraint: constraint}
 }
 
 // rejectingConstraint returns the first constraint that keeps the pod off a node, with its details.

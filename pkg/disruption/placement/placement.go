@@ -42,6 +42,8 @@ type Known struct {
 
 	Passing Passing
 
+	// Record makes a settlement keep a [Record] of each command.
+	Record bool
 	// Not known, or not all of them.
 	NodesUnknown, NodeClaimsUnknown, PodsUnknown, PoolsUnknown, PDBsUnknown bool
 }

@@ -25,9 +25,15 @@ type Exclusion struct {
 // simulates the consolidation without each such requirement in turn. A list of instance types is only widened within its families, since
 // another family may have another architecture.
 func (p *Planner) Excluding(n *disruption.Node) *Exclusion {
+	own, _ := n.NodePool()
+	return p.ExcludingIn(own, n)
+}
+
+// ExcludingIn is [Planner.Excluding] for the requirements of any NodePool, such as [Verdict.NodePool].
+func (p *Planner) ExcludingIn(nodePool string, n *disruption.Node) *Exclusion {
 	s := p.simulator()
 	h := s.hostOf[n]
-	index := slices.IndexFunc(s.templates, func(tmpl *template) bool { return h != nil && tmpl.pool == h.pool })
+	index := slices.IndexFunc(s.templates, func(tmpl *template) bool { return h != nil && tmpl.Name == nodePool })
 	if index < 0 {
 		return nil
 	}

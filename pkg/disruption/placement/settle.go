@@ -74,6 +74,8 @@ type Command struct {
 	Step     Step
 	Removed  []*disruption.Node
 	Launched []Replacement
+	// Record is nil unless [Known.Record] is set.
+	Record *Record
 }
 
 // maxSettleEffort bounds one settlement to some tens of CPU seconds, or in a larger cluster to settleEffortPerNode for each node.
@@ -180,6 +182,30 @@ func (s *Settlement) Verdicts() []*Verdict {
 		out = append(out, v)
 	}
 	return out
+}
+
+// WhyKept returns why the autoscaler needs a node that remains after the simulation, and the pod that fits on no other node, if any.
+func (s *Settlement) WhyKept(node *disruption.Node) (Why, *Need) {
+	h := s.sim.hostOf[node]
+	if h == nil || h.gone {
+		return "", nil
+	}
+	s.sim.effort = s.sim.verdictEffort()
+	if node.Managed() {
+		v := s.sim.verdict(h)
+		return v.Why, v.Need
+	}
+	i := slices.IndexFunc(s.sim.groups, func(g *nodeGroup) bool { return slices.Contains(g.hosts, h) })
+	if i < 0 {
+		return "", nil
+	}
+	switch v := s.sim.groupVerdict(&s.sim.groups[i].NodeGroup, h); {
+	case len(v.Bars) > 0:
+		return v.Bars[0], nil
+	case v.Need != nil:
+		return NoPlace, v.Need
+	}
+	return "", nil
 }
 
 // verdictEffort returns the effort budget for the verdicts on the nodes that remain after the simulation.

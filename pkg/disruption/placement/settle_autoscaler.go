@@ -60,7 +60,15 @@ type groupMember struct {
 // scaleDown simulates one scan of Cluster Autoscaler and the removals that follow, and reports whether it removed a node. It assumes that
 // the unneeded time and the cooldowns have elapsed.
 func (s *settler) scaleDown() (removed bool) {
-	for _, m := range s.markUnneeded() {
+	candidates := s.candidates()
+	var hosts []*host
+	ranks := map[*host]int{}
+	for _, m := range candidates {
+		hosts = append(hosts, m.host)
+		ranks[m.host] = s.scaleDownRank(m)
+	}
+	compareRanks := func(left, right *host) int { return ranks[left] - ranks[right] }
+	for _, m := range s.markUnneeded(candidates) {
 		if s.effort <= 0 {
 			break
 		}
@@ -76,7 +84,7 @@ func (s *settler) scaleDown() (removed bool) {
 		if !isBeingRemoved(m.host) {
 			m.group.Removable--
 		}
-		s.execute(ScaleDown, t.leaving, t)
+		s.execute(choice{step: ScaleDown, tied: tiedWith(t.leaving, hosts, compareRanks)}, t.leaving, t)
 		removed = true
 	}
 	return removed
@@ -107,25 +115,25 @@ func (s *settler) candidates() (out []groupMember) {
 			}
 		}
 	}
-	rank := func(m groupMember) int {
-		switch {
-		case len(s.podEvaluations[m.host].moving) == 0:
-			return 0
-		case m.unneeded || hasDeletionCandidateTaint(m.host):
-			return 1
-		}
-		return 2
-	}
 	slices.SortStableFunc(out, func(left, right groupMember) int {
-		return cmp.Or(rank(left)-rank(right), len(left.residents)-len(right.residents))
+		return cmp.Or(s.scaleDownRank(left)-s.scaleDownRank(right), len(left.residents)-len(right.residents))
 	})
 	return out
 }
 
+func (s *settler) scaleDownRank(m groupMember) int {
+	switch {
+	case len(s.podEvaluations[m.host].moving) == 0:
+		return 0
+	case m.unneeded || hasDeletionCandidateTaint(m.host):
+		return 1
+	}
+	return 2
+}
+
 // markUnneeded marks and returns the candidates that Cluster Autoscaler can remove together, as core/scaledown/planner does: the pods of
 // each use up capacity and PodDisruptionBudgets before the next is tried. It then puts the pods back.
-func (s *settler) markUnneeded() (unneeded []groupMember) {
-	candidates := s.candidates()
+func (s *settler) markUnneeded(candidates []groupMember) (unneeded []groupMember) {
 	for _, h := range s.hosts {
 		h.unneeded = false
 	}

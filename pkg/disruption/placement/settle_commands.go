@@ -15,8 +15,8 @@ import (
 )
 
 // execute executes a command: it launches the replacements, moves the pods and removes the hosts. A nil replacement is skipped.
-func (s *settler) execute(step Step, leaving []*host, t *trial, replacements ...*Replacement) {
-	command := Command{Step: step}
+func (s *settler) execute(chosen choice, leaving []*host, t *trial, replacements ...*Replacement) {
+	command := Command{Step: chosen.step, Record: s.newRecord(chosen)}
 	launched := map[*claim]*host{}
 	for _, r := range replacements {
 		if r != nil {
@@ -29,8 +29,7 @@ func (s *settler) execute(step Step, leaving []*host, t *trial, replacements ...
 		s.dropScheduled()
 	}
 	for _, h := range leaving {
-		s.remove(h)
-		command.Removed = append(command.Removed, h.node)
+		s.removeBy(&command, h)
 	}
 	s.commands = append(s.commands, command)
 	s.poolBudgetCache = nil

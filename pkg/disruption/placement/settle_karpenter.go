@@ -13,7 +13,7 @@ import (
 // provision schedules the pending pods and finishes the running deletions. A node whose drain is blocked stays, and keeps consuming the
 // budgets.
 func (s *settler) provision() {
-	command := Command{Step: Provisioning}
+	command := Command{Step: Provisioning, Record: s.newRecord(choice{})}
 	withoutKarpenter := len(s.cluster.Pools) == 0
 	t := s.runTrial(trialRequest{maxNewNodes: anyNumber, scheduler: withoutKarpenter, autoscaler: withoutKarpenter, scored: withoutKarpenter})
 	s.recordUndecided(t)
@@ -31,8 +31,7 @@ func (s *settler) provision() {
 	for _, h := range s.hosts {
 		stillHasPods := slices.ContainsFunc(h.residents, func(r *resident) bool { return r.reschedulable && r.on == h })
 		if !h.gone && h.node.MarkedForDeletion() && !stillHasPods {
-			s.remove(h)
-			command.Removed = append(command.Removed, h.node)
+			s.removeBy(&command, h)
 		}
 	}
 	s.recordPendingPods()
@@ -88,7 +87,7 @@ func cheapestLaunch(c *claim) *Replacement {
 // (pkg/controllers/disruption/drift.go).
 func (s *settler) replaceDriftedNode() bool {
 	hosts := s.driftCandidates()
-	for _, h := range hosts {
+	for i, h := range hosts {
 		t := s.runTrial(trialRequest{leaving: []*host{h}, pods: h.candidate.pods, maxNewNodes: anyNumber})
 		var replacements []*Replacement
 		for _, c := range t.claims {
@@ -98,7 +97,7 @@ func (s *settler) replaceDriftedNode() bool {
 			t.doubts = addDoubt(t.doubts, nil, DoubtPrices)
 		}
 		if t.unschedulable == nil && len(t.doubts) == 0 {
-			s.execute(Drift, t.leaving, t, replacements...)
+			s.execute(choice{step: Drift, tied: tiedWith(t.leaving, hosts[i:], compareDrifted)}, t.leaving, t, replacements...)
 			return true
 		}
 		s.failedDrift[h] = true
@@ -120,14 +119,16 @@ func (s *settler) driftCandidates() []*host {
 			hosts = append(hosts, h)
 		}
 	}
+	slices.SortStableFunc(hosts, compareDrifted)
+	return hosts
+}
+
+func compareDrifted(left, right *host) int {
 	since := func(h *host) time.Time {
 		return h.node.NodeClaim.Condition(karpenter.ConditionDrifted).LastTransitionTime.Time
 	}
-	slices.SortStableFunc(hosts, func(left, right *host) int {
-		emptyFirst := min(len(left.candidate.pods), 1) - min(len(right.candidate.pods), 1)
-		return cmp.Or(emptyFirst, since(left).Compare(since(right)))
-	})
-	return hosts
+	emptyFirst := min(len(left.candidate.pods), 1) - min(len(right.candidate.pods), 1)
+	return cmp.Or(emptyFirst, since(left).Compare(since(right)))
 }
 
 // isDriftCandidate reports whether the host has drifted and belongs to a NodePool that is not static.
@@ -157,7 +158,11 @@ func (s *settler) runDisruptionPass() bool {
 	s.doubts = slices.Clone(s.provisioningDoubts)
 	empty, occupied := s.consolidationCandidates()
 	if len(empty) > 0 {
-		s.execute(Emptiness, s.withinBudgets(sortCandidates(empty), karpenter.Empty), nil)
+		if s.cluster.Rules.DriftBeforeEmptiness && s.replaceDriftedNode() {
+			return true
+		}
+		leaving := s.withinBudgets(sortCandidates(empty), karpenter.Empty)
+		s.execute(choice{step: Emptiness, tied: tiedWith(leaving, empty, compareCandidates)}, leaving, nil)
 		return true
 	}
 	// A large cluster skips the candidates that failed earlier, and retries them in another pass once nothing else is left to do.
@@ -196,9 +201,13 @@ func (s *settler) consolidationCandidates() (empty, occupied []*host) {
 // which Karpenter breaks at random, are broken by name.
 func sortCandidates(hosts []*host) []*host {
 	slices.SortFunc(hosts, func(left, right *host) int {
-		return cmp.Or(cmp.Compare(left.candidate.order, right.candidate.order), left.index-right.index)
+		return cmp.Or(compareCandidates(left, right), left.index-right.index)
 	})
 	return hosts
+}
+
+func compareCandidates(left, right *host) int {
+	return cmp.Compare(left.candidate.order, right.candidate.order)
 }
 
 // withinBudgets returns the first hosts of each NodePool, as many as its disruption budgets allow for the reason.
@@ -246,7 +255,7 @@ func (s *settler) consolidateMultiNode(candidates []*host) bool {
 		s.failedMultiNode = first
 		return false
 	}
-	s.execute(MultiNode, plan.leaving, plan, best.Replacement)
+	s.execute(choice{step: MultiNode, tied: tiedWith(plan.leaving, candidates, compareCandidates), score: best.score}, plan.leaving, plan, best.Replacement)
 	return true
 }
 
@@ -259,7 +268,7 @@ func (s *settler) consolidateSingleNode(candidates []*host) bool {
 		}
 		v, t := s.computeConsolidation([]*host{h}, false)
 		if v.Decision == Delete || v.Decision == Replace {
-			s.execute(SingleNode, t.leaving, t, v.Replacement)
+			s.execute(choice{step: SingleNode, tied: s.singleNodeRivals(h, candidates), score: v.score}, t.leaving, t, v.Replacement)
 			return true
 		}
 		s.failedSingleNode[h] = h.candidate

@@ -35,6 +35,8 @@ type simulator struct {
 	templates       []*template           // by weight
 	poolBudgetCache map[*pool]*poolBudget // nil until poolBudgets fills it
 	trials          int
+	limitsLifted    bool
+	nominees        map[*disruption.Node][]*corev1.Pod // nil until Nominees fills it
 }
 
 type freeResources struct{ cpu, memory int64 }

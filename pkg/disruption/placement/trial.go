@@ -42,6 +42,9 @@ type trial struct {
 	// need explains the first of the request's own pods that found none on them, or the one that failed.
 	need   *Need
 	doubts []Doubt
+	// firstNodePool launches the first new node, and split explains the pod that needs the second.
+	firstNodePool string
+	split         *Need
 
 	remainingLimits map[*template]vector // of the limits
 	countedPodSets  []*podSet
@@ -190,6 +193,7 @@ func (t *trial) recordUnschedulable(r *resident) {
 	if attempts := t.relaxationPlanOf(r, t.scheduler).attempts; t.explain && t.isOnLeavingNode(r) {
 		t.need = t.explainNoFit(r, attempts[len(attempts)-1])
 		t.need.Pools = t.poolRejections(r, attempts[len(attempts)-1])
+		t.need.blameTaintOf(r.on.pool)
 	}
 }
 

@@ -26,6 +26,7 @@ const (
 
 // Behaviors of Karpenter. Most are described at the field of karpenter.Rules that has the name.
 const (
+	PlansProtectedPods        Feature = "PlansProtectedPods"
 	DriftBeforeEmptiness      Feature = "DriftBeforeEmptiness"
 	DriftSkipsEmpty           Feature = "DriftSkipsEmpty"
 	StaticPools               Feature = "StaticPools"
@@ -89,6 +90,7 @@ var features = []featureRow{
 	{feature: MinValuesPolicy, autoscaler: Karpenter, since: release{minor: 6}, how: byVariable},
 	{feature: SchedulerConfig, autoscaler: Karpenter, since: release{minor: 15}, how: byVariable},
 
+	{feature: PlansProtectedPods, autoscaler: Karpenter, until: release{minor: 4}},
 	{feature: DriftBeforeEmptiness, autoscaler: Karpenter, until: release{minor: 5}},
 	{feature: DriftSkipsEmpty, autoscaler: Karpenter, since: release{minor: 5}, until: release{7, []Version{{5, 4}, {6, 2}}}},
 	{feature: StaticPools, autoscaler: Karpenter, since: release{minor: 8}},

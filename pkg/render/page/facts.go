@@ -30,6 +30,7 @@ func (w *writer) writeFacts(r report.Report, v render.View) {
 		w.writeCollapsedTables(tables, "Containers", "")
 		w.Shut()
 	}
+	w.writeForecast(v)
 	if tables := v.Consolidation(); len(tables) > 0 {
 		w.openSection("consolidation", "Consolidation")
 		w.writeCollapsedTables(tables, "Nodes", "")

@@ -30,6 +30,7 @@ func (w *writer) writePlan(r report.Report, v render.View) {
 			w.writePlanStep(i+1, step, text.Lowered[i])
 		}
 	}
+	w.writeForecast(v)
 	if tables := slices.Concat(text.Pools, text.Kept, text.Idle); len(tables) > 0 {
 		w.openSection("nodes", "Nodes")
 		w.writeTables(tables, "Nodes")
@@ -37,6 +38,14 @@ func (w *writer) writePlan(r report.Report, v render.View) {
 	}
 	w.writeGaps(r.Gaps, w.level)
 	w.Shut()
+}
+
+func (w *writer) writeForecast(v render.View) {
+	if tables := v.Forecast(); len(tables) > 0 {
+		w.openSection("forecast", "Forecast")
+		w.writeTables(tables, "Forecast")
+		w.Shut()
+	}
 }
 
 func (w *writer) writePlanVerdict(plan *report.Plan) {

@@ -30,6 +30,9 @@ func (r Remedy) Does() report.Action {
 // isPassive reports whether a remedy asks the reader to do nothing.
 func isPassive(r Remedy) bool { return r.Does() == report.ActionOK || r.Does() == report.ActionWait }
 
+// Does returns the action that the answer has if no data is missing.
+func (d *Draft) Does() report.Action { return actionOf(*d, false) }
+
 // actionOf returns the action of an answer, which is that of the first remedy that it shows. Without a remedy, the action is to get missing
 // data if the answer is uncertain, to wait if the problem is transient, or else nothing.
 func actionOf(d Draft, lacksData bool) report.Action {

@@ -76,7 +76,7 @@ func karpenterCauses(fixer *scaledown.Fixer, v *placement.Verdict) (causes []rep
 
 // causeWithoutBlocker returns why Karpenter keeps a node that nothing protects: its pods need it, or its removal was not simulated.
 func causeWithoutBlocker(v *placement.Verdict, pool string) report.PlanKept {
-	cause := report.PlanKept{Reason: report.Reason(v.Why), Key: "NodePool " + pool}
+	cause := report.PlanKept{Reason: report.Reason(cmp.Or(v.WithoutGate, v.Why)), Key: "NodePool " + pool}
 	switch {
 	case len(v.Doubts) > 0 && v.Doubts[0].Why == placement.DoubtOthers:
 		cause.Reason = notSimulated
@@ -92,14 +92,18 @@ func causeWithoutBlocker(v *placement.Verdict, pool string) report.PlanKept {
 	return cause
 }
 
-// withConstraint returns cause with the scheduling constraint that keeps a pod off the other nodes, if there is one.
+// withConstraint returns cause with the device or scheduling constraint that keeps a pod off the other nodes, if there is one.
 func withConstraint(cause report.PlanKept, need *placement.Need) report.PlanKept {
-	if need == nil || need.Constraint.Kind == "" {
+	if need == nil {
 		return cause
 	}
-	c := need.Constraint
-	cause.Detail = scaledown.ConstraintName(c)
-	if c.Kind != placement.ByResources {
+	cause.Detail = scaledown.ConstraintName(need.Constraint)
+	lacksRoom := scaledown.LacksOnlyRoom(need)
+	device := scaledown.DeviceRequestText(need.Pod)
+	if lacksRoom {
+		cause.Detail = cmp.Or(device, cause.Detail)
+	}
+	if !lacksRoom || device != "" {
 		cause.Key = scaledown.WorkloadName(need.Pod)
 	}
 	return cause

@@ -10,6 +10,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -24,8 +25,8 @@ type blockerExpiry struct {
 
 // nextBlockerExpiries returns the next few times at which blockers end by themselves: when a disruption budget opens, and when the last
 // consolidateAfter timer and the last timed do-not-disrupt annotation expire.
-func (s *search) nextBlockerExpiries() []blockerExpiry {
-	now := s.baseline.cluster.Known.Now
+func (p *Planner) nextBlockerExpiries() []blockerExpiry {
+	now := p.baseline.cluster.Known.Now
 	moments := map[time.Time]blockerExpiry{}
 	lastEndByCheck := map[disruption.Check]time.Time{}
 	// add keeps the first expiry for each future time.
@@ -36,12 +37,12 @@ func (s *search) nextBlockerExpiries() []blockerExpiry {
 		}
 	}
 	seenPoolAndReason := map[[2]string]bool{}
-	verdicts, _ := s.baseline.verdicts()
+	verdicts, _ := p.baseline.verdicts()
 	for _, v := range verdicts {
 		name, _ := v.Node.NodePool()
 		if key := [2]string{name, string(v.Reason)}; v.NoBudget && !seenPoolAndReason[key] {
 			seenPoolAndReason[key] = true
-			at, _ := scaledown.NextAllowedDisruption(s.baseline.cluster.Cluster.Pools[name], v.Reason, 1, now)
+			at, _ := scaledown.NextAllowedDisruption(p.baseline.cluster.Cluster.Pools[name], v.Reason, 1, now)
 			add(blockerExpiry{at: at, summary: "the budget window of NodePool " + name + " ends"})
 		}
 		for _, b := range v.Blockers {
@@ -69,18 +70,56 @@ func (p *Planner) forecastAt(expiry blockerExpiry) *forecast {
 	return p.laterBaselines[expiry.at]
 }
 
-// laterSavings returns the future times at which the cluster shrinks without any change, each with the resulting size. As a side effect,
-// it advances the clock of the initial forecast.
-func (s *search) laterSavings() (out []report.PlanLater) {
-	size := s.baseline.size
-	for _, expiry := range s.nextBlockerExpiries() {
-		then := s.baseline.Continue(expiry.at)
-		if settled := settledSize(then); !then.Bounded && s.measure(size)-s.measure(settled) >= s.minDifference {
-			out = append(out, report.PlanLater{At: metav1.NewTime(expiry.at), Summary: expiry.summary, Settled: scaledown.ToPlanSize(settled)})
+// LaterCommands returns the commands of the forecast, followed by those that wait for a budget window or a timer.
+func (p *Planner) LaterCommands() []placement.Command {
+	p.prepare()
+	var later *placement.Settlement
+	commands, _ := p.passTime(func(at time.Time) *placement.Settlement {
+		if later != nil {
+			return later.Continue(at)
+		}
+		// Other questions share the baseline, so its clock must not move.
+		cluster := p.baseline.cluster
+		cluster.Known.Now = at
+		cluster.Known.Record = true
+		later = p.baseline.Resume(&cluster.Cluster, cluster.Known)
+		return later
+	})
+	return commands
+}
+
+// passTime continues the forecast at each time when a blocker ends. It returns all commands, and the times by which the cluster has shrunk.
+func (p *Planner) passTime(continueAt func(time.Time) *placement.Settlement) (commands []placement.Command, savings []report.PlanLater) {
+	commands = p.baseline.Commands
+	size := p.baseline.size
+	timers := p.firstTimerEnds()
+	for _, expiry := range p.nextBlockerExpiries() {
+		for ; len(timers) > 0 && timers[0].Before(expiry.at); timers = timers[1:] {
+			continueAt(timers[0])
+		}
+		then := continueAt(expiry.at)
+		commands = then.Commands
+		if settled := settledSize(then); !then.Bounded && p.measure(size)-p.measure(settled) >= p.minDifference {
+			savings = append(savings, report.PlanLater{At: metav1.NewTime(expiry.at), Summary: expiry.summary, Settled: scaledown.ToPlanSize(settled)})
 			size = settled
 		}
 	}
-	return out
+	return commands, savings
+}
+
+// firstTimerEnds returns the next times at which the timer or timed annotation of a single node ends.
+func (p *Planner) firstTimerEnds() (ends []time.Time) {
+	verdicts, _ := p.baseline.verdicts()
+	for _, v := range verdicts {
+		for _, b := range v.Blockers {
+			if b.Until.After(p.cluster.At) {
+				ends = append(ends, b.Until.UTC())
+			}
+		}
+	}
+	slices.SortFunc(ends, time.Time.Compare)
+	ends = slices.CompactFunc(ends, time.Time.Equal)
+	return ends[:min(len(ends), p.limits.timers)]
 }
 
 func (s *search) waitWarning(expiry blockerExpiry) report.Cautions {

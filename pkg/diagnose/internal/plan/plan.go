@@ -64,8 +64,11 @@ func Make(c *scaledown.Cluster, o Options) (*report.Plan, error) {
 	}
 	s.finishPlan(out, last)
 	if s.baseline.Simulated {
-		out.Later = s.laterSavings() // last, because it moves the start's clock
+		var commands []placement.Command
+		commands, out.Later = s.passTime(s.baseline.Continue) // last, because it moves the start's clock
+		out.Forecast = scaledown.ForecastSteps(c, commands)
 	}
+	out.Prices = scaledown.PriceSources(c)
 	out.Bounded = s.bounded || last.Bounded
 	return out, s.err
 }
@@ -103,7 +106,7 @@ func (s *search) finishPlan(plan *report.Plan, last *forecast) {
 func newPlanSearch(c *scaledown.Cluster, o Options, start *scaledown.Overlay) *search {
 	effort := &scaledown.Effort{Limit: max(minEffort, effortPerPod*len(c.Pods))}
 	p := newPlanner(c, o, effort)
-	p.startFrom(scaledown.Forecast(start, nil, effort))
+	p.startFrom(scaledown.RecordedForecast(*start, effort))
 	return p.newSearch(question{pools: strings.Join(o.NodePools, "\n")}, effort.Limit)
 }
 

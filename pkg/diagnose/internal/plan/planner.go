@@ -24,6 +24,8 @@ type limits struct {
 	followUps int
 	// trims is how many fixes of a plan are each left out, to see whether it needs them.
 	trims int
+	// timers is how many timers a forecast lets end one by one. The others end together with the last.
+	timers int
 	// postpone puts off the fix sets that are unlikely to help until nothing else does: those that failed before the last step, and
 	// the mild fixes for the needs of a node that is still blocked.
 	postpone bool
@@ -32,7 +34,7 @@ type limits struct {
 }
 
 var (
-	smallLimits = limits{maxSingleSets: math.MaxInt, followUps: 6, trims: math.MaxInt}
+	smallLimits = limits{maxSingleSets: math.MaxInt, followUps: 6, timers: 8, trims: math.MaxInt}
 	largeLimits = limits{maxSingleSets: 6, followUps: 1, postpone: true, brief: true}
 )
 

@@ -35,6 +35,9 @@ func Summarize(c *scaledown.Cluster, plan *report.Plan, pools []string, gaps []r
 			out.Action = append(out.Action, warning)
 			maxNotes-- // the warning takes the place of a note
 		}
+	} else if s.leadsWithForecast() {
+		out.Table = compose.ShortForecast(plan.Forecast).First(screen.MaxTableRows)
+		out.More = "more in -o wide"
 	} else if len(plan.Kept) > 0 {
 		out.Table = keptTable(plan.Kept)
 		out.More = "more in -o wide"
@@ -58,10 +61,8 @@ func (s summary) verdict() (title, headline string) {
 		return savingsVerdict(plan)
 	case s.leadsWithTurnover():
 		return "High turnover", turnoverPools(plan.Turnover)
-	case plan.Settled.Nodes < plan.Now.Nodes:
-		return "The autoscaler removes " + check.Plural(plan.Now.Nodes-plan.Settled.Nodes, "node") + " by itself; no change was found that frees more", ""
-	case len(plan.Later) > 0:
-		return "No change was found that frees a node before " + s.cluster.Clock(plan.Later[0].At.Time), ""
+	case s.leadsWithForecast():
+		return "The autoscaler " + scaledown.RemovalsText(plan.Forecast, plan.Now.Nodes) + " by itself" + scaledown.StartText(plan.Forecast[0]), ""
 	}
 	return "No change was found that frees a node now", ""
 }
@@ -104,6 +105,8 @@ func (s summary) facts() []screen.Row {
 	switch {
 	case len(s.plan.Later) > 0 && !s.onlyWaits():
 		return append(facts, screen.When.Row(s.laterText()))
+	case s.leadsWithForecast() && !s.onlyWaits() && len(s.plan.Kept) > 0:
+		return append(facts, screen.Detail.Row(stayText(s.plan.Kept[0])))
 	case usage != "" && len(s.plan.Steps) <= screen.MaxTableRows:
 		return append(facts, screen.Usage.Row(usage))
 	}
@@ -196,6 +199,11 @@ func keptTable(kept []report.PlanKept) *screen.Table {
 		table.Add(strconv.Itoa(cause.NodesOfReason), keptText(cause, len(objects[cause.Reason])-1))
 	}
 	return table.First(maxLines)
+}
+
+// stayText says how many nodes stay for a cause, once the others have gone.
+func stayText(cause report.PlanKept) string {
+	return fmt.Sprintf("%s then %s; %s", check.Plural(cause.Nodes, "node"), check.Verb(cause.Nodes, "stays", "stay"), keptText(cause, 0))
 }
 
 func keptText(cause report.PlanKept, otherObjects int) string {

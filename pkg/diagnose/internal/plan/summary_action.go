@@ -31,8 +31,8 @@ func (s summary) action() (report.Action, []screen.Row) {
 	case s.onlyWaits():
 		at := check.UTC(plan.Later[len(plan.Later)-1].At.Time)
 		return report.ActionWait, []screen.Row{screen.Wait.Row(s.laterText() + " To plan for that time, add --at " + at + ".")}
-	case plan.Settled.Nodes < plan.Now.Nodes:
-		return report.ActionWait, []screen.Row{screen.Wait.Row("Nothing has to be changed for that.")}
+	case s.leadsWithForecast():
+		return report.ActionWait, []screen.Row{screen.Wait.Row("Nothing has to be changed. No change was found that frees more.")}
 	case !slices.ContainsFunc(plan.Kept, isWorthExplaining):
 		return report.ActionOK, []screen.Row{screen.OK.Row("The nodes are needed with the current requests and minimum sizes.")}
 	}
@@ -42,6 +42,11 @@ func (s summary) action() (report.Action, []screen.Row) {
 // leadsWithTurnover reports whether the plan has no step, and skipped a pool because of its high turnover.
 func (s summary) leadsWithTurnover() bool {
 	return len(s.plan.Steps) == 0 && len(s.plan.Turnover) > 0
+}
+
+// leadsWithForecast reports whether the autoscaler removes nodes by itself, and the plan has nothing to add.
+func (s summary) leadsWithForecast() bool {
+	return len(s.plan.Steps) == 0 && len(s.plan.Turnover) == 0 && len(s.plan.Forecast) > 0
 }
 
 // onlyWaits reports whether nodes are removed at a later time, and no step frees one sooner.
@@ -118,6 +123,9 @@ func (s summary) notes() []screen.Row {
 		return nil // the action names what is missing
 	}
 	var remarks, missing []screen.Row
+	if doubt := scaledown.DoubtText(s.plan.Forecast); doubt != "" && s.leadsWithForecast() {
+		remarks = append(remarks, screen.Note.Row(doubt))
+	}
 	if s.plan.Bounded {
 		remarks = append(remarks, screen.Note.Row(compose.SearchStopped))
 	}
@@ -138,7 +146,11 @@ func (s summary) notes() []screen.Row {
 	if len(s.plan.Steps) == 0 && len(s.plan.NoSaving) > 0 {
 		remarks = append(remarks, screen.Note.Row("Removing the protection of "+firstAndCount(s.plan.NoSaving)+" would not free another node."))
 	}
-	return append(remarks, missing...)
+	notes := append(remarks, missing...)
+	if onlyReplaces := len(s.plan.Steps) > 0 && s.plan.Saves.Nodes == 0; onlyReplaces && len(s.plan.Kept) > 0 {
+		notes = append(notes, screen.Note.Row(stayText(s.plan.Kept[0])))
+	}
+	return notes
 }
 
 func firstAndCount(names []string) string {

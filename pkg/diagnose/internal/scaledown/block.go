@@ -177,7 +177,12 @@ func (f *Fixer) ReasonsNeeded(v *placement.Verdict) (needs []Block) {
 			add(Check(placement.SpotToSpotOff))
 		}
 	}
-	if v.Why != "" && v.Why != placement.SpotToSpotOff { // spot-to-spot was checked above
+	switch {
+	case v.Why == placement.SeveralNodes && v.Split != nil && v.Split.Constraint.Preferred:
+		add(CheckPreference)
+	case v.Why == placement.SeveralNodes, v.Why == placement.NoCheaper:
+		needs = append(needs, Block{Check: Check(v.Why), Node: v.Node, Pool: f.Cluster.Pools[v.NodePool]})
+	case v.Why != "" && v.Why != placement.SpotToSpotOff: // spot-to-spot was checked above
 		add(Check(v.Why))
 	}
 	if v.Decision != placement.Delete && f.hasLongConsolidateAfterWait() { // check this even if another constraint is the pod's main one

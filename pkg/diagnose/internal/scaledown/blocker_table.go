@@ -135,7 +135,7 @@ var blockers = map[Check]Blocker{
 
 	// Why a node is needed even if nothing blocks it.
 	Check(placement.NoPlace):        {Code: report.PodsFitNowhere, Name: "a pod fits on no other node"},
-	Check(placement.SeveralNodes):   {Code: report.NeedsSeveralReplacements, Name: "needs several replacements"},
+	Check(placement.SeveralNodes):   {Code: report.NeedsSeveralReplacements, Name: "needs several replacements", Fixes: (*Fixer).allowCheaperType},
 	Check(placement.NoCheaper):      {Code: report.NoCheaperReplacement, Name: "no cheaper replacement", Fixes: (*Fixer).allowCheaperType},
 	Check(placement.TooFewValues):   {Code: report.NoCheaperReplacement, Name: "too few types for minValues"},
 	Check(placement.SpotToSpotOff):  {Code: report.SpotToSpotBarred, Name: "spot-to-spot is disabled", Fixes: (*Fixer).enableSpotToSpot},

@@ -1,6 +1,7 @@
 package scaledown
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -115,20 +116,59 @@ func CapacityOf(n *disruption.Node, name corev1.ResourceName) resource.Quantity 
 	return n.Node.Status.Capacity[name]
 }
 
-// allowCheaperType returns the fix that widens a NodePool requirement that excludes a cheaper replacement for the node, or nil.
-func (f *Fixer) allowCheaperType(b Block) []FixOption {
-	if len(b.Pool.Spec.Template.Spec.Requirements) == 0 {
-		return nil
-	}
-	if excluded := f.simulator().Excluding(b.Node); excluded != nil {
-		return fixIf(AllowCheaperType(b.Pool, excluded))
-	}
-	return nil
+// MissedReplacement is what keeps Karpenter from a cheaper replacement for a node, with a fix for each setting.
+type MissedReplacement struct {
+	// Exclusion is a requirement of the chosen NodePool, and Outranked the replacement from a NodePool that is tried later.
+	Exclusion *placement.Exclusion
+	Outranked *placement.Replacement
+	Fixes     []FixOption
 }
 
-// AllowCheaperType returns the fix that widens the NodePool requirement that excludes a cheaper replacement. ok is false if the
+// MissedReplacement simulates the replacement of a node with other settings of the NodePool that Karpenter has chosen for it.
+func (f *Fixer) MissedReplacement(node *disruption.Node, chosen *karpenter.NodePool) (missed MissedReplacement) {
+	if len(chosen.Spec.Template.Spec.Requirements) == 0 { // it allows every instance type
+		return missed
+	}
+	if exclusion := f.simulator().ExcludingIn(chosen.Name, node); exclusion != nil {
+		if fix, ok := widenRequirement(chosen, exclusion); ok {
+			missed.Exclusion = exclusion
+			missed.Fixes = append(missed.Fixes, fix)
+		}
+	}
+	missed.Outranked = f.simulator().OutrankedBy(chosen.Name, node)
+	if missed.Outranked != nil {
+		fix := raiseWeight(missed.Outranked.NodePool, chosen)
+		fix.Alternative = len(missed.Fixes) > 0
+		missed.Fixes = append(missed.Fixes, fix)
+	}
+	return missed
+}
+
+func (f *Fixer) allowCheaperType(b Block) []FixOption {
+	return f.MissedReplacement(b.Node, b.Pool).Fixes
+}
+
+// WeightOf returns spec.weight of a NodePool, which is 0 by default.
+func WeightOf(pool *karpenter.NodePool) int32 { return *cmp.Or(pool.Spec.Weight, new(int32)) }
+
+// raiseWeight returns the fix that makes Karpenter try a NodePool before the one that it has chosen.
+func raiseWeight(pool string, chosen *karpenter.NodePool) FixOption {
+	const maxWeight = 100
+	weight := min(WeightOf(chosen), maxWeight-1) + 1
+	steps := patchPoolSpec(pool, weight, "weight")
+	if WeightOf(chosen) >= weight {
+		steps = steps.Then(patchPoolSpec(chosen.Name, weight-1, "weight"))
+	}
+	fix := newPoolFix(pool, "higher weight than "+chosen.Name, check.Remedy{
+		Summary: fmt.Sprintf("If all new nodes may prefer NodePool %s, give it a higher weight than %s.", pool, chosen.Name), Steps: steps,
+		Cautions: report.Warn(report.CautionSideEffect, fmt.Sprintf("Every pod that fits both NodePools then gets its new nodes from %s.", pool))})
+	fix.Planned = false
+	return fix
+}
+
+// widenRequirement returns the fix that widens the NodePool requirement that excludes a cheaper replacement. ok is false if the
 // requirement's operator cannot be widened.
-func AllowCheaperType(pool *karpenter.NodePool, exclusion *placement.Exclusion) (fix FixOption, ok bool) {
+func widenRequirement(pool *karpenter.NodePool, exclusion *placement.Exclusion) (fix FixOption, ok bool) {
 	r := pool.Spec.Template.Spec.Requirements[exclusion.Index]
 	values, ok := valuesAllowing(r.NodeSelectorRequirement, exclusion.Value)
 	path := fmt.Sprintf("/spec/template/spec/requirements/%d", exclusion.Index)
@@ -137,7 +177,7 @@ func AllowCheaperType(pool *karpenter.NodePool, exclusion *placement.Exclusion) 
 		ops[1] = change.Op{Op: "remove", Path: path}
 	}
 	return newPoolFix(pool.Name, "allow "+exclusion.Replacement.InstanceType, check.Remedy{
-		Summary: fmt.Sprintf("Unless the requirement is intended, allow %s.", exclusion.Replacement.InstanceType), Steps: change.JSONPatch(change.NodePool(pool.Name), ops...),
+		Summary: fmt.Sprintf("Unless the requirement is intended, allow %s in NodePool %s.", exclusion.Replacement.InstanceType, pool.Name), Steps: change.JSONPatch(change.NodePool(pool.Name), ops...),
 		Cautions: report.Warn(report.CautionSideEffect, "Karpenter may then use this size for any pod of the NodePool.")}), ok
 }
 
@@ -151,7 +191,9 @@ func valuesAllowing(r corev1.NodeSelectorRequirement, value string) ([]string, b
 		return slices.DeleteFunc(slices.Clone(r.Values), func(v string) bool { return v == value }), true
 	case corev1.NodeSelectorOpGt:
 		return []string{strconv.Itoa(number - 1)}, err == nil && number > 0
-	case "Gte":
+	case corev1.NodeSelectorOpLt:
+		return []string{strconv.Itoa(number + 1)}, err == nil
+	case "Gte", "Lte":
 		return []string{value}, err == nil
 	}
 	return nil, false

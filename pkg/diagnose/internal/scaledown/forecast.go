@@ -85,6 +85,12 @@ func Forecast(o *Overlay, before *Settlement, effort *Effort) *Settlement {
 	return out
 }
 
+// RecordedForecast is a [Forecast] whose commands have the records that [ForecastSteps] needs.
+func RecordedForecast(o Overlay, effort *Effort) *Settlement {
+	o.Known.Record = true
+	return Forecast(&o, nil, effort)
+}
+
 // InputsWithGroups returns o's simulator inputs with Cluster Autoscaler's node groups added, using the flags that o's edits have set.
 func InputsWithGroups(o *Overlay) placement.Known {
 	known := o.Known
@@ -118,7 +124,7 @@ func (c *Cluster) Settlement() *Settlement {
 	case c.forecast != nil:
 		c.settlement = c.forecast(OverlayOf(c))
 	default:
-		c.settlement = Forecast(new(OverlayOf(c)), nil, effort)
+		c.settlement = RecordedForecast(OverlayOf(c), effort)
 	}
 	return c.settlement
 }

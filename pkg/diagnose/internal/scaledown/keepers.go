@@ -55,7 +55,7 @@ func WorkloadsKeepingNode(n *Node, v report.NodeVerdict) (out []Keeper) {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
-		k := Keeper{Name: name, Pods: byName[name], Constraint: deviceRequestText(byName[name][0])}
+		k := Keeper{Name: name, Pods: byName[name], Constraint: DeviceRequestText(byName[name][0])}
 		stuck := slices.ContainsFunc(k.Pods, func(pod *corev1.Pod) bool { return PodName(pod) == v.NeededBy })
 		// The verdict's constraint applies only to the workload of the pod that cannot move.
 		if k.Constraint == "" && stuck && !n.lacksOnlyCapacity() {
@@ -79,8 +79,8 @@ func (n *Node) lacksOnlyCapacity() bool {
 	return need == nil || need.Constraint.Kind == placement.ByResources || need.Constraint.Kind == placement.ByConsolidateAfter
 }
 
-// deviceRequestText describes the pod's first request of an extended resource, such as "requests nvidia.com/gpu: 1", or returns "".
-func deviceRequestText(pod *corev1.Pod) string {
+// DeviceRequestText describes the pod's first request of an extended resource, such as "requests nvidia.com/gpu: 1", or returns "".
+func DeviceRequestText(pod *corev1.Pod) string {
 	requests := podresource.PodRequests(pod, podresource.PodResourcesOptions{})
 	for _, name := range slices.Sorted(maps.Keys(requests)) {
 		if q := requests[name]; facts.IsExtendedResource(name) && q.Sign() > 0 {

@@ -59,15 +59,10 @@ func formatAmount(c placement.Constraint, thousandths int64) string {
 func UnmovablePodText(need *placement.Need) (headline, detail string) {
 	constraint := need.Constraint
 	pod := PodName(need.Pod)
-	predicate := " fits on no other node: " + ConstraintName(constraint)
-	switch constraint.Kind {
-	case "":
-		predicate = " has no other node to move to"
-	case placement.ByResources:
-		predicate = " fits on no other node: insufficient " + check.Truncate(constraint.Key, 40)
+	predicate := noFitPredicate(constraint)
+	if constraint.Kind == placement.ByResources {
 		detail = fmt.Sprintf(" requests %s: %s, and no other node has more than %s free.", check.Truncate(constraint.Key, 40), formatAmount(constraint, constraint.Requested), formatAmount(constraint, constraint.Free))
 		if constraint.Key == string(corev1.ResourcePods) {
-			predicate = " fits on no other node: too many pods"
 			detail = " cannot move, because other nodes are at their pod limit."
 		}
 	}
@@ -151,4 +146,54 @@ func LargestRequests(pods []*corev1.Pod, name corev1.ResourceName) []report.Figu
 		return nil
 	}
 	return []report.Figure{{Name: "largest", ShownAs: screen.Requests, Text: strings.Join(parts, ", "), Wide: true}}
+}
+
+// LacksOnlyRoom reports whether no scheduling constraint is behind a need: the other nodes are full, or there are none for the pod.
+func LacksOnlyRoom(need *placement.Need) bool {
+	return need.Constraint.Kind == placement.ByResources || need.Constraint.Kind == ""
+}
+
+// UnmovablePodClause says which pod cannot move and why, at any length.
+func UnmovablePodClause(need *placement.Need) string {
+	pod := "pod " + PodName(need.Pod)
+	if device := DeviceRequestText(need.Pod); device != "" && need.Constraint.Kind != placement.ByResources {
+		pod += " (" + device + ")"
+	}
+	return pod + noFitPredicate(need.Constraint)
+}
+
+func noFitPredicate(constraint placement.Constraint) string {
+	switch {
+	case constraint.Kind == "":
+		return " has no other node to move to"
+	case constraint.Kind != placement.ByResources:
+		return " fits on no other node: " + ConstraintName(constraint)
+	case constraint.Key == string(corev1.ResourcePods):
+		return " fits on no other node: too many pods"
+	}
+	return " fits on no other node: insufficient " + check.Truncate(constraint.Key, 40)
+}
+
+// NeededAdvice is the action for a node whose pod cannot move, unless a simulated change frees the node. need may be nil.
+func NeededAdvice(need *placement.Need) check.Remedy {
+	excludesPool := func(refusal placement.PoolRefusal) bool { return refusal.Kind == placement.ByNodeAffinity }
+	if need == nil || (LacksOnlyRoom(need) && !slices.ContainsFunc(need.Pools, excludesPool)) {
+		return check.NoChange("The pods need this capacity at their current requests.")
+	}
+	return check.NoChange(fmt.Sprintf("%s needs this capacity with its current scheduling constraints.", check.Capitalize(WorkloadName(need.Pod))))
+}
+
+// LiftedConstraintNote says that a node would also stay without the constraint of a need.
+func LiftedConstraintNote(lifted *placement.Need) report.Figure {
+	return report.FigureNote.Row(fmt.Sprintf("The node would be needed even without the %s of %s.", ConstraintName(lifted.Constraint), WorkloadName(lifted.Pod)))
+}
+
+// AddNeedBehind adds to the finding of a constraint that another need remains without it. Advice to lift it is then no fix by itself.
+func AddNeedBehind(f *check.Finding, behind *placement.Need) {
+	f.Figures = append(f.Figures, report.FigureNote.Row("Even without that, "+UnmovablePodClause(behind)+"."))
+	for i, remedy := range f.Remedies {
+		if len(remedy.Steps.Edits()) == 0 && remedy.Does() == report.ActionFix {
+			f.Remedies[i].Action = report.ActionNext
+		}
+	}
 }

@@ -83,13 +83,19 @@ func (n *Node) OwnPodsErr() error {
 // UnregisteredTaint is on a node that Karpenter launched until Karpenter has registered and labeled it.
 const UnregisteredTaint = "karpenter.sh/unregistered"
 
-// NotKarpenters reports whether the Node exists and has no NodeClaim, label or taint of Karpenter.
+// NotKarpenters reports whether the Node exists and has no NodeClaim, label or taint of Karpenter. A node without any label is known
+// only from pasted events, so those decide.
 func (n *Node) NotKarpenters() bool {
 	if n.State.Node == nil || n.State.Managed() {
 		return false
 	}
 	if _, ok := n.State.NodePool(); ok {
 		return false
+	}
+	if len(n.State.Node.Labels) == 0 {
+		if _, reported := n.LastEvent(func(e corev1.Event) bool { return e.Reason == "Unconsolidatable" || e.Reason == "DisruptionBlocked" }); reported {
+			return false
+		}
 	}
 	return !slices.ContainsFunc(n.State.Node.Spec.Taints, func(t corev1.Taint) bool { return t.Key == UnregisteredTaint })
 }

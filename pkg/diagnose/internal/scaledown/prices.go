@@ -96,6 +96,23 @@ func PriceEvidence(n *Node) report.Evidence {
 	return source
 }
 
+// PriceSources counts the cluster's nodes by the source of their price.
+func PriceSources(c *Cluster) (sources []report.PriceSource) {
+	for _, node := range c.Nodes {
+		_, evidence := priceSourcesOf(c).findPrice(node)
+		if evidence.Source == "" {
+			continue
+		}
+		i := slices.IndexFunc(sources, func(source report.PriceSource) bool { return source.Field == evidence.Field })
+		if i < 0 {
+			i = len(sources)
+			sources = append(sources, report.PriceSource{Source: strings.TrimSuffix(evidence.Source, "/"+node.Name()), Field: evidence.Field})
+		}
+		sources[i].Nodes++
+	}
+	return sources
+}
+
 // spotLabels are how providers mark a spot instance.
 var spotLabels = map[string]string{"eks.amazonaws.com/capacityType": "SPOT", "node.kubernetes.io/lifecycle": "spot", "node-lifecycle": "spot",
 	"cloud.google.com/gke-spot": "true", "cloud.google.com/gke-preemptible": "true", "kubernetes.azure.com/scalesetpriority": "spot"}

@@ -147,7 +147,7 @@ func TestElsewhereRules(t *testing.T) {
 		}), want: []string{"pods-fit-nowhere@n1 likely", "volume-zone@n1 likely"}, has: details{Reasons: []report.Reason{"VolumeZone"}}, wording: bundletest.InSummary},
 		{name: "several new nodes", world: full(limited("cpu", "100")).event("Node", "n1", "Unconsolidatable", "Can't remove without creating 2 candidates", 5*time.Minute),
 			want: []string{"needs-several-replacements@n1 likely"}, has: details{Values: []string{"2"}, Arithmetic: []string{"= 1300m < 2"}}, wording: bundletest.InSummary},
-		{name: "several, as the pods prefer to be apart", world: full(limited("cpu", "100")).pod("n1", "q", softly).pod("n1", "r", softly).event("Node", "n1", "Unconsolidatable", "Can't remove without creating 2 candidates", 5*time.Minute),
+		{name: "several, as the pods prefer to be apart", world: full(limited("cpu", "100")).pod("n1", "q", softly, cpus("1400m")).pod("n1", "r", softly, cpus("1400m")).event("Node", "n1", "Unconsolidatable", "Can't remove without creating 2 candidates", 5*time.Minute),
 			want: []string{"needs-several-replacements@n1 likely"},
 			has:  details{Reasons: []report.Reason{"PreferredAntiAffinity"}, Values: []string{"kubernetes.io/hostname", "PREFERENCE_POLICY"}}},
 		{name: "several, an hour ago", world: full(limited("cpu", "100")).event("Node", "n1", "Unconsolidatable", "Can't remove without creating 2 candidates", time.Hour)},
@@ -206,5 +206,6 @@ func TestThousandths(t *testing.T) {
 // softly is a small pod that prefers to be on a node of its own.
 func softly(p *corev1.Pod) {
 	p.Spec.Containers[0].Resources.Requests = corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("10m")}
-	p.Spec.TopologySpreadConstraints = []corev1.TopologySpreadConstraint{{TopologyKey: corev1.LabelHostname, MaxSkew: 1, WhenUnsatisfiable: corev1.ScheduleAnyway}}
+	p.Spec.TopologySpreadConstraints = []corev1.TopologySpreadConstraint{{TopologyKey: corev1.LabelHostname, MaxSkew: 1, WhenUnsatisfiable: corev1.ScheduleAnyway,
+		LabelSelector: &metav1.LabelSelector{MatchLabels: p.Labels}}}
 }

@@ -109,6 +109,9 @@ func WholePlan(plan *report.Plan) screen.Screen {
 	if usage := usageWithSource(plan.Requests); usage != "" {
 		full.Facts = append(full.Facts, screen.Usage.Row(usage))
 	}
+	if len(plan.Prices) > 0 {
+		full.Facts = append(full.Facts, screen.Detail.Row(priceSources(plan.Prices)))
+	}
 	if len(plan.NoSaving) > 0 {
 		full.Notes = append(full.Notes, screen.Note.Row("Removing the protection of "+strings.Join(plan.NoSaving, ", ")+" would not free another node."))
 	}

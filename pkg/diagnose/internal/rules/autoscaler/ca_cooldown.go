@@ -2,9 +2,11 @@ package autoscaler
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
@@ -50,12 +52,7 @@ func (n *Node) unneededTimeFinding() (check.Finding, bool) {
 	if !ok || since.IsZero() || since.After(n.At) {
 		return check.Finding{}, false
 	}
-	flag := autoscaler.FlagUnneededTime
-	length := n.Settings.UnneededTime
-	if autoscaler.Unready(n.State.Node) != "" {
-		flag = autoscaler.FlagUnreadyTime
-		length = n.Settings.UnreadyTime
-	}
+	flag, length := waitOf(n.State.Node, n.Settings)
 	until := since.Add(length)
 	if !until.After(n.At) || n.verdict.Kept() {
 		return check.Finding{}, false
@@ -71,15 +68,45 @@ func (n *Node) unneededTimeFinding() (check.Finding, bool) {
 	return f, true
 }
 
-// cooldownFinding reports the active cooldown that ends last.
-func (c Cluster) cooldownFinding() (check.Finding, bool) {
-	scaler := c.Autoscaler()
-	var last cooldown
+// waitOf returns how long a node must be unneeded, and the flag that sets that.
+func waitOf(node *corev1.Node, settings autoscaler.Settings) (flag string, length time.Duration) {
+	if autoscaler.Unready(node) != "" {
+		return autoscaler.FlagUnreadyTime, settings.UnreadyTime
+	}
+	return autoscaler.FlagUnneededTime, settings.UnneededTime
+}
+
+// EarliestRemovals returns a function that gives the time when the cooldowns and a node's unneeded time have elapsed. A node that is not
+// marked yet counts as unneeded from now on.
+func (c Cluster) EarliestRemovals() func(*scaledown.Node) time.Time {
+	cooldownEnd := c.lastCooldown().end()
+	return func(node *scaledown.Node) time.Time {
+		if _, _, removing := autoscaler.TaintOf(node.State.Node, autoscaler.ToBeDeletedTaint); removing {
+			return c.At
+		}
+		_, since, _ := autoscaler.TaintOf(node.State.Node, autoscaler.DeletionCandidateTaint)
+		if since.IsZero() {
+			since = c.At
+		}
+		_, length := waitOf(node.State.Node, c.Autoscaler().Settings)
+		return slices.MaxFunc([]time.Time{since.Add(length), cooldownEnd}, time.Time.Compare)
+	}
+}
+
+// lastCooldown returns the active cooldown that ends last, or the zero value.
+func (c Cluster) lastCooldown() (last cooldown) {
 	for _, period := range c.cooldowns() {
 		if period.end().After(c.At) && period.end().After(last.end()) {
 			last = period
 		}
 	}
+	return last
+}
+
+// cooldownFinding reports the active cooldown that ends last.
+func (c Cluster) cooldownFinding() (check.Finding, bool) {
+	scaler := c.Autoscaler()
+	last := c.lastCooldown()
 	if last.cause == "" {
 		return check.Finding{}, false
 	}

@@ -29,6 +29,7 @@ func podFitsNoOtherNode(node *Node) []check.Finding {
 	if node.Belongs == report.Possible && constraintCode(need.Constraint) == report.VolumeZone {
 		return nil // the drain rules report this case
 	}
+	need = decidingNeed(node.verdict)
 	c := need.Constraint
 	workload := scaledown.WorkloadName(need.Pod)
 	f := check.NewFinding(constraintCode(c), check.MinConfidence(node.needConfidence(), node.Belongs), node.Subject(),
@@ -45,7 +46,20 @@ func podFitsNoOtherNode(node *Node) []check.Finding {
 	if slices.Contains(ownConstraints, c.Kind) && !node.verdict.EmptiedNodeCounts {
 		f.Remedies = node.RespectOwner(need.Pod, f.Remedies)
 	}
+	if need != node.verdict.Need {
+		f.Figures = append(f.Figures, scaledown.LiftedConstraintNote(node.verdict.Need))
+	} else if node.verdict.Behind != nil {
+		scaledown.AddNeedBehind(&f, node.verdict.Behind)
+	}
 	return asNeededFinding(f)
+}
+
+// decidingNeed returns the need of a verdict, or the lack of room that would keep the node without its constraint.
+func decidingNeed(v *placement.GroupVerdict) *placement.Need {
+	if v.Behind != nil && scaledown.LacksOnlyRoom(v.Behind) {
+		return v.Behind
+	}
+	return v.Need
 }
 
 // addConstraintAdvice sets the reason, key and fixes of f for the scheduling constraint that keeps a pod of workload off the other nodes.
@@ -65,7 +79,7 @@ func addConstraintAdvice(node *Node, f *check.Finding, c placement.Constraint, w
 		if r, ok := scaledown.LargerMachinesFix(node.Membership); ok {
 			f.Remedies = []check.Remedy{r}
 		}
-		f.Remedies = append(f.Remedies, check.NoChange("The node can only be scaled down if its pods, or those on other nodes, request less."))
+		f.Remedies = append(f.Remedies, scaledown.NeededAdvice(nil))
 	case placement.BySpread:
 		f.Key = workload
 		node.explainEmptiedNodeInSpread(f)
@@ -108,7 +122,7 @@ func addConstraintAdvice(node *Node, f *check.Finding, c placement.Constraint, w
 		f.Reason = "NoOtherNode"
 		f.Key = c.Key
 		f.ShortFix = "add capacity for the pod"
-		f.Remedies = []check.Remedy{check.NoChange(fmt.Sprintf("The node can only be scaled down if %s runs with fewer scheduling constraints.", workload))}
+		f.Remedies = []check.Remedy{scaledown.NeededAdvice(decidingNeed(node.verdict))}
 	}
 }
 
@@ -131,7 +145,7 @@ func constraintCode(c placement.Constraint) report.Code {
 // the order in which pods are placed, and no blocker stops the autoscaler before its simulation.
 func (n *Node) needConfidence() report.Confidence {
 	orderIndependent := []placement.ConstraintKind{placement.ByTaint, placement.ByNodeAffinity, placement.ByVolume, placement.ByHostPort}
-	if len(n.verdict.Holds) > 0 || slices.ContainsFunc(n.verdict.Need.All, func(c placement.Constraint) bool { return !slices.Contains(orderIndependent, c.Kind) }) {
+	if len(n.verdict.Holds) > 0 || decidingNeed(n.verdict) != n.verdict.Need || slices.ContainsFunc(n.verdict.Need.All, func(c placement.Constraint) bool { return !slices.Contains(orderIndependent, c.Kind) }) {
 		return report.Likely
 	}
 	return report.Proven

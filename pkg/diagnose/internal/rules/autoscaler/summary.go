@@ -30,9 +30,9 @@ func (n *Node) Summary(found []check.Finding) *report.NodeVerdict {
 		return out
 	case v.Needed():
 		out.Verdict = report.FateNeeded
-		if v.Need != nil {
-			out.NeededBy = scaledown.PodName(v.Need.Pod)
-			out.Constraint = scaledown.ConstraintName(v.Need.Constraint)
+		if need := decidingNeed(v); need != nil {
+			out.NeededBy = scaledown.PodName(need.Pod)
+			out.Constraint = scaledown.ConstraintName(need.Constraint)
 		}
 	case len(v.Doubts) == 0 && n.Group != nil && !v.Barred(placement.Overdue, placement.NotACandidate):
 		out.Verdict = report.FateDeleted
@@ -103,7 +103,7 @@ func (n *Node) addToTally(t *scaledown.Tally, summary report.NodeVerdict, found 
 		t.AddNeeded(summary.Name, report.CANotUnderutilized, fmt.Sprintf("requests of %s above the threshold of %s", check.Truncate(string(v.Utilization.Resource), 60), formatPercent(v.Utilization.Threshold)))
 	case v.Barred(placement.MinSizeReached):
 		t.AddNeeded(summary.Name, report.CAMinSize, "the minimum size of the node group")
-	case v.Need != nil && (v.Need.Constraint.Kind == placement.ByResources || v.Need.Constraint.Kind == ""):
+	case v.Need != nil && scaledown.LacksOnlyRoom(decidingNeed(v)):
 		t.AddNeeded(summary.Name, report.PodsFitNowhere, "the pods fit on no other node")
 	case v.Need != nil:
 		t.AddNeeded(summary.Name, constraintCode(v.Need.Constraint), summary.Constraint+" of "+scaledown.WorkloadName(v.Need.Pod))

@@ -97,7 +97,7 @@ func (n *Node) probablyRemovableFinding() check.Finding {
 	f.Arithmetic = arithmetic
 	f.Figures = n.taintOverrulesSettingsNote()
 	if cost, known := n.Cluster.Karpenter.Price(n.State); known {
-		f.Figures = append(f.Figures, report.FigureNote.Row("Removing the node saves "+scaledown.FormatMonthlyCost(cost)+"."))
+		f.Figures = append(f.Figures, report.Figure{Name: "saving", Text: scaledown.FormatMonthlyCost(cost)})
 		f.Because = append(f.Because, scaledown.PriceEvidence(n.Node))
 	}
 	if n.Group == nil {

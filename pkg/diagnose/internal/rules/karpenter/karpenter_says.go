@@ -51,6 +51,13 @@ func (n *nodeCase) blockerFromEvents() (check.Finding, bool) {
 		n.EventEvidence(event, "Karpenter reports only the first blocker"))
 	m.ApplyTo(&f)
 	f.Remedies = []check.Remedy{{Summary: m.Fix, Steps: describeObjectSteps(n.State.Labels()[karpenter.NodePoolLabel], m)}}
+	if code.Has(report.Need) { // nothing was simulated, so the advice is not known to free the node
+		f.Remedies[0].Action = report.ActionNext
+		f.Title = report.TitleOf("stays")
+	}
+	if cause := m.Values["cause"]; cause != "" {
+		f.Figures = append(f.Figures, report.FigureCause.Row(cause))
+	}
 	if pod := pendingPodIn(n.Pods, event.Message); pod != "" && code == report.PodsFitNowhere {
 		f.Reason = "PendingPod"
 		f.ShortFix = "fix the pending pod"

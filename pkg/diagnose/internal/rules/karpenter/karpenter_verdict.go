@@ -128,3 +128,28 @@ func (events nodeEvents) verdictEvidence(e corev1.Event) report.Evidence {
 	return report.Evidence{Source: "api:events/" + e.Namespace + "/" + e.Name, Field: "message", Value: check.Clip(e.Message), At: metav1.NewTime(seen),
 		Means: fmt.Sprintf("last seen %s ago; Karpenter deduplicates this event for up to 15m", scaledown.FormatDuration(events.at.Sub(seen)))}
 }
+
+// Objection returns what the real Karpenter shows against a step of the forecast that removes the node, or "".
+func (c *Cluster) Objection(node *scaledown.Node, method placement.Step) string {
+	n := c.nodeOf(node.State)
+	switch {
+	case !n.inService():
+		return ""
+	case len(n.hangingClaims()) > 0:
+		return "Karpenter waits for a NodeClaim to launch"
+	case n.isNominated():
+		return n.State.Name() + " is nominated for a pending pod"
+	case n.lastReportedResult() == nil:
+		return ""
+	}
+	need := n.need()
+	if need == nil || need.reported == nil {
+		return ""
+	}
+	// The event is about the node alone, but a pod without any place stops every method.
+	contradicted := method != placement.Drift && removesNode(need.verdict)
+	if contradicted || need.why == placement.NoPlace {
+		return fmt.Sprintf("Karpenter reported %q for %s", check.Truncate(need.reported.Message, 80), n.State.Name())
+	}
+	return ""
+}

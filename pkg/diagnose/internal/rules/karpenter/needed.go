@@ -33,8 +33,10 @@ type need struct {
 	// limitedPool is the NodePool whose limit of limitedResource prevents a new node, or nil.
 	limitedPool     *Pool
 	limitedResource corev1.ResourceName
-	// spotGateWouldNotHelp is set if the prices show that a spot node would stay with SpotToSpotConsolidation too.
-	spotGateWouldNotHelp bool
+	// lifted is a constraint that the simulation met first, but without which the node would stay too.
+	lifted *placement.Need
+	// gate is the reason at which Karpenter stops, if why would keep the node without it: a feature gate, or spec.limits.
+	gate placement.Why
 	// onlyGivenPrices is set if --prices is the only source of instance types.
 	onlyGivenPrices bool
 }
@@ -87,15 +89,38 @@ func (n *nodeCase) findNeed(v *placement.Verdict) *need {
 	case !probablyNeeded:
 		return nil
 	}
+	need.preferRemainingReason()
 	if need.Need != nil && need.Constraint.Kind == placement.ByConsolidateAfter {
 		resolveDestinationTimers(n, need)
 	}
 	if need.why == placement.NoPlace {
 		need.limitedPool, need.limitedResource = n.limitingPool(need)
 	}
-	need.spotGateWouldNotHelp = v.Why == placement.SpotToSpotOff && n.Karpenter.Types != nil && v.Cheaper < placement.MinSpotTypes
+	// Only Karpenter's own list of instance types can show that there are too few.
+	staysWithoutGate := need.verdict.WithoutGate != "" && need.why == need.verdict.Why && n.Karpenter.Types != nil
+	if limitStopsDrift := need.why == placement.NoPlace && n.isDrifted(); staysWithoutGate && !limitStopsDrift {
+		need.gate = need.why
+		need.why = need.verdict.WithoutGate
+	}
 	need.onlyGivenPrices = n.Karpenter.Types == nil && len(n.Karpenter.Prices) > 0
 	return need
+}
+
+// preferRemainingReason replaces the pod's constraint with the lack of room that would keep the node without it, for the same reason.
+func (n *need) preferRemainingReason() {
+	behind := n.verdict.Behind
+	if behind == nil || behind.Decision != placement.Needed || behind.Why != n.why || behind.Need == nil || !scaledown.LacksOnlyRoom(behind.Need) {
+		return
+	}
+	n.lifted = n.Need
+	n.Need = behind.Need
+	n.verdict = behind
+}
+
+// isAboutPod reports whether the pod that fits on no other node says more than the reason against a replacement. It does if that reason is
+// only that nothing is cheaper, or that no NodePool suits the pod.
+func (n *need) isAboutPod() bool {
+	return n.why == placement.NoCheaper || (n.why == placement.NoPlace && n.limitedPool == nil)
 }
 
 // resolveDestinationTimers refines a need whose constraint is the consolidateAfter of other nodes. If the node only waits for those timers,
@@ -163,21 +188,35 @@ func neededFindings(n *nodeCase) []check.Finding {
 	if len(cause) > 0 && f.Reason != limitsExceeded {
 		cause[0].Explains = []report.Code{f.Code}
 	}
-	return append(cause, f)
+	found := append(cause, f)
+	if need.gate != "" && f.Code != scaledown.BlockerOf(need.gate).Code {
+		found = append(found, n.gateFinding(*need))
+	}
+	return found
+}
+
+// gateFinding reports the gate at which Karpenter stops, although the node would stay without it.
+func (n *nodeCase) gateFinding(gated need) check.Finding {
+	gated.why = gated.gate
+	gated.gate = ""
+	f := n.noReplacementFinding(&gated)
+	f.Severity = report.Info
+	f.Remedies = []check.Remedy{n.neededAdvice(&gated)}
+	if gated.why == placement.NoPlace { // the feature gate stays a cause, because it also keeps several nodes from being merged
+		f.Role = report.RoleContext
+	}
+	return f
 }
 
 // needFinding builds the part that all findings about a need share. It is never proven, because Karpenter breaks ties at random.
 func (n *nodeCase) needFinding(code report.Code, need *need) check.Finding {
 	f := check.NewFinding(code, report.Likely, n.Subject(), "")
 	replacement := replacementText(need)
-	f.Headline = replacement
+	f.Headline, f.Figures = needText(need, need.isAboutPod() || code != scaledown.BlockerOf(need.why).Code)
 	f.Summary = fmt.Sprintf("Consolidation keeps node %s: %s.", n.State.Name(), replacement)
 	if need.Need != nil {
-		var detail string
-		f.Headline, detail = scaledown.UnmovablePodText(need.Need)
 		f.Summary = fmt.Sprintf("Node %s cannot be deleted: in the simulation, pod %s fits on no other node (%s). %s.", n.State.Name(), scaledown.PodName(need.Pod), scaledown.ConstraintsText(need.Need), check.Capitalize(replacement))
 		f.Because, f.Arithmetic = scaledown.UnmovablePodEvidence(n.Node, need.Need)
-		f.Figures = []report.Figure{report.FigureCause.Row(scaledown.JoinSentences(detail, check.Capitalize(replacement)+"."))}
 	}
 	if need.Need != nil && need.Constraint.Kind == placement.ByResources {
 		moving := slices.DeleteFunc(slices.Clone(n.State.Pods), func(pod *corev1.Pod) bool { return !disruption.IsReschedulable(pod) })
@@ -197,23 +236,24 @@ func (n *nodeCase) needFinding(code report.Code, need *need) check.Finding {
 	if need.why != "" && !n.isDrifted() {
 		f.Title = report.TitleNeeded
 	}
-	if need.reported == nil && isOnlyNeeded(need.verdict) {
-		if n.Settlement().Removed(n.State.Name()) {
-			f.Figures = append(f.Figures, report.FigureNote.Row("The simulation removes the node later, after other nodes."))
-		}
-	}
 	return f
 }
 
-// neededNodeAdvice returns the advice for a node that is needed.
-func neededNodeAdvice(need *need) check.Remedy {
+// neededAdvice returns the action for a node that is needed, unless a simulated change frees it.
+func (n *nodeCase) neededAdvice(need *need) check.Remedy {
+	next := func(summary string) check.Remedy { return check.Remedy{Action: report.ActionNext, Summary: summary} }
+	split := need.verdict.Split
 	switch {
 	case need.why == "":
-		return check.Remedy{Action: report.ActionNext, Summary: "Pass --prices FILE to see whether a cheaper node could replace this one. plan -o prices prints a file to fill in."}
-	case need.Need != nil && need.Constraint.Kind == placement.ByResources:
-		return check.NoChange("The node can only be scaled down if its pods, or those on other nodes, request less.")
+		return next("Pass --prices FILE to see whether a cheaper node could replace this one. plan -o prices prints a file to fill in.")
+	case need.why == placement.NoPlace && n.isDrifted():
+		return next("The drifted node is replaced only once the pod can run elsewhere. Compare its constraints with the NodePools.")
+	case need.why == placement.SeveralNodes && split == nil:
+		return next("Check whether the NodePool with the highest weight allows an instance type that holds all of the pods.")
+	case need.why == placement.SeveralNodes && split.Constraint.Kind != placement.ByInstanceTypes:
+		return scaledown.NeededAdvice(split)
 	}
-	return check.NoChange("The node can only be scaled down if the pods run with lower requests or fewer scheduling constraints.")
+	return scaledown.NeededAdvice(need.Need)
 }
 
 // isOnlyNeeded reports whether a node is needed for its pods, and has no blocker.

@@ -44,9 +44,12 @@ func (n *nodeCase) constraintFindings(need *need) []check.Finding {
 		f.Summary += " Karpenter treats a preference as required if a new node could satisfy it."
 		f.Remedies = fixesFor(n, scaledown.CheckPreference)
 	}
+	if behind := need.verdict.Behind; behind != nil && behind.Need != nil && !removesNode(behind) {
+		scaledown.AddNeedBehind(&f, behind.Need)
+	}
 	// Add the general advice, unless the first fix is already advice without steps.
 	if len(f.Remedies) == 0 || len(f.Remedies[0].Steps) > 0 {
-		f.Remedies = append(f.Remedies, neededNodeAdvice(need))
+		f.Remedies = append(f.Remedies, n.neededAdvice(need))
 	}
 	return []check.Finding{f}
 }

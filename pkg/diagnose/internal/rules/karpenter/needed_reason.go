@@ -1,6 +1,7 @@
 package karpenter
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -11,11 +12,14 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
-	"github.com/noderes/kubectl-noderes/pkg/internal/support"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-const limitsExceeded report.Reason = "LimitsExceeded"
+const (
+	limitsExceeded        report.Reason = "LimitsExceeded"
+	excludedByRequirement report.Reason = "ExcludedByRequirement"
+	nodePoolWeight        report.Reason = "NodePoolWeight"
+)
 
 // noReplacementFinding explains why Karpenter does not replace the node, and lists the fixes that might change that. The fixes are checked
 // later, and those without effect are dropped.
@@ -27,23 +31,22 @@ func (n *nodeCase) noReplacementFinding(need *need) check.Finding {
 		return n.podsFitNowhere(need)
 	case placement.SeveralNodes:
 		f = n.needFinding(report.NeedsSeveralReplacements, need)
-		if pod, key := podPreferringSpread(n.State.Pods); pod != nil {
+		if split := need.verdict.Split; split != nil && split.Constraint.Preferred {
 			f.Reason = "PreferredAntiAffinity"
-			f.Key = scaledown.WorkloadName(pod)
+			f.Key = scaledown.WorkloadName(split.Pod)
 			preferred = true
-			f.Summary += fmt.Sprintf(" The pods of %s prefer to spread on %s, which Karpenter treats as required if new nodes could satisfy it.", f.Key, check.Truncate(key, 100))
+			f.Summary += fmt.Sprintf(" The pods of %s have a preference on %s, which Karpenter treats as required if new nodes could satisfy it.", f.Key, check.Truncate(split.Constraint.Key, 100))
+		} else {
+			n.explainMissedReplacement(&f, need)
 		}
 	case placement.SpotToSpotOff:
 		f = n.needFinding(report.SpotToSpotBarred, need)
 		f.Reason = "SpotToSpotDisabled"
-		// Omit the fix only if the feature gate can be set but would not help.
-		if !need.spotGateWouldNotHelp || !scaledown.Settable(n.Cluster.Cluster, support.SpotToSpot) {
-			f.Remedies = fixesFor(n, need.why)
-		}
+		f.Remedies = fixesFor(n, need.why)
 	case placement.TooFewSpot:
 		f = n.needFinding(report.SpotToSpotBarred, need)
 		f.Reason = "TooFewSpotTypes"
-		f.Remedies = []check.Remedy{{Summary: "To let Karpenter replace the node, allow more instance types in the NodePool's requirements.",
+		f.Remedies = []check.Remedy{{Action: report.ActionNext, Summary: "Check whether the NodePool's requirements can allow more instance types.",
 			Effect: "deletion and multi-node consolidation have no such minimum"}}
 	case placement.BelowThreshold:
 		f = n.needFinding(report.BalancedScoreBelow, need)
@@ -55,64 +58,55 @@ func (n *nodeCase) noReplacementFinding(need *need) check.Finding {
 		if need.why == placement.TooFewValues {
 			f.Reason = "MinValues"
 		}
-		n.explainExcludingRequirement(&f, need)
+		n.explainMissedReplacement(&f, need)
 	}
 	if preferred {
 		f.Remedies = append(f.Remedies, fixesFor(n, scaledown.CheckPreference)...)
 	}
-	f.Remedies = append(f.Remedies, neededNodeAdvice(need))
+	f.Remedies = append(f.Remedies, n.neededAdvice(need))
 	return f
 }
 
-// podPreferringSpread returns a pod and a topology key if at least two pods on the node prefer to spread over that key, through a preferred
-// anti-affinity or a ScheduleAnyway constraint. Otherwise it returns nil.
-func podPreferringSpread(onNode []*corev1.Pod) (*corev1.Pod, string) {
-	seen := map[string]bool{}
-	for _, pod := range onNode {
-		key := ""
-		if a := pod.Spec.Affinity; a != nil && a.PodAntiAffinity != nil && len(a.PodAntiAffinity.PreferredDuringSchedulingIgnoredDuringExecution) > 0 {
-			key = a.PodAntiAffinity.PreferredDuringSchedulingIgnoredDuringExecution[0].PodAffinityTerm.TopologyKey
-		}
-		for _, c := range pod.Spec.TopologySpreadConstraints {
-			if key == "" && c.WhenUnsatisfiable == corev1.ScheduleAnyway {
-				key = c.TopologyKey
-			}
-		}
-		if key == "" || !disruption.IsReschedulable(pod) {
-			continue
-		}
-		if seen[key] {
-			return pod, key
-		}
-		seen[key] = true
-	}
-	return nil, ""
-}
-
-// explainExcludingRequirement names a requirement of the NodePool, such as a floor on instance-cpu, that excludes every cheaper type.
-func (n *nodeCase) explainExcludingRequirement(f *check.Finding, need *need) {
-	if need.verdict.Why != placement.NoCheaper || n.pool == nil {
+// explainMissedReplacement names the setting that keeps Karpenter from a cheaper replacement, if the simulation finds one without it: a
+// requirement of the chosen NodePool, such as a floor on instance-cpu, or that NodePool's weight.
+func (n *nodeCase) explainMissedReplacement(f *check.Finding, need *need) {
+	chosen := n.Karpenter.Pools[need.verdict.NodePool]
+	if chosen == nil || need.verdict.Why != need.why || need.Need == nil {
 		return
 	}
-	exclusion := n.Planner().Excluding(n.State)
-	if exclusion == nil {
+	missed := n.fixer().MissedReplacement(n.State, chosen)
+	if len(missed.Fixes) == 0 {
 		return
 	}
-	r := n.pool.Object.Spec.Template.Spec.Requirements[exclusion.Index]
-	fix, ok := scaledown.AllowCheaperType(n.pool.Object, exclusion)
-	if !ok {
-		return
+	pool := n.poolOf(chosen)
+	var headline, cause string
+	if exclusion := missed.Exclusion; exclusion != nil {
+		r := chosen.Spec.Template.Spec.Requirements[exclusion.Index]
+		rule := check.Truncate(fmt.Sprintf("%s %s %v", r.Key, r.Operator, r.Values), 100)
+		headline = "a NodePool requirement excludes every cheaper instance type that fits"
+		cause = fmt.Sprintf("%s excludes %s.", rule, exclusion.Replacement.InstanceType)
+		f.Reason = excludedByRequirement
+		f.Key = r.Key
+		f.ShortFix = "allow another instance size"
+		f.Summary += fmt.Sprintf(" Without requirement %s, it would be replaced by %s, saving %s.", rule, exclusion.Replacement.InstanceType, scaledown.FormatMonthlyCost(exclusion.Saving))
+		f.Because = append(f.Because, pool.Field(fmt.Sprintf("spec.template.spec.requirements[%d]", exclusion.Index), rule, "excludes "+exclusion.Replacement.InstanceType))
 	}
-	rule := check.Truncate(fmt.Sprintf("%s %s %v", r.Key, r.Operator, r.Values), 100)
-	f.Reason = "ExcludedByRequirement"
-	f.Key = r.Key
+	if better := missed.Outranked; better != nil {
+		headline = check.Headline("NodePool " + chosen.Name + " is tried first, and has no cheaper instance type")
+		cause = fmt.Sprintf("Karpenter tries NodePool %s (weight %d) before %s (weight %d), where one %s would do.",
+			chosen.Name, scaledown.WeightOf(chosen), better.NodePool, scaledown.WeightOf(n.Karpenter.Pools[better.NodePool]), better.InstanceType)
+		f.Reason = nodePoolWeight
+		f.Key = chosen.Name
+		f.ShortFix = cmp.Or(f.ShortFix, "change the NodePools' weights")
+		f.Summary += " " + cause
+		f.Because = append(f.Because, pool.Field("spec.weight", fmt.Sprint(scaledown.WeightOf(chosen)), "Karpenter uses the first NodePool that fits a pod, by weight and then by name"))
+	}
+	if need.why == placement.NoCheaper {
+		f.Headline = headline
+	}
 	f.Title = ""
-	f.ShortFix = "allow smaller instances"
-	f.Headline = "a NodePool requirement excludes every cheaper instance type that fits"
-	f.Summary += fmt.Sprintf(" Without requirement %s, it would be replaced by %s, saving %s.", rule, exclusion.Replacement.InstanceType, scaledown.FormatMonthlyCost(exclusion.Saving))
-	f.Figures = []report.Figure{report.FigureCause.Row(fmt.Sprintf("%s excludes %s", rule, exclusion.Replacement.InstanceType))}
-	f.Because = append(f.Because, n.pool.Field(fmt.Sprintf("spec.template.spec.requirements[%d]", exclusion.Index), rule, "excludes "+exclusion.Replacement.InstanceType))
-	f.Remedies = scaledown.Remedies(fix)
+	f.Figures = []report.Figure{report.FigureCause.Row(scaledown.JoinSentences(cause, podSentence(need.Need)))}
+	f.Remedies = scaledown.Remedies(missed.Fixes...)
 }
 
 // podsFitNowhere reports a pod that fits on no other node, and for which no NodePool can launch one.
@@ -143,7 +137,7 @@ func (n *nodeCase) podsFitNowhere(need *need) check.Finding {
 		}
 		f.Remedies = append(f.Remedies, check.Remedy{Summary: "Read Karpenter's event for the scheduling failure in each NodePool.", Steps: change.Describe(change.Node(n.State.Node.Name))})
 	}
-	f.Remedies = append(f.Remedies, neededNodeAdvice(need))
+	f.Remedies = append(f.Remedies, n.neededAdvice(need))
 	return f
 }
 
@@ -158,7 +152,7 @@ func explainPoolLimit(n *nodeCase, f *check.Finding, need *need) {
 	f.Because = append(f.Because, pool.Field("spec.limits."+string(name), limit.String(), "Karpenter launches no node that would exceed this limit"))
 	total := n.fixer().UsedCapacity(pool.Object, name)
 	f.Arithmetic = strings.TrimPrefix(fmt.Sprintf("%s; %s of NodePool %s: its nodes have %s of the limit of %s", f.Arithmetic, name, pool.Object.Name, &total, &limit), "; ")
-	f.Remedies = append(n.fixer().Remedies(limitBlock(n.State, need)), neededNodeAdvice(need))
+	f.Remedies = append(n.fixer().Remedies(limitBlock(n.State, need)), n.neededAdvice(need))
 }
 
 // setConstraintReason gives the finding the reason and key of the closest constraint.

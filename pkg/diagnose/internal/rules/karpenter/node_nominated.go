@@ -1,12 +1,14 @@
 package karpenter
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
@@ -69,6 +71,7 @@ func nodeNominated(n *nodeCase) []check.Finding {
 			nameNominatedPod(&f, pod, n.pendingFor(pod))
 		}
 	}
+	n.addNominee(&f)
 	return []check.Finding{f}
 }
 
@@ -124,7 +127,38 @@ func (n *nodeCase) keepsBeingNominated(e corev1.Event) []check.Finding {
 	f.Headline = fmt.Sprintf("the node keeps being nominated for pending pods: %d times in %s", e.Count, scaledown.FormatDuration(span))
 	f.Remedies = []check.Remedy{{Summary: "Look for a pod that stays Pending, and fix it.",
 		Steps: change.Inspect("", "get", "pods", "-A", "--field-selector", "status.phase=Pending")}, check.Instead("If short-lived pods keep arriving, move them to another NodePool.")}
+	n.addNominee(&f)
 	return []check.Finding{f}
+}
+
+// addNominee names the pod for which the simulation nominates the node, unless an event has named one that stays Pending. It takes the
+// oldest. The pod may still run on a node that is being deleted, so that no pod is Pending.
+func (n *nodeCase) addNominee(f *check.Finding) {
+	nominees := n.Planner().Nominees(n.State)
+	if len(nominees) == 0 || f.Key != "" {
+		return
+	}
+	pod := slices.MinFunc(nominees, func(left, right *corev1.Pod) int { return left.CreationTimestamp.Compare(right.CreationTimestamp.Time) })
+	name := scaledown.PodName(pod)
+	cause := "Karpenter plans Pending pod " + name + " onto this node."
+	next := check.Remedy{Summary: "Find out why the pod stays Pending, then fix or delete it.", Steps: change.Describe(change.Pod(pod.Namespace, pod.Name))}
+	waitsSince := pod.CreationTimestamp
+	if from := n.NodeNamed(pod.Spec.NodeName); from != nil {
+		cause = fmt.Sprintf("Karpenter plans pod %s onto this node, because its node %s is being deleted.", name, pod.Spec.NodeName)
+		next = check.Remedy{Summary: "The nominations end with the drain of " + pod.Spec.NodeName + ". See what delays it:", Steps: change.ExplainNode(pod.Spec.NodeName)}
+		waitsSince = metav1.NewTime(n.At)
+		if claim := from.State.NodeClaim; claim != nil && claim.DeletionTimestamp != nil {
+			waitsSince = *claim.DeletionTimestamp
+		}
+	}
+	f.Summary += " " + cause
+	f.Figures = append(f.Figures, report.FigureCause.Row(cause))
+	f.Because = append(f.Because, scaledown.PodFieldEvidence(pod, "spec.nodeName", cmp.Or(pod.Spec.NodeName, "(absent)"), "the simulation plans the pod onto node "+n.State.Name()))
+	if n.At.Sub(waitsSince.Time) > passing.Nomination {
+		f.Key = name
+		f.Reason = "RepeatedlyNominated"
+		f.Remedies = []check.Remedy{next}
+	}
 }
 
 // pendingFor returns how long a pod has waited for a node. It is 0 if the pod is scheduled or unknown.

@@ -61,8 +61,13 @@ func needReason(f check.Finding, v report.NodeVerdict) string {
 	case report.SpotToSpotBarred:
 		return "pods fit on no other node, no spot-to-spot replacement"
 	}
-	if f.Reason == "ExcludedByRequirement" {
+	switch {
+	case f.Reason == excludedByRequirement:
 		return "requirement " + check.Truncate(f.Key, 100) + " excludes cheaper types"
+	case f.Reason == nodePoolWeight:
+		return "NodePool " + f.Key + " is tried first for a replacement"
+	case f.Code == report.NeedsSeveralReplacements:
+		return "the pods would need several new nodes"
 	}
 	return "pods fit on no other node, no cheaper replacement"
 }

@@ -44,6 +44,9 @@ func (n *nodeCase) probablyRemovable() check.Finding {
 	} else {
 		var plan string
 		outlook, plan = planText(n.simulatedVerdict(), n.multiNodeCommand())
+		if forecast := n.Settlement(); forecast.Removed(n.State.Name()) {
+			outlook = forecastOutlook(forecast.Commands[forecast.Removes[n.State.Name()]], outlook)
+		}
 		headline = check.Headline("no known blocker, and " + outlook)
 		summary = fmt.Sprintf("No known blocker applies to %s: in the simulation %s, and %s, so Karpenter will probably consolidate it, alone or with other nodes%s.", lowerTitle(n), plan, budgetClause, caveat)
 		evidence, capacityText := scaledown.MovesEvidence(n.simulatedVerdict().Moves)
@@ -69,9 +72,6 @@ func (n *nodeCase) probablyRemovable() check.Finding {
 		n.describeNeedsEmptyNode(&f, empty)
 		return f
 	}
-	if staysAfterOthersInForecast(n) {
-		f.Figures = append(f.Figures, report.FigureNote.Row("In the forecast other nodes go first, and this one then stays."))
-	}
 	if against.headline != "" { // there are signs that the removal is not imminent
 		f.Title = "Not removed yet"
 		f.Headline = against.headline
@@ -91,17 +91,10 @@ func addSimulatedSaving(f *check.Finding, v *placement.Verdict) {
 	}
 }
 
-// staysAfterOthersInForecast reports whether the node is not empty, and a complete forecast without doubts keeps it while it disrupts
-// other nodes.
-func staysAfterOthersInForecast(n *nodeCase) bool {
-	s := n.Settlement()
-	return !n.Empty() && s.Complete() && len(s.Doubts) == 0 && !s.Removed(n.State.Name()) && len(s.Commands) > 0
-}
-
 // describeNeedsEmptyNode describes a node whose pods fit only on an empty node that Karpenter removes first.
 func (n *nodeCase) describeNeedsEmptyNode(f *check.Finding, empty *disruption.Node) {
 	f.Cap(report.Possible)
-	f.Title = "Removable, but likely to stay"
+	f.Title = scaledown.TitleLikelyToStay
 	f.Reason = "NeedsEmptyNode"
 	f.Key = empty.Name()
 	f.Headline = check.Headline("its pods fit only by using empty node " + empty.Name() + ", which goes first")
@@ -114,6 +107,17 @@ func (n *nodeCase) describeNeedsEmptyNode(f *check.Finding, empty *disruption.No
 	f.Figures = []report.Figure{report.FigureCause.Row("Karpenter removes empty nodes before it consolidates others. " + afterwards)}
 	f.Arithmetic = ""
 	f.Remedies = []check.Remedy{check.NoChange("Karpenter removes the empty node instead.")}
+}
+
+// forecastOutlook says briefly how a command of the forecast removes a node. alone is the outlook of the node by itself.
+func forecastOutlook(command placement.Command, alone string) string {
+	switch {
+	case command.Step == placement.MultiNode:
+		alone, _ = planText(nil, &command)
+	case command.Step == placement.SingleNode && len(command.Launched) > 0:
+		alone, _ = planText(&placement.Verdict{Replacement: &command.Launched[0]}, nil)
+	}
+	return alone
 }
 
 // planText says where the pods of a node go, briefly and in full.

@@ -23,12 +23,15 @@ type Cluster struct {
 	autoscaler autoscaler.Cluster
 	planner    func() *plan.Planner
 	afterTrial map[*plan.Trial]*Cluster
+	// forecasts caches the steps of the forecast, by whether they include those that wait for a time.
+	forecasts map[bool][]report.ForecastStep
 }
 
 // NewCluster returns a Cluster that answers scale-down questions about shared. It simulates nothing until it is asked.
 func NewCluster(shared *scaledown.Cluster) *Cluster {
 	return &Cluster{Cluster: shared, karpenter: karpenter.Of(shared), autoscaler: autoscaler.Cluster{Cluster: shared},
-		planner: sync.OnceValue(func() *plan.Planner { return plan.NewPlanner(shared) }), afterTrial: map[*plan.Trial]*Cluster{}}
+		planner: sync.OnceValue(func() *plan.Planner { return plan.NewPlanner(shared) }), afterTrial: map[*plan.Trial]*Cluster{},
+		forecasts: map[bool][]report.ForecastStep{}}
 }
 
 // Codes returns the finding codes that the scale-down rules can produce.

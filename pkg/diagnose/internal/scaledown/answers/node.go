@@ -7,6 +7,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/turnover"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
@@ -22,6 +23,10 @@ type NodeQuestion struct {
 	// verdict is nil unless an autoscaler manages the node.
 	verdict  func() *report.NodeVerdict
 	searched bool
+	// searchStopped is set if the search for a fix ended at its limit of effort.
+	searchStopped bool
+	// place is empty until the answer is described.
+	place forecastPlace
 	// waitsUntil is set if the node has several blockers, and needs no fix because they end by then.
 	waitsUntil time.Time
 	// listed are the blockers that the answer lists.
@@ -63,6 +68,7 @@ func (q *NodeQuestion) Try(findings []check.Finding, i int) {
 	}
 	q.searched = true
 	step, bounded := c.planner().StepFor(name)
+	q.searchStopped = bounded
 	if bounded {
 		c.recordSearchLimit("explain this node alone, or run plan")
 	}
@@ -156,6 +162,11 @@ func (q *NodeQuestion) Describe(findings []check.Finding, lead int, d *check.Dra
 	if onlyWaits := !q.waitsUntil.IsZero() && len(d.Remedies) > 0 && d.Remedies[0].Does() == report.ActionWait; onlyWaits {
 		c.describeWait(name, q.waitsUntil, d)
 	}
+	q.place = c.placeOf(*q.verdict(), blockers)
+	c.describePlace(q.place, d)
+	if q.searchStopped && isNodeNeededFinding(d.Finding) && d.Does() == report.ActionOK {
+		d.Remedies = []check.Remedy{{Summary: "The search for a fix stopped at its limit. plan searches further:", Steps: change.Plugin("plan")}}
+	}
 }
 
 // relevantBlockers filters a node's blockers. For a drifted node it omits those that block only consolidation, and so do not prevent its
@@ -174,6 +185,11 @@ func (c *Cluster) relevantBlockers(node string, blockers []scaledown.Cause) []sc
 // Verdict returns the node's scale-down verdict with its blockers, for the report. It is nil unless an autoscaler manages the node.
 func (q *NodeQuestion) Verdict(findings []check.Finding) *report.NodeVerdict {
 	v := q.cluster.verdictOf(q.about.Name, findings)
+	if v == nil {
+		return nil
+	}
+	v.Step = q.place.step
+	v.StaysInForecast = q.place.stays
 	for _, cause := range q.listed {
 		b := report.NodeBlocker{Code: cause.Code, Summary: cause.Name, Ends: cause.Ends}
 		if !cause.Until.IsZero() {

@@ -27,7 +27,8 @@ func hideCoveredBlockers(blockers []scaledown.Cause, findings []check.Finding, l
 		// A need is irrelevant if the fix frees the node, or if it only follows from another finding.
 		irrelevantNeed := f.Code.Has(report.Need) && (freed || f.Consequence)
 		covered := scaledown.BlocksRemoval(f) && (neededRegardless || listed || irrelevantNeed)
-		if i != lead && (scaledown.RepeatsLead(findings[lead], f) || covered) {
+		isGate := f.Code.Has(report.Need) && f.Role == report.RoleContext && d.Code.Has(report.Need) // the answer has a row for it
+		if i != lead && (scaledown.RepeatsLead(findings[lead], f) || covered || isGate) {
 			findings[i].Repeats = true
 		}
 	}

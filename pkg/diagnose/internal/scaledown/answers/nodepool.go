@@ -161,6 +161,7 @@ func (c *Cluster) poolDescriber(kind report.Kind, name string, pool scaledown.Po
 			describePool(title, pool, findings, lead, d)
 			c.addPoolWorkload(pool.Summary, findings[lead], d)
 			addIdlePoolFigures(c, name, pool.Summary, d)
+			c.addPoolForecast(name, pool, findings[lead], d)
 		}
 		if scaledown.StopsDrift(c.Cluster, findings[lead]) {
 			d.Title = titleDriftBlocked

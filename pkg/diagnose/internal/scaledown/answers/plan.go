@@ -40,6 +40,7 @@ func (c *Cluster) Plan(options plan.Options) (report.Report, error) {
 	if f, endless := c.autoscaler.EndlessCooldown(); endless {
 		c.Gaps.AddText("the end of the cooldown", "not simulated", fmt.Sprintf("no node is removed yet, because %s. %s", f.Headline, strings.TrimSuffix(f.Remedies[0].Summary, ".")), "")
 	}
+	made.Forecast = c.completeSteps(made.Forecast)
 	r := c.PlanReport(made, options.NodePools)
 	plan.Summarize(c.Cluster, made, asked, r.Gaps)
 	r.Metadata.Name = strings.Join(asked, ",")

@@ -1,5 +1,5 @@
 # Why Karpenter keeps a node, in the events of all its versions since 0.16. values.code is the finding's code, and
-# values.object the namespace/name that the step describes.
+# values.object the namespace/name that the step describes. values.cause explains Karpenter's rule.
 - reason: MultiplePDBs
   pattern: 'multiple PDBs'
   headline: 'a pod has multiple PodDisruptionBudgets and cannot be evicted'
@@ -62,15 +62,15 @@
 - reason: NoCheaperNode
   pattern: '(?i)can''t replace with a (?:cheaper|lower-priced)|(?i)filtering by price'
   headline: 'the pods fit on no other node, and there is no cheaper replacement'
-  fix: 'Keep the node, or lower the pods'' requests.'
-  values: {code: 'no-cheaper-replacement'}
+  fix: 'Check whether the pods can request less, and whether the NodePool allows smaller instance types.'
+  values: {code: 'no-cheaper-replacement', cause: 'Karpenter decides by the pods'' requests and constraints, not by their usage.'}
   examples:
   - 'Can''t replace with a cheaper node'
 - reason: SeveralReplacements
   pattern: '(?i)can''t remove without creating (\d+) (?:candidates|nodes)'
   headline: 'the node''s pods would need $1 new nodes'
-  fix: 'Keep the node, or relax the pods'' anti-affinity and topology spread constraints.'
-  values: {code: 'needs-several-replacements', count: '$1'}
+  fix: 'Check whether the NodePool with the highest weight allows an instance type that holds all of the pods, and whether anti-affinity or topology spread keeps them apart.'
+  values: {code: 'needs-several-replacements', count: '$1', cause: 'Karpenter launches at most 1 replacement, from the first NodePool that fits a pod.'}
   examples:
   - 'Can''t remove without creating 2 candidates'
 - reason: PodWouldNotSchedule

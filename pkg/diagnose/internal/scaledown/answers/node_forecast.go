@@ -1,0 +1,132 @@
+package answers
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// forecastPlace is what the forecast does with one node.
+type forecastPlace struct {
+	node  string
+	steps []report.ForecastStep
+	// step removes the node, and is nil if none does.
+	step    *report.ForecastStep
+	removal report.ForecastRemoval
+	// stays is set if the node could be removed alone, but other nodes go first.
+	stays bool
+}
+
+// placeOf finds a node in the forecast. It simulates nothing for a node with a lasting blocker.
+func (c *Cluster) placeOf(v report.NodeVerdict, blockers []scaledown.Cause) forecastPlace {
+	place := forecastPlace{node: v.Name}
+	blocked := v.Verdict == report.FateBlocked
+	isLasting := func(cause scaledown.Cause) bool { return !endsByItself(cause) }
+	if v.Verdict == report.FateLeaving || (blocked && slices.ContainsFunc(c.relevantBlockers(v.Name, blockers), isLasting)) {
+		return place
+	}
+	place.steps = c.forecast(blocked)
+	for i, step := range place.steps {
+		for _, removal := range step.Nodes {
+			if removal.Name == v.Name {
+				place.step = &place.steps[i]
+				place.removal = removal
+			}
+		}
+	}
+	removableLater := blocked && (v.Unblocked == report.FateDeleted || v.Unblocked == report.FateReplaced)
+	othersGoLater := len(place.steps) > 0 && !place.steps[len(place.steps)-1].From.IsZero()
+	place.stays = c.staysInForecast(v) || (removableLater && othersGoLater && place.step == nil)
+	return place
+}
+
+// describePlace adds a node's place in the forecast to an answer d that is about its removal.
+func (c *Cluster) describePlace(place forecastPlace, d *check.Draft) {
+	switch {
+	case place.stays && isRemovableFinding(d.Finding):
+		c.describeStaying(place, d)
+	case d.Code.Group() != report.GroupShrinking:
+		return
+	case place.stays && advisesWaiting(d):
+		addToAdvice(d, "In the forecast, other nodes go first and this one stays.")
+	case place.step == nil || place.step.Doubt != "":
+		return
+	case advisesWaiting(d) && scaledown.BlocksRemoval(d.Finding): // the rows explain the wait
+		addToAdvice(d, fmt.Sprintf("The node is step %d of the forecast (%s).", place.step.Order, compose.ForecastMethod(*place.step)))
+	default:
+		describeStep(place, d)
+	}
+}
+
+// describeStep adds the step that removes a node to the answer d. Its saving replaces that of removing the node alone.
+func describeStep(place forecastPlace, d *check.Draft) {
+	step := *place.step
+	if isNodeNeededFinding(d.Finding) && step.From.IsZero() {
+		d.Title = "Needed for now"
+		d.Remedies = []check.Remedy{check.Wait("The node cannot go alone, but the forecast removes it with or after others.")}
+	}
+	// A change to propose, or a list of blockers, needs the room.
+	wide := d.Table != nil || d.Does() == report.ActionFix
+	hideFigures(d, isSavingFigure)
+	addFigure(d, report.Figure{Name: "forecast", ShownAs: screen.When, Text: place.orderText(), Wide: wide})
+	if pods := compose.MovedPods(place.removal); pods > 0 {
+		addFigure(d, report.Figure{Name: "moves", ShownAs: screen.Pods, Text: fmt.Sprint(pods, " to move: ", compose.Destinations(place.removal, 3)), Wide: wide})
+	}
+}
+
+func isSavingFigure(figure report.Figure) bool { return figure.Name == "saving" }
+
+// orderText describes the step of a node, as in "step 2 of the forecast (single-node), after node-c; saves $70/month".
+func (p forecastPlace) orderText() string {
+	step := *p.step
+	text := fmt.Sprintf("step %d of the forecast (%s)%s", step.Order, compose.ForecastMethod(step), scaledown.StartText(step))
+	if others := removedNames(p.steps[step.Order-1:step.Order], p.node); others != "" {
+		text += ", with " + others
+	}
+	if earlier := removedNames(p.steps[:step.Order-1], p.node); earlier != "" {
+		text += ", after " + earlier
+	}
+	if len(step.TiedWith) > 0 {
+		text += "; tied with " + screen.FirstNames(compose.ForecastNames(step.TiedWith))
+	}
+	if step.HourlySaving != nil && *step.HourlySaving > 0 {
+		text += "; the step saves " + scaledown.FormatMonthlyCost(*step.HourlySaving)
+	}
+	if step.Score > 0 {
+		text += fmt.Sprintf("; it scores %.2f, and Balanced requires %.2f", step.Score, disruption.Score{}.Threshold())
+	}
+	return text
+}
+
+// describeStaying rewords the answer d about a node that could be removed alone, but whose room other nodes take first.
+func (c *Cluster) describeStaying(place forecastPlace, d *check.Draft) {
+	cause := "The forecast removes " + removedNames(place.steps, place.node) + " first."
+	switch why, need := c.Settlement().WhyKept(c.NodeNamed(place.node).State); {
+	case need != nil:
+		cause += " Then " + scaledown.UnmovablePodClause(need) + "."
+	case why != "":
+		cause += " Then this node stays: " + scaledown.BlockerOf(why).Name + "."
+	}
+	hideFigures(d, isSavingFigure)
+	d.PrependFigure(report.FigureCause.Row(cause))
+	if d.Does() == report.ActionNext { // the autoscaler does not act as forecast
+		return
+	}
+	d.Title = scaledown.TitleLikelyToStay
+	d.Headline = "it could go alone, but other nodes go first"
+	if len(d.Remedies) > 0 {
+		return
+	}
+	d.Remedies = []check.Remedy{check.Wait("The autoscaler removes the other nodes instead.")}
+	for _, step := range place.steps {
+		if slices.ContainsFunc(step.TiedWith, func(rival report.ForecastNode) bool { return rival.Name == place.node }) {
+			d.Remedies = []check.Remedy{check.Wait(fmt.Sprintf("The node is tied with step %d of the forecast, and may go instead.", step.Order))}
+		}
+	}
+}

@@ -1,0 +1,140 @@
+package compose
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+var methodNames = map[string]string{"Provisioning": "in progress", "Emptiness": "empty", "Drift": "drift", "MultiNode": "multi-node",
+	"SingleNode": "single-node", "ScaleDown": "unneeded"}
+
+// ForecastMethod names the way in which a step removes its nodes.
+func ForecastMethod(step report.ForecastStep) string { return methodNames[step.Method] }
+
+// Forecast returns a table with a row for each node that the steps remove. A row names up to maxDestinations nodes for its pods.
+func Forecast(steps []report.ForecastStep, maxDestinations int) screen.Table {
+	table := screen.Table{Noun: "node", Columns: []screen.Column{{Head: "ORDER"}, {Head: "NODE"}, {Head: "HOW"}, {Head: "FROM"},
+		{Head: "PODS", Right: true}, {Head: "MOVE TO", Wraps: true}, {Head: "SAVES/MO", Right: true}}}
+	for _, step := range steps {
+		saving := forecastSaving(step)
+		for _, node := range step.Nodes {
+			table.Add(forecastOrder(step), ForecastName(node.ForecastNode), ForecastMethod(step), cmp.Or(step.FromText, "now"),
+				strconv.Itoa(MovedPods(node)), Destinations(node, maxDestinations), saving)
+			saving = "" // it is that of the whole step
+		}
+	}
+	if !slices.ContainsFunc(steps, func(step report.ForecastStep) bool { return step.FromText != "" }) {
+		table.Drop("FROM")
+	}
+	dropEmptyColumns(&table)
+	return table
+}
+
+// ShortForecast returns the table of [Forecast] for a default screen, which must say when the first step starts.
+func ShortForecast(steps []report.ForecastStep) *screen.Table {
+	const maxDestinations = 2
+	table := Forecast(steps, maxDestinations)
+	if steps[0].FromText == steps[len(steps)-1].FromText {
+		table.Drop("FROM")
+	}
+	return &table
+}
+
+// ForecastRanking returns a table of the figures that put the steps in their order. It has no rows if there are none.
+func ForecastRanking(steps []report.ForecastStep) screen.Table {
+	table := screen.Table{Noun: "node", Columns: []screen.Column{{Head: "ORDER"}, {Head: "NODE"}, {Head: "DISRUPTION COST", Right: true},
+		{Head: "PRICE/COST", Right: true}, {Head: "SCORE", Right: true}, {Head: "TIED WITH"}, {Head: "IN DOUBT"}}}
+	figure := func(value float64) string {
+		if value == 0 {
+			return ""
+		}
+		return strconv.FormatFloat(value, 'g', 3, 64)
+	}
+	for _, step := range steps {
+		for _, node := range step.Nodes {
+			cells := []string{figure(node.DisruptionCost), figure(node.SavingsRatio), figure(step.Score), strings.Join(ForecastNames(step.TiedWith), ", "), step.Doubt}
+			if strings.Join(cells, "") != "" {
+				table.Add(append([]string{strconv.Itoa(step.Order), ForecastName(node.ForecastNode)}, cells...)...)
+			}
+		}
+	}
+	dropEmptyColumns(&table)
+	return table
+}
+
+func dropEmptyColumns(table *screen.Table) {
+	for i, column := range slices.Backward(table.Columns) {
+		if !slices.ContainsFunc(table.Rows, func(cells []string) bool { return cells[i] != "" }) {
+			table.Drop(column.Head)
+		}
+	}
+}
+
+func forecastOrder(step report.ForecastStep) string {
+	switch {
+	case step.Doubt != "":
+		return fmt.Sprint(step.Order, " in doubt")
+	case len(step.TiedWith) > 0:
+		return fmt.Sprint(step.Order, " tie")
+	}
+	return strconv.Itoa(step.Order)
+}
+
+func forecastSaving(step report.ForecastStep) string {
+	if step.HourlySaving == nil {
+		return ""
+	}
+	return Monthly(*step.HourlySaving)
+}
+
+// ForecastName returns the name of a node, or the instance type of one that does not exist yet.
+func ForecastName(node report.ForecastNode) string {
+	return cmp.Or(node.Name, "new "+cmp.Or(node.InstanceType, "node"))
+}
+
+// ForecastNames returns the [ForecastName] of each node.
+func ForecastNames(nodes []report.ForecastNode) (names []string) {
+	for _, node := range nodes {
+		names = append(names, ForecastName(node))
+	}
+	return names
+}
+
+// MovedPods counts the pods that leave a node.
+func MovedPods(node report.ForecastRemoval) (pods int) {
+	for _, move := range node.Moves {
+		pods += len(move.Pods)
+	}
+	return pods
+}
+
+// Destinations names up to maxNamed nodes that take the pods of a node, and counts the others and the pods that are lost.
+func Destinations(node report.ForecastRemoval, maxNamed int) string {
+	var names, lost []string
+	for _, move := range node.Moves {
+		if move.To == nil {
+			lost = append(lost, fmt.Sprint(len(move.Pods), " not recreated"))
+		} else {
+			names = append(names, ForecastName(*move.To))
+		}
+	}
+	if len(names) > maxNamed {
+		names = append(names[:maxNamed], fmt.Sprint(len(names)-maxNamed, " more"))
+	}
+	return strings.Join(append(names, lost...), ", ")
+}
+
+// priceSources says where the prices of a plan are from.
+func priceSources(sources []report.PriceSource) string {
+	var parts []string
+	for _, source := range sources {
+		parts = append(parts, fmt.Sprintf("%d from %s (%s)", source.Nodes, source.Source, source.Field))
+	}
+	return fmt.Sprintf("node prices: %s; a month has %d hours", strings.Join(parts, ", "), report.HoursPerMonth)
+}
