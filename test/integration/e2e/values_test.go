@@ -23,6 +23,8 @@ import (
 	"github.com/noderes/kubectl-noderes/test/integration/machine"
 )
 
+const viaReader = "--via=pod/" + namespace + "/reader"
+
 // TestCgroupValues: generated pods get the files that whatif predicted, and top cgroups shows the files, under both cgroup drivers.
 func TestCgroupValues(t *testing.T) {
 	const (
@@ -40,7 +42,9 @@ func TestCgroupValues(t *testing.T) {
 	} {
 		t.Run(test.driver, func(t *testing.T) {
 			bootSmall(t, test.variant)
-			emptyNode := collectNode(t)
+			withPodsOf(t, "reader.yaml")
+			emptyNode := filepath.Join(t.TempDir(), "bundle.tar.gz")
+			noderes(t, live.kubeconfig, "collect", "node/"+node, viaReader, "--sample=0", "-o", emptyNode)
 			random := rand.New(rand.NewPCG(uint64(seed), 94))
 			predicted := map[string][]noderesreport.CgroupFile{}
 			for i := range podsPerNode {
@@ -64,7 +68,7 @@ func TestCgroupValues(t *testing.T) {
 					t.Errorf("the file has %q: %+v", actual, file)
 				}
 			}
-			t.Logf("\n%s", noderes(t, live.kubeconfig, "top", "cgroups", node))
+			t.Logf("\n%s", noderes(t, live.kubeconfig, "top", "cgroups", node, viaReader))
 			t.Logf("\n%s", noderes(t, live.kubeconfig, "top", "cgroups", node, "--access=api"))
 		})
 	}
@@ -141,10 +145,9 @@ func predictFiles(t *testing.T, bundle string, pod *corev1.Pod) []noderesreport.
 
 func cgroupTree(t *testing.T, subject string) (tree noderesreport.Top) {
 	t.Helper()
-	if err := json.Unmarshal(noderes(t, live.kubeconfig, "top", "cgroups", subject, "-o", "json"), &tree); err != nil {
+	if err := json.Unmarshal(noderes(t, live.kubeconfig, "top", "cgroups", subject, viaReader, "-o", "json"), &tree); err != nil {
 		t.Fatal(err)
 	}
-	noNodePod(t)
 	return tree
 }
 
@@ -223,8 +226,9 @@ func wantTree(t *testing.T, files cgroupFiles, rows []noderesreport.TopCgroup, w
 	var compared, pods, daemons int
 	for _, row := range rows {
 		isDaemon := row.Name == "kubelet" || row.Name == "containerd"
-		if row.Level == "root" || row.Level == "rest" || (row.Level == "other" && !isDaemon) {
-			continue // other services may start and end
+		mayChange := row.Pod == "reader" || (row.Level == "other" && !isDaemon)
+		if row.Level == "root" || row.Level == "rest" || mayChange {
+			continue
 		}
 		names := []string{"cpu.max", "cpu.weight", "memory.max"}
 		if isDaemon || row.Container != "" {
