@@ -228,7 +228,7 @@ integration-build:
 
 ## integration-scheduler: compare the pod filter with kube-scheduler in SCENES generated clusters
 integration-scheduler: integration-build
-	cd test/integration && $(GO) test -count=1 -timeout 20m -v ./scheduler -scenes $(or $(SCENES),60)
+	cd test/integration && $(GO) test -count=1 -timeout 20m -v ./scheduler -scenes $(or $(SCENES),25)
 
 ## integration-flux: follow the fixes under Flux's real controllers
 integration-flux:

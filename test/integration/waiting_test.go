@@ -82,7 +82,9 @@ func TestWaitingPods(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			live.pod(t, name, c.spec, refused)
-			if now := live.answered(t, kubeconfig, "pod", name, "-n", "shop"); now.has("pod-unschedulable") || now.Answer.State != "not scheduled" {
+			now := live.answered(t, kubeconfig, "pod", name, "-n", "shop")
+			tooEarly := name != "too-large" && now.has("pod-unschedulable") // no wait helps a pod that exceeds every node
+			if tooEarly || now.Answer.State != "not scheduled" {
 				t.Errorf("just made: %+v", now)
 			}
 			later := live.answered(t, kubeconfig, "pod", name, "-n", "shop", "--at", time.Now().Add(20*time.Minute).Format(time.RFC3339))
@@ -90,8 +92,8 @@ func TestWaitingPods(t *testing.T) {
 				t.Fatalf("%+v", later)
 			}
 			if c.says == "" {
-				if !slices.ContainsFunc(later.Answer.Figures, func(f struct{ Text string }) bool { return strings.Contains(f.Text, "requests 99") }) {
-					t.Errorf("does not say what the pod asks for: %+v", later.Answer)
+				if !slices.ContainsFunc(now.Answer.Figures, func(f struct{ Text string }) bool { return strings.Contains(f.Text, "requests 99") }) {
+					t.Errorf("does not say what the pod asks for: %+v", now.Answer)
 				}
 				return
 			}

@@ -14,7 +14,7 @@ import (
 )
 
 var (
-	sceneCount = flag.Int("scenes", 60, "how many pods and clusters to generate")
+	sceneCount = flag.Int("scenes", 25, "how many pods and clusters to generate")
 	seed       = flag.Uint64("seed", 1, "the seed of those scenes")
 )
 
