@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"sigs.k8s.io/yaml"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/safeyaml"
 )
 
 // Document returns the edit as a partial object, as used by kustomize, kubectl patch --patch-file and manifests in Git. It returns false
@@ -56,7 +58,7 @@ func EditOf(document string) (Edit, bool) {
 		APIVersion, Kind string
 		Metadata         struct{ Namespace, Name string }
 	}
-	patch, err := yaml.YAMLToJSON([]byte(document))
+	patch, err := safeyaml.ToJSON([]byte(document))
 	if err != nil || json.Unmarshal(patch, &header) != nil || header.Kind == "" {
 		return Edit{}, false
 	}

@@ -45,7 +45,7 @@ func (o *manifestOptions) read(in io.Reader, allowBareBudgets bool) (*fileset.Fi
 
 // unrenderedInputs returns the inputs that could not be read, and the objects that another tool, such as Helm, would first have to render.
 func unrenderedInputs(files *fileset.Files) []fileset.Unread {
-	inputs := slices.Clone(files.Unread)
+	inputs := files.UnreadObjects()
 	for _, object := range files.Objects {
 		if object.Unrendered {
 			name := strings.TrimSpace(object.Kind+" "+object.Name) + " in " + object.File

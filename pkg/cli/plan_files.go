@@ -58,7 +58,7 @@ func (o *changeOptions) validate(files []string, from string) error {
 // readRevisions reads the files of -f as the head revision, and those of --base as the base revision. With --base, an empty directory
 // is a valid head that deletes everything. Without --base, any invalid file is an error.
 func (o *planOptions) readRevisions() (*revision.Request, error) {
-	head, err := o.manifests.read(o.In, false)
+	head, err := fileset.Read(fileset.Options{Names: o.manifests.files, In: o.In, Recursive: o.manifests.recursive, Synced: true})
 	if deletesAll := errors.Is(err, manifest.ErrEmpty) && len(o.change.bases) > 0 && isOneDirectory(o.manifests.files); deletesAll {
 		head = &fileset.Files{}
 	} else if err != nil {
@@ -71,17 +71,16 @@ func (o *planOptions) readRevisions() (*revision.Request, error) {
 			return nil, err
 		}
 	}
-	var base *fileset.Files
-	if len(o.change.bases) > 0 {
-		base, err = fileset.Read(fileset.Options{Names: o.change.bases, In: o.In, Recursive: o.manifests.recursive, Head: head})
-		if err != nil {
-			return nil, fmt.Errorf("--base: %w", err)
-		}
-		request.Base = new(toRevisionTree(base))
-	} else if err := head.Err(); err != nil {
-		return nil, err
+	if len(o.change.bases) == 0 {
+		request.Notes = inputNotes(head)
+		return request, head.Err()
 	}
-	request.Notes = inputNotes(head, base)
+	base, err := fileset.Read(fileset.Options{Names: o.change.bases, In: o.In, Recursive: o.manifests.recursive, Synced: true, Head: head})
+	if err != nil {
+		return nil, fmt.Errorf("--base: %w", err)
+	}
+	request.Base = new(toRevisionTree(base))
+	request.MissingBases = base.Missing
 	return request, nil
 }
 
@@ -98,23 +97,20 @@ func isOneDirectory(names []string) bool {
 // toRevisionTree converts the objects and unread inputs of a file set to a revision tree.
 func toRevisionTree(files *fileset.Files) (tree revision.Tree) {
 	for _, object := range files.Objects {
-		tree.Manifests = append(tree.Manifests, revision.Manifest{Object: object.Object, Overlay: object.Overlay, Source: object.Source, Advice: object.Advice})
+		tree.Manifests = append(tree.Manifests, revision.Manifest{Object: object.Object, Overlay: object.Overlay, Source: object.Source, Advice: object.Advice,
+			Resource: object.Resource, Synced: object.Synced})
 	}
 	for _, input := range files.Unread {
 		tree.Unread = append(tree.Unread, revision.Unread{
-			Name: input.Name, ID: input.ID, Digest: input.Digest, Advice: input.Advice, Content: input.Content, OnlyIfChanged: input.OnlyIfChanged, Err: input.Err})
+			Name: input.Name, ID: input.ID, Digest: input.Digest, Advice: input.Advice, Content: input.Content, OnlyIfChanged: input.OnlyIfChanged, Err: input.Err,
+			Address: input.Address, DefinesNodes: input.Kind == fileset.NodeGroup})
 	}
+	tree.Moves = files.Moves
 	return tree
 }
 
-// inputNotes returns notes for the report about input that was empty, unread or skipped. base is nil without --base.
-func inputNotes(head, base *fileset.Files) (notes []string) {
-	if base != nil {
-		if len(base.Objects)+len(base.Unread) == 0 {
-			notes = append(notes, "The path of --base has no manifest, so every object counts as added, and no deletion was seen.")
-		}
-		return notes
-	}
+// inputNotes returns notes about input that was unread or skipped, for a report without --base.
+func inputNotes(head *fileset.Files) (notes []string) {
 	var unread, unreferenced []string
 	for _, input := range head.Unread {
 		if input.OnlyIfChanged {

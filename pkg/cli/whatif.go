@@ -293,7 +293,7 @@ func (o *WhatIfOptions) templates() ([]diagnose.Template, error) {
 	found, err := diagnose.Templates(objects)
 	err = withRenderHint(err, files)
 	if err == nil {
-		noteUnrendered(o.ErrOut, files.Unread, "pods")
+		noteUnrendered(o.ErrOut, files.UnreadObjects(), "pods")
 	}
 	if err == nil && o.output == formatText {
 		noteSkipped(o.ErrOut, files, diagnose.HoldsPod)

@@ -168,7 +168,7 @@ func TestMarkersSurviveOnlyOnTheAllowlist(t *testing.T) {
 		for as, section := range map[rank]string{own: resource, ofNode: reduced, ofCluster: reduced} {
 			object, _, err := redact(data, resource, as)
 			if take := beside[resource]; take != nil && as == ofCluster {
-				_, object, err = take(apiclient.Item{Data: data})
+				_, object, err = take(apiclient.ListItem{Data: data})
 			}
 			if err != nil {
 				t.Fatalf("%s: %v", resource, err)
@@ -235,7 +235,7 @@ func TestNeighbourKeepsWhatExplainsTheNode(t *testing.T) {
 		"status":{"reason":"Evicted","message":"The node was low on resource: memory.",
 		"containerStatuses":[{"name":"a","lastState":{"terminated":{"reason":"OOMKilled","message":"hush"}}}]}}`
 	onNode, _, err := redact([]byte(pod), "pods", ofNode)
-	_, elsewhere, errTyped := beside["pods"](apiclient.Item{Data: []byte(pod)})
+	_, elsewhere, errTyped := beside["pods"](apiclient.ListItem{Data: []byte(pod)})
 	if err != nil || errTyped != nil {
 		t.Fatal(err, errTyped)
 	}

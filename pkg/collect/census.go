@@ -117,7 +117,7 @@ func (c *collector) countPods(ctx context.Context) {
 		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)*3/4)
 		defer cancel()
 	}
-	err := c.listPodsIn(apiclient.WithoutIdleTimeout(ctx), namespace, query, func(l apiclient.Item) error {
+	err := c.listPodsIn(apiclient.WithoutIdleTimeout(ctx), namespace, query, func(l apiclient.ListItem) error {
 		return state.countListedPod(c.client, l, items)
 	})
 	if err != nil {
@@ -153,7 +153,7 @@ func (c *censusState) readPoolNodes(ctx context.Context, client *Client) error {
 
 // countListedPod counts one pod of a list response if the scan selects it. It adds a trimmed copy of the pod to items if all pods are
 // kept or a previous scan read its node, or else to the sample if its node is sampled. The plugin's own debug pods are ignored.
-func (c *censusState) countListedPod(client *Client, l apiclient.Item, items map[string]item) error {
+func (c *censusState) countListedPod(client *Client, l apiclient.ListItem, items map[string]item) error {
 	keepAll := c.keepsAll()
 	pod, err := c.decodeListedPod(l, keepAll)
 	if err != nil {
@@ -211,7 +211,7 @@ func (c *censusState) listScope() (namespace string, query url.Values) {
 }
 
 // decodeListedPod decodes a pod of a list response. Unless keepAll is set, it may skip the spec of a pod that is only counted.
-func (c *censusState) decodeListedPod(l apiclient.Item, keepAll bool) (*corev1.Pod, error) {
+func (c *censusState) decodeListedPod(l apiclient.ListItem, keepAll bool) (*corev1.Pod, error) {
 	if !keepAll {
 		pod, whole, err := decodePartialPod(l)
 		if err != nil || whole {
@@ -242,7 +242,7 @@ func (c *censusState) trySampleNode(pod *corev1.Pod) bool {
 
 // listPodsIn calls visit for each pod of a namespace, or of all namespaces if it is "". If RBAC denies the cluster-wide list, it lists
 // the namespaces one by one, and returns the denial unless all of them could be listed.
-func (c *collector) listPodsIn(ctx context.Context, namespace string, query url.Values, visit func(apiclient.Item) error) error {
+func (c *collector) listPodsIn(ctx context.Context, namespace string, query url.Values, visit func(apiclient.ListItem) error) error {
 	if namespace == "" {
 		err := c.client.api.Each(ctx, "/api/v1/pods", query, apiclient.Protobuf, visit)
 		wrapped := apiclient.WrapError(err, "", "list pods of all namespaces")
@@ -260,7 +260,7 @@ func (c *collector) listPodsIn(ctx context.Context, namespace string, query url.
 
 // listPodsOfEachNamespace calls visit for the pods of each namespace in turn, and continues after a failure. It reports whether it found
 // any namespace and listed the pods of all of them.
-func (c *collector) listPodsOfEachNamespace(ctx context.Context, query url.Values, visit func(apiclient.Item) error) bool {
+func (c *collector) listPodsOfEachNamespace(ctx context.Context, query url.Values, visit func(apiclient.ListItem) error) bool {
 	names := c.client.names(ctx, "/api/v1/namespaces")
 	listedCount := 0
 	for _, name := range names {

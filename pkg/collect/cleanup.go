@@ -34,7 +34,7 @@ func Leftovers(ctx context.Context, client *Client, namespace string, remove boo
 	}
 	query := url.Values{"labelSelector": {nodepod.Selector}}
 	var found []Leftover
-	err := client.api.Each(ctx, path, query, apiclient.WholeObjects, func(l apiclient.Item) error {
+	err := client.api.Each(ctx, path, query, apiclient.WholeObjects, func(l apiclient.ListItem) error {
 		var pod corev1.Pod
 		if err := l.Decode(&pod); err != nil {
 			return errors.New("a list item is not a pod")

@@ -69,7 +69,7 @@ func (c *Client) objectExists(ctx context.Context, listPath, name string) bool {
 func (c *Client) namespacesWithObject(ctx context.Context, listPath, name string) (namespaces []string) {
 	const maxNamespaces = 3
 	query := url.Values{"fieldSelector": {fields.OneTermEqualSelector("metadata.name", name).String()}, "resourceVersion": {"0"}}
-	_ = c.api.Each(ctx, listPath, query, apiclient.MetadataOnly, func(l apiclient.Item) error { // errors are ignored: this is only a hint
+	_ = c.api.Each(ctx, listPath, query, apiclient.MetadataOnly, func(l apiclient.ListItem) error { // errors are ignored: this is only a hint
 		var object metav1.PartialObjectMetadata
 		if l.Decode(&object) == nil && object.Name == name {
 			namespaces = append(namespaces, object.Namespace)

@@ -143,7 +143,7 @@ func (l *eventList) addIfRemoval(event *corev1.Event) bool {
 
 // eachEvent lists the events of a namespace, or of all namespaces if it is "".
 func (c *Client) eachEvent(ctx context.Context, namespace string, query url.Values, visit func(*corev1.Event) error) error {
-	return c.api.Each(apiclient.WithCostlyPolicy(ctx), eventsPath(namespace), query, apiclient.Protobuf, func(item apiclient.Item) error {
+	return c.api.Each(apiclient.WithCostlyPolicy(ctx), eventsPath(namespace), query, apiclient.Protobuf, func(item apiclient.ListItem) error {
 		event := new(corev1.Event)
 		if err := item.Decode(event); err != nil {
 			return fmt.Errorf("a list item is not an event: %w", err)

@@ -354,7 +354,7 @@ func withServerName(server string, err error) error {
 func (c *Client) findPrometheusServices(ctx context.Context) ([]history.Service, error) {
 	var services []corev1.Service
 	for _, selector := range history.Selectors() {
-		err := c.api.Each(ctx, "/api/v1/services", url.Values{"labelSelector": {selector}}, apiclient.Protobuf, func(l apiclient.Item) error {
+		err := c.api.Each(ctx, "/api/v1/services", url.Values{"labelSelector": {selector}}, apiclient.Protobuf, func(l apiclient.ListItem) error {
 			var service corev1.Service
 			if err := l.Decode(&service); err != nil {
 				return errors.New("a list item is not a service")

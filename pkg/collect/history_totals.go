@@ -64,7 +64,7 @@ func HistoryTotals(ctx context.Context, client *Client, want History, namespace 
 // listSortedNamespaces returns the names of all namespaces in alphabetical order.
 func listSortedNamespaces(ctx context.Context, client *Client) ([]string, error) {
 	var namespaces []string
-	err := client.api.Each(ctx, "/api/v1/namespaces", nil, apiclient.MetadataOnly, func(l apiclient.Item) error {
+	err := client.api.Each(ctx, "/api/v1/namespaces", nil, apiclient.MetadataOnly, func(l apiclient.ListItem) error {
 		var one metav1.PartialObjectMetadata
 		if err := l.Decode(&one); err != nil {
 			return fmt.Errorf("a list item is not a namespace")

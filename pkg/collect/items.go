@@ -33,7 +33,7 @@ const (
 func (c *collector) list(ctx context.Context, resource, path string, query url.Values, as rank) error {
 	items := map[string]item{}
 	total := 0
-	take, accept := func(l apiclient.Item) (string, json.RawMessage, error) {
+	take, accept := func(l apiclient.ListItem) (string, json.RawMessage, error) {
 		if resource == "pods" && isNodePod(l.Data) { // a neighbour loses the annotation that shows it
 			return "", nil, nil
 		}
@@ -43,7 +43,7 @@ func (c *collector) list(ctx context.Context, resource, path string, query url.V
 	if beside[resource] != nil && as == ofCluster {
 		take, accept = beside[resource], apiclient.Protobuf
 	}
-	err := c.client.api.Each(ctx, path, query, accept, func(l apiclient.Item) error {
+	err := c.client.api.Each(ctx, path, query, accept, func(l apiclient.ListItem) error {
 		key, object, err := take(l)
 		if err != nil {
 			return fmt.Errorf("an item of %s: %w", resource, err)

@@ -55,7 +55,7 @@ func (c *Client) metadata(ctx context.Context, path string, each func(*metav1.Ob
 		return
 	}
 	most := 500
-	_, _ = apiclient.EachItem(data, func(l apiclient.Item) error {
+	_, _ = apiclient.EachItem(data, func(l apiclient.ListItem) error {
 		var object metav1.PartialObjectMetadata
 		if most--; most < 0 || len(l.Data) > apiclient.MaxObject || apiclient.Sparse(l.Data) != nil || l.Decode(&object) != nil {
 			return apiclient.ErrNoList

@@ -42,7 +42,7 @@ func (c *collector) readClusterAutoscalerInputs(ctx context.Context) {
 
 // trimReplicaSet returns the key and redacted JSON of a listed ReplicaSet. It drops the pod spec before the costly redaction, because a
 // cluster can have tens of thousands.
-func trimReplicaSet(l apiclient.Item) (string, json.RawMessage, error) {
+func trimReplicaSet(l apiclient.ListItem) (string, json.RawMessage, error) {
 	var set appsv1.ReplicaSet
 	if err := l.Decode(&set); err != nil {
 		return "", nil, err
@@ -53,7 +53,7 @@ func trimReplicaSet(l apiclient.Item) (string, json.RawMessage, error) {
 }
 
 // trimJob returns the key and redacted JSON of a listed Job. It drops the pod spec before the costly redaction.
-func trimJob(l apiclient.Item) (string, json.RawMessage, error) {
+func trimJob(l apiclient.ListItem) (string, json.RawMessage, error) {
 	var job batchv1.Job
 	if err := l.Decode(&job); err != nil {
 		return "", nil, err

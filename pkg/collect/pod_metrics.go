@@ -117,7 +117,7 @@ func podMetricsRequest(namespace string, names []string) (path string, query url
 // listPodMetrics returns the items of a list of the Metrics API that are about the wanted pods, including those before a failure.
 func listPodMetrics(ctx context.Context, client *Client, path string, query url.Values, wanted map[types.NamespacedName]bool) ([]json.RawMessage, error) {
 	var items []json.RawMessage
-	err := client.api.Each(ctx, metricsAPI+path, query, apiclient.WholeObjects, func(l apiclient.Item) error {
+	err := client.api.Each(ctx, metricsAPI+path, query, apiclient.WholeObjects, func(l apiclient.ListItem) error {
 		var item metav1.PartialObjectMetadata
 		if err := json.Unmarshal(l.Data, &item); err != nil {
 			return err

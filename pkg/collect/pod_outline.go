@@ -18,7 +18,7 @@ const (
 
 // decodePartialPod decodes only the metadata, node name and status of a protobuf pod, because the other fields are most of its size and a
 // scan rarely needs them. A JSON pod is decoded completely, and whole is then true.
-func decodePartialPod(l apiclient.Item) (pod *corev1.Pod, whole bool, err error) {
+func decodePartialPod(l apiclient.ListItem) (pod *corev1.Pod, whole bool, err error) {
 	pod = &corev1.Pod{}
 	if !l.Protobuf {
 		return pod, true, l.Decode(pod)

@@ -22,8 +22,8 @@ func FuzzPodOutline(f *testing.F) {
 	}
 	f.Add(seed)
 	f.Fuzz(func(t *testing.T, data []byte) {
-		_, _, _ = decodePartialPod(apiclient.Item{Data: data, Protobuf: true})
-		_, _ = decodePodHead(apiclient.Item{Data: data, Protobuf: true})
+		_, _, _ = decodePartialPod(apiclient.ListItem{Data: data, Protobuf: true})
+		_, _ = decodePodHead(apiclient.ListItem{Data: data, Protobuf: true})
 
 		var pod corev1.Pod
 		if pod.Unmarshal(data) != nil {
@@ -36,10 +36,10 @@ func FuzzPodOutline(f *testing.F) {
 		}
 		want.ManagedFields = nil
 		want.Spec = corev1.PodSpec{NodeName: want.Spec.NodeName}
-		if got, _, err := decodePartialPod(apiclient.Item{Data: sent, Protobuf: true}); err != nil || !equality.Semantic.DeepEqual(got, &want) {
+		if got, _, err := decodePartialPod(apiclient.ListItem{Data: sent, Protobuf: true}); err != nil || !equality.Semantic.DeepEqual(got, &want) {
 			t.Errorf("outline %v, %v; want %v", got, err, &want)
 		}
-		head, err := decodePodHead(apiclient.Item{Data: sent, Protobuf: true})
+		head, err := decodePodHead(apiclient.ListItem{Data: sent, Protobuf: true})
 		if err != nil || head.Metadata.Name != want.Name || head.Metadata.Namespace != want.Namespace || head.Metadata.UID != want.UID ||
 			head.Spec.NodeName != want.Spec.NodeName || head.Status.Phase != want.Status.Phase {
 			t.Errorf("head %+v, %v; want that of %v", head, err, &want)

@@ -22,7 +22,7 @@ func (c *collector) readReleaseWorkloads(ctx context.Context, object *metav1.Obj
 	query := url.Values{"labelSelector": {"app.kubernetes.io/managed-by=Helm"}}
 	for _, kind := range []workload.Kind{workload.Deployment, workload.StatefulSet, workload.DaemonSet} {
 		c.work.Go(func() {
-			_ = c.client.api.Each(ctx, resourcePath(kind, object.Namespace), query, apiclient.WholeObjects, func(l apiclient.Item) error {
+			_ = c.client.api.Each(ctx, resourcePath(kind, object.Namespace), query, apiclient.WholeObjects, func(l apiclient.ListItem) error {
 				var other metav1.PartialObjectMetadata
 				if json.Unmarshal(l.Data, &other) != nil || values.ReleaseOf(&other.ObjectMeta) != release || other.UID == object.UID {
 					return nil

@@ -20,7 +20,7 @@ func (c *collector) readRevisions(ctx context.Context, ref workload.Ref) error {
 	if workload.Decode(c.store.fullObject(ref.Kind.Resource, types.NamespacedName{Namespace: ref.Namespace, Name: ref.Name}), &object) == nil && object.Selects() != nil {
 		query.Set("labelSelector", object.Selects().String())
 	}
-	return c.client.api.Each(ctx, "/apis/apps/v1/namespaces/"+url.PathEscape(ref.Namespace)+"/"+resource, query, apiclient.WholeObjects, func(l apiclient.Item) error {
+	return c.client.api.Each(ctx, "/apis/apps/v1/namespaces/"+url.PathEscape(ref.Namespace)+"/"+resource, query, apiclient.WholeObjects, func(l apiclient.ListItem) error {
 		var revision metav1.PartialObjectMetadata
 		if err := l.Decode(&revision); err != nil || !metav1.IsControlledBy(&revision, &object) {
 			return err

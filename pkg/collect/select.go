@@ -202,7 +202,7 @@ func (c *collector) workload(ctx context.Context, ref workload.Ref, all *selecte
 func (c *collector) controlled(ctx context.Context, owner workload.Owner, kind workload.Kind, query url.Values) (map[types.UID]bool, string, error) {
 	sets := map[types.UID]bool{}
 	var waiting metav1.ObjectMeta // the newest Job that lacks its pod
-	err := c.client.api.Each(ctx, resourcePath(kind, owner.Ref.Namespace), query, apiclient.WholeObjects, func(l apiclient.Item) error {
+	err := c.client.api.Each(ctx, resourcePath(kind, owner.Ref.Namespace), query, apiclient.WholeObjects, func(l apiclient.ListItem) error {
 		var set metav1.PartialObjectMetadata
 		if err := l.Decode(&set); err != nil {
 			return errors.New("a list item is not a " + kind.Kind)

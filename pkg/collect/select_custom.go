@@ -30,7 +30,7 @@ func ControlsPods(ctx context.Context, client *Client, ref workload.Ref) (found 
 	if err := apiclient.ValidatePathSegments(ref.Namespace); err != nil {
 		return false, err
 	}
-	err = client.api.Each(ctx, apiclient.PodsPath(ref.Namespace), nil, apiclient.MetadataOnly, func(l apiclient.Item) error {
+	err = client.api.Each(ctx, apiclient.PodsPath(ref.Namespace), nil, apiclient.MetadataOnly, func(l apiclient.ListItem) error {
 		var pod metav1.PartialObjectMetadata
 		if l.Decode(&pod) != nil {
 			return errNoPod

@@ -48,7 +48,7 @@ const maxNodes = 5000
 func nodesWith(ctx context.Context, client *Client, selector labels.Selector) ([]string, error) {
 	var names []string
 	query := url.Values{"labelSelector": {selector.String()}, "resourceVersion": {"0"}}
-	err := client.api.Each(apiclient.WithoutIdleTimeout(ctx), "/api/v1/nodes", query, apiclient.MetadataOnly, func(l apiclient.Item) error {
+	err := client.api.Each(apiclient.WithoutIdleTimeout(ctx), "/api/v1/nodes", query, apiclient.MetadataOnly, func(l apiclient.ListItem) error {
 		var node metav1.PartialObjectMetadata
 		if err := l.Decode(&node); err != nil {
 			return errors.New("a list item is not a node")

@@ -9,12 +9,11 @@ import (
 	"slices"
 	"strings"
 
-	"sigs.k8s.io/yaml"
-
 	"github.com/noderes/kubectl-noderes/pkg/collect/reader"
 	"github.com/noderes/kubectl-noderes/pkg/internal/dryrun"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/intake"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/mask"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/safeyaml"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/deviceplugin"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/podscope"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
@@ -212,7 +211,7 @@ func isKubeletConfig(data []byte) bool {
 	if mayHoldSecrets || !bytes.Contains(data, []byte("KubeletConfiguration")) {
 		return false
 	}
-	return yaml.Unmarshal(data, &config) == nil && config.Kind == "KubeletConfiguration"
+	return safeyaml.Unmarshal(data, &config) == nil && config.Kind == "KubeletConfiguration"
 }
 
 // redactRuns removes from a bundle's recorded container runs those whose namespace inScope rejects. It returns nil if data is invalid.

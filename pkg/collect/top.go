@@ -163,7 +163,7 @@ func (t *Top) labelled() url.Values {
 
 // eachPod reads a list of pods, in protobuf where the server can.
 func eachPod(ctx context.Context, client *Client, path string, query url.Values, take func(*corev1.Pod) error) error {
-	return client.api.Each(ctx, path, query, apiclient.Protobuf, func(l apiclient.Item) error {
+	return client.api.Each(ctx, path, query, apiclient.Protobuf, func(l apiclient.ListItem) error {
 		var pod corev1.Pod
 		if err := l.Decode(&pod); err != nil {
 			return errNoPod
@@ -188,7 +188,7 @@ func (c *Client) one(ctx context.Context, resource, name string, object metav1.O
 func (t *Top) nodes(ctx context.Context, c *collector) ([]topNode, error) {
 	var nodes []topNode
 	if len(t.want.Names) == 0 {
-		err := c.client.api.Each(ctx, "/api/v1/nodes", t.labelled(), apiclient.Protobuf, func(l apiclient.Item) error {
+		err := c.client.api.Each(ctx, "/api/v1/nodes", t.labelled(), apiclient.Protobuf, func(l apiclient.ListItem) error {
 			var node corev1.Node
 			if err := l.Decode(&node); err != nil {
 				return errors.New("a list item is not a node")

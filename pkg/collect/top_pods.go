@@ -34,7 +34,7 @@ type topNode struct {
 // JSON of its podHead, which is enough for the pods on other nodes: most of a large cluster.
 type listedPod struct {
 	key      string
-	received apiclient.Item
+	received apiclient.ListItem
 	headJSON json.RawMessage
 }
 
@@ -72,7 +72,7 @@ func (t *Top) chooseNodes(ctx context.Context, c *collector) (chosen []topNode, 
 func (t *Top) maxNodes() int { return max(t.want.MostNodes, 1) }
 
 // addListedPod decodes a pod from a list response and passes it to addPod.
-func (n *topNode) addListedPod(c *collector, received apiclient.Item) error {
+func (n *topNode) addListedPod(c *collector, received apiclient.ListItem) error {
 	var pod corev1.Pod
 	if err := received.Decode(&pod); err != nil {
 		return errNoPod
@@ -138,7 +138,7 @@ func (t *Top) listByNode(ctx context.Context, c *collector) ([]topNode, error) {
 		if t.want.Node != "" {
 			query.Set("fieldSelector", fields.OneTermEqualSelector("spec.nodeName", t.want.Node).String())
 		}
-		err = apiclient.WrapError(c.client.api.Each(ctx, path, query, apiclient.Protobuf, func(l apiclient.Item) error {
+		err = apiclient.WrapError(c.client.api.Each(ctx, path, query, apiclient.Protobuf, func(l apiclient.ListItem) error {
 			head, err := decodePodHead(l)
 			if err != nil || head.Spec.NodeName == "" || isTerminalPhase(head.Status.Phase) {
 				return err
@@ -193,7 +193,7 @@ func checkTopNodeExists(ctx context.Context, client *Client, node string) error 
 }
 
 // getNamedPods fetches each pod that the request names and passes it to add. A failed request is recorded, not returned.
-func (t *Top) getNamedPods(ctx context.Context, c *collector, path string, add func(podHead, apiclient.Item) error) error {
+func (t *Top) getNamedPods(ctx context.Context, c *collector, path string, add func(podHead, apiclient.ListItem) error) error {
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(t.want.Names))) {
 		err := apiclient.ValidatePathSegments(name)
 		var data []byte
@@ -208,7 +208,7 @@ func (t *Top) getNamedPods(ctx context.Context, c *collector, path string, add f
 			c.failed.record(name, err)
 			continue
 		}
-		received := apiclient.Item{Data: data}
+		received := apiclient.ListItem{Data: data}
 		head, err := decodePodHead(received)
 		if err != nil {
 			return err
@@ -231,7 +231,7 @@ type podTable struct {
 
 // add appends a pod to its node's group, unless it is a debug pod. Once there are more than nodeLimit nodes, it drops all full pod objects
 // to save memory. It fails if the table exceeds the size limit.
-func (t *podTable) add(head podHead, received apiclient.Item) error {
+func (t *podTable) add(head podHead, received apiclient.ListItem) error {
 	// The whole pod is decoded only to get its container names, or to check whether it is a debug pod.
 	if t.containers || strings.HasPrefix(head.Metadata.Name, nodepod.NamePrefix) {
 		var pod corev1.Pod
@@ -259,7 +259,7 @@ func (t *podTable) add(head podHead, received apiclient.Item) error {
 	}
 	pod := listedPod{key: head.Metadata.Namespace + "/" + head.Metadata.Name, headJSON: headJSON}
 	if !t.headsOnly {
-		pod.received = apiclient.Item{Data: slices.Clone(received.Data), Protobuf: received.Protobuf}
+		pod.received = apiclient.ListItem{Data: slices.Clone(received.Data), Protobuf: received.Protobuf}
 	}
 	t.size += len(headJSON) + len(pod.received.Data)
 	if t.size > snapshot.MaxFileBytes {
@@ -275,7 +275,7 @@ func (t *podTable) dropFullPods() {
 	t.size = 0
 	for _, n := range t.nodes {
 		for i := range n.listed {
-			n.listed[i].received = apiclient.Item{}
+			n.listed[i].received = apiclient.ListItem{}
 		}
 	}
 }
@@ -304,7 +304,7 @@ type containerName struct {
 var errNoPod = errors.New("a list item is not a pod")
 
 // decodePodHead decodes only a pod's namespace, name, UID, node and phase, which is much faster than decoding the whole pod.
-func decodePodHead(l apiclient.Item) (podHead, error) {
+func decodePodHead(l apiclient.ListItem) (podHead, error) {
 	var head podHead
 	if !l.Protobuf {
 		if json.Unmarshal(l.Data, &head) != nil {

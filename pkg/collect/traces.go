@@ -96,7 +96,7 @@ func (c *collector) readPreemptor(ctx context.Context, node string, uid types.UI
 	if !c.firstTime("preemptor " + string(uid)) {
 		return
 	}
-	_ = c.client.api.Each(ctx, "/api/v1/pods", url.Values{"fieldSelector": {fields.OneTermEqualSelector("spec.nodeName", node).String()}}, apiclient.WholeObjects, func(l apiclient.Item) error {
+	_ = c.client.api.Each(ctx, "/api/v1/pods", url.Values{"fieldSelector": {fields.OneTermEqualSelector("spec.nodeName", node).String()}}, apiclient.WholeObjects, func(l apiclient.ListItem) error {
 		var pod metav1.PartialObjectMetadata
 		if l.Decode(&pod) != nil || pod.UID != uid {
 			return nil

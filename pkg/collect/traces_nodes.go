@@ -166,7 +166,7 @@ func (c *collector) readRemovedNodeClaims(ctx context.Context) {
 // readEKSUpgradeNode stores the first node that has the taint of an EKS node group upgrade, if there is such a node.
 func (c *collector) readEKSUpgradeNode(ctx context.Context) {
 	errFound := errors.New("found")
-	_ = c.client.api.Each(ctx, "/api/v1/nodes", url.Values{"labelSelector": {trace.EKSNodeGroup}}, apiclient.WholeObjects, func(l apiclient.Item) error {
+	_ = c.client.api.Each(ctx, "/api/v1/nodes", url.Values{"labelSelector": {trace.EKSNodeGroup}}, apiclient.WholeObjects, func(l apiclient.ListItem) error {
 		var node corev1.Node
 		if l.Decode(&node) != nil || !slices.ContainsFunc(node.Spec.Taints, func(t corev1.Taint) bool { return t.Key == trace.EKSNodeGroup }) {
 			return nil

@@ -16,8 +16,8 @@ import (
 
 // beside are the resources of which a report reads little of most objects. An
 // object that is nil is left out.
-var beside = map[string]func(apiclient.Item) (key string, object json.RawMessage, err error){
-	"pods": func(l apiclient.Item) (string, json.RawMessage, error) {
+var beside = map[string]func(apiclient.ListItem) (key string, object json.RawMessage, err error){
+	"pods": func(l apiclient.ListItem) (string, json.RawMessage, error) {
 		var pod corev1.Pod
 		if err := l.Decode(&pod); err != nil || nodepod.Ours(&pod) { // told by annotations that are about to go
 			return "", nil, err
@@ -25,7 +25,7 @@ var beside = map[string]func(apiclient.Item) (key string, object json.RawMessage
 		raw, err := podBeside(&pod)
 		return pod.Namespace + "/" + pod.Name, raw, err
 	},
-	"nodes": func(l apiclient.Item) (string, json.RawMessage, error) {
+	"nodes": func(l apiclient.ListItem) (string, json.RawMessage, error) {
 		var node corev1.Node
 		if err := l.Decode(&node); err != nil {
 			return "", nil, err

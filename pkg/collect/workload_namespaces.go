@@ -17,7 +17,7 @@ import (
 func NamespacesOf(ctx context.Context, client *Client, ref workload.Ref) ([]string, error) {
 	var namespaces []string
 	query := url.Values{"fieldSelector": {fields.OneTermEqualSelector("metadata.name", ref.Name).String()}}
-	err := client.api.Each(ctx, apiPath(ref.Kind.APIVersion())+"/"+ref.Kind.Resource, query, apiclient.MetadataOnly, func(l apiclient.Item) error {
+	err := client.api.Each(ctx, apiPath(ref.Kind.APIVersion())+"/"+ref.Kind.Resource, query, apiclient.MetadataOnly, func(l apiclient.ListItem) error {
 		var object metav1.PartialObjectMetadata
 		if l.Decode(&object) != nil {
 			return errors.New("a list item is not a " + ref.Kind.Kind)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/brief"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/watch"
 	"github.com/noderes/kubectl-noderes/pkg/internal/dryrun"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/program"
@@ -77,6 +78,8 @@ type readDependencies struct {
 	usageMeasured bool
 	// cgroupsSampled is true if a watch read the cgroups, which have everything that a kubelet or the Metrics API would add.
 	cgroupsSampled bool
+	// pricesOptional is true for plan -f, which reports the pods that it cannot place without Karpenter's metrics.
+	pricesOptional bool
 }
 
 // readDependenciesOf returns which reads could have changed a report, based on its kind and findings.
@@ -86,6 +89,7 @@ func readDependenciesOf(r report.Report) readDependencies {
 	d.needsFixData = r.Plan != nil || slices.ContainsFunc(r.Findings, func(f report.Finding) bool {
 		return f.Severity != report.Info && slices.ContainsFunc(f.Remedies, func(fix report.Remedy) bool { return fix.Check != nil })
 	})
+	d.pricesOptional = r.Plan != nil && r.Plan.Applied != nil
 	switch r.Kind {
 	case report.PodReport:
 		d.nodes = []string{r.Metadata.Node}
@@ -134,6 +138,8 @@ func (d readDependencies) includes(read snapshot.FailedRead) bool {
 		return d.logsFolder != "" && strings.HasPrefix(read.Path, d.logsFolder+"/")
 	case purpose == forFiles:
 		return false // plan -f itself reports what it could not check
+	case d.pricesOptional && read.Path == scaledown.MetricsFile:
+		return !toReportedRead(read).LacksPermission()
 	case purpose == forFix:
 		return d.needsFixData
 	case purpose == forPools:

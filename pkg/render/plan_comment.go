@@ -112,7 +112,7 @@ func changeItems(applied *report.PlanApplied) (items []string) {
 		items = append(items, strings.Join(commentTexts(lines), "\n  - "))
 	}
 	if len(applied.Ignored) > 0 {
-		items = append(items, commentText("Of kinds that concern neither nodes nor resources: "+firstNames(applied.Ignored)))
+		items = append(items, commentText("Of kinds that are not checked: "+firstNames(applied.Ignored)))
 	}
 	return items
 }

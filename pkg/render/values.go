@@ -8,9 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"sigs.k8s.io/yaml"
-
 	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/safeyaml"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -22,7 +21,7 @@ func Values(w io.Writer, reports []report.Report) error {
 	merged := map[string]any{}
 	for _, fix := range valuesFixes(reports) {
 		var fields map[string]any
-		if yaml.Unmarshal([]byte(fix.YAML), &fields) != nil || !mergeFields(merged, fields) {
+		if safeyaml.Unmarshal([]byte(fix.YAML), &fields) != nil || !mergeFields(merged, fields) {
 			continue
 		}
 		if id := cmp.Or(fix.ReleaseID, report.ReleaseID{Name: fix.Release}); !seen[id] {

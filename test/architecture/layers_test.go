@@ -11,7 +11,7 @@ import (
 // layers has the directories of pkg, lowest first. A package belongs to the longest directory that contains it.
 var layers = [][]string{
 	{"internal/lazyregexp"},
-	{"alloc", "kubeletdir", "prometheus", "promtext", "workload", "internal/debugpod", "internal/objectref", "internal/podfit", "internal/screen"},
+	{"alloc", "kubeletdir", "prometheus", "promtext", "workload", "internal/debugpod", "internal/input/safeyaml", "internal/objectref", "internal/podfit", "internal/screen"},
 	{"cgroup", "change", "internal/input"},
 	{"kubeletstats", "manifest", "report"},
 	{"cgroup/eviction", "internal/screen/compose", "internal/support", "internal/tables"},

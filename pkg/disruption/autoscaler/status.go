@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"go.yaml.in/yaml/v2"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/safeyaml"
 )
 
 // Status is what the autoscaler last wrote of itself into its ConfigMap (clusterstate/api/types.go). It has no reason for a single node.
@@ -105,7 +107,7 @@ func ParseStatus(text []byte) (Status, error) {
 		} `yaml:"metadata"`
 		Data map[string]string `yaml:"data"`
 	}
-	if err := yaml.Unmarshal(text, &wrapped); err == nil && wrapped.Kind == "ConfigMap" {
+	if err := unmarshalYAML(text, &wrapped); err == nil && wrapped.Kind == "ConfigMap" {
 		text, namespace = []byte(wrapped.Data["status"]), wrapped.Metadata.Namespace
 	}
 	switch plain := strings.TrimSpace(string(text)); {
@@ -121,7 +123,7 @@ func ParseStatus(text []byte) (Status, error) {
 		return s, nil
 	}
 	var w statusText
-	if err := yaml.Unmarshal(text, &w); err != nil {
+	if err := unmarshalYAML(text, &w); err != nil {
 		return Status{}, fmt.Errorf("%w: %s", ErrNotStatus, firstLine(err.Error()))
 	}
 	if w.AutoscalerStatus == "" && w.ClusterWide.Health.Status == "" && len(w.NodeGroups) == 0 {
@@ -223,4 +225,11 @@ func instant(text string) time.Time {
 		}
 	}
 	return time.Time{}
+}
+
+func unmarshalYAML(text []byte, into any) error {
+	if err := safeyaml.CheckAliases(text); err != nil {
+		return err
+	}
+	return yaml.Unmarshal(text, into)
 }

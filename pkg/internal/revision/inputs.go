@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"slices"
 
-	"sigs.k8s.io/yaml"
-
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
@@ -17,6 +15,7 @@ import (
 func withInputs(base, head []Manifest) (baseCopy, headCopy []Manifest) {
 	baseCopy = withReleaseInputs(base)
 	headCopy = withReleaseInputs(head)
+	markInlinedSources(headCopy)
 	changed := changedVariables(base, head)
 	if len(changed) == 0 {
 		return baseCopy, headCopy
@@ -105,11 +104,7 @@ func substitutionSources(manifests []Manifest) map[variableSource]bool {
 // withReleaseInputs returns a copy of the manifests in which each HelmRelease has the values of its valuesFrom, and the version of its
 // chartRef.
 func withReleaseInputs(manifests []Manifest) []Manifest {
-	named := map[[2]string][]*Manifest{}
-	for i := range manifests {
-		key := [2]string{manifests[i].Kind, manifests[i].Name}
-		named[key] = append(named[key], &manifests[i])
-	}
+	named := indexByName(manifests)
 	expanded := slices.Clone(manifests)
 	for i := range expanded {
 		release := &expanded[i]
@@ -117,20 +112,30 @@ func withReleaseInputs(manifests []Manifest) []Manifest {
 		if release.Kind != "HelmRelease" || !hasReferences {
 			continue
 		}
-		find := func(reference any) map[string]any {
-			namespace := cmp.Or(TextAt(reference, "namespace"), release.Namespace)
-			return nearest(named[[2]string{TextAt(reference, "kind"), TextAt(reference, "name")}], namespace, release.Overlay).Fields()
-		}
+		find := func(reference any) map[string]any { return named.find(release, reference).Fields() }
 		release.JSON = Encode(expandRelease(release.Fields(), find))
 	}
 	return expanded
 }
 
-// nearest returns the candidate in the namespace, preferably from the same overlay, or nil.
-func nearest(candidates []*Manifest, namespace, overlay string) (found *Manifest) {
-	for _, candidate := range candidates {
+// nameIndex has manifests by kind and name.
+type nameIndex map[[2]string][]*Manifest
+
+func indexByName(manifests []Manifest) nameIndex {
+	named := nameIndex{}
+	for i := range manifests {
+		key := [2]string{manifests[i].Kind, manifests[i].Name}
+		named[key] = append(named[key], &manifests[i])
+	}
+	return named
+}
+
+// find returns the manifest that a reference in user names, preferably from the same overlay, or nil.
+func (n nameIndex) find(user *Manifest, reference any) (found *Manifest) {
+	namespace := cmp.Or(TextAt(reference, "namespace"), user.Namespace)
+	for _, candidate := range n[[2]string{TextAt(reference, "kind"), TextAt(reference, "name")}] {
 		inNamespace := candidate.Namespace == namespace || candidate.Namespace == "" || namespace == ""
-		if inNamespace && (found == nil || candidate.Overlay == overlay) {
+		if inNamespace && (found == nil || candidate.Overlay == user.Overlay) {
 			found = candidate
 		}
 	}
@@ -141,7 +146,7 @@ func nearest(candidates []*Manifest, namespace, overlay string) (found *Manifest
 func expandRelease(release map[string]any, find func(reference any) map[string]any) map[string]any {
 	if reference := MapAt(release, "spec", "chartRef"); reference != nil {
 		chart := find(reference)
-		for _, field := range []string{"url", "ref", "chart", "version"} {
+		for _, field := range sourceFields {
 			reference[field] = At(chart, "spec", field)
 		}
 	}
@@ -167,9 +172,5 @@ func referencedValues(reference, source map[string]any) any {
 	case isSecret:
 		return fmt.Sprintf("sha256:%x", sha256.Sum256([]byte(text)))
 	}
-	var values any
-	if yaml.Unmarshal([]byte(text), &values) != nil {
-		return text
-	}
-	return values
+	return decodeValues(text)
 }

@@ -9,13 +9,21 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/resource"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/mask"
 )
 
 // Path leads to a value. An item of a list is its name or index in brackets.
 type Path []string
 
-// String is the path as people write it: spec.containers[app].image.
-func (p Path) String() string { return strings.ReplaceAll(strings.Join(p, "."), ".[", "[") }
+// String is the path as people write it: spec.containers[app].image. A credential in a key is masked, as it is in a value.
+func (p Path) String() string {
+	steps := make([]string, len(p))
+	for i, step := range p {
+		steps[i] = mask.Text(step)
+	}
+	return strings.ReplaceAll(strings.Join(steps, "."), ".[", "[")
+}
 
 // Fields returns the path without the items of lists.
 func (p Path) Fields() []string {
@@ -48,6 +56,14 @@ func Compare(old, next map[string]any) []Key { return compareMaps(nil, old, next
 
 // compareValues returns the innermost values at or below path that differ. It descends into maps, and into lists whose items can be paired.
 func compareValues(path Path, old, next any) []Key {
+	const maxDepth = 100 // each level copies the path
+	if len(path) >= maxDepth {
+		return compareWhole(path, old, next)
+	}
+	if path.holdsValuesText() {
+		old = decodeValues(old)
+		next = decodeValues(next)
+	}
 	oldMap, oldIsMap := old.(map[string]any)
 	nextMap, nextIsMap := next.(map[string]any)
 	if oldIsMap && nextIsMap {
@@ -62,6 +78,10 @@ func compareValues(path Path, old, next any) []Key {
 	if oldItems, nextItems, matched := matchItems(old, next); matched {
 		return compareMaps(path, oldItems, nextItems)
 	}
+	return compareWhole(path, old, next)
+}
+
+func compareWhole(path Path, old, next any) []Key {
 	if sameValue(path, old, next) {
 		return nil
 	}

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"slices"
 	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // Role is what plan -f does with the objects of a kind.
@@ -11,7 +13,7 @@ type Role int
 
 // The roles.
 const (
-	Ignored    Role = iota // concerns neither nodes nor resources
+	Ignored    Role = iota // is not checked
 	Simulated              // replaces the cluster's object in the simulation
 	NodeClass              // drifts the nodes that use it
 	Unmodelled             // concerns nodes or resources, in a way that is not simulated
@@ -33,6 +35,19 @@ var unmodelledKinds = map[string]bool{
 	"NodePool": false, // of another API group
 }
 
+var (
+	// clusterGroup matches the API groups of tools that create or upgrade clusters.
+	clusterGroup = lazyregexp.New(`^(kops\.k8s\.io|eksctl\.io|(\w+\.)?cluster\.x-k8s\.io|(machine|config|hypershift)\.openshift\.io|` +
+		`(provisioning|upgrade)\.cattle\.io|core\.gardener\.cloud|(eks|container|containerservice)\.[\w.]+)/`)
+	// clusterKind matches those of their kinds that set the nodes or the version.
+	clusterKind = lazyregexp.New(`(?i)(Cluster(Config|Class|Version)?|(Node|Instance)Group|Pool|ConfigTemplate|Shoot|Plan)$|Machine|ControlPlane`)
+)
+
+// DefinesNodes reports whether the object is a node group or a cluster, in which even an image or a patch version replaces nodes.
+func (m *Manifest) DefinesNodes() bool {
+	return clusterGroup().MatchString(m.APIVersion) && clusterKind().MatchString(m.Kind)
+}
+
 // Role returns how plan -f treats the object.
 func (m *Manifest) Role() Role {
 	_, unmodelled := unmodelledKinds[m.Kind]
@@ -44,7 +59,7 @@ func (m *Manifest) Role() Role {
 		return Simulated
 	case strings.HasSuffix(m.Kind, "NodeClass"):
 		return NodeClass
-	case unmodelled:
+	case unmodelled, m.DefinesNodes():
 		return Unmodelled
 	case m.Advice != "", setsResources("", m.Fields()["spec"]): // only an object that stands for others has advice
 		return Unrendered
@@ -72,7 +87,7 @@ func setsResources(key string, value any) bool {
 // IsClusterScoped reports whether a kind has no namespace. An unknown kind counts as namespaced, because it most likely runs pods.
 func IsClusterScoped(kind string) bool {
 	namespaced, known := unmodelledKinds[kind]
-	return strings.HasSuffix(kind, "NodeClass") || (known && !namespaced)
+	return strings.HasSuffix(kind, "NodeClass") || kind == "Namespace" || (known && !namespaced)
 }
 
 // SuggestKind returns the known kind that differs from the given one only in case, or "".

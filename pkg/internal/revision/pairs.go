@@ -79,16 +79,18 @@ type UnreadPair struct{ Base, Head *Unread }
 
 // ChangedUnread returns the unread inputs that were added, removed or changed between the two revisions.
 func ChangedUnread(base, head Tree) (changed []UnreadPair) {
-	inBase := map[string][]*Unread{}
+	inBase := map[Address][]*Unread{}
 	for i, unread := range base.Unread {
-		inBase[unread.ID] = append(inBase[unread.ID], &base.Unread[i])
+		key := unread.identity(head.Moves)
+		inBase[key] = append(inBase[key], &base.Unread[i])
 	}
 	matched := map[*Unread]bool{}
 	for i, unread := range head.Unread {
 		pair := UnreadPair{Head: &head.Unread[i]}
-		if candidates := inBase[unread.ID]; len(candidates) > 0 {
+		key := unread.identity(head.Moves)
+		if candidates := inBase[key]; len(candidates) > 0 {
 			pair.Base = candidates[0]
-			inBase[unread.ID] = candidates[1:]
+			inBase[key] = candidates[1:]
 			matched[pair.Base] = true
 		}
 		if pair.Base == nil || pair.Base.Digest != unread.Digest {
@@ -101,4 +103,12 @@ func ChangedUnread(base, head Tree) (changed []UnreadPair) {
 		}
 	}
 	return changed
+}
+
+// identity is the same for one input in both revisions, also if Terraform moves it.
+func (u *Unread) identity(moves Moves) Address {
+	if u.Address == (Address{}) {
+		return Address{Name: u.ID}
+	}
+	return moves.follow(u.Address).canonical()
 }

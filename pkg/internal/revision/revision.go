@@ -16,6 +16,8 @@ type Request struct {
 	Head Tree
 	// Base is nil if the head is compared with the cluster.
 	Base *Tree
+	// MissingBases are the arguments of --base that do not exist or are empty.
+	MissingBases []string
 	// Namespace is that of -n, or "". DefaultNamespace is for a new object if nothing else shows its namespace.
 	Namespace, DefaultNamespace string
 	// Accept names the kinds of consequence and the finding codes that do not fail the check.
@@ -30,6 +32,7 @@ type Request struct {
 type Tree struct {
 	Manifests []Manifest
 	Unread    []Unread
+	Moves     Moves
 }
 
 // Manifest is one object of a revision.
@@ -39,6 +42,13 @@ type Manifest struct {
 	Overlay, Source string
 	// Advice says how to render an object that stands for others, such as a HelmRelease. It is empty for any other.
 	Advice string
+	// Resource is the zero value outside Terraform.
+	Resource Resource
+	// Synced is set if no argument includes the object, but Flux or Argo CD syncs its path.
+	Synced bool
+
+	// inlined is set for a source of Flux whose fields are compared as a part of the releases that use it.
+	inlined bool
 }
 
 // Unread is an input that could hold objects, and that only another tool can read.
@@ -51,6 +61,10 @@ type Unread struct {
 	OnlyIfChanged bool
 	// Err says why the input is invalid.
 	Err error
+	// Address is set for a resource or module of Terraform.
+	Address Address
+	// DefinesNodes is set for a node group or a cluster, which holds no objects.
+	DefinesNodes bool
 }
 
 // InertTemplate is the key in [Unread.Content] below a template of a chart whose kinds concern neither nodes nor resources.

@@ -24,7 +24,7 @@ func IsUnknown(value any) bool {
 
 // IsUnknown reports whether the key's name or new value is unknown.
 func (k Key) IsUnknown() bool {
-	return IsUnknown(k.New) || (k.New != nil && IsUnknown(k.Path.String()))
+	return IsUnknown(k.New) || (k.New != nil && IsUnknown(strings.Join(k.Path, ".")))
 }
 
 // withoutSubstitution returns a value as the cluster would store it if no variable is substituted. The digest of a text with a variable is

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/revision"
 	"github.com/noderes/kubectl-noderes/pkg/manifest"
 )
 
@@ -23,8 +24,10 @@ type Options struct {
 	Recursive bool
 	// Budgets also accepts blocks of disruption budgets, as [manifest.ReadWithBudgets] does.
 	Budgets bool
-	// Head is set when the names are the base revision of other files. A base may be missing or empty, and a named file that is
-	// invalid becomes an [Unread] entry.
+	// Synced also reads the directories of the checkout that Flux or Argo CD objects sync. Otherwise they become [Unread] entries.
+	Synced bool
+	// Head is set when the names are the base revision of other files. A name that is missing or empty is then listed in
+	// [Files.Missing], and a named file that is invalid becomes an [Unread] entry.
 	Head *Files
 }
 
@@ -33,7 +36,12 @@ type Files struct {
 	Objects []Object
 	Unread  []Unread
 	Skipped []Skipped
+	// Missing are the names of a base revision that gave nothing to compare with.
+	Missing []string
+	Moves   revision.Moves
 
+	// arguments are the names that were read.
+	arguments []string
 	// placesInCheckout are the arguments' directories, relative to their checkouts.
 	placesInCheckout []string
 }
@@ -49,6 +57,9 @@ type Object struct {
 	// Unrendered is true for an object that stands for others, such as a HelmRelease. Advice then says how to render them.
 	Unrendered bool
 	Advice     string
+	// Resource is set for an object of Terraform, and Synced for one that only [Options.Synced] includes.
+	Resource revision.Resource
+	Synced   bool
 
 	// terraformLabel is the name of the resource that has the object. It is empty outside Terraform.
 	terraformLabel string
@@ -72,6 +83,8 @@ type session struct {
 	// covered has the real paths of the files and directories that were read.
 	covered map[string]bool
 	synced  []syncedPath
+	// configurations counts the overlays and root modules, which are inputs even if they have no object.
+	configurations int
 }
 
 // reader reads one argument.
@@ -101,11 +114,15 @@ func Read(o Options) (*Files, error) {
 		return nil, err
 	}
 	s := &session{Options: o, watchdog: &watchdog{bounds: defaultBounds}, streams: streams, covered: map[string]bool{}}
-	files := &Files{}
+	files := &Files{Moves: revision.Moves{}, arguments: o.Names}
 	err = s.watchdog.run(func() error {
 		for _, name := range o.Names {
+			before := s.countInputs(files)
 			if err := s.readArgument(name, files); err != nil {
 				return err
+			}
+			if o.Head != nil && s.countInputs(files) == before && !isNewInHead(name, o.Head) {
+				files.Missing = append(files.Missing, name)
 			}
 		}
 		return s.addSyncedPaths(files)

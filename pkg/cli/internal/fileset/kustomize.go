@@ -111,6 +111,7 @@ func (r *reader) scanOverlays(dirs []string) (overlays, unusedComponents []*kust
 func (r *reader) addOverlay(overlay *kustomization) error {
 	shown := r.displayPath(overlay.dir)
 	r.watchdog.begin("kustomization " + shown)
+	r.configurations++
 	build := r.newBuild(overlay)
 	objects, err := build.objects(shown)
 	if err != nil {

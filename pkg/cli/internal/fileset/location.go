@@ -46,7 +46,7 @@ func (l location) placeInCheckout() string {
 // checkoutOf returns the root of the Git checkout that contains dir, or dir itself if there is none.
 func checkoutOf(dir string) string {
 	for above := dir; ; above = filepath.Dir(above) {
-		if _, err := os.Lstat(filepath.Join(above, ".git")); err == nil {
+		if isCheckout(above) {
 			return above
 		}
 		if above == filepath.Dir(above) {

@@ -118,7 +118,7 @@ func state(t *testing.T, files tree, head *Files) (*Files, []string) {
 		}
 	}
 	written.write(t, root)
-	read, err := Read(Options{Names: []string{filepath.Join(root, "deploy")}, Recursive: true, Head: head})
+	read, err := Read(Options{Names: []string{filepath.Join(root, "deploy")}, Recursive: true, Synced: true, Head: head})
 	if err != nil {
 		t.Fatal(err)
 	}

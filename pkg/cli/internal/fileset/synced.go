@@ -102,7 +102,7 @@ func globIn(dir, pattern string) []string {
 	return matches
 }
 
-// addSyncedPaths records the paths that Flux or Argo CD syncs as unread inputs, unless an argument already covers them. Reading one path
+// addSyncedPaths adds the paths that Flux or Argo CD syncs, unless an argument already covers them. Reading one path
 // can reveal further ones.
 func (s *session) addSyncedPaths(files *Files) error {
 	readByArguments := s.covered
@@ -127,36 +127,28 @@ func (s *session) addSyncedPaths(files *Files) error {
 	return nil
 }
 
-// addSyncedDirectory records a directory that Flux or Argo CD syncs as an unread input. It reads the directory only to compute a digest of
-// each object, so that changes can be detected.
+// addSyncedDirectory reads a directory that Flux or Argo CD syncs, or only names it if [Options.Synced] is not set.
 func (r *reader) addSyncedDirectory(dir string) error {
-	shown := r.displayPath(dir)
-	inner := newReader(r.session, &Files{}, location{dir: dir, shownDir: shown, root: r.root})
+	if !r.Synced {
+		shown := r.displayPath(dir)
+		r.addUnread(Unread{Kind: SyncedPath, Name: "synced path " + shown, ID: r.relative(dir), OnlyIfChanged: true,
+			Advice: "Flux or Argo CD syncs it, and it is not among the arguments: add -R -f " + quotePath(shown)})
+		return nil
+	}
 	var found listing
 	if _, err := Kustomization(dir); err == nil {
 		found.kustomizations = []string{dir}
-	} else if err := inner.list(dir, &found); err != nil {
+	} else if err := r.list(dir, &found); err != nil {
 		return err
 	}
-	if err := inner.readListing(found); err != nil {
-		return err
+	firstObject := len(r.Objects)
+	firstUnread := len(r.Unread)
+	err := r.readListing(found)
+	for i := firstObject; i < len(r.Objects); i++ {
+		r.Objects[i].Synced = true
 	}
-	content := digestsByInput(inner.Files)
-	r.addUnread(Unread{Kind: SyncedPath, Name: "synced path " + shown, ID: r.relative(dir), Content: toJSON(content), OnlyIfChanged: true,
-		Advice: "Flux or Argo CD syncs it, and it is not among the arguments: add -R -f " + quotePath(shown)})
-	return nil
-}
-
-// digestsByInput returns a digest of each object, by kind and name, and of each unread input, by ID. Objects with the same kind and name
-// share one digest that covers all of them.
-func digestsByInput(files *Files) map[string]string {
-	digests := map[string]string{}
-	for _, o := range files.Objects {
-		key := o.Kind + " " + strings.TrimPrefix(o.Namespace+"/"+o.Name, "/")
-		digests[key] = digestOf(append([]byte(digests[key]), o.JSON...))
+	for i := firstUnread; i < len(r.Unread); i++ {
+		r.Unread[i].Err = nil // the user did not name the input, so it is a gap and no error
 	}
-	for _, unread := range files.Unread {
-		digests[unread.ID] = unread.Digest
-	}
-	return digests
+	return err
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/safeyaml"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/manifest"
 )
 
@@ -22,10 +23,17 @@ var workloadResources = []string{
 	"k8s_manifest", "argocd_application",
 }
 
-// concernsCluster reports whether a resource or a module call can create the objects that commands read.
+// nodeResource matches the resource types that define nodes or the version of a cluster.
+var nodeResource = lazyregexp.New(`(node_?(group|pool)|(worker|machine|k8s)_pool|` +
+	`_(eks|container|containerengine|kubernetes|k8s|lke|sks)_cluster)(_v[0-9])?$|` +
+	`^(aws_(autoscaling_group|launch_template|launch_configuration|eks_fargate_profile)|kops_(cluster|instance_group)|rancher2_cluster(_v2)?)$`)
+
+func definesNodes(call *block) bool { return nodeResource().MatchString(call.labels[0]) }
+
+// concernsCluster reports whether a resource or a module call can create nodes, or the objects that commands read.
 func concernsCluster(call *block) bool {
 	hasType := func(prefix string) bool { return strings.HasPrefix(call.labels[0], prefix) }
-	return call.kind == "module" || manifestArguments[call.labels[0]] != "" || slices.ContainsFunc(workloadResources, hasType)
+	return call.kind == "module" || manifestArguments[call.labels[0]] != "" || slices.ContainsFunc(workloadResources, hasType) || definesNodes(call)
 }
 
 // addTerraform reads the Terraform files of a directory tree. It starts at the root modules, so a module that another one calls is read
@@ -68,6 +76,7 @@ func (r *reader) addRootModule(dir string, files []string) error {
 	r.watchdog.begin(r.displayPath(dir))
 	root := &moduleInstance{evaluation: &evaluation{reader: r, root: r.loadModule(dir)}, evaluated: map[string]any{}}
 	root.module = root.root
+	r.configurations++
 	r.loadVariableFiles(root.module)
 	if err := root.addCalls(func(file string) bool { return slices.Contains(files, file) }); err != nil {
 		return err
@@ -83,6 +92,7 @@ func (i *moduleInstance) addCalls(isWanted func(file string) bool) error {
 	for _, file := range filter(sortedKeys(i.module.invalid), isWanted) {
 		i.addInvalid(i.reader.displayPath(file), filepath.Base(file), fileDigest(file), i.module.invalid[file])
 	}
+	i.addMoves()
 	for _, call := range i.module.calls {
 		i.steps++
 		if !isWanted(call.file) || !concernsCluster(call) {
@@ -171,7 +181,7 @@ func (i blockInstance) addUnknownCount(count, items any) {
 }
 
 func (i blockInstance) place() string {
-	return i.address + i.name + " in " + i.reader.displayPath(i.call.file)
+	return i.addressOf(i.name).String() + " in " + i.reader.displayPath(i.call.file)
 }
 
 // add adds a Terraform block to the result: the contents of a module, the object of a manifest resource, or an unread input for any other
@@ -184,17 +194,21 @@ func (i blockInstance) add() error {
 		return i.addManifest(argument)
 	}
 	content := i.blockContent(i.call)
-	command := "kubectl get -o yaml, in a cluster where it is applied"
-	if i.call.labels[0] == "helm_release" {
+	switch {
+	case definesNodes(i.call):
+		i.addUnread(NodeGroup, content, "")
+	case i.call.labels[0] == "helm_release":
 		i.expandHelmRelease(content)
-		command = helmCommand
+		i.addUnread(TerraformResource, content, renderAdvice(helmCommand))
+	default:
+		i.addUnread(TerraformResource, content, renderAdvice("kubectl get -o yaml, in a cluster where it is applied"))
 	}
-	i.addUnread(TerraformResource, content, command)
 	return nil
 }
 
-func (i blockInstance) addUnread(kind UnreadKind, content map[string]any, command string) {
-	i.reader.addUnread(Unread{Kind: kind, Name: i.place(), ID: i.id(i.name), Content: withVariables(toJSON(content)), Advice: renderAdvice(command)})
+func (i blockInstance) addUnread(kind UnreadKind, content map[string]any, advice string) {
+	i.reader.addUnread(Unread{Kind: kind, Name: i.place(), ID: i.id(i.name), Content: withVariables(toJSON(content)), Advice: advice,
+		Address: i.addressOf(i.name)})
 }
 
 // addModule adds the resources of a local Terraform module, or records a remote or empty module as unread.
@@ -203,7 +217,7 @@ func (i blockInstance) addModule() error {
 	if child != nil && len(configurationFiles(child.module.dir)) > 0 {
 		return child.addCalls(func(string) bool { return true })
 	}
-	i.addUnread(TerraformModule, i.blockContent(i.call), terraformCommand)
+	i.addUnread(TerraformModule, i.blockContent(i.call), renderAdvice(terraformCommand))
 	return nil
 }
 
@@ -219,12 +233,12 @@ func (b blockInstance) expandHelmRelease(content map[string]any) {
 		}
 		content["values"] = values
 	}
-	settings, _ := content["set"].([]any)
-	if len(settings) > 0 {
-		delete(content, "set")
-	}
-	for _, setting := range settings {
-		content["set."+textOrUnknown(valueAt(setting, []string{"name"}))] = valueAt(setting, []string{"value"})
+	if settings, isList := content["set"].([]any); isList {
+		byName := map[string]any{}
+		for _, setting := range settings {
+			byName[textOrUnknown(valueAt(setting, []string{"name"}))] = valueAt(setting, []string{"value"})
+		}
+		content["set"] = byName
 	}
 	chart, _ := content["chart"].(string)
 	if dir := resolve(b.root.dir, chart); isRegular(filepath.Join(dir, "Chart.yaml")) {
@@ -260,7 +274,7 @@ func (b blockInstance) addManifest(argument string) error {
 	for i := range objects {
 		objects[i].File = b.reader.displayPath(b.call.file)
 	}
-	return b.reader.addObjects(objects, Object{Source: b.id(b.name), terraformLabel: b.call.labels[1]})
+	return b.reader.addObjects(objects, Object{Source: b.id(b.name), Resource: b.resource(value), terraformLabel: b.call.labels[1]})
 }
 
 // isWholeObject reports whether the kind and the top-level keys of a manifest are known, and its metadata is an object.
@@ -279,5 +293,5 @@ func (i blockInstance) addUnreadManifest(value any) {
 			return
 		}
 	}
-	i.addUnread(TerraformResource, i.blockContent(i.call), terraformCommand)
+	i.addUnread(TerraformResource, i.blockContent(i.call), renderAdvice(terraformCommand))
 }

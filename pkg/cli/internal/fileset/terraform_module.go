@@ -21,6 +21,8 @@ type module struct {
 	dir string
 	// calls are its resources and modules, in the order of the files.
 	calls []*block
+	// moves has the new address for each old one in its moved blocks.
+	moves map[string]string
 	// named has all its blocks by their address, such as variable.region or resource.helm_release.web.
 	named  map[string]*block
 	locals map[string]hclsyntax.Expression
@@ -35,7 +37,7 @@ func (r *reader) loadModule(dir string) *module {
 	if known := r.modules[dir]; known != nil {
 		return known
 	}
-	m := &module{dir: dir, named: map[string]*block{}, locals: map[string]hclsyntax.Expression{}, invalid: map[string]error{}}
+	m := &module{dir: dir, moves: map[string]string{}, named: map[string]*block{}, locals: map[string]hclsyntax.Expression{}, invalid: map[string]error{}}
 	r.modules[dir] = m
 	paths := configurationFiles(dir)
 	if filepath.Dir(r.namedFile) == dir && !slices.Contains(paths, r.namedFile) {
@@ -96,6 +98,10 @@ func hasTofuVersion(path string) bool {
 func (m *module) addBlock(top *block) {
 	if top.kind == "locals" {
 		maps.Copy(m.locals, top.attributes)
+		return
+	}
+	if top.kind == "moved" {
+		m.addMove(top)
 		return
 	}
 	if count, isRead := labelCounts[top.kind]; !isRead || len(top.labels) != count {

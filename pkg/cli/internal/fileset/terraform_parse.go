@@ -132,7 +132,7 @@ func blockOf(parsed *hclsyntax.Block, file string) *block {
 }
 
 // labelCounts has the blocks that are read from JSON, where each label is one more level of objects.
-var labelCounts = map[string]int{"resource": 2, "data": 2, "module": 1, "variable": 1, "output": 1, "locals": 0}
+var labelCounts = map[string]int{"resource": 2, "data": 2, "module": 1, "variable": 1, "output": 1, "locals": 0, "moved": 0}
 
 // parseTerraformJSON parses a .tf.json or .tfvars.json file. It treats nested blocks as attributes, because only a provider's schema
 // distinguishes the two.

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"slices"
 	"strconv"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/revision"
 )
 
 // UnreadKind says what could not be read. Its value is a noun for messages.
@@ -19,6 +21,8 @@ const (
 	TerraformModule   UnreadKind = "Terraform module"
 	TerraformResource UnreadKind = "Terraform resource"
 	LinkedDirectory   UnreadKind = "linked directory"
+	// NodeGroup is a Terraform resource that defines nodes or the version of a cluster. It holds no object.
+	NodeGroup UnreadKind = "node group or cluster"
 	// SyncedPath is a path of the checkout that a Flux or Argo CD object names, and that no argument includes.
 	SyncedPath UnreadKind = "synced path"
 	// Unreferenced is a manifest below a kustomization that no kustomization uses.
@@ -49,6 +53,8 @@ type Unread struct {
 	Err error
 	// Overlay is the directory of the kustomization whose build lacks the input.
 	Overlay string
+	// Address is set for a resource or module of Terraform.
+	Address revision.Address
 
 	// texts are the files of an invalid input, if they could be read.
 	texts [][]byte
@@ -59,6 +65,11 @@ type Skipped struct {
 	Path string
 	// Unreferenced is true for a manifest that the kustomization beside it leaves out, and false for a file that is no manifest.
 	Unreferenced bool
+}
+
+// UnreadObjects returns the unread inputs that could hold objects.
+func (f *Files) UnreadObjects() []Unread {
+	return slices.DeleteFunc(slices.Clone(f.Unread), func(input Unread) bool { return input.Kind == NodeGroup })
 }
 
 // Err returns the error of the first invalid input, for a command that has no base revision to compare with.

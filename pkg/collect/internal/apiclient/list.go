@@ -33,13 +33,13 @@ var (
 	protobufMark = []byte("k8s\x00") // begins every answer in protobuf
 )
 
-// Item is one object of a list as it came, in JSON or protobuf. Its data are overwritten by the next page.
-type Item struct {
+// ListItem is one object of a list as it came, in JSON or protobuf. Its data are overwritten by the next page.
+type ListItem struct {
 	Data     []byte
 	Protobuf bool
 }
 
-func (l Item) Decode(object interface{ Unmarshal([]byte) error }) error {
+func (l ListItem) Decode(object interface{ Unmarshal([]byte) error }) error {
 	if l.Protobuf {
 		return object.Unmarshal(l.Data)
 	}
@@ -48,7 +48,7 @@ func (l Item) Decode(object interface{ Unmarshal([]byte) error }) error {
 
 // Each reads a list page by page, of one media type. One object is decoded at a
 // time, and none once ctx is done: of a small answer there may be very many.
-func (c *Client) Each(ctx context.Context, path string, query url.Values, accept string, take func(Item) error) error {
+func (c *Client) Each(ctx context.Context, path string, query url.Values, accept string, take func(ListItem) error) error {
 	query = clone(query)
 	if !query.Has("limit") {
 		query.Set("limit", "500")
@@ -65,7 +65,7 @@ func (c *Client) Each(ctx context.Context, path string, query url.Values, accept
 			return err
 		}
 		page = data
-		next, err := EachItem(data, func(l Item) error {
+		next, err := EachItem(data, func(l ListItem) error {
 			switch n++; {
 			case n > maxListed:
 				return errEndless
@@ -101,7 +101,7 @@ func Sparse(data []byte) error {
 }
 
 // EachItem takes one page of a list apart. Next is the token of the one after it.
-func EachItem(page []byte, take func(Item) error) (next string, err error) {
+func EachItem(page []byte, take func(ListItem) error) (next string, err error) {
 	if enveloped, ok := bytes.CutPrefix(page, protobufMark); ok {
 		var list []byte
 		err := EachField(enveloped, func(number protowire.Number, field []byte) error {
@@ -149,7 +149,7 @@ func EachItem(page []byte, take func(Item) error) (next string, err error) {
 	return next, nil
 }
 
-func eachInJSON(d *json.Decoder, take func(Item) error) error {
+func eachInJSON(d *json.Decoder, take func(ListItem) error) error {
 	switch begin, err := d.Token(); {
 	case err == nil && begin == nil:
 		return nil
@@ -161,7 +161,7 @@ func eachInJSON(d *json.Decoder, take func(Item) error) error {
 		if d.Decode(&raw) != nil {
 			return ErrNoList
 		}
-		if err := take(Item{Data: raw}); err != nil {
+		if err := take(ListItem{Data: raw}); err != nil {
 			return err
 		}
 	}
@@ -172,7 +172,7 @@ func eachInJSON(d *json.Decoder, take func(Item) error) error {
 }
 
 // eachInProtobuf reads a list's two fields: 1 is its metadata, 2 an item.
-func eachInProtobuf(list []byte, take func(Item) error) (next string, err error) {
+func eachInProtobuf(list []byte, take func(ListItem) error) (next string, err error) {
 	err = EachField(list, func(number protowire.Number, field []byte) error {
 		switch number {
 		case 1:
@@ -183,7 +183,7 @@ func eachInProtobuf(list []byte, take func(Item) error) (next string, err error)
 			next = meta.Continue
 			return nil
 		case 2:
-			return take(Item{field, true})
+			return take(ListItem{field, true})
 		}
 		return ErrNoList
 	})

@@ -18,7 +18,7 @@ func TestEachItem(t *testing.T) {
 	inJSON := `{"kind":"PodList","metadata":{"continue":"more"},"items":[{"metadata":{"name":"a"}},{"metadata":{"name":"b"}}]}`
 	for _, page := range [][]byte{enveloped(t, &list), []byte(inJSON)} {
 		read := func(page []byte) (names []string, next string, err error) {
-			next, err = EachItem(page, func(l Item) error {
+			next, err = EachItem(page, func(l ListItem) error {
 				var pod corev1.Pod
 				err := l.Decode(&pod)
 				names = append(names, pod.Name)
@@ -34,12 +34,12 @@ func TestEachItem(t *testing.T) {
 		}
 	}
 	for _, page := range []string{"", "null", "[]", `{"items":{}}`, `{"items":5}`, `{"metadata":[]}`, "k8s\x00\xff", "k8s\x00\x12\x03\x12\xff\x01", "k8s\x00\x12\x01\x12"} {
-		if next, err := EachItem([]byte(page), func(Item) error { return nil }); err == nil {
+		if next, err := EachItem([]byte(page), func(ListItem) error { return nil }); err == nil {
 			t.Errorf("%q is a list, and %q the next page", page, next)
 		}
 	}
 	for _, empty := range []string{"{}", `{"items":null}`, "k8s\x00"} {
-		if _, err := EachItem([]byte(empty), func(Item) error { return errors.New("an item") }); err != nil {
+		if _, err := EachItem([]byte(empty), func(ListItem) error { return errors.New("an item") }); err != nil {
 			t.Errorf("%q: %v", empty, err)
 		}
 	}
@@ -59,7 +59,7 @@ func TestSparseAnswers(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			client := answering(t, c.answer)
-			if err := client.Each(t.Context(), "/api/v1/pods", nil, Protobuf, func(Item) error { return nil }); !errors.Is(err, c.want) {
+			if err := client.Each(t.Context(), "/api/v1/pods", nil, Protobuf, func(ListItem) error { return nil }); !errors.Is(err, c.want) {
 				t.Errorf("%v, want %v", err, c.want)
 			}
 			if _, err := client.Get(t.Context(), "/api/v1/nodes/n1/proxy/configz", nil); strings.HasPrefix(c.answer, "{") && name != "bytes" && !errors.Is(err, errTooDense) {
@@ -73,7 +73,7 @@ func TestSparseAnswers(t *testing.T) {
 func TestListEndsInTime(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	n := 0
-	err := answering(t, `{"items":[{},{}]}`).Each(ctx, "/api/v1/pods", nil, WholeObjects, func(Item) error {
+	err := answering(t, `{"items":[{},{}]}`).Each(ctx, "/api/v1/pods", nil, WholeObjects, func(ListItem) error {
 		n++
 		cancel()
 		return nil

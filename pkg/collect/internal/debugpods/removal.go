@@ -27,10 +27,10 @@ const (
 )
 
 // remove deletes a debug pod, even after the run was canceled.
-func (p *Manager) remove(pod *corev1.Pod) error {
-	ctx, cancel := outlasting(p.run, RemovalTimeout)
+func (m *Manager) remove(pod *corev1.Pod) error {
+	ctx, cancel := outlasting(m.run, RemovalTimeout)
 	defer cancel()
-	return removePod(ctx, p.client, pod)
+	return removePod(ctx, m.client, pod)
 }
 
 var (
@@ -108,8 +108,8 @@ func deletePod(ctx context.Context, client *apiclient.Client, pod *corev1.Pod, u
 }
 
 // warnNotDeleted warns of a debug pod that could not be deleted.
-func (p *Manager) warnNotDeleted(pod *corev1.Pod, err error) {
-	if p.Warn == nil {
+func (m *Manager) warnNotDeleted(pod *corev1.Pod, err error) {
+	if m.Warn == nil {
 		return
 	}
 	cleanup := change.Plugin("cleanup")
@@ -117,8 +117,8 @@ func (p *Manager) warnNotDeleted(pod *corev1.Pod, err error) {
 		cleanup = cleanup.Flags("--node-pod-namespace", pod.Namespace)
 	}
 	_, why := apiclient.ReasonOf(err, removalRights)
-	p.Warn(fmt.Sprintf("pod %s in namespace %s may still exist, because it could not be deleted (%s); it exits by itself within %d s of its start; %s deletes it",
-		pod.Name, pod.Namespace, why, ptr.Deref(pod.Spec.ActiveDeadlineSeconds, int64(nodepod.MaxLife/time.Second)), p.Connection.Apply(cleanup.String())))
+	m.Warn(fmt.Sprintf("pod %s in namespace %s may still exist, because it could not be deleted (%s); it exits by itself within %d s of its start; %s deletes it",
+		pod.Name, pod.Namespace, why, ptr.Deref(pod.Spec.ActiveDeadlineSeconds, int64(nodepod.MaxLife/time.Second)), m.Connection.Apply(cleanup.String())))
 }
 
 // DeleteLeftover deletes a debug pod that another run left behind.

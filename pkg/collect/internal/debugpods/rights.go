@@ -70,4 +70,4 @@ func CheckExec(ctx context.Context, client *apiclient.Client, namespace string) 
 }
 
 // Permitted reports whether the user has the permissions that a debug pod needs, as far as the API server says.
-func (p *Manager) Permitted() bool { return len(p.denied()) == 0 }
+func (m *Manager) Permitted() bool { return len(m.denied()) == 0 }

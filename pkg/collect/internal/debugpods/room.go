@@ -59,17 +59,17 @@ func fetchNodeCapacity(ctx context.Context, client *apiclient.Client, node strin
 
 // checkCapacity returns a node's free capacity. It warns if the debug pod has a critical priority and the node is or may be full, because
 // the kubelet would evict a pod for it.
-func (p *Manager) checkCapacity(ctx context.Context, node string) nodeCapacity {
-	found, err := fetchNodeCapacity(ctx, p.client, node)
-	critical := nodepod.Critical(p.PriorityClass)
+func (m *Manager) checkCapacity(ctx context.Context, node string) nodeCapacity {
+	found, err := fetchNodeCapacity(ctx, m.client, node)
+	critical := nodepod.Critical(m.PriorityClass)
 	switch {
-	case !critical || p.Warn == nil || ctx.Err() != nil:
+	case !critical || m.Warn == nil || ctx.Err() != nil:
 		return found
 	case err != nil:
 		_, why := apiclient.ReasonOf(err, "get nodes, list pods of all namespaces")
-		p.Warn(fmt.Sprintf("node %s may be at its pod limit (%s): if so, its kubelet evicts a pod to admit a debug pod of priority class %s", node, why, p.PriorityClass))
+		m.Warn(fmt.Sprintf("node %s may be at its pod limit (%s): if so, its kubelet evicts a pod to admit a debug pod of priority class %s", node, why, m.PriorityClass))
 	case found.room.Full():
-		p.Warn(fmt.Sprintf("node %s has %s: no debug pod is created there, because its kubelet would evict a pod to admit one of priority class %s", node, found.room.Maximum(), p.PriorityClass))
+		m.Warn(fmt.Sprintf("node %s has %s: no debug pod is created there, because its kubelet would evict a pod to admit one of priority class %s", node, found.room.Maximum(), m.PriorityClass))
 	}
 	return found
 }
@@ -77,7 +77,7 @@ func (p *Manager) checkCapacity(ctx context.Context, node string) nodeCapacity {
 // eachPodOnNode lists the pods at an API path, such as /api/v1/pods, and calls visit for each pod that is scheduled to the node.
 func eachPodOnNode(ctx context.Context, client *apiclient.Client, path, node string, visit func(*corev1.Pod)) error {
 	query := url.Values{"fieldSelector": {fields.OneTermEqualSelector("spec.nodeName", node).String()}, "resourceVersion": {"0"}}
-	return client.Each(ctx, path, query, apiclient.WholeObjects, func(l apiclient.Item) error {
+	return client.Each(ctx, path, query, apiclient.WholeObjects, func(l apiclient.ListItem) error {
 		var pod corev1.Pod
 		if err := snapshot.CheckQuantities(l.Data); err != nil {
 			return err

@@ -51,15 +51,15 @@ func findViaPod(ctx context.Context, client *apiclient.Client, node string, via 
 }
 
 // withViaPod calls use with the pod that --via names on the node, trying each container until one has a shell.
-func (p *Manager) withViaPod(ctx context.Context, node string, use func(place) error) error {
-	pod, views, err := findViaPod(ctx, p.client, node, p.Via)
+func (m *Manager) withViaPod(ctx context.Context, node string, use func(place) error) error {
+	pod, views, err := findViaPod(ctx, m.client, node, m.Via)
 	if err != nil {
 		return err
 	}
-	if err := CheckExec(ctx, p.client, pod.Namespace); err != nil {
+	if err := CheckExec(ctx, m.client, pod.Namespace); err != nil {
 		return err
 	}
-	found, _ := fetchNodeCapacity(ctx, p.client, node) // on failure, the default kubelet directory is assumed
+	found, _ := fetchNodeCapacity(ctx, m.client, node) // on failure, the default kubelet directory is assumed
 	for _, view := range views {
 		err = use(place{namespace: pod.Namespace, pod: pod.Name, container: view.Container, root: view.Root, kubelet: nodepod.Kubelet{Dir: found.kubelet, Devices: found.devices}})
 		if !errors.Is(err, apiclient.ErrNoShell) {
@@ -86,7 +86,7 @@ func (at place) readerOptions(o reader.Options) reader.Options {
 // ListViaCandidates returns, as --via values, the DaemonSets whose pods mount their node's files.
 func ListViaCandidates(ctx context.Context, client *apiclient.Client) []string {
 	var names []string
-	_ = client.Each(ctx, "/apis/apps/v1/daemonsets", nil, apiclient.WholeObjects, func(l apiclient.Item) error {
+	_ = client.Each(ctx, "/apis/apps/v1/daemonsets", nil, apiclient.WholeObjects, func(l apiclient.ListItem) error {
 		var set appsv1.DaemonSet
 		if l.Decode(&set) == nil && len(nodepod.Views(&set.Spec.Template.Spec)) > 0 {
 			names = append(names, nodepod.Via{DaemonSet: true, Namespace: set.Namespace, Name: set.Name}.String())

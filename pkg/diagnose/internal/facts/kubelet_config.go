@@ -6,9 +6,8 @@ import (
 	"path"
 	"strings"
 
-	"sigs.k8s.io/yaml"
-
 	"github.com/noderes/kubectl-noderes/pkg/alloc/kubeletconfig"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/safeyaml"
 	"github.com/noderes/kubectl-noderes/pkg/manifest"
 )
 
@@ -69,7 +68,7 @@ func addConfigFile(files fs.FS, config map[string]any, file string) bool {
 	}
 	var parsed map[string]any
 	data, err = manifest.Text(data)
-	if err != nil || yaml.Unmarshal(data, &parsed) != nil || parsed["kind"] != "KubeletConfiguration" {
+	if err != nil || safeyaml.Unmarshal(data, &parsed) != nil || parsed["kind"] != "KubeletConfiguration" {
 		return false
 	}
 	mergePatch(config, parsed)

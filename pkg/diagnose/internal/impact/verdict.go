@@ -115,7 +115,9 @@ func passingVerdict(applied *report.PlanApplied) report.PlanVerdict {
 		verdict.Headline = screen.Abbreviate(unrendered) + check.Verb(len(unrendered), " was", " were") + " not rendered; only harmless keys change"
 	case len(applied.Changed) > 0:
 		verdict.Headline = "this change drifts no node and adds no problem"
-	case applied.Base && len(applied.Ignored) == 0:
+	case len(applied.Ignored) > 0:
+		verdict.Headline = "this change edits only kinds that are not checked"
+	case applied.Base:
 		verdict.Headline = "no object differs from the base revision"
 	default:
 		verdict.Headline = "these files change nothing that concerns nodes or resources"

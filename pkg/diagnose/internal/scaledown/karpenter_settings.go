@@ -3,10 +3,9 @@ package scaledown
 import (
 	"strings"
 
-	"sigs.k8s.io/yaml"
-
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/safeyaml"
 	"github.com/noderes/kubectl-noderes/pkg/internal/support"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -106,7 +105,7 @@ func (c *Cluster) DefaultSpread() (proof report.Evidence, set bool) {
 			DefaultConstraints []any `json:"defaultConstraints"`
 		} `json:"podTopologySpread"`
 	}
-	if err := yaml.Unmarshal([]byte(text), &config); err != nil {
+	if err := safeyaml.Unmarshal([]byte(text), &config); err != nil {
 		return proof, false
 	}
 	return proof, len(config.PodTopologySpread.DefaultConstraints) > 0

@@ -6,8 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"sigs.k8s.io/yaml"
-
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/safeyaml"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/unwrap"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
@@ -51,7 +50,7 @@ func parseLoosely(text string) (tree any, elided bool, err error) {
 		candidates = []string{balanceBrackets(candidates[0])}
 	}
 	for _, candidate := range candidates {
-		data, failure := yaml.YAMLToJSONStrict([]byte(candidate))
+		data, failure := safeyaml.ToJSONStrict([]byte(candidate))
 		if failure == nil && isOneDocument(candidate) {
 			return tree, elided, json.Unmarshal(data, &tree)
 		}

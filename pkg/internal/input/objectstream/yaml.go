@@ -5,8 +5,7 @@ import (
 	"bytes"
 	"cmp"
 
-	"sigs.k8s.io/yaml"
-
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/safeyaml"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
@@ -73,7 +72,7 @@ func toJSON(document []byte) ([]byte, error) {
 	if len(document) > MaxItemBytes {
 		return nil, ErrItemTooLarge
 	}
-	return yaml.YAMLToJSONStrict(document)
+	return safeyaml.ToJSONStrict(document)
 }
 
 func (s *stream) readConverted(object []byte, line int) {

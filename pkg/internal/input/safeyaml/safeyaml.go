@@ -24,6 +24,22 @@ func ToJSON(document []byte) ([]byte, error) {
 	return data, WithoutValues(err)
 }
 
+// ToJSONStrict is like [ToJSON], but rejects a repeated key. Its errors are the parser's, which can quote the text.
+func ToJSONStrict(document []byte) ([]byte, error) {
+	if err := CheckAliases(document); err != nil {
+		return nil, err
+	}
+	return yaml.YAMLToJSONStrict(document)
+}
+
+// Unmarshal decodes the first document of a text into a value with JSON tags.
+func Unmarshal(document []byte, into any) error {
+	if err := CheckAliases(document); err != nil {
+		return err
+	}
+	return WithoutValues(yaml.Unmarshal(document, into))
+}
+
 var errJoined = errors.New("a top-level key is repeated, as when --- is missing between two objects")
 
 // ObjectToJSON is [ToJSON] for a manifest in YAML or JSON. It rejects two objects in one document, of which kubectl would lose one.

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	"sigs.k8s.io/yaml"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/safeyaml"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
@@ -102,7 +102,7 @@ var resourcesPointer = lazyregexp.New(`/((?:initC|c)ontainers/[0-9]{1,3})/(resou
 func patchOf(entry any) (p Patch) {
 	body := valueAt(entry, "patch")
 	if text, isText := body.(string); isText && len(text) <= maxPatchLength {
-		_ = yaml.Unmarshal([]byte(text), &body) // Flux cannot apply a patch that does not parse
+		_ = safeyaml.Unmarshal([]byte(text), &body) // Flux cannot apply a patch that does not parse
 	} else if body == nil { // an item of patchesStrategicMerge is the patch itself
 		body = entry
 	}

@@ -14,6 +14,7 @@ import (
 
 	"go.yaml.in/yaml/v2"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/safeyaml"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/unwrap"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
@@ -48,6 +49,9 @@ func parseDocuments(text []byte) (Tree, error) {
 	text = helmHeading().ReplaceAll(text, nil)
 	if helmError().Match(text) {
 		return nil, errors.New("an error message of Helm, not a chart's values")
+	}
+	if err := safeyaml.CheckAliases(text); err != nil {
+		return nil, fmt.Errorf("invalid YAML: %w", err)
 	}
 	decoder := yaml.NewDecoder(bytes.NewReader(text))
 	merged := Tree{}

@@ -4,11 +4,10 @@ import (
 	"cmp"
 	"fmt"
 
-	"sigs.k8s.io/yaml"
-
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/safeyaml"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -41,7 +40,7 @@ func FaultFixes(n *managers.Node, fault managers.StartFault) []check.Remedy {
 		return []check.Remedy{r}
 	}
 	var patch map[string]any
-	if yaml.Unmarshal([]byte(m.Values["patch"]), &patch) == nil && len(patch) > 0 {
+	if safeyaml.Unmarshal([]byte(m.Values["patch"]), &patch) == nil && len(patch) > 0 {
 		r.Steps = change.KubeletConfig(n.Name, patch)
 		CheckStart(n, &r, fault)
 	}

@@ -18,7 +18,7 @@ type Diff struct {
 	// Changes are what the simulation applies. Listed also has the objects whose changes cannot bear on nodes or resources.
 	Changes []Change
 	Listed  []report.PlanChange
-	// Ignored are the changed objects of kinds that concern neither. Only a base revision shows them.
+	// Ignored are the changed objects of kinds that are not checked. Only a base revision shows them.
 	Ignored   []string
 	Unchecked []report.PlanUnchecked
 	Notes     []string
@@ -54,6 +54,12 @@ func Of(request *revision.Request, snap *snapshot.Snapshot) (*Diff, error) {
 	pairs := revision.Pairs(base, request.Head)
 	cluster := newStoredObjects(snap)
 	d := &differ{request: request, cluster: cluster, namespaces: newNamespaces(request, cluster, pairs)}
+	for _, name := range request.MissingBases {
+		d.addUnchecked("--base "+name, report.ConsequenceUnknown, "it is missing or empty, so no deletion was seen; check the path, and the step that writes it")
+	}
+	for _, pair := range pairs {
+		d.checkReplacement(pair)
+	}
 	if err := d.compareUnread(revision.ChangedUnread(base, request.Head)); err != nil {
 		return nil, err
 	}
@@ -104,7 +110,8 @@ func (d *differ) changedObjects(pairs []revision.Pair) (objects []*definitions) 
 
 // placementOfPair returns the namespace of a pair's object. An object that is not compared with the cluster keeps the one in its manifest.
 func (d *differ) placementOfPair(pair revision.Pair, role revision.Role) placement {
-	if needsNoCluster := role == revision.Ignored || (role == revision.Unrendered && d.request.Base != nil); needsNoCluster {
+	baseSuffices := role == revision.Unrendered || pair.Latest().DefinesNodes()
+	if needsNoCluster := role == revision.Ignored || (baseSuffices && d.request.Base != nil); needsNoCluster {
 		return placement{namespace: pair.Latest().Ref().Namespace}
 	}
 	return d.namespaces.resolve(pair)
@@ -116,14 +123,19 @@ func identity(object objectref.Object, namespace string) objectref.Object {
 }
 
 // roleOf returns how the check treats the object of a pair. An operator's custom resource is ignored unless either revision sets resources,
-// or the change scales it.
+// or the change scales it. A source of Flux and a Namespace count only for some of their keys.
 func roleOf(pair revision.Pair) revision.Role {
 	role := pair.Latest().Role()
 	if role == revision.Ignored && pair.Base != nil {
 		role = pair.Base.Role()
 	}
-	if role == revision.Ignored && slices.ContainsFunc(pair.Keys, isPodCount) {
+	switch {
+	case role != revision.Ignored:
+		return role
+	case slices.ContainsFunc(pair.Keys, isPodCount), slices.ContainsFunc(pair.Keys, pair.Latest().MovesSource):
 		return revision.Unrendered
+	case pair.Latest().Kind == "Namespace" && slices.ContainsFunc(pair.Keys, changesAdmission):
+		return revision.Unmodelled
 	}
 	return role
 }
@@ -161,10 +173,15 @@ func (d *differ) compareObject(object *definitions) error {
 	if hasBase {
 		return d.compareWithBase(object, edits)
 	}
-	if err := duplicateError(object); err != nil {
-		return err
+	err := duplicateError(object)
+	if err == nil {
+		return d.compareWithCluster(object, edits[0].Head)
 	}
-	return d.compareWithCluster(object, edits[0].Head)
+	if slices.ContainsFunc(edits, func(edit revision.Pair) bool { return edit.Head.Synced }) {
+		d.addUnchecked(object.String(), report.ConsequenceUnknown, "the synced paths define it in several ways; pass --base")
+		return nil
+	}
+	return err
 }
 
 // joinMovedDefinition merges a deleted and an added definition of the same object into one pair. That happens, for example, when a file

@@ -12,6 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/mask"
 	"github.com/noderes/kubectl-noderes/pkg/internal/nodepoolfile"
 	"github.com/noderes/kubectl-noderes/pkg/internal/revision"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/nodeclass"
@@ -101,5 +102,9 @@ func unknownFields(object *revision.Manifest) (paths []string, err error) {
 	} else if goType, known := goTypes[object.Kind]; known && object.APIVersion != nodepoolfile.Beta {
 		paths, err = manifest.CheckFields(object.JSON, "", goType)
 	}
-	return slices.DeleteFunc(paths, func(path string) bool { return revision.IsUnknown(path) }), err
+	paths = slices.DeleteFunc(paths, func(path string) bool { return revision.IsUnknown(path) })
+	for i, path := range paths {
+		paths[i] = mask.Text(path)
+	}
+	return paths, err
 }

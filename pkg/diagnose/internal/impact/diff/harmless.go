@@ -11,7 +11,7 @@ import (
 
 // imageFields and harmlessFields set images, routing, monitoring or the like, wherever they stand in a path.
 var (
-	imageFields    = []string{"image", "images", "imageTag", "imageName", "imagePullPolicy", "imagePullSecrets"}
+	imageFields    = []string{"image", "images", "imageTag", "image_tag", "imageName", "imagePullPolicy", "imagePullSecrets"}
 	harmlessFields = []string{"env", "ingress", "route", "service", "serviceMonitor", "logLevel", "probes", "livenessProbe", "readinessProbe", "startupProbe"}
 )
 
@@ -24,9 +24,11 @@ var reconciliationFields = []string{
 var (
 	// sizingWord is in the name of a field that sizes, places or protects pods, or that configures nodes.
 	sizingWord = lazyregexp.New(`(?i)resources|replica|requests|limits|cpu|memory|heap|affinity|toleration|nodeSelector|autoscaling|` +
-		`topologySpread|priorityClass|pdb|disrupt|evict|nodeClass|nodePool`)
+		`topologySpread|priorityClass|pdb|disrupt|evict|nodeClass|node_?pool|node_?group|instances|instance_?type|^count$|^size$`)
 	// heapOption sets a heap, whichever variable has it.
 	heapOption = lazyregexp.New(`-Xm[sx]|RAMPercentage|max-old-space-size`)
+	// admissionKey is in a label or annotation of a Namespace that adds sidecars to its pods, or places them.
+	admissionKey = lazyregexp.New(`(?i)inject|istio\.io/rev|linkerd\.io/proxy|node-selector|tolerations`)
 	// releasePattern matches a version with a patch number, and captures its major and minor number.
 	releasePattern = lazyregexp.New(`^v?([0-9]+\.[0-9]+)\.[0-9]+$`)
 )
@@ -34,6 +36,7 @@ var (
 // isHarmless reports whether a changed key of an object that is not simulated is known not to affect nodes or resources, such as metadata
 // or an image.
 func isHarmless(key revision.Key) bool {
+	key.Path = key.Path.ExpandSettings()
 	reconciles := len(key.Path) > 1 && key.Path[0] == "spec" && slices.Contains(reconciliationFields, key.Path[1])
 	switch {
 	case key.Path[0] == "metadata", key.Path[0] == "apiVersion", reconciles, isPatchRelease(key), isInertTemplate(key):
@@ -43,6 +46,21 @@ func isHarmless(key revision.Key) bool {
 	}
 	return key.Path.Has(imageFields...) || key.Path.Has(harmlessFields...)
 }
+
+// mayChangePods reports whether a changed key of a release or an operator's resource is not known to be harmless.
+func mayChangePods(key revision.Key) bool { return !isHarmless(key) }
+
+// mayChangeNodes reports whether a changed key of a node group or a cluster does more than describe it. eksctl has the cluster's version in
+// metadata.
+func mayChangeNodes(key revision.Key) bool {
+	if key.Path[0] == "metadata" {
+		return !key.Path.Has("labels", "annotations", "tags")
+	}
+	return key.Path[0] != "tags" && key.Path[0] != "description"
+}
+
+// changesAdmission reports whether a changed key of a Namespace changes the pods that are admitted there.
+func changesAdmission(key revision.Key) bool { return admissionKey().MatchString(key.Path.Last()) }
 
 // isInertTemplate reports whether a key is a template of a chart that has no pods in either revision.
 func isInertTemplate(key revision.Key) bool { return key.Path.Last() == revision.InertTemplate }

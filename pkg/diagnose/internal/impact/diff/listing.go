@@ -2,11 +2,13 @@ package diff
 
 import (
 	"cmp"
+	"reflect"
 	"slices"
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/allowlist"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/mask"
 	"github.com/noderes/kubectl-noderes/pkg/internal/objectref"
 	"github.com/noderes/kubectl-noderes/pkg/internal/revision"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -17,6 +19,7 @@ const (
 	maxKeys       = 20
 	maxKeyRunes   = 200
 	maxValueRunes = 64
+	maxItemsRunes = 160
 )
 
 // addListed adds an object and its changed keys to the report's list of changes.
@@ -44,24 +47,54 @@ func describeChange(name string, action report.ObjectAction, keys []revision.Key
 	listed := report.PlanChange{Object: name, Action: action, MoreKeys: max(len(keys)-maxKeys, 0)}
 	for _, key := range keys[:min(len(keys), maxKeys)] {
 		entry := report.PlanKey{Key: check.Truncate(key.Path.String(), maxKeyRunes)}
-		if showsValues(key) && isReadable(key.Old) && isReadable(key.New) {
-			entry.Old = valueText(key.Old)
-			entry.New = valueText(key.New)
+		if showsValues(key) {
+			entry.Old, entry.New = valueTexts(key)
 		}
 		listed.Keys = append(listed.Keys, entry)
 	}
 	return listed
 }
 
-// isReadable reports whether a value can be shown: it is resolved, has no digest, and is either short or a string that can be truncated.
-func isReadable(value any) bool {
-	encoded := string(revision.Encode(value))
-	_, isText := value.(string)
-	return !revision.IsUnknown(value) && !strings.Contains(encoded, `"sha256:`) && (isText || len(encoded) <= maxValueRunes)
+// valueTexts formats both values of a key, or neither. Of a long list of requirements or taints, it shows only the items that differ.
+func valueTexts(key revision.Key) (old, next string) {
+	if isReadable(key.Old, maxValueRunes) && isReadable(key.New, maxValueRunes) {
+		return valueText(key.Old, maxValueRunes), valueText(key.New, maxValueRunes)
+	}
+	if !key.Path.Has("requirements", "taints", "startupTaints") {
+		return "", ""
+	}
+	removed := withoutCommonItems(key.Old, key.New)
+	added := withoutCommonItems(key.New, key.Old)
+	if isReadable(removed, maxItemsRunes) && isReadable(added, maxItemsRunes) && !reflect.DeepEqual(removed, added) {
+		spaced := strings.NewReplacer(",", ", ") // so that the screen can wrap them
+		return spaced.Replace(valueText(removed, maxItemsRunes)), spaced.Replace(valueText(added, maxItemsRunes))
+	}
+	return "", ""
 }
 
-// valueText formats a value for the report, truncated to maxValueRunes. It returns "(none)" for nil.
-func valueText(value any) string {
+// withoutCommonItems returns a list in which one "…" stands for the items that the other list has too. It returns any other value unchanged.
+func withoutCommonItems(value, other any) any {
+	common := map[string]bool{}
+	for _, item := range revision.ListAt(other) {
+		common[string(revision.Encode(item))] = true
+	}
+	items := revision.ListAt(value)
+	own := slices.DeleteFunc(slices.Clone(items), func(item any) bool { return common[string(revision.Encode(item))] })
+	if len(own) == len(items) {
+		return value
+	}
+	return append([]any{"…"}, own...)
+}
+
+// isReadable reports whether a value can be shown: it is resolved, has no digest, and is either short or a string that can be truncated.
+func isReadable(value any, maxRunes int) bool {
+	encoded := string(revision.Encode(value))
+	_, isText := value.(string)
+	return !revision.IsUnknown(value) && !strings.Contains(encoded, `"sha256:`) && (isText || len(encoded) <= maxRunes)
+}
+
+// valueText formats a value for the report, masked and truncated. It returns "(none)" for nil.
+func valueText(value any, maxRunes int) string {
 	text, isText := value.(string)
 	switch {
 	case value == nil:
@@ -69,7 +102,7 @@ func valueText(value any) string {
 	case !isText || text == "":
 		text = string(revision.Encode(value))
 	}
-	return check.TruncateMiddle(text, maxValueRunes)
+	return check.TruncateMiddle(mask.Text(text), maxRunes)
 }
 
 // isSizeOrVersion reports whether a key is a resource amount, a replica count or a version. Such values are safe to show, even from an

@@ -6,6 +6,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/allowlist"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/mask"
 	"github.com/noderes/kubectl-noderes/pkg/internal/revision"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -14,17 +15,16 @@ import (
 
 // opaqueChange is what the files do to an object that is not simulated.
 type opaqueChange struct {
-	action report.ObjectAction
-	keys   []revision.Key
-	// advice is empty for an operator's resource.
-	advice string
+	action   report.ObjectAction
+	keys     []revision.Key
+	manifest *revision.Manifest
 }
 
 // opaqueChanges returns the changes to an object that is not simulated. It merges edits with the same action, because the overlays of
 // several clusters often repeat an edit.
 func (d *differ) opaqueChanges(object *definitions, edits []revision.Pair) (changes []opaqueChange) {
 	for _, edit := range edits {
-		change := opaqueChange{action: actionOf(edit), keys: edit.Keys, advice: edit.Latest().Advice}
+		change := opaqueChange{action: actionOf(edit), keys: edit.Keys, manifest: edit.Latest()}
 		if edit.Base == nil {
 			change.action, change.keys = d.compareOpaqueWithCluster(object, edit.Head)
 		}
@@ -55,26 +55,50 @@ func unionOfKeys(first, second []revision.Key) (union []revision.Key) {
 
 // addOpaque lists a changed object that is not simulated, and records it as unchecked unless the change is known to be harmless.
 func (d *differ) addOpaque(object *definitions, change opaqueChange) {
-	kind := report.ConsequenceUnrendered
-	advice := cmp.Or(change.advice, "its operator makes the pods")
-	if object.role == revision.Unmodelled {
-		kind = report.ConsequenceUnknown
-		advice = "this kind is not simulated"
-	}
 	d.addListed(object, change.action, change.keys)
 	d.Listed[len(d.Listed)-1].NotRendered = object.role == revision.Unrendered
-	isOperatorResource := object.role == revision.Unrendered && change.advice == ""
+	isOperatorResource := object.role == revision.Unrendered && change.manifest.Advice == ""
 	if isOperatorResource && change.action == report.ObjectDeleted {
 		return // this only removes pods
 	}
-	if reason := uncheckedReason(change.action, change.keys); reason != "" {
-		d.addUnchecked(object.String(), kind, reason+"; "+advice)
+	gap := gapOfObject(object, change)
+	if reason := gap.reason(change.action, change.keys); reason != "" {
+		d.addUnchecked(object.String(), gap.kind, reason+"; "+gap.advice)
 	}
 }
 
-// uncheckedReason returns a phrase that says why a change is not known to be harmless, such as "it is new". It returns "" for a harmless
-// change.
-func uncheckedReason(action report.ObjectAction, keys []revision.Key) string {
+// opaqueGap says which keys of something that is not simulated count as unchecked, and how they are reported.
+type opaqueGap struct {
+	kind   report.ConsequenceKind
+	counts func(revision.Key) bool
+	advice string
+}
+
+var nodeGroupGap = opaqueGap{report.ConsequenceUnknown, mayChangeNodes, "node groups and cluster versions are not simulated, and a change can replace nodes"}
+
+func gapOfObject(object *definitions, change opaqueChange) opaqueGap {
+	switch manifest := change.manifest; {
+	case manifest.DefinesNodes():
+		return nodeGroupGap
+	case slices.ContainsFunc(change.keys, manifest.MovesSource):
+		return opaqueGap{report.ConsequenceUnrendered, manifest.MovesSource, "render what Flux deploys from both revisions, and pass that to -f and --base"}
+	case object.Kind == "Namespace":
+		return opaqueGap{report.ConsequenceUnknown, changesAdmission, "what admission adds to its pods is not simulated"}
+	case object.role == revision.Unmodelled:
+		return opaqueGap{report.ConsequenceUnknown, mayChangePods, "this kind is not simulated"}
+	}
+	return opaqueGap{report.ConsequenceUnrendered, mayChangePods, cmp.Or(change.manifest.Advice, "its operator makes the pods")}
+}
+
+func gapOfInput(input *revision.Unread) opaqueGap {
+	if input.DefinesNodes {
+		return nodeGroupGap
+	}
+	return opaqueGap{report.ConsequenceUnrendered, mayChangePods, input.Advice}
+}
+
+// reason returns a phrase that says why a change is not known to be harmless, such as "it is new". It returns "" for a harmless change.
+func (g opaqueGap) reason(action report.ObjectAction, keys []revision.Key) string {
 	switch action {
 	case report.ObjectAdded:
 		return "it is new"
@@ -85,7 +109,7 @@ func uncheckedReason(action report.ObjectAction, keys []revision.Key) string {
 	}
 	var paths []string
 	for _, key := range keys {
-		if !isHarmless(key) {
+		if g.counts(key) {
 			paths = append(paths, key.Path.String())
 		}
 	}
@@ -137,7 +161,8 @@ func (d *differ) compareUnread(changed []revision.UnreadPair) error {
 		case d.request.Base == nil && input.OnlyIfChanged:
 			continue
 		case d.request.Base == nil:
-			d.addUnchecked(input.Name, report.ConsequenceUnrendered, input.Advice)
+			gap := gapOfInput(input)
+			d.addUnchecked(input.Name, gap.kind, gap.advice)
 		case pair.Head == nil && input.Err != nil: // the change repairs it, and its objects are compared with the cluster
 			continue
 		default:
@@ -157,23 +182,24 @@ func (d *differ) addUnreadChange(pair revision.UnreadPair) {
 	case pair.Head == nil:
 		action = report.ObjectDeleted
 		// The original name and advice contain a path in the base revision.
-		input = &revision.Unread{Name: input.ID, Advice: "its objects were not read"}
+		input = &revision.Unread{Name: mask.Text(input.ID), Advice: "its objects were not read", DefinesNodes: input.DefinesNodes}
 	case pair.Base == nil:
 		action = report.ObjectAdded
-		if !input.OnlyIfChanged {
+		if !input.OnlyIfChanged && !input.DefinesNodes {
 			d.newUnreadInput = input.Name
 		}
 	default:
 		keys = revision.Compare(revision.Decode(pair.Base.Content), revision.Decode(pair.Head.Content))
 	}
 	listed := describeChange(input.Name, action, keys, func(revision.Key) bool { return false })
-	listed.NotRendered = true
+	listed.NotRendered = !input.DefinesNodes
 	d.Listed = append(d.Listed, listed)
-	reason := uncheckedReason(action, keys)
+	gap := gapOfInput(input)
+	reason := gap.reason(action, keys)
 	if action == report.ObjectChanged && (pair.Base.Content == nil || pair.Head.Content == nil) {
 		reason = "it changes" // without the content, the changed keys are unknown
 	}
 	if reason != "" {
-		d.addUnchecked(input.Name, report.ConsequenceUnrendered, reason+"; "+input.Advice)
+		d.addUnchecked(input.Name, gap.kind, reason+"; "+gap.advice)
 	}
 }

@@ -105,6 +105,9 @@ func (d *differ) compareWithCluster(object *definitions, head *revision.Manifest
 	default:
 		if keys := append(d.keysAgainstCluster(object, stored, after), changedImages(stored, after)...); len(keys) > 0 {
 			d.addListed(object, report.ObjectChanged, keys)
+			if head.Resource.ForceNew {
+				d.addUnchecked(object.String(), report.ConsequenceUnknown, forceNewReason)
+			}
 		}
 	}
 	return nil

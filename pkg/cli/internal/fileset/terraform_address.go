@@ -1,0 +1,67 @@
+package fileset
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/hashicorp/hcl/v2"
+	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/revision"
+)
+
+// This file records what decides whether Terraform replaces an object: addresses, moved blocks and force_new.
+
+func (i *moduleInstance) addressOf(name string) revision.Address {
+	return revision.Address{Root: i.reader.relative(i.root.dir), Name: i.address + name}
+}
+
+// resource describes a resource whose manifest is body. An unknown force_new counts as true.
+func (i blockInstance) resource(body any) revision.Resource {
+	forceNew, _ := i.attribute(i.call.attributes, "force_new")
+	return revision.Resource{
+		Address:  i.addressOf(i.name),
+		ForceNew: forceNew != nil && textOrUnknown(forceNew) != "false",
+		Digest:   digestOf(withVariables(toJSON(body))),
+	}
+}
+
+func (m *module) addMove(moved *block) {
+	from := parseAddress(moved.attributes["from"])
+	to := parseAddress(moved.attributes["to"])
+	if from != "" && to != "" {
+		m.moves[from] = to
+	}
+}
+
+// addMoves records the module's moved blocks, whose addresses are relative to each of its instances.
+func (i *moduleInstance) addMoves() {
+	for from, to := range i.module.moves {
+		i.countSteps(from + to)
+		i.reader.Moves[i.addressOf(from)] = i.address + to
+	}
+}
+
+// parseAddress returns an address as expandInstances writes it, or "" if the expression is none.
+func parseAddress(expression hclsyntax.Expression) string {
+	if expression == nil {
+		return ""
+	}
+	if isLiteral(expression) { // as in a JSON file
+		value, _ := expression.Value(nil)
+		return textOrUnknown(fromCty(value))
+	}
+	traversal, _ := hcl.AbsTraversalForExpr(expression)
+	var address strings.Builder
+	for _, step := range traversal {
+		switch step := step.(type) {
+		case hcl.TraverseRoot:
+			address.WriteString(step.Name)
+		case hcl.TraverseAttr:
+			address.WriteString("." + step.Name)
+		case hcl.TraverseIndex:
+			fmt.Fprintf(&address, "[%#v]", fromCty(step.Key)) // quotes a string, but no number
+		}
+	}
+	return address.String()
+}
