@@ -230,6 +230,11 @@ integration-build:
 integration-scheduler: integration-build
 	cd test/integration && $(GO) test -count=1 -timeout 20m -v ./scheduler -scenes $(or $(SCENES),25)
 
+## integration-terminals: close 20 terminals while the plugin has a debug pod
+.PHONY: integration-terminals
+integration-terminals: integration-build
+	cd test/integration && $(GO) test -count=1 -timeout 9m -run '^TestClosedTerminal$$' -terminals 20
+
 ## integration-flux: follow the fixes under Flux's real controllers
 integration-flux:
 	cd test/integration && $(GO) run . -timeout 60m flux && $(GO) test -count=1 -timeout 20m -parallel 6 -run '^TestFlux$$'

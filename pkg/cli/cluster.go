@@ -71,6 +71,7 @@ func (o *clusterOptions) read(ctx context.Context, want collect.Request) (*snaps
 	}
 	ctx, stop := untilSignal(ctx)
 	defer stop()
+	defer outlivePipe()() // a closing terminal also ends the reader of 2>&1 | tee
 	ctx, cancel := context.WithTimeout(ctx, o.timeout)
 	defer cancel()
 	if dry, server := o.access.dry(); dry {
@@ -95,8 +96,10 @@ func (o *clusterOptions) read(ctx context.Context, want collect.Request) (*snaps
 			line.above(render.Escape("No debug pod is started on node " + node + ", because it would restart consolidateAfter. Use --access=node to read its files."))
 		}
 	}
+	notice := &waitNotice{line: line, printsOnInterrupt: want.KeepInterrupted}
+	want.NodePods.SlowStart = notice.setState
 	if o.answerFirst {
-		defer showFirstAnswer(ctx, client, want, line)()
+		defer showFirstAnswer(ctx, client, want, notice)()
 	}
 	defer showSlowRequests(ctx, client, line)()
 	s, failed, err := collect.Collect(ctx, client, want)

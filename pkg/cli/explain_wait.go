@@ -182,10 +182,11 @@ func (w *runWaiter) collectAfterRun(ctx context.Context, want collect.Request, r
 
 // showPreliminaryAnswer prints the headline of the first problem in s, if there is one.
 func (w *runWaiter) showPreliminaryAnswer(s *snapshot.Snapshot, want collect.Request) {
-	a := firstProblem(s, want)
-	if a == nil {
+	first := preliminaryReport(s, want)
+	if first == nil || !hasProblem(*first) {
 		return
 	}
+	a := first.Answer
 	text := "So far: " + a.Heading() + " " + a.Subject + ": " + a.Headline
 	if w.line.isTerminal {
 		w.line.meanwhile(text)

@@ -18,8 +18,8 @@ var firstAnswerWaits = []time.Duration{600 * time.Millisecond, 5 * time.Second}
 
 // showFirstAnswer starts a background diagnosis from API data only, and prints its headline on the terminal while the debug pod starts.
 // The returned function cancels the diagnosis and waits for it to end.
-func showFirstAnswer(ctx context.Context, client *collect.Client, want collect.Request, line *progressLine) (stop func()) {
-	if !line.isTerminal || want.Access != collect.AccessNode {
+func showFirstAnswer(ctx context.Context, client *collect.Client, want collect.Request, notice *waitNotice) (stop func()) {
+	if !notice.line.isTerminal || want.Access != collect.AccessNode {
 		return func() {}
 	}
 	// Scale-down is left out: it would list the whole cluster a second time.
@@ -28,8 +28,8 @@ func showFirstAnswer(ctx context.Context, client *collect.Client, want collect.R
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		if a := fetchFirstAnswer(ctx, client, quick); a != nil && ctx.Err() == nil {
-			line.meanwhile("From the API so far: " + a.Heading() + " " + a.Subject + ": " + a.Headline)
+		if first := fetchFirstAnswer(ctx, client, quick); first != nil && ctx.Err() == nil {
+			notice.setAnswer(first.Answer, hasProblem(*first))
 		}
 	}()
 	return func() {
@@ -38,40 +38,48 @@ func showFirstAnswer(ctx context.Context, client *collect.Client, want collect.R
 	}
 }
 
-// fetchFirstAnswer collects a snapshot with short timeouts and returns the answer for its first problem. It returns nil if there is none or
+// fetchFirstAnswer collects a snapshot with short timeouts and returns its first report. It returns nil if there is none or
 // every attempt fails.
-func fetchFirstAnswer(ctx context.Context, client *collect.Client, want collect.Request) *report.Answer {
+func fetchFirstAnswer(ctx context.Context, client *collect.Client, want collect.Request) *report.Report {
 	for _, timeout := range firstAnswerWaits {
 		attemptCtx, cancel := context.WithTimeout(ctx, timeout)
 		s, failed, err := collect.Collect(attemptCtx, client, want)
 		cancel()
 		if err == nil && len(failed) == 0 {
-			return firstProblem(s, want)
+			return preliminaryReport(s, want)
 		}
 	}
 	return nil
 }
 
-// firstProblem diagnoses the requested pods and nodes, and returns the first answer that is more severe than Info, or nil.
-func firstProblem(s *snapshot.Snapshot, want collect.Request) *report.Answer {
+func hasProblem(r report.Report) bool { return r.Findings[r.LeadIndex()].Severity != report.Info }
+
+// preliminaryReport diagnoses the requested pods and nodes. It returns the first report with a problem, or else the first with an answer, or nil.
+func preliminaryReport(s *snapshot.Snapshot, want collect.Request) (first *report.Report) {
 	pods := want.Pods
 	if want.Select != nil {
 		if found, err := diagnose.Select(s, *want.Select); err == nil && len(found.Pods) > 0 {
 			pods = []types.NamespacedName{{Namespace: found.Pods[0].Namespace, Name: found.Pods[0].Name}} // only the first of a selection
 		}
 	}
-	isProblem := func(r report.Report) bool {
-		return r.Answer != nil && r.Findings[r.LeadIndex()].Severity != report.Info
+	isFinal := func(r report.Report, err error) bool {
+		if err != nil || r.Answer == nil {
+			return false
+		}
+		if first == nil || hasProblem(r) {
+			first = &r
+		}
+		return hasProblem(r)
 	}
 	for _, pod := range pods {
-		if r, err := diagnose.Pod(s, pod.Namespace, pod.Name, diagnose.Options{Container: want.Container}); err == nil && isProblem(r) {
-			return r.Answer
+		if isFinal(diagnose.Pod(s, pod.Namespace, pod.Name, diagnose.Options{Container: want.Container})) {
+			return first
 		}
 	}
 	for _, node := range want.Nodes {
-		if r, err := diagnose.Node(s, node, diagnose.Options{}); err == nil && isProblem(r) {
-			return r.Answer
+		if isFinal(diagnose.Node(s, node, diagnose.Options{})) {
+			return first
 		}
 	}
-	return nil
+	return first
 }

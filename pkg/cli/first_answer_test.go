@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect"
+	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 const killedPod = `{"metadata":{"name":"web-0","namespace":"shop","uid":"u0"},"spec":{"nodeName":"n1","containers":[{"name":"app","image":"app","resources":{"limits":{"memory":"64Mi"}}}]},
@@ -44,11 +45,11 @@ func TestFirstAnswerComesFromTheAPI(t *testing.T) {
 	}
 	want := collect.Request{Pods: []types.NamespacedName{{Namespace: "shop", Name: "web-0"}}, Access: collect.AccessNode, Now: time.Date(2026, 7, 14, 12, 0, 0, 0, time.UTC)}
 	shown := make(writes, 8)
-	showFirstAnswer(t.Context(), client, want, &progressLine{w: shown})()
+	showFirstAnswer(t.Context(), client, want, &waitNotice{line: &progressLine{w: shown}})()
 	if len(shown) > 0 {
 		t.Errorf("without a terminal: %q", <-shown)
 	}
-	defer showFirstAnswer(t.Context(), client, want, &progressLine{w: shown, isTerminal: true})()
+	defer showFirstAnswer(t.Context(), client, want, &waitNotice{line: &progressLine{w: shown, isTerminal: true}})()
 	select {
 	case line := <-shown:
 		if !strings.Contains(line, "OOMKilled shop/web-0") {
@@ -97,6 +98,24 @@ func TestCommandsWithoutAClusterAcceptItsFlags(t *testing.T) {
 		plain, _ := run(t, ExitReport, command)
 		if aliased, _ := run(t, ExitReport, "--kubeconfig=none", "--context", "c", "-n", "shop", command); aliased != plain {
 			t.Errorf("%s: %q", command, aliased)
+		}
+	}
+}
+
+func TestALongWaitShowsAnyAnswer(t *testing.T) {
+	for _, prints := range []bool{true, false} {
+		line := &progressLine{w: io.Discard, isTerminal: true}
+		notice := &waitNotice{line: line, printsOnInterrupt: prints}
+		notice.setAnswer(&report.Answer{Subject: "shop/web-0"}, false)
+		before := line.early
+		notice.setState("n1", "ContainerCreating")
+		during := line.early
+		notice.setState("n1", "")
+		if before != "" || line.early != "" {
+			t.Errorf("got %q before the wait and %q after it, want nothing", before, line.early)
+		}
+		if !strings.Contains(during, "shop/web-0") || !strings.Contains(during, "ContainerCreating") || strings.Contains(during, "Ctrl-C") != prints {
+			t.Errorf("got %q, want the answer, the state, and Ctrl-C only if that prints a report (%v)", during, prints)
 		}
 	}
 }

@@ -102,11 +102,14 @@ func (p *progressLine) above(text string) {
 }
 
 // meanwhile shows a preliminary answer until the line is cleared.
-func (p *progressLine) meanwhile(text string) {
+func (p *progressLine) meanwhile(paragraphs ...string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	erasure := p.erasure()
-	p.early = wrapMessage(render.Escape(text), terminalWidth(p.w))
+	p.early = ""
+	for _, text := range paragraphs {
+		p.early += wrapMessage(render.Escape(text), terminalWidth(p.w))
+	}
 	fmt.Fprint(p.w, erasure+p.early+p.shown)
 }
 

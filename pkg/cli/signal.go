@@ -7,20 +7,18 @@ import (
 	"syscall"
 )
 
-// untilSignal ends with Ctrl-C, SIGTERM or the terminal. A second signal ends the
-// process, unless it is SIGHUP: both the terminal and the shell send that.
+// untilSignal ends with Ctrl-C, SIGTERM or the terminal. A second Ctrl-C or SIGTERM ends the process. A second SIGHUP does not, because
+// both the shell and the kernel send one when a terminal closes, and the debug pod must still be deleted.
 func untilSignal(ctx context.Context) (context.Context, context.CancelFunc) {
-	ends := []os.Signal{os.Interrupt, syscall.SIGTERM}
-	hangups := make(chan os.Signal, 1)
-	if !signal.Ignored(syscall.SIGHUP) { // as it is under nohup
-		ends = append(ends, syscall.SIGHUP)
-		signal.Notify(hangups, syscall.SIGHUP)
-	}
-	ctx, stop := signal.NotifyContext(ctx, ends...)
+	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop)
+	if signal.Ignored(syscall.SIGHUP) { // as it is under nohup
+		return ctx, stop
+	}
+	ctx, stopHangups := signal.NotifyContext(ctx, syscall.SIGHUP)
 	return ctx, func() {
+		stopHangups()
 		stop()
-		signal.Stop(hangups)
 	}
 }
 

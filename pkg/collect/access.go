@@ -46,11 +46,14 @@ type NodePods struct {
 	SparedTimer func(node string)
 	// Phase tells what is done on a node now; nil if nobody asks.
 	Phase func(node, what string)
+	// SlowStart is told the state of a pod that has not started after 3 seconds, and "" when a wait ends; nil if nobody asks.
+	SlowStart func(node, state string)
 	// Warn tells of a pod that could not be deleted, and of one that others may have to
 	// make room for.
 	Warn func(string)
 }
 
 func (n NodePods) config() debugpods.Config {
-	return debugpods.Config{Options: n.Options, Via: n.Via, Connection: n.Connection, Sample: n.Sample, RunID: n.RunID, Mark: n.Mark, Making: n.Making, Phase: n.Phase, Warn: n.Warn}
+	return debugpods.Config{Options: n.Options, Via: n.Via, Connection: n.Connection, Sample: n.Sample, RunID: n.RunID, Mark: n.Mark, Making: n.Making, Phase: n.Phase,
+		SlowStart: n.SlowStart, Warn: n.Warn}
 }

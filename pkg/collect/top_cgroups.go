@@ -66,7 +66,7 @@ func (t *Top) cgroupsPod(ctx context.Context, c *collector) (*corev1.Pod, error)
 		return nil, err
 	}
 	var pod corev1.Pod
-	if err := t.getNamedPods(ctx, c, path, func(_ podHead, item apiclient.Item) error { return item.Decode(&pod) }); err != nil {
+	if err := t.getNamedPods(ctx, c, path, func(_ podHead, item apiclient.ListItem) error { return item.Decode(&pod) }); err != nil {
 		return nil, err
 	}
 	return &pod, c.failed.all()[t.want.Names[0]]

@@ -38,6 +38,11 @@ type console struct {
 
 func onTerminal(t *testing.T, kubeconfig string, width int, args ...string) *console {
 	t.Helper()
+	return programOnTerminal(t, kubeconfig, width, live.plugin, args...)
+}
+
+func programOnTerminal(t *testing.T, kubeconfig string, width int, program string, args ...string) *console {
+	t.Helper()
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -55,7 +60,7 @@ func onTerminal(t *testing.T, kubeconfig string, width int, args ...string) *con
 	tty, err := os.OpenFile(fmt.Sprintf("/dev/pts/%d", number), os.O_RDWR|syscall.O_NOCTTY, 0)
 	must(err)
 	defer tty.Close()
-	cmd := exec.CommandContext(t.Context(), live.plugin, args...)
+	cmd := exec.CommandContext(t.Context(), program, args...)
 	cmd.Env = []string{"HOME=" + t.TempDir(), "KUBECONFIG=" + kubeconfig, "NO_COLOR=1"}
 	cmd.Stdin = tty
 	cmd.Stdout = tty
@@ -206,12 +211,7 @@ func TestFirstAnswer(t *testing.T) {
 		if first >= hangs {
 			t.Error("the first answer waited for the kubelet")
 		}
-		eventually(t, func(ctx context.Context) error {
-			if list, err := live.admin.CoreV1().Pods("").List(ctx, metav1.ListOptions{LabelSelector: nodePods}); err != nil || len(list.Items) == 0 {
-				return fmt.Errorf("no debug pod yet: %v", err)
-			}
-			return nil
-		})
+		awaitDebugPod(t)
 		console.interrupt()
 		wantCounts(t, console.end(1), map[string]int{headline: 1, firstAnswer: 0, "Incomplete:": 1, "error: interrupted": 1})
 	})
@@ -221,6 +221,32 @@ func TestFirstAnswer(t *testing.T) {
 		wantCounts(t, out, map[string]int{"OOMKilled  shop/oom": 1})
 		wantCounts(t, errs, map[string]int{announced: 1, "\n": 1, "\r": 0})
 	})
+}
+
+func awaitDebugPod(t *testing.T) {
+	t.Helper()
+	eventually(t, func(ctx context.Context) error {
+		if list, err := live.admin.CoreV1().Pods("").List(ctx, metav1.ListOptions{LabelSelector: nodePods}); err != nil || len(list.Items) == 0 {
+			return fmt.Errorf("no debug pod yet: %v", err)
+		}
+		return nil
+	})
+}
+
+func TestAWaitExplainsItself(t *testing.T) {
+	user := live.nodeUser(t, "default", roleOf(t, "node.yaml"))
+	for _, subject := range [][]string{{"pod", "oom", "-n", "shop"}, {"pod", "excl-a", "-n", "shop"}, {"node", recording}} {
+		t.Run(subject[1], func(t *testing.T) {
+			defer live.noLeftover(t)
+			console := onTerminal(t, user, 400, slices.Concat([]string{"explain"}, subject, []string{neverStarts})...)
+			if after := console.await("Ctrl-C prints this answer"); after < 3*time.Second {
+				t.Errorf("the wait is explained after %s, want at least 3s", after)
+			}
+			t.Logf("after %s:\n%s", time.Since(console.begin), console.screen())
+			console.interrupt()
+			wantCounts(t, console.end(1), map[string]int{"has not started yet": 0, "so far:": 0, " Evidence ": 1})
+		})
+	}
 }
 
 // TestLookingAtANode: only on a terminal, without --access and without a symptom does a Karpenter node get no debug pod.

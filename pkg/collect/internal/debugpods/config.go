@@ -19,6 +19,7 @@ type Config struct {
 	Mark       uint32
 	Making     func(*corev1.Pod)
 	Phase      func(node, what string)
+	SlowStart  func(node, state string)
 	Warn       func(string)
 }
 

@@ -239,6 +239,8 @@ func (p *Manager) running(ctx context.Context, pod *corev1.Pod, kubelet nodepod.
 	var why string
 	var lost error // of the last look
 	waited := time.Now()
+	slow := newSlowStart(pod.Spec.NodeName, p.SlowStart)
+	defer slow.end()
 	for pause := 100 * time.Millisecond; ; pause = min(pause*3/2, time.Second) {
 		now, err := getPod(ctx, p.client, pod.Namespace, pod.Name)
 		if ctx.Err() == nil {
@@ -267,6 +269,7 @@ func (p *Manager) running(ctx context.Context, pod *corev1.Pod, kubelet nodepod.
 			if final {
 				return nil, errors.New(reason)
 			}
+			slow.observe(now)
 			if reason != "" && reason != why {
 				why = reason
 				p.phase(pod.Spec.NodeName, reason)
