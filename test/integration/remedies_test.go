@@ -196,7 +196,7 @@ func TestRemediesRun(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			commands := printed(t, recorded)
+			commands := commandsPrintedFor(t, recorded)
 			maps.DeleteFunc(commands, func(remedy, _ string) bool { return tried[remedy] != "" })
 			if len(commands) == 0 || slices.Contains(unloadable, filepath.Base(filepath.Dir(bundle))) {
 				return
@@ -221,9 +221,9 @@ func TestRemediesRun(t *testing.T) {
 	}
 }
 
-// printed are the commands of the reports about everything that a recording has, by their shape. The reports are made in this
+// commandsPrintedFor are the commands of the reports about everything that a recording has, by their shape. The reports are made in this
 // process: starting the plugin for each would take minutes.
-func printed(t *testing.T, recorded *snapshot.Snapshot) map[string]string {
+func commandsPrintedFor(t *testing.T, recorded *snapshot.Snapshot) map[string]string {
 	t.Helper()
 	all := map[string]string{}
 	add := func(r noderes.Report, err error) {

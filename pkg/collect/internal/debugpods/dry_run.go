@@ -121,7 +121,9 @@ func viaNotes(ctx context.Context, client *apiclient.Client, nodes []string, via
 // planned leaves out what only a pod that exists has.
 func planned(pod *corev1.Pod) (map[string]any, error) {
 	pod = pod.DeepCopy()
-	pod.ManagedFields, pod.UID, pod.ResourceVersion = nil, "", ""
+	pod.ManagedFields = nil
+	pod.UID = ""
+	pod.ResourceVersion = ""
 	data, err := json.Marshal(pod)
 	if err != nil {
 		return nil, err
