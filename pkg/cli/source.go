@@ -109,7 +109,8 @@ func (o *sourceOptions) read(ctx context.Context, want collect.Request) (*snapsh
 	if o.from == "" {
 		want.Bundle = o.saved != "" || o.cluster.output.embedsBundle()
 		want.Releases = len(o.values.args) > 0
-		want.KeepInterrupted = !want.Plan && o.saved == "" // a plan from a part of the cluster is of no use
+		onlyPlans := want.Plan && !o.cluster.answerFirst // a plan from a part of the cluster is of no use
+		want.KeepInterrupted = !onlyPlans && o.saved == ""
 		s, failed, client, err := o.readLive(ctx, want)
 		if s = o.values.addToSnapshot(s); err == nil && !o.cluster.interrupted {
 			s = o.cluster.dryRunFixes(ctx, client, s)

@@ -288,7 +288,7 @@ func TestLookingAtANode(t *testing.T) {
 	symptom.await(firstAnswer)
 	symptom.await(announced)
 	symptom.interrupt()
-	wantCounts(t, symptom.end(1), map[string]int{spared: 0, warned: 1, announced: 1, firstAnswer: 1, "error: interrupted": 1})
+	wantCounts(t, symptom.end(1), map[string]int{spared: 0, warned: 1, announced: 1, firstAnswer: 0, " Evidence ": 1, "error: interrupted": 1})
 }
 
 // piped runs the plugin with its default --access.
