@@ -161,9 +161,7 @@ func (n *Node) admit(a *activePod, tr *trace.Trace) (Result, error) {
 	var near hint.Hint
 	pod := n.topology.Scope == topologymanager.PodScope
 	if pod {
-		if err := n.traceRequest(p, nil, a.devices.Pod, tr); err != nil {
-			return result, err
-		}
+		n.traceRequest(p, nil, a.devices.Pod, tr)
 		best, admit, err := n.merge(a, nil, a.devices.Pod, tr)
 		switch {
 		case err != nil:
@@ -191,9 +189,7 @@ func (n *Node) admit(a *activePod, tr *trace.Trace) (Result, error) {
 			devices = a.devices.After(result.Hints)
 		}
 		if !pod {
-			if err := n.traceRequest(p, c, devices, tr); err != nil {
-				return result, err
-			}
+			n.traceRequest(p, c, devices, tr)
 		}
 		if n.topology.Scope == topologymanager.ContainerScope {
 			best, admit, err := n.merge(a, c, devices, tr)

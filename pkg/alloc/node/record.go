@@ -12,29 +12,24 @@ import (
 )
 
 // Needs returns what a pod requests of the managers and what is free now, without admitting the pod.
-func (n *Node) Needs(pod Pod) (*trace.Trace, error) {
+func (n *Node) Needs(pod Pod) *trace.Trace {
 	record := &trace.Trace{}
 	requests := alloc.RequestsOf(pod.Pod, n.config.Rules)
 	if n.topology.Scope == topologymanager.PodScope {
-		return record, n.traceRequest(&requests, nil, pod.Devices.Pod, record)
+		n.traceRequest(&requests, nil, pod.Devices.Pod, record)
+		return record
 	}
 	for _, container := range requests.Containers {
-		if err := n.traceRequest(&requests, &container, pod.Devices.Containers[container.Name], record); err != nil {
-			return nil, err
-		}
+		n.traceRequest(&requests, &container, pod.Devices.Containers[container.Name], record)
 	}
-	return record, nil
+	return record
 }
 
 // traceRequest records what a container needs and what each NUMA node has for it. A nil container stands for the whole pod.
-func (n *Node) traceRequest(pod *alloc.PodRequests, container *alloc.ContainerRequests, devices []hint.Resource, record *trace.Trace) error {
+// Recording changes no state, so what inactive pods hold counts as free only after [Node.Collect].
+func (n *Node) traceRequest(pod *alloc.PodRequests, container *alloc.ContainerRequests, devices []hint.Resource, record *trace.Trace) {
 	if record == nil {
-		return nil
-	}
-	// The managers release stale entries before they decide, so those count as free.
-	n.collectCPU()
-	if err := n.collectMemory(); err != nil {
-		return err
+		return
 	}
 	if container == nil {
 		container = &alloc.ContainerRequests{CPUs: pod.CPUs, Memory: pod.Memory}
@@ -58,7 +53,6 @@ func (n *Node) traceRequest(pod *alloc.PodRequests, container *alloc.ContainerRe
 		request.Needs = append(request.Needs, trace.Need{Resource: device.Name, Device: true, Amount: device.Requested, Free: device.Free})
 	}
 	record.Add(trace.Step{Container: container.Name, Request: request})
-	return nil
 }
 
 // mergeRecord returns the record of the merge that has just run.

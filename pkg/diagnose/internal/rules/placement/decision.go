@@ -74,10 +74,7 @@ func (p *podView) presentState(input managers.ReplayInput) *report.Decision {
 	if err != nil {
 		return nil
 	}
-	record, err := kubelet.Needs(p.managers.WithDeviceHints(managers.KubeletPod(p.Object), func(string, string) bool { return true }))
-	if err != nil {
-		return nil
-	}
+	record := kubelet.Needs(p.managers.WithDeviceHints(managers.KubeletPod(p.Object), func(string, string) bool { return true }))
 	decision := p.managers.Decision(p.Object, record, report.BasisPresent)
 	if decision == nil {
 		return nil
