@@ -82,8 +82,15 @@ func placementFindings(n *facts.Node) []check.Finding {
 		return code.Group() == report.GroupPlacement && !replayed || code.Has(report.StopsKubelet)
 	})...)
 	byCode := map[report.Code][]check.Finding{}
+	state, read := n.CPUCheckpoint()
+	static, _ := n.StaticCPU()
 	for i := range n.Pods {
-		for _, f := range applyOnly(podRules, facts.NewPod(n, &n.Pods[i]), func(code report.Code) bool { return code.Has(report.Alignment) }) {
+		// Finding a pod's cgroups is slow, and the alignment rules read them only for exclusive CPUs.
+		pod := facts.NewPodWithoutCgroups(n, &n.Pods[i])
+		if shares := static && read && len(state.Entries[pod.UID]) == 0; !shares {
+			pod = facts.NewPod(n, &n.Pods[i])
+		}
+		for _, f := range applyOnly(podRules, pod, func(code report.Code) bool { return code.Has(report.Alignment) }) {
 			if f.Code.Has(report.Alignment) {
 				byCode[f.Code] = append(byCode[f.Code], f)
 			}
