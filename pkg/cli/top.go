@@ -165,7 +165,7 @@ func (o *topOptions) show(s *snapshot.Snapshot, q topQuery) error {
 		if o.isHTML() {
 			return o.writeCgroupsPage(w, s, top)
 		}
-		table, style := o.table(q), o.style(w)
+		table, style := o.table(q), o.tableStyle(w, q)
 		table.Legend = style.Width > 0 // only a terminal has a width
 		return render.Top(w, top, table, style)
 	})

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -13,6 +15,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/collect"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/top"
+	"github.com/noderes/kubectl-noderes/pkg/render"
 	"github.com/noderes/kubectl-noderes/pkg/render/page"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -155,6 +158,15 @@ func (o *topCgroupsOptions) Run(ctx context.Context) error {
 		table: top.Cgroups,
 		want:  collect.TopRequest{OfCgroups: true, Node: o.node, Namespace: o.namespace, Names: o.pods},
 	})
+}
+
+// tableStyle fits a tree to COLUMNS if there is no terminal. The other tables keep their columns in a pipe, where scripts read them.
+func (o *topOptions) tableStyle(w io.Writer, q topQuery) render.Style {
+	style := o.style(w)
+	if columns, _ := strconv.Atoi(os.Getenv("COLUMNS")); q.want.OfCgroups && style.Width == 0 {
+		style.Width = max(columns, 0)
+	}
+	return style
 }
 
 // writeCgroupsPage writes a tree as HTML. The tree shows no message of a pod, so its bundle treats none as selected.

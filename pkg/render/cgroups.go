@@ -180,6 +180,9 @@ func cgroupNotes(top report.Top) []string {
 	} else if signal := tree.Signal; signal != nil {
 		notes = append(notes, fmt.Sprintf("EVICT 1 goes first once %s (%s) is below %s.", signal.Name, shortBytes(&signal.Available), shortBytes(&signal.Threshold)))
 	}
+	if tree.SomePods {
+		notes = append(notes, "Not all pods of the node were listed, so their order of eviction is unknown.")
+	}
 	var hasExpected, hasLifetime, hasTie bool
 	for _, row := range top.Cgroups {
 		hasExpected = hasExpected || len(row.Expected) > 0

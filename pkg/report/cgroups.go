@@ -8,6 +8,8 @@ type CgroupTree struct {
 	Driver  string `json:"driver,omitempty"`
 	// Read is false if the rows follow from the pods' specs and the kubelet's statistics, not from the node's cgroups.
 	Read bool `json:"read"`
+	// SomePods is set if the node may have pods that were not listed.
+	SomePods bool `json:"somePods,omitempty"`
 	// DefaultConfig is set if expected values assume the kubelet's defaults, because its configuration was not read.
 	DefaultConfig bool     `json:"defaultConfig,omitempty"`
 	SampleSeconds *float64 `json:"sampleSeconds,omitempty"`

@@ -71,16 +71,17 @@ func expectedKubepods(n *topNode, pods []*tablePod, whole bool) branch {
 		objects = append(objects, &n.Pods[i])
 	}
 	values := cgroup.NodeValues(cgroup.NodeResources{}, objects, cgroup.Desired, n.Settings(""))
+	hasAllPods := facts.HasAllPodsOfNode(n.Snap, n.Name)
 	addClass := func(class corev1.PodQOSClass, files []cgroup.FileValues) {
 		row := classBranch(class)
 		row.Without = append(row.Without, "cpu.max", "memory.max")
 		row.children = byClass[class]
-		if n.PodsErr == nil {
+		if hasAllPods {
 			row.expect(n, files...)
 		}
 		// The kubelet reports neither a class nor a pod without a running container.
 		running := slices.DeleteFunc(slices.Clone(row.children), func(pod branch) bool { return len(pod.children) == 0 && pod.MemoryUsed() == nil })
-		if n.PodsErr == nil && whole && len(running) > 0 {
+		if hasAllPods && whole && len(running) > 0 {
 			row.CPU.Used = sumOf(running, func(pod *branch) *float64 { return pod.CPU.Used })
 			row.Memory.WorkingSet = sumOf(running, func(pod *branch) *uint64 { return pod.Memory.WorkingSet })
 		}

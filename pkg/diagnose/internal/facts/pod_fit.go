@@ -126,3 +126,12 @@ func readSchedulerView(s *snapshot.Snapshot) *podfit.Cluster {
 	cluster.Partial = cmp.Or(podsErr, nodesErr, s.Partial("cluster/nodes.json")) != nil
 	return cluster
 }
+
+// HasAllPodsOfNode reports whether the snapshot has every pod of a node.
+func HasAllPodsOfNode(s *snapshot.Snapshot, node string) bool {
+	if _, err := s.PodsOf(node); err != nil || s.Partial("nodes/"+node+"/pods.json") != nil {
+		return false
+	}
+	record, _ := s.File(podscope.File) // It records the nodes for which a partial pod list is complete.
+	return s.Partial("cluster/pods.json") == nil || podscope.Decode(record).Has(podscope.OfNode(node))
+}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
-	"github.com/noderes/kubectl-noderes/pkg/internal/records/podscope"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -64,7 +63,7 @@ func (n *nodeTimeline) unreportedDrain() (removalPeriod, bool) {
 // static pods, which a drain does not evict.
 func (n *nodeTimeline) drainEvidenceFor(s *snapshot.Snapshot, now time.Time, period removalPeriod) *drainEvidence {
 	deletedDuringCordon := !n.deletedAt.IsZero() && period.covers(n.deletedAt)
-	evidence := &drainEvidence{allPodsKnown: deletedDuringCordon || hasAllPodsOfNode(s, n.name)}
+	evidence := &drainEvidence{allPodsKnown: deletedDuringCordon || facts.HasAllPodsOfNode(s, n.name)}
 	var stopped []*podInstance
 	for _, pod := range n.pods {
 		if pod.controller.Kind == workload.DaemonSet.Kind || (pod.object != nil && facts.IsStatic(pod.object)) {
@@ -195,15 +194,6 @@ func (n *nodeTimeline) cordonExplains(period removalPeriod, pod *podInstance, at
 	}
 	// The kubelet reports a cordon late, so an earlier removal counts only if the other pods show a drain.
 	return period.cordon.showsDrain(at) || (!period.unreported && !at.Before(period.at))
-}
-
-// hasAllPodsOfNode reports whether the snapshot has every pod of a node.
-func hasAllPodsOfNode(s *snapshot.Snapshot, node string) bool {
-	if _, err := s.Pods(); err != nil || s.Partial("nodes/"+node+"/pods.json") != nil {
-		return false
-	}
-	record, _ := s.File(podscope.File) // It records the nodes for which a partial pod list is complete.
-	return s.Partial("cluster/pods.json") == nil || podscope.Decode(record).Has(podscope.OfNode(node))
 }
 
 // isEvictable reports whether kubectl drain evicts a pod at once: it has a controller, and is known to have no PodDisruptionBudget.

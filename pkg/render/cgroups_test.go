@@ -1,0 +1,25 @@
+package render
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// However long a name is, its row keeps it whole and escaped on one line, and the screen names each column that it drops.
+func TestCgroupsFitTheTerminal(t *testing.T) {
+	for length := range 45 {
+		name := "\x1b/" + strings.Repeat("x", length)
+		top := report.Top{SortBy: "weight", Tree: &report.CgroupTree{Node: name, Read: true}, Cgroups: []report.TopCgroup{{Name: name, Level: "pod", Depth: 3}}}
+		var out strings.Builder
+		if err := Top(&out, top, TopOptions{Headers: true}, Style{Width: 80}); err != nil {
+			t.Fatal(err)
+		}
+		lines := strings.Split(out.String(), "\n")
+		fits := len(lines[1]) <= 80 && strings.Contains(lines[1], Escape(name)) && strings.Contains(lines[0], "WEIGHT")
+		if !fits || strings.Contains(out.String(), "\x1b") || !strings.Contains(out.String(), "LIMIT") {
+			t.Errorf("%q", out.String())
+		}
+	}
+}
