@@ -129,7 +129,7 @@ func readSchedulerView(s *snapshot.Snapshot) *podfit.Cluster {
 
 // HasAllPodsOfNode reports whether the snapshot has every pod of a node.
 func HasAllPodsOfNode(s *snapshot.Snapshot, node string) bool {
-	if _, err := s.PodsOf(node); err != nil || s.Partial("nodes/"+node+"/pods.json") != nil {
+	if _, err := s.Pods(); err != nil || s.Partial("nodes/"+node+"/pods.json") != nil {
 		return false
 	}
 	record, _ := s.File(podscope.File) // It records the nodes for which a partial pod list is complete.
