@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/collect/nodepod"
 	"github.com/noderes/kubectl-noderes/pkg/collect/reader"
+	"github.com/noderes/kubectl-noderes/pkg/internal/records/podscope"
 )
 
 func (r TopRequest) scope() reader.Scope {
@@ -56,6 +57,8 @@ func (t *Top) cgroupsNodes(ctx context.Context, c *collector) ([]topNode, error)
 	query := url.Values{"fieldSelector": {fields.OneTermEqualSelector("spec.nodeName", node.name).String()}, "resourceVersion": {"0"}}
 	if err := eachPod(ctx, c.client, "/api/v1/pods", query, keep); err != nil {
 		c.recordGap("nodes/"+node.name+"/pods.json", err, "list pods of all namespaces")
+	} else {
+		c.recordListedScopes(podscope.OfNode(node.name))
 	}
 	return []topNode{node}, nil
 }

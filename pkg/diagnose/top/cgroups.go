@@ -141,7 +141,7 @@ func podsOfTree(n *topNode, only *corev1.Pod) (pods []*tablePod) {
 
 func describeTree(n *topNode) *report.CgroupTree {
 	tree := &report.CgroupTree{Node: n.Name, DefaultConfig: n.ConfigErr != nil, SampleSeconds: n.sampleSeconds()}
-	tree.SomePods = !facts.HasAllPodsOfNode(n.Snap, n.Name)
+	tree.SomePods = !facts.HasAllPods(n.Node)
 	if _, found := n.Kubepods(); found {
 		tree.Version = 2
 		tree.Driver = string(n.Tree.Driver)
@@ -171,7 +171,7 @@ func evictionRanks(n *facts.Node) map[string]*report.EvictionRank {
 			ranks[podRowName(&n.Pods[i])] = &report.EvictionRank{Never: true}
 		}
 	}
-	if !facts.HasAllPodsOfNode(n.Snap, n.Name) {
+	if !facts.HasAllPods(n) {
 		return ranks
 	}
 	queue, _ := nodepressure.RankForEviction(n, nodepressure.Signal{Name: nodepressure.SignalMemory})

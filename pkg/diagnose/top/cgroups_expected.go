@@ -71,7 +71,7 @@ func expectedKubepods(n *topNode, pods []*tablePod, whole bool) branch {
 		objects = append(objects, &n.Pods[i])
 	}
 	values := cgroup.NodeValues(cgroup.NodeResources{}, objects, cgroup.Desired, n.Settings(""))
-	hasAllPods := facts.HasAllPodsOfNode(n.Snap, n.Name)
+	hasAllPods := facts.HasAllPods(n.Node)
 	addClass := func(class corev1.PodQOSClass, files []cgroup.FileValues) {
 		row := classBranch(class)
 		row.Without = append(row.Without, "cpu.max", "memory.max")

@@ -2,6 +2,7 @@ package facts
 
 import (
 	"cmp"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -134,4 +135,13 @@ func HasAllPodsOfNode(s *snapshot.Snapshot, node string) bool {
 	}
 	record, _ := s.File(podscope.File) // It records the nodes for which a partial pod list is complete.
 	return s.Partial("cluster/pods.json") == nil || podscope.Decode(record).Has(podscope.OfNode(node))
+}
+
+// HasAllPods is [HasAllPodsOfNode], and also holds for a node whose files were read without a gap for its pods. Older bundles do not
+// record that those pods were listed.
+func HasAllPods(n *Node) bool {
+	if _, err := n.Snap.Pods(); err != nil || n.PodsErr != nil {
+		return false
+	}
+	return HasAllPodsOfNode(n.Snap, n.Name) || slices.Contains(n.Snap.ReadNodes(), n.Name)
 }

@@ -46,7 +46,7 @@ func Of(n *facts.Node) []report.NodeResource {
 
 // requestsOn returns the requests and the number of a node's pods as the scheduler counts them, or nil if pods may be missing.
 func requestsOn(n *facts.Node) map[corev1.ResourceName]int64 {
-	if !facts.HasAllPodsOfNode(n.Snap, n.Name) {
+	if !facts.HasAllPods(n) {
 		return nil
 	}
 	var active []*corev1.Pod
