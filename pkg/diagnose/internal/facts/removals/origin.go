@@ -37,7 +37,8 @@ func (l *Log) OriginOf(r Record) Origin {
 		return originOfRollout(l.workloads[owner], l.events[owner], r.revision)
 	case r.undoneBy != nil:
 		hpa := facts.KindAndName("HPA", r.undoneBy.Event.InvolvedObject.Name)
-		return Origin{Text: fmt.Sprintf("a client keeps lowering spec.replicas, and %s sets it back to %s", hpa, check.Truncate(r.undoneBy.Size, 10))}
+		return Origin{Text: fmt.Sprintf("a client keeps lowering spec.replicas, and %s sets it back to %s", hpa, check.Truncate(r.undoneBy.Size, 10)),
+			Because: []report.Evidence{r.undoneBy.evidence()}}
 	case r.rescale != nil && r.rescale.Detail != "":
 		autoscaler := r.rescale.Event.InvolvedObject
 		kind := strings.Replace(autoscaler.Kind, trace.HPA, "HPA", 1)

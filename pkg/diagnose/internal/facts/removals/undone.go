@@ -6,7 +6,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
-	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
@@ -33,7 +32,6 @@ func (l *Log) markUndoneScaleIns(pods []*podInstance) {
 		for _, r := range records[first:] {
 			r.Detail = trace.Undone
 			r.undoneBy = &scaleOut
-			r.Because = slices.Concat(r.Because, []report.Evidence{scaleOut.evidence()})
 		}
 	}
 }
