@@ -97,7 +97,9 @@ func (n *Node) probablyRemovableFinding() check.Finding {
 	f.Arithmetic = arithmetic
 	f.Figures = n.taintOverrulesSettingsNote()
 	if cost, known := n.Cluster.Karpenter.Price(n.State); known {
-		f.Figures = append(f.Figures, report.Figure{Name: "saving", Text: scaledown.FormatMonthlyCost(cost)})
+		saving := report.FigureNote.Row("Removing the node saves " + scaledown.FormatMonthlyCost(cost) + ".")
+		saving.Wide = true // the screen has the saving of the node's step in the forecast
+		f.Figures = append(f.Figures, saving)
 		f.Because = append(f.Because, scaledown.PriceEvidence(n.Node))
 	}
 	if n.Group == nil {
