@@ -51,6 +51,10 @@ func TestRecordedIsWhole(t *testing.T) {
 				if r.Placement != nil {
 					r.Placement.Layout = nil // names the pods of all CPUs
 				}
+				if r.Decision != nil { // it and its map depend on the pods that were cut
+					r.Decision = nil
+					r.Answer.Figures = slices.DeleteFunc(slices.Clone(r.Answer.Figures), func(f report.Figure) bool { return strings.HasPrefix(f.Name, "NUMA") })
+				}
 				needsNewPod := pod == "shop/excl-a" || pod == "mill/two-app" // whether it fits depends on the pods that were cut
 				if needsNewPod {
 					r.Answer.Fix = nil

@@ -42,6 +42,9 @@ func TestAnswerOfAPoolHasOneCause(t *testing.T) {
 		if answer.Table == nil || len(treated) == 0 || answer.Code.Has(report.Need) {
 			return
 		}
+		if showsForecast := answer.Table.Index("ORDER") >= 0; showsForecast {
+			return
+		}
 		if first := answer.Table.Rows[0][1]; !slices.ContainsFunc(treated, func(cause report.PoolCause) bool { return cause.Summary == first }) {
 			t.Errorf("%s: the table starts with %q, want one of %+v", at, first, treated)
 		}

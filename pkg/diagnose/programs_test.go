@@ -44,6 +44,8 @@ func TestRecordedPrograms(t *testing.T) {
 	if err != nil || len(incidents) != 28 {
 		t.Fatalf("%d incidents: %v", len(incidents), err)
 	}
+	// Only verify reads this annotation of a copy, so it has no part in the cure.
+	oldLimits := regexp.MustCompile(`"annotations":\{"noderes.dev/old-limits":"[^"]*"\},`)
 	for _, c := range incidents {
 		t.Run(c.Bundle, func(t *testing.T) {
 			r := recordedProgram(t, c.Bundle)
@@ -65,7 +67,7 @@ func TestRecordedPrograms(t *testing.T) {
 			var got struct{ Edits any }
 			data, err := json.Marshal(answer.Fix)
 			if err == nil {
-				err = json.Unmarshal(data, &got)
+				err = json.Unmarshal(oldLimits.ReplaceAll(data, nil), &got)
 			}
 			if err != nil {
 				t.Fatal(err)

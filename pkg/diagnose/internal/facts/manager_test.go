@@ -5,6 +5,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/yaml"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -41,4 +42,13 @@ func TestRabbitMQOperatorDoesNotManageItself(t *testing.T) {
 			t.Errorf("%s: got %+v, want an operator: %t", component, m, managed)
 		}
 	}
+}
+
+func decoded[T any](t *testing.T, text string) *T {
+	t.Helper()
+	var out T
+	if err := yaml.UnmarshalStrict([]byte(text), &out); err != nil {
+		t.Fatal(err)
+	}
+	return &out
 }

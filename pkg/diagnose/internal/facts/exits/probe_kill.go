@@ -59,6 +59,8 @@ func FindProbeKill(pod *facts.Pod, container facts.Container) (ProbeKill, bool) 
 		return ProbeKill{}, false
 	case recorded:
 		return kill, end.ExitCode == SIGTERM || failure.stopsEveryRun(pod, container)
+	case kill.HasEvents() && end.ExitCode != SIGTERM: // the probe's events are kept, and none is from that run
+		return ProbeKill{}, false
 	}
 	return inferProbeKill(pod, container)
 }

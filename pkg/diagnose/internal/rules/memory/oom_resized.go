@@ -144,8 +144,12 @@ func describeResized(pod *facts.Pod, v oomVerdict, f *check.Finding) {
 			Steps: change.Describe(change.Pod(pod.Object.Namespace, pod.Object.Name))}}
 		return
 	}
-	f.Remedies = []check.Remedy{check.NoChange(fmt.Sprintf("Monitor the container. It has not been killed since it was resized to %s.", limit))}
 	killedAt := reachedLimitBytes(pod, v)
+	changed := "set"
+	if killedAt > 0 && v.container.Resources.Limits.Memory().CmpInt64(int64(killedAt)) > 0 {
+		changed = "raised"
+	}
+	f.Remedies = []check.Remedy{check.NoChange(fmt.Sprintf("Monitor the container. It has not been killed since its limit was %s to %s.", changed, limit))}
 	if s, runs := measureLimitSizing(pod, v.container); runs && killedAt > 0 && s.limit/3*2 >= killedAt { // 50% more ends the warning
 		f.Severity = report.Info
 		f.Past = true

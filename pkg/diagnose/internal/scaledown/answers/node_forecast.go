@@ -126,7 +126,7 @@ func (c *Cluster) describeStaying(place forecastPlace, d *check.Draft) {
 	d.Remedies = []check.Remedy{check.Wait("The autoscaler removes the other nodes instead.")}
 	for _, step := range place.steps {
 		if slices.ContainsFunc(step.TiedWith, func(rival report.ForecastNode) bool { return rival.Name == place.node }) {
-			d.Remedies = []check.Remedy{check.Wait(fmt.Sprintf("The node is tied with step %d of the forecast, and may go instead.", step.Order))}
+			d.Remedies = []check.Remedy{check.Wait(fmt.Sprintf("The node is tied with step %d of the forecast, and may be removed instead.", step.Order))}
 		}
 	}
 }
