@@ -2,11 +2,9 @@ package cli
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -139,20 +137,5 @@ func TestPatchSaysIfItHasMoreThanTheAnswersFix(t *testing.T) {
 	_, note = run(t, ExitReport, "explain", "nodepool", "general", "--from", "demo/fleet", "-o", "patch")
 	if strings.Count(note, "\n") != 1 || !strings.Contains(note, string(report.PDBBlocks)) || strings.Contains(note, string(report.BudgetZeroAlways)) {
 		t.Errorf("want one line with the codes of the other findings, got %q", note)
-	}
-}
-
-func TestListRepeatsRemovalsUpToTheirBound(t *testing.T) {
-	for count, want := range map[int]int{26: 26, maxRepeatedRemovals: maxRepeatedRemovals, maxRepeatedRemovals + 1: 1} {
-		finding := report.Finding{OfWorkload: true}
-		for i := range count {
-			finding.Removals = append(finding.Removals, report.Removal{Subject: report.Subject{Name: fmt.Sprint("web-", i)}})
-		}
-		replica := report.Report{Findings: []report.Finding{finding}}
-		items := withoutRepeatedRemovals(report.NewList(report.PodReport, []report.Report{replica, replica})).Items
-		got := []int{len(items[0].Findings[0].Removals), len(items[1].Findings[0].Removals)}
-		if !slices.Equal(got, []int{count, want}) {
-			t.Errorf("the reports have %v of %d removals, want all and %d", got, count, want)
-		}
 	}
 }

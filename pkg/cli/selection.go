@@ -186,7 +186,7 @@ func (o *ExplainPodOptions) runSelection(ctx context.Context) (err error) {
 	if len(list.Selection.NotExplained) > 0 {
 		list.Selection.JudgedBy = found.JudgedBy()
 	}
-	if err := o.document(o.Out, withoutRepeatedRemovals(list), func(w io.Writer) error {
+	if err := o.document(o.Out, list, func(w io.Writer) error {
 		switch o.output {
 		case formatText:
 			return render.SelectionAnswer(w, list, o.style(w))

@@ -25,9 +25,10 @@ var callers = map[string][]string{
 	"managed.Deliver":        {"diagnose.deliverFixes", "plan.fillPlan"},
 	"fix.Changes":            {"diagnose.deliverFixes", "managed.routeToOperator"},
 	// For a scale-down fix, the planner takes the place of admission.
-	"scaledown.AfterFix": {"plan.Try"},
-	"scaledown.Forecast": {"plan.", "scaledown.Settlement"},
-	"scaledown.Judge":    {"plan."},
+	"scaledown.AfterFix":         {"plan.Try"},
+	"scaledown.Forecast":         {"plan.", "scaledown.Settlement", "scaledown.RecordedForecast"},
+	"scaledown.RecordedForecast": {"plan.", "scaledown.Settlement"},
+	"scaledown.Judge":            {"plan."},
 }
 
 func TestEveryFixTakesOneRoute(t *testing.T) {

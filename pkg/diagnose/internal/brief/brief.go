@@ -23,9 +23,6 @@ func Add(r report.Report) report.Report {
 	chooseAsides(brief, r)
 	chooseFurtherProblems(brief, r)
 	answer.Brief = brief
-	if removals := listedRemovals(r); len(removals) > 0 {
-		answer.Figures = withRemovalFigures(answer.Figures, removals, r.ObservedAt.Time)
-	}
 	return r
 }
 

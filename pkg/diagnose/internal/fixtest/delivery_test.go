@@ -76,7 +76,7 @@ func TestKillAndResizeAreOrderedByTime(t *testing.T) {
 		}
 		got := verifyPod(t, snapshotOf(t, pod.String(), nodeWith(c.kubelet), backOff), "web")
 		if failing := got.State == report.StateFailing; failing != (c.resized > pod.since) || got.Action == report.ActionOK {
-			t.Errorf("%+v: verify answers %s, with the action %s", c, got.State, got.Action)
+			t.Errorf("%+v: verify answers %s (%s: %s), with the action %s", c, got.State, got.Reason, got.Headline, got.Action)
 		}
 	}
 }

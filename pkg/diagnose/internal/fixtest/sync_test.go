@@ -191,7 +191,7 @@ func TestRollbackIsAnnouncedIfNoResizeCanPreventIt(t *testing.T) {
 
 func TestPatchForKustomizeHasATarget(t *testing.T) {
 	var out strings.Builder
-	if err := render.Patches(&out, []report.Report{kustomization("", applied).explain(t)}); err != nil {
+	if err := render.KustomizePatches(&out, []report.Report{kustomization("", applied).explain(t)}); err != nil {
 		t.Fatal(err)
 	}
 	wantText(t, out.String(), []string{"target:\n  kind: StatefulSet\n  name: web\n", "memory: 1Gi"}, []string{"namespace:"})

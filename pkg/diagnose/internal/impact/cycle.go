@@ -54,14 +54,20 @@ func withWidestBudgets(pool karpenter.NodePool, nodes int, now time.Time) *karpe
 	return &pool
 }
 
-func widestMoment(budgets budget.Pool, reason karpenter.Reason, nodes int, from time.Time) time.Time {
-	if budgets.Allowed(reason, nodes, from).Allowed == 0 {
-		opens, found := budgets.NextChange(reason, nodes, from) // a freeze can be longer than a week
-		if !found {
-			return from
-		}
-		from = opens
+// endOfFreeze returns the first time from now on at which the budgets allow a disruption, or now if they never do. A freeze can be longer than
+// a week.
+func endOfFreeze(budgets budget.Pool, reason karpenter.Reason, nodes int, now time.Time) time.Time {
+	if budgets.Allowed(reason, nodes, now).Allowed > 0 {
+		return now
 	}
+	if opens, found := budgets.NextChange(reason, nodes, now); found {
+		return opens
+	}
+	return now
+}
+
+func widestMoment(budgets budget.Pool, reason karpenter.Reason, nodes int, now time.Time) time.Time {
+	from := endOfFreeze(budgets, reason, nodes, now)
 	segments := budgets.Timeline(reason, nodes, from, from.Add(cycle))
 	return slices.MaxFunc(segments, func(left, right budget.Segment) int { return cmp.Compare(left.Allowed, right.Allowed) }).From
 }

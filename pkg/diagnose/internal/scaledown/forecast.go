@@ -5,6 +5,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
+	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 // Settlement is a forecast: the state that the autoscalers bring the cluster to if nobody intervenes.
@@ -137,3 +138,6 @@ func AfterFix(c *Cluster, edits []change.Edit, forecast func(Overlay) *Settlemen
 	}
 	return after, err
 }
+
+// FigureSaving is the kind of the figure that has the saving of one node.
+const FigureSaving report.FigureKind = "saving"

@@ -17,6 +17,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
 // SizeAfterEvictions adds a size to the finding about a workload whose earlier pods the kubelet evicted.
@@ -78,13 +79,7 @@ func raiseSizeLimitFix(pod *facts.Pod, volume string, size resource.Quantity) ch
 // request. starved is the resource that the node was low on, or "" for any.
 func largestEviction(pod *facts.Pod, starved string) (largest nodepressure.Eviction, ok bool) {
 	var maxUsed int64
-	log := removals.Read(pod.Snap, pod.At)
-	for _, r := range log.PodRemovalsOfWorkload(log.WorkloadOf(pod.Object)) {
-		recorded := cmp.Or(r.PodTrace, r.Status)
-		if r.Cause != trace.NodePressure || recorded == nil {
-			continue
-		}
-		eviction := nodepressure.Eviction{Message: eviction.ParseMessage(recorded.Event.Message), At: r.At.Time}
+	for _, eviction := range evictionsOfReplicas(pod) {
 		consumer, used, _ := usageToRequest(eviction)
 		container, exists := pod.ContainerNamed(consumer.Name)
 		if !exists || cmp.Or(starved, eviction.Resource) != eviction.Resource {
@@ -96,4 +91,20 @@ func largestEviction(pod *facts.Pod, starved string) (largest nodepressure.Evict
 		}
 	}
 	return largest, maxUsed > 0
+}
+
+// evictionsOfReplicas returns the node-pressure evictions of a pod's workload. An evicted pod keeps its message after its event has expired.
+func evictionsOfReplicas(pod *facts.Pod) (all []nodepressure.Eviction) {
+	log := removals.Read(pod.Snap, pod.At)
+	for _, r := range log.PodRemovalsOfWorkload(log.WorkloadOf(pod.Object)) {
+		if recorded := cmp.Or(r.PodTrace, r.Status); r.Cause == trace.NodePressure && recorded != nil {
+			all = append(all, nodepressure.Eviction{Message: eviction.ParseMessage(recorded.Event.Message), At: r.At.Time})
+		}
+	}
+	for _, replica := range pod.Snap.Replicas(workload.SubjectOf(&pod.Object.ObjectMeta)) {
+		if replica.Status.Reason == "Evicted" {
+			all = append(all, nodepressure.Eviction{Message: eviction.ParseMessage(replica.Status.Message)})
+		}
+	}
+	return all
 }

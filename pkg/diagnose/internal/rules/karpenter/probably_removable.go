@@ -84,7 +84,7 @@ func (n *nodeCase) probablyRemovable() check.Finding {
 // addSimulatedSaving adds the saving to f if the simulation has prices. For a replacement, it also shows the calculation.
 func addSimulatedSaving(f *check.Finding, v *placement.Verdict) {
 	if v.Priced {
-		f.Figures = []report.Figure{{Name: "saving", Text: scaledown.FormatMonthlyCost(v.Saving) + " (simulated)"}}
+		f.Figures = []report.Figure{{Kind: scaledown.FigureSaving, Name: "saving", Text: scaledown.FormatMonthlyCost(v.Saving) + " (simulated)"}}
 		if v.Replacement != nil {
 			f.Arithmetic = scaledown.JoinSentences(fmt.Sprintf("$%s - $%s = $%s an hour.", formatDollars(scaledown.Rounded(v.Saving+v.Replacement.Price)), formatDollars(v.Replacement.Price), formatDollars(scaledown.Rounded(v.Saving))), f.Arithmetic)
 		}

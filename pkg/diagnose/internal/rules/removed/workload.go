@@ -54,6 +54,7 @@ func EmptyWorkload(n *facts.Node, subject report.Subject, h *removals.History) (
 	}
 	if replicas, known := logOf(n).WorkloadObject(subject).Replicas(); known && replicas == 0 {
 		found[0].Figures = append(found[0].Figures, report.Figure{Name: "pods", Text: "none now: spec.replicas is 0"})
+		listRemovalsInFigures(&found[0], n)
 	}
 	return found[0], true
 }
@@ -116,6 +117,7 @@ func workloadEvictedFindings(n *facts.Node, subject report.Subject, all []remova
 	}
 	f.Figures = append(f.Figures, missingFigure(all...)...)
 	attachRemovals(&f, all, when.from, when.until)
+	listRemovalsInFigures(&f, n)
 	if !slices.ContainsFunc(all, func(r removals.Record) bool { return r.CauseInfo().Evicts }) {
 		f.State = "removed"
 	}

@@ -80,7 +80,7 @@ func describeStep(place forecastPlace, d *check.Draft) {
 	}
 }
 
-func isSavingFigure(figure report.Figure) bool { return figure.Name == "saving" }
+func isSavingFigure(figure report.Figure) bool { return figure.Kind == scaledown.FigureSaving }
 
 // orderText describes the step of a node, as in "step 2 of the forecast (single-node), after node-c; saves $70/month".
 func (p forecastPlace) orderText() string {
