@@ -203,7 +203,7 @@ func (l *Log) Observe(s *snapshot.Snapshot, owner *facts.Workload, pods []corev1
 		// The rollout of a single pod is its resize. It counts as in progress if it is incomplete now, or was at the previous reading.
 		l.resizing = before.Updated < before.Wanted || l.Rollout.Updated == 0
 	}
-	now := s.Manifest().CapturedAt
+	now, _ := s.Now()
 	first := l.Subject == ""
 	if first {
 		l.Subject = l.Ref.String()
