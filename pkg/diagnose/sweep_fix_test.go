@@ -111,7 +111,8 @@ func unlisted(e change.Edit, changes []change.FieldChange) (values []string) {
 			}
 		case string:
 			setsSomething := strings.Contains(path, ".limits.") || strings.HasSuffix(path, ".env.value") || strings.Contains(path, ".annotations.")
-			if setsSomething && !slices.ContainsFunc(own, func(c change.FieldChange) bool { return strings.Contains(c.New, v) }) {
+			recordsOldLimits := e.CopyOf != "" && strings.HasSuffix(path, ".noderes.dev/old-limits") // Changes has them as old values
+			if setsSomething && !recordsOldLimits && !slices.ContainsFunc(own, func(c change.FieldChange) bool { return strings.Contains(c.New, v) }) {
 				values = append(values, path+"="+v)
 			}
 		}

@@ -72,7 +72,8 @@ func Cgroups(s *snapshot.Snapshot, o Options) (report.Top, error) {
 	var only *corev1.Pod
 	if len(o.Names) > 0 {
 		var err error
-		if only, err = podWithCgroup(s, o.Namespace, o.Names[0]); err != nil {
+		only, err = podWithCgroup(s, o.Namespace, o.Names[0])
+		if err != nil {
 			return report.Top{}, err
 		}
 		o.Node = only.Spec.NodeName
@@ -90,7 +91,8 @@ func Cgroups(s *snapshot.Snapshot, o Options) (report.Top, error) {
 		root = expectedTree(n, pods, only == nil)
 	}
 	var err error
-	if top.SortBy, err = root.sort(o.SortBy); err != nil {
+	top.SortBy, err = root.sort(o.SortBy)
+	if err != nil {
 		return report.Top{}, err
 	}
 	top.Cgroups = root.flatten(nil, 0)

@@ -21,6 +21,11 @@ func launchedAgo(age time.Duration, taints ...corev1.Taint) func(*corev1.Node, *
 	return func(node *corev1.Node, claim *karpenter.NodeClaim) {
 		node.CreationTimestamp = metav1.NewTime(now.Add(-age))
 		claim.CreationTimestamp = node.CreationTimestamp
+		for i, condition := range claim.Status.Conditions {
+			if condition.Type == karpenter.ConditionInitialized {
+				claim.Status.Conditions[i].LastTransitionTime = node.CreationTimestamp
+			}
+		}
 		node.Spec.Taints = taints
 	}
 }

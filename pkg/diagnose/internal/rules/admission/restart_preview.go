@@ -172,9 +172,9 @@ func warnOfRestart(nodes []nodeAnswer, d *check.Draft) {
 		return
 	}
 	worst := slices.MaxFunc(restarted, func(left, right nodeAnswer) int {
-		a := left.question.restart
-		b := right.question.restart
-		return cmp.Or(len(a.rejected)-len(b.rejected), len(a.removed)-len(b.removed))
+		first := left.question.restart
+		second := right.question.restart
+		return cmp.Or(len(first.rejected)-len(second.rejected), len(first.removed)-len(second.removed))
 	}).question
 	run := worst.restart
 	advice, needed := run.advice(worst.changed.Node)

@@ -162,7 +162,11 @@ func (n *nodeCase) explainGaps(f *check.Finding, after time.Duration) {
 // outlivedTimer reports whether a node is so old that its timer would have elapsed without later pod events. The timer of a newer node runs
 // in any case, from the arrival of its first pods.
 func (p *Pool) outlivedTimer(claim *karpenter.NodeClaim) bool {
-	settled := claim.CreationTimestamp.Add(passing.PodStart)
+	usable := claim.CreationTimestamp
+	if claim.IsTrue(karpenter.ConditionInitialized) {
+		usable = claim.Condition(karpenter.ConditionInitialized).LastTransitionTime
+	}
+	settled := usable.Add(passing.PodStart)
 	return !claim.Status.LastPodEventTime.IsZero() && p.Cluster.At.Sub(settled) >= p.Object.Disruption().ConsolidateAfter.Duration
 }
 
