@@ -5,8 +5,6 @@ import (
 
 	"github.com/charmbracelet/lipgloss"
 	"github.com/muesli/termenv"
-
-	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 // Style says what the reader's terminal can show.
@@ -79,24 +77,4 @@ func newPalette(color bool) palette {
 		added:    plain.Foreground(green),
 		removed:  plain.Foreground(red),
 	}
-}
-
-func (p palette) severity(s report.Severity) lipgloss.Style {
-	switch s {
-	case report.Critical:
-		return p.critical
-	case report.Warning:
-		return p.warning
-	case report.Info:
-		return p.info
-	}
-	return p.strong
-}
-
-// confidence is plain for what is proven.
-func (p palette) confidence(c report.Confidence) lipgloss.Style {
-	if c == report.Proven {
-		return p.plain
-	}
-	return p.doubtful
 }
