@@ -122,6 +122,10 @@ func oneScreen(r report.Report, text string) []string {
 	if (r.Answer != nil && r.Answer.Fix != nil) || r.Kind == report.BudgetReport || r.Kind == report.PlanReport {
 		most = max(most, mostLines(2))
 	}
+	// So may the views of the replay: what a spec becomes, a forecast and a decision.
+	if strings.Contains(text, " BECOMES ") || strings.Contains(text, " MOVE TO ") || strings.Contains(text, " NEEDS ") {
+		most = max(most, mostLines(2))
+	}
 	if hasFix := r.Answer != nil && r.Answer.Fix != nil; hasFix && len(lines) > most {
 		wrong = append(wrong, scrollFaults(text)...)
 	} else if len(lines) > most {

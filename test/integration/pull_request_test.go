@@ -119,7 +119,7 @@ func TestPullRequestOnANodeClass(t *testing.T) {
 		{"a default of Azure written out", "ci", `"podPidsLimit"`, `"cpuCFSQuota":true,"podPidsLimit"`, 0, "Passed", ""},
 		{"another kubelet setting on Azure", "ci", `"podPidsLimit":100`, `"podPidsLimit":200`, 2, "1 node of NodePool azure", "kubelet"},
 		{"an annotation of a template", "ci", `note":"hush`, `note":"hush2`, 2, "1 node of NodePool aws", "metadata.annotations"},
-		{"the limit of a CronJob", "ci", `"1Gi"`, `"2Gi"`, 0, "Passed", "CronJob default/report"},
+		{"the limit of a CronJob", "ci", `"1Gi"`, `"2Gi"`, 1, "Job default/report", "CronJob default/report"}, // no node has room, and there are no prices
 		{"no permission for the classes", "without-classes", "", "", 1, "EC2NodeClass aws and AKSNodeClass azure", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
