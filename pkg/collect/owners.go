@@ -77,15 +77,11 @@ func (c *collector) readController(ctx context.Context, object *metav1.ObjectMet
 // readOwner reads a workload in the background, and then its own controller and the other workloads of its Helm release.
 // A deleted workload is not recorded as a failure.
 func (c *collector) readOwner(ctx context.Context, ref workload.Ref) {
-	path := resourcePath(ref.Kind, ref.Namespace) + "/" + url.PathEscape(ref.Name)
-	if apiclient.ValidatePathSegments(ref.Namespace, ref.Name) != nil || !c.firstTime(path) {
+	if !c.firstTime("owner " + workloadPath(ref)) {
 		return
 	}
 	c.work.Go(func() {
-		data, found := c.storedOrFetchedOwner(ctx, ref, path)
-		if !found {
-			return
-		}
+		data := c.owner(ctx, ref)
 		var object metav1.PartialObjectMetadata
 		if json.Unmarshal(data, &object) == nil {
 			c.readController(ctx, &object.ObjectMeta)
@@ -95,21 +91,37 @@ func (c *collector) readOwner(ctx context.Context, ref workload.Ref) {
 	})
 }
 
-// storedOrFetchedOwner returns the JSON of a workload from the store, or else fetches it from an API path and stores it. Any failure other
-// than a 404 is recorded as a gap.
-func (c *collector) storedOrFetchedOwner(ctx context.Context, ref workload.Ref, path string) (data []byte, found bool) {
+func workloadPath(ref workload.Ref) string {
+	return resourcePath(ref.Kind, ref.Namespace) + "/" + url.PathEscape(ref.Name)
+}
+
+// owner returns the JSON of a workload, or nil if it cannot be read. Concurrent callers share one request.
+func (c *collector) owner(ctx context.Context, ref workload.Ref) []byte {
+	if apiclient.ValidatePathSegments(ref.Namespace, ref.Name) != nil {
+		return nil
+	}
+	read, _ := c.asked.LoadOrStore("get "+workloadPath(ref), onceValue(func() []byte { return c.storedOrFetchedOwner(ctx, ref) }))
+	return read.(func() []byte)()
+}
+
+// storedOrFetchedOwner returns the JSON of a workload from the store, or else fetches and stores it. Any failure other than a 404 is
+// recorded as a gap.
+func (c *collector) storedOrFetchedOwner(ctx context.Context, ref workload.Ref) []byte {
 	name := types.NamespacedName{Namespace: ref.Namespace, Name: ref.Name}
 	if stored := c.store.fullObject(ref.Kind.Resource, name); stored != nil {
-		return stored, true
+		return stored
 	}
-	data, err := c.client.api.Get(ctx, path, nil)
+	data, err := c.client.api.Get(ctx, workloadPath(ref), nil)
 	if err == nil {
 		err = c.store.putRequested(ref.Kind.Resource, name, data)
 	}
-	if err != nil && !apiclient.HasStatus(err, http.StatusNotFound) {
+	if err == nil {
+		return data
+	}
+	if !apiclient.HasStatus(err, http.StatusNotFound) {
 		c.recordGap("cluster/"+ref.Kind.Resource+".json", err, "get "+ref.Kind.QualifiedResource()+" in namespace "+ref.Namespace)
 	}
-	return data, err == nil
+	return nil
 }
 
 // onceValue is like sync.OnceValue, except that concurrent callers wait on a channel, which tests with a simulated clock require.

@@ -58,8 +58,9 @@ func (c *collector) readNamedPod(ctx context.Context, name types.NamespacedName)
 	if controller := metav1.GetControllerOfNoCopy(&pod.Metadata); controller != nil && controller.Kind == "DaemonSet" && pod.Status.Phase == corev1.PodPending {
 		c.work.Go(func() { c.readObjectEvents(ctx, name.Namespace, controller.Kind, controller.Name) }) // they show earlier pods that failed
 	}
-	c.pending.record(name.Namespace, &corev1.PodSpec{NodeName: pod.Spec.NodeName, Volumes: pod.Spec.Volumes},
-		&corev1.PodStatus{Phase: pod.Status.Phase, Conditions: pod.Status.Conditions, InitContainerStatuses: pod.Status.InitContainerStatuses, ContainerStatuses: pod.Status.ContainerStatuses})
+	status := &corev1.PodStatus{Phase: pod.Status.Phase, Conditions: pod.Status.Conditions, InitContainerStatuses: pod.Status.InitContainerStatuses, ContainerStatuses: pod.Status.ContainerStatuses}
+	c.readRevisionsOfKilledPod(ctx, &pod.Metadata, status)
+	c.pending.record(name.Namespace, &corev1.PodSpec{NodeName: pod.Spec.NodeName, Volumes: pod.Spec.Volumes}, status)
 	if pod.Spec.NodeName != "" {
 		return pod.Spec.NodeName, apiclient.ValidatePathSegments(pod.Spec.NodeName)
 	}

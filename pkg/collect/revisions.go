@@ -1,10 +1,13 @@
 package collect
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"net/url"
+	"slices"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
@@ -12,9 +15,12 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// readRevisions reads the ControllerRevisions of a StatefulSet or DaemonSet.
+// readRevisions reads the ReplicaSets of a Deployment, or the ControllerRevisions of a StatefulSet or DaemonSet.
 func (c *collector) readRevisions(ctx context.Context, ref workload.Ref) error {
-	const resource = workload.ControllerRevisions
+	resource := workload.ControllerRevisions
+	if ref.Kind.Kind == workload.Deployment.Kind {
+		resource = workload.ReplicaSet.Resource
+	}
 	var object workload.Object
 	query := url.Values{}
 	if workload.Decode(c.store.fullObject(ref.Kind.Resource, types.NamespacedName{Namespace: ref.Namespace, Name: ref.Name}), &object) == nil && object.Selects() != nil {
@@ -26,6 +32,32 @@ func (c *collector) readRevisions(ctx context.Context, ref workload.Ref) error {
 			return err
 		}
 		return c.store.redactAndPut(resource, l.Data)
+	})
+}
+
+// readRevisionsOfKilledPod reads, in the background, the revisions of a killed pod's workload. They show whether its limit was raised
+// before. Without them the answer says nothing of an earlier raise, so a failed read is not recorded.
+func (c *collector) readRevisionsOfKilledPod(ctx context.Context, pod *metav1.ObjectMeta, status *corev1.PodStatus) {
+	ref, owned := workload.Of(pod)
+	hasRevisions := owned && slices.Contains([]string{workload.Deployment.Kind, workload.StatefulSet.Kind, workload.DaemonSet.Kind}, ref.Kind.Kind)
+	if !hasRevisions || !hasKilledContainer(status) || !c.firstTime(revisionsKey(ref)) {
+		return
+	}
+	c.work.Go(func() {
+		var owner metav1.PartialObjectMetadata
+		if json.Unmarshal(c.owner(ctx, ref), &owner) == nil && owner.Generation > 1 {
+			_ = c.readRevisions(ctx, ref)
+		}
+	})
+}
+
+// revisionsKey is the key under which a run notes that it reads a workload's revisions.
+func revisionsKey(ref workload.Ref) string { return "revisions " + workloadPath(ref) }
+
+func hasKilledContainer(status *corev1.PodStatus) bool {
+	return slices.ContainsFunc(slices.Concat(status.InitContainerStatuses, status.ContainerStatuses), func(container corev1.ContainerStatus) bool {
+		end := cmp.Or(container.State.Terminated, container.LastTerminationState.Terminated)
+		return end != nil && wasKilled(end)
 	})
 }
 

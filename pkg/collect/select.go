@@ -149,7 +149,7 @@ func (c *collector) workload(ctx context.Context, ref workload.Ref, all *selecte
 		return c.readCustomWorkloadPods(ctx, ref, all)
 	}
 	c.readNamespaceConstraints(ctx, ref.Namespace)
-	data, err := c.client.api.Get(apiclient.WithoutIdleTimeout(ctx), resourcePath(ref.Kind, ref.Namespace)+"/"+url.PathEscape(ref.Name), nil)
+	data, err := c.client.api.Get(apiclient.WithoutIdleTimeout(ctx), workloadPath(ref), nil)
 	if apiclient.HasStatus(err, http.StatusNotFound) {
 		return &workload.NotFoundError{Ref: ref, Nearest: workload.Nearest(c.client.names(ctx, resourcePath(ref.Kind, ref.Namespace)), ref.Name),
 			Elsewhere: c.client.namespacesWithObject(ctx, apiPath(ref.Kind.APIVersion())+"/"+ref.Kind.Resource, ref.Name)}
@@ -172,6 +172,9 @@ func (c *collector) workload(ctx context.Context, ref workload.Ref, all *selecte
 	}
 	owner := workload.Owner{Ref: ref, UID: object.UID}
 	through, indirect := ref.Kind.Through()
+	if indirect {
+		c.asked.Store(revisionsKey(ref), true)
+	}
 	listSets := onceValue(func() (err error) {
 		var waitingJob string
 		if indirect {
