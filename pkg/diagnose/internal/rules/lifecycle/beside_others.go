@@ -17,7 +17,7 @@ import (
 
 // antiAffinityConflict names the pods that conflict with this one, by its anti-affinity or by theirs.
 func antiAffinityConflict(pod *facts.Pod) (explanation, bool) {
-	fits, _ := eligibleNodes(pod)
+	fits := eligibleNodesWithPods(pod)
 	var conflicts []podfit.Misfit // at most one for each eligible node
 	var nodes []string
 	for i := range fits {

@@ -21,10 +21,12 @@ func TestYoungPodThatCanNeverFit(t *testing.T) {
 	for name, test := range map[string]struct {
 		cpus, gpus, pool string
 		newNode          bool
+		somePods         bool
 		atOnce           bool
 		firstFigure      string
 	}{
 		"larger than the node":            {cpus: "100", atOnce: true, firstFigure: "cpu"},
+		"as a scan of one namespace sees": {cpus: "100", somePods: true, atOnce: true, firstFigure: "cpu"},
 		"larger than a new node":          {cpus: "100", newNode: true, atOnce: true, firstFigure: "cpu"},
 		"what no node offers comes first": {cpus: "100", gpus: "5", atOnce: true, firstFigure: "gpu"},
 		"a new node may report devices":   {cpus: "1", gpus: "5", newNode: true, firstFigure: "gpu"},
@@ -42,6 +44,9 @@ func TestYoungPodThatCanNeverFit(t *testing.T) {
 			other.Namespace = "kube-system"
 			bundle := bundletest.OnMachine(bundletest.AdjacentThreads(8, 2, 8, 8), nil, "0-7", nil, waiting, other)(t)
 			bundle.Object().Labels = map[string]string{"karpenter.sh/nodepool": test.pool}
+			if test.somePods {
+				bundle.Files["gaps.json"] = `[{"path": "cluster/pods.json", "reason": "Refused"}]`
+			}
 			if test.newNode {
 				bundle.Object().CreationTimestamp = metav1.NewTime(now.Add(-time.Minute))
 			}

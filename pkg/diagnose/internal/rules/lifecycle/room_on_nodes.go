@@ -74,7 +74,7 @@ func explainCapacity(pod *facts.Pod, message string) capacityAnalysis {
 	if fs.leadsWith(hostPortConflict) {
 		analysis.addHostPortConflict(pod, eligible)
 	}
-	hasAllPods := hasPodsOfAllNamespaces(pod) // otherwise only allocatable is reliable
+	hasAllPods := allPodsKnown(pod) // otherwise only allocatable is reliable
 	if !hasAllPods && !hasAllCountedNodes(pod, message) {
 		return analysis
 	}
@@ -232,8 +232,7 @@ func nodeThatFitsNow(pod *facts.Pod, fits []podfit.Host) string {
 
 // nodeThatFitsIfEmpty is a node that would take the pod if it ran only its daemons.
 func nodeThatFitsIfEmpty(pod *facts.Pod) string {
-	fits, _ := eligibleNodes(pod)
-	for _, fit := range withinReach(pod, fits) {
+	for _, fit := range withinReach(pod, eligibleNodesWithPods(pod)) {
 		if len(fit.Emptied().CheckAlone(pod.Object).Misfits) == 0 {
 			return fit.Node.Name
 		}
@@ -257,14 +256,22 @@ var conditionTaints = map[string]string{
 	corev1.TaintNodeNetworkUnavailable: "has no network yet",
 }
 
-// eligibleNodes returns the nodes whose labels and taints allow the pod, with their pods. unavailable lists the matching nodes that a
-// condition taint, such as NotReady or cordoned, excludes.
+// eligibleNodesWithPods returns the eligible nodes only if their pods were read too.
+func eligibleNodesWithPods(pod *facts.Pod) []podfit.Host {
+	if facts.SchedulerView(pod.Snap).Partial {
+		return nil
+	}
+	eligible, _ := eligibleNodes(pod)
+	return eligible
+}
+
+// eligibleNodes returns the nodes whose labels and taints allow the pod, with those of their pods that were read. unavailable lists the
+// matching nodes that a condition taint, such as NotReady or cordoned, excludes.
 func eligibleNodes(pod *facts.Pod) (out []podfit.Host, unavailable []unavailableNode) {
-	cluster := facts.SchedulerView(pod.Snap)
-	if cluster.Partial {
+	if _, listed := clusterNodes(pod); !listed {
 		return nil, nil
 	}
-	for _, host := range cluster.Hosts {
+	for _, host := range facts.SchedulerView(pod.Snap).Hosts {
 		n := host.Node
 		if !podfit.MatchesNodeAffinity(pod.Object, n) {
 			continue
