@@ -54,6 +54,7 @@ func TestNodePodWithoutRoom(t *testing.T) {
 	t.Parallel()
 	const (
 		usual   = "200m 64Mi"
+		half    = "550m 64Mi" // of the 1100m that are free
 		nothing = "0 0"
 	)
 	nodeCapacity := map[string]any{"cpu": "2", "memory": "4Gi", "pods": "110"}
@@ -65,15 +66,17 @@ func TestNodePodWithoutRoom(t *testing.T) {
 		want        []string
 		gap         string
 	}{
-		"room":                {allocatable: nodeCapacity, want: []string{usual}},
+		"room":                {allocatable: nodeCapacity, want: []string{half}},
+		"much room":           {allocatable: map[string]any{"cpu": "64", "memory": "4Gi", "pods": "110"}, want: []string{"900m 64Mi"}},
+		"little room":         {allocatable: map[string]any{"cpu": "1200m", "memory": "4Gi", "pods": "110"}, want: []string{usual}},
 		"none":                {allocatable: tight, want: []string{nothing}},
 		"nothing known":       {hidden: true, want: []string{usual}},
-		"CPU just taken":      {allocatable: nodeCapacity, refused: []string{"OutOfcpu"}, want: []string{usual, nothing}},
-		"memory just taken":   {allocatable: nodeCapacity, refused: []string{"OutOfmemory"}, want: []string{usual, nothing}},
-		"no NUMA node has it": {allocatable: nodeCapacity, refused: []string{"TopologyAffinityError"}, want: []string{usual, nothing}},
+		"CPU just taken":      {allocatable: nodeCapacity, refused: []string{"OutOfcpu"}, want: []string{half, nothing}},
+		"memory just taken":   {allocatable: nodeCapacity, refused: []string{"OutOfmemory"}, want: []string{half, nothing}},
+		"no NUMA node has it": {allocatable: nodeCapacity, refused: []string{"TopologyAffinityError"}, want: []string{half, nothing}},
 		"a webhook asks":      {allocatable: tight, refused: []string{"OutOfcpu", "OutOfcpu"}, want: []string{nothing}, gap: "no free capacity for the debug pod (OutOfcpu"},
 		"hidden and taken":    {hidden: true, refused: []string{"OutOfcpu"}, want: []string{usual, nothing}},
-		"last place taken":    {allocatable: nodeCapacity, refused: []string{"OutOfpods"}, want: []string{usual}, gap: "the node has its maximum number of pods (110) and cannot start a debug pod"},
+		"last place taken":    {allocatable: nodeCapacity, refused: []string{"OutOfpods"}, want: []string{half}, gap: "the node has its maximum number of pods (110) and cannot start a debug pod"},
 		"hidden and full":     {hidden: true, refused: []string{"OutOfpods"}, want: []string{usual}, gap: "--via=ds/NAMESPACE/NAME reads its files"},
 	} {
 		t.Run(name, func(t *testing.T) {

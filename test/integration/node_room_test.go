@@ -77,6 +77,7 @@ func TestNodePodLimitRange(t *testing.T) {
 		gap  string
 	}{
 		"defaults": {corev1.LimitRangeItem{DefaultRequest: cpu("100m"), Default: cpu("300m")}, []string{"200m 64Mi", "0 0"}, ""},
+		"maximum":  {corev1.LimitRangeItem{Max: cpu("200m")}, []string{"200m 64Mi", "0 0"}, ""},
 		"minimum":  {corev1.LimitRangeItem{Min: cpu("10m")}, []string{"200m 64Mi"}, "a LimitRange of namespace minimum rejects the debug pod"},
 	} {
 		c.item.Type = corev1.LimitTypeContainer

@@ -62,6 +62,8 @@ type Run struct {
 	Kubelet Kubelet
 	// AsksNothing is for a node without room for what a node pod asks for otherwise.
 	AsksNothing bool
+	// ExtraMilliCPU raises the pod's CPU, because its limit decides how long a reading takes. See [Room.ExtraMilliCPU].
+	ExtraMilliCPU int64
 	// SELinuxType is that of an unprivileged pod, "" for the runtime's default.
 	SELinuxType string
 }
@@ -175,7 +177,7 @@ func Pod(o Options, r Run) *corev1.Pod {
 		Command:         []string{"sleep", strconv.FormatInt(life, 10)},
 		// Where there is room the requests equal the limits: Guaranteed, so that it is not
 		// the first victim of a node without memory.
-		Resources: corev1.ResourceRequirements{Requests: requests(o, r), Limits: defaultResources()},
+		Resources: corev1.ResourceRequirements{Requests: requests(o, r), Limits: limits(r)},
 		SecurityContext: &corev1.SecurityContext{
 			ReadOnlyRootFilesystem:   ptr.To(true),
 			AllowPrivilegeEscalation: ptr.To(false),

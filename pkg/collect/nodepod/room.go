@@ -9,10 +9,16 @@ import (
 	podresource "k8s.io/component-helpers/resource"
 )
 
-// defaultResources returns a debug pod's limits, which are also its requests on a node with free capacity. The CPU is below one core, so
-// that the pod gets no exclusive CPU.
-func defaultResources() corev1.ResourceList {
-	return corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("200m"), corev1.ResourceMemory: resource.MustParse("64Mi")}
+// The bounds of a debug pod's CPU. The upper one is below one core, so that the pod gets no exclusive CPU.
+const (
+	minMilliCPU = 200
+	maxMilliCPU = 900
+)
+
+// limits returns a debug pod's limits, which are also its requests on a node with free capacity.
+func limits(r Run) corev1.ResourceList {
+	cpu := resource.NewMilliQuantity(min(minMilliCPU+max(r.ExtraMilliCPU, 0), maxMilliCPU), resource.DecimalSI)
+	return corev1.ResourceList{corev1.ResourceCPU: *cpu, corev1.ResourceMemory: resource.MustParse("64Mi")}
 }
 
 // zeroRequests returns requests that are explicitly zero. Missing requests would default to the limits or to a LimitRange's values.
@@ -26,7 +32,7 @@ func requests(o Options, r Run) corev1.ResourceList {
 	if r.AsksNothing || Critical(o.PriorityClass) {
 		return zeroRequests()
 	}
-	return defaultResources()
+	return limits(r)
 }
 
 // Critical reports whether the kubelet evicts other pods to admit a pod of this priority class. Only the two system classes qualify,
@@ -90,6 +96,16 @@ func (r *Room) Maximum() string {
 // Fits reports whether the node has enough free CPU and memory for a debug pod's default requests.
 func (r *Room) Fits() bool { return len(r.shortages()) == 0 }
 
+// ExtraMilliCPU returns the CPU that a debug pod may take for a few seconds, beyond its default. It leaves half of the unrequested CPU to
+// the scheduler.
+func (r *Room) ExtraMilliCPU() int64 {
+	if r == nil || !r.Fits() {
+		return 0
+	}
+	free := r.allocatable.Cpu().MilliValue() - r.requested[corev1.ResourceCPU]
+	return min(max(free/2, minMilliCPU), maxMilliCPU) - minMilliCPU
+}
+
 // shortages describes each resource of which too little is free for a debug pod, such as "100m of 2 cpu".
 func (r *Room) shortages() []string {
 	if r == nil {
@@ -100,7 +116,7 @@ func (r *Room) shortages() []string {
 		allocatable, known := r.allocatable[name]
 		total := quantityValue(name, allocatable)
 		free := total - r.requested[name]
-		if known && free < quantityValue(name, defaultResources()[name]) {
+		if known && free < quantityValue(name, limits(Run{})[name]) {
 			descriptions = append(descriptions, fmt.Sprintf("%s of %s %s", formatQuantity(name, max(free, 0)), formatQuantity(name, total), name))
 		}
 	}

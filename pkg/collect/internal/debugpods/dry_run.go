@@ -42,10 +42,15 @@ func DryRun(ctx context.Context, client *apiclient.Client, config Config, nodes 
 		if none {
 			continue
 		}
-		pod := nodepod.Pod(config.Options, nodepod.Run{Node: node, ID: config.RunID(), Life: nodepod.MaxLife, AsksNothing: !found.room.Fits(),
-			SELinuxType: found.platform.SELinuxType, Kubelet: nodepod.Kubelet{Dir: found.kubelet, Devices: found.devices}})
+		run := found.fit(singleReading(node, nodepod.MaxLife))
+		run.ID = config.RunID()
+		pod := nodepod.Pod(config.Options, run)
 		if server {
 			made, err := createDry(ctx, client, config.Options, pod)
+			if rejectsExtraCPU(run, err) {
+				run.ExtraMilliCPU = 0
+				made, err = createDry(ctx, client, config.Options, nodepod.Pod(config.Options, run))
+			}
 			if err != nil {
 				return Plan{}, fmt.Errorf("node %s: %w", node, err)
 			}

@@ -5,9 +5,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -66,7 +68,7 @@ func (p *Manager) Read(ctx context.Context, node string, after time.Time, want r
 	ctx, cancel := WithReserve(ctx)
 	defer cancel()
 	p.phase(node, "starting a pod there")
-	err = p.with(ctx, nodepod.Run{Node: node, Life: life, Kubelet: nodepod.Kubelet{Devices: true}}, func(at place) (err error) {
+	err = p.with(ctx, singleReading(node, life), func(at place) (err error) {
 		kubelet = at.kubelet
 		p.phase(node, "reading its files")
 		if err := WaitUntil(ctx, after); err != nil {
@@ -76,6 +78,11 @@ func (p *Manager) Read(ctx context.Context, node string, after time.Time, want r
 		return err
 	})
 	return reading, kubelet, err
+}
+
+// singleReading is the debug pod that reads all files once. It lives for seconds, so it takes all the CPU that the node can spare.
+func singleReading(node string, life time.Duration) nodepod.Run {
+	return nodepod.Run{Node: node, Life: life, Kubelet: nodepod.Kubelet{Devices: true}, ExtraMilliCPU: math.MaxInt64}
 }
 
 func (p *Manager) phase(node, what string) {
@@ -114,8 +121,7 @@ func (p *Manager) with(ctx context.Context, run nodepod.Run, use func(place) err
 	if found.room.Full() {
 		return found.podLimitError()
 	}
-	run.AsksNothing, run.Kubelet.Dir, run.SELinuxType = !found.room.Fits(), found.kubelet, found.platform.SELinuxType
-	run.Kubelet.Devices = run.Kubelet.Devices && found.devices
+	run = found.fit(run)
 	for {
 		run.ID = p.RunID()
 		lacks, err := p.once(ctx, run, use)
@@ -123,6 +129,8 @@ func (p *Manager) with(ctx context.Context, run nodepod.Run, use func(place) err
 		switch {
 		case slices.ContainsFunc(lacks, func(file string) bool { return !slices.Contains(run.Kubelet.Without, file) }):
 			run.Kubelet.Without = append(run.Kubelet.Without, lacks...)
+		case rejectsExtraCPU(run, err):
+			run.ExtraMilliCPU = 0
 		case !errors.As(err, &refused):
 			return err
 		case refused.lack == corev1.ResourcePods:
@@ -131,6 +139,7 @@ func (p *Manager) with(ctx context.Context, run nodepod.Run, use func(place) err
 			return err
 		default: // others were faster, or the kubelet counts what is not to be seen
 			run.AsksNothing = true
+			run.ExtraMilliCPU = 0
 		}
 	}
 }
@@ -215,6 +224,8 @@ func (p *Manager) create(ctx context.Context, pod *corev1.Pod) (*corev1.Pod, err
 type refusedError struct {
 	text string
 	code int
+	// namesCPU is set if the server's message mentions CPU.
+	namesCPU bool
 }
 
 func (e *refusedError) Error() string { return e.text }
@@ -224,9 +235,15 @@ func (e *refusedError) Error() string { return e.text }
 func refusal(o nodepod.Options, err error) error {
 	var status *apiclient.StatusError
 	if errors.As(err, &status) && nodepod.Refuses(status.Code, status.Message) {
-		return &refusedError{nodepod.Refusal(o, status.Code, status.Message), status.Code}
+		return &refusedError{nodepod.Refusal(o, status.Code, status.Message), status.Code, strings.Contains(strings.ToLower(status.Message), "cpu")}
 	}
 	return err
+}
+
+// rejectsExtraCPU reports whether a quota, a LimitRange or a policy may admit the pod without its extra CPU.
+func rejectsExtraCPU(run nodepod.Run, err error) bool {
+	var refused *refusedError
+	return run.ExtraMilliCPU > 0 && errors.As(err, &refused) && refused.namesCPU
 }
 
 // madeNothing says whether an error proves that no pod was made.

@@ -57,6 +57,16 @@ func fetchNodeCapacity(ctx context.Context, client *apiclient.Client, node strin
 	return found, nil
 }
 
+// fit reduces a debug pod to what the node has.
+func (n nodeCapacity) fit(run nodepod.Run) nodepod.Run {
+	run.AsksNothing = !n.room.Fits()
+	run.ExtraMilliCPU = min(run.ExtraMilliCPU, n.room.ExtraMilliCPU())
+	run.SELinuxType = n.platform.SELinuxType
+	run.Kubelet.Dir = n.kubelet
+	run.Kubelet.Devices = run.Kubelet.Devices && n.devices
+	return run
+}
+
 // checkCapacity returns a node's free capacity. It warns if the debug pod has a critical priority and the node is or may be full, because
 // the kubelet would evict a pod for it.
 func (m *Manager) checkCapacity(ctx context.Context, node string) nodeCapacity {
