@@ -127,12 +127,14 @@ func (m Measurement) IsThrottled() bool {
 	return m.Conclusive() && IsSignificantThrottling(m.Throttle) && !m.ThrottlingEnded
 }
 
-// IsSignificantThrottling reports whether throttling matters: at least 5% of the periods are throttled, or at least 1% with stalls that
-// average 5 ms or more, or are of unknown length.
+// IsSignificantThrottling reports whether throttling matters: at least 1% of the periods are throttled, with stalls that average 5 ms or
+// more, or are of unknown length. Shorter stalls must hit 5% of the periods and add 1% to the CPU time, because even one busy thread under
+// a limit of one CPU has them.
 func IsSignificantThrottling(t cgroup.Throttle) bool {
 	const longStall = 5000                                               // µs
 	mayStallLong := t.ThrottledUsec == 0 || t.MeanStallUsec >= longStall // 0 if the source lacks the time
-	return t.Ratio >= ThrottledShare && (t.Ratio >= FrequentShare || mayStallLong)
+	addsUp := t.Ratio >= FrequentShare && t.ThrottledUsec >= t.UsageUsec/100
+	return t.Ratio >= ThrottledShare && (mayStallLong || addsUp)
 }
 
 // Intermittent reports whether the container was idle for most of the measured time. The kernel counts only the CFS periods in which a
@@ -142,8 +144,12 @@ func (m Measurement) Intermittent() bool {
 	return m.HasUsage && m.ActiveShare > 0 && m.ActiveShare < busyActiveShare
 }
 
-// AtLimit reports whether usage reaches the quota in the periods in which the container ran.
-func (m Measurement) AtLimit() bool { return m.HasUsage && m.UsedOfQuota >= AtQuotaShare }
+// AtLimit reports whether usage reaches the quota, in the periods in which the container ran or over the elapsed time. The two differ if
+// the counters and the clock were read at different moments.
+func (m Measurement) AtLimit() bool {
+	averagesLimit := m.Limited() && m.UsedCPUs >= AtQuotaShare*m.LimitCPUs()
+	return m.HasUsage && (m.UsedOfQuota >= AtQuotaShare || averagesLimit)
+}
 
 // Steady reports whether the container's CPU demand is continuously at its quota, rather than bursty.
 func (m Measurement) Steady() bool {
