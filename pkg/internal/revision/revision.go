@@ -16,7 +16,7 @@ type Request struct {
 	Head Tree
 	// Base is nil if the head is compared with the cluster.
 	Base *Tree
-	// MissingBases are the arguments of --base that do not exist or are empty.
+	// MissingBases are the arguments of --base that do not exist or have no object.
 	MissingBases []string
 	// Namespace is that of -n, or "". DefaultNamespace is for a new object if nothing else shows its namespace.
 	Namespace, DefaultNamespace string

@@ -9,12 +9,19 @@ import (
 
 // This file tells a path that the change adds from a base revision that is not there.
 
+// countInputs counts what there is to compare with. An invalid or skipped file is not, because it may be the message of a failed renderer.
 func (s *session) countInputs(files *Files) int {
-	return s.configurations + len(files.Objects) + len(files.Unread) + len(files.Skipped)
+	count := s.configurations + len(files.Objects)
+	for i := range files.Unread {
+		if files.Unread[i].Kind != Invalid {
+			count++
+		}
+	}
+	return count
 }
 
 // isNewInHead reports whether an argument of the base has no input because the change adds it. It must then be the counterpart of one
-// of the head's arguments, in a checkout that exists. An empty file never is, because a renderer that fails leaves one.
+// of the head's arguments, in a checkout that exists. A file never is, because a renderer that fails leaves one.
 func isNewInHead(name string, head *Files) bool {
 	_, err := os.Stat(name)
 	exists := err == nil

@@ -11,6 +11,7 @@ func TestAMissingBaseIsNoNewDirectory(t *testing.T) {
 		"head/.git": "", "head/clusters/new/web.yaml": deployment, "plain/new/web.yaml": deployment,
 		"base/.git": "", "base/clusters/old/web.yaml": deployment, "archive/clusters/old/web.yaml": deployment,
 		"kept/.git": "", "kept/clusters/new/README.md": "", "rendered/clusters/new/web.yaml": "# nothing",
+		"failed/web.yaml": "Error: failed", "braces.yaml": "{}", "cut/web.yaml": "kind: Deployment\nspec: [",
 		"buckets/main.tf": `resource "aws_s3_bucket" "logs" {}`,
 	})
 	for _, test := range []struct {
@@ -32,6 +33,10 @@ func TestAMissingBaseIsNoNewDirectory(t *testing.T) {
 		{"head/clusters/new", "rendered/clusters/new", true},
 		{"head/clusters/new/web.yaml", "rendered/clusters/new/web.yaml", true},
 		{"head/clusters/new", "-", true},
+		{"head/clusters/new", "failed", true},
+		{"head/clusters/new", "cut", true},
+		{"head/clusters/new/web.yaml", "failed/web.yaml", true},
+		{"head/clusters/new/web.yaml", "braces.yaml", true},
 	} {
 		head, err := readAll(test.head)
 		if err != nil {

@@ -55,7 +55,7 @@ func Of(request *revision.Request, snap *snapshot.Snapshot) (*Diff, error) {
 	cluster := newStoredObjects(snap)
 	d := &differ{request: request, cluster: cluster, namespaces: newNamespaces(request, cluster, pairs)}
 	for _, name := range request.MissingBases {
-		d.addUnchecked("--base "+name, report.ConsequenceUnknown, "it is missing or empty, so no deletion was seen; check the path, and the step that writes it")
+		d.addUnchecked("--base "+name, report.ConsequenceUnknown, "it is missing or has no valid object, so no deletion was seen; check the path, and the step that writes it")
 	}
 	for _, pair := range pairs {
 		d.checkReplacement(pair)
