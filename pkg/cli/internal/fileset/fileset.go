@@ -26,7 +26,7 @@ type Options struct {
 	Budgets bool
 	// Synced also reads the directories of the checkout that Flux or Argo CD objects sync. Otherwise they become [Unread] entries.
 	Synced bool
-	// Head is set when the names are the base revision of other files. A name that is missing or empty is then listed in
+	// Head is set when the names are the base revision of other files. A name that is missing or has no object is then listed in
 	// [Files.Missing], and a named file that is invalid becomes an [Unread] entry.
 	Head *Files
 }
@@ -125,7 +125,10 @@ func Read(o Options) (*Files, error) {
 				files.Missing = append(files.Missing, name)
 			}
 		}
-		return s.addSyncedPaths(files)
+		if err := s.addSyncedPaths(files); err != nil || !o.Synced {
+			return err
+		}
+		return s.applyTargetNamespaces(files)
 	})
 	if err != nil {
 		return nil, err

@@ -16,6 +16,8 @@ type syncedPath struct {
 	path string
 	// checkout is the location of the checkout's root.
 	checkout location
+	// namespace is the targetNamespace of a Flux Kustomization, or "".
+	namespace string
 }
 
 // syncSpec has the fields that name paths of a repository, for all kinds.
@@ -32,6 +34,8 @@ type syncSpec struct {
 	Source   argoSource
 	Sources  []argoSource
 	Template *struct{ Spec syncSpec }
+
+	TargetNamespace string
 }
 
 type argoSource struct {
@@ -89,7 +93,7 @@ func (r *reader) noteSyncedPaths(o manifest.Object) {
 			path = realPath(path)
 			containsArgument := isInDir(r.dir, path)
 			if r.mayRead(r.root, path) && !containsArgument {
-				r.synced = append(r.synced, syncedPath{path: path, checkout: checkout})
+				r.synced = append(r.synced, syncedPath{path: path, checkout: checkout, namespace: object.Spec.TargetNamespace})
 			}
 		}
 	}
