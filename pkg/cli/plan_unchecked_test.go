@@ -19,6 +19,9 @@ func TestWhatTerraformReplaces(t *testing.T) {
 	file := func(name, text string) fileEdit { return fileEdit{name, "", text} }
 	inMain := func(old, with string) fileEdit { return fileEdit{"main.tf", old, with} }
 	moved := func(from, to string) fileEdit { return file("moved.tf", "moved {\nfrom = "+from+"\nto = "+to+"\n}") }
+	removed := func(from, destroy string) fileEdit {
+		return file("main.tf", "removed {\nfrom = "+from+"\nlifecycle { destroy = "+destroy+" }\n}")
+	}
 	resource := "resource \"kubectl_manifest\" \"a\" {\nforce_new = false\nyaml_body = <<YAML\n" + string(web) + "YAML\n}\n"
 	base := edits(deleted("web.yaml"), file("main.tf", resource))
 	forced := slices.Concat(base, edits(inMain("false", "true")))
@@ -42,6 +45,9 @@ func TestWhatTerraformReplaces(t *testing.T) {
 		"in another file":              scene("passes", deleted("main.tf"), file("web.tf", resource)),
 		"in another root module":       scene("unknown", deleted("main.tf"), file("other/main.tf", resource)),
 		"out of Terraform":             scene("unknown", deleted("main.tf"), file("web.yaml", string(web))),
+		"forgotten for a file":         scene("passes", removed("kubectl_manifest.a", "false"), file("web.yaml", string(web))),
+		"destroyed for a file":         scene("unknown", removed("kubectl_manifest.a", "true"), file("web.yaml", string(web))),
+		"a forgotten node group":       {base: group, head: edits(removed("google_container_node_pool.a", "false")), want: "passes"},
 		"an edit":                      scene("passes", inMain("web:1.0", "web:1.1")),
 		"an edit with force_new":       {base: forced, head: edits(inMain("web:1.0", "web:1.1")), want: "unknown"},
 		"no edit with force_new":       {base: forced, want: "passes"},

@@ -49,6 +49,8 @@ func (p Path) below(step string) Path { return append(slices.Clip(p), step) }
 type Key struct {
 	Path     Path
 	Old, New any
+	// Siblings are the fields of the new version's map that has the key.
+	Siblings map[string]any `json:"-"`
 }
 
 // Compare returns the innermost values that differ. Items of a list are matched by name, or by index if both lists are equally long.
@@ -92,7 +94,12 @@ func compareMaps(path Path, old, next map[string]any) (keys []Key) {
 	names := slices.AppendSeq(slices.Collect(maps.Keys(old)), maps.Keys(next))
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
-		keys = append(keys, compareValues(path.below(name), old[name], next[name])...)
+		for _, key := range compareValues(path.below(name), old[name], next[name]) {
+			if len(key.Path) == len(path)+1 {
+				key.Siblings = next
+			}
+			keys = append(keys, key)
+		}
 	}
 	return keys
 }

@@ -35,7 +35,9 @@ func Pairs(base, head Tree) []Pair {
 	unmatched = matchBy(pairs, unmatched, func(manifest *Manifest) string { return string(manifest.JSON) })
 	unmatched = matchBy(pairs, unmatched, func(*Manifest) string { return "" })
 	for _, deleted := range unmatched {
-		pairs = append(pairs, Pair{Base: deleted})
+		if !head.Moves.Forgets(deleted.Resource.Address) {
+			pairs = append(pairs, Pair{Base: deleted})
+		}
 	}
 	return pairs
 }
@@ -98,7 +100,7 @@ func ChangedUnread(base, head Tree) (changed []UnreadPair) {
 		}
 	}
 	for i := range base.Unread {
-		if !matched[&base.Unread[i]] {
+		if !matched[&base.Unread[i]] && !head.Moves.Forgets(base.Unread[i].Address) {
 			changed = append(changed, UnreadPair{Base: &base.Unread[i]})
 		}
 	}

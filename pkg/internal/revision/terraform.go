@@ -29,6 +29,12 @@ type Resource struct {
 // Moves has the moved blocks of a revision: the new name for each old address.
 type Moves map[Address]string
 
+// Forgotten is the new name of an address in a removed block with destroy = false.
+const Forgotten = "(forgotten)"
+
+// Forgets reports whether Terraform stops managing an address of the base revision, and leaves its object as it is.
+func (m Moves) Forgets(base Address) bool { return strings.HasPrefix(m.follow(base).Name, Forgotten) }
+
 // Keeps reports whether Terraform takes an address of the base revision and one of the head for the same instance.
 func (m Moves) Keeps(base, head Address) bool {
 	return base == head || m.follow(base).canonical() == head.canonical()
@@ -61,11 +67,14 @@ func (m Moves) next(address Address) (name string, moved bool) {
 	return "", false
 }
 
-var moduleCall = lazyregexp.New(`(^|\.)module\.[^.]+$`)
+var moduleCall = lazyregexp.New(`(^|\.)module\.[^.\[]+(\[([0-9]+|"[^"]*")\])?$`)
+
+// IsModule reports whether the address is that of a module call.
+func (a Address) IsModule() bool { return moduleCall().MatchString(a.Name) }
 
 // canonical drops a resource's index 0, because Terraform moves that instance by itself when count is added or removed.
 func (a Address) canonical() Address {
-	if !moduleCall().MatchString(a.Name) {
+	if !a.IsModule() {
 		a.Name = strings.TrimSuffix(a.Name, "[0]")
 	}
 	return a

@@ -5,6 +5,16 @@ import (
 	"testing"
 )
 
+func TestAForgottenObjectIsNotDeleted(t *testing.T) {
+	head := Tree{Moves: Moves{{Name: "k.a"}: Forgotten, {Name: "module.m"}: Forgotten}}
+	for name, deletions := range map[string]int{"k.a": 0, `k.a["x"]`: 0, "module.m.k.b": 0, "k.ab": 1, "": 1} {
+		base := Tree{Manifests: []Manifest{{Resource: Resource{Address: Address{Name: name}}}}}
+		if pairs := Pairs(base, head); len(pairs) != deletions {
+			t.Errorf("%s: got %d deletions, want %d", name, len(pairs), deletions)
+		}
+	}
+}
+
 func TestMovesKeepAnInstance(t *testing.T) {
 	for _, test := range []struct {
 		base, head, moves string

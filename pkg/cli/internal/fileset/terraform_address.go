@@ -10,7 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/revision"
 )
 
-// This file records what decides whether Terraform replaces an object: addresses, moved blocks and force_new.
+// This file records what decides whether Terraform replaces an object: addresses, moved and removed blocks, and force_new.
 
 func (i *moduleInstance) addressOf(name string) revision.Address {
 	return revision.Address{Root: i.reader.relative(i.root.dir), Name: i.address + name}
@@ -34,11 +34,25 @@ func (m *module) addMove(moved *block) {
 	}
 }
 
-// addMoves records the module's moved blocks, whose addresses are relative to each of its instances.
+// addRemoval records a removed block that keeps its objects.
+func (m *module) addRemoval(removed *block) {
+	from := parseAddress(removed.attributes["from"])
+	for _, lifecycle := range removed.blocks {
+		destroy, isValue := lifecycle.attributes["destroy"].(*hclsyntax.LiteralValueExpr)
+		if from != "" && lifecycle.kind == "lifecycle" && isValue && fromCty(destroy.Val) == false {
+			m.moves[from] = revision.Forgotten
+		}
+	}
+}
+
+// addMoves records the module's moved and removed blocks, whose addresses are relative to each of its instances.
 func (i *moduleInstance) addMoves() {
 	for from, to := range i.module.moves {
 		i.countSteps(from + to)
-		i.reader.Moves[i.addressOf(from)] = i.address + to
+		if to != revision.Forgotten {
+			to = i.address + to
+		}
+		i.reader.Moves[i.addressOf(from)] = to
 	}
 }
 

@@ -21,7 +21,7 @@ type module struct {
 	dir string
 	// calls are its resources and modules, in the order of the files.
 	calls []*block
-	// moves has the new address for each old one in its moved blocks.
+	// moves has the new address for each old one in its moved and removed blocks.
 	moves map[string]string
 	// named has all its blocks by their address, such as variable.region or resource.helm_release.web.
 	named  map[string]*block
@@ -102,6 +102,10 @@ func (m *module) addBlock(top *block) {
 	}
 	if top.kind == "moved" {
 		m.addMove(top)
+		return
+	}
+	if top.kind == "removed" {
+		m.addRemoval(top)
 		return
 	}
 	if count, isRead := labelCounts[top.kind]; !isRead || len(top.labels) != count {

@@ -61,6 +61,7 @@ func TestWhatIsNotUnderstoodIsUnchecked(t *testing.T) {
 	argo := func(helm string) string {
 		return objectText("argoproj.io/v1alpha1", "Application", "source: {helm: {"+helm+"}}")
 	}
+	application := func(spec string) string { return objectText("argoproj.io/v1alpha1", "Application", spec) }
 	byChartRef := release("chartRef: {kind: OCIRepository, name: a}")
 	bySourceRef := objectText("kustomize.toolkit.fluxcd.io/v1", "Kustomization", "sourceRef: {kind: OCIRepository, name: a}")
 	for want, texts := range map[string][]string{
@@ -68,6 +69,8 @@ func TestWhatIsNotUnderstoodIsUnchecked(t *testing.T) {
 			bySourceRef + source("interval: #m"),
 			byChartRef + source("ref: {tag: 1.0.#}"),
 			argo("values: 'image: {tag: v#}'"),
+			application("source: {chart: a, targetRevision: 1.4.#}"),
+			application("sources: [{path: k8s, targetRevision: v1.4.2}, {chart: a, targetRevision: 2.0.#}]"),
 			argo("parameters: [{name: web.image.tag, value: v#}]"),
 			objectText("eks.services.k8s.aws/v1alpha1", "AccessEntry", "username: u#"),
 			"{apiVersion: v1, kind: Namespace, metadata: {name: a, labels: {team: t#}}}",
@@ -75,6 +78,8 @@ func TestWhatIsNotUnderstoodIsUnchecked(t *testing.T) {
 		},
 		"unrendered": {
 			source("ref: {tag: v#}"),
+			application("source: {path: k8s, targetRevision: v1.4.#}"),
+			application("sources: [{path: k8s, targetRevision: v1.4.#}, {chart: a, targetRevision: 2.0.0}]"),
 			bySourceRef + source("url: 'oci://example/#'"),
 			byChartRef + source("ref: {tag: #.0.0}"),
 			byChartRef + bySourceRef + source("ref: {tag: 1.0.#}"),
@@ -104,6 +109,26 @@ func TestWhatIsNotUnderstoodIsUnchecked(t *testing.T) {
 			if got != want {
 				t.Errorf("got %q, want %q for\n%s", got, want, text)
 			}
+		}
+	}
+}
+
+func TestOnlyAContainersImageIsHarmlessInAModule(t *testing.T) {
+	for arguments, counts := range map[string]bool{
+		`{"image": "ubuntu-2#"}`:               true,
+		`{"image": "Canonical:ubuntu:22:#"}`:   true,
+		`{"version": "9.1.#"}`:                 true,
+		`{"image": "registry:5000/shop/a:v#"}`: false,
+		`{"image": {"tag": "v#"}}`:             false,
+		`{"image_tag": "v#"}`:                  false,
+	} {
+		tree := func(digit string) revision.Tree {
+			content := []byte(strings.ReplaceAll(arguments, "#", digit))
+			return revision.Tree{Unread: []revision.Unread{{Address: revision.Address{Name: `module.a["x.y"]`}, Digest: digit, Content: content}}}
+		}
+		d := &differ{request: &revision.Request{Base: new(tree("1")), Head: tree("2")}}
+		if err := d.compareUnread(revision.ChangedUnread(*d.request.Base, d.request.Head)); err != nil || (len(d.Unchecked) > 0) != counts {
+			t.Errorf("%s: got %v and %+v, want unchecked: %v", arguments, err, d.Unchecked, counts)
 		}
 	}
 }

@@ -29,6 +29,8 @@ var (
 	heapOption = lazyregexp.New(`-Xm[sx]|RAMPercentage|max-old-space-size`)
 	// admissionKey is in a label or annotation of a Namespace that adds sidecars to its pods, or places them.
 	admissionKey = lazyregexp.New(`(?i)inject|istio\.io/rev|linkerd\.io/proxy|node-selector|tolerations`)
+	// taggedImage matches a container image with a tag or a digest, and captures its name.
+	taggedImage = lazyregexp.New(`^((?:[^/]+/)*[^/:@]+)(:[\w.-]+|(:[\w.-]+)?@sha256:\w+)$`)
 	// releasePattern matches a version with a patch number, and captures its major and minor number.
 	releasePattern = lazyregexp.New(`^v?([0-9]+\.[0-9]+)\.[0-9]+$`)
 )
@@ -49,6 +51,18 @@ func isHarmless(key revision.Key) bool {
 
 // mayChangePods reports whether a changed key of a release or an operator's resource is not known to be harmless.
 func mayChangePods(key revision.Key) bool { return !isHarmless(key) }
+
+// mayChangeModule is [mayChangePods] for an argument of a remote Terraform module. Its version is no chart's, and its image can be that of
+// nodes unless it is a container's tag.
+func mayChangeModule(key revision.Key) bool {
+	if !key.Path.Has(imageFields...) {
+		return mayChangePods(key) || slices.Equal(key.Path, revision.Path{"version"})
+	}
+	old := taggedImage().FindStringSubmatch(revision.TextAt(key.Old))
+	next := taggedImage().FindStringSubmatch(revision.TextAt(key.New))
+	isTag := key.Path.Has("tag", "imageTag", "image_tag") || (old != nil && next != nil && old[1] == next[1])
+	return !isTag || mayChangePods(key)
+}
 
 // mayChangeNodes reports whether a changed key of a node group or a cluster does more than describe it. eksctl has the cluster's version in
 // metadata.
@@ -75,7 +89,9 @@ func affectsSizeOrPlacement(segment string) bool {
 // isPatchRelease reports whether a changed key moves a chart to another patch release of the same minor version.
 func isPatchRelease(key revision.Key) bool {
 	isChartField := len(key.Path) == 1 || key.Path.Has("chart", "chartRef", "Chart.yaml")
-	isVersion := key.Path.Last() == "targetRevision" || (isChartField && key.Path.Has("version", "tag"))
+	// Without a chart, a source of Argo CD names a Git tag, behind which anything can change.
+	isChartRevision := key.Path.Last() == "targetRevision" && revision.TextAt(key.Siblings, "chart") != ""
+	isVersion := isChartRevision || (isChartField && key.Path.Has("version", "tag"))
 	old := releasePattern().FindStringSubmatch(revision.TextAt(key.Old))
 	next := releasePattern().FindStringSubmatch(revision.TextAt(key.New))
 	return isVersion && old != nil && next != nil && old[1] == next[1]

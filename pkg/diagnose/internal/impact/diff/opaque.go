@@ -94,6 +94,9 @@ func gapOfInput(input *revision.Unread) opaqueGap {
 	if input.DefinesNodes {
 		return nodeGroupGap
 	}
+	if input.Address.IsModule() {
+		return opaqueGap{report.ConsequenceUnrendered, mayChangeModule, input.Advice}
+	}
 	return opaqueGap{report.ConsequenceUnrendered, mayChangePods, input.Advice}
 }
 

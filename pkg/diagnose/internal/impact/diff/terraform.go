@@ -25,7 +25,7 @@ func (d *differ) checkReplacement(pair revision.Pair) {
 // replacementReason says why Terraform would delete an object that the head still has, or returns "".
 func replacementReason(base, head revision.Resource, moves revision.Moves) string {
 	switch {
-	case base == revision.Resource{}:
+	case base == revision.Resource{}, moves.Forgets(base.Address):
 		return ""
 	case base.Address.Root != head.Address.Root:
 		return fmt.Sprintf("Terraform may delete it, because %s leaves its root module; check terraform plan", base.Address)
