@@ -207,11 +207,12 @@ func TestOrdinaryChangesOfWorkloads(t *testing.T) {
 	atMaximum := fileEdit{"cluster/cluster-autoscaler-status.yaml", "maxSize: 10", "maxSize: 3"}
 	emptyGroup := fileEdit{"cluster/cluster-autoscaler-status.yaml", "nodeGroups:\n", "nodeGroups:\n- name: large\n  health: {status: Healthy, maxSize: 5}\n"}
 	claim := "volumes: [{name: data, persistentVolumeClaim: {claimName: data}}], "
+	claimFile := newFile("claim.yaml", "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data, namespace: shop}}")
 	runScenes(t, map[string]pullScene{
 		"no autoscaler, a new image":          {cluster: "static", head: edits(newImage), want: "passes"},
 		"no autoscaler, a fatal limit":        {cluster: "static", head: fatalLimit, want: "finding:memory-near-limit"},
 		"no autoscaler, one more replica":     {cluster: "static", head: edits(replicas(3)), want: "pending"},
-		"no autoscaler, a new app with data":  {cluster: "static", head: edits(workloadFile("Deployment", "notes", claim+requesting("100m"))), want: "passes"},
+		"no autoscaler, a new app with data":  {cluster: "static", head: edits(claimFile, workloadFile("Deployment", "notes", claim+requesting("100m"))), want: "passes"},
 		"a renamed container":                 {head: edits(inWeb("name: main", "name: app")), want: "passes"},
 		"one with a fatal limit":              {head: append(edits(inWeb("name: main", "name: app")), fatalLimit...), want: "unknown"},
 		"a request above the limit":           {head: edits(inWeb("6Gi", "3Gi")), want: "finding:pod-not-created"},

@@ -74,8 +74,18 @@ func (a *assessment) costIncreaseReason(all *workloads) string {
 	case len(a.result.Drift) > 0 || len(a.after.Cluster.Pools) < len(a.before.Cluster.Pools):
 		return "the replacements cost more than the nodes that go"
 	}
+	for _, name := range slices.Sorted(maps.Keys(a.after.Cluster.Pools)) {
+		old := a.before.Cluster.Pools[name]
+		policy := a.after.Cluster.Pools[name].Disruption().ConsolidationPolicy
+		if old != nil && slices.Index(policiesByStrictness, policy) > slices.Index(policiesByStrictness, old.Disruption().ConsolidationPolicy) {
+			return fmt.Sprintf("consolidationPolicy %s keeps nodes that Karpenter would otherwise consolidate", policy)
+		}
+	}
 	return "new constraints or blockers need nodes that the cluster would otherwise do without"
 }
+
+// policiesByStrictness ends with the policy that keeps the most nodes.
+var policiesByStrictness = []karpenter.ConsolidationPolicy{karpenter.WhenEmptyOrUnderutilized, karpenter.Balanced, karpenter.WhenEmpty}
 
 // savingReason returns a phrase that explains why the change makes the cluster cheaper.
 func (a *assessment) savingReason(outlook *plan.Outlook, all *workloads) string {

@@ -41,7 +41,7 @@ func (a *assessment) rollOutDaemonSet(schedule *schedule, rollout *Rollout) (rej
 	}
 	template := schedule.dropUnboundVolumes(rollout.newReplica(rollout.After, 0, a.now()))
 	template.Spec.Affinity = rollout.templates.next.Spec.Affinity // the controller pins each pod to its node
-	template.Spec.TopologySpreadConstraints = nil                 // so that node is the only domain
+	template.Spec.TopologySpreadConstraints = withoutSkew(template.Spec.TopologySpreadConstraints)
 	filter := schedule.cluster.FilterFor(template)
 	unknown := ""
 	for _, state := range a.after.Cluster.Nodes {
@@ -73,6 +73,16 @@ func (a *assessment) rollOutDaemonSet(schedule *schedule, rollout *Rollout) (rej
 		a.addUndecided(rollout.String(), unknown)
 	}
 	return rejections
+}
+
+// withoutSkew returns constraints that count no pods. The node of a pinned pod is its only domain, so it only needs the topology keys.
+func withoutSkew(constraints []corev1.TopologySpreadConstraint) []corev1.TopologySpreadConstraint {
+	constraints = slices.Clone(constraints)
+	for i := range constraints {
+		constraints[i].LabelSelector = nil
+		constraints[i].MatchLabelKeys = nil
+	}
+	return constraints
 }
 
 // selects reports whether the DaemonSet controller creates a pod for a node. It adds the toleration for a cordon itself.

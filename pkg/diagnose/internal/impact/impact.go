@@ -71,6 +71,8 @@ type assessment struct {
 	// until a Pending pod needs its reason.
 	remaining   *podfit.Cluster
 	unscheduled map[string]int
+	// undecided has the workloads for which addUndecided has given a reason.
+	undecided map[string]bool
 }
 
 // Check applies a change to a copy of the cluster, and returns what is new. [Conclude] then adds the verdict.
@@ -84,7 +86,7 @@ func Check(question Question) (*Result, error) {
 		return nil, err
 	}
 	overlay := scaledown.GrowingOverlay(question.Cluster)
-	a := &assessment{Question: question, risk: report.PodsMove, before: overlay, after: overlay, result: &report.PlanApplied{
+	a := &assessment{Question: question, risk: report.PodsMove, before: overlay, after: overlay, undecided: map[string]bool{}, result: &report.PlanApplied{
 		Base: question.Request.Base != nil, Simulated: len(difference.Changes) > 0,
 		Changed: difference.Listed, Ignored: difference.Ignored, Unchecked: difference.Unchecked, Notes: difference.Notes,
 	}}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	"pgregory.net/rapid"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
@@ -33,7 +34,7 @@ func TestEveryPodIsAccountedFor(t *testing.T) {
 		"more replicas than zones":      {editWeb(web(9, "100m", onePerZone), ""), "pending", "anti-affinity"},
 		"a large Job, without prices":   {scene{head: job("", "64"), absent: prices}, "unknown", ""},
 		"a Job with devices":            {scene{head: job("resourceClaims: [{name: gpu}]", "100m")}, "unknown", ""},
-		"a gated pod":                   {scene{head: []string{workload("Deployment", "queued", "", "schedulingGates: [{name: queue}]", "")}}, "unknown", ""},
+		"a gated pod":                   {scene{head: []string{workload("Deployment", "queued", "", gated, "")}}, "unknown", ""},
 		"an HPA without metrics":        {scene{head: []string{hpa(10)}, absent: "pods.metrics.k8s.io.json"}, "unknown", ""},
 		"a free host port":              {scene{head: []string{exporter("first", "")}}, "", ""},
 		"a host port in use":            {scene{head: []string{exporter("first", "")}, pods: webHasPort}, "pending", "9100"},
@@ -51,6 +52,68 @@ func TestEveryPodIsAccountedFor(t *testing.T) {
 				t.Errorf("got the cause %q, want %q in it", consequences[0].Cause, test.cause)
 			}
 		})
+	}
+}
+
+// The outcome does not depend on the kind of workload, or on whether it runs already.
+func TestEveryEditOfPlacementIsJudged(t *testing.T) {
+	const claim = "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data}}"
+	database := workload("StatefulSet", "db", "replicas: 0, volumeClaimTemplates: [{metadata: {name: files}}]", "", "")
+	for podSpec, want := range map[string]string{
+		gated:                                     "unknown",
+		"schedulerName: other":                    "unknown",
+		"schedulerName: default-scheduler":        "",
+		"nodeName: gone":                          "unknown",
+		"nodeName: ip-10-0-1-10.ec2.internal":     "",
+		mounting("typo"):                          "unknown",
+		mounting("data"):                          "",
+		mounting("files-db-0"):                    "",
+		spreadOver("rack", "Honor"):               "pending",
+		spreadOver(corev1.LabelOSStable, "Honor"): "",
+	} {
+		for _, kind := range []string{"running", "Deployment", "StatefulSet", "DaemonSet", "Job"} {
+			change := scene{pods: webIsSmall, base: []string{web(2, "1", "")}, head: []string{web(2, "1", podSpec), claim, database}}
+			if kind != "running" {
+				change.head = []string{change.base[0], claim, database, workload(kind, "new", "", podSpec, "")}
+			}
+			result := change.check(t)
+			if got := failures(result); got != want || len(result.Plan.Applied.Unchecked) > 1 {
+				t.Errorf("%s with %s: got %q, want %q: %+v", kind, podSpec, got, want, result.Plan.Applied)
+			}
+		}
+	}
+}
+
+func TestOnlyWhatTheEditAddsIsUndecided(t *testing.T) {
+	edit := func(podSpec, container string, edits map[string][]string) scene {
+		return scene{base: []string{web(2, "3", podSpec)}, head: []string{workload("Deployment", "web", "replicas: 2", podSpec, container)}, edits: edits}
+	}
+	storing := func(amount string) string { return requesting("3, ephemeral-storage: " + amount) }
+	unreported := map[string][]string{"nodes.json": {"ephemeral-storage", "example.com/other"}}
+	otherScheduler := map[string][]string{"pods.json": {"default-scheduler", "other"}}
+	ownTemplate := workload("StatefulSet", "db", "volumeClaimTemplates: [{metadata: {name: data}}]", mounting("unused"), "")
+	for name, test := range map[string]struct {
+		scene
+		want string
+	}{
+		"the scheduler that it had":      {edit("schedulerName: other", requesting("3500m"), otherScheduler), ""},
+		"storage that a node has":        {edit("", storing("50Gi"), nil), ""},
+		"storage that no node has":       {edit("", storing("50Ti"), nil), "pending"},
+		"storage that is not reported":   {edit("", storing("50Ti"), unreported), "unknown"},
+		"two pods for the room of one":   {scene{base: []string{web(2, "3", "")}, head: []string{web(2, "3", "nodeName: ip-10-0-1-10.ec2.internal")}}, "unknown"},
+		"a volume with a claim template": {scene{head: []string{ownTemplate}}, ""},
+		"the skew of a DaemonSet":        {scene{head: []string{workload("DaemonSet", "new", "", spreadOver(corev1.LabelTopologyZone, "Ignore"), "")}}, "unknown"},
+	} {
+		if result := test.check(t); failures(result) != test.want {
+			t.Errorf("%s: got %q, want %q: %+v", name, failures(result), test.want, result.Plan.Applied)
+		}
+	}
+}
+
+func TestACostNamesTheConsolidationPolicy(t *testing.T) {
+	change := scene{base: []string{nodePool(defaultBudgets, "", "")}, head: []string{nodePool(defaultBudgets, "WhenEmpty", "")}, pods: webIsSmall}
+	if nodes := change.check(t).Plan.Applied.Nodes; !strings.Contains(nodes, "WhenEmpty") {
+		t.Errorf("got %q, want the policy in it", nodes)
 	}
 }
 
@@ -86,7 +149,8 @@ func drawChange(t *rapid.T) scene {
 	change := scene{budgets: budgets, pods: oneOf(t, "pods", nil, webHasPort, webIsSmall), base: []string{web(2, "3", ""), nodePool(budgets, "", "")}}
 	change.head = slices.Clone(change.base)
 	cpu := oneOf(t, "cpu", "64", "3", "100m", "6")
-	constraint := oneOf(t, "constraint", "", onePerZone, "nodeSelector: {dedicated: analytics}", "nodeSelector: {karpenter.k8s.aws/instance-size: metal}")
+	constraint := oneOf(t, "constraint", "", onePerZone, "nodeSelector: {dedicated: analytics}", "nodeSelector: {karpenter.k8s.aws/instance-size: metal}",
+		gated, mounting("typo"), spreadOver("rack", "Honor"), spreadOver(corev1.LabelTopologyZone, "Honor"))
 	switch kind := oneOf(t, "change", "web", "Job", "DaemonSet", "StatefulSet", "HPA", "NodePool", "deletion"); kind {
 	case "web":
 		change.head[0] = web(oneOf(t, "replicas", 2, 1, 3, 20), cpu, constraint)
@@ -117,7 +181,7 @@ func TestLessDataOrAnotherHourNeverPassesHarm(t *testing.T) {
 		if got := failures(change.check(t)); got != want {
 			t.Fatalf("got %q after %s, and %q before", got, change.later, want)
 		}
-		if lead, _, _ := strings.Cut(want, " "); !slices.Contains([]string{"pending", "drift", "deletion"}, lead) {
+		if lead, _, _ := strings.Cut(want, " "); !slices.Contains([]string{"pending", "drift", "deletion", "unknown"}, lead) {
 			return
 		}
 		harmful++

@@ -213,6 +213,10 @@ func describeDoubt(why placement.DoubtReason) string {
 	return string(why)
 }
 
+// addUndecided records a workload as unchecked, with the first reason that is found.
 func (a *assessment) addUndecided(workload, why string) {
-	a.addUnchecked(workload, "a new pod may stay Pending, because "+why)
+	if !a.undecided[workload] {
+		a.undecided[workload] = true
+		a.addUnchecked(workload, "a new pod may stay Pending, because "+why)
+	}
 }

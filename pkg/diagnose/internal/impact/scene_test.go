@@ -35,6 +35,8 @@ type scene struct {
 	budgets    string
 	// pods are pairs of an old and a new text in the stored pods.
 	pods []string
+	// edits are such pairs for the other files of the cluster, by name.
+	edits map[string][]string
 	// absent and forbidden name files of the cluster.
 	absent, forbidden string
 	later             time.Duration
@@ -48,6 +50,9 @@ func (s scene) snapshot(t rapid.TB) *snapshot.Snapshot {
 		t.Fatal(err)
 	}
 	edits := map[string][]string{"cluster/pods.json": s.pods, "cluster/nodepools.karpenter.sh.json": {defaultBudgets, string(budgets)}}
+	for name, pairs := range s.edits {
+		edits["cluster/"+name] = pairs
+	}
 	files := fstest.MapFS{}
 	for _, name := range append(names, "bundle.json") {
 		data, err := fs.ReadFile(recorded, name)
@@ -143,6 +148,17 @@ const (
 	port9100   = "ports: [{containerPort: 9100, hostPort: 9100}]"
 	onePerZone = "affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: topology.kubernetes.io/zone, labelSelector: {matchLabels: {app: web}}}]}}"
 )
+
+const gated = "schedulingGates: [{name: queue}]"
+
+func mounting(claim string) string {
+	return "volumes: [{name: data, persistentVolumeClaim: {claimName: " + claim + "}}]"
+}
+
+func spreadOver(key, policy string) string {
+	return "topologySpreadConstraints: [{maxSkew: 1, whenUnsatisfiable: DoNotSchedule, labelSelector: {matchExpressions: [{key: app, operator: Exists}]}, " +
+		"topologyKey: " + key + ", nodeAffinityPolicy: " + policy + "}]"
+}
 
 // Edits of the stored pods.
 var (

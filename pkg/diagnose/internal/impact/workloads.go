@@ -75,6 +75,9 @@ func (a *assessment) applyWorkloads(objects *changes) (*workloads, error) {
 		a.addNote("Only the template of %s was checked, because no pod shows what admission adds.", a.list(all.withoutPods))
 	}
 	schedule := newSchedule(&a.after)
+	for _, rollout := range all.rollouts {
+		a.checkUnsimulated(schedule, rollout)
+	}
 	added := 0
 	for _, rollout := range all.rollouts {
 		if rollout.After != nil && rollout.replicas > 0 && slices.ContainsFunc(rollout.pods, isRunning) {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/allowlist"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/internal/objectref"
@@ -26,7 +28,7 @@ var (
 		"spec": {
 			"containers": containerFields, "initContainers": containerFields, "resources": nil, "resourceClaims": nil,
 			"nodeName": nil, "nodeSelector": nil, "affinity": nil, "tolerations": nil, "topologySpreadConstraints": nil,
-			"priorityClassName": nil, "runtimeClassName": nil, "hostNetwork": nil,
+			"priorityClassName": nil, "runtimeClassName": nil, "hostNetwork": nil, "schedulerName": nil, "schedulingGates": nil,
 			"volumes": {"name": nil, "emptyDir": nil, "hostPath": {"path": nil}, "persistentVolumeClaim": {"claimName": nil}},
 		},
 	}
@@ -222,14 +224,17 @@ func ControlsInjection(key revision.Key) bool {
 // jobLabels are added to the template of a Job when it is created.
 var jobLabels = []string{"controller-uid", "job-name", "batch.kubernetes.io/controller-uid", "batch.kubernetes.io/job-name"}
 
-// reduceTemplate prepares a pod template for comparison. It removes the labels and annotations that no rule reads, and stores each
-// container's heap flags in heapField.
+// reduceTemplate prepares a pod template for comparison. It removes the default scheduler and the labels and annotations that no rule
+// reads, and stores each container's heap flags in heapField.
 func reduceTemplate(template map[string]any) {
 	maps.DeleteFunc(revision.MapAt(template, "metadata", "labels"), func(key string, _ any) bool { return slices.Contains(jobLabels, key) })
 	maps.DeleteFunc(revision.MapAt(template, "metadata", "annotations"), func(key string, _ any) bool {
 		isAutoscalerKey := strings.HasPrefix(key, "karpenter.sh/") || strings.HasPrefix(key, "cluster-autoscaler.kubernetes.io/")
 		return !isAutoscalerKey && !injectionKey().MatchString(key)
 	})
+	if revision.TextAt(template, "spec", "schedulerName") == corev1.DefaultSchedulerName {
+		delete(revision.MapAt(template, "spec"), "schedulerName")
+	}
 	onHostNetwork := revision.At(template, "spec", "hostNetwork") == true
 	for _, item := range containersOf(template) {
 		container := revision.MapAt(item)
