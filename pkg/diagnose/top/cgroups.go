@@ -90,19 +90,16 @@ func Cgroups(s *snapshot.Snapshot, o Options) (report.Top, error) {
 		n.kubeletUsage = n.readUse(o.Usage)
 		root = expectedTree(n, pods, only == nil)
 	}
+	root.setEviction(evictionRanks(n.Node))
 	var err error
 	top.SortBy, err = root.sort(o.SortBy)
 	if err != nil {
 		return report.Top{}, err
 	}
 	top.Cgroups = root.flatten(nil, 0)
-	ranks := evictionRanks(n.Node)
 	for i := range top.Cgroups {
 		row := &top.Cgroups[i]
 		row.Wide = row.Wide && only == nil
-		if row.Level == string(cgroup.Pod) {
-			row.Eviction = ranks[row.Name]
-		}
 	}
 	if only != nil {
 		top.Tree.Pod = cgroupfiles.Of(n.pod(only).Pod)
@@ -188,6 +185,15 @@ func evictionRanks(n *facts.Node) map[string]*report.EvictionRank {
 		ranks[podRowName(candidate.Pod)] = rank
 	}
 	return ranks
+}
+
+func (b *branch) setEviction(ranks map[string]*report.EvictionRank) {
+	if b.Level == string(cgroup.Pod) {
+		b.Eviction = ranks[b.Name]
+	}
+	for i := range b.children {
+		b.children[i].setEviction(ranks)
+	}
 }
 
 // newBranch returns a row without values. Only pods, containers and services have an oom_score_adj, and the root has no limits.

@@ -140,6 +140,39 @@ func TestCgroupsOrderOfEviction(t *testing.T) {
 	}
 }
 
+func TestCgroupsSortByEveryColumn(t *testing.T) {
+	// Each value is lower for a row that comes earlier.
+	values := map[string]func(report.TopCgroup) float64{
+		"memory":    func(row report.TopCgroup) float64 { return -float64(*row.MemoryUsed()) },
+		"cpu":       func(row report.TopCgroup) float64 { return -*row.CPU.Used },
+		"weight":    func(row report.TopCgroup) float64 { return -float64(*row.Weight) },
+		"throttled": func(row report.TopCgroup) float64 { return -ptr.Deref(throttledShare(&branch{TopCgroup: row}), -1) },
+		"oom-adj":   func(row report.TopCgroup) float64 { return -float64(ptr.Deref(row.OOMScoreAdj, -1000)) },
+		"evict":     func(row report.TopCgroup) float64 { return float64(row.Eviction.Rank) },
+	}
+	s := wholeNode(t)
+	for _, column := range CgroupColumns() {
+		top, err := Cgroups(s, Options{Node: "smt2", SortBy: column})
+		if err != nil {
+			t.Fatal(err)
+		}
+		var names []string
+		var got []float64
+		for _, row := range top.Cgroups {
+			if row.Level != "pod" || !strings.Contains(row.Path, "burstable") {
+				continue
+			}
+			names = append(names, row.Name)
+			if column != "name" {
+				got = append(got, values[column](row))
+			}
+		}
+		if len(names) < 5 || !slices.IsSorted(got) || slices.IsSorted(names) != (column == "name") {
+			t.Errorf("by %s: %v have %v", column, names, got)
+		}
+	}
+}
+
 // A missing or damaged file empties its own cell, and no other.
 func TestCgroupsGapInItsCell(t *testing.T) {
 	whole := cgroupsOf(t, bundletest.ThrottledPod(t).Open(), "throttled")
