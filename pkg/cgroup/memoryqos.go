@@ -98,15 +98,15 @@ func (e *expectation) addContainerMemoryHigh(pod *corev1.Pod, container *corev1.
 		!pod.Spec.Resources.Limits.Memory().IsZero() {
 		return
 	}
-	rule := "memoryThrottlingFactor of the limit"
+	limitName := "limit"
 	if limit == 0 {
 		limit = s.ReservableMemory
-		rule = "memoryThrottlingFactor of the node's reservable memory"
+		limitName = "node's reservable memory"
 	}
 	if limit <= 0 {
 		return
 	}
-	e.addMemoryHigh(request, limit, factor, rule)
+	e.addMemoryHigh(request, limit, factor, limitName)
 }
 
 // addPodMemoryQoS adds what MemoryQoS makes of a pod's slice
@@ -137,13 +137,13 @@ func (e *expectation) addPodMemoryQoS(pod *corev1.Pod) {
 	if limit <= 0 || request == limit {
 		return
 	}
-	e.addMemoryHigh(request, limit, factor, "memoryThrottlingFactor of the pod's limit")
+	e.addMemoryHigh(request, limit, factor, "pod's limit")
 }
 
 // addMemoryHigh adds memory.high = floor((request + (limit − request) ×
 // factor) / page) × page, computed in float64 as the kubelet does. A result
 // that is not above the request is not written.
-func (e *expectation) addMemoryHigh(request, limit int64, factor float64, rule string) {
+func (e *expectation) addMemoryHigh(request, limit int64, factor float64, limitName string) {
 	page := e.settings.pageSize()
 	bytes := math.Floor(float64(request) + (float64(limit)-float64(request))*factor)
 	pages := bytes / float64(page)
@@ -156,7 +156,7 @@ func (e *expectation) addMemoryHigh(request, limit int64, factor float64, rule s
 	}
 	e.add("memory.high", Value{
 		Text: strconv.FormatInt(high, 10),
-		Rule: rule,
+		Rule: fmt.Sprintf("request + memoryThrottlingFactor %v × (%s − request)", factor, limitName),
 		Arithmetic: fmt.Sprintf("%d + (%d − %d) × %v = %.0f bytes; down to pages of %d bytes = %d",
 			request, limit, request, factor, bytes, page, high),
 	})

@@ -91,7 +91,7 @@ func TestMemoryHighArithmetic(t *testing.T) {
 	s.MemoryQoS, s.MemoryThrottlingFactor = true, factorOf(0.9)
 	pod := podOf(containerOf("app", resourceList("memory", "100M"), resourceList("memory", "200M")))
 	wantFile(t, containerValues(t, pod, "app", Desired, s), "memory.high", Value{
-		Text: "189997056", Rule: "memoryThrottlingFactor of the limit",
+		Text: "189997056", Rule: "request + memoryThrottlingFactor 0.9 × (limit − request)",
 		Arithmetic: "100000000 + (200000000 − 100000000) × 0.9 = 190000000 bytes; down to pages of 4096 bytes = 189997056",
 	})
 }
