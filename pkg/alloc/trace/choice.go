@@ -235,10 +235,10 @@ func (r *round) outcome(mask hint.Mask, offers []Offer) Outcome {
 		return Chosen
 	case won:
 		return BestEffort
+	case r.merge.SingleNode && mask.Count() > 1: // whatever the resources offer
+		return SeveralNodes
 	case slices.ContainsFunc(offers, Offer.excludes):
 		return Impossible
-	case r.merge.SingleNode && mask.Count() > 1:
-		return SeveralNodes
 	case slices.Contains(offers, OtherHint):
 		return Unpreferred
 	}

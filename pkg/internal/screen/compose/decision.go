@@ -44,7 +44,7 @@ var outcomeTexts = map[trace.Outcome]string{
 	trace.Farther:      "farther apart",
 	trace.Wider:        "more NUMA nodes",
 	trace.Unpreferred:  "not preferred",
-	trace.SeveralNodes: "not one NUMA node",
+	trace.SeveralNodes: "forbidden by policy",
 	trace.Impossible:   "not possible",
 }
 
@@ -196,6 +196,8 @@ func OfferText(choice trace.Choice, set trace.NUMASet, index int) string {
 		objection = "too little"
 	}
 	switch free := NeedAmount(need, need.FreeOn(set.NUMANodes)); {
+	case need.Free != nil && (set.Outcome == trace.Used || set.Outcome == trace.SeveralNodes): // no offer decided these outcomes
+		return free + " free"
 	case offer == trace.TooFew && free == NeedAmount(need, need.Amount): // rounding hides the difference
 		return "just under " + free + " free"
 	case need.Free != nil:

@@ -14,7 +14,7 @@ func RestartTable(restart *report.Readmitted, maxList int) *screen.Table {
 	const maxLines = 8
 	table := &screen.Table{Columns: screen.Columns("POD", "NOW", "THEN"), Noun: "row", MaxLines: maxLines, Essential: true}
 	add := func(name string, pod report.RestartedPod) {
-		table.Add(name, allocationText(pod.Before, pod.After, maxList), afterText(pod, maxList))
+		table.Add(name, beforeText(pod, maxList), afterText(pod, maxList))
 	}
 	var sharing, keeping []report.RestartedPod
 	for _, pod := range restart.Pods {
@@ -40,6 +40,14 @@ func RestartTable(restart *report.Readmitted, maxList int) *screen.Table {
 		add(countOf(len(sharing), "pod"), sharing[0])
 	}
 	return table
+}
+
+func beforeText(pod report.RestartedPod, maxList int) string {
+	after := pod.After
+	if pod.Effect == report.RestartMovesLater { // After is from before the move, which may be one of memory
+		after.MemoryNodes = ""
+	}
+	return allocationText(pod.Before, after, maxList)
 }
 
 func afterText(pod report.RestartedPod, maxList int) string {
