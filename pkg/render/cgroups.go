@@ -180,6 +180,9 @@ func cgroupNotes(top report.Top) []string {
 	} else if signal := tree.Signal; signal != nil {
 		notes = append(notes, fmt.Sprintf("EVICT 1 goes first once %s (%s) is below %s.", signal.Name, shortBytes(&signal.Available), shortBytes(&signal.Threshold)))
 	}
+	if tree.Read && rootLacksCPU(top.Cgroups) {
+		notes = append(notes, "In the same interval, the rows have more CPU than /. The kernel counts its root only at timer ticks, and files are read one after the other.")
+	}
 	if tree.SomePods {
 		notes = append(notes, "Not all pods of the node were listed, so their order of eviction is unknown.")
 	}
@@ -207,6 +210,12 @@ func cgroupNotes(top report.Top) []string {
 		notes = append(notes, strings.Join(marks, " "))
 	}
 	return notes
+}
+
+// rootLacksCPU reports whether the root and all its children have a CPU usage, and yet leave none for the rest.
+func rootLacksCPU(rows []report.TopCgroup) bool {
+	i := slices.IndexFunc(rows, func(row report.TopCgroup) bool { return row.Depth <= 1 && row.CPU.Used == nil })
+	return i >= 0 && rows[i].Level == "rest" // the rest is the last of its siblings
 }
 
 func cgroupSource(tree report.CgroupTree) string {

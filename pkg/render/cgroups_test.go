@@ -23,3 +23,21 @@ func TestCgroupsFitTheTerminal(t *testing.T) {
 		}
 	}
 }
+
+func TestRootLacksCPU(t *testing.T) {
+	row := func(level string, depth int, used *float64) report.TopCgroup {
+		return report.TopCgroup{Level: level, Depth: depth, CPU: report.TopCPU{Used: used}}
+	}
+	for name, tc := range map[string]struct {
+		child, rest *float64
+		want        bool
+	}{
+		"the rows add up":     {new(1.0), new(1.0), false},
+		"a row is not known":  {nil, nil, false},
+		"a row exceeds the /": {new(3.0), nil, true},
+	} {
+		if got := rootLacksCPU([]report.TopCgroup{row("root", 0, new(2.0)), row("other", 1, tc.child), row("rest", 1, tc.rest)}); got != tc.want {
+			t.Errorf("%s: %v", name, got)
+		}
+	}
+}
