@@ -12,10 +12,12 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// describeCapacity shows where a node's capacity went, if the answer has no problem to show.
+// foundNoFault reports whether a lead with this code means that nothing was found wrong with the node itself.
+func foundNoFault(lead report.Code) bool { return lead.Has(report.Coverage) || lead.Has(report.Minor) }
+
+// describeCapacity shows where a node's capacity went, if the node itself has no problem to show.
 func describeCapacity(resources []report.NodeResource, draft *check.Draft) {
-	foundNoProblem := (draft.Code.Has(report.Coverage) || draft.Code.Has(report.Minor)) && draft.Reason != report.PodsInTrouble
-	if !foundNoProblem || draft.Table != nil || len(resources) == 0 {
+	if !foundNoFault(draft.Code) || draft.Table != nil || len(resources) == 0 {
 		return
 	}
 	draft.Table = compose.NodeResources(resources)

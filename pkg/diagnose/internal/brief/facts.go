@@ -53,10 +53,10 @@ func chooseFacts(brief *screen.Brief, r report.Report) {
 	brief.HasMore = len(figures) < total || omitsTableRows
 }
 
-// continuedRows counts the rows without a label of their own in an answer about placement, where a list of containers is one fact. It
+// continuedRows counts the rows without a label of their own in an answer where a list of containers or pods is one fact. It
 // returns 0 if the answer has more labels than fit beside a table.
 func continuedRows(r report.Report, figures []report.Figure) int {
-	if r.Kind != report.WhatIfReport && r.Decision == nil {
+	if r.Kind != report.WhatIfReport && r.Decision == nil && r.Answer.Reason != report.PodsInTrouble {
 		return 0
 	}
 	rows := compose.Facts(slices.DeleteFunc(slices.Clone(figures), compose.IsPicture))
