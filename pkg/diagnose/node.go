@@ -57,7 +57,9 @@ func Node(s *snapshot.Snapshot, name string, o Options) (report.Report, error) {
 	if removal.Restarts(name) || removal.Removed(name) {
 		q.Combine = append(q.Combine, nodes.ExpectNotReady)
 	}
-	q.Tiers = func(r check.Ranking) []check.Tier { return raiseRemovals(r, scaleDown.Tiers(r, supposed)) }
+	q.Tiers = func(r check.Ranking) []check.Tier {
+		return raiseRejectionAtRestart(n, r, raiseRemovals(r, scaleDown.Tiers(r, supposed)))
+	}
 	var placed *report.Placement
 	var gaps []report.Gap
 	var resources []report.NodeResource

@@ -74,6 +74,15 @@ func demoteMinorFinding(n *facts.Node, findings []check.Finding) []check.Finding
 	return findings
 }
 
+// raiseRejectionAtRestart lets a running pod that a kubelet restart would reject lead over "no fault found", unless pods already fail.
+func raiseRejectionAtRestart(n *facts.Node, r check.Ranking, tiers []check.Tier) []check.Tier {
+	i := slices.IndexFunc(r.Findings, func(f check.Finding) bool { return check.RejectsAtRestart(f.Finding) })
+	if i >= 0 && foundNoFault(r.Findings[check.Lead(r.Findings, tiers)].Code) && len(podProblems(facts.NewNode(n.Snap, n.Name, n.At))) == 0 {
+		tiers[i] = slices.Min(tiers) - 1
+	}
+	return tiers
+}
+
 // podProblems returns the most severe resource finding of each pod on a node, worst first. It checks a limited number of failed pods,
 // because a controller can leave thousands. It does not use pod cgroups or events, which are not collected for a node report.
 func podProblems(n *facts.Node) (out []check.Finding) {

@@ -104,7 +104,7 @@ func contextNotes(r report.Report) (notes []screen.Row) {
 		isContext := finding.Severity == report.Info && finding.Headline != "" && len(finding.Removals) == 0
 		isUnchecked := finding.Code.Has(report.Coverage) && finding.Code.Role() == report.RoleUnknown
 		isGap := isUnchecked || finding.Code == report.PriceUnknown
-		if i != r.LeadIndex() && isContext && !isGap && !finding.Repeats {
+		if i != r.LeadIndex() && isContext && !isGap && !finding.Repeats && !isPendingRejection(finding, r) {
 			notes = append(notes, screen.Note.Row(headlineWithSubject(finding, r)))
 		}
 	}

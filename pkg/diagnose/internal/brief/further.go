@@ -27,6 +27,9 @@ func chooseFurtherProblems(brief *screen.Brief, r report.Report) {
 		if i != r.LeadIndex() && finding.Severity == report.Info && len(finding.Removals) > 0 && !finding.Repeats {
 			texts = append(texts, removalsText(finding, r))
 		}
+		if i != r.LeadIndex() && isPendingRejection(finding, r) {
+			texts = append(texts, headlineWithSubject(finding, r))
+		}
 	}
 	texts = slices.Compact(texts) // such as the same wrong limit in the cgroups of a container and of its pod
 	shown := min(len(texts), screen.MaxAlso)
@@ -34,6 +37,11 @@ func chooseFurtherProblems(brief *screen.Brief, r report.Report) {
 		brief.Also = append(brief.Also, screen.Also.Row(text))
 	}
 	brief.MoreFindings = len(texts) - shown
+}
+
+// isPendingRejection reports whether a finding names a running pod that the node's kubelet would reject if it restarted as it is.
+func isPendingRejection(finding report.Finding, r report.Report) bool {
+	return r.Kind == report.NodeReport && r.Restart == nil && check.RejectsAtRestart(finding)
 }
 
 // otherAffectedContainers returns the other containers that have the answer's problem. It returns nil if the fix already shows a change for

@@ -2,6 +2,8 @@ package check
 
 import (
 	"slices"
+
+	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 // Tier is how well a finding answers a question. The lowest is best.
@@ -37,3 +39,7 @@ func Lead(findings []Finding, tiers []Tier) int {
 	}
 	return lead
 }
+
+// RejectsAtRestart reports whether a finding about a node says that a kubelet restart would reject a running pod. Nothing has failed
+// yet, so the finding is only informational, but the screen must name it.
+func RejectsAtRestart(f report.Finding) bool { return f.Code == report.WouldBeRefusedNow }
