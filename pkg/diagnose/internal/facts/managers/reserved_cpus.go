@@ -20,6 +20,15 @@ func (n *Node) ReservedCPUs() (cpuset.Set, bool) {
 	return n.PickedCPUs()
 }
 
+// CoreToReserve returns the least value for reservedSystemCPUs that splits no core. Without a topology, it returns CPU 0 and false.
+func (n *Node) CoreToReserve() (cpus string, isWhole bool) {
+	topo, err := n.Topology()
+	if err != nil || len(topo.Cores) == 0 {
+		return "0", false
+	}
+	return topo.Cores[0].CPUs.String(), true
+}
+
 // pickReservedCPUs returns the CPUs that the static policy would reserve, by starting a simulated CPU Manager without a checkpoint.
 func (n *Node) pickReservedCPUs() (cpuset.Set, bool) {
 	c, err := n.ManagerConfig()

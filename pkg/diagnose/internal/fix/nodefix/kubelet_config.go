@@ -21,31 +21,38 @@ func ConfigFixes(n *managers.Node, message string) ([]check.Remedy, bool) {
 // FaultFixes returns the fixes for a setting that keeps the kubelet from starting.
 func FaultFixes(n *managers.Node, fault managers.StartFault) []check.Remedy {
 	configLocation, flagsLocation := n.KubeletSettings()
-	fromSetFlag := n.Supposed.Has(fault.Field)
+	m, known := managers.ConfigErrors.Match(fault.Message)
+	lacksReservedCPU := m.Reason == "NoReservedCPU"
+	fromSetFlag := n.Supposed.Has(fault.Field) || (lacksReservedCPU && n.Supposed.Has("reservedSystemCPUs"))
 	if fromSetFlag {
 		configLocation = "--set"
 	}
-	m, known := managers.ConfigErrors.Match(fault.Message)
 	r := check.Remedy{Summary: check.Clip(m.Fix), Cautions: report.Warn(m.Caution.Kind, m.Caution.Text)}
+	patchText := m.Values["patch"]
 	switch {
+	case lacksReservedCPU:
+		if core, isWhole := n.CoreToReserve(); isWhole {
+			r = check.Remedy{Summary: fmt.Sprintf("Set reservedSystemCPUs to whole cores, such as %s, or set kubeReserved.cpu. The static policy needs reserved CPUs.", core)}
+			patchText = fmt.Sprintf("reservedSystemCPUs: %q", core)
+		}
 	case !known:
 		r.Summary = fmt.Sprintf("Correct %s in %s.", cmp.Or(fault.Field, "the setting in the message"), configLocation)
 	case m.Reason == "UnknownPolicy" && fault.Field != "":
 		r.Summary = fmt.Sprintf("Set %s to a supported value: cpuManagerPolicy none or static, memoryManagerPolicy None or Static.", fault.Field)
 	case m.Reason == "UnknownFeatureGate" && n.SupposedVersion != "" && !fromSetFlag:
-		r.Summary = fmt.Sprintf("Remove %s from featureGates before upgrading the kubelet to %s, which does not have that gate.", m.Key, n.SupposedVersion)
+		r.Summary = fmt.Sprintf("Remove %s from featureGates before you change the kubelet to %s, which does not have that gate.", m.Key, n.SupposedVersion)
 	}
 	if fromSetFlag {
 		r.Effect = "The value comes from --set, not from the node's configuration."
 		return []check.Remedy{r}
 	}
 	var patch map[string]any
-	if safeyaml.Unmarshal([]byte(m.Values["patch"]), &patch) == nil && len(patch) > 0 {
+	if safeyaml.Unmarshal([]byte(patchText), &patch) == nil && len(patch) > 0 {
 		r.Steps = change.KubeletConfig(n.Name, patch)
 		CheckStart(n, &r, fault)
 	}
 	if n.SupposedVersion != "" {
-		r.Steps = r.Steps.In(configLocation + ", before the upgrade")
+		r.Steps = r.Steps.In(configLocation + ", before you change the kubelet's version")
 		return []check.Remedy{r} // the running kubelet needs no restart
 	}
 	if m.Reason == "UnknownFlag" {

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/noderes/kubectl-noderes/pkg/alloc/topology"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -11,7 +12,8 @@ import (
 
 // Every patch of the table is a merge patch with the message's groups filled in.
 func TestConfigErrorPatches(t *testing.T) {
-	n := managers.Of(&facts.Node{Name: "n1", ConfigErr: facts.ErrNoNode})
+	unread := func() (*topology.Topology, error) { return nil, facts.ErrNoNode }
+	n := managers.Of(&facts.Node{Name: "n1", ConfigErr: facts.ErrNoNode, Topology: unread})
 	for _, s := range managers.ConfigErrors.Signatures() {
 		remedies, known := ConfigFixes(n, s.Examples[0])
 		edit, edits := ConfigEdit(remedies[0].Steps)
