@@ -62,6 +62,8 @@ func (p Placed) Cause() string {
 		rule := policyRules[p.Decision.TopologyPolicy]
 		if p.Decision.Choices[0].Container == "" {
 			rule += " for the whole pod"
+		} else if len(p.Decision.Choices) > 1 {
+			rule += " for each container"
 		}
 		parts = append(parts, rule)
 	}
@@ -72,15 +74,7 @@ func (p Placed) whyShared(container report.WhatIfContainer) string {
 	why := alloc.NoExclusive(container.SharedBecause)
 	text := WhyShared(p.Pod, container.Name, p.Rules, why)
 	if offenders := alloc.QOSOffenders(p.Pod, p.Rules); why == alloc.NotGuaranteed && len(offenders) > 0 {
-		first := offenders[0]
-		who := "container " + first.Container
-		if first.Container == "" {
-			who = "spec.resources"
-		}
-		if first.Limit == nil || first.Limit.IsZero() {
-			return fmt.Sprintf("%s: %s has no limits.%s", text, who, first.Resource)
-		}
-		return fmt.Sprintf("%s: %s has requests.%s below its limit", text, who, first.Resource)
+		return text + ", because of " + offendersText(offenders)
 	}
 	return text
 }

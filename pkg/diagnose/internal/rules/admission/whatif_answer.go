@@ -198,13 +198,16 @@ func admittingHeadline(a nodeAnswer) string {
 // describeAdmission shows what a pod would get on the one node that was asked, and why.
 func describeAdmission(a nodeAnswer, d *check.Draft) {
 	placed := diagnosis.Placed{Pod: a.question.pod, Rules: a.question.changed.Rules, Containers: a.result.Containers, Decision: a.result.Decision}
-	caveats := caveatFigures(a)
-	d.Figures = append(placementFigures(placed), caveats...)
-	// A table leaves room for two labels, so the reason then continues the rows of the containers.
-	if cause := placed.Cause(); cause != "" && len(caveats) == 0 {
+	// A table leaves room for two labels, so drawbacks continue the rows of the containers, and rejected replicas those of the cause.
+	d.Figures = placementFigures(placed)
+	for _, text := range a.drawbacks() {
+		d.Figures = append(d.Figures, report.Figure{Name: "CPUs", Text: "but " + text})
+	}
+	if cause := placed.Cause(); cause != "" {
 		d.Figures = append(d.Figures, report.FigureCause.Row(cause))
-	} else if cause != "" {
-		d.Figures = append(d.Figures, report.Figure{Name: "CPUs", Text: cause})
+	}
+	if r := a.result.Replicas; r != nil && r.Reason != "" {
+		d.Figures = append(d.Figures, report.FigureCause.Row("further replicas get "+check.Clip(r.Reason+": "+r.Message)))
 	}
 	if needsCPUsOrDevices(a.result.Decision) {
 		diagnosis.ShowDecision(d, a.result.Decision, placed.Main().Name)
@@ -215,17 +218,6 @@ func needsCPUsOrDevices(decision *report.Decision) bool {
 	return decision != nil && slices.ContainsFunc(decision.Choices, func(choice trace.Choice) bool {
 		return slices.ContainsFunc(choice.Needs, func(need trace.Need) bool { return need.Device || need.Resource == string(corev1.ResourceCPU) })
 	})
-}
-
-// caveatFigures says for a node that admits the pod why further replicas are rejected, and names any drawbacks.
-func caveatFigures(a nodeAnswer) (figures []report.Figure) {
-	if r := a.result.Replicas; r != nil && r.Reason != "" {
-		figures = append(figures, report.FigureOthers.Row(check.Clip(r.Reason+": "+r.Message)))
-	}
-	for _, text := range a.drawbacks() {
-		figures = append(figures, report.FigureNote.Row(text))
-	}
-	return figures
 }
 
 // bestNode returns the name of the first node that admits the pod without drawbacks, or else of the first that admits it at all, or "".
@@ -286,6 +278,12 @@ func nearChangeInstruction(c nearChange) string {
 // placementFigures shows the CPUs and memory that the first containers would get.
 func placementFigures(placed diagnosis.Placed) []report.Figure {
 	containers := placed.Containers
+	differs := func(c report.WhatIfContainer) bool {
+		return c.Exclusive || placed.Detail(c) != "" || placeText(c) != placeText(containers[0])
+	}
+	if len(containers) > 2 && !slices.ContainsFunc(containers, differs) {
+		return []report.Figure{{Name: "CPUs", Text: fmt.Sprintf("each of the %d containers %s", len(containers), placeText(containers[0]))}}
+	}
 	var out []report.Figure
 	for _, c := range containers[:min(maxFigures, len(containers))] {
 		out = append(out, report.Figure{Name: "container", ShownAs: screen.CPU, Text: strings.TrimSuffix("container "+c.Name+" "+placeText(c)+": "+placed.Detail(c), ": ")})

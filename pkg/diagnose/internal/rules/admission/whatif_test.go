@@ -392,7 +392,7 @@ func TestWhatIfJudgesThePlace(t *testing.T) {
 			t.Errorf("quoted as if a file had it: %+v", e)
 		}
 	}
-	if a := r.Answer; a.Code != report.WouldBeAdmittedNow || !slices.ContainsFunc(a.Figures, func(f report.Figure) bool { return f.Name == "note" }) {
+	if a := r.Answer; a.Code != report.WouldBeAdmittedNow || !slices.ContainsFunc(a.Figures, func(f report.Figure) bool { return strings.Contains(f.Text, "thread 5") }) {
 		t.Errorf("%+v", a)
 	}
 	if r := ask(t, s, newPod(cpuAndMemory("100m", "64Mi")), "smt2"); len(r.Findings) != 1 {

@@ -83,14 +83,15 @@ func (p *podView) addExclusiveCPUsFix(f *check.Finding, container facts.Containe
 	case report.SharedPolicyNone:
 		if guaranteed && alloc.IsWhole(*request) {
 			f.Headline = "no exclusive CPUs: cpuManagerPolicy is none"
+			reserved, _ := p.managers.CoreToReserve()
 			f.Remedies = []check.Remedy{{Summary: prefix + "set cpuManagerPolicy: static and reservedSystemCPUs on the kubelet.",
-				Steps: change.KubeletConfig(p.Node.Name, map[string]any{"cpuManagerPolicy": "static", "reservedSystemCPUs": "0"})}}
+				Steps: change.KubeletConfig(p.Node.Name, map[string]any{"cpuManagerPolicy": "static", "reservedSystemCPUs": reserved})}}
 		}
 	case report.SharedNotGuaranteed:
 		offenders := alloc.QOSOffenders(p.Object, p.Rules)
 		if isOffender := slices.ContainsFunc(offenders, func(o alloc.Offender) bool { return o.Container == container.Name }); isOffender && alloc.IsWhole(*request) {
 			f.Headline = "no exclusive CPUs: " + notGuaranteedBecause(container)
-			f.Figures = offenderFigures(offenders)
+			f.Figures = diagnosis.OffenderFigures(offenders)
 			f.Remedies = p.guaranteedQoSFixes(offenders)
 			f.Remedies[0].Summary = prefix + strings.ToLower(f.Remedies[0].Summary[:1]) + f.Remedies[0].Summary[1:]
 		}
@@ -189,7 +190,7 @@ func (p *podView) notGuaranteedFindings() []check.Finding {
 			name, alloc.QOSClass(p.Object, p.Rules), parts)
 		first := offenders[0]
 		f.Headline = "no exclusive CPUs: the pod is not Guaranteed because of " + cmp.Or(first.Container, "its pod-level resources")
-		f.Figures = offenderFigures(offenders)
+		f.Figures = diagnosis.OffenderFigures(offenders)
 		f.Remedies = p.guaranteedQoSFixes(offenders)
 		if first.Limit != nil && !first.Limit.IsZero() {
 			f.ShortFix = "raise requests to the limits"
@@ -237,28 +238,6 @@ func (p *podView) describeQoSOffenders() (string, []report.Evidence) {
 	return strings.Join(parts, "; "), because
 }
 
-// offenderFigures has one row for each container that keeps the pod from being Guaranteed, and counts those that do not fit.
-func offenderFigures(offenders []alloc.Offender) (figures []report.Figure) {
-	for i, o := range offenders {
-		text := fmt.Sprintf("%s request %s, limit %s", o.Resource, orNone(o.Request), orNone(o.Limit))
-		if o.Request == nil && o.Limit == nil {
-			text = fmt.Sprintf("%s not set", o.Resource)
-		}
-		switch {
-		case i > 0 && offenders[i-1].Container == o.Container:
-			figures[len(figures)-1].Text += "; " + text
-		case o.Container == "":
-			figures = append(figures, report.Figure{Name: "pod", Text: text})
-		default:
-			figures = append(figures, report.Figure{Name: "container", Text: o.Container + ": " + text})
-		}
-	}
-	if shown := report.MaxFigures - 1; len(figures) > report.MaxFigures {
-		return append(figures[:shown], report.FigureOthers.Row(fmt.Sprintf("and %d more containers", len(figures)-shown)))
-	}
-	return figures
-}
-
 // offenderText describes a request and limit that keep the pod from being Guaranteed.
 func offenderText(o alloc.Offender) string {
 	kind := "container"
@@ -266,16 +245,9 @@ func offenderText(o alloc.Offender) string {
 		kind = "init container"
 	}
 	if o.Container == "" {
-		return fmt.Sprintf("the pod-level resources (%s: request %s, limit %s)", o.Resource, orNone(o.Request), orNone(o.Limit))
+		return fmt.Sprintf("the pod-level resources (%s: %s)", o.Resource, diagnosis.RequestAndLimit(o))
 	}
-	return fmt.Sprintf("%s %s (%s: request %s, limit %s)", kind, o.Container, o.Resource, orNone(o.Request), orNone(o.Limit))
-}
-
-func orNone(q *resource.Quantity) string {
-	if q == nil {
-		return "none"
-	}
-	return q.String()
+	return fmt.Sprintf("%s %s (%s: %s)", kind, o.Container, o.Resource, diagnosis.RequestAndLimit(o))
 }
 
 // offenderEvidence returns the evidence for a request and limit that keep the pod from being Guaranteed.
@@ -287,7 +259,7 @@ func (p *podView) offenderEvidence(o alloc.Offender) report.Evidence {
 	case o.Init:
 		field = fmt.Sprintf("spec.initContainers[%s].resources %s", o.Container, o.Resource)
 	}
-	return p.PodField(field, fmt.Sprintf("request %s, limit %s", orNone(o.Request), orNone(o.Limit)), "Guaranteed needs both, equal and not zero")
+	return p.PodField(field, diagnosis.RequestAndLimit(o), "Guaranteed needs both, equal and not zero")
 }
 
 func podLevelText(pod *corev1.Pod) string {
