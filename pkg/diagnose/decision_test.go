@@ -4,12 +4,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -88,6 +90,99 @@ func TestDecision(t *testing.T) {
 				t.Error("the screen has no table")
 			}
 		})
+	}
+}
+
+func rowsWith(rows []screen.Row, label screen.Label) []screen.Row {
+	return slices.DeleteFunc(slices.Clone(rows), func(row screen.Row) bool { return row.Label != label })
+}
+
+func TestSplitPodHasItsCauseAndMap(t *testing.T) {
+	on := bundletest.OnMachine(bundletest.AdjacentThreads(8, 2, 4, 4), nil, "0-1", bundletest.CPUAssignments("a app 2-7"), bundletest.GuaranteedPod("a", 1, "6"))
+	answer := placementOf(t, on(t)).Answer
+	shown := answer.Brief.Facts
+	ownCPUs := 0
+	for _, row := range shown {
+		ownCPUs += strings.Count(row.Marks, "#")
+	}
+	if answer.Code != report.NUMASplit || ownCPUs != 6 || len(rowsWith(shown, screen.Cause)) != 1 || len(rowsWith(shown, screen.CPU)) != 1 {
+		t.Errorf("%s has %+v", answer.Code, shown)
+	}
+}
+
+func TestLargeNodeKeepsItsMapBesideAMisalignedPod(t *testing.T) {
+	on := bundletest.OnMachine(bundletest.AdjacentThreads(192, 2, 64, 64), nil, "0-61,66-191", bundletest.CPUAssignments("a app 62-65"), bundletest.GuaranteedPod("a", 1, "4"))
+	r, err := Placement(on(t).Open(), "n1", Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	shown := r.Answer.Brief.Facts
+	if faults := bundletest.GrammarFaults(r); r.Answer.Code != report.NUMASplit || len(rowsWith(shown, screen.NUMA)) != 3 || len(faults) > 0 {
+		t.Errorf("%s has %+v, faults %q", r.Answer.Code, shown, faults)
+	}
+}
+
+func TestWhatIfKeepsItsCause(t *testing.T) {
+	withSidecars := bundletest.GuaranteedPod("a", 1, "2")
+	sidecars := []string{"s1", "s2", "s3"}
+	for _, name := range sidecars {
+		withSidecars.Spec.Containers = append(withSidecars.Spec.Containers, corev1.Container{Name: name})
+	}
+	for name, tc := range map[string]struct {
+		pod  corev1.Pod
+		want []string
+	}{
+		"sidecars without resources": {withSidecars, append(sidecars, "cpu", "memory")},
+		"beside a drawback":          {bundletest.GuaranteedPod("a", 1, "6"), []string{"6", "none"}},
+	} {
+		tc.pod.Spec.NodeName = ""
+		tc.pod.Status = corev1.PodStatus{Phase: corev1.PodPending}
+		s := bundletest.OnMachine(bundletest.AdjacentThreads(8, 2, 4, 4), nil, "0-7", nil, tc.pod)(t).Open()
+		template, err := PodTemplate(s, "ns", "a")
+		if err != nil {
+			t.Fatal(err)
+		}
+		r, err := WhatIf(s, template, []string{"n1"}, WhatIfOptions{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		causes := rowsWith(r.Answer.Brief.Facts, screen.Cause)
+		if len(causes) != 1 || slices.ContainsFunc(tc.want, func(word string) bool { return !strings.Contains(causes[0].Text, word) }) {
+			t.Errorf("%s: no cause with %q in %+v", name, tc.want, r.Answer.Brief.Facts)
+		}
+	}
+}
+
+func TestFixReservesAWholeCore(t *testing.T) {
+	b := bundletest.OnMachine(bundletest.DistantThreads(8), map[string]any{"reservedSystemCPUs": nil}, "0-7", nil, bundletest.GuaranteedPod("a", 1, "500m"))(t)
+	b.SetKubeletConfig(map[string]any{"cpuManagerPolicy": "none"})
+	set, setErr := ParseSettings([]string{"cpuManagerPolicy=static"})
+	r, err := Node(b.Open(), "n1", Options{Set: set})
+	if err := errors.Join(setErr, err); err != nil {
+		t.Fatal(err)
+	}
+	if changes := r.Answer.Fix.Changes; !strings.Contains(fmt.Sprint(changes), "0,4") {
+		t.Errorf("%s has the changes %+v", r.Answer.Code, changes)
+	}
+}
+
+func TestNodeNamesPodsThatARestartRejects(t *testing.T) {
+	pod := bundletest.GuaranteedPod
+	b := bundletest.OnMachine(bundletest.AdjacentThreads(16, 2, 8, 8), map[string]any{"topologyManagerPolicy": "single-numa-node"}, "0-1,4-7,10-15",
+		bundletest.CPUAssignments("a app 2,8", "b app 3,9"), pod("a", 1, "2"), pod("b", 2, "2"))(t)
+	split, err := Node(b.Open(), "n1", Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if also := split.Answer.Brief.Also; split.Answer.Reason != report.PodsInTrouble || len(also) != 2 {
+		t.Errorf("beside pods with problems: %s with %+v", split.Answer.Code, also)
+	}
+
+	b = bundletest.OnMachine(bundletest.AdjacentThreads(8, 2, 8, 8), nil, "0-7", nil, pod("a", 1, "500m"))(t)
+	b.Pod().Spec.NodeSelector = map[string]string{"disk": "ssd"}
+	alone, err := Node(b.Open(), "n1", Options{})
+	if err != nil || alone.Answer.Code != report.WouldBeRefusedNow {
+		t.Errorf("without other problems: %+v, %v", alone.Answer, err)
 	}
 }
 

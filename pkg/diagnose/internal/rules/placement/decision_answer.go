@@ -10,6 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -66,11 +67,13 @@ func (v View) mainContainer() string {
 	return v.placed.Main().Name
 }
 
-// Describe adds the table of the decision to the draft. Unless the placement is a problem, it also says which CPUs the pod has and why.
+// Describe adds the table of the decision to the draft. It also says which CPUs the pod has and why, unless the problem is another.
 func (v View) Describe(findings []check.Finding, d *check.Draft) {
 	decision := v.placed.Decision
 	if d.Severity == report.Info && d.Code != report.EvidenceMissing && len(v.placed.Containers) > 0 {
 		v.describeCPUs(findings, d)
+	} else if d.Code.Has(report.Alignment) && !v.setByOtherAllocator() {
+		v.describeMisaligned(d)
 	}
 	diagnosis.ShowDecision(d, decision, d.Subject.Container)
 	for i, f := range findings { // the screen has what these notes say
@@ -115,6 +118,28 @@ func (v View) describeCPUs(findings []check.Finding, d *check.Draft) {
 	if i := check.Index(findings, report.PlacementReplayed); i >= 0 {
 		d.Cap(findings[i].Confidence)
 	}
+}
+
+// describeMisaligned adds why and how the draft's container got its exclusive CPUs, and marks them on the map as the pod's own.
+func (v View) describeMisaligned(d *check.Draft) {
+	i := slices.IndexFunc(v.placed.Containers, func(container report.WhatIfContainer) bool { return container.Name == d.Subject.Container })
+	if i < 0 || !v.placed.Containers[i].Exclusive {
+		return
+	}
+	v.placed.Containers = v.placed.Containers[i : i+1]
+	var cause []report.Figure
+	if !report.Figures(d.Figures).Has(report.FigureCause) {
+		cause = v.causeFigures()
+	}
+	others := slices.DeleteFunc(slices.Clone(d.Figures), func(figure report.Figure) bool { return figure.Marks != "" })
+	if len(others) < len(d.Figures) {
+		others = append(others, managers.PodMapFigures(v.pod.Pod)...)
+	}
+	pictures := slices.IndexFunc(others, compose.IsPicture)
+	if pictures < 0 {
+		pictures = len(others)
+	}
+	d.Figures = slices.Concat(cause, others[:pictures], v.containerFigures(), others[pictures:])
 }
 
 // AddToHealthy replaces the memory bar on the screen of a healthy pod with its exclusive CPUs, their reason and their map.
