@@ -83,7 +83,7 @@ func (o *ExplainNodeOptions) execute(cmd *cobra.Command, args []string) error {
 		return o.Run(cmd.Context())
 	}
 	err := o.Run(cmd.Context())
-	return o.history.withSinceHint(err, o.data)
+	return o.history.withSinceHint(err, o.data, o.live)
 }
 
 // Complete fills what arguments and flags imply.

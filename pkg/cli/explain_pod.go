@@ -114,7 +114,7 @@ func (o *ExplainPodOptions) validateAndRun(cmd *cobra.Command) error {
 		return err
 	}
 	err := o.Run(cmd.Context())
-	return o.withTypeHint(o.history.withSinceHint(err, o.data))
+	return o.withTypeHint(o.history.withSinceHint(err, o.data, o.live))
 }
 
 // Complete fills what arguments and flags imply.

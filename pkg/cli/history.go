@@ -151,8 +151,8 @@ func (o *historyOptions) read(s *snapshot.Snapshot) *diagnose.History {
 }
 
 // withSinceHint suggests --since in the error for a pod or node that does not exist, or a workload without pods, because Prometheus may still have it.
-// If the events of s could not be listed, it says that instead. s may be nil.
-func (o *historyOptions) withSinceHint(err error, s *snapshot.Snapshot) error {
+// If the events of s could not be listed, or s is from --from and has none, it says that instead. s may be nil.
+func (o *historyOptions) withSinceHint(err error, s *snapshot.Snapshot, live bool) error {
 	var missing *diagnose.NotFoundError
 	var noWorkload *workload.NotFoundError
 	notInBundle := errors.As(err, &missing) && missing.What != "containers"
@@ -165,6 +165,11 @@ func (o *historyOptions) withSinceHint(err error, s *snapshot.Snapshot) error {
 	}
 	if o.since > 0 || !mayBeInHistory {
 		return err
+	}
+	if !live && s != nil {
+		if _, unread := s.Events(); unread != nil {
+			return errors.Join(err, errors.New("the input has no events, which may show a removal; add them, or ask the cluster without --from"))
+		}
 	}
 	return errors.Join(err, errors.New("events last an hour; for an earlier removal, add --since=24h to read Prometheus"))
 }
