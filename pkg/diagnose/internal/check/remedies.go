@@ -129,7 +129,7 @@ func confirmationStep(f Finding, usable []Remedy) []Remedy {
 		return nil
 	}
 	fix := strings.TrimRight(usable[i].Summary, ":.") + "."
-	summary := Sentences("Confirm the cause first, because this fix cannot be undone:", fix, usable[i].Cautions.Harmful().String())
+	summary := Sentences("This command only confirms the cause. The fix cannot be undone:", fix, usable[i].Cautions.Harmful().String())
 	return []Remedy{{Summary: summary, Short: usable[0].Short, Steps: steps}}
 }
 
