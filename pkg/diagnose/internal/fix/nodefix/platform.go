@@ -57,7 +57,7 @@ func RestrictToPlatform(s *snapshot.Snapshot, r check.Remedy) check.Remedy {
 	if why == "" {
 		return r
 	}
-	return check.Remedy{Summary: r.Summary, Short: r.Short, Alternative: r.Alternative, Effect: r.Effect, Cautions: report.Warn(report.CautionPrecondition, why)}
+	return check.Remedy{Action: r.Action, Summary: r.Summary, Short: r.Short, Alternative: r.Alternative, Effect: r.Effect, Cautions: report.Warn(report.CautionPrecondition, why)}
 }
 
 // hasPlaceholderName reports whether a step uses a placeholder for a name or namespace that the input did not show.

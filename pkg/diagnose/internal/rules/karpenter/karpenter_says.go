@@ -58,6 +58,9 @@ func (n *nodeCase) blockerFromEvents() (check.Finding, bool) {
 	if cause := m.Values["cause"]; cause != "" {
 		f.Figures = append(f.Figures, report.FigureCause.Row(cause))
 	}
+	if failures := firstPodFailures(event.Message); failures != "" && code == report.PodsFitNowhere {
+		describeFailures(&f, failures)
+	}
 	if pod := pendingPodIn(n.Pods, event.Message); pod != "" && code == report.PodsFitNowhere {
 		f.Reason = "PendingPod"
 		f.ShortFix = "fix the pending pod"
@@ -65,6 +68,18 @@ func (n *nodeCase) blockerFromEvents() (check.Finding, bool) {
 		f.Remedies[0].Summary = "Fix or delete that pod. This Karpenter version removes no node while any pod is unschedulable."
 	}
 	return f, true
+}
+
+// describeFailures adds to f why Karpenter could not place a pod, and the advice for that cause if it is a known one.
+func describeFailures(f *check.Finding, failures string) {
+	quote := check.TruncateMiddle(failures, 190)
+	m, known := poolFailures.Match(failures)
+	if !known {
+		f.Figures = append(f.Figures, report.FigureCause.Row("Karpenter reports: "+quote))
+		return
+	}
+	f.Figures = append(f.Figures, report.FigureCause.Row(m.Values["cause"]), report.FigureMessage.Row(quote))
+	f.Remedies[0].Summary = m.Fix
 }
 
 // ReportedCode returns the code of the blocker that a Karpenter event names.

@@ -25,14 +25,19 @@ var (
 // constraint is a rule of a pod that Karpenter could not meet with a new node.
 type constraint struct{ kind, key string }
 
-// unmetConstraint returns the only constraint that Karpenter's message names for its first pod. The message lists a failure for each NodePool,
-// so the constraint is not the cause if another NodePool failed on its limits or instance types.
-func unmetConstraint(message string) (constraint, bool) {
-	// The message has the form "namespace/pod => failures", repeated for each pod.
+// firstPodFailures returns the failures of the first pod in a message of the form "namespace/pod => failures", repeated for each pod.
+func firstPodFailures(message string) string {
 	_, failures, _ := strings.Cut(message, " => ")
 	if next := nextPod().FindStringIndex(failures); next != nil {
 		failures = failures[:next[0]]
 	}
+	return strings.TrimSpace(failures)
+}
+
+// unmetConstraint returns the only constraint that Karpenter's message names for its first pod. The message lists a failure for each NodePool,
+// so the constraint is not the cause if another NodePool failed on its limits or instance types.
+func unmetConstraint(message string) (constraint, bool) {
+	failures := firstPodFailures(message)
 	if _, hasOtherCause := poolFailures.Match(failures); hasOtherCause {
 		return constraint{}, false
 	}

@@ -76,7 +76,7 @@
 - reason: PodWouldNotSchedule
   pattern: '(?i)not all pods would schedule, ([^\s/]+/\S+) =>'
   headline: 'pod $1 would be unschedulable without this node'
-  fix: 'Read the event for the cause, then lower the pod''s requests or relax its selectors and affinities.'
+  fix: 'Compare the pod''s selectors, affinities and tolerations with the NodePools'' requirements and taints.'
   step: 'describePod'
   values: {code: 'pods-fit-nowhere', object: '$1'}
   examples:
