@@ -181,8 +181,8 @@ func shorterThanDay(w budget.Window) bool {
 // otherZeroWindowsText names the budgets of 0 for a reason other than budget i, as in "budgets[2] covers".
 func otherZeroWindowsText(p *Pool, i int, reason karpenter.Reason) string {
 	var names []string
-	for k, entry := range p.Week().Entries {
-		if k != i && entry.Value == week.Zero && entry.AppliesTo(reason) {
+	for _, k := range zeroBudgetsFor(p, reason) {
+		if k != i {
 			names = append(names, fmt.Sprintf("budgets[%d]", k))
 		}
 	}
@@ -190,4 +190,14 @@ func otherZeroWindowsText(p *Pool, i int, reason karpenter.Reason) string {
 		return "its further windows cover"
 	}
 	return scaledown.JoinFirstFew(names) + check.Verb(len(names), " covers", " cover")
+}
+
+// zeroBudgetsFor returns the indexes of the budgets that allow 0 nodes for a reason while they are active.
+func zeroBudgetsFor(p *Pool, reason karpenter.Reason) (indexes []int) {
+	for i, entry := range p.Week().Entries {
+		if entry.Value == week.Zero && entry.AppliesTo(reason) {
+			indexes = append(indexes, i)
+		}
+	}
+	return indexes
 }

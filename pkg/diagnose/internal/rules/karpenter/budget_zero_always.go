@@ -2,8 +2,10 @@ package karpenter
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/internal/week"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -19,11 +21,19 @@ func (p *Pool) ZeroAlwaysFindings(states []ReasonState) []check.Finding {
 	var out []check.Finding
 	for _, group := range groupStates(states, func(s ReasonState) bool { return p.budgets.IsZero(s) && !s.willChange }) {
 		first := group[0]
+		budgets := first.Allowance.DecidedBy
+		verb := check.Verb(len(budgets), "allows", "allow")
+		means := "allows 0 at all times"
+		if !slices.ContainsFunc(budgets, func(i int) bool { return p.Week().Entries[i].Times == week.Always }) {
+			budgets = slices.Compact(slices.Sorted(slices.Values(slices.Concat(budgets, zeroBudgetsFor(p, first.Reason)))))
+			verb = check.Verb(len(budgets), "allows", "together allow")
+			means = "allows 0 in its window"
+		}
 		f := check.NewFinding(report.BudgetZeroAlways, report.Proven, p.Subject(),
-			fmt.Sprintf("NodePool %s never allows a disruption for %s: %s allows 0 of %s at all times.", p.Object.Name, joinStateReasons(group),
-				budgetTexts(p.Spec, first.Allowance.DecidedBy), nodeCountText(p.budgets)),
-			append(p.BudgetEvidence(first.Allowance.DecidedBy, "allows 0 at all times"), p.blockingEvents(group)...)...)
-		f.Arithmetic = fmt.Sprintf("minimum of the active budgets over %s = 0, with no change in the nine years searched", nodeCountText(p.budgets))
+			fmt.Sprintf("NodePool %s never allows a disruption for %s: %s %s 0 of %s at all times.", p.Object.Name, joinStateReasons(group),
+				budgetTexts(p.Spec, budgets), verb, nodeCountText(p.budgets)),
+			append(p.BudgetEvidence(budgets, means), p.blockingEvents(group)...)...)
+		f.Arithmetic = fmt.Sprintf("minimum of the active budgets over %s = 0, now and at every later time", nodeCountText(p.budgets))
 		f.State = p.blockedStateText(group)
 		f.Key = reasonsKey(group)
 		f.Headline = p.zeroHeadline(group, "")
