@@ -77,6 +77,9 @@ func writeSources(p *page, r report.Report) {
 		p.heading("", rowIndent, slices.Insert(parts, 0, part{"SOURCES", p.palette.strong}))
 		p.block(rowIndent, legend, 0)
 	}
+	if prices := compose.NodePriceSources(r); prices != "" {
+		p.prose(rowIndent, p.palette.faint, prices)
+	}
 }
 
 // writeViews writes the tables and maps of the replay that bear on the answer.

@@ -24,7 +24,9 @@ type NodeVerdict struct {
 	Memory       NodeUse `json:"memory"`
 	// HourlyCost and HourlySaving are in dollars, and absent where a price is not known.
 	HourlyCost *float64 `json:"hourlyCost,omitempty"`
-	Verdict    Fate     `json:"verdict"`
+	// PriceSource says where HourlyCost was read.
+	PriceSource string `json:"priceSource,omitempty"`
+	Verdict     Fate   `json:"verdict"`
 	// Blockers are the codes of all that blocks the node, and Unblocked is its verdict without them.
 	Blockers  []Code `json:"blockers,omitempty"`
 	Unblocked Fate   `json:"unblocked,omitempty"`

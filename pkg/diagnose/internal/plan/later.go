@@ -70,11 +70,11 @@ func (p *Planner) forecastAt(expiry blockerExpiry) *forecast {
 	return p.laterBaselines[expiry.at]
 }
 
-// LaterCommands returns the commands of the forecast, followed by those that wait for a budget window or a timer.
-func (p *Planner) LaterCommands() []placement.Command {
+// LaterSettlement returns the forecast, continued until the next budget windows and timers have ended.
+func (p *Planner) LaterSettlement() *placement.Settlement {
 	p.prepare()
 	var later *placement.Settlement
-	commands, _ := p.passTime(func(at time.Time) *placement.Settlement {
+	last, _ := p.passTime(func(at time.Time) *placement.Settlement {
 		if later != nil {
 			return later.Continue(at)
 		}
@@ -85,26 +85,25 @@ func (p *Planner) LaterCommands() []placement.Command {
 		later = p.baseline.Resume(&cluster.Cluster, cluster.Known)
 		return later
 	})
-	return commands
+	return last
 }
 
-// passTime continues the forecast at each time when a blocker ends. It returns all commands, and the times by which the cluster has shrunk.
-func (p *Planner) passTime(continueAt func(time.Time) *placement.Settlement) (commands []placement.Command, savings []report.PlanLater) {
-	commands = p.baseline.Commands
+// passTime continues the forecast at each time when a blocker ends. It returns the last forecast, and the times by which the cluster has shrunk.
+func (p *Planner) passTime(continueAt func(time.Time) *placement.Settlement) (last *placement.Settlement, savings []report.PlanLater) {
+	last = p.baseline.Settlement.Settlement
 	size := p.baseline.size
 	timers := p.firstTimerEnds()
 	for _, expiry := range p.nextBlockerExpiries() {
 		for ; len(timers) > 0 && timers[0].Before(expiry.at); timers = timers[1:] {
 			continueAt(timers[0])
 		}
-		then := continueAt(expiry.at)
-		commands = then.Commands
-		if settled := settledSize(then); !then.Bounded && p.measure(size)-p.measure(settled) >= p.minDifference {
+		last = continueAt(expiry.at)
+		if settled := settledSize(last); !last.Bounded && p.measure(size)-p.measure(settled) >= p.minDifference {
 			savings = append(savings, report.PlanLater{At: metav1.NewTime(expiry.at), Summary: expiry.summary, Settled: scaledown.ToPlanSize(settled)})
 			size = settled
 		}
 	}
-	return commands, savings
+	return last, savings
 }
 
 // firstTimerEnds returns the next times at which the timer or timed annotation of a single node ends.

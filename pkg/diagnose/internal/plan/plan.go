@@ -64,9 +64,9 @@ func Make(c *scaledown.Cluster, o Options) (*report.Plan, error) {
 	}
 	s.finishPlan(out, last)
 	if s.baseline.Simulated {
-		var commands []placement.Command
-		commands, out.Later = s.passTime(s.baseline.Continue) // last, because it moves the start's clock
-		out.Forecast = scaledown.ForecastSteps(c, commands)
+		var later *placement.Settlement
+		later, out.Later = s.passTime(s.baseline.Continue) // last, because it moves the start's clock
+		out.Forecast = scaledown.ForecastSteps(c, later.Commands)
 	}
 	out.Prices = scaledown.PriceSources(c)
 	out.Bounded = s.bounded || last.Bounded

@@ -20,11 +20,14 @@ type summary struct {
 	// pools are the names that the user asked about, if any.
 	pools []string
 	gaps  []report.Gap
+	// activity are the findings on what is happening to the pools.
+	activity []check.Finding
 }
 
-// Summarize sets the action and the default screen of a finished plan. pools are the names that the user asked about.
-func Summarize(c *scaledown.Cluster, plan *report.Plan, pools []string, gaps []report.Gap) {
-	s := summary{cluster: c, plan: plan, pools: pools, gaps: gaps}
+// Summarize sets the action and the default screen of a finished plan. pools are the names that the user asked about, and activity
+// the findings on what is happening to those pools.
+func Summarize(c *scaledown.Cluster, plan *report.Plan, pools []string, gaps []report.Gap, activity []check.Finding) {
+	s := summary{cluster: c, plan: plan, pools: pools, gaps: gaps, activity: activity}
 	out := &screen.Screen{Facts: s.facts(), Evidence: s.evidence(), EvidenceInFull: s.evidence()}
 	out.Title, out.Headline = s.verdict()
 	plan.Action, out.Action = s.action()
@@ -100,13 +103,16 @@ func partOfCost(part, whole report.PlanSize) string {
 
 // facts returns the fact rows of the screen: the size of the pools, and either the saving from waiting or the usage of the requests.
 func (s summary) facts() []screen.Row {
-	facts := []screen.Row{screen.Nodes.Row(sizesText(s.plan, len(s.pools) > 0))}
+	facts := []screen.Row{screen.Nodes.Row(s.sizesText())}
 	usage := compose.PlanUsage(s.plan.Requests)
+	activity, _ := s.mainActivity()
 	switch {
+	case activity != nil && len(s.plan.Steps) == 0:
+		return append(facts, screen.Detail.Row(activity.Summary))
 	case len(s.plan.Later) > 0 && !s.onlyWaits():
 		return append(facts, screen.When.Row(s.laterText()))
 	case s.leadsWithForecast() && !s.onlyWaits() && len(s.plan.Kept) > 0:
-		return append(facts, screen.Detail.Row(stayText(s.plan.Kept[0])))
+		return append(facts, screen.Detail.Row(stayText(s.plan)))
 	case usage != "" && len(s.plan.Steps) <= screen.MaxTableRows:
 		return append(facts, screen.Usage.Row(usage))
 	}
@@ -114,18 +120,24 @@ func (s summary) facts() []screen.Row {
 }
 
 // sizesText gives the nodes now, without a change, and after the steps. It counts all pools, even if the user named some.
-func sizesText(plan *report.Plan, poolsNamed bool) string {
+func (s summary) sizesText() string {
+	plan := s.plan
 	now := sizeText(plan.Now)
+	first := "now"
 	if len(plan.Steps) > 0 { // the title has the cost
 		now = strconv.Itoa(plan.Now.Nodes) + " now"
+		first = "soon"
 	}
-	if len(plan.Pools) > 1 && (poolsNamed || len(plan.Steps) == 0) {
+	if len(plan.Pools) > 1 && (len(s.pools) > 0 || len(plan.Steps) == 0) {
 		now += " in " + check.Plural(len(plan.Pools), "pool")
 	}
 	parts := []string{now}
 	switch {
 	case plan.Settled == nil:
 		return now
+	case len(plan.Later) > 0 && plan.Settled.Nodes != plan.Now.Nodes:
+		later := plan.Later[len(plan.Later)-1]
+		parts = append(parts, fmt.Sprintf("with no change, %d %s and %d from %s", plan.Settled.Nodes, first, later.Settled.Nodes, s.cluster.Clock(later.At.Time)))
 	case len(plan.Steps) > 1 && plan.Settled.Nodes != plan.Now.Nodes:
 		parts = append(parts, strconv.Itoa(plan.Settled.Nodes)+" with no change")
 	case sizeText(*plan.Settled) != sizeText(plan.Now):
@@ -201,9 +213,18 @@ func keptTable(kept []report.PlanKept) *screen.Table {
 	return table.First(maxLines)
 }
 
-// stayText says how many nodes stay for a cause, once the others have gone.
-func stayText(cause report.PlanKept) string {
-	return fmt.Sprintf("%s then %s; %s", check.Plural(cause.Nodes, "node"), check.Verb(cause.Nodes, "stays", "stay"), keptText(cause, 0))
+// stayText says how many nodes stay once the others have gone, and gives their most common cause.
+func stayText(plan *report.Plan) string {
+	remaining := plan.Settled.Nodes
+	if steps := len(plan.Steps); steps > 0 {
+		remaining = plan.Steps[steps-1].After.Nodes
+	}
+	cause := plan.Kept[0]
+	share := ""
+	if cause.Nodes < remaining {
+		share = fmt.Sprintf("for %d of them, ", cause.Nodes)
+	}
+	return fmt.Sprintf("%s then %s; %s%s", check.Plural(remaining, "node"), check.Verb(remaining, "stays", "stay"), share, keptText(cause, 0))
 }
 
 func keptText(cause report.PlanKept, otherObjects int) string {

@@ -19,6 +19,7 @@ func (s summary) action() (report.Action, []screen.Row) {
 	next := func(text string, command change.Steps) (report.Action, []screen.Row) {
 		return report.ActionNext, []screen.Row{{Label: screen.Next, Text: text, Command: command.String()}}
 	}
+	activity, hasFix := s.mainActivity()
 	switch {
 	case plan.Settled == nil:
 		return next("The simulation needs these permissions, or a bundle with their data: "+check.Join(neededReads(s.gaps))+".", nil)
@@ -28,6 +29,8 @@ func (s summary) action() (report.Action, []screen.Row) {
 		return report.ActionFix, []screen.Row{screen.Fix.Row("Apply the steps in order. -o wide has their commands and warnings.")}
 	case s.leadsWithTurnover():
 		return next("Fix the turnover first. Until then, the plan adds no evictions there.", change.Plugin("explain", "nodepool", plan.Turnover[0].NodePool))
+	case hasFix:
+		return next("See the cause, and a fix that a plan leaves out:", change.Plugin("explain", "nodepool", activity.Subject.Name))
 	case s.onlyWaits():
 		at := check.UTC(plan.Later[len(plan.Later)-1].At.Time)
 		return report.ActionWait, []screen.Row{screen.Wait.Row(s.laterText() + " To plan for that time, add --at " + at + ".")}
@@ -37,6 +40,15 @@ func (s summary) action() (report.Action, []screen.Row) {
 		return report.ActionOK, []screen.Row{screen.OK.Row("The nodes are needed with the current requests and minimum sizes.")}
 	}
 	return next("See what keeps the nodes, and the fixes that a plan leaves out:", change.Plugin(slices.Concat([]string{"explain", "nodepool"}, s.poolsToExplain())...))
+}
+
+// mainActivity returns the first finding about the pools' activity that has a fix, or else the first of them, or nil.
+func (s summary) mainActivity() (f *check.Finding, hasFix bool) {
+	if len(s.activity) == 0 {
+		return nil, false
+	}
+	i := slices.IndexFunc(s.activity, func(f check.Finding) bool { return len(f.Remedies) > 0 && f.Remedies[0].Does() == report.ActionFix })
+	return &s.activity[max(i, 0)], i >= 0
 }
 
 // leadsWithTurnover reports whether the plan has no step, and skipped a pool because of its high turnover.
@@ -148,7 +160,7 @@ func (s summary) notes() []screen.Row {
 	}
 	notes := append(remarks, missing...)
 	if onlyReplaces := len(s.plan.Steps) > 0 && s.plan.Saves.Nodes == 0; onlyReplaces && len(s.plan.Kept) > 0 {
-		notes = append(notes, screen.Note.Row(stayText(s.plan.Kept[0])))
+		notes = append(notes, screen.Note.Row(stayText(s.plan)))
 	}
 	return notes
 }
@@ -160,10 +172,17 @@ func firstAndCount(names []string) string {
 	return names[0] + " and " + check.Plural(len(names)-1, "other")
 }
 
-// otherProblems returns a row that names the pools that a plan with steps skipped because of their high turnover.
-func (s summary) otherProblems() []screen.Row {
-	if len(s.plan.Steps) == 0 || len(s.plan.Turnover) == 0 {
+// otherProblems returns the rows of a plan with steps about the pools that it skipped because of their high turnover, and about a
+// pool's activity that has a fix.
+func (s summary) otherProblems() (rows []screen.Row) {
+	if len(s.plan.Steps) == 0 {
 		return nil
 	}
-	return []screen.Row{screen.Also.Row("High turnover in " + turnoverPools(s.plan.Turnover) + ", so it has no step: see explain nodepool.")}
+	if len(s.plan.Turnover) > 0 {
+		rows = append(rows, screen.Also.Row("High turnover in "+turnoverPools(s.plan.Turnover)+", so it has no step: see explain nodepool."))
+	}
+	if activity, hasFix := s.mainActivity(); hasFix {
+		rows = append(rows, screen.Also.Row("In NodePool "+activity.Subject.Name+", "+activity.Headline+": see explain nodepool."))
+	}
+	return rows
 }

@@ -21,6 +21,11 @@ func (s *Settlement) Removed(node string) bool {
 	return removed
 }
 
+// RemovesOnlyOthers reports whether the simulation keeps the node to its end, and removes other nodes.
+func (s *Settlement) RemovesOnlyOthers(node string) bool {
+	return s.Complete() && !s.Removed(node) && len(s.Removes) > 0
+}
+
 // Complete reports whether the simulation ran until the autoscalers had nothing left to do.
 func (s *Settlement) Complete() bool { return s.Simulated && !s.Bounded }
 

@@ -99,8 +99,22 @@ func (f forecastNames) moves(all []placement.Move) (grouped []report.ForecastMov
 
 // RemovalsText says what steps do to the nodes that exist now, as in "removes 3 of 7 nodes". total is the number of those nodes.
 func RemovalsText(steps []report.ForecastStep, total int) string {
-	removed := 0
-	launched := 0
+	removed, launched := countChanges(steps)
+	share := fmt.Sprintf("%d of %s", removed, check.Plural(total, "node"))
+	if launched > 0 {
+		return fmt.Sprintf("replaces %s with %s", share, check.Plural(launched, "new node"))
+	}
+	return "removes " + share
+}
+
+// Replaces reports whether new nodes remain after the steps.
+func Replaces(steps []report.ForecastStep) bool {
+	_, launched := countChanges(steps)
+	return launched > 0
+}
+
+// countChanges counts the existing nodes that the steps remove, and the new nodes that remain.
+func countChanges(steps []report.ForecastStep) (removed, launched int) {
 	for _, step := range steps {
 		launched += len(step.Launches)
 		for _, node := range step.Nodes {
@@ -111,11 +125,7 @@ func RemovalsText(steps []report.ForecastStep, total int) string {
 			}
 		}
 	}
-	share := fmt.Sprintf("%d of %s", removed, check.Plural(total, "node"))
-	if launched > 0 {
-		return fmt.Sprintf("replaces %s with %s", share, check.Plural(launched, "new node"))
-	}
-	return "removes " + share
+	return removed, launched
 }
 
 // StartText returns the clause that says when a step can start, or "" if it can now.

@@ -108,14 +108,15 @@ func nodeFieldOf(check placement.Check) string {
 // maxMoves is how many pod moves are listed as evidence.
 const maxMoves = 8
 
-// MovesText lists the first three simulated pod moves as "pod → node", followed by the number of the others.
+// MovesText lists the first three simulated pod moves as "pod → node", followed by the number of the others. They are those of a node
+// that goes alone, and can differ from those of the forecast.
 func MovesText(moves []placement.Move) string {
 	const maxListed = 3
 	var out []string
 	for _, m := range moves[:min(len(moves), maxListed)] {
 		out = append(out, PodName(m.Pod)+" → "+m.To.Name())
 	}
-	text := strings.Join(out, ", ")
+	text := "if it goes alone: " + strings.Join(out, ", ")
 	if len(moves) > maxListed {
 		text += " and " + check.Plural(len(moves)-maxListed, "other")
 	}
@@ -130,7 +131,7 @@ func MovesEvidence(moves []placement.Move) (evidence []report.Evidence, calculat
 		if i < maxMoves {
 			cpu := podRequest(m.Pod, corev1.ResourceCPU)
 			memory := podRequest(m.Pod, corev1.ResourceMemory)
-			evidence = append(evidence, PodFieldEvidence(m.Pod, "spec.containers[].resources.requests", "cpu "+cpu.String()+", memory "+memory.String(), "the simulation moves the pod to node "+m.To.Name()))
+			evidence = append(evidence, PodFieldEvidence(m.Pod, "spec.containers[].resources.requests", "cpu "+cpu.String()+", memory "+memory.String(), "if its node goes alone, the pod moves to node "+m.To.Name()))
 		}
 		if incoming[m.To] == nil {
 			targets = append(targets, m.To)

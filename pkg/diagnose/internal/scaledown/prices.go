@@ -96,6 +96,12 @@ func PriceEvidence(n *Node) report.Evidence {
 	return source
 }
 
+// PriceSourceText names the source of a node's price, which must be known. Nodes with the same kind of source get the same text.
+func PriceSourceText(n *Node) string {
+	evidence := PriceEvidence(n)
+	return strings.TrimSuffix(evidence.Source, "/"+n.State.Name()) + " (" + evidence.Field + ")"
+}
+
 // PriceSources counts the cluster's nodes by the source of their price.
 func PriceSources(c *Cluster) (sources []report.PriceSource) {
 	for _, node := range c.Nodes {

@@ -4,14 +4,17 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -104,5 +107,75 @@ func TestStepsAddUpToTheForecast(t *testing.T) {
 	}
 	if removed == 0 {
 		t.Error("no cluster shrinks")
+	}
+}
+
+func TestOnlyANodeThatTheForecastRemovesIsOverdue(t *testing.T) {
+	for node, want := range map[string]report.Action{"x": report.ActionWait, "y": report.ActionNext} {
+		if got := thinPool().explain(t, node).Answer; got.Action != want {
+			t.Errorf("%s: got %s, want %s", node, got.Action, want)
+		}
+	}
+}
+
+func TestFrozenPoolShowsItsStepsAndBothSizes(t *testing.T) {
+	freeze := window("0", "0 8 * * *", 4*time.Hour)
+	freeze.Reasons = []karpenter.Reason{karpenter.Underutilized}
+	answer := answerAboutPool(t, thinPool(freeze))
+	if answer.Table == nil || len(answer.Table.Rows) != 2 {
+		t.Errorf("got the table %+v, want 2 removals", answer.Table)
+	}
+	for _, size := range []string{answer.Figures[0].Text, forecastOf(t, thinPool(freeze)).Screen.Facts[0].Text} {
+		if !strings.Contains(size, " 2 ") || !strings.Contains(size, " 1 ") || !strings.Contains(size, "12:00") {
+			t.Errorf("got %q, want 2 nodes now and 1 from 12:00", size)
+		}
+	}
+}
+
+func TestDriftedPoolLeadsWithItsDrift(t *testing.T) {
+	w := thinPool()
+	for i := range w.Nodes {
+		with(karpenter.ConditionDrifted, "True", "NodeClassDrift", "", time.Minute)(&w.Nodes[i], &w.Claims[i])
+	}
+	answer := answerAboutPool(t, w)
+	if !slices.ContainsFunc(answer.Figures, func(f report.Figure) bool { return f.Essential() && strings.Contains(f.Text, "NodeClassDrift") }) {
+		t.Errorf("no cause names the drift: %+v", answer.Figures)
+	}
+}
+
+func TestPlanPointsToAPoolThatDrainsAtOnce(t *testing.T) {
+	for allowed, want := range map[string]report.Action{"100%": report.ActionNext, "1": report.ActionWait} {
+		w := budgeted(0, window(allowed, "", 0))
+		for i, name := range []string{"x", "y", "z"} {
+			w.node("a", name)
+			with(karpenter.ConditionDisruptionReason, "True", "Drifted", "", time.Minute)(&w.Nodes[i], &w.Claims[i])
+			w.Claims[i].DeletionTimestamp = new(metav1.NewTime(now.Add(-10 * time.Second)))
+		}
+		if plan := forecastOf(t, w); plan.Action != want || !strings.Contains(plan.Screen.Facts[1].Text, "Drifted") {
+			t.Errorf("budget %s: got %s with %+v, want %s and the reason", allowed, plan.Action, plan.Screen.Facts, want)
+		}
+	}
+}
+
+func TestOnlyTheLastRankOfAStepIsTied(t *testing.T) {
+	step := report.ForecastStep{Nodes: []report.ForecastRemoval{{SavingsRatio: 0.4}, {SavingsRatio: 0.3}, {SavingsRatio: 0.3}}, TiedWith: []report.ForecastNode{{Name: "x"}}}
+	for i, want := range []int{0, 1, 1} {
+		if got := compose.TiedWith(step, step.Nodes[i]); len(got) != want {
+			t.Errorf("node %d is tied with %v, want %d", i, got, want)
+		}
+	}
+}
+
+func TestVerdictHasTheSourceOfItsPrice(t *testing.T) {
+	if got := compose.NodePriceSources(thinPool().explain(t, "x")); !strings.Contains(got, scaledown.OwnPriceLabel) {
+		t.Errorf("got %q, want the label", got)
+	}
+}
+
+func TestWindowsThatCoverTheDayAreAllEvidence(t *testing.T) {
+	r := thinPool(window("0", "0 6 * * *", 14*time.Hour), window("0", "0 20 * * *", 10*time.Hour)).explainPool(t)
+	i := slices.IndexFunc(r.Findings, func(f report.Finding) bool { return f.Code == report.BudgetZeroAlways })
+	if i < 0 || len(r.Findings[i].Because) != 2 {
+		t.Errorf("want a finding with both windows: %+v", r.Findings)
 	}
 }

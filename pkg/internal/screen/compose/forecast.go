@@ -58,7 +58,7 @@ func ForecastRanking(steps []report.ForecastStep) screen.Table {
 	}
 	for _, step := range steps {
 		for _, node := range step.Nodes {
-			cells := []string{figure(node.DisruptionCost), figure(node.SavingsRatio), figure(step.Score), strings.Join(ForecastNames(step.TiedWith), ", "), step.Doubt}
+			cells := []string{figure(node.DisruptionCost), figure(node.SavingsRatio), figure(step.Score), strings.Join(TiedWith(step, node), ", "), step.Doubt}
 			if strings.Join(cells, "") != "" {
 				table.Add(append([]string{strconv.Itoa(step.Order), ForecastName(node.ForecastNode)}, cells...)...)
 			}
@@ -98,10 +98,15 @@ func ForecastName(node report.ForecastNode) string {
 	return cmp.Or(node.Name, "new "+cmp.Or(node.InstanceType, "node"))
 }
 
-// ForecastNames returns the [ForecastName] of each node.
-func ForecastNames(nodes []report.ForecastNode) (names []string) {
-	for _, node := range nodes {
-		names = append(names, ForecastName(node))
+// TiedWith names the nodes that may take the place of one node of a step. A step takes its nodes in the order of their rank, so its ties
+// are those of its last node.
+func TiedWith(step report.ForecastStep, node report.ForecastRemoval) (names []string) {
+	rank := func(node report.ForecastRemoval) float64 { return cmp.Or(node.SavingsRatio, node.DisruptionCost) }
+	if rank(node) != rank(step.Nodes[len(step.Nodes)-1]) {
+		return nil
+	}
+	for _, rival := range step.TiedWith {
+		names = append(names, ForecastName(rival))
 	}
 	return names
 }
@@ -130,11 +135,35 @@ func Destinations(node report.ForecastRemoval, maxNamed int) string {
 	return strings.Join(append(names, lost...), ", ")
 }
 
+// NodePriceSources says where the prices in a report about a node or a pool are from. It is empty if no node has a price.
+func NodePriceSources(r report.Report) string {
+	var nodes []report.NodeVerdict
+	if r.Pool != nil {
+		nodes = r.Pool.Nodes
+	} else if r.Consolidation != nil {
+		nodes = append(nodes, *r.Consolidation)
+	}
+	var sources []string
+	for _, node := range nodes {
+		if node.PriceSource != "" && !slices.Contains(sources, node.PriceSource) {
+			sources = append(sources, node.PriceSource)
+		}
+	}
+	if len(sources) == 0 {
+		return ""
+	}
+	return pricesText(sources)
+}
+
 // priceSources says where the prices of a plan are from.
 func priceSources(sources []report.PriceSource) string {
 	var parts []string
 	for _, source := range sources {
 		parts = append(parts, fmt.Sprintf("%d from %s (%s)", source.Nodes, source.Source, source.Field))
 	}
-	return fmt.Sprintf("node prices: %s; a month has %d hours", strings.Join(parts, ", "), report.HoursPerMonth)
+	return pricesText(parts)
+}
+
+func pricesText(sources []string) string {
+	return fmt.Sprintf("node prices: %s; a month has %d hours", strings.Join(sources, ", "), report.HoursPerMonth)
 }

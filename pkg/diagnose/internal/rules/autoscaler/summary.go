@@ -23,6 +23,7 @@ func (n *Node) Summary(found []check.Finding) *report.NodeVerdict {
 	out.CPU, out.Memory = scaledown.NodeUsage(n.Node)
 	if price, known := n.Cluster.Karpenter.Price(n.State); known {
 		out.HourlyCost = &price
+		out.PriceSource = scaledown.PriceSourceText(n.Node)
 	}
 	switch {
 	case n.IsBeingRemoved():

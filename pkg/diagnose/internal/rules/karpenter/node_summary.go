@@ -28,6 +28,7 @@ func (n *nodeCase) summary() report.NodeVerdict {
 	out.CPU, out.Memory = scaledown.NodeUsage(n.Node)
 	if price, known := n.Karpenter.Price(n.State); known {
 		out.HourlyCost = &price
+		out.PriceSource = scaledown.PriceSourceText(n.Node)
 	}
 	if v.fate == report.FateLeaving {
 		return out

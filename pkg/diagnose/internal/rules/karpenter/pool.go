@@ -41,6 +41,13 @@ func (c *Cluster) Settings(name string) []check.Finding {
 	return nil
 }
 
+// Activity returns the findings on what is happening to a pool that a forecast does not explain: many nodes that leave at once, and
+// launches for a taint that is not declared. It simulates nothing.
+func (c *Cluster) Activity(name string) []check.Finding {
+	p := c.poolOf(c.Karpenter.Pools[name])
+	return append(manyNodesLeaving(p), startupTaintUndeclared(p)...)
+}
+
 // withUnreadDataCaveat lowers the confidence of a finding that the budgets are open, if the pool's nodes, NodeClaims or pods were not
 // read. It also adds a finding that the blockers are unknown, so that open budgets are not taken to mean that nothing blocks the nodes.
 func (p *Pool) withUnreadDataCaveat(findings []check.Finding) []check.Finding {

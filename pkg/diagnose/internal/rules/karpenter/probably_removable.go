@@ -28,13 +28,15 @@ const maxReactionTime = 10 * time.Minute
 func (n *nodeCase) probablyRemovable() check.Finding {
 	s, _ := n.pool.budgets.stateOf(n.disruptionReason())
 	budgetClause := fmt.Sprintf("the disruption budgets of NodePool %s allow %s for %s", n.pool.Object.Name, FormatAmount(RemainingOf(s)), s.Reason)
-	against := n.evidenceAgainstRemoval()
+	othersGoFirst := s.Reason != karpenter.Empty && n.Settlement().RemovesOnlyOthers(n.State.Name())
+	against := n.evidenceAgainstRemoval(othersGoFirst)
 	caveat := against.clause
 	because := against.because
-	var summary, headline, outlook, arithmetic string
+	var summary, headline, arithmetic string
+	var notes []report.Figure
 	if s.Reason == karpenter.Empty {
 		headline = "the node is empty and has no known blocker"
-		outlook = "the node is empty"
+		notes = append(notes, report.FigureNote.Row("The node is empty."))
 		empty := "it is empty, with no pod to move"
 		if costFreePods, evidence := podsWithoutEvictionCost(n.State.Pods, n.Release.Rules); costFreePods > 0 {
 			empty = fmt.Sprintf("Karpenter treats it as empty, because evicting its %s has no disruption cost, and does not simulate rescheduling", check.Plural(costFreePods, "pod"))
@@ -42,13 +44,18 @@ func (n *nodeCase) probablyRemovable() check.Finding {
 		}
 		summary = fmt.Sprintf("No known blocker applies to %s: %s, and %s, so Karpenter will probably remove it%s.", lowerTitle(n), empty, budgetClause, caveat)
 	} else {
-		var plan string
-		outlook, plan = planText(n.simulatedVerdict(), n.multiNodeCommand())
+		outlook, plan := planText(n.simulatedVerdict(), n.multiNodeCommand())
 		if forecast := n.Settlement(); forecast.Removed(n.State.Name()) {
 			outlook = forecastOutlook(forecast.Commands[forecast.Removes[n.State.Name()]], outlook)
+		} else if !othersGoFirst { // otherwise the answer has the node's place in the forecast
+			notes = append(notes, report.FigureNote.Row(check.Capitalize(outlook)+"."))
+		}
+		expected := "so Karpenter will probably consolidate it, alone or with other nodes"
+		if othersGoFirst {
+			expected = "so it could go alone, although the forecast removes other nodes instead"
 		}
 		headline = check.Headline("no known blocker, and " + outlook)
-		summary = fmt.Sprintf("No known blocker applies to %s: in the simulation %s, and %s, so Karpenter will probably consolidate it, alone or with other nodes%s.", lowerTitle(n), plan, budgetClause, caveat)
+		summary = fmt.Sprintf("No known blocker applies to %s: in the simulation %s, and %s, %s%s.", lowerTitle(n), plan, budgetClause, expected, caveat)
 		evidence, capacityText := scaledown.MovesEvidence(n.simulatedVerdict().Moves)
 		because = append(evidence, because...)
 		arithmetic = capacityText
@@ -75,7 +82,7 @@ func (n *nodeCase) probablyRemovable() check.Finding {
 	if against.headline != "" { // there are signs that the removal is not imminent
 		f.Title = "Not removed yet"
 		f.Headline = against.headline
-		f.Figures = append([]report.Figure{report.FigureNote.Row(check.Capitalize(outlook) + ".")}, f.Figures...)
+		f.Figures = append(notes, f.Figures...)
 		f.Remedies = []check.Remedy{{Action: report.ActionNext, Summary: "Check " + scaledown.AutoscalerLogName(n.Cluster.Cluster, support.Karpenter) + " for this node, and for timeouts or failed validations of consolidation."}}
 	}
 	return f
@@ -202,8 +209,8 @@ type contradiction struct {
 }
 
 // evidenceAgainstRemoval returns the signs that Karpenter will not soon remove a node without known blockers, such as an abandoned attempt
-// or a long inactivity. Each sign lowers the confidence.
-func (n *nodeCase) evidenceAgainstRemoval() contradiction {
+// or a long inactivity. Each sign lowers the confidence. A node is not overdue if other nodes go first.
+func (n *nodeCase) evidenceAgainstRemoval(othersGoFirst bool) contradiction {
 	c := contradiction{confidence: report.Likely}
 	if n.EventsErr != nil {
 		c.confidence = report.Possible
@@ -230,7 +237,9 @@ func (n *nodeCase) evidenceAgainstRemoval() contradiction {
 		c.headline = "no known blocker, but Karpenter has not marked the node Consolidatable"
 	case n.At.Sub(since) > maxReactionTime && n.pool.budgets.openThroughout(n.disruptionReason(), n.At.Add(-maxReactionTime), n.At):
 		c.clause = fmt.Sprintf("; but Karpenter has not acted since %s (for %s) although it retries every 5m, so there may be another blocker", check.UTC(since), scaledown.FormatDuration(n.At.Sub(since)))
-		c.headline = "no known blocker, but Karpenter has not acted for " + scaledown.FormatDuration(n.At.Sub(since).Truncate(time.Minute))
+		if !othersGoFirst {
+			c.headline = "no known blocker, but Karpenter has not acted for " + scaledown.FormatDuration(n.At.Sub(since).Truncate(time.Minute))
+		}
 	default:
 		return c
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/turnover"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -23,15 +24,19 @@ type Cluster struct {
 	autoscaler autoscaler.Cluster
 	planner    func() *plan.Planner
 	afterTrial map[*plan.Trial]*Cluster
+	// laterSettlement is the forecast once the next budget windows and timers have ended.
+	laterSettlement func() *placement.Settlement
 	// forecasts caches the steps of the forecast, by whether they include those that wait for a time.
 	forecasts map[bool][]report.ForecastStep
 }
 
 // NewCluster returns a Cluster that answers scale-down questions about shared. It simulates nothing until it is asked.
 func NewCluster(shared *scaledown.Cluster) *Cluster {
-	return &Cluster{Cluster: shared, karpenter: karpenter.Of(shared), autoscaler: autoscaler.Cluster{Cluster: shared},
+	c := &Cluster{Cluster: shared, karpenter: karpenter.Of(shared), autoscaler: autoscaler.Cluster{Cluster: shared},
 		planner: sync.OnceValue(func() *plan.Planner { return plan.NewPlanner(shared) }), afterTrial: map[*plan.Trial]*Cluster{},
 		forecasts: map[bool][]report.ForecastStep{}}
+	c.laterSettlement = sync.OnceValue(func() *placement.Settlement { return c.planner().LaterSettlement() })
+	return c
 }
 
 // Codes returns the finding codes that the scale-down rules can produce.

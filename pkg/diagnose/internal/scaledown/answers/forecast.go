@@ -25,7 +25,7 @@ func (c *Cluster) forecast(withLater bool) []report.ForecastStep {
 	}
 	commands := c.Settlement().Commands
 	if withLater {
-		commands = c.planner().LaterCommands()
+		commands = c.laterSettlement().Commands
 	}
 	c.forecasts[withLater] = c.completeSteps(scaledown.ForecastSteps(c.Cluster, commands))
 	return c.forecasts[withLater]
@@ -64,48 +64,98 @@ func (c *Cluster) completeSteps(steps []report.ForecastStep) []report.ForecastSt
 
 // staysInForecast reports whether a node that could be removed alone stays, because the autoscaler removes others first.
 func (c *Cluster) staysInForecast(v report.NodeVerdict) bool {
-	if !isRemovableNode(v) {
-		return false
-	}
-	forecast := c.Settlement()
-	return forecast.Complete() && !forecast.Removed(v.Name) && len(forecast.Removes) > 0
+	return isRemovableNode(v) && c.Settlement().RemovesOnlyOthers(v.Name)
 }
 
-// addPoolForecast adds the steps that remove a pool's nodes to its summary. The answer d shows them unless it has a change to propose, or
-// needs the room for its cause.
-func (c *Cluster) addPoolForecast(name string, pool scaledown.PoolFindings, lead check.Finding, d *check.Draft) {
-	summary := pool.Summary
+// poolForecast is what the forecast does with one pool.
+type poolForecast struct {
+	// steps remove nodes of the pool, and ownParts are the same steps without the nodes of other pools.
+	steps, ownParts []report.ForecastStep
+	// waits is set if the steps include those that wait for a budget window or a timer.
+	waits bool
+	// later is the pool's size after the last step. It is nil unless waiting makes the pool smaller.
+	later *report.PlanSize
+}
+
+// forecastOfPool returns the part of the forecast that concerns a pool.
+func (c *Cluster) forecastOfPool(name string, pool scaledown.PoolFindings) (out poolForecast) {
 	names := c.resolvePoolName(name)
-	waits := slices.ContainsFunc(pool.Blocking, func(b scaledown.Blocking) bool { return endsByItself(b.Cause) })
+	out.waits = slices.ContainsFunc(pool.Blocking, func(b scaledown.Blocking) bool { return endsByItself(b.Cause) })
 	isOwn := func(node report.ForecastRemoval) bool { return slices.Contains(names, node.Pool) }
-	var steps, ownParts []report.ForecastStep
-	for _, step := range c.forecast(waits) {
+	for _, step := range c.forecast(out.waits) {
 		if slices.ContainsFunc(step.Nodes, isOwn) {
-			steps = append(steps, step)
+			out.steps = append(out.steps, step)
 			step.Nodes = slices.DeleteFunc(slices.Clone(step.Nodes), func(node report.ForecastRemoval) bool { return !isOwn(node) })
-			ownParts = append(ownParts, step)
+			out.ownParts = append(out.ownParts, step)
 		}
 	}
-	summary.Forecast = steps
-	for i, v := range summary.Nodes {
-		summary.Nodes[i].StaysInForecast = !waits && c.staysInForecast(v)
+	if !out.waits || out.lastStart() == "" || c.laterSettlement().Bounded {
+		return out
 	}
-	if removedNames(ownParts, "") == "" {
+	var size placement.Size
+	for _, sizes := range slices.Concat(c.laterSettlement().Pools, c.laterSettlement().Groups) {
+		if slices.Contains(names, sizes.Name) {
+			size = size.Plus(sizes.Settled)
+		}
+	}
+	if settled := pool.Summary.Settled; settled != nil && size.Nodes < settled.Nodes {
+		out.later = new(scaledown.ToPlanSize(size))
+	}
+	return out
+}
+
+// lastStart returns the earliest time of the last step, or "" if no step waits.
+func (f poolForecast) lastStart() string {
+	if len(f.steps) == 0 {
+		return ""
+	}
+	return f.steps[len(f.steps)-1].FromText
+}
+
+// addPoolForecast adds the steps that remove a pool's nodes to its summary. The answer d about findings[lead] shows them unless it has a
+// change to propose, or needs the room for its cause.
+func (c *Cluster) addPoolForecast(forecast poolForecast, summary *report.PoolSummary, findings []check.Finding, lead int, d *check.Draft) {
+	summary.Forecast = forecast.steps
+	for i, v := range summary.Nodes {
+		summary.Nodes[i].StaysInForecast = !forecast.waits && c.staysInForecast(v)
+	}
+	removed := removedNames(forecast.ownParts, "")
+	if removed == "" {
 		return
 	}
-	hasRoom := d.Table == nil && countShownRows(d.Figures) <= screen.MaxFactsBesideTable && !slices.ContainsFunc(d.Figures, compose.IsPicture)
+	if isRemovableFinding(findings[lead]) {
+		describeRemovals(forecast, summary, findings, d)
+		return
+	}
+	// The table takes the place of a picture.
+	hasRoom := d.Table == nil && (countShownRows(d.Figures) <= screen.MaxFactsBesideTable || slices.ContainsFunc(d.Figures, compose.IsPicture))
+	showsSteps := hasRoom && (d.Does() == report.ActionWait || d.Does() == report.ActionOK)
+	if showsSteps {
+		d.Table = new(compose.Forecast(forecast.steps, 1))
+	}
 	switch {
-	case isRemovableFinding(lead):
-		d.Headline = "the autoscaler " + scaledown.RemovalsText(ownParts, summary.Now.Nodes) + scaledown.StartText(steps[0])
-		d.Table = compose.ShortForecast(steps)
-		if len(summary.Causes) > 0 {
-			cause := summary.Causes[0]
-			addFigure(d, report.FigureNote.Row(check.Plural(cause.Nodes, "node")+" kept now; "+cause.Summary))
-		}
-	case hasRoom && (d.Does() == report.ActionWait || d.Does() == report.ActionOK):
-		d.Table = new(compose.Forecast(steps, 1))
-	case advisesWaiting(d):
-		addToAdvice(d, "The forecast removes "+removedNames(ownParts, "")+".")
+	case !advisesWaiting(d):
+		return
+	case scaledown.Replaces(forecast.ownParts): // names alone would read as if the nodes vanished
+		addToAdvice(d, "The forecast "+scaledown.RemovalsText(forecast.ownParts, summary.Now.Nodes)+".")
+	case !showsSteps:
+		addToAdvice(d, "The forecast removes "+removed+".")
+	}
+}
+
+// describeRemovals rewords the answer d about a pool whose nodes the autoscaler is about to remove or replace.
+func describeRemovals(forecast poolForecast, summary *report.PoolSummary, findings []check.Finding, d *check.Draft) {
+	d.Headline = "the autoscaler " + scaledown.RemovalsText(forecast.ownParts, summary.Now.Nodes) + scaledown.StartText(forecast.steps[0])
+	d.Table = compose.ShortForecast(forecast.steps)
+	drift := slices.IndexFunc(findings, func(f check.Finding) bool { return scaledown.IsWidespreadDrift(summary, f) })
+	byDrift := slices.ContainsFunc(forecast.steps, func(step report.ForecastStep) bool { return placement.Step(step.Method) == placement.Drift })
+	if drift >= 0 && byDrift {
+		d.Title = titleDrifting
+		addFigure(d, report.FigureCause.Row(driftedText(summary, findings[drift])))
+	}
+	if len(summary.Causes) > 0 {
+		cause := summary.Causes[0]
+		addFigure(d, report.FigureNote.Row(check.Plural(cause.Nodes, "node")+" kept now; "+cause.Summary))
 	}
 }
 

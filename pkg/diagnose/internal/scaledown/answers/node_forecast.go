@@ -58,7 +58,7 @@ func (c *Cluster) describePlace(place forecastPlace, d *check.Draft) {
 	case place.step == nil || place.step.Doubt != "":
 		return
 	case advisesWaiting(d) && scaledown.BlocksRemoval(d.Finding): // the rows explain the wait
-		addToAdvice(d, fmt.Sprintf("The node is step %d of the forecast (%s).", place.step.Order, compose.ForecastMethod(*place.step)))
+		addToAdvice(d, place.briefText())
 	default:
 		describeStep(place, d)
 	}
@@ -92,16 +92,30 @@ func (p forecastPlace) orderText() string {
 	if earlier := removedNames(p.steps[:step.Order-1], p.node); earlier != "" {
 		text += ", after " + earlier
 	}
-	if len(step.TiedWith) > 0 {
-		text += "; tied with " + screen.FirstNames(compose.ForecastNames(step.TiedWith))
+	if rivals := compose.TiedWith(step, p.removal); len(rivals) > 0 {
+		text += "; tied with " + screen.FirstNames(rivals)
 	}
-	if step.HourlySaving != nil && *step.HourlySaving > 0 {
-		text += "; the step saves " + scaledown.FormatMonthlyCost(*step.HourlySaving)
-	}
+	text += savingClause(step)
 	if step.Score > 0 {
 		text += fmt.Sprintf("; it scores %.2f, and Balanced requires %.2f", step.Score, disruption.Score{}.Threshold())
 	}
 	return text
+}
+
+// briefText describes the step of a node in one sentence, for an answer whose rows are taken.
+func (p forecastPlace) briefText() string {
+	text := fmt.Sprintf("The node is step %d of the forecast (%s)", p.step.Order, compose.ForecastMethod(*p.step))
+	if pods := compose.MovedPods(p.removal); pods > 0 {
+		text += ", with " + check.Plural(pods, "pod") + " to move: " + compose.Destinations(p.removal, 2)
+	}
+	return text + savingClause(*p.step) + "."
+}
+
+func savingClause(step report.ForecastStep) string {
+	if step.HourlySaving == nil || *step.HourlySaving <= 0 {
+		return ""
+	}
+	return "; the step saves " + scaledown.FormatMonthlyCost(*step.HourlySaving)
 }
 
 // describeStaying rewords the answer d about a node that could be removed alone, but whose room other nodes take first.

@@ -158,10 +158,11 @@ func (c *Cluster) poolDescriber(kind report.Kind, name string, pool scaledown.Po
 		}
 		retitleIfFixFreesNodes(byKarpenter, d)
 		if pool.Summary != nil {
-			describePool(title, pool, findings, lead, d)
+			forecast := c.forecastOfPool(name, pool)
+			describePool(title, pool, forecast, findings, lead, d)
 			c.addPoolWorkload(pool.Summary, findings[lead], d)
 			addIdlePoolFigures(c, name, pool.Summary, d)
-			c.addPoolForecast(name, pool, findings[lead], d)
+			c.addPoolForecast(forecast, pool.Summary, findings, lead, d)
 		}
 		if scaledown.StopsDrift(c.Cluster, findings[lead]) {
 			d.Title = titleDriftBlocked

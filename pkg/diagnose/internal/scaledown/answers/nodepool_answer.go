@@ -15,7 +15,7 @@ import (
 
 // describePool rewords the answer out, which is about findings[lead], to cover the whole pool. Its title, headline and table all come from
 // that finding. It adds the pool's size, and hides the findings that the pool's summary already lists.
-func describePool(poolTitle string, result scaledown.PoolFindings, findings []check.Finding, lead int, out *check.Draft) {
+func describePool(poolTitle string, result scaledown.PoolFindings, forecast poolForecast, findings []check.Finding, lead int, out *check.Draft) {
 	pool := result.Summary
 	f := findings[lead]
 	if headline := rewordForPool(result, f, out); headline != "" {
@@ -24,16 +24,16 @@ func describePool(poolTitle string, result scaledown.PoolFindings, findings []ch
 		out.Title = cmp.Or(titleOfPoolLosingNodes(f), out.Title)
 	}
 	addPoolCauses(result, f, out)
-	addPoolSizeAndTurnover(pool, out)
+	addPoolSizeAndTurnover(pool, forecast, out)
 	hideFindingsInPoolSummary(pool, findings, lead)
 }
 
 // addPoolSizeAndTurnover adds the pool's size as the first row of the answer out, and notes on its turnover. If the answer is crowded and
 // only advises waiting, the size appears only with -o wide.
-func addPoolSizeAndTurnover(pool *report.PoolSummary, out *check.Draft) {
+func addPoolSizeAndTurnover(pool *report.PoolSummary, forecast poolForecast, out *check.Draft) {
 	onlyWaits := len(out.Remedies) > 0 && out.Remedies[0].Does() == report.ActionWait
 	isCrowded := out.Table != nil && countShownRows(out.Figures) >= screen.MaxFactsBesideTable
-	size := report.Figure{Name: "nodes", Text: poolSizeText(pool), Wide: onlyWaits && isCrowded}
+	size := report.Figure{Name: "nodes", Text: poolSizeText(pool, forecast), Wide: onlyWaits && isCrowded}
 	out.Figures = slices.Insert(slices.Clone(out.Figures), 0, size)
 	if note := turnoverNote(pool.Turnover); note != "" {
 		out.Figures = append(out.Figures, report.Figure{Kind: report.FigureNote, Name: "note", Text: note, Wide: mayFreeNodes(out.Remedies) || out.Reason == scaledown.ReasonManyLeaving})
@@ -75,7 +75,7 @@ func rewordForPool(result scaledown.PoolFindings, f check.Finding, out *check.Dr
 	case f.Code.Has(report.Need) && scaledown.CountNeededNodes(pool) > 0:
 		return rewordNeed(result, f, out)
 	case scaledown.IsWidespreadDrift(pool, f) && f.Reason == "":
-		return fmt.Sprintf("%s are drifted (%s) and waiting for replacement", shareOfPool(pool, pool.Drifted), f.Key)
+		return driftedText(pool, f) + " and waiting for replacement"
 	case isRemovableFinding(f):
 		out.Figures = nil
 		out.Title = ""
@@ -124,11 +124,16 @@ func titleOfPoolLosingNodes(f check.Finding) string {
 	case f.Title != "":
 		return ""
 	case scaledown.HasDriftFinding([]check.Finding{f}) && f.Category() != report.CategoryBlocked:
-		return "Drifting"
+		return titleDrifting
 	case f.Code.Has(report.Queued|report.Forced) && f.Category() != report.CategoryBlocked:
 		return "Removing a node"
 	}
 	return ""
+}
+
+// driftedText counts the drifted nodes of a pool, with the reason in the finding about them.
+func driftedText(pool *report.PoolSummary, drift check.Finding) string {
+	return fmt.Sprintf("%s are drifted (%s)", shareOfPool(pool, pool.Drifted), drift.Key)
 }
 
 func shareOfPool(pool *report.PoolSummary, nodes int) string {
@@ -166,7 +171,7 @@ func mayFreeNodes(remedies []check.Remedy) bool {
 }
 
 // poolSizeText describes a pool's current node count and cost, and the size that the forecast expects.
-func poolSizeText(pool *report.PoolSummary) string {
+func poolSizeText(pool *report.PoolSummary, forecast poolForecast) string {
 	size := func(s report.PlanSize) string {
 		if cost := scaledown.CostText(s); cost != "" {
 			return fmt.Sprintf("%d (%s)", s.Nodes, cost)
@@ -182,6 +187,10 @@ func poolSizeText(pool *report.PoolSummary) string {
 		return text + "; too large to forecast here, run plan"
 	case pool.Settled == nil:
 		return text
+	case forecast.later != nil && pool.Settled.Nodes == pool.Now.Nodes:
+		return fmt.Sprintf("%s; expected: %s from %s", text, size(*forecast.later), forecast.lastStart())
+	case forecast.later != nil:
+		return fmt.Sprintf("%s; expected: %d now, %s from %s", text, pool.Settled.Nodes, size(*forecast.later), forecast.lastStart())
 	case size(*pool.Settled) == size(pool.Now):
 		return text + "; no removal expected now"
 	case pool.Settled.Nodes >= pool.Now.Nodes:

@@ -8,6 +8,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/plan"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
@@ -42,9 +43,19 @@ func (c *Cluster) Plan(options plan.Options) (report.Report, error) {
 	}
 	made.Forecast = c.completeSteps(made.Forecast)
 	r := c.PlanReport(made, options.NodePools)
-	plan.Summarize(c.Cluster, made, asked, r.Gaps)
+	plan.Summarize(c.Cluster, made, asked, r.Gaps, c.poolActivity(options.NodePools))
 	r.Metadata.Name = strings.Join(asked, ",")
 	return r, nil
+}
+
+// poolActivity returns the findings on what is happening to the named NodePools, or to all if pools is nil.
+func (c *Cluster) poolActivity(pools []string) (findings []check.Finding) {
+	for _, name := range c.NodePools() {
+		if pools == nil || slices.Contains(pools, name) {
+			findings = append(findings, c.karpenter.Activity(name)...)
+		}
+	}
+	return findings
 }
 
 // PlanReport returns the report of a plan. It adds the turnover of the named pools to the plan, where that turnover is disruptive. If pools

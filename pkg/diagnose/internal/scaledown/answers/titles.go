@@ -6,7 +6,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-const titleDriftBlocked = "Drift blocked"
+const (
+	titleDrifting     = "Drifting"
+	titleDriftBlocked = "Drift blocked"
+)
 
 // titleSetter returns a function that titles untitled findings with the autoscaler's own term for a node that it does not remove.
 func titleSetter(byKarpenter bool) func([]check.Finding) []check.Finding {
