@@ -165,8 +165,8 @@ func (o *topOptions) show(s *snapshot.Snapshot, q topQuery) error {
 		if o.isHTML() {
 			return o.writeCgroupsPage(w, s, top)
 		}
-		table, style := o.table(q), o.tableStyle(w, q)
-		table.Legend = style.Width > 0 // only a terminal has a width
+		table, style := o.table(q), o.tableStyle(w)
+		table.Legend = style.Width > 0 // a script has neither a terminal nor COLUMNS
 		return render.Top(w, top, table, style)
 	})
 	if errWrite != nil {

@@ -160,10 +160,10 @@ func (o *topCgroupsOptions) Run(ctx context.Context) error {
 	})
 }
 
-// tableStyle fits a tree to COLUMNS if there is no terminal. The other tables keep their columns in a pipe, where scripts read them.
-func (o *topOptions) tableStyle(w io.Writer, q topQuery) render.Style {
+// tableStyle fits a table to COLUMNS if there is no terminal.
+func (o *topOptions) tableStyle(w io.Writer) render.Style {
 	style := o.style(w)
-	if columns, _ := strconv.Atoi(os.Getenv("COLUMNS")); q.want.OfCgroups && style.Width == 0 {
+	if columns, _ := strconv.Atoi(os.Getenv("COLUMNS")); style.Width == 0 {
 		style.Width = max(columns, 0)
 	}
 	return style

@@ -39,7 +39,7 @@ func (o *TopPodsOptions) printHistory(ctx context.Context) error {
 			printMessage(o.ErrOut, noResourcesMessage(q.of.Namespace))
 			return nil
 		}
-		return render.Top(w, table, o.table(q), o.style(w))
+		return render.Top(w, table, o.table(q), o.tableStyle(w))
 	}); err != nil {
 		return err
 	}

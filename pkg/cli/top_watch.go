@@ -239,7 +239,7 @@ func (o *topOptions) tick(d *display, q topQuery, reading collect.TopReading, us
 		notes = append(notes, noResourcesMessage(q.of.Namespace))
 	}
 	var text bytes.Buffer
-	err = o.document(&text, top, func(w io.Writer) error { return render.Top(w, top, o.table(q), o.tableStyle(o.Out, q)) })
+	err = o.document(&text, top, func(w io.Writer) error { return render.Top(w, top, o.table(q), o.tableStyle(o.Out)) })
 	if err != nil {
 		return &writeError{err}
 	}

@@ -40,13 +40,17 @@ func Top(w io.Writer, top report.Top, o TopOptions, s Style) error {
 	default:
 		return nil
 	}
-	if t.gap = 3; !o.Wide {
+	dropped := false
+	t.gap = 3
+	if !o.Wide {
 		t.gap = 2
 		if o.Namespaces && len(top.Pods) > 0 {
 			t.columns[0].wide = ""
 		}
 		t.narrow(o.SortedBy)
+		columns := len(t.columns)
 		t.fit(s.Width, slices.DeleteFunc([]string{"WAIT", "RESTARTS", "PODS", "MEMORY", "CPU"}, func(head string) bool { return strings.EqualFold(head, o.SortedBy) })...)
+		dropped = len(t.columns) < columns
 	}
 	if !o.Headers {
 		for i := range t.columns {
@@ -58,6 +62,9 @@ func Top(w io.Writer, top report.Top, o TopOptions, s Style) error {
 	if o.Legend && o.Headers && top.Since.IsZero() {
 		p.blank()
 		p.prose(0, p.palette.faint, topLegend(top, t))
+	}
+	if o.Legend && o.Headers && dropped {
+		p.prose(0, p.palette.faint, "Columns that do not fit are in -o wide.")
 	}
 	return p.flush(w)
 }
