@@ -244,3 +244,11 @@ func CutAtWord(s string, maxRunes int) string {
 	}
 	return Truncate(s, maxRunes)
 }
+
+// PlainAmount writes out the thousands of CPUs that the API server abbreviates, as in "1k".
+func PlainAmount(name corev1.ResourceName, amount string) string {
+	if thousands, ok := strings.CutSuffix(amount, "k"); ok && name == corev1.ResourceCPU {
+		return thousands + "000"
+	}
+	return amount
+}

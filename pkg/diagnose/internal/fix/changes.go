@@ -37,6 +37,11 @@ func Changes(s *snapshot.Snapshot, subject report.Subject, r check.Remedy) (out 
 			out = append(out, fields...)
 		}
 	}
+	for i, c := range out {
+		if c.Field == "limits.cpu" || c.Field == "requests.cpu" {
+			out[i].Old = check.PlainAmount(corev1.ResourceCPU, c.Old)
+		}
+	}
 	return out
 }
 

@@ -50,6 +50,8 @@ func checkedText(check *report.Check) string {
 		return ""
 	case check.Reason == "FitUnknown":
 		return "node fit not checked"
+	case check.Reason == "NeedsAnotherNode":
+		return "fix fits no node"
 	case check.ByServer():
 		return "dry run passed"
 	case check.Outcome == report.Clears:

@@ -361,7 +361,7 @@ func (cs resizeChanges) figures() []report.Figure {
 		if ch.list == "requests" || !slices.ContainsFunc(cs, func(o resizeChange) bool {
 			return o.list == "requests" && o.name == ch.name && o.resource == ch.resource
 		}) {
-			has, want = append(has, string(ch.resource)+" "+ch.has), append(want, string(ch.resource)+" "+plainAmount(ch.resource, ch.want))
+			has, want = append(has, string(ch.resource)+" "+ch.has), append(want, string(ch.resource)+" "+check.PlainAmount(ch.resource, ch.want))
 		}
 	}
 	if len(has) == 0 {

@@ -1,10 +1,6 @@
 package admission
 
 import (
-	"strings"
-
-	corev1 "k8s.io/api/core/v1"
-
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 )
@@ -18,12 +14,4 @@ func withRevert(remedies []check.Remedy, steps change.Steps, nodeTooSmall bool) 
 	}
 	revert.Alternative = true
 	return append(remedies, revert)
-}
-
-// plainAmount writes out the thousands of CPUs that the API server abbreviates, as in "1k".
-func plainAmount(name corev1.ResourceName, amount string) string {
-	if thousands, ok := strings.CutSuffix(amount, "k"); ok && name == corev1.ResourceCPU {
-		return thousands + "000"
-	}
-	return amount
 }
