@@ -115,12 +115,10 @@ func scarcityOf(pod *facts.Pod, eligible []podfit.Host, name corev1.ResourceName
 
 // canNeverFit reports whether a pod requests more than any node could hold, and no other node is to be expected.
 func canNeverFit(pod *facts.Pod, w Wait) bool {
-	event, nodeExpected := lastAutoscalerEvent(pod)
-	nodes, _ := clusterNodes(pod)
-	mayStillReact := event == nil && (slices.ContainsFunc(nodes, isInPool) || hasAutoscaler(pod))
-	if nodeExpected || mayStillReact {
+	if autoscalerMayAddNode(pod) {
 		return false
 	}
+	nodes, _ := clusterNodes(pod)
 	capacity := explainCapacity(pod, w.message)
 	// A new node takes a moment to become Ready, and another to report its devices.
 	mayOfferMore := func(node corev1.Node) bool {
@@ -128,6 +126,25 @@ func canNeverFit(pod *facts.Pod, w Wait) bool {
 		return isNew && (capacity.neverFits == "" || !podfit.IsNodeEligible(pod.Object, &node))
 	}
 	return capacity.exceedsAllNodes && !slices.ContainsFunc(nodes, mayOfferMore)
+}
+
+// autoscalerMayAddNode reports whether an autoscaler is adding a node for the pod, or may not have reacted yet.
+func autoscalerMayAddNode(pod *facts.Pod) bool {
+	event, nodeExpected := lastAutoscalerEvent(pod)
+	nodes, _ := clusterNodes(pod)
+	mayStillReact := event == nil && (slices.ContainsFunc(nodes, isInPool) || hasAutoscaler(pod))
+	return nodeExpected || mayStillReact
+}
+
+// awaited says in a sentence what a wait is for. A pod that no current node can hold waits only for another node.
+func (w Wait) awaited(pod *facts.Pod) string {
+	switch {
+	case w.Code != report.PodUnschedulable || !explainCapacity(pod, w.message).exceedsAllNodes:
+		return "This can take a few minutes."
+	case autoscalerMayAddNode(pod):
+		return "An autoscaler may still add a node that can hold the pod, which takes a few minutes."
+	}
+	return "A node that has just joined may still hold the pod in a few minutes."
 }
 
 func isInPool(node corev1.Node) bool {

@@ -3,6 +3,7 @@ package lifecycle
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -55,7 +56,11 @@ func TestYoungPodThatCanNeverFit(t *testing.T) {
 			if got := wait.IsUnusual(pod); got != test.atOnce {
 				t.Errorf("reported at once: got %t, want %t", got, test.atOnce)
 			}
-			figures := wait.Finding(pod, report.EvidenceMissing).Figures
+			finding := wait.Finding(pod, report.EvidenceMissing)
+			if advice := finding.Remedies[0].Summary; test.pool != "" && !strings.Contains(advice, "autoscaler") {
+				t.Errorf("the wait does not name the autoscaler: %s", advice)
+			}
+			figures := finding.Figures
 			i := slices.IndexFunc(figures, func(figure report.Figure) bool { return figure.Name == "cpu" || figure.Name == "gpu" })
 			if i < 0 || string(figures[i].Name) != test.firstFigure {
 				t.Errorf("got the figures %+v, want %s first", figures, test.firstFigure)

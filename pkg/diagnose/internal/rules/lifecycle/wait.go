@@ -273,7 +273,7 @@ func (w Wait) Finding(pod *facts.Pod, code report.Code) check.Finding {
 		return f
 	}
 	f.Remedies[0].Action = report.ActionWait
-	f.Remedies[0].Summary = "This can take a few minutes. If the pod still has not started then: " + f.Remedies[0].Summary
+	f.Remedies[0].Summary = w.awaited(pod) + " If the pod still has not started then: " + f.Remedies[0].Summary
 	return f
 }
 
