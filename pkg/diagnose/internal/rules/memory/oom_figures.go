@@ -15,6 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
 // othersKilledFigure names the other containers that were killed at the pod's limit, where the victim need not be the one that grew.
@@ -57,9 +58,7 @@ func oomFigures(pod *facts.Pod, v oomVerdict) []report.Figure {
 		out = append(out, report.FigureNote.Row(exitAfterEarlierKillText(v, end)))
 	}
 	if life := killedRunDuration(pod, v); life > 0 {
-		uptime := report.FigureUptime.Row(check.Duration(life) + " in the last run")
-		uptime.Clause = "; last run took " + check.Duration(life)
-		out = append(out, uptime)
+		out = append(out, uptimeFigure(pod, v.container.Name, life))
 	}
 	out = append(out, stateAfterKillNotes(pod, v)...)
 	// If there is room, the victim's size replaces a missing usage figure. A victim below 1Mi, such as pause, says nothing about the usage.
@@ -67,6 +66,37 @@ func oomFigures(pod *facts.Pod, v oomVerdict) []report.Figure {
 		out = append(out, report.Figure{Name: "usage", Text: check.Bytes(held) + " by " + describeVictims(v.lastLoggedKill()) + " at the kill"})
 	}
 	return out
+}
+
+// uptimeFigure shows how long the killed run took. It adds a much longer run of another replica, because verify then has to wait for that.
+func uptimeFigure(pod *facts.Pod, container string, life time.Duration) report.Figure {
+	const muchLonger = 10 * time.Minute
+	uptime := report.FigureUptime.Row(check.Duration(life) + " in the last run")
+	if longest := longestKilledRun(pod, container); longest > 2*life+muchLonger {
+		uptime.Text += ", but " + check.Duration(longest) + " in another replica"
+		return uptime
+	}
+	uptime.Clause = "; last run took " + check.Duration(life)
+	return uptime
+}
+
+// longestKilledRun returns the longest run of a container that ended with OOMKilled, among the other replicas of the pod's workload.
+func longestKilledRun(pod *facts.Pod, container string) (longest time.Duration) {
+	const maxReplicas = 50
+	if metav1.GetControllerOfNoCopy(pod.Object) == nil || pod.Snap == nil {
+		return 0
+	}
+	replicas := pod.Snap.Replicas(workload.SubjectOf(&pod.Object.ObjectMeta))
+	for _, replica := range replicas[:min(len(replicas), maxReplicas)] {
+		for _, other := range facts.ContainersOf(replica) {
+			end := other.End()
+			killed := end != nil && end.Reason == facts.ReasonOOMKilled && end.StartedAt.Unix() > 0
+			if killed && other.Name == container && replica.Name != pod.Object.Name {
+				longest = max(longest, end.FinishedAt.Sub(end.StartedAt.Time))
+			}
+		}
+	}
+	return longest
 }
 
 // exitAfterEarlierKillText says how the container's last run ended, if that exit was not the OOM kill itself.
