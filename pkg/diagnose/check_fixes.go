@@ -12,6 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/managed"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/termination"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -26,6 +27,9 @@ func finalizeFixes(s *snapshot.Snapshot, findings []check.Finding) {
 
 // finalizePodFixes is [finalizeFixes] for the findings of one pod. A step of a fix can then include the command that repeats the diagnosis.
 func finalizePodFixes(pod *facts.Pod, findings []check.Finding) {
+	for i, f := range findings {
+		findings[i].Remedies = fix.RespectOwner(pod, f, termination.AboutProbe(f))
+	}
 	checkPodFixes(pod, findings)
 	router := managed.NewRouter(pod.Snap, allSteps(findings))
 	router.Rerun = rerunCommand(pod)

@@ -212,12 +212,16 @@ func (e evaluation) preconditionText() string {
 	return fmt.Sprintf("%s %s, then %s.", violationSentence(e.rejection), first, e.actionText())
 }
 
-// actionText describes the fix as a clause: "recreate the pod", or "set" and the new values.
+// actionText describes the fix as a clause: "recreate the pod", or "set" with the new values and, for a managed workload, their place.
 func (e evaluation) actionText() string {
 	if e.plan.overrides.Empty() {
 		return "recreate the pod"
 	}
-	return "set " + e.plan.overrides.String()
+	text := "set " + e.plan.overrides.String()
+	if manager := e.intent.pod.Manager(); manager.Known() && !e.intent.pod.IsManifest() {
+		text += " in " + manager.EditedIn(workloadName(e.intent.pod))
+	}
+	return text
 }
 
 // adjustToFit adjusts a fix whose pod is rejected or fits on no node, by raising a request, deleting the old pod first or lowering the

@@ -2,11 +2,13 @@ package fix
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -68,7 +70,53 @@ func (in intent) planAddon() (plan, bool) {
 	if !manager.Provider {
 		return plan{}, false
 	}
-	owner := workload.SubjectOf(&in.pod.Object.ObjectMeta)
-	summary := manager.AddonAdvice(facts.KindAndName(owner.Kind, owner.Name)) + " If there is none, ask its support for this change."
+	summary := manager.AddonAdvice(workloadName(in.pod)) + " If there is none, ask its support for this change."
 	return plan{summary: summary, short: facts.AddonShortFix, action: report.ActionNext}, true
+}
+
+// RespectOwner returns the remedies of a pod's finding, completed with who would revert a change of the pod's spec: the cluster's provider
+// or an operator. That is added to the leading advice in words, and to alternatives with edits, whose steps the screen does not show.
+// Other fixes name the place in their steps. lookMayEdit is set if the advice to look at something also suggests a change.
+func RespectOwner(pod *facts.Pod, f check.Finding, lookMayEdit bool) []check.Remedy {
+	aboutSize := f.Code.Group() == report.GroupMemory || f.Code.Group() == report.GroupCPU
+	aboutNode := !aboutSize && f.Code.Has(report.SharedByNode|report.SharedByPool|report.FollowsNodeLoss)
+	if len(f.Remedies) == 0 || f.Subject.Kind != "Pod" || f.Subject.Name != pod.Object.Name || pod.IsManifest() {
+		return f.Remedies
+	}
+	manager := pod.Manager()
+	advice := ownerAdvice(pod, manager)
+	if advice == "" {
+		return f.Remedies
+	}
+	remedies := slices.Clone(f.Remedies)
+	for i, r := range remedies {
+		inWords := i == 0 && !aboutNode && r.Intent == nil && len(r.Settings) == 0
+		isChange := inWords && len(r.Steps) == 0 && r.Does() == report.ActionFix
+		isLook := inWords && lookMayEdit && r.Does() == report.ActionNext
+		hidesSteps := r.Alternative && slices.ContainsFunc(r.Steps, func(step change.Step) bool { return step.InSource })
+		if isChange || isLook || hidesSteps {
+			remedies[i].Summary = check.Sentences(r.Summary, advice)
+		}
+		if isChange && aboutSize && manager.Provider {
+			remedies[i].Action = report.ActionNext
+		}
+	}
+	return remedies
+}
+
+// ownerAdvice says where to change the spec of a pod whose workload a provider or an operator generates. It is "" for any other pod.
+func ownerAdvice(pod *facts.Pod, manager facts.Manager) string {
+	owner := workloadName(pod)
+	switch {
+	case manager.Provider:
+		return fmt.Sprintf("To change the pod's spec, look for a setting of the add-on at %s, which reverts any edit of %s.", manager.Tool, owner)
+	case manager.Owner != nil, manager.Operator:
+		return fmt.Sprintf("Edits of %s are reverted, so change the pod's spec in %s.", owner, manager.EditedIn(owner))
+	}
+	return ""
+}
+
+func workloadName(pod *facts.Pod) string {
+	owner := workload.SubjectOf(&pod.Object.ObjectMeta)
+	return facts.KindAndName(owner.Kind, owner.Name)
 }

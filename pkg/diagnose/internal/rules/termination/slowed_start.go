@@ -22,13 +22,15 @@ func KilledByProbe(f check.Finding) bool {
 	return f.Code == report.RestartedByProbe || (f.Code == report.Exit137NotOOM && f.Reason == "ProbeFailed")
 }
 
+// AboutProbe reports whether a finding is about a probe that fails, or that stopped its container.
+func AboutProbe(f check.Finding) bool { return KilledByProbe(f) || f.Code == report.ProbeFailing }
+
 // slowedStart rewrites the findings about failed probes if a CPU-bound startup or a CPU shortage of the container explains them.
 func slowedStart(pod *facts.Pod, findings []check.Finding) []check.Finding {
 	for i := range findings {
 		f := &findings[i]
 		containerIndex := slices.IndexFunc(pod.Containers(), func(container facts.Container) bool { return container.Name == f.Subject.Container })
-		aboutProbe := KilledByProbe(*f) || f.Code == report.ProbeFailing
-		if containerIndex < 0 || !aboutProbe {
+		if containerIndex < 0 || !AboutProbe(*f) {
 			continue
 		}
 		if KilledByProbe(*f) && failsRestartingProbe(findings, f.Subject) {
