@@ -5,12 +5,41 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/evictions"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/termination"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 // causeKey returns a key that is equal for rows with the same cause and the same scopes.
 func (r *row) causeKey(scopes ...string) string {
-	return strings.Join(append(scopes, string(r.Code), string(r.finding.Reason), r.finding.Key, strconv.FormatBool(r.Over)), "\x00")
+	cause := termination.CauseOf(r.finding)
+	return strings.Join(append(scopes, string(cause.Code), string(cause.Reason), cause.Key, strconv.FormatBool(r.Over)), "\x00")
+}
+
+// evictedWorkload is a workload with pods that the kubelet evicted for one cause.
+type evictedWorkload struct {
+	workload report.Subject
+	code     report.Code
+}
+
+// dropRepeatedEvictions removes the rows that the remaining pods of a workload have about its evictions, if the evicted pods have a row
+// that is as current. rows has the rows of each of judged, and is changed in place.
+func dropRepeatedEvictions(judged []Judged, rows [][]*row) {
+	current := map[evictedWorkload]bool{}
+	for i := range judged {
+		for _, r := range rows[i] {
+			if r.finding.Category() == report.CategoryEvicted {
+				key := evictedWorkload{judged[i].Of, r.Code}
+				current[key] = current[key] || !r.Over
+			}
+		}
+	}
+	for i := range judged {
+		rows[i] = slices.DeleteFunc(rows[i], func(r *row) bool {
+			isCurrent, hasRow := current[evictedWorkload{judged[i].Of, evictions.CodeOfEvictedPods(r.finding)}]
+			return hasRow && (isCurrent || r.Over)
+		})
+	}
 }
 
 // mergeRows merges the rows that have the same cause: first within a workload or pool, then across a node, a pool, and a namespace or the
@@ -95,6 +124,7 @@ const maxExamples = 5
 func (r *row) merge(other *row) {
 	if compareRows(other, r) < 0 {
 		r.finding = other.finding
+		r.Code = other.Code
 		r.Answer = other.Answer
 		r.Severity = other.Severity
 		r.Subject = other.Subject

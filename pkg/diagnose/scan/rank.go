@@ -20,8 +20,12 @@ const currentFor = time.Hour
 func Rank(judged []Judged, at time.Time, into *report.Scan) []report.Finding {
 	var rows []*row
 	ofPods := problemsOfPods(judged)
+	rowsOf := make([][]*row, len(judged))
 	for i := range judged {
-		causes := judged[i].rows(at)
+		rowsOf[i] = judged[i].rows(at)
+	}
+	dropRepeatedEvictions(judged, rowsOf)
+	for i, causes := range rowsOf {
 		if judged[i].Of == (report.Subject{}) { // a node's report can repeat a finding of one of its pods
 			causes = slices.DeleteFunc(causes, func(r *row) bool { return ofPods[problem{r.Code, r.finding.Subject}] })
 		}

@@ -351,7 +351,7 @@ func otherUsageRemark(pod *facts.Pod, evicted nodepressure.Eviction, consumer ev
 		remark = otherDiskUsageRemark(pod, upperBound, consumer)
 	}
 	if evicted.Resource == string(corev1.ResourceMemory) && usedLittleMemory(pod, upperBound) {
-		remark += ": other workloads filled the node"
+		remark += ": too little to have filled the node"
 	}
 	return remark
 }
