@@ -134,19 +134,27 @@ func (s statusReasons) withFailedExit(parts []string, reasonInHeadline string) [
 	return append(parts, fmt.Sprintf("exit code %d", end.ExitCode))
 }
 
-// showServingState adds to the Status line that a pod is terminating, or runs without being Ready, unless the answer is about just that.
+// showServingState says that a pod is terminating, or runs without being Ready, unless the answer is about just that. That is the title of
+// an answer that found no problem, which may be shown without its rows, and otherwise a part of the Status line.
 // A container that is not running shows by its own reason that the pod is not Ready.
 func showServingState(pod *facts.Pod, d *check.Draft) {
 	unready := slices.ContainsFunc(pod.Object.Status.Conditions, func(condition corev1.PodCondition) bool {
 		return condition.Type == corev1.PodReady && condition.Status == corev1.ConditionFalse
 	})
 	runs := pod.Object.Status.Phase == corev1.PodRunning && statusReasonsOf(pod, d.Subject.Container).container.Running()
+	unready = unready && runs && d.Happened() != "not ready"
+	terminating := pod.Object.DeletionTimestamp != nil
+	noProblem := d.Severity == report.Info && d.Title == "" && (d.Plays() == report.RoleHealthy || d.Plays() == report.RoleUnknown)
 	switch {
 	case d.OfWorkload, pod.Ended():
 		return
-	case pod.Object.DeletionTimestamp != nil:
+	case terminating && noProblem:
+		d.Title = "Terminating"
+	case terminating:
 		d.Status = strings.TrimSuffix("Terminating, "+d.Status, ", ")
-	case unready && runs && d.Plays() != report.RoleHealthy && d.Happened() != "not ready":
+	case unready && noProblem:
+		d.Title = report.TitleOf("not ready")
+	case unready:
 		d.Status = cmp.Or(d.Status, "Running") + ", not Ready"
 	}
 }

@@ -15,7 +15,7 @@ import (
 // the worst first, each in the order that the reports had. The same findings by
 // code, reason, key, severity, confidence and what they are about are the same verdict,
 // whatever their numbers, unless their fixes edit different workloads or name different settings.
-// Replicas whose answers change their workload for the same cause are one verdict too, led by the largest change.
+// Replicas that need a change or a look for the same cause are one verdict too, led by the largest change.
 func Verdicts(reports []report.Report) []report.Verdict {
 	type group struct {
 		weight  []int
@@ -24,7 +24,7 @@ func Verdicts(reports []report.Report) []report.Verdict {
 	index := map[string]int{}
 	var groups []group
 	for _, r := range reports {
-		key := cmp.Or(workloadCauseKey(r), verdictKey(r)+fixKey(r))
+		key := cmp.Or(workloadCauseKey(r), verdictKey(r)+fixKey(r)+servingKey(r))
 		if r.Decision != nil && r.Answer.Code.Group() == report.GroupPlacement && r.Answer.Table != nil { // each pod has its own CPUs
 			key += strconv.Quote(r.Metadata.Namespace + "/" + r.Metadata.Name)
 		}
@@ -45,8 +45,9 @@ func Verdicts(reports []report.Report) []report.Verdict {
 		if workloadCauseKey(g.reports[0]) != "" {
 			slices.SortStableFunc(g.reports, largestChangeFirst)
 		}
-		for _, f := range g.reports[0].Findings {
-			if !slices.Contains(v.Codes, f.Code) && allHave(g.reports, f.Code) {
+		for i, f := range g.reports[0].Findings {
+			shared := i == g.reports[0].LeadIndex() || allHave(g.reports, f.Code) // one cause can have several codes
+			if shared && !slices.Contains(v.Codes, f.Code) {
 				v.Codes = append(v.Codes, f.Code)
 			}
 		}
@@ -109,4 +110,12 @@ func fixKey(r report.Report) (key string) {
 		key += strconv.Quote(s.Argument)
 	}
 	return key
+}
+
+// servingKey keeps pods without a problem apart if some are terminating or not Ready, which no finding shows.
+func servingKey(r report.Report) string {
+	if r.Answer == nil || len(r.Findings) == 0 || r.Findings[r.LeadIndex()].Severity != report.Info {
+		return ""
+	}
+	return strconv.Quote(r.Answer.Title)
 }

@@ -9,21 +9,24 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/termination"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// workloadCauseKey identifies the cause of a report whose answer is a fix of a workload's CPU or memory, and is "" for any other. It
-// leaves out what replicas differ in by chance, such as the evidence on their nodes, but not the problems of other containers.
+// workloadCauseKey identifies the cause of a report whose answer is about a workload's CPU, memory or restarts, and is "" for any other.
+// It leaves out what replicas differ in by chance, such as the evidence on their nodes, but not the problems of other containers.
 func workloadCauseKey(r report.Report) string {
 	if r.Workload.Kind == "" || r.Workload.Kind == "Pod" || r.Answer == nil || r.Answer.Fix == nil {
 		return ""
 	}
 	lead := r.Findings[r.LeadIndex()]
-	aboutSize := lead.Code.Group() == report.GroupMemory || lead.Code.Group() == report.GroupCPU
-	if lead.Severity == report.Info || !aboutSize || r.Answer.Action != report.ActionFix {
+	aboutSize := lead.Severity != report.Info && (lead.Code.Group() == report.GroupMemory || lead.Code.Group() == report.GroupCPU)
+	aboutExit := lead.Category() == report.CategoryTerminated && lead.Subject.Container != "" && !lead.Past // a back-off is only an info
+	needsAction := r.Answer.Action == report.ActionFix || r.Answer.Action == report.ActionNext
+	if !needsAction || (!aboutSize && !aboutExit) {
 		return ""
 	}
-	key := fmt.Sprintf("%q %q %q %q %q", r.Workload, lead.Code, lead.Reason, lead.Key, lead.Subject.Container)
+	key := fmt.Sprintf("%q %q %q %q", r.Workload, termination.CauseOf(lead), lead.Subject.Container, r.Answer.Action)
 	for _, f := range r.Findings {
 		if container := f.Subject.Container; f.Severity != report.Info && container != "" && container != lead.Subject.Container {
 			key += fmt.Sprintf(" %q %q", f.Code, container)
@@ -37,7 +40,8 @@ func newSizes(r report.Report) (sizes []float64) {
 	for _, field := range []string{"limits.memory", "requests.memory", "limits.cpu", "requests.cpu", "limits.ephemeral-storage", "requests.ephemeral-storage"} {
 		size := 0.0
 		for _, c := range r.Answer.Fix.Changes {
-			if c.Field != field || c.Object.Kind == "Pod" {
+			repeatsTemplate := c.Object.Kind == "Pod" && len(r.Answer.Fix.Edits) > 0 // advice without edits has only the pod's values
+			if c.Field != field || repeatsTemplate {
 				continue
 			}
 			if amount, err := resource.ParseQuantity(c.New); err == nil {

@@ -1,6 +1,7 @@
 package fixtest_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -77,8 +78,24 @@ func TestProbeTimeoutNamesASmallCPULimit(t *testing.T) {
 func TestUnreadyOrTerminatingIsAlwaysShown(t *testing.T) {
 	for _, pod := range []exitedPod{{reason: "Completed", restarts: 1}, oomKilled(time.Hour, time.Second, false)} {
 		pod.unready = true
-		wantText(t, pod.answer(t, newKubelet).Status, []string{"not Ready"}, nil)
+		wantText(t, servingState(pod.answer(t, newKubelet)), []string{"not ready"}, nil)
 		pod.metadata = "deletionTimestamp: " + ago(-time.Second) + ","
-		wantText(t, pod.answer(t, newKubelet).Status, []string{"Terminating"}, nil)
+		wantText(t, servingState(pod.answer(t, newKubelet)), []string{"terminating"}, nil)
+	}
+}
+
+func servingState(answer *report.Answer) string {
+	return strings.ToLower(answer.Title + " " + answer.Status)
+}
+
+func TestProbeKillIsNotRepeatedAsAFailingProbe(t *testing.T) {
+	killing := eventOfApp("Killing", "Container app failed liveness probe, will be restarted", 30*time.Minute, time.Minute)
+	unhealthy := eventOfApp("Unhealthy", "Liveness probe failed: HTTP probe failed with statuscode: 500", 30*time.Minute, time.Second)
+	for _, code := range []int{2, 137} {
+		r := explainPod(t, snapshotOf(t, probed(code, 55*time.Second).String(), nodeWith(newKubelet), killing, unhealthy), "web")
+		i := slices.IndexFunc(r.Findings, func(f report.Finding) bool { return f.Code == report.ProbeFailing })
+		if !blamesProbe(r.Answer) || i < 0 || !r.Findings[i].Repeats {
+			t.Errorf("exit code %d: got %+v", code, r.Findings)
+		}
 	}
 }
