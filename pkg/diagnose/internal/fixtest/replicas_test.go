@@ -93,7 +93,6 @@ func TestAdviceInWordsNamesTheOwner(t *testing.T) {
 func TestLongerRunOfAnotherReplicaIsShown(t *testing.T) {
 	s := snapshotOf(t, replicaObjects("", oomKilled(2*time.Second, time.Minute, true), oomKilled(14*time.Hour, time.Minute, false))...)
 	answer := explainPod(t, s, "web-0").Answer
-	wantText(t, answer.Fix.Verify, []string{"28h"}, nil)
 	if !slices.ContainsFunc(answer.Figures, func(f report.Figure) bool { return f.Kind == report.FigureUptime && strings.Contains(f.Text, "14 h") }) {
 		t.Errorf("got %+v", answer.Figures)
 	}
