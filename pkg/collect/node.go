@@ -90,7 +90,7 @@ func (c *collector) poolsFor(ctx context.Context, node []byte) {
 // node reads of a node its pods and what its kubelet and its files tell.
 func (c *collector) node(ctx context.Context, name string, object nodeObject) {
 	var configz []byte
-	var silent error
+	var silent, unansweredErr error
 	var part sync.WaitGroup
 	part.Go(func() {
 		if !object.asked {
@@ -140,14 +140,19 @@ func (c *collector) node(ctx context.Context, name string, object nodeObject) {
 		asked[metricsFile] = "metrics/cadvisor"
 	}
 	var mu sync.Mutex
+	var counters sync.WaitGroup
 	for file, endpoint := range asked {
-		part.Go(func() {
+		group := &counters
+		if endpoint == "configz" {
+			group = &part
+		}
+		group.Go(func() {
 			data, err := c.kubelets.read(ctx, name, file, endpoint)
 			mu.Lock()
 			defer mu.Unlock()
 			switch {
 			case err != nil:
-				silent = cmp.Or(silent, unanswered(err))
+				unansweredErr = cmp.Or(unansweredErr, unanswered(err))
 			case endpoint == "stats/summary":
 				measured = true
 			case endpoint == "configz":
@@ -159,13 +164,21 @@ func (c *collector) node(ctx context.Context, name string, object nodeObject) {
 	}
 	part.Wait()
 	c.wholePods.Wait()
-	if c.kubelets.hasAnswered(name) { // some of it: what takes long on a busy node is no silence
-		silent = nil
+	// The counters take seconds on a busy node, so the debug pod starts as soon as the kubelet has answered anything.
+	awaitCounters := sync.OnceFunc(func() {
+		counters.Wait()
+		if len(metrics) > 0 && !atOnce {
+			c.useSingleSampleIfPossible(name, configz, metrics, received)
+		}
+	})
+	if !c.kubelets.hasAnswered(name) {
+		awaitCounters()
 	}
-	if len(metrics) > 0 && !atOnce {
-		c.useSingleSampleIfPossible(name, configz, metrics, received)
+	if !c.kubelets.hasAnswered(name) {
+		silent = unansweredErr
 	}
-	all := c.nodeFiles(ctx, name, object.data, configz, silent)
+	all := c.nodeFiles(ctx, name, object.data, configz, silent, awaitCounters)
+	awaitCounters()
 	if c.nodes.access != AccessAPI {
 		c.refreshPods(ctx, name)
 	}

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net/http"
 	"sync"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -68,8 +69,9 @@ func scopeOf(want Request) reader.Scope {
 // cgroups of the containers asked for. Object is the node as the API server gives
 // it, configz its kubelet's configuration; nil where they are not known. Silent is
 // the error of a kubelet that does not answer: no command reaches a pod there.
+// AwaitCounters returns once the kubelet's counters have decided how the node is sampled.
 // All says that a node pod read them.
-func (c *collector) nodeFiles(ctx context.Context, node string, object, configz []byte, silent error) (all bool) {
+func (c *collector) nodeFiles(ctx context.Context, node string, object, configz []byte, silent error, awaitCounters func()) (all bool) {
 	// Covers what nothing below names.
 	c.builder.Gap(snapshot.Gap{Path: "nodes/" + node, Reason: snapshot.ReasonRefused, Detail: c.nodes.bound(platformOf(c.store, node))})
 	var err error
@@ -80,7 +82,7 @@ func (c *collector) nodeFiles(ctx context.Context, node string, object, configz 
 			return false
 		}
 		if err = cmp.Or(silent, debugpods.CheckNode(object)); err == nil {
-			err = c.readNode(ctx, node, object)
+			err = c.readNode(ctx, node, object, awaitCounters)
 			c.failedOnNode("nodes/"+node+"/root", err, "read node files")
 		}
 		if err == nil {
@@ -95,6 +97,7 @@ func (c *collector) nodeFiles(ctx context.Context, node string, object, configz 
 		c.missingNode(node, err)
 	}
 	if silent == nil {
+		awaitCounters()
 		c.readContainers(ctx, node, configz)
 	}
 	return false
@@ -117,7 +120,7 @@ func (a *nodeAccess) isFailedRead(err error) bool {
 // readNode reads a node by a node pod. It is an error only if that told nothing.
 // A pod that comes or goes restarts Karpenter's clock of the node
 // (consolidateAfter), so what is asked of that is read before.
-func (c *collector) readNode(ctx context.Context, node string, object []byte) error {
+func (c *collector) readNode(ctx context.Context, node string, object []byte, awaitCounters func()) error {
 	<-c.removed // ends with ctx too
 	var meta struct {
 		Metadata struct{ Labels map[string]string }
@@ -125,9 +128,13 @@ func (c *collector) readNode(ctx context.Context, node string, object []byte) er
 	if pods := c.nodes.options; pods.ResetsTimer != nil && json.Unmarshal(object, &meta) == nil && meta.Metadata.Labels[poolLabel] != "" && c.nodes.pods.Permitted() {
 		pods.ResetsTimer(node)
 	}
-	o := c.options(node)
-	_, after := c.nodes.pauses.forNode(node)
-	reading, kubelet, err := c.nodes.pods.Read(ctx, node, after, o)
+	var o reader.Options
+	reading, kubelet, err := c.nodes.pods.Read(ctx, node, func() (reader.Options, time.Time) {
+		awaitCounters()
+		o = c.options(node)
+		_, after := c.nodes.pauses.forNode(node)
+		return o, after
+	})
 	if len(reading.Samples)+len(reading.Once) == 0 {
 		return err
 	}

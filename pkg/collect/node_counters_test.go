@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
+	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -99,5 +100,28 @@ func TestWallAt(t *testing.T) {
 		if got := wallAt(101*time.Second, c.begin, c.end).Sub(time.Unix(0, 0)).Seconds(); math.Abs(got-c.want) > 1e-6 {
 			t.Errorf("%v to %v: %v, want %v", c.begin, c.end, got, c.want)
 		}
+	}
+}
+
+func TestDebugPodStartsWhileTheKubeletCollectsCounters(t *testing.T) {
+	t.Parallel()
+	s := newPodServer(t)
+	created := make(chan struct{})
+	s.refuse = func(http.ResponseWriter) bool {
+		close(created)
+		return false
+	}
+	s.answer = func(w http.ResponseWriter, r *http.Request) bool {
+		if strings.HasSuffix(r.URL.Path, "/stats/summary") {
+			select {
+			case <-created:
+			case <-r.Context().Done():
+			}
+		}
+		return s.podAnswer(w, r)
+	}
+	snap, _ := s.read(t, t.Context(), Request{Pods: web.Pods})
+	if _, err := snap.File("nodes/n1/stats-summary.json"); err != nil {
+		t.Errorf("the debug pod waited for the kubelet's summary: %v", err)
 	}
 }
