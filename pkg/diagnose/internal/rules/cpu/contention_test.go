@@ -173,6 +173,13 @@ func contentionFamily() bundletest.Family {
 			b.SetCPUPressure("app", 5_000_000)
 		}, Want: nil},
 		{Name: "alone on its CPUs", On: starvedPod, Edit: alone, Want: nil},
+		{Name: "most of its CPUs, and only system services compete", On: starvedPod, Edit: func(b *bundletest.Bundle) {
+			evenly(b)
+			idle(b, 0)
+			usesCPUs(b, 1.8, "/kubepods.slice", b.Dir(bundletest.QosGroup), b.Dir(bundletest.PodGroup), b.Dir("app"))
+			usesCPUs(b, 1.2, "/system.slice")
+			b.SetCPUPressure("app", 13_000_000)
+		}, Want: nil},
 
 		{Name: "throttled by its own quota", On: wholeNode("numa4-k61/bundle", "mill", "throttled"), Want: nil},
 		{Name: "throttled by the pod's quota", On: starvedPod, Edit: func(b *bundletest.Bundle) {

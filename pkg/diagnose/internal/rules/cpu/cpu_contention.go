@@ -261,8 +261,22 @@ func (w *Contention) outweighed() bool {
 
 // fills says whether the container itself uses nearly all of the CPUs it may
 // run on: what it lacks then is CPUs, whatever its neighbours do.
-// The same holds if it has most of them and wants them all.
+// The same holds if it has most of them, and wants them all or could win none from other pods.
 func (w *Contention) fills() bool {
 	cpus := float64(w.set.Size())
-	return w.usedKnown && w.setKnown && (w.used >= busyShare*cpus || w.used > cpus/2 && w.minDemandCPUs() >= cpus)
+	weightCannotHelp := w.minDemandCPUs() >= cpus || (w.complete() && w.rivalPodCPUs() < WaitingShare)
+	return w.usedKnown && w.setKnown && (w.used >= busyShare*cpus || (w.used > cpus/2 && weightCannotHelp))
+}
+
+// rivalPodCPUs returns the CPUs that other containers used of the container's set. A request moves no weight at the levels above them.
+func (w *Contention) rivalPodCPUs() (cpus float64) {
+	for _, rung := range w.rungs {
+		if rung.level.Kind == cgroup.Kubepods {
+			break
+		}
+		for _, other := range rung.rivals {
+			cpus += other.cpus
+		}
+	}
+	return cpus
 }
