@@ -325,6 +325,11 @@ bench-from: build
 bench-latency: integration-build
 	cd test/integration && $(GO) test -count=1 -v -timeout 20m -tags bench -run '^TestLatency'
 
+## bench-debug-pod: compare explain pod with kubectl debug node, on an emulated node with 30 pods
+.PHONY: bench-debug-pod
+bench-debug-pod:
+	cd test/integration && $(GO) run ./programs -speed 7 $(PROGRAMS_FLAGS)
+
 ## bench-scale: measure scan and top in a cluster of NODES nodes
 bench-scale: integration-build
 	cd test/integration && $(GO) run ./scale -nodes $(NODES) -runs $(SCALE_RUNS)

@@ -28,6 +28,6 @@ var kinds = []incident{
 
 var scratch = incident{
 	name: "scratch", kind: barePod, memory: "64Mi", entrypoint: entrypoint{program: holdTable}, judge: repeats,
-	cause: demand, cheapest: "104Mi", lesson: &lesson{code: limitOOM, ending: endsFixed, delivery: byCopy},
-	truth: "A pod without a controller holds 96 MiB. Cure: a copy with 104Mi, because this kubelet does not resize a stopped container.",
+	cause: demand, cheapest: "104Mi", lesson: &lesson{code: limitOOM, ending: endsFixed, delivery: byResizeIfSafe},
+	truth: "A pod without a controller holds 96 MiB. Cure: 104Mi, in a copy if the kubelet does not resize a stopped container.",
 }

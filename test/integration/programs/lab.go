@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"embed"
 	"fmt"
@@ -100,7 +101,7 @@ func (l *lab) close() {
 func (l *lab) start(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 15*time.Minute)
 	defer cancel()
-	programs, err := machine.Downloaded()
+	programs, err := clusterPrograms()
 	if err != nil {
 		return err
 	}
@@ -144,6 +145,19 @@ func (l *lab) start(ctx context.Context) error {
 		}
 		logf("the machine stopped during its boot, and is started again")
 	}
+}
+
+// clusterPrograms returns the programs of Kubernetes. The container runtime is always Debian's.
+func clusterPrograms() (plane.Programs, error) {
+	programs, err := machine.Downloaded()
+	if err != nil || !*compiled {
+		return programs, err
+	}
+	built, err := plane.Find("binaries", plane.Node)
+	for name := range programs {
+		programs[name] = cmp.Or(built[name], programs[name])
+	}
+	return programs, err
 }
 
 func (l *lab) connect() error {

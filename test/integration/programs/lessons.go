@@ -41,7 +41,19 @@ const (
 	byResize   = "resize"
 	byCopy     = "copy"
 	byTemplate = "template"
+	// byResizeIfSafe is a resize on the compiled kubelet, which has the fix for kubernetes#138760, and otherwise a copy.
+	byResizeIfSafe = "resize if safe"
 )
+
+func (l *lesson) wantedDelivery() string {
+	switch {
+	case l.delivery != byResizeIfSafe:
+		return l.delivery
+	case *compiled:
+		return byResize
+	}
+	return byCopy
+}
 
 func (f fix) delivery() string {
 	switch {
@@ -127,8 +139,8 @@ func (l *lesson) checkFirst(r report) error {
 		return fmt.Errorf("the answer is %s, not %s", r, l.code)
 	case !strings.Contains(r.screen, l.shows):
 		return fmt.Errorf("the screen lacks %s", l.shows)
-	case l.delivery != "" && r.Answer.Fix.delivery() != l.delivery:
-		return fmt.Errorf("the fix is delivered by %q, not by %s", r.Answer.Fix.delivery(), l.delivery)
+	case l.delivery != "" && r.Answer.Fix.delivery() != l.wantedDelivery():
+		return fmt.Errorf("the fix is delivered by %q, not by %s", r.Answer.Fix.delivery(), l.wantedDelivery())
 	}
 	return nil
 }

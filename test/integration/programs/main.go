@@ -32,7 +32,9 @@ var (
 	demo        = flag.String("demo", "", "instead of running incidents, record demo/shop and demo/shop-fixed into this directory")
 	phases      = flag.Bool("phases", false, "instead of running incidents, ask about an exporter, a crash loop and a slow start at 10 phases of their cycles")
 	waitLoops   = flag.Bool("wait", false, "instead of running incidents, ask explain --wait about six crash loops, or those that -incidents names, at two phases")
+	speedRuns   = flag.Int("speed", 0, "instead of running incidents, time explain pod against kubectl debug node in this many alternating runs")
 	takeOffers  = flag.Bool("take-offers", false, "record the next run where an answer offers that, and go on with the answer from that run")
+	compiled    = flag.Bool("compiled", false, "run the kubelet and control plane of Kubernetes 1.37, which make e2e-build KUBELET=node compiles")
 	attach      = flag.String("kubeconfig", "", "use the node of a run with -hold")
 )
 
@@ -62,6 +64,8 @@ func run(ctx context.Context) error {
 		chosen = shop
 	} else if *phases {
 		chosen = cycleIncidents()
+	} else if *speedRuns > 0 {
+		chosen = append(slices.Clone(timed), bystanders)
 	}
 	l, err := openLab(ctx)
 	if err != nil {
@@ -81,6 +85,9 @@ func run(ctx context.Context) error {
 	}
 	if *phases {
 		return l.askPhases(ctx)
+	}
+	if *speedRuns > 0 {
+		return l.compareSpeed(ctx, *speedRuns)
 	}
 	if *waitLoops {
 		return l.askLoops(ctx, chosen)

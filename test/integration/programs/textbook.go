@@ -40,7 +40,7 @@ var textbook = []incident{
 	scratch,
 	{
 		name: "task-oom", kind: barePod, memory: "100Mi", shape: requesting("", "50Mi"), entrypoint: holds(250, forever),
-		lesson: &lesson{code: limitOOM, ending: endsFixed, delivery: byCopy},
+		lesson: &lesson{code: limitOOM, ending: endsFixed, delivery: byResizeIfSafe},
 		truth:  "A bare pod needs 250 MiB in 100Mi, and crash-loops.",
 	},
 	{
@@ -66,7 +66,7 @@ var textbook = []incident{
 	},
 	{
 		name: "bottomless", kind: barePod, memory: "100Mi", entrypoint: entrypoint{program: "exec tail /dev/zero"},
-		lesson: &lesson{code: limitOOM, ending: endsAsLeak, delivery: byCopy},
+		lesson: &lesson{code: limitOOM, ending: endsAsLeak, delivery: byResizeIfSafe},
 		truth:  "tail fills any limit.",
 	},
 	{

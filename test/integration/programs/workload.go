@@ -69,7 +69,7 @@ type incident struct {
 	volume      *corev1.EmptyDirVolumeSource // mounted at /data
 	liveness    *corev1.Probe
 	readiness   *corev1.Probe
-	listens     bool // needs the pod network; the others use the node's, which starts faster
+	listens     bool // needs the pod network, as lessons do; the others use the node's, which starts faster
 
 	when      askedWhen
 	judge     judge // steady unless set
@@ -122,7 +122,7 @@ func (in incident) podSpec() corev1.PodSpec {
 		app.Env = append(app.Env, corev1.EnvVar{Name: name, Value: in.env[name]})
 	}
 	spec := corev1.PodSpec{
-		HostNetwork: !in.listens, DNSPolicy: corev1.DNSDefault, TerminationGracePeriodSeconds: new(int64(1)), AutomountServiceAccountToken: new(false),
+		HostNetwork: !in.listens && in.lesson == nil, DNSPolicy: corev1.DNSDefault, TerminationGracePeriodSeconds: new(int64(1)), AutomountServiceAccountToken: new(false),
 	}
 	if in.volume != nil {
 		spec.Volumes = []corev1.Volume{{Name: "data", VolumeSource: corev1.VolumeSource{EmptyDir: in.volume}}}
