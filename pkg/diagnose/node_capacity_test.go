@@ -48,15 +48,11 @@ func TestNodeCapacityFromAPIObjects(t *testing.T) {
 
 func TestNodeCapacityBesidePodProblems(t *testing.T) {
 	b := bundletest.Recorded("smt2-k612/bundle", "shop", "oom")(t)
-	b.Forget("nodes/smt2/stats-summary.json")
 	r, err := Node(b.Open(), b.Node, Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	if r.Answer.Reason != report.PodsInTrouble || r.Answer.Brief.Table == nil {
 		t.Errorf("%s %s has %+v", r.Answer.Code, r.Answer.Reason, r.Answer.Brief)
-	}
-	if cpu := r.NodeResources[0]; cpu.Used == nil || *cpu.Used != 2419 {
-		t.Errorf("the samples do not give the usage: %+v", cpu)
 	}
 }

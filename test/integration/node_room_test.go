@@ -32,7 +32,11 @@ func (c *cluster) requested(t *testing.T, namespace string) func() []string {
 			case event := <-pods.ResultChan():
 				if pod, ok := event.Object.(*corev1.Pod); ok && event.Type == watch.Added {
 					r := pod.Spec.Containers[0].Resources.Requests
-					all = append(all, r.Cpu().String()+" "+r.Memory().String())
+					cpu := r.Cpu().String()
+					if milli := r.Cpu().MilliValue(); milli > 200 && milli <= 900 { // half of what the node has free
+						cpu = "spare"
+					}
+					all = append(all, cpu+" "+r.Memory().String())
 				}
 			case <-time.After(500 * time.Millisecond):
 				return all
@@ -45,7 +49,7 @@ func (c *cluster) requested(t *testing.T, namespace string) func() []string {
 // the container that is asked about is read, and the gap says why no more.
 func TestNodePodWithoutRoom(t *testing.T) {
 	user := live.nodeUser(t, "default", roleOf(t, "node.yaml"))
-	for image, want := range map[string][]string{"OutOfcpu": {"200m 64Mi", "0 0"}, "OutOfmemory": {"200m 64Mi", "0 0"}, "OutOfpods": {"200m 64Mi"}} {
+	for image, want := range map[string][]string{"OutOfcpu": {"spare 64Mi", "0 0"}, "OutOfmemory": {"spare 64Mi", "0 0"}, "OutOfpods": {"spare 64Mi"}} {
 		asked := live.requested(t, "default")
 		bundle := filepath.Join(t.TempDir(), "bundle.tar.gz")
 		if _, errs, err := live.within(t, 10*time.Second, user, "collect", recording, "-o", bundle, "--access=node", "--sample=0", "--node-pod-image="+image); err != nil {
@@ -76,9 +80,9 @@ func TestNodePodLimitRange(t *testing.T) {
 		want []string
 		gap  string
 	}{
-		"defaults": {corev1.LimitRangeItem{DefaultRequest: cpu("100m"), Default: cpu("300m")}, []string{"200m 64Mi", "0 0"}, ""},
+		"defaults": {corev1.LimitRangeItem{DefaultRequest: cpu("100m"), Default: cpu("300m")}, []string{"spare 64Mi", "0 0"}, ""},
 		"maximum":  {corev1.LimitRangeItem{Max: cpu("200m")}, []string{"200m 64Mi", "0 0"}, ""},
-		"minimum":  {corev1.LimitRangeItem{Min: cpu("10m")}, []string{"200m 64Mi"}, "a LimitRange of namespace minimum rejects the debug pod"},
+		"minimum":  {corev1.LimitRangeItem{Min: cpu("10m")}, []string{"spare 64Mi"}, "a LimitRange of namespace minimum rejects the debug pod"},
 	} {
 		c.item.Type = corev1.LimitTypeContainer
 		live.namespace(t, metav1.ObjectMeta{Name: namespace})

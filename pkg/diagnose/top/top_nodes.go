@@ -2,6 +2,7 @@ package top
 
 import (
 	"io/fs"
+	"math"
 	"slices"
 	"strings"
 
@@ -98,16 +99,34 @@ func (n *topNode) row() report.TopNode {
 	return r
 }
 
+// topNodeCPU takes the CPU time of the root's cpu.stat, as that of the pods is
+// read, else of /proc/stat. Time stolen by the hypervisor is not used.
 func (n *tableNode) topNodeCPU() report.TopNodeCPU {
 	var out report.TopNodeCPU
 	if online, ok := n.OnlineCPUs(); ok && !online.IsEmpty() {
 		count := online.Size()
 		out.Online = &count
 	}
-	used, source, err := cputime.NodeUsage(n.Node)
-	n.Gaps.AddError(n.FilePath(cputime.ProcStat), err, "how much CPU the node uses", "the debug pod")
-	out.Used = used
-	out.Source = source
+	if n.First == nil {
+		return out
+	}
+	root := cgroup.Group{FS: n.FS, Path: "/"}
+	usec, ok := n.Grown(root, cputime.UserAndSystemUsec)
+	out.Source = n.Source(root.File("cpu.stat"))
+	if !ok {
+		const file = "proc/stat"
+		before, errA := cgroup.ReadCPUTimes(n.First.Files)
+		after, errB := cgroup.ReadCPUTimes(n.Last.Files)
+		u, known := before.Usage(after, after.CPUs())
+		if errA != nil || errB != nil || !known || u.Busy > math.MaxUint64/cputime.UsecPerTick {
+			n.Gaps.AddError(n.FilePath(file), errB, "how much CPU the node uses", "the debug pod")
+			out.Source = ""
+			return out
+		}
+		usec, out.Source = u.Busy*cputime.UsecPerTick, n.Source(file)
+	}
+	used := facts.TimeFraction(usec, n.WallUsec)
+	out.Used = &used
 	return out
 }
 

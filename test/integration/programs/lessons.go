@@ -19,7 +19,7 @@ import (
 
 // A lesson is what must come of a scenario.
 type lesson struct {
-	// code is that of the first answer, "" for a healthy pod. shows is a value that its screen must have.
+	// code is that of the first answer, or several that are right, or "" for a healthy pod. shows is a value that its screen must have.
 	code, shows string
 	// delivery is how the first fix reaches the pod, "" if none is applied.
 	delivery string
@@ -135,7 +135,7 @@ func (l *lesson) checkFirst(r report) error {
 	switch {
 	case l.code == "" && len(r.warnings()) > 0:
 		return fmt.Errorf("a false alarm: %v", r.warnings())
-	case l.code != "" && r.Answer.Code != l.code:
+	case l.code != "" && !slices.Contains(strings.Fields(l.code), r.Answer.Code):
 		return fmt.Errorf("the answer is %s, not %s", r, l.code)
 	case !strings.Contains(r.screen, l.shows):
 		return fmt.Errorf("the screen lacks %s", l.shows)

@@ -135,7 +135,7 @@ var textbook = []incident{
 		truth:      "A healthy pod has filled its limit with page cache.",
 	},
 	{ // last, because it can evict the lab's own pods
-		name: "full-node", replicas: 3, shape: requesting("", ""), entrypoint: holds(2048, forever), lesson: &lesson{code: "node-allocatable-oom"},
-		truth: "Three replicas without requests need 2 GiB each, and the node holds two. No size cures that here.",
+		name: "full-node", replicas: 3, shape: requesting("", ""), entrypoint: holds(2048, forever), lesson: &lesson{code: "node-allocatable-oom evicted-node-pressure"},
+		truth: "Three replicas without requests need 2 GiB each, and the node holds two. The kernel or the kubelet acts first. No size cures that here.",
 	},
 }

@@ -7,7 +7,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/nodepressure"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -70,11 +69,8 @@ func runningPods(n *facts.Node) (count int64) {
 	return count
 }
 
-// usedCPU returns the usage between two samples, as top does, or else the kubelet's average.
+// usedCPU returns the kubelet's average, because a report on a node takes only one sample.
 func usedCPU(n *facts.Node) (milli *int64, source string) {
-	if cpus, file, _ := cputime.NodeUsage(n); cpus != nil {
-		return new(int64(math.Round(*cpus * 1000))), file
-	}
 	if stats, _ := n.Stats(); stats.Node.CPU != nil && stats.Node.CPU.NanoCores != nil {
 		return new(int64(*stats.Node.CPU.NanoCores / 1e6)), nodepressure.StatsSource
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/nodepressure"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/removals"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -98,6 +99,17 @@ func largestEviction(pod *facts.Pod, starved string) (largest nodepressure.Evict
 		}
 	}
 	return largest, maxUsed > 0
+}
+
+// sizeFromEvictedReplica returns the fixes that an evicted replica gets, if their request also covers what this pod uses now. The
+// workload then has one size.
+func sizeFromEvictedReplica(pod *facts.Pod, usage int64) ([]check.Remedy, bool) {
+	largest, found := largestEviction(pod, string(corev1.ResourceMemory))
+	_, used, _ := usageToRequest(largest)
+	if !found || int64(memsize.WithHeadroom(uint64(used))) < usage {
+		return nil, false
+	}
+	return requestAboveUsageFixes(pod, largest)
 }
 
 // evictionsOfReplicas returns the node-pressure evictions of a pod's workload. An evicted pod keeps its message after its event has expired.

@@ -158,6 +158,9 @@ func nextVictimRequestFixes(pod *facts.Pod, p nodepressure.Pressure, next evicti
 		}
 		r, ok = containerRequestFix(pod, container.Name, corev1.ResourceEphemeralStorage, used, int64(memsize.WithHeadroom(uint64(max(used, 0)))), fmt.Sprintf(why, corev1.ResourceEphemeralStorage))
 	case nodepressure.ConditionOf(p.Name) == corev1.NodeMemoryPressure && pod.OnlyContainerName() != "":
+		if fixes, found := sizeFromEvictedReplica(pod, next.Usage); found {
+			return fixes
+		}
 		r, ok = containerRequestFix(pod, container.Name, corev1.ResourceMemory, next.Usage, next.Usage, fmt.Sprintf(why, corev1.ResourceMemory))
 		if ok && exceedsHalfOfNodeMemory(pod, next.Usage) {
 			return r.WithInstead(limitAlternativeText(pod, container.Name))

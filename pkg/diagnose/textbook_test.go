@@ -1,0 +1,44 @@
+package diagnose
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+)
+
+// textbookReport explains a pod in a recording of make e2e-programs INCIDENTS=textbook.
+func textbookReport(t *testing.T, recording, pod string) report.Report {
+	t.Helper()
+	s, err := snapshot.Open("testdata/textbook/" + recording + ".tar.gz")
+	if err != nil {
+		t.Fatal(err)
+	}
+	r, err := Pod(s, "shop", pod, Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r
+}
+
+// One replica was evicted at 1.35Gi, and the other is next while it still grows.
+func TestEvictedAndThreatenedReplicasGetOneSize(t *testing.T) {
+	for _, pod := range []string{"full-node-79764964b-qzzb6", "full-node-79764964b-vfqzm"} {
+		changes := textbookReport(t, "full-node", pod).Answer.Fix.Changes
+		if len(changes) != 1 || changes[0].Field != "requests.memory" || changes[0].New != "1728Mi" {
+			t.Errorf("%s: got %+v, want a request of 1728Mi", pod, changes)
+		}
+	}
+}
+
+// Two busy processes share the node's two CPUs only with the kubelet, the runtime and the debug pod.
+func TestSystemServicesStarveNoPodThatFillsItsNode(t *testing.T) {
+	var codes []report.Code
+	for _, f := range textbookReport(t, "deploy-busy", "deploy-busy-8665ddc8ff-zqdkj").Findings {
+		codes = append(codes, f.Code)
+	}
+	if slices.Contains(codes, report.CPUStarvedByWeight) || !slices.Contains(codes, report.NodeCPUBusy) {
+		t.Errorf("got %v, want a busy node and no starved container", codes)
+	}
+}
