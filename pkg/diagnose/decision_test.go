@@ -110,18 +110,6 @@ func TestSplitPodHasItsCauseAndMap(t *testing.T) {
 	}
 }
 
-func TestLargeNodeKeepsItsMapBesideAMisalignedPod(t *testing.T) {
-	on := bundletest.OnMachine(bundletest.AdjacentThreads(192, 2, 64, 64), nil, "0-61,66-191", bundletest.CPUAssignments("a app 62-65"), bundletest.GuaranteedPod("a", 1, "4"))
-	r, err := Placement(on(t).Open(), "n1", Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	shown := r.Answer.Brief.Facts
-	if faults := bundletest.GrammarFaults(r); r.Answer.Code != report.NUMASplit || len(rowsWith(shown, screen.NUMA)) != 3 || len(faults) > 0 {
-		t.Errorf("%s has %+v, faults %q", r.Answer.Code, shown, faults)
-	}
-}
-
 func TestWhatIfKeepsItsCause(t *testing.T) {
 	withSidecars := bundletest.GuaranteedPod("a", 1, "2")
 	sidecars := []string{"s1", "s2", "s3"}

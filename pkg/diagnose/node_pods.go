@@ -77,7 +77,7 @@ func demoteMinorFinding(n *facts.Node, findings []check.Finding) []check.Finding
 // raiseRejectionAtRestart lets a running pod that a kubelet restart would reject lead over "no fault found", unless pods already fail.
 func raiseRejectionAtRestart(n *facts.Node, r check.Ranking, tiers []check.Tier) []check.Tier {
 	i := slices.IndexFunc(r.Findings, func(f check.Finding) bool { return check.RejectsAtRestart(f.Finding) })
-	if i >= 0 && foundNoFault(r.Findings[check.Lead(r.Findings, tiers)].Code) && len(podProblems(facts.NewNode(n.Snap, n.Name, n.At))) == 0 {
+	if i >= 0 && foundNoFault(r.Findings[slices.Index(tiers, slices.Min(tiers))].Code) && len(podProblems(facts.NewNode(n.Snap, n.Name, n.At))) == 0 {
 		tiers[i] = slices.Min(tiers) - 1
 	}
 	return tiers

@@ -120,9 +120,6 @@ func describePlacement(n *facts.Node, d *check.Draft) {
 	switch {
 	case d.Severity != report.Info && len(d.Figures) > 0:
 		d.Figures = managers.Of(n).WithWholeMachineMap(d.Figures)
-		if d.Code.Has(report.Alignment) {
-			d.Figures = managers.Of(n).WithMachineRows(d.Figures)
-		}
 	case d.Severity != report.Info:
 		d.Figures = managers.Of(n).CPURows()
 	case text != "":

@@ -140,7 +140,7 @@ func describePod(c *facts.Pod, findings []check.Finding, d *check.Draft) {
 		status := statusReasonsOf(c, d.Subject.Container)
 		d.Status = status.statusLine(d.Heading(), d.KillsInHeadline)
 		for i, f := range findings { // the status has the exit code and the restarts
-			restates := termination.RestatesStatus(f) || termination.RestatesProbeKill(f.Finding, d.Finding.Finding)
+			restates := termination.RestatesStatus(f) || diagnosis.RestatesProbeKill(f.Finding, d.Finding.Finding)
 			findings[i].Repeats = f.Repeats || (!f.Lead && f.Subject == d.Subject && restates)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/termination"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -26,7 +26,7 @@ func workloadCauseKey(r report.Report) string {
 	if !needsAction || (!aboutSize && !aboutExit) {
 		return ""
 	}
-	key := fmt.Sprintf("%q %q %q %q", r.Workload, termination.CauseOf(lead), lead.Subject.Container, r.Answer.Action)
+	key := fmt.Sprintf("%q %q %q %q", r.Workload, diagnosis.SharedCauseOf(lead), lead.Subject.Container, r.Answer.Action)
 	for _, f := range r.Findings {
 		if container := f.Subject.Container; f.Severity != report.Info && container != "" && container != lead.Subject.Container {
 			key += fmt.Sprintf(" %q %q", f.Code, container)

@@ -91,7 +91,7 @@ var codeLimits = map[string]int{
 	module:                 20, // the driver, the commands and the renderers
 	internal + "facts":     0,
 	internal + "fix":       7,
-	internal + "diagnosis": 1,
+	internal + "diagnosis": 9, // most say which codes are one cause, which no trait can
 	internal + "scaledown": 26,
 	internal + "watch":     15,
 }

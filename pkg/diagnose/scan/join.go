@@ -5,14 +5,13 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/evictions"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/termination"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 // causeKey returns a key that is equal for rows with the same cause and the same scopes.
 func (r *row) causeKey(scopes ...string) string {
-	cause := termination.CauseOf(r.finding)
+	cause := diagnosis.SharedCauseOf(r.finding)
 	return strings.Join(append(scopes, string(cause.Code), string(cause.Reason), cause.Key, strconv.FormatBool(r.Over)), "\x00")
 }
 
@@ -36,7 +35,7 @@ func dropRepeatedEvictions(judged []Judged, rows [][]*row) {
 	}
 	for i := range judged {
 		rows[i] = slices.DeleteFunc(rows[i], func(r *row) bool {
-			isCurrent, hasRow := current[evictedWorkload{judged[i].Of, evictions.CodeOfEvictedPods(r.finding)}]
+			isCurrent, hasRow := current[evictedWorkload{judged[i].Of, diagnosis.CodeOfEvictedPods(r.finding)}]
 			return hasRow && (isCurrent || r.Over)
 		})
 	}

@@ -133,25 +133,6 @@ func (n *Node) MachineMapFigures() []report.Figure {
 	return append(out, report.Figure{Name: "legend", Text: "one character per CPU; spaces separate cores"})
 }
 
-// WithMachineRows adds [Node.MachineMapFigures] to the rows of a finding about a pod, unless those already draw CPUs. What the pod has on
-// a NUMA node joins the row of that node.
-func (n *Node) WithMachineRows(ofPod []report.Figure) []report.Figure {
-	if slices.ContainsFunc(ofPod, func(f report.Figure) bool { return f.Marks != "" }) {
-		return ofPod
-	}
-	machine := n.MachineMapFigures()
-	var others []report.Figure
-	for _, figure := range ofPod {
-		i := slices.IndexFunc(machine, func(row report.Figure) bool { return row.Marks != "" && row.Name == figure.Name })
-		if i < 0 {
-			others = append(others, figure)
-		} else if figure.Share == nil { // a bar only repeats the node's row
-			machine[i].Text += "; the pod has " + figure.Text
-		}
-	}
-	return append(machine, others...)
-}
-
 // freeDevicesFigure returns a report row with the free devices of one resource. perNUMANode are the formatted counts for each NUMA node,
 // to which it adds the devices without a known NUMA node.
 func freeDevicesFigure(devices []Device, perNUMANode []string) report.Figure {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup/eviction"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/nodepressure"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/removals"
@@ -23,11 +24,11 @@ import (
 
 // SizeAfterEvictions adds a size to the finding about a workload whose earlier pods the kubelet evicted.
 var SizeAfterEvictions = check.Combiner[*facts.Pod]{Combine: func(pod *facts.Pod, findings []check.Finding) []check.Finding {
-	i := slices.IndexFunc(findings, func(f check.Finding) bool { return CodeOfEvictedPods(f.Finding) != "" })
+	i := slices.IndexFunc(findings, func(f check.Finding) bool { return diagnosis.CodeOfEvictedPods(f.Finding) != "" })
 	if i < 0 {
 		return findings
 	}
-	code := CodeOfEvictedPods(findings[i].Finding)
+	code := diagnosis.CodeOfEvictedPods(findings[i].Finding)
 	if own := slices.IndexFunc(findings, func(f check.Finding) bool { return f.Code == code }); own >= 0 { // it has the size already
 		findings[own].Explains = append(findings[own].Explains, report.WorkloadEvicted)
 	} else if code == report.EvictedLocalStorage {
@@ -37,18 +38,6 @@ var SizeAfterEvictions = check.Combiner[*facts.Pod]{Combine: func(pod *facts.Pod
 	}
 	return findings
 }}
-
-// CodeOfEvictedPods returns, for a finding about a workload whose pods the kubelet evicted, the code that those pods have themselves. It
-// returns "" for any other finding.
-func CodeOfEvictedPods(f report.Finding) report.Code {
-	switch {
-	case f.OfWorkload && f.Reason == trace.NodePressure:
-		return report.EvictedNodePressure
-	case f.OfWorkload && f.Reason == trace.StorageLimit:
-		return report.EvictedLocalStorage
-	}
-	return ""
-}
 
 // withStorageLimitFix returns a fix that doubles the storage limit for which a replica of the pod's workload was last evicted. It returns
 // advice unchanged if the eviction message names no volume or container of this pod.

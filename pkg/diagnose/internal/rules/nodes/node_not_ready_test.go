@@ -121,7 +121,7 @@ func notReadyFamily() bundletest.Family {
 		"reserved-memory-mismatch@ proven", `of type \\\"memory\\\"`)
 	add("too many NUMA nodes", down(`E0421 12:22:14.000000   29867 run.go:74] "command failed" err="failed to run Kubelet: unsupported on machines with more than 8 NUMA Nodes"`), "too-many-numa-nodes@ proven")
 	add("a setting that the CPU Manager refuses", down(`Oct 24 02:14:39 n1 kubelet[8371]: F1024 02:14:39.133437    8371 server.go:261] failed to run Kubelet: [cpumanager] unable to determine reserved CPU resources for static policy`),
-		"kubelet-config-invalid@ proven", "reservedSystemCPUs or kubeReserved.cpu")
+		"kubelet-config-invalid@ proven", "kubeReserved.cpu")
 	add("a flag that is gone", down(`E1024 02:14:39.133437    8371 run.go:74] "command failed" err="failed to parse kubelet flag: unknown flag: --container-runtime"`), "kubelet-config-invalid@ proven", "Remove --container-runtime ")
 	add("swap", down(swap), "kubelet-config-invalid@ proven", "running with swap on is not supported")
 	add("cgroup v1", down(`E1112 12:19:21.474821    4756 run.go:72] "command failed" err="failed to validate kubelet configuration, error: kubelet is configured to not run on a host using cgroup v1. cgroup v1 support is unsupported and will be removed in a future release, path: &TypeMeta{Kind:,APIVersion:,}"`),

@@ -10,6 +10,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc/kubeletconfig"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/nodepressure"
@@ -161,7 +162,7 @@ func describeBackOffCause(pod *facts.Pod, f *check.Finding, container facts.Cont
 // describePlainExit sets the reason, headline and fix of f for an exit that no other finding explains. It starts with general wording,
 // and replaces that where the exit code or the termination message shows more. restarts is a phrase such as "3 restarts".
 func describePlainExit(pod *facts.Pod, f *check.Finding, container facts.Container, end *corev1.ContainerStateTerminated, restarts string) {
-	f.Reason = reasonExited
+	f.Reason = diagnosis.ReasonExited
 	f.Key = fmt.Sprint(end.ExitCode)
 	f.Headline = fmt.Sprintf("exited with code %d, %s", end.ExitCode, restarts)
 	if container.Init && !container.Sidecar {
@@ -330,11 +331,8 @@ func backOffDelay(message string) (time.Duration, bool) {
 	return d, true
 }
 
-// reasonExited is the reason of a back-off after an exit whose code no other finding explains.
-const reasonExited report.Reason = "Exited"
-
 // RestatesStatus reports whether f is an informational CrashLoopBackOff finding that only repeats the exit code and restart count of the
 // pod's status.
 func RestatesStatus(f check.Finding) bool {
-	return f.Code == report.CrashLoopBackOff && f.Reason == reasonExited && f.Severity == report.Info
+	return f.Code == report.CrashLoopBackOff && f.Reason == diagnosis.ReasonExited && f.Severity == report.Info
 }
