@@ -217,6 +217,9 @@ func (l *Log) attributeToUnrecordedScaleIn(pod *podInstance) bool {
 	at := pod.stopEvent.At
 	wait := sameActionWindow
 	if pod.controller.Kind == workload.StatefulSet.Kind {
+		if l.mayHaveWaitedForLowerOrdinal(pod) {
+			return false
+		}
 		wait = maxTerminationTime(l.workloads[owner])
 	}
 	scalable := workTypeOf(pod.name, pod.controller, false) == trace.Service

@@ -159,11 +159,19 @@ func splitByInstance(events timeline, object *corev1.Pod, now time.Time, name, c
 		}
 		pod.events = append(pod.events, event)
 	}
-	slices.SortStableFunc(instances, func(left, right *podInstance) int { return left.createdAt.Compare(right.createdAt) })
+	slices.SortStableFunc(instances, func(left, right *podInstance) int { return left.createdBy().Compare(right.createdBy()) })
 	for i := 1; i < len(instances); i++ {
 		instances[i-1].successor = instances[i]
 	}
 	return instances
+}
+
+// createdBy returns the latest time at which the pod can have been created. An object's time is rounded down, and the scheduler's is not.
+func (p *podInstance) createdBy() time.Time {
+	if p.object != nil {
+		return p.createdAt.Add(time.Second)
+	}
+	return p.createdAt
 }
 
 // podUID returns the UID of the pod that an event is about, or "" if the event is about another object and only mentions the pod.

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	"k8s.io/utils/ptr"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
@@ -113,6 +114,32 @@ func ordinalOf(pod string) (int, bool) {
 // no replacement yet.
 func (l *Log) isRecreatedAtOnce(pod *podInstance, at time.Time) bool {
 	return pod.successor == nil || pod.successor.createdAt.Sub(at) <= maxTerminationTime(l.workloads[pod.controller])
+}
+
+// mayHaveWaitedForLowerOrdinal reports whether the order of a StatefulSet's pods can explain why a stopped pod was replaced late, or not
+// yet. Unless they start in parallel, a pod is created only when all those with a lower ordinal are ready.
+func (l *Log) mayHaveWaitedForLowerOrdinal(pod *podInstance) bool {
+	set := l.workloads[pod.controller].StatefulSet
+	if set != nil && set.Spec.PodManagementPolicy == appsv1.ParallelPodManagement {
+		return false
+	}
+	if pod.successor == nil {
+		return set != nil // The set still wants this ordinal, or explainStatefulSetScaleIn would have explained the removal.
+	}
+	from := pod.stopEvent.At.Add(-sameActionWindow)
+	own, _ := ordinalOf(pod.name.Name)
+	return slices.ContainsFunc(l.controllers[pod.controller].createdBetween(from, pod.successor.createdAt), func(other *podInstance) bool {
+		ordinal, _ := ordinalOf(other.name.Name)
+		return ordinal < own && !l.followsScaleIn(other, from)
+	})
+}
+
+// followsScaleIn reports whether a pod is the late replacement of one that stopped after the given time, as after a scale-in and a scale-out.
+func (l *Log) followsScaleIn(pod *podInstance, after time.Time) bool {
+	return slices.ContainsFunc(l.instances[pod.name], func(earlier *podInstance) bool {
+		stopped := earlier.successor == pod && earlier.stopEvent != nil && !earlier.stopEvent.At.Before(after)
+		return stopped && !l.isRecreatedAtOnce(earlier, earlier.stopEvent.At)
+	})
 }
 
 // isRollingUpdate reports whether a StatefulSet deleted the pod in a rolling update. That is the case if the pod with the next higher

@@ -3,6 +3,7 @@ package removals_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/removals"
@@ -67,6 +68,36 @@ func TestALateReportOfACordonChangesNothing(t *testing.T) {
 		got := logOf(t, stopped, tainted, running("db-0", "StatefulSet/db"), fmt.Sprint(reported, cordon)).PodRemovals()[0]
 		if got.Cause != trace.Cordoned {
 			t.Errorf("with the event at %d, the cause is %s", reported, got.Cause)
+		}
+	}
+}
+
+func TestALateReplacementOfAStatefulSetsPod(t *testing.T) {
+	const (
+		scaleIn = "db n1 StatefulSet ScaledIn possible"
+		unknown = "db n1 Unknown likely"
+		dbSpent = "1-9x25 StatefulSet/db - SuccessfulCreate (combined from similar events): create Pod db-0 in StatefulSet db successful"
+		late    = "300 Pod/db-1/u2 - Scheduled Successfully assigned shop/db-1 to n2"
+		lower   = " Pod/db-0/u8 - Scheduled Successfully assigned shop/db-0 to n2"
+	)
+	for name, c := range map[string]struct {
+		events []string
+		want   string
+	}{
+		"nothing held it back":             {[]string{late, running("db-0", "StatefulSet/db")}, scaleIn},
+		"the lower pod was scaled in too":  {[]string{late, otherStops, "299" + lower}, scaleIn},
+		"the lower pod started slowly":     {[]string{late, otherStops, "102" + lower}, unknown},
+		"the lower pod's node was lost":    {[]string{late, "299" + lower}, unknown},
+		"the lower pod had stopped before": {[]string{late, "60" + otherStops[3:], "299" + lower}, unknown},
+		"the pods start in parallel":       {[]string{late, "299" + lower, "StatefulSet/db {spec: {replicas: 2, podManagementPolicy: Parallel}}"}, scaleIn},
+		"it is still missing":              {nil, unknown},
+		"its time is rounded down": {[]string{"101 Pod/db-1/u1 - Scheduled Successfully assigned shop/db-1 to n1",
+			strings.Replace(running("db-1", "StatefulSet/db"), "@-999", "@100", 1)}, unknown},
+	} {
+		all := logOf(t, append(c.events, dbStops, dbSpent)...).PodRemovals()
+		i := slices.IndexFunc(all, func(r removals.Record) bool { return r.UID == "u1" })
+		if i < 0 || spell(all[i]) != c.want {
+			t.Errorf("%s: got %v, want %q", name, all, c.want)
 		}
 	}
 }
