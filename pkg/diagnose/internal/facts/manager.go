@@ -74,15 +74,21 @@ func ManagerOf(object *metav1.ObjectMeta, pod *corev1.Pod) Manager {
 }
 
 // Manager returns the tool or operator that manages the pod's workload, such as Helm or Argo CD.
-func (p *Pod) Manager() Manager {
-	if owner := WorkloadOf(p); owner != nil {
-		return ManagerOf(owner.Meta, p.Object)
+func (p *Pod) Manager() Manager { return ManagerOfPod(p.Object, WorkloadOf(p)) }
+
+// ManagerOfPod is [Pod.Manager] for any pod. owner is its workload, or nil.
+func ManagerOfPod(pod *corev1.Pod, owner *Workload) Manager {
+	if owner != nil {
+		return ManagerOf(owner.Meta, pod)
 	}
-	if metav1.GetControllerOfNoCopy(p.Object) == nil {
-		return ManagerOf(&p.Object.ObjectMeta, nil)
+	if metav1.GetControllerOfNoCopy(pod) == nil {
+		return ManagerOf(&pod.ObjectMeta, nil)
 	}
-	return ManagerOf(nil, p.Object)
+	return ManagerOf(nil, pod)
 }
+
+// Generates reports whether an operator or a provider derives the object from something else, and reverts any edit of it.
+func (m Manager) Generates() bool { return m.Provider || m.Operator || m.Owner != nil }
 
 // Known reports whether a tool or a custom resource is known to manage the object.
 func (m Manager) Known() bool { return m.Tool != "" || m.Owner != nil }

@@ -110,7 +110,7 @@ func ownerAdvice(pod *facts.Pod, manager facts.Manager) string {
 	switch {
 	case manager.Provider:
 		return fmt.Sprintf("To change the pod's spec, look for a setting of the add-on at %s, which reverts any edit of %s.", manager.Tool, owner)
-	case manager.Owner != nil, manager.Operator:
+	case manager.Generates():
 		return fmt.Sprintf("Edits of %s are reverted, so change the pod's spec in %s.", owner, manager.EditedIn(owner))
 	}
 	return ""

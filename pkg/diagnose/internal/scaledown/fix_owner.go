@@ -21,7 +21,7 @@ func (c *Cluster) RespectOwner(pod *corev1.Pod, remedies []check.Remedy) []check
 	switch {
 	case manager.Provider:
 		return addonAdvice(manager, w.Object)
-	case manager.Owner != nil, manager.Operator:
+	case manager.Generates():
 		return []check.Remedy{{Short: "see the operator's settings", Action: report.ActionNext, Summary: fmt.Sprintf(
 			"Look in %s for a setting that lifts this constraint, or that keeps the pods on nodes that stay anyway. Its operator generates %s and reverts any edit of it.",
 			manager.EditedIn(w.String()), w.String())}}

@@ -260,10 +260,14 @@ func (n *nodeView) stopLoop(g refusedGroup) []check.Remedy {
 		return []check.Remedy{{Summary: "Cordon the node until its devices work again.", Steps: change.Cordon(last.Spec.NodeName)}}
 	}
 	stop := check.Remedy{Summary: "Scale the workload down until the cause is fixed.", Effect: "Run explain on one of the rejected pods to see the cause."}
+	look := check.Remedy{Summary: "Run explain on a rejected pod to see which resource is short, then free capacity on the node.",
+		Steps: change.ExplainPod(last.Namespace, last.Name)}
 	ref, known := workload.Of(&last.ObjectMeta)
 	if !known || g.namespace == metav1.NamespaceSystem || !slices.Contains([]string{workload.Deployment.Kind, workload.ReplicaSet.Kind, workload.StatefulSet.Kind}, ref.Kind.Kind) {
-		return check.Remedy{Summary: "Run explain on a rejected pod to see which resource is short, then free capacity on the node.",
-			Steps: change.ExplainPod(last.Namespace, last.Name)}.WithInstead("Lower the pods' requests.")
+		return look.WithInstead("Lower the pods' requests.")
+	}
+	if manager := facts.ManagerOfPod(last, facts.ReadWorkloads(n.Snap).Of(last)); manager.Generates() {
+		return look.WithInstead("Lower the pods' requests in " + manager.EditedIn(facts.KindAndName(ref.Kind.Kind, ref.Name)) + ".")
 	}
 	stop.Steps = change.Scale(objectOf(ref), 0)
 	stop.Warn(report.CautionAvailability, "Scaling down also stops the running replicas.")

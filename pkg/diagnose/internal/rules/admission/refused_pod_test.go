@@ -318,6 +318,10 @@ func loopsFamily() bundletest.Family {
 	for i := range bare {
 		bare[i].OwnerReferences = nil
 	}
+	addon := pods(3, each)
+	for i := range addon {
+		addon[i].Labels = map[string]string{"kubernetes.azure.com/managedby": "aks"}
+	}
 	const (
 		proven   = "admission-loop@ proven"
 		likely   = "admission-loop@ likely"
@@ -325,6 +329,8 @@ func loopsFamily() bundletest.Family {
 	)
 	return bundletest.Family{Name: "loops", Codes: []report.Code{report.AdmissionLoop}, Cases: []bundletest.RuleCase{
 		{Name: "three after each other", On: on(pods(3, each)...), Want: []string{proven}, Text: []string{"ReplicaSet ns/rs", "3 so far within 2m0s", "fits"}},
+		{Name: "of a workload that users may scale", On: on(pods(3, each)...), Node: true, Want: []string{proven}, Text: []string{"--replicas=0"}},
+		{Name: "of a provider's add-on", On: on(addon...), Node: true, Want: []string{proven}, Lacks: []string{"--replicas"}},
 		{Name: "asked about the node", On: on(pods(3, each)...), Node: true, Want: []string{proven}, Text: []string{"ReplicaSet ns/rs"}},
 		{Name: "two after each other", On: on(pods(2, each)...), Want: []string{likely}},
 		{Name: "two at once", On: on(pods(2, once)...), Want: []string{possible}},
