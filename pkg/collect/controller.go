@@ -92,7 +92,7 @@ func (c *collector) metrics(ctx context.Context, pods []corev1.Pod) error {
 		c.recordGap(karpenterMetrics, err, "get leases.coordination.k8s.io/"+leaderLease+" in namespace "+pods[0].Namespace)
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, kubeletTimeout)
+	ctx, cancel := withKubeletTimeout(ctx)
 	defer cancel()
 	path := fmt.Sprintf("/api/v1/namespaces/%s/pods/%s:%d/proxy/metrics", url.PathEscape(leader.Namespace), url.PathEscape(leader.Name), portOf(leader))
 	data, err := c.client.api.Get(ctx, path, nil)

@@ -3,10 +3,23 @@ package collect
 import (
 	"context"
 	"sync"
+	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
+
+// minKubeletTimeout is a third of the default of --timeout.
+const minKubeletTimeout = 10 * time.Second
+
+// withKubeletTimeout bounds a request to a kubelet, so that one that is gone does not hold up the rest. A longer --timeout extends it.
+func withKubeletTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	timeout := minKubeletTimeout
+	if end, ok := ctx.Deadline(); ok {
+		timeout = max(timeout, time.Until(end)/3)
+	}
+	return context.WithTimeout(ctx, timeout)
+}
 
 // kubeletReader reads kubelets through the API server, and remembers which of them answered. It is safe for concurrent use.
 type kubeletReader struct {
@@ -48,8 +61,11 @@ func (k *kubeletReader) fetch(ctx context.Context, node, endpoint string) ([]byt
 	if endpoint == metricsEndpoint && metrics != nil {
 		return metrics, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, kubeletTimeout)
+	ctx, cancel := withKubeletTimeout(ctx)
 	defer cancel()
+	if endpoint != "configz" { // A kubelet computes its statistics for each request, so a second one would slow down the first.
+		ctx = apiclient.WithCostlyPolicy(ctx)
+	}
 	data, err := k.client.api.Get(ctx, apiclient.NodePath(node)+"/proxy/"+endpoint, nil)
 	if err != nil {
 		return nil, err

@@ -63,10 +63,9 @@ func (c *collector) readLog(ctx context.Context, pod *corev1.Pod, s corev1.Conta
 	if err == nil {
 		err = c.builder.Add(file, log.JSON())
 	}
-	if errors.Is(err, errLogGone) {
-		c.builder.Gap(snapshot.Gap{Path: file, Reason: snapshot.ReasonNotFound, Detail: err.Error()})
-	} else if apiclient.HasStatus(err, http.StatusBadRequest) { // the container has no such run
-		c.recordGap(file, err, "")
+	noSuchRun := apiclient.HasStatus(err, http.StatusBadRequest) // as for the container of an evicted pod
+	if errors.Is(err, errLogGone) || noSuchRun {
+		c.builder.Gap(snapshot.Gap{Path: file, Reason: snapshot.ReasonNotFound, Detail: errLogGone.Error()})
 	} else if err != nil {
 		c.recordGap(file, err, logRight)
 	}
@@ -75,7 +74,7 @@ func (c *collector) readLog(ctx context.Context, pod *corev1.Pod, s corev1.Conta
 // scanLog fetches the tail of a container's log and matches it against known messages. It retries with fewer lines if the tail exceeds the
 // size limit.
 func (c *Client) scanLog(ctx context.Context, pod *corev1.Pod, container string, previous bool) (program.Log, error) {
-	ctx, cancel := context.WithTimeout(ctx, kubeletTimeout)
+	ctx, cancel := withKubeletTimeout(ctx)
 	defer cancel()
 	var log program.Log
 	for _, lines := range logTails {

@@ -179,6 +179,7 @@ func TestLogsAreReducedToSignatures(t *testing.T) {
 		}},
 		{name: "forbidden", log: text(403, "hush"), gap: snapshot.ReasonForbidden},
 		{name: "an error", log: text(500, "hush"), gap: snapshot.ReasonUnreadable},
+		{name: "of no run", log: text(400, "hush"), gap: snapshot.ReasonNotFound},
 		{name: "removed", log: text(200, "unable to retrieve container logs for containerd://hush"), gap: snapshot.ReasonNotFound},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -20,10 +20,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/podscope"
 )
 
-// kubeletTimeout bounds what is asked of a kubelet: one that is gone must not
-// hold up the rest.
-const kubeletTimeout = 10 * time.Second
-
 // keptOf reduces the response of each of a kubelet's endpoints to what a snapshot keeps.
 var keptOf = map[string]func([]byte) ([]byte, error){"configz": redactKubelet, "stats/summary": compactStats, "metrics/cadvisor": trimMetrics}
 

@@ -67,7 +67,7 @@ func (u *usageReader) readFallback(ctx context.Context, selected *subjects, scan
 // read reads the pods' usage from the Metrics API, which the built-in view role allows, and skips pods that were read before.
 // It sends one list per namespace. For many namespaces, it tries a cluster-wide list first.
 func (u *usageReader) read(ctx context.Context, pods []types.NamespacedName) {
-	ctx, cancel := context.WithTimeout(ctx, kubeletTimeout) // metrics-server may be down
+	ctx, cancel := withKubeletTimeout(ctx) // metrics-server may be down
 	defer cancel()
 	wanted := map[types.NamespacedName]bool{}
 	namesByNamespace := map[string][]string{}

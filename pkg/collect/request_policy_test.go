@@ -90,6 +90,31 @@ func TestSlowServerLosesNoRead(t *testing.T) {
 	})
 }
 
+func TestSlowKubeletComputesItsStatisticsOnce(t *testing.T) {
+	s := newServer(t)
+	for timeout, delay := range map[time.Duration]time.Duration{30 * time.Second: 4 * time.Second, 2 * time.Minute: 15 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			var tries atomic.Int32
+			client := s.through(func(r *http.Request) (*http.Response, error) {
+				if !strings.HasSuffix(r.URL.Path, "/stats/summary") {
+					return nil, nil
+				}
+				tries.Add(1)
+				return nil, debugpods.WaitUntil(r.Context(), time.Now().Add(delay))
+			})
+			ctx, cancel := context.WithTimeout(t.Context(), timeout)
+			defer cancel()
+			snap, _, err := Collect(ctx, client, web)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if tries.Load() != 1 || len(snap.FailedReads()) > 0 {
+				t.Errorf("after %s of %s: %d requests, failed %+v", delay, timeout, tries.Load(), snap.FailedReads())
+			}
+		})
+	}
+}
+
 func TestWriteIsNotRepeated(t *testing.T) {
 	client := newServer(t).through(answering(503, "text/plain"))
 	_, err := client.api.Send(t.Context(), http.MethodPost, apiclient.PodsPath("shop"), nil, struct{}{})

@@ -108,7 +108,7 @@ func kubeletPath(node string, f kubeletFile) string {
 }
 
 func (t *Top) ask(ctx context.Context, node string, f kubeletFile) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, kubeletTimeout)
+	ctx, cancel := withKubeletTimeout(ctx)
 	defer cancel()
 	data, err := t.client.api.Get(ctx, kubeletPath(node, f), f.query)
 	if err != nil {

@@ -78,7 +78,7 @@ func WithoutIdleTimeout(ctx context.Context) context.Context {
 	return withReadPolicy(ctx, func(p *readPolicy) { p.idleTimeout = 0 })
 }
 
-// WithCostlyPolicy returns a context for reads that are expensive for the API server.
+// WithCostlyPolicy returns a context for reads that are expensive for the API server or a kubelet.
 func WithCostlyPolicy(ctx context.Context) context.Context {
 	return withReadPolicy(ctx, func(p *readPolicy) { p.costly = true })
 }

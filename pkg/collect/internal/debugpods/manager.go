@@ -256,10 +256,11 @@ func madeNothing(err error) bool {
 func (p *Manager) running(ctx context.Context, pod *corev1.Pod, kubelet nodepod.Kubelet) (lacks []string, err error) {
 	var why string
 	var lost error // of the last look
-	waited := time.Now()
+	created := time.Now()
+	waited := created
 	slow := newSlowStart(pod.Spec.NodeName, p.SlowStart)
 	defer slow.end()
-	for pause := 100 * time.Millisecond; ; pause = min(pause*3/2, time.Second) {
+	for {
 		now, err := getPod(ctx, p.client, pod.Namespace, pod.Name)
 		if ctx.Err() == nil {
 			lost = err
@@ -294,7 +295,7 @@ func (p *Manager) running(ctx context.Context, pod *corev1.Pod, kubelet nodepod.
 			}
 		}
 		select {
-		case <-time.After(pause):
+		case <-time.After(startPollInterval(time.Since(created))):
 		case <-ctx.Done():
 			if lost != nil {
 				return nil, lost
@@ -305,6 +306,11 @@ func (p *Manager) running(ctx context.Context, pod *corev1.Pod, kubelet nodepod.
 			return nil, fmt.Errorf("%s: %w", why, ctx.Err())
 		}
 	}
+}
+
+// startPollInterval grows with the wait, so that noticing the start adds about a twentieth to it. A watch would need another permission.
+func startPollInterval(waited time.Duration) time.Duration {
+	return min(max(waited/20, 100*time.Millisecond), time.Second)
 }
 
 // ready says whether the container runs.
