@@ -99,6 +99,7 @@ func RespectOwner(pod *facts.Pod, f check.Finding, lookMayEdit bool) []check.Rem
 		}
 		if isChange && aboutSize && manager.Provider {
 			remedies[i].Action = report.ActionNext
+			remedies[i].Short = facts.AddonShortFix
 		}
 	}
 	return remedies
