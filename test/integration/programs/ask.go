@@ -171,7 +171,7 @@ func (t *trial) question(ctx context.Context, label string, command []string, li
 	}
 	r.screen = string(screen)
 	r.took = took
-	logf("%s: answer %s after %d s: %s\n%s", t.pod.Name, label, int(r.took.Seconds()), r, screen)
+	logf("%s: answer %s after %d s: %s\n%s", t.name, label, int(r.took.Seconds()), r, screen)
 	return r, nil
 }
 
@@ -229,14 +229,21 @@ func (l *lab) noderes(ctx context.Context, kubeconfig string, args ...string) ([
 
 // replay reads the report of a command from a bundle.
 func (l *lab) replay(ctx context.Context, bundle string, command ...string) (report, error) {
-	r := report{bundle: bundle}
 	data, err := l.noderes(ctx, "", slices.Concat(command, []string{"--from", bundle, "-o", "json"})...)
-	if err == nil {
-		err = json.Unmarshal(data, &r)
+	if err != nil {
+		return report{bundle: bundle}, err
 	}
+	r, err := parseReport(data)
+	r.bundle = bundle
+	return r, err
+}
+
+// parseReport returns the report in the plugin's JSON, or the first of a list.
+func parseReport(data []byte) (report, error) {
+	var r report
+	err := json.Unmarshal(data, &r)
 	if len(r.Items) > 0 {
 		r = r.Items[0]
-		r.bundle = bundle
 	}
 	return r, err
 }

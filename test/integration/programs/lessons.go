@@ -3,9 +3,9 @@ package main
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -114,7 +114,7 @@ func (t *trial) runLesson(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := t.lesson.checkFirst(first); err != nil || t.lesson.delivery == "" {
+	if err := errors.Join(t.lesson.checkFirst(first), t.checkScreen(ctx)); err != nil || t.lesson.delivery == "" {
 		return err
 	}
 	if err := t.paste(ctx, first.Answer.Fix); err != nil || t.lesson.ending == 0 {
@@ -137,15 +137,24 @@ func (l *lesson) checkFirst(r report) error {
 		return fmt.Errorf("a false alarm: %v", r.warnings())
 	case l.code != "" && !slices.Contains(strings.Fields(l.code), r.Answer.Code):
 		return fmt.Errorf("the answer is %s, not %s", r, l.code)
-	case !strings.Contains(r.screen, l.shows):
-		return fmt.Errorf("the screen lacks %s", l.shows)
 	case l.delivery != "" && r.Answer.Fix.delivery() != l.wantedDelivery():
 		return fmt.Errorf("the fix is delivered by %q, not by %s", r.Answer.Fix.delivery(), l.wantedDelivery())
 	}
 	return nil
 }
 
-// stageLesson creates the scenario, and waits until its pod is unschedulable, has failed, or has run for a while.
+func (t *trial) checkScreen(ctx context.Context) error {
+	if t.lesson.shows == "" {
+		return nil
+	}
+	screen, _, err := t.lab.follow(ctx, []string{"explain", t.workload()})
+	if err == nil && !strings.Contains(string(screen), t.lesson.shows) {
+		err = fmt.Errorf("the screen lacks %s:\n%s", t.lesson.shows, screen)
+	}
+	return err
+}
+
+// stageLesson creates the scenario, and waits until its problem shows.
 func (t *trial) stageLesson(ctx context.Context) error {
 	kubectl := func(args string) error {
 		_, err := t.lab.shell(ctx, nil, "kubectl -n "+namespace+" "+args)
@@ -158,12 +167,7 @@ func (t *trial) stageLesson(ctx context.Context) error {
 	if err := t.lab.deploy(ctx, t.incident); err != nil {
 		return err
 	}
-	err := t.await(ctx, 2*patience, "", func(context.Context) bool {
-		status := appStatus(t.pod)
-		ranAWhile := status.State.Running != nil && time.Since(status.State.Running.StartedAt.Time) > 2*time.Minute
-		pending := slices.ContainsFunc(t.pod.Status.Conditions, func(c corev1.PodCondition) bool { return c.Reason == corev1.PodReasonUnschedulable })
-		return ranAWhile || pending || status.RestartCount >= 2 || t.pod.Status.Phase == corev1.PodFailed
-	})
+	err := t.awaitSymptom(ctx)
 	if err == nil && t.kind == job {
 		t.awaitRetry(ctx)
 	}
@@ -174,21 +178,33 @@ func (t *trial) stageLesson(ctx context.Context) error {
 	return errors.Join(kubectl("patch "+t.workload()+" --subresource resize -p '"+patch+"'"), kubectl("wait --timeout=2m --for=condition=PodResizePending "+t.workload()))
 }
 
-// askWithDefaults adds only the flag that saves the bundle, from which the report is read.
+// awaitSymptom waits until the scenario's pod is unschedulable, has failed, or has run for a while.
+func (t *trial) awaitSymptom(ctx context.Context) error {
+	return t.await(ctx, 2*patience, "", func(context.Context) bool {
+		status := appStatus(t.pod)
+		ranAWhile := status.State.Running != nil && time.Since(status.State.Running.StartedAt.Time) > 2*time.Minute
+		pending := slices.ContainsFunc(t.pod.Status.Conditions, func(c corev1.PodCondition) bool { return c.Reason == corev1.PodReasonUnschedulable })
+		return ranAWhile || pending || status.RestartCount >= 2 || t.pod.Status.Phase == corev1.PodFailed
+	})
+}
+
+// askWithDefaults asks for JSON, which changes nothing that the plugin reads. With -bundles it saves a bundle and its screen instead, for
+// which the plugin reads the whole node.
 func (t *trial) askWithDefaults(ctx context.Context, label string, command []string, flags ...string) (report, error) {
-	base, err := t.lab.savedAs(t.name + "." + label)
+	if *bundles != "" {
+		return t.question(ctx, label, command, flags...)
+	}
+	data, _, err := t.lab.follow(ctx, slices.Concat(command, flags, []string{"-o", "json"}))
 	if err != nil {
 		return report{}, err
 	}
-	bundle := base + ".tar.gz"
-	os.Remove(bundle)
-	screen, _, err := t.lab.follow(ctx, slices.Concat(command, flags, []string{"--save-bundle", bundle}))
-	if err != nil {
+	var shown struct{ Answer, Incomplete json.RawMessage }
+	if err := json.Unmarshal(data, &shown); err != nil {
 		return report{}, err
 	}
-	logf("%s: answer %s\n%s", t.name, label, screen)
-	r, err := t.lab.replay(ctx, bundle, command...)
-	r.screen = string(screen)
+	logf("%s: answer %s\n%s %s", t.name, label, shown.Answer, shown.Incomplete)
+	r, err := parseReport(data)
+	r.screen = string(shown.Answer)
 	return r, err
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/watch"
 
@@ -38,17 +39,12 @@ var bystanders = incident{
 // A timing has the moments of one run, counted from its start.
 type timing struct{ created, running, deleted, total time.Duration }
 
-// compareSpeed fails if the plugin misses speedGoal for one of the pods.
+// compareSpeed fails if the plugin misses speedGoal for one of the pods. The pods stay, so that a held node can be profiled and timed again.
 func (l *lab) compareSpeed(ctx context.Context, runs int) error {
 	for _, in := range append(slices.Clone(timed), bystanders) {
-		defer func() {
-			if err := l.remove(ctx, in); err != nil {
-				logf("%s: not removed: %v", in.name, err)
-			}
-		}()
-	}
-	if err := l.deploy(ctx, bystanders); err != nil {
-		return err
+		if err := l.deploy(ctx, in); err != nil && !apierrors.IsAlreadyExists(err) {
+			return err
+		}
 	}
 	if err := until(ctx, func(ctx context.Context) (bool, error) {
 		deployment, err := l.client.AppsV1().Deployments(namespace).Get(ctx, bystanders.name, metav1.GetOptions{})
@@ -59,7 +55,7 @@ func (l *lab) compareSpeed(ctx context.Context, runs int) error {
 	var trials []*trial
 	for _, in := range timed {
 		t := &trial{lab: l, incident: in}
-		if err := t.stageLesson(ctx); err != nil {
+		if err := t.awaitSymptom(ctx); err != nil {
 			return err
 		}
 		trials = append(trials, t)
@@ -102,18 +98,22 @@ func (t *trial) compareSpeed(ctx context.Context, runs int) error {
 	return nil
 }
 
-// explainWithDebugPod fails unless the answer is proven, so that a run that gave up early is not timed.
+// explainWithDebugPod fails unless the answer is proven, so that a run that gave up early is not timed. A longer --timeout adds no work.
 func (t *trial) explainWithDebugPod(ctx context.Context) error {
-	answer, progress, err := t.lab.follow(ctx, []string{"explain", t.workload(), "--access=node", "-o", "jsonpath={.answer.code} {.answer.confidence}"})
+	answer, progress, err := t.lab.follow(ctx, []string{"explain", t.workload(), "--access=node", "--timeout=2m", "-o", "jsonpath={.answer.code} {.answer.confidence}"})
 	if want := t.lesson.code + " proven"; err == nil && strings.TrimSpace(string(answer)) != want {
 		return fmt.Errorf("%s: got %q, want %q\n%s", t.name, answer, want, progress)
 	}
 	return err
 }
 
+// printWithKubectl types into the debug pod's shell. With a command as an argument, kubectl may attach after its output.
 func (t *trial) printWithKubectl(ctx context.Context) error {
-	script := fmt.Sprintf("cd /host/sys/fs/cgroup/kubepods/burstable/pod%s && cat cpu.max cpu.stat memory.max memory.peak memory.events memory.stat", t.pod.UID)
-	out, err := t.lab.shell(ctx, nil, `kubectl -n default debug node/"$1" --image="$2" --profile=general --attach --quiet -- sh -c "$3"`, nodeName, nodepod.DefaultImage, script)
+	// The input stays open, because its end would detach kubectl.
+	const debug = `rm -f typed; mkfifo typed; exec 3<> typed; cat >&3
+		kubectl -n default debug node/"$1" --image="$2" --profile=general --stdin --quiet -- sh <&3`
+	script := fmt.Sprintf("cd /host/sys/fs/cgroup/kubepods/burstable/pod%s && cat cpu.max cpu.stat memory.max memory.peak memory.events memory.stat; exit\n", t.pod.UID)
+	out, err := t.lab.shell(ctx, []byte(script), debug, nodeName, nodepod.DefaultImage)
 	if err == nil && !strings.Contains(string(out), "nr_throttled") {
 		return fmt.Errorf("kubectl debug printed no cgroup files: %q", out)
 	}
@@ -125,7 +125,8 @@ func (t *trial) printWithKubectl(ctx context.Context) error {
 func (l *lab) timeRun(ctx context.Context, command func(context.Context) error) (timing, error) {
 	pods := l.client.CoreV1().Pods(metav1.NamespaceDefault)
 	notOfLab := metav1.ListOptions{FieldSelector: "metadata.name!=" + console + ",metadata.name!=" + reader}
-	events, err := pods.Watch(ctx, notOfLab)
+	// A watch from the latest version times out while the API server's cache of an idle cluster lags.
+	events, err := pods.Watch(ctx, metav1.ListOptions{FieldSelector: notOfLab.FieldSelector, ResourceVersion: "0"})
 	if err != nil {
 		return timing{}, err
 	}
@@ -137,6 +138,9 @@ func (l *lab) timeRun(ctx context.Context, command func(context.Context) error) 
 	events.Stop()
 	moments := <-seen
 	moments.total = total
+	if err == nil && moments.running == 0 {
+		err = errors.New("the watch did not see the debug pod run")
+	}
 	return moments, errors.Join(err, pods.DeleteCollection(ctx, metav1.DeleteOptions{GracePeriodSeconds: new(int64(0))}, notOfLab), l.awaitTeardown(ctx))
 }
 
