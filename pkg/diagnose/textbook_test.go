@@ -32,13 +32,16 @@ func TestEvictedAndThreatenedReplicasGetOneSize(t *testing.T) {
 	}
 }
 
-// Two busy processes share the node's two CPUs only with the kubelet, the runtime and the debug pod.
+// Two busy processes share the node's two CPUs only with the kubelet, the runtime and the debug pod. The second recording has the kubelet's
+// counters as its first sample, which leave out the system services.
 func TestSystemServicesStarveNoPodThatFillsItsNode(t *testing.T) {
-	var codes []report.Code
-	for _, f := range textbookReport(t, "deploy-busy", "deploy-busy-8665ddc8ff-zqdkj").Findings {
-		codes = append(codes, f.Code)
-	}
-	if slices.Contains(codes, report.CPUStarvedByWeight) || !slices.Contains(codes, report.NodeCPUBusy) {
-		t.Errorf("got %v, want a busy node and no starved container", codes)
+	for recording, pod := range map[string]string{"deploy-busy": "deploy-busy-8665ddc8ff-zqdkj", "deploy-busy-counters": "deploy-busy-8665ddc8ff-7m9dj"} {
+		var codes []report.Code
+		for _, f := range textbookReport(t, recording, pod).Findings {
+			codes = append(codes, f.Code)
+		}
+		if slices.Contains(codes, report.CPUStarvedByWeight) || !slices.Contains(codes, report.NodeCPUBusy) {
+			t.Errorf("%s: got %v, want a busy node and no starved container", recording, codes)
+		}
 	}
 }

@@ -264,19 +264,24 @@ func (w *Contention) outweighed() bool {
 // The same holds if it has most of them, and wants them all or could win none from other pods.
 func (w *Contention) fills() bool {
 	cpus := float64(w.set.Size())
-	weightCannotHelp := w.minDemandCPUs() >= cpus || (w.complete() && w.rivalPodCPUs() < WaitingShare)
+	rivalCPUs, rivalsKnown := w.rivalPodCPUs()
+	weightCannotHelp := w.minDemandCPUs() >= cpus || (rivalsKnown && rivalCPUs < WaitingShare)
 	return w.usedKnown && w.setKnown && (w.used >= busyShare*cpus || (w.used > cpus/2 && weightCannotHelp))
 }
 
-// rivalPodCPUs returns the CPUs that other containers used of the container's set. A request moves no weight at the levels above them.
-func (w *Contention) rivalPodCPUs() (cpus float64) {
+// rivalPodCPUs returns the CPUs that other containers used of the container's set. A request moves no weight at the levels above them,
+// so it does not matter that the kubelet has no counters for system services.
+func (w *Contention) rivalPodCPUs() (cpus float64, known bool) {
 	for _, rung := range w.rungs {
 		if rung.level.Kind == cgroup.Kubepods {
 			break
+		}
+		if rung.unknown > 0 {
+			return 0, false
 		}
 		for _, other := range rung.rivals {
 			cpus += other.cpus
 		}
 	}
-	return cpus
+	return cpus, true
 }
