@@ -32,11 +32,14 @@ const (
 // A report is the part of the plugin's JSON that the loop acts on. No sentence is read, except for the name and the place of a setting.
 type report struct {
 	Answer struct {
+		Headline                                                      string
+		Figures                                                       []struct{ Text string }
 		State, Title, Role, Code, Reason, Confidence, CauseConfidence string
 		Fix                                                           fix
 		Record                                                        struct{ Command string }
 	}
-	Run recordedRun
+	Run        recordedRun
+	Incomplete []struct{ Path, Reason string }
 	// Items are the reports of a workload's pods.
 	Items    []report
 	Findings []struct {
@@ -49,11 +52,11 @@ type report struct {
 }
 
 type fix struct {
-	Command, Verify string
-	Alternative     bool
-	Settings        []setting
-	Steps           []struct{ Manual string }
-	Edits           []struct {
+	Summary, Command, Verify string
+	Alternative              bool
+	Settings                 []setting
+	Steps                    []struct{ Manual string }
+	Edits                    []struct {
 		Kind, Name, Subresource, CopyOf string
 		Patch                           json.RawMessage
 	}

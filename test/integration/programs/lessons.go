@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -198,13 +197,9 @@ func (t *trial) askWithDefaults(ctx context.Context, label string, command []str
 	if err != nil {
 		return report{}, err
 	}
-	var shown struct{ Answer, Incomplete json.RawMessage }
-	if err := json.Unmarshal(data, &shown); err != nil {
-		return report{}, err
-	}
-	logf("%s: answer %s\n%s %s", t.name, label, shown.Answer, shown.Incomplete)
 	r, err := parseReport(data)
-	r.screen = string(shown.Answer)
+	r.screen = fmt.Sprintf("%s\n%s\n%s\n%s", r.Answer.Headline, r.Answer.Figures, r.Answer.Fix.Summary, r.Answer.Fix.Command)
+	logf("%s: answer %s: %s, %s, failed reads %s\n%s", t.name, label, r.Answer.Title, r, r.Incomplete, r.screen)
 	return r, err
 }
 
