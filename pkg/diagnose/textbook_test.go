@@ -32,16 +32,27 @@ func TestEvictedAndThreatenedReplicasGetOneSize(t *testing.T) {
 	}
 }
 
-// Two busy processes share the node's two CPUs only with the kubelet, the runtime and the debug pod. The second recording has the kubelet's
-// counters as its first sample, which leave out the system services.
+// Two busy processes share the node's two CPUs only with the kubelet, the runtime and the debug pod. Two recordings have the kubelet's
+// counters as their first sample, which leave out the system services. In two-threads, they also lack a QoS class whose pods are gone.
 func TestSystemServicesStarveNoPodThatFillsItsNode(t *testing.T) {
-	for recording, pod := range map[string]string{"deploy-busy": "deploy-busy-8665ddc8ff-zqdkj", "deploy-busy-counters": "deploy-busy-8665ddc8ff-7m9dj"} {
+	for recording, pod := range map[string]string{
+		"deploy-busy": "deploy-busy-8665ddc8ff-zqdkj", "deploy-busy-counters": "deploy-busy-8665ddc8ff-7m9dj", "two-threads": "two-threads",
+	} {
 		var codes []report.Code
 		for _, f := range textbookReport(t, recording, pod).Findings {
 			codes = append(codes, f.Code)
 		}
 		if slices.Contains(codes, report.CPUStarvedByWeight) || !slices.Contains(codes, report.NodeCPUBusy) {
 			t.Errorf("%s: got %v, want a busy node and no starved container", recording, codes)
+		}
+	}
+}
+
+// The limit was resized from 50m to 1 CPU, which ended the throttling. Only the kubelet's totals were read, and those span both limits.
+func TestTotalsFromBeforeAResizeShowNoThrottling(t *testing.T) {
+	for _, f := range textbookReport(t, "busy-loop-resized", "busy-loop").Findings {
+		if f.Code.Has(report.Throttling) || f.Code == report.CPUNotThrottled {
+			t.Errorf("got %s, want no statement about throttling", f.Code)
 		}
 	}
 }

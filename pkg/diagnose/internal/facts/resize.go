@@ -7,14 +7,15 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// MemoryResizedAt returns the time of the latest in-place resize that wrote a container's memory limit, according to managedFields.
-func MemoryResizedAt(pod *corev1.Pod, container string) (at time.Time, ok bool) {
+// LimitResizedAt returns the time of the latest in-place resize that wrote a container's limit of a resource, according to managedFields.
+func LimitResizedAt(pod *corev1.Pod, container string, resource corev1.ResourceName) (at time.Time, ok bool) {
 	type containers map[string]struct {
 		Resources struct {
 			Limits map[string]any `json:"f:limits"`
 		} `json:"f:resources"`
 	}
 	key := `k:{"name":"` + container + `"}`
+	field := "f:" + string(resource)
 	for _, entry := range pod.ManagedFields {
 		var fields struct {
 			Spec struct {
@@ -28,7 +29,7 @@ func MemoryResizedAt(pod *corev1.Pod, container string) (at time.Time, ok bool) 
 		if data, err := entry.FieldsV1.MarshalJSON(); err != nil || json.Unmarshal(data, &fields) != nil {
 			continue
 		}
-		wroteLimit := fields.Spec.Containers[key].Resources.Limits["f:memory"] != nil || fields.Spec.Sidecars[key].Resources.Limits["f:memory"] != nil
+		wroteLimit := fields.Spec.Containers[key].Resources.Limits[field] != nil || fields.Spec.Sidecars[key].Resources.Limits[field] != nil
 		if wroteLimit && entry.Time.After(at) {
 			at = entry.Time.Time
 			ok = true

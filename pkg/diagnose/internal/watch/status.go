@@ -206,6 +206,6 @@ func (l *Log) mayBeFixed(p *Pod, pod *corev1.Pod, container facts.Container, end
 // kubelet needs to apply one.
 func failedAfterResize(pod *corev1.Pod, failure Failure) bool {
 	const timeToApply = 15 * time.Second
-	at, dated := facts.MemoryResizedAt(pod, failure.Container)
+	at, dated := facts.LimitResizedAt(pod, failure.Container, corev1.ResourceMemory)
 	return dated && failure.At.Sub(at) > timeToApply
 }

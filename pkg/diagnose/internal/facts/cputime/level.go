@@ -81,22 +81,32 @@ func (l *Level) newMeasurement(w Window, t cgroup.Throttle) Measurement {
 	return Measurement{Throttle: t, Max: l.Max, Window: w, MaxConfidence: report.Likely, Level: l, Evidence: func() []report.Evidence { return l.counterEvidence(t, w == Sample) }}
 }
 
+// pod returns the pod that the cgroup belongs to, or nil.
+func (l *Level) pod() *corev1.Pod {
+	uid := cgroup.ParsePath(l.Group.Path).PodUID
+	for i := range l.node.Pods {
+		if pod := &l.node.Pods[i]; cgroup.PodUID(pod) == uid {
+			return pod
+		}
+	}
+	return nil
+}
+
 // uptime returns how long the cgroup's container has been running, or 0 if that is unknown.
 func (l *Level) uptime() time.Duration {
-	uid := cgroup.ParsePath(l.Group.Path).PodUID
+	pod := l.pod()
+	if pod == nil {
+		return 0
+	}
+	s := cmp.Or(facts.StatusOf(pod.Status.ContainerStatuses, l.Name), facts.StatusOf(pod.Status.InitContainerStatuses, l.Name))
+	if s == nil || s.State.Running == nil || s.State.Running.StartedAt.IsZero() {
+		return 0
+	}
 	now := l.node.Snap.Manifest().CapturedAt
 	if l.node.Last != nil && !l.node.Last.Time.IsZero() {
 		now = l.node.Last.Time
 	}
-	for i := range l.node.Pods {
-		if pod := &l.node.Pods[i]; cgroup.PodUID(pod) == uid {
-			s := cmp.Or(facts.StatusOf(pod.Status.ContainerStatuses, l.Name), facts.StatusOf(pod.Status.InitContainerStatuses, l.Name))
-			if s != nil && s.State.Running != nil && !s.State.Running.StartedAt.IsZero() {
-				return now.Sub(s.State.Running.StartedAt.Time)
-			}
-		}
-	}
-	return 0
+	return now.Sub(s.State.Running.StartedAt.Time)
 }
 
 // noRecentWait reports whether PSI shows that the cgroup has not waited for CPU in the last minutes. A throttled thread counts as waiting.
@@ -172,6 +182,10 @@ func setLifetimeAndRate(n *facts.Node, l *Level) {
 		setRateFromKubeletReading(n, l, latest, quota, period)
 	default:
 		setRateFromSamples(n, l, quota, period)
+	}
+	if errors.Is(l.RateErr, ErrNoSample) && l.totalsSpanResize() {
+		l.RateErr = errTotalsSpanResize
+		recordRateGap(n, l)
 	}
 }
 
@@ -249,12 +263,6 @@ func setRateFromKubeletReading(n *facts.Node, l *Level, current cgroup.CPUCounte
 		l.RateErr = ErrNoSample
 		l.Readings = facts.Readings{}
 	}
-}
-
-// resizedSince reports whether the kubelet's events show an in-place resize of the pod with this UID after the given time.
-func resizedSince(n *facts.Node, uid string, since time.Time) bool {
-	events := n.EventsOf(func(e *corev1.Event) bool { return uid != "" && string(e.InvolvedObject.UID) == uid }, "ResizeStarted", "ResizeCompleted")
-	return len(events) > 0 && facts.LastSeen(events[len(events)-1]).After(since)
 }
 
 // recordMissingReading records as missing data that a container's counters were read only once, although the kubelet reports other cgroups.

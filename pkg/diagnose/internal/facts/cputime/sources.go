@@ -77,6 +77,11 @@ func measureLifetimeCounters(pod *facts.Pod, container facts.Container) (Measure
 		return Measurement{}, false
 	}
 	m := all[i].Measurement
+	if IsSignificantThrottling(m.Throttle) && resizedWhileRunning(pod.Object, container.Container) {
+		pod.Gaps.AddText("nodes/"+pod.Node.Name+"/samples", errTotalsSpanResize.Error(), "whether containers are throttled now", all[i].secondReadingAdvice)
+		m.Throttle = cgroup.Throttle{}
+		return m, true
+	}
 	if m.Limited() && m.Conclusive() && !pod.OwnsCPUs(pod.UID, container.Name) {
 		pod.Gaps.AddText("nodes/"+pod.Node.Name+"/samples", "the counters were read only once", "whether containers are throttled now", all[i].secondReadingAdvice)
 	}

@@ -92,7 +92,7 @@ func (c *Pod) findRivals(r *weightLevel, w Contention) {
 		case err != nil:
 			r.unknown++
 		case !known:
-			if c.runsElsewhere(g, w.set) {
+			if isEmptyQOSClass(g) || c.runsElsewhere(g, w.set) {
 				continue
 			}
 			r.unknown++
@@ -102,6 +102,12 @@ func (c *Pod) findRivals(r *weightLevel, w Contention) {
 		}
 	}
 	slices.SortStableFunc(r.rivals, func(a, b rival) int { return compareDesc(a.cpus, b.cpus) })
+}
+
+// isEmptyQOSClass reports whether a cgroup is that of a QoS class without pods. It keeps the CPU time of earlier pods.
+func isEmptyQOSClass(g cgroup.Group) bool {
+	pods, err := g.Children()
+	return cgroup.ParsePath(g.Path).Level == cgroup.QOS && err == nil && len(pods) == 0
 }
 
 // runsElsewhere says whether a group can have no use for the set's CPUs: its own

@@ -58,7 +58,7 @@ func resizeOrderOf(pod *facts.Pod, v oomVerdict) resizeOrder {
 	if v.limit == limitPod {
 		return killedAtPresentLimit
 	}
-	resizedAt, dated := facts.MemoryResizedAt(pod.Object, v.container.Name)
+	resizedAt, dated := facts.LimitResizedAt(pod.Object, v.container.Name, corev1.ResourceMemory)
 	end := terminationOrEmpty(v.container.End())
 	endedByKill := end.Reason == facts.ReasonOOMKilled && !end.FinishedAt.IsZero()
 	before := pending || (dated && endedByKill && resizedAt.After(end.FinishedAt.Time) && !pod.KilledSinceStatus(v.container))
@@ -89,7 +89,7 @@ func podKeptOldLimit(pod *facts.Pod, v oomVerdict) bool {
 	if !limited || pod.GroupsErr == nil {
 		return limited && isBelow(limit, wanted)
 	}
-	resizedAt, dated := facts.MemoryResizedAt(pod.Object, v.container.Name)
+	resizedAt, dated := facts.LimitResizedAt(pod.Object, v.container.Name, corev1.ResourceMemory)
 	if !dated || !terminationOrEmpty(v.container.End()).StartedAt.After(resizedAt) {
 		return false
 	}
