@@ -28,7 +28,8 @@ PROGRAMS_DIR ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/kubectl-noderes/programs
 SWEEPS := ^Test(AnswersFitOneScreen|Growth.*|KubeletsReadingStandsIn|LessEvidenceNeverFlipsTheVerdict|LiveRunsFindWhatBundlesTell|RecordedCasesValidate|ScanOfKills|Sweep.*|WhatIfOnEveryNode)$$
 RACE_PACKAGES := ./pkg/collect/... ./pkg/cli/internal/dump ./pkg/snapshot
 STATICCHECK ?= honnef.co/go/tools/cmd/staticcheck@v0.8.1
-GOLANGCI_LINT ?= github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
+# .ci/run takes this version from conda-forge.
+GOLANGCI_LINT ?= $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.12.2
 # golangci-lint looks at what has changed since.
 LINTED_SINCE ?= c5af32a
 APIDIFF ?= golang.org/x/exp/cmd/apidiff@v0.0.0-20261121134650-e1094eeca1b5
@@ -101,7 +102,7 @@ staticcheck:
 
 # Git stops looking for renames when many files have changed, and a moved file would then count as new.
 golangci-lint:
-	GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=diff.renameLimit GIT_CONFIG_VALUE_0=0 $(GO) run $(GOLANGCI_LINT) run --new-from-rev $(LINTED_SINCE) ./...
+	GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=diff.renameLimit GIT_CONFIG_VALUE_0=0 $(GOLANGCI_LINT) run --new-from-rev $(LINTED_SINCE) ./...
 
 ## update-golden: rewrite golden files and generated docs
 update-golden:
