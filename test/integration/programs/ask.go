@@ -39,7 +39,7 @@ type report struct {
 		Record                                                        struct{ Command string }
 	}
 	Run        recordedRun
-	Incomplete []struct{ Path, Reason string }
+	Incomplete []struct{ Request, Error string }
 	// Items are the reports of a workload's pods.
 	Items    []report
 	Findings []struct {
@@ -204,7 +204,8 @@ func (l *lab) follow(ctx context.Context, args []string) (screen, progress []byt
 			}
 		}
 	}
-	return out.Bytes(), progress, errors.Join(failure(cmd.Wait(), args, progress), jobErr, ctx.Err())
+	err = failure(cmd.Wait(), args, progress) // only then is the output complete
+	return out.Bytes(), progress, errors.Join(err, jobErr, ctx.Err())
 }
 
 // failure is the error of a run of the plugin. Verify exits with 2 for every answer but fixed.
