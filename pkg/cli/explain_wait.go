@@ -235,7 +235,7 @@ func (w *runWaiter) recordRun(ctx context.Context) (progress diagnose.WaitProgre
 	defer w.line.clear()
 	sampler := collect.NewTop(w.client, collect.TopRequest{Access: w.access, NodePods: w.nodePods, Runs: w.observer.Runs, Inspect: !w.cluster.access.noInspect})
 	defer sampler.Close()
-	return w.poll(ctx, sampler)
+	return w.poll(ctx, sampler), nil
 }
 
 // configureDebugPods sets the options of the debug pods that record the run, and has the first of those pods announced to the user.
@@ -254,7 +254,7 @@ func (w *runWaiter) configureDebugPods() {
 
 // poll reads the pod or workload repeatedly, samples its containers and shows progress until the wait ends.
 // Failed reads are retried for up to --timeout.
-func (w *runWaiter) poll(ctx context.Context, sampler *collect.Top) (progress diagnose.WaitProgress, err error) {
+func (w *runWaiter) poll(ctx context.Context, sampler *collect.Top) (progress diagnose.WaitProgress) {
 	var failingSince time.Time
 	for {
 		begin := time.Now()
@@ -284,7 +284,7 @@ func (w *runWaiter) poll(ctx context.Context, sampler *collect.Top) (progress di
 			progress.Stop = runs.TimeIsUp
 		}
 		if progress.Stop != "" {
-			return progress, nil
+			return progress
 		}
 		w.showProgress(progress)
 		w.samplePods(ctx, sampler, progress)
