@@ -153,14 +153,19 @@ func TestResizeIsMended(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() {
-		patch, err := json.Marshal(map[string]any{"spec": map[string]any{"containers": []any{map[string]any{"name": "app", "resources": recorded.Spec.Containers[0].Resources}}}})
+	restore := func(fields map[string]any, subresources ...string) {
+		patch, err := json.Marshal(fields)
 		if err == nil {
-			_, err = pods.Patch(context.WithoutCancel(t.Context()), "throttled", types.StrategicMergePatchType, patch, metav1.PatchOptions{}, "resize")
+			_, err = pods.Patch(context.WithoutCancel(t.Context()), "throttled", types.StrategicMergePatchType, patch, metav1.PatchOptions{}, subresources...)
 		}
 		if err != nil {
 			t.Error(err)
 		}
+	}
+	t.Cleanup(func() {
+		restore(map[string]any{"spec": map[string]any{"containers": []any{map[string]any{"name": "app", "resources": recorded.Spec.Containers[0].Resources}}}}, "resize")
+		// Other tests share the pod, and a trace of the resize would make its counters those of two limits.
+		restore(map[string]any{"metadata": map[string]any{"managedFields": recorded.ManagedFields}})
 	})
 	before := live.answered(t, kubeconfig, "pod", "throttled", "-n", namespace)
 	if out, err := shell.run(t.Context(), before.Answer.Fix.Command); err != nil || !strings.Contains(before.Answer.Fix.Command, `"cpu":"2"`) {
