@@ -9,14 +9,14 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// minKubeletTimeout is a third of the default of --timeout.
+// minKubeletTimeout is a twelfth of the longest default of --timeout, which is that of scan.
 const minKubeletTimeout = 10 * time.Second
 
 // withKubeletTimeout bounds a request to a kubelet, so that one that is gone does not hold up the rest. A longer --timeout extends it.
 func withKubeletTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 	timeout := minKubeletTimeout
 	if end, ok := ctx.Deadline(); ok {
-		timeout = max(timeout, time.Until(end)/3)
+		timeout = max(timeout, time.Until(end)/12)
 	}
 	return context.WithTimeout(ctx, timeout)
 }

@@ -92,7 +92,7 @@ func TestSlowServerLosesNoRead(t *testing.T) {
 
 func TestSlowKubeletComputesItsStatisticsOnce(t *testing.T) {
 	s := newServer(t)
-	for timeout, delay := range map[time.Duration]time.Duration{30 * time.Second: 4 * time.Second, 2 * time.Minute: 15 * time.Second} {
+	for timeout, delay := range map[time.Duration]time.Duration{30 * time.Second: 4 * time.Second, 5 * time.Minute: 15 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
 			var tries atomic.Int32
 			client := s.through(func(r *http.Request) (*http.Response, error) {

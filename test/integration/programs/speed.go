@@ -100,7 +100,7 @@ func (t *trial) compareSpeed(ctx context.Context, runs int) error {
 
 // explainWithDebugPod fails unless the answer is proven, so that a run that gave up early is not timed. A longer --timeout adds no work.
 func (t *trial) explainWithDebugPod(ctx context.Context) error {
-	answer, progress, err := t.lab.follow(ctx, []string{"explain", t.workload(), "--access=node", "--timeout=2m", "-o", "jsonpath={.answer.code} {.answer.confidence}"})
+	answer, progress, err := t.lab.follow(ctx, []string{"explain", t.workload(), "--access=node", "--timeout=5m", "-o", "jsonpath={.answer.code} {.answer.confidence}"})
 	if want := t.lesson.code + " proven"; err == nil && strings.TrimSpace(string(answer)) != want {
 		return fmt.Errorf("%s: got %q, want %q\n%s", t.name, answer, want, progress)
 	}
