@@ -2,6 +2,7 @@ package collect
 
 import (
 	"context"
+	"net/url"
 	"sync"
 	"time"
 
@@ -61,16 +62,25 @@ func (k *kubeletReader) fetch(ctx context.Context, node, endpoint string) ([]byt
 	if endpoint == metricsEndpoint && metrics != nil {
 		return metrics, nil
 	}
+	return getFromKubelet(ctx, k.client.api, node, endpoint, nil)
+}
+
+// getFromKubelet requests a kubelet's endpoint, and reduces the response to what a snapshot keeps.
+func getFromKubelet(ctx context.Context, api *apiclient.Client, node, endpoint string, query url.Values) ([]byte, error) {
 	ctx, cancel := withKubeletTimeout(ctx)
 	defer cancel()
 	if endpoint != "configz" { // A kubelet computes its statistics for each request, so a second one would slow down the first.
 		ctx = apiclient.WithCostlyPolicy(ctx)
 	}
-	data, err := k.client.api.Get(ctx, apiclient.NodePath(node)+"/proxy/"+endpoint, nil)
+	data, err := api.Get(ctx, kubeletPath(node, endpoint), query)
 	if err != nil {
 		return nil, err
 	}
 	return keptOf[endpoint](data)
+}
+
+func kubeletPath(node, endpoint string) string {
+	return apiclient.NodePath(node) + "/proxy/" + endpoint
 }
 
 // fetchMetricsEarly fetches a node's cAdvisor metrics before the nodes to read are chosen, and caches them for a later fetch.

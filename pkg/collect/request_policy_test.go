@@ -111,6 +111,17 @@ func TestSlowKubeletComputesItsStatisticsOnce(t *testing.T) {
 			if tries.Load() != 1 || len(snap.FailedReads()) > 0 {
 				t.Errorf("after %s of %s: %d requests, failed %+v", delay, timeout, tries.Load(), snap.FailedReads())
 			}
+
+			tries.Store(0)
+			ctx, cancel = context.WithTimeout(t.Context(), timeout)
+			defer cancel()
+			reading, err := NewTop(client, TopRequest{Namespace: "shop", MostNodes: 50}).Read(ctx, noon)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if tries.Load() != 2 || reading.KubeletGaps() != "" {
+				t.Errorf("top, after %s of %s: %d requests to 2 nodes, gaps %q", delay, timeout, tries.Load(), reading.KubeletGaps())
+			}
 		})
 	}
 }

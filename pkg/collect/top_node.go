@@ -23,16 +23,15 @@ import (
 type kubeletFile struct {
 	file, endpoint string
 	query          url.Values
-	take           func([]byte) ([]byte, error)
 }
 
 var (
 	// topConfig does not change while a kubelet runs.
-	topConfig = kubeletFile{"configz.json", "configz", nil, redactKubelet}
+	topConfig = kubeletFile{"configz.json", "configz", nil}
 	// topUse stands in for a node's files.
 	topUse = []kubeletFile{
-		{"stats-summary.json", "stats/summary", url.Values{"only_cpu_and_memory": {"true"}}, compactStats},
-		{metricsFile, "metrics/cadvisor", nil, trimMetrics},
+		{"stats-summary.json", "stats/summary", url.Values{"only_cpu_and_memory": {"true"}}},
+		{metricsFile, "metrics/cadvisor", nil},
 	}
 )
 
@@ -41,7 +40,7 @@ var (
 // is why no node pod reads the files.
 func (t *Top) node(ctx context.Context, c *collector, n topNode) (once map[string][]byte, noPod error) {
 	once = map[string][]byte{}
-	path := kubeletPath(n.name, topConfig)
+	path := kubeletPath(n.name, topConfig.endpoint)
 	config := func() error {
 		data, known := t.once[path]
 		var err error
@@ -103,18 +102,8 @@ func (t *Top) use(ctx context.Context, c *collector, node string) {
 	work.Wait()
 }
 
-func kubeletPath(node string, f kubeletFile) string {
-	return apiclient.NodePath(node) + "/proxy/" + f.endpoint
-}
-
 func (t *Top) ask(ctx context.Context, node string, f kubeletFile) ([]byte, error) {
-	ctx, cancel := withKubeletTimeout(ctx)
-	defer cancel()
-	data, err := t.client.api.Get(ctx, kubeletPath(node, f), f.query)
-	if err != nil {
-		return nil, err
-	}
-	return f.take(data)
+	return getFromKubelet(ctx, t.client.api, node, f.endpoint, f.query)
 }
 
 // keepAnswer puts a kubelet's answer into the snapshot, or why there is none.
