@@ -136,13 +136,10 @@ func (c *collector) node(ctx context.Context, name string, object nodeObject) {
 		asked[metricsFile] = "metrics/cadvisor"
 	}
 	var mu sync.Mutex
-	var counters sync.WaitGroup
+	var counters, summary sync.WaitGroup
+	groups := map[string]*sync.WaitGroup{"configz": &part, metricsEndpoint: &counters, "stats/summary": &summary}
 	for file, endpoint := range asked {
-		group := &counters
-		if endpoint == "configz" {
-			group = &part
-		}
-		group.Go(func() {
+		groups[endpoint].Go(func() {
 			data, err := c.kubelets.read(ctx, name, file, endpoint)
 			mu.Lock()
 			defer mu.Unlock()
@@ -169,12 +166,14 @@ func (c *collector) node(ctx context.Context, name string, object nodeObject) {
 	})
 	if !c.kubelets.hasAnswered(name) {
 		awaitCounters()
+		summary.Wait()
 	}
 	if !c.kubelets.hasAnswered(name) {
 		silent = unansweredErr
 	}
 	all := c.nodeFiles(ctx, name, object.data, configz, silent, awaitCounters)
 	awaitCounters()
+	summary.Wait()
 	if c.nodes.access != AccessAPI {
 		c.refreshPods(ctx, name)
 	}

@@ -42,6 +42,12 @@ func (s *sampleSchedule) forNode(node string) (interval time.Duration, after tim
 	return s.sample, time.Time{}
 }
 
+// readerStart returns the earliest time to start a reader whose sample is due at sampleAt. The reader pauses between two readings of the
+// threads before that sample, so both waits overlap.
+func readerStart(sampleAt time.Time, programs reader.Programs) time.Time {
+	return sampleAt.Add(-programs.ThreadPause)
+}
+
 // setSingleSample schedules only one sample of a node, to be taken after the given time.
 func (s *sampleSchedule) setSingleSample(node string, after time.Time) {
 	s.mu.Lock()

@@ -71,12 +71,13 @@ func (c *collector) readContainers(ctx context.Context, node string, configz []b
 			if errs[i] = c.nodes.mayExec(ctx, c.client, t.pod.Namespace); errs[i] != nil {
 				return
 			}
-			if errs[i] = debugpods.WaitUntil(ctx, after); errs[i] != nil {
+			programs := c.programsForExec(node, t, len(targets) == 1)
+			if errs[i] = debugpods.WaitUntil(ctx, readerStart(after, programs)); errs[i] != nil {
 				return
 			}
 			c.nodes.execSlot <- struct{}{} // those that hold one end with ctx
 			defer func() { <-c.nodes.execSlot }()
-			readings[i], errs[i] = c.readContainer(ctx, t, configz, reader.Options{Sample: sample, Programs: c.programsForExec(node, t, len(targets) == 1)})
+			readings[i], errs[i] = c.readContainer(ctx, t, configz, reader.Options{Sample: sample, Programs: programs})
 		})
 	}
 	all.Wait()

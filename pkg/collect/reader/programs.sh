@@ -52,10 +52,11 @@ threads_and_uptime() {
 	threads
 }
 
-# threads_before is the first reading of the threads if there is only one sample.
+# threads_before is the first reading of the threads if there is only one sample. It pauses even
+# without threads, because the pause is part of the interval since the kubelet's counters.
 threads_before() {
-	[ "$thread_pause" -gt 0 ] && [ -d "${programs%%"$IFS"*}/task" ] || return 0
-	send threads_and_uptime
+	[ "$thread_pause" -gt 0 ] || return 0
+	[ ! -d "${programs%%"$IFS"*}/task" ] || send threads_and_uptime
 	sleep "$thread_pause"
 }
 

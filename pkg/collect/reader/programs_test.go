@@ -182,3 +182,14 @@ func TestThreadsInContainer(t *testing.T) {
 	})
 	same(t, "sample", texts(r.Samples[0].Files), map[string]string{"sys/fs/cgroup/cgroup.controllers": "cpu\n", "proc/1/task/2/schedstat": "1 2 3\n"})
 }
+
+// The caller counts the pause toward the interval of its rates.
+func TestThreadPauseWithoutVisibleThreads(t *testing.T) {
+	o := inspecting(node(t, map[string]string{}))
+	o.Programs.ThreadPause = time.Second
+	start := time.Now()
+	reading := shells(t)[0].read(t, o)
+	if elapsed := time.Since(start); elapsed < time.Second || len(reading.Samples) != 1 {
+		t.Errorf("%d samples after %s, want 1 after the pause", len(reading.Samples), elapsed)
+	}
+}
