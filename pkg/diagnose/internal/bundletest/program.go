@@ -3,6 +3,7 @@ package bundletest
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"strings"
 	"time"
 
@@ -53,6 +54,18 @@ func (b *Bundle) Processes(container string, list ...Process) {
 			}
 			b.Files[file(0)] = "1000 0 1\n"
 			b.Files[file(1)] = fmt.Sprintf("%d %d 2\n", 1000+increase[0], increase[1])
+		}
+	}
+}
+
+// ReadByExec moves the files of a process to where an exec in its container stores them.
+func (b *Bundle) ReadByExec(container string, pid int) {
+	folder := program.ContainerFolder(cgroup.ContainerID(b.Status(container).ContainerID))
+	process := fmt.Sprintf("/proc/%d/", pid)
+	for file, text := range maps.Clone(b.Files) {
+		if root, name, ok := strings.Cut(file, process); ok {
+			delete(b.Files, file)
+			b.Files[root+"/"+folder+process+name] = text
 		}
 	}
 }

@@ -49,6 +49,9 @@ func (p Process) PrivateMemory() uint64 {
 	return p.RSS
 }
 
+// ReadByExec reports whether the process was read from inside its container.
+func (p Process) ReadByExec() bool { return strings.HasPrefix(p.dir, program.ContainerFolder("")) }
+
 func sortByRSSDescending(list []Process) []Process {
 	slices.SortStableFunc(list, func(left, right Process) int { return cmp.Compare(right.RSS, left.RSS) })
 	return list

@@ -2,7 +2,6 @@ package profile
 
 import (
 	"fmt"
-	"maps"
 	"strings"
 	"testing"
 	"time"
@@ -11,7 +10,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 
-	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/program"
@@ -188,12 +186,8 @@ func TestActivity(t *testing.T) {
 		if _, rest, ok := strings.Cut(file, "/samples/0/root/"); ok && strings.HasSuffix(rest, "/schedstat") {
 			one.Files[one.Root(rest)] = text
 		}
-		if strings.Contains(file, "/proc/70/") {
-			folder := program.ContainerFolder(cgroup.ContainerID(two.Status("app").ContainerID))
-			inside.Files[strings.Replace(file, "/proc/70/", "/"+folder+"/proc/70/", 1)] = text
-		}
 	}
-	maps.DeleteFunc(inside.Files, func(file, _ string) bool { return strings.Contains(file, "/root/proc/70/") })
+	inside.ReadByExec("app", 70)
 	one.Files[one.Root("proc/uptime")] = fmt.Sprintf("%f 1\n", facts.NewNode(two.Open(), two.Node, time.Time{}).First.Uptime.Seconds())
 	one.OneReading()
 

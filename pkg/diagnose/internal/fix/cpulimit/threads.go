@@ -55,7 +55,7 @@ func ThreadsOf(pod *facts.Pod, container facts.Container) Threads {
 		threads.count = min(threads.count+process.Threads, maxTasks)
 		threads.maxPerProcess = max(threads.maxPerProcess, process.Threads)
 	}
-	if g, ok := pod.QuotaGroup(container.Name); ok && taskCount(g) > 0 {
+	if g, ok := pod.QuotaGroup(container.Name); ok && taskCount(g) > 0 && !execListedBusyThreads(p) {
 		threads.count = taskCount(g)
 		threads.Evidence = slices.Insert(threads.Evidence, 0, pod.FileEvidence(g.File("pids.current"), "", fmt.Sprint(threads.count), "processes and threads that share the quota"))
 	}
@@ -63,6 +63,17 @@ func ThreadsOf(pod *facts.Pod, container facts.Container) Threads {
 	addThreadSettings(&threads, p.Flags)
 	addDerivedVariables(&threads, pod, container)
 	return threads
+}
+
+// execListedBusyThreads reports whether an exec saw the threads that do a container's work. They are then a better count than pids.current,
+// which includes the exec's own processes. If they are idle, short-lived children may do the work, and only pids.current counts those.
+func execListedBusyThreads(p *profile.Profile) bool {
+	if !slices.ContainsFunc(p.Processes, profile.Process.ReadByExec) {
+		return false
+	}
+	const busyShare = 0.5
+	activity, _ := p.ThreadActivity()
+	return activity.Complete && activity.CountBusy(busyShare) > 0
 }
 
 // addThreadSettings records the flags that set a number of CPUs, threads or workers. Of several with the same name, it keeps the last.

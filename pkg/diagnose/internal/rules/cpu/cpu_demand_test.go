@@ -99,6 +99,34 @@ func TestCauseAndFirstFix(t *testing.T) {
 	}
 }
 
+// The processes of an exec share the container's quota. Here they add a CPU's worth of throttled time, and 9 to pids.current.
+func TestExecIsNotCountedAsDemand(t *testing.T) {
+	for threads := 1; threads <= 3; threads++ {
+		for name, tc := range map[string]struct {
+			byExec         bool
+			runnable, cpus int
+		}{
+			"the exec saw the busy threads":      {true, threads, threads},
+			"short-lived children do the work":   {true, 0, threads + 1},
+			"a debug pod adds no processes here": {false, threads, threads + 1},
+		} {
+			process := running("perl", threads, tc.runnable)
+			process.PID = 70000
+			b := load{limit: 0.1, used: 0.1, throttled: 309, cpus: int64(threads + 1), process: process}.bundle(t)
+			b.Put("app", "pids.current", fmt.Sprint(threads+9))
+			if tc.byExec {
+				b.ReadByExec("app", process.PID)
+			}
+			all := findings(b, false)
+			throttled := all[slices.IndexFunc(all, func(f report.Finding) bool { return f.Code == report.CPUQuotaThrottled })]
+			patch := string(throttled.Remedies[0].Steps.Edits()[0].Patch)
+			if want := fmt.Sprintf(`"limits":{"cpu":"%d"}`, tc.cpus); !strings.Contains(patch, want) {
+				t.Errorf("%d threads, %s: %s, want %s", threads, name, patch, want)
+			}
+		}
+	}
+}
+
 func TestSettlesAfterAGenerousStep(t *testing.T) {
 	for name, tc := range map[string]struct {
 		used       float64
