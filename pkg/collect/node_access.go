@@ -133,7 +133,7 @@ func (c *collector) readNode(ctx context.Context, node string, object []byte, aw
 		awaitCounters()
 		o = c.options(node)
 		_, after := c.nodes.pauses.forNode(node)
-		return o, readerStart(after, o.Programs)
+		return scheduleReader(o, after)
 	})
 	if len(reading.Samples)+len(reading.Once) == 0 {
 		return err

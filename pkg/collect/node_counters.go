@@ -42,10 +42,12 @@ func (s *sampleSchedule) forNode(node string) (interval time.Duration, after tim
 	return s.sample, time.Time{}
 }
 
-// readerStart returns the earliest time to start a reader whose sample is due at sampleAt. The reader pauses between two readings of the
-// threads before that sample, so both waits overlap.
-func readerStart(sampleAt time.Time, programs reader.Programs) time.Time {
-	return sampleAt.Add(-programs.ThreadPause)
+// scheduleReader returns the options and the earliest start of a reader whose sample is due at sampleAt. The reader takes over the end of
+// the wait, which then overlaps its pause between two readings of the threads.
+func scheduleReader(o reader.Options, sampleAt time.Time) (reader.Options, time.Time) {
+	remaining := max(time.Until(sampleAt), 0)
+	o.Programs.MinPause = min(remaining, o.Programs.ThreadPause)
+	return o, sampleAt.Add(-o.Programs.MinPause)
 }
 
 // setSingleSample schedules only one sample of a node, to be taken after the given time.

@@ -72,12 +72,13 @@ func (c *collector) readContainers(ctx context.Context, node string, configz []b
 				return
 			}
 			programs := c.programsForExec(node, t, len(targets) == 1)
-			if errs[i] = debugpods.WaitUntil(ctx, readerStart(after, programs)); errs[i] != nil {
+			options, start := scheduleReader(reader.Options{Sample: sample, Programs: programs}, after)
+			if errs[i] = debugpods.WaitUntil(ctx, start); errs[i] != nil {
 				return
 			}
 			c.nodes.execSlot <- struct{}{} // those that hold one end with ctx
 			defer func() { <-c.nodes.execSlot }()
-			readings[i], errs[i] = c.readContainer(ctx, t, configz, reader.Options{Sample: sample, Programs: programs})
+			readings[i], errs[i] = c.readContainer(ctx, t, configz, options)
 		})
 	}
 	all.Wait()

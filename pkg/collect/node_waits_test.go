@@ -19,6 +19,12 @@ import (
 
 const defaultSample = 5 * time.Second
 
+// The variables of the node script that hold its pause before the sample.
+const (
+	pauseWithThreads    = "thread_pause"
+	pauseWithoutThreads = "min_pause"
+)
+
 // The sample is due one interval after the kubelet's counters, and one pause after the first reading of a throttled container's threads.
 // It is taken when the longer of these waits ends, and does not wait for the kubelet's summary.
 func TestWaitsBeforeTheSampleOverlap(t *testing.T) {
@@ -26,7 +32,7 @@ func TestWaitsBeforeTheSampleOverlap(t *testing.T) {
 		for throttledPercent, pause := range map[int]time.Duration{0: 0, 100: threadPause} {
 			for age := time.Duration(0); age < defaultSample+time.Second; age += 700 * time.Millisecond {
 				want := max(defaultSample-age, pause)
-				if got := timeUntilSample(t, access, age, throttledPercent); got != want {
+				if got := timeUntilSample(t, access, age, throttledPercent, pauseWithThreads); got != want {
 					t.Errorf("access %v, %d%% throttled, counters %s old: sampled after %s, want %s", access, throttledPercent, age, got, want)
 				}
 			}
@@ -34,8 +40,20 @@ func TestWaitsBeforeTheSampleOverlap(t *testing.T) {
 	}
 }
 
+// The script sleeps for whole seconds, so the sample can be less than one second late.
+func TestSampleWithoutThreadsOnlyWaitsForTheInterval(t *testing.T) {
+	for _, access := range []Access{AccessNode, AccessExec} {
+		for age := time.Duration(0); age < defaultSample+time.Second; age += 700 * time.Millisecond {
+			due := max(defaultSample-age, 0)
+			if got := timeUntilSample(t, access, age, 100, pauseWithoutThreads); got < due || got >= due+time.Second {
+				t.Errorf("access %v, counters %s old: sampled after %s, want %s", access, age, got, due)
+			}
+		}
+	}
+}
+
 // timeUntilSample reads a pod whose kubelet has counters of the given age and a slow summary.
-func timeUntilSample(t *testing.T, access Access, age time.Duration, throttledPercent int) (elapsed time.Duration) {
+func timeUntilSample(t *testing.T, access Access, age time.Duration, throttledPercent int, pauseVariable string) (elapsed time.Duration) {
 	t.Helper()
 	s := newPodServer(t)
 	s.withContainers("app")
@@ -56,7 +74,7 @@ func timeUntilSample(t *testing.T, access Access, age time.Duration, throttledPe
 		start := time.Now()
 		elapsed = -1
 		s.exec = func(_ context.Context, _ apiclient.ExecTarget, script io.Reader, _, _ io.Writer) error {
-			pause, err := pauseOfScript(script)
+			pause, err := pauseOfScript(script, pauseVariable)
 			if err == nil && elapsed < 0 {
 				elapsed = time.Since(start) + pause
 			}
@@ -73,12 +91,12 @@ func timeUntilSample(t *testing.T, access Access, age time.Duration, throttledPe
 	return elapsed
 }
 
-func pauseOfScript(script io.Reader) (time.Duration, error) {
+func pauseOfScript(script io.Reader, variable string) (time.Duration, error) {
 	text, err := io.ReadAll(script)
 	if err != nil {
 		return 0, err
 	}
-	seconds := regexp.MustCompile(`thread_pause=(\d+)`).FindStringSubmatch(string(text))[1]
+	seconds := regexp.MustCompile(variable + `=(\d+)`).FindStringSubmatch(string(text))[1]
 	return time.ParseDuration(seconds + "s")
 }
 

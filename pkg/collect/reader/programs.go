@@ -38,6 +38,8 @@ type Programs struct {
 	CommandLines bool
 	// ThreadPause is the time between two readings of the threads if there is only one sample, in whole seconds. With 0 they are read once.
 	ThreadPause time.Duration
+	// MinPause is the part of ThreadPause that also applies if no thread is visible. It is rounded up to whole seconds.
+	MinPause time.Duration
 }
 
 // filePatterns returns the patterns of the /proc files that the node script may send for the selected processes, or nil if there are none.
@@ -59,8 +61,9 @@ func (o Options) programScript() string {
 	if p.CommandLines {
 		reduce = awkAllowlist() + reduceRules
 	}
-	return fmt.Sprintf("inspect='%s' thread_pause=%d most_programs=%d most_threads=%d most_command=%d\nreduce='%s'\n",
-		strings.ReplaceAll(request(p.IDs), " ", "|"), p.ThreadPause/time.Second, maxPrograms, maxThreads, maxCommandBytes, reduce) + programFunctions
+	minPause := (p.MinPause + time.Second - 1) / time.Second
+	return fmt.Sprintf("inspect='%s' thread_pause=%d min_pause=%d most_programs=%d most_threads=%d most_command=%d\nreduce='%s'\n",
+		strings.ReplaceAll(request(p.IDs), " ", "|"), p.ThreadPause/time.Second, minPause, maxPrograms, maxThreads, maxCommandBytes, reduce) + programFunctions
 }
 
 // awkAllowlist returns an awk BEGIN block that lists the known language runtimes and their flags. The node script uses it to drop all other

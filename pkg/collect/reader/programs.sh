@@ -52,12 +52,16 @@ threads_and_uptime() {
 	threads
 }
 
-# threads_before is the first reading of the threads if there is only one sample. It pauses even
-# without threads, because the pause is part of the interval since the kubelet's counters.
+# threads_before is the first reading of the threads if there is only one sample. Without threads,
+# it only waits for the rest of the interval since the kubelet's counters.
 threads_before() {
 	[ "$thread_pause" -gt 0 ] || return 0
-	[ ! -d "${programs%%"$IFS"*}/task" ] || send threads_and_uptime
-	sleep "$thread_pause"
+	if [ -d "${programs%%"$IFS"*}/task" ]; then
+		send threads_and_uptime
+		sleep "$thread_pause"
+	elif [ "$min_pause" -gt 0 ]; then
+		sleep "$min_pause"
+	fi
 }
 
 # command_lines sends only what $reduce keeps, and no errors. Reading one can block on the

@@ -183,13 +183,16 @@ func TestThreadsInContainer(t *testing.T) {
 	same(t, "sample", texts(r.Samples[0].Files), map[string]string{"sys/fs/cgroup/cgroup.controllers": "cpu\n", "proc/1/task/2/schedstat": "1 2 3\n"})
 }
 
-// The caller counts the pause toward the interval of its rates.
-func TestThreadPauseWithoutVisibleThreads(t *testing.T) {
-	o := inspecting(node(t, map[string]string{}))
-	o.Programs.ThreadPause = time.Second
-	start := time.Now()
-	reading := shells(t)[0].read(t, o)
-	if elapsed := time.Since(start); elapsed < time.Second || len(reading.Samples) != 1 {
-		t.Errorf("%d samples after %s, want 1 after the pause", len(reading.Samples), elapsed)
+func TestOnlyMinPauseAppliesWithoutVisibleThreads(t *testing.T) {
+	for _, minPause := range []time.Duration{0, 900 * time.Millisecond} {
+		o := inspecting(node(t, map[string]string{}))
+		o.Programs.ThreadPause = 20 * time.Second
+		o.Programs.MinPause = minPause
+		start := time.Now()
+		reading := shells(t)[0].read(t, o)
+		elapsed := time.Since(start)
+		if elapsed < minPause || elapsed >= o.Programs.ThreadPause || len(reading.Samples) != 1 {
+			t.Errorf("%d samples after %s, want 1 after %s", len(reading.Samples), elapsed, minPause)
+		}
 	}
 }
