@@ -101,7 +101,7 @@ func (o *BudgetsOptions) Complete(args []string) error {
 
 // Validate refuses options that cannot be answered.
 func (o *BudgetsOptions) Validate() error {
-	if err := errors.Join(o.explainOptions.validate(), o.manifests.validate(o.from)); err != nil {
+	if err := errors.Join(o.explainOptions.validate(), o.manifests.validate(o.inputs())); err != nil {
 		return err
 	}
 	if err := o.karpenter.validate(); err != nil {

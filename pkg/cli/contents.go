@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/spf13/cobra"
-
 	"github.com/noderes/kubectl-noderes/pkg/demo"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -70,11 +68,7 @@ func formatNames(noun string, names []string) string {
 	return noun + " " + strings.Join(names, ", ")
 }
 
-// errNoSubject returns the error for running explain --from without naming an object. The error summarizes the bundle's contents.
-func errNoSubject(cmd *cobra.Command, from string, s *snapshot.Snapshot) error {
-	return errors.Join(errors.New("specify what to explain: pod NAME, node NAME, nodepool NAME, or \"pods\" for the least healthy pods"),
-		fmt.Errorf("--from=%s has %s", from, describeBundle(s)), seeHelp(cmd.CommandPath()))
-}
+var errNothingToExplain = errors.New("the input has no pods, workloads, nodes or NodePools; add them with another -f")
 
 // defaultNode returns the node to use if none is named: a demo recording's node, or the only node in the bundle. If some nodes' files were
 // collected, only those nodes count.
@@ -96,9 +90,9 @@ func (o *sourceOptions) defaultNode() (string, error) {
 	}
 	switch len(nodes) {
 	case 0:
-		return "", fmt.Errorf("--from=%s has no node", o.from)
+		return "", fmt.Errorf("--from=%s has no node", strings.Join(o.inputs(), ","))
 	case 1:
 		return nodes[0], nil
 	}
-	return "", fmt.Errorf("specify a node: --from=%s has %s", o.from, formatNames("node", nodes))
+	return "", fmt.Errorf("specify a node: --from=%s has %s", strings.Join(o.inputs(), ","), formatNames("node", nodes))
 }

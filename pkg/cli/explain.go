@@ -54,7 +54,7 @@ func (o *explainOptions) explain(ctx context.Context, kind report.Kind, names []
 
 // explainLog answers a question about pods with the report that a log supports.
 func (o *explainOptions) explainLog(ctx context.Context, s *snapshot.Snapshot, node string) error {
-	printMessage(o.ErrOut, hinted+"the input is a log without pods, so this is the report of its node")
+	o.printHint(o.ErrOut, "the input is a log without pods, so this is the report of its node")
 	return o.explainIn(ctx, s, report.NodeReport, []string{node}, collect.Request{}, nil, func(s *snapshot.Snapshot, name string) (report.Report, error) {
 		return diagnose.Node(s, name, diagnose.Options{At: o.at})
 	})
@@ -112,7 +112,7 @@ func NewCmdExplain(streams genericiooptions.IOStreams) *cobra.Command {
 	pod, node, pool := NewExplainPodOptions(shared), NewExplainNodeOptions(shared), NewExplainNodePoolOptions(shared)
 	cmd := &cobra.Command{
 		SuggestFor: []string{"describe", "why", "debug", "drain"},
-		Use:        "explain (NAME | TYPE NAME | TYPE/NAME)",
+		Use:        "explain (NAME | TYPE NAME | TYPE/NAME | -f FILE)",
 		Short:      "Explain a pod, workload, node, NodePool or finding",
 		Long: templates.LongDesc(`
 			The type is pod, node, nodeclaim, nodepool, a workload such as deploy or cronjob, or the kind
@@ -140,7 +140,7 @@ func NewCmdExplain(streams genericiooptions.IOStreams) *cobra.Command {
 					return cmd.Help()
 				}
 				var err error
-				if args, err = pod.defaultArgsForInput(cmd); err != nil {
+				if args, err = pod.impliedArgs(cmd); err != nil {
 					return err
 				} else if len(args) == 0 {
 					return pod.execute(cmd, nil)
@@ -188,6 +188,7 @@ func NewCmdExplain(streams genericiooptions.IOStreams) *cobra.Command {
 		},
 	}
 	shared.sourceOptions.addFlags(cmd)
+	shared.addFilenameFlag(cmd)
 	shared.values.addFlag(cmd)
 	shared.cluster.addFlags(cmd)
 	shared.cluster.check.addFlag(cmd)

@@ -177,7 +177,7 @@ func (o *ExplainPodOptions) explainCommand(namespace string, subject ...string) 
 		words = append(words, "-A")
 	}
 	if o.from != "" {
-		return change.Plugin(words...).Flags("--from", o.from).String()
+		return change.Plugin(words...).Flags(o.fromArgs()...).String()
 	}
 	return o.cluster.formatCommand(change.Plugin(words...))
 }

@@ -27,6 +27,8 @@ type ExplainPodOptions struct {
 	container     string
 	// placement is set by the placement command, which asks another question about the same pods.
 	placement bool
+	// subjectImplied is set if the command line has an input, but no type and no name.
+	subjectImplied bool
 
 	// Instead of names: pods of workloads, or those that labels select.
 	selector      string
@@ -149,7 +151,7 @@ func (o *ExplainPodOptions) Complete(cmd *cobra.Command, args []string) error {
 	name, isDemo := o.recording()
 	recording, _ := demo.Find(name)
 	elsewhere := o.namespace != "" && len(recording.Pods) > 0 && o.namespace != recording.Pods[0].Namespace
-	isExample := isDemo && len(recording.Deployments) == 0 && !elsewhere && (cmd == nil || cmd.CalledAs() != "pods")
+	isExample := isDemo && !o.subjectImplied && len(recording.Deployments) == 0 && !elsewhere && (cmd == nil || cmd.CalledAs() != "pods")
 	if len(refs) > 0 || o.selector != "" || o.fieldSelector != "" || o.allNamespaces || len(o.names) == 0 && !isExample {
 		o.selection = &workload.Selection{Namespace: o.namespace, Workloads: refs, Most: o.maxPods}
 	}

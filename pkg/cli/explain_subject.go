@@ -3,53 +3,14 @@ package cli
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
-
-	"github.com/spf13/cobra"
-	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/collect"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
-
-// maxDefaultPods is the most pods that an input may have for explain to cover all of them when no pod is named.
-const maxDefaultPods = 5
-
-// defaultArgsForInput chooses the arguments for explain --from when the user names no object. It returns none, meaning all pods, if
-// the input has only a few pods and their nodes. Without pods, it names the input's only NodePool or node. Other inputs are an error.
-func (o *ExplainPodOptions) defaultArgsForInput(cmd *cobra.Command) ([]string, error) {
-	if err := o.validate(); err != nil {
-		return nil, err
-	}
-	s, err := o.open()
-	if err != nil {
-		return nil, err
-	}
-	// A missing list is treated as empty.
-	pods, _ := s.Pods()
-	nodes, _ := s.Nodes()
-	pools, _ := diagnose.NodePools(s, diagnose.Options{})
-	hasNodeWithoutPods := slices.ContainsFunc(nodes, func(n corev1.Node) bool {
-		knownOnlyFromEvents := len(n.Status.Conditions)+len(n.Status.Capacity)+len(n.Labels) == 0
-		return !knownOnlyFromEvents && !slices.ContainsFunc(pods, func(p corev1.Pod) bool { return p.Spec.NodeName == n.Name })
-	})
-	switch {
-	case len(s.ReadNodes()) > 0: // a bundle of a node may be about the node or about a pod
-		return nil, errNoSubject(cmd, o.from, s)
-	case len(pods) > 0 && len(pods) <= maxDefaultPods && !hasNodeWithoutPods && len(pools) == 0:
-		return nil, nil
-	case len(pods) == 0 && len(pools) == 1:
-		return []string{"nodepool/" + pools[0]}, nil
-	case len(pods)+len(pools) == 0 && len(nodes) == 1:
-		return []string{"node/" + nodes[0].Name}, nil
-	}
-	return nil, errNoSubject(cmd, o.from, s)
-}
 
 // findingHint suggests explain finding if a pod name is really a finding code, a Kubernetes reason or an alert. Otherwise it returns
 // nil.

@@ -17,7 +17,7 @@ var offlineFlags = []string{"-n", "-c", "-o", "-f", "--node", "--sort-by", "--se
 // same data can answer also keeps --from, because it would otherwise ask the current cluster.
 func (o *sourceOptions) addressCommands(r *report.Report, format string) {
 	isText := format == formatText || format == formatWide
-	if isText && o.opened != nil && o.from != "-" {
+	if isText && o.opened != nil && !o.readsStdin() {
 		for _, command := range followUpsOf(r) {
 			*command = o.withFrom(*command, r)
 		}
@@ -68,7 +68,10 @@ func (o *sourceOptions) withFrom(command string, r *report.Report) string {
 	if !ok || !question.isAnsweredBy(o.opened, r) {
 		return command
 	}
-	return command + " --from " + change.Quote(o.from)
+	for _, path := range o.inputs() {
+		command += " --from " + change.Quote(path)
+	}
+	return command
 }
 
 // followUp is a suggested command of the plugin. TYPE/NAME counts as two arguments.

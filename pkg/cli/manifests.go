@@ -31,8 +31,8 @@ func (o *manifestOptions) addFlags(cmd *cobra.Command, typeName, usage string) {
 }
 
 // validate returns an error if -f and --from would both read standard input.
-func (o *manifestOptions) validate(from string) error {
-	if from == "-" && slices.Contains(o.files, "-") {
+func (o *manifestOptions) validate(from []string) error {
+	if slices.Contains(from, "-") && slices.Contains(o.files, "-") {
 		return errors.New("--filename and --from cannot both read standard input: save one input to a file")
 	}
 	return nil

@@ -97,10 +97,10 @@ func (o *planOptions) completeAndValidate(args []string) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(o.explainOptions.validate(), o.manifests.validate(o.from), o.values.validate(o.manifests.files...), o.karpenter.validate()); err != nil {
+	if err := errors.Join(o.explainOptions.validate(), o.manifests.validate(o.inputs()), o.values.validate(o.manifests.files...), o.karpenter.validate()); err != nil {
 		return err
 	}
-	if err := o.change.validate(o.manifests.files, o.from); err != nil {
+	if err := o.change.validate(o.manifests.files, o.inputs()); err != nil {
 		return err
 	}
 	hasSearchOptions := len(o.names) > 0 || o.output == formatPatch || len(o.windows) > 0

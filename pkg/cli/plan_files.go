@@ -37,14 +37,14 @@ func consequenceNames() (names []string) {
 }
 
 // validate checks the flags against the files of -f and the bundle of --from.
-func (o *changeOptions) validate(files []string, from string) error {
+func (o *changeOptions) validate(files, from []string) error {
 	if len(files) == 0 && len(o.bases)+len(o.accept) > 0 {
 		return errors.New("--base and --accept need --filename or --kustomize")
 	}
 	if slices.Contains(o.bases, "") {
 		return errors.New("--base needs a path")
 	}
-	if slices.Contains(o.bases, "-") && (from == "-" || slices.Contains(files, "-")) {
+	if slices.Contains(o.bases, "-") && (slices.Contains(from, "-") || slices.Contains(files, "-")) {
 		return errors.New("only one of --base, --filename and --from can read standard input: save the others to files")
 	}
 	for _, name := range o.accept {

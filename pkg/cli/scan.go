@@ -90,6 +90,7 @@ func NewCmdScan(streams genericiooptions.IOStreams) *cobra.Command {
 		},
 	}
 	o.sourceOptions.addFlags(cmd)
+	o.addFilenameFlag(cmd)
 	o.cluster.addConnectionFlags(cmd)
 	useLongTimeout(cmd)
 	o.cluster.access.addTableFlags(cmd, completeAgents(o.cluster))

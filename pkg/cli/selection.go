@@ -201,7 +201,7 @@ func (o *ExplainPodOptions) runSelection(ctx context.Context) (err error) {
 	}
 	o.printItemsHint()
 	if len(list.Selection.NotExplained) > 0 && !o.forPrograms() {
-		printMessage(o.ErrOut, hinted+"to see the other pods, run: "+o.restCommand(sel, len(pods)))
+		o.printHint(o.ErrOut, "to see the other pods, run: "+o.restCommand(sel, len(pods)))
 	}
 	if err := errors.Join(errs...); err != nil {
 		return err
@@ -273,7 +273,7 @@ func (o *ExplainPodOptions) restCommand(sel workload.Selection, pods int) string
 		words = append(words, "-A")
 	}
 	if o.from != "" {
-		return change.Plugin(words...).Flags("--from", o.from).String()
+		return change.Plugin(words...).Flags(o.fromArgs()...).String()
 	}
 	return o.cluster.formatCommand(change.Plugin(words...))
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -20,8 +21,10 @@ import (
 // sourceOptions say which snapshot is asked, a bundle's or a live cluster's, and
 // for which moment.
 type sourceOptions struct {
-	from   string
-	atFlag string
+	// from is the last value of --from, or "" for a cluster. earlierInputs are the values before it.
+	from          string
+	earlierInputs []string
+	atFlag        string
 	// saved is a file for the bundle of what is read of a cluster, "" for none.
 	saved string
 	// unsaved is why there is no such file after all.
@@ -37,6 +40,9 @@ type sourceOptions struct {
 	errOut func() io.Writer
 	sound  bool
 	opened *snapshot.Snapshot
+	// summary says how the input was read, and notesPrinted whether standard error has said so.
+	summary      dump.Summary
+	notesPrinted bool
 	// typeHint is for an argument that names neither a pod nor a controller.
 	typeHint error
 	// explainsPods is set if the command will read the evidence about pods, so that --from can preload it.
@@ -58,13 +64,6 @@ func (o *sourceOptions) addSaveFlag(cmd *cobra.Command) {
 	setFlagGroup(cmd.PersistentFlags(), inputFlags, "save-bundle")
 }
 
-// addFromFlag is for what does not depend on the moment.
-func (o *sourceOptions) addFromFlag(cmd *cobra.Command) {
-	cmd.PersistentFlags().StringVar(&o.from, "from", "", "Read a bundle, kubectl output or a support dump instead of a cluster; - is standard input, and demo[/NAME] a built-in recording")
-	mustRegisterCompletion(cmd, "from", completeFrom)
-	o.input, o.errOut = cmd.InOrStdin, cmd.ErrOrStderr
-}
-
 func (o *sourceOptions) complete() error {
 	if o.atFlag == "" {
 		return nil
@@ -84,7 +83,7 @@ func (o *sourceOptions) validate() error {
 	if dry, _ := o.cluster.access.dry(); dry && o.from != "" {
 		return errors.New("--dry-run needs a live cluster: --from starts no debug pod")
 	}
-	if err := errors.Join(o.values.validate(o.from), o.cluster.check.validate()); err != nil {
+	if err := errors.Join(o.values.validate(o.inputs()...), o.cluster.check.validate()); err != nil {
 		return err
 	}
 	o.sound = true
@@ -92,11 +91,13 @@ func (o *sourceOptions) validate() error {
 }
 
 // recording is the embedded recording that --from names, if it names one.
-func (o *sourceOptions) recording() (name string, ok bool) {
-	if o.from == "demo" {
+func (o *sourceOptions) recording() (name string, ok bool) { return recordingOf(o.from) }
+
+func recordingOf(path string) (name string, ok bool) {
+	if path == "demo" {
 		return demo.Default, true
 	}
-	return strings.CutPrefix(o.from, "demo/")
+	return strings.CutPrefix(path, "demo/")
 }
 
 // read is the snapshot that is asked: the bundle that --from names, else what is
@@ -177,35 +178,71 @@ func (o *sourceOptions) readsOnce() {
 // Tests replace these, to open each recording once.
 var demoOpener, pathOpener = demo.Open, dump.Open
 
-// open reads the bundle once, which standard input can be.
-func (o *sourceOptions) open() (s *snapshot.Snapshot, err error) {
+// open reads the input, and says on standard error how it was read.
+func (o *sourceOptions) open() (*snapshot.Snapshot, error) {
+	s, err := o.load()
+	if err == nil {
+		o.printInputNotes()
+	}
+	return s, err
+}
+
+// load reads the input only once, because it may be standard input.
+func (o *sourceOptions) load() (*snapshot.Snapshot, error) {
 	if o.opened != nil {
 		return o.opened, nil
 	}
-	var read dump.Summary
-	name, isDemo := o.recording()
-	switch {
-	case isDemo:
-		s, err = demoOpener(name)
-	case o.from != "-":
-		s, read, err = pathOpener(o.from, o.at)
-	case !o.sound:
-		err = errors.New("standard input is not read yet")
-	default:
-		in := bufio.NewReader(o.input())
-		if _, empty := in.Peek(1); empty != nil {
-			return nil, errors.New("--from=-: standard input is empty: did the command before it fail?")
-		}
-		if s, read, err = dump.Read(in, "standard input", o.at); err != nil {
-			err = fmt.Errorf("--from=-: %w", err)
-		}
+	s, summary, err := o.readInputs()
+	if summary.Standalone != "" && o.sound {
+		o.earlierInputs = nil
+		printMessage(o.errOut(), fmt.Sprintf("warning: only the last input, %s, is read: %s is a bundle, dump or demo, which cannot be combined", o.from, summary.Standalone))
 	}
-	if err == nil && o.cluster != nil {
+	if err != nil {
+		return nil, withAcceptedFormats(err)
+	}
+	if o.cluster != nil {
 		o.cluster.recordedContext = s.Manifest().Context
 	}
-	if o.opened = s; err == nil && o.sound && !isDemo {
-		printDumpSummary(o.errOut(), s, read, o.at)
-		warnUnreadable(o.errOut(), s)
+	o.opened = s
+	o.summary = summary
+	return s, nil
+}
+
+// readInputs reads the inputs together, or only the last one if they cannot be combined.
+func (o *sourceOptions) readInputs() (*snapshot.Snapshot, dump.Summary, error) {
+	paths := o.inputs()
+	demoIndex := slices.IndexFunc(paths, func(path string) bool {
+		_, isDemo := recordingOf(path)
+		return isDemo
+	})
+	switch {
+	case o.readsStdin() && !o.sound:
+		return nil, dump.Summary{}, errors.New("standard input is not read yet")
+	case len(paths) <= 1:
+		return o.readLastInput()
+	case demoIndex < 0:
+		return dump.OpenAll(paths, o.input(), o.at)
 	}
-	return s, withAcceptedFormats(err)
+	s, summary, err := o.readLastInput()
+	summary.Standalone = paths[demoIndex]
+	return s, summary, err
+}
+
+func (o *sourceOptions) readLastInput() (*snapshot.Snapshot, dump.Summary, error) {
+	if name, isDemo := o.recording(); isDemo {
+		s, err := demoOpener(name)
+		return s, dump.Summary{}, err
+	}
+	if o.from != "-" {
+		return pathOpener(o.from, o.at)
+	}
+	in := bufio.NewReader(o.input())
+	if _, empty := in.Peek(1); empty != nil {
+		return nil, dump.Summary{}, errors.New("--from=-: standard input is empty: did the command before it fail?")
+	}
+	s, summary, err := dump.Read(in, "standard input", o.at)
+	if err != nil {
+		err = fmt.Errorf("--from=-: %w", err)
+	}
+	return s, summary, err
 }

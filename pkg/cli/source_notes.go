@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"path"
+	"slices"
 	"strings"
 	"time"
 
@@ -27,18 +28,33 @@ func warnUnreadable(w io.Writer, s *snapshot.Snapshot) {
 	}
 }
 
-// printDumpSummary prints notes on another tool's dump: what was read, what was skipped, and the time that the diagnosis treats as now.
-func printDumpSummary(w io.Writer, s *snapshot.Snapshot, summary dump.Summary, at time.Time) {
-	if summary.Layout != "" {
-		for _, line := range describeDump(s, summary, at) {
+// printInputNotes says once how the input was read. A dump gets a summary. The user knows what a paste has, so that gets at most one note.
+func (o *sourceOptions) printInputNotes() {
+	if o.notesPrinted || !o.sound {
+		return
+	}
+	o.notesPrinted = true
+	w := o.errOut()
+	if o.summary.IsDump() {
+		for _, line := range describeDump(o.opened, o.summary, o.at) {
 			printMessage(w, line)
 		}
 	}
-	for _, note := range summary.Notes {
-		printMessage(w, hinted+note)
+	if len(o.summary.Notes) > 0 {
+		printMessage(w, hinted+strings.Join(slices.Compact(o.summary.Notes), "; "))
 	}
-	for _, warning := range summary.Warnings {
+	for _, warning := range o.summary.Warnings {
 		printMessage(w, "warning: "+warning)
+	}
+	if _, isDemo := o.recording(); !isDemo {
+		warnUnreadable(w, o.opened)
+	}
+}
+
+// printHint prints a note about what the answer shows anyway, unless the input already has a note.
+func (o *sourceOptions) printHint(w io.Writer, text string) {
+	if len(o.summary.Notes) == 0 {
+		printMessage(w, hinted+text)
 	}
 }
 

@@ -137,7 +137,7 @@ func (o *WhatIfOptions) Validate(cmd *cobra.Command) error {
 		return err
 	}
 	o.cluster.output = o.outputOptions
-	if err := errors.Join(o.sourceOptions.validate(), o.manifests.validate(o.from), o.rejectHTMLOnTerminal(o.Out)); err != nil {
+	if err := errors.Join(o.sourceOptions.validate(), o.manifests.validate(o.inputs()), o.rejectHTMLOnTerminal(o.Out)); err != nil {
 		return err
 	}
 	switch {

@@ -78,10 +78,8 @@ func joinDryRunValue(args []string) []string {
 
 // missingFlagHints has hints for kubectl flags that a command does not have.
 var missingFlagHints = []struct{ command, flags, hint string }{
-	{"explain", "f filename", "explain reads existing pods: use whatif -f FILE to simulate a manifest, or --from FILE to read the output of kubectl get -o json"},
 	{"explain node", "l selector A all-namespaces field-selector", "explain node takes node names: use top nodes -l or scan --nodes to find them"},
 	{"explain nodepool", "l selector A all-namespaces field-selector", "without a name, all NodePools are explained"},
-	{"scan", "f filename", "scan reads existing objects: use --from FILE to read the output of kubectl get -o json, or whatif -f FILE to simulate a manifest"},
 	{"explain", "w watch", "to watch pods, use top pods --watch"},
 	{"collect", "f filename", "use -o FILE to name the bundle"},
 	{"collect", "A all-namespaces", "node/NAME collects a node and its pods in all namespaces"},

@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/cli/internal/describe"
@@ -46,6 +47,13 @@ type Summary struct {
 	Warnings []string
 	// Notes are about the other parts of a pasted text.
 	Notes []string
+	// Standalone is the bundle or dump because of which only the last of several inputs was read.
+	Standalone string
+}
+
+// IsDump reports whether the input was a folder or the dump of a tool, as opposed to text or files that the user chose.
+func (s Summary) IsDump() bool {
+	return !slices.Contains([]string{"", snapshot.PastedText, describeLayout, togetherLayout}, s.Layout)
 }
 
 // Open builds a snapshot from a file or folder in any of the supported [Forms].

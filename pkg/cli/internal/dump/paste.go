@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -27,6 +28,8 @@ type paste struct {
 	fragments fragment.Set
 	described []string
 	log       []byte
+	// logs has the log of each file that has ended. Two files may be from different nodes.
+	logs [][]byte
 	// lines are the other blocks that have a known message or row.
 	lines []string
 	// unknown are the first lines of the blocks that are neither prose nor anything above.
@@ -46,9 +49,8 @@ func readPaste(data []byte, name string, at time.Time) (*snapshot.Snapshot, Summ
 	// This result stands, including its error, unless the blocks of the text give a better one.
 	s, summary, err := readRaw(bytes.NewReader(data), name)
 	text, decodeErr := unwrap.Decode(data)
-	isPage := htmlPage().Match(text) || bytes.Contains(text, []byte(snapshot.PageLink))
 	isValid := err == nil && isComplete(s) && !unwrap.Misleading(text)
-	if decodeErr != nil || isPage || isValid {
+	if decodeErr != nil || isPage(text) || isValid {
 		return s, summary, err
 	}
 	blocks := unwrap.Blocks(text)
@@ -60,10 +62,9 @@ func readPaste(data []byte, name string, at time.Time) (*snapshot.Snapshot, Summ
 	}
 	p := &paste{name: name}
 	p.classifyBlocks(blocks)
-	hasFragments := len(p.lines)+len(p.described)+len(p.fragments.Pods)+len(p.fragments.Nodes) > 0
 	unwrapped := p.log
 	switch {
-	case hasFragments, len(p.objects) > 0 && len(p.log) > 0: // readRaw accepts only whole objects, or only a log
+	case p.hasFragments(), len(p.objects) > 0 && len(p.log) > 0: // readRaw accepts only whole objects, or only a log
 		return p.build(at)
 	case len(p.objects) > 0:
 		unwrapped = bytes.Join(p.objects, []byte("---\n"))
@@ -81,6 +82,23 @@ func readPaste(data []byte, name string, at time.Time) (*snapshot.Snapshot, Summ
 		}
 	}
 	return s, summary, err
+}
+
+func isPage(text []byte) bool {
+	return htmlPage().Match(text) || bytes.Contains(text, []byte(snapshot.PageLink))
+}
+
+func (p *paste) hasFragments() bool {
+	return len(p.lines)+len(p.described)+len(p.fragments.Pods)+len(p.fragments.Nodes) > 0
+}
+
+// endFile separates the blocks that were classified so far from those of the next file.
+func (p *paste) endFile() {
+	if len(p.log) > 0 {
+		p.logs = append(p.logs, p.log)
+	}
+	p.log = nil
+	p.unknown = nil
 }
 
 // isSameText reports whether the text extracted from a paste differs from the original only in white space, so that parsing it again
@@ -222,20 +240,39 @@ func (p *paste) build(at time.Time) (*snapshot.Snapshot, Summary, error) {
 	if len(p.described) > 0 && len(p.objects)+len(p.log)+len(p.fragments.Pods)+len(p.fragments.Nodes) == 0 {
 		r.summary.Layout = describeLayout
 	}
-	found := describe.Parse(&p.fragments, at, p.described...)
+	p.endFile()
+	found := p.parse(at)
 	if found.Err != nil {
 		return nil, Summary{}, found.Err
+	}
+	if len(p.objects)+len(p.logs)+len(found.Pods)+len(found.Nodes) == 0 {
+		return nil, Summary{}, errNothingDescribed(found)
+	}
+	if err := p.addTo(r, found); err != nil {
+		return nil, Summary{}, err
+	}
+	r.builder.Incomplete("only the objects in this "+r.summary.Layout+" are known", snapshot.NamespacedKinds()...)
+	return r.build()
+}
+
+// parse returns the objects that the paste's fragments, describe output and status messages stand for.
+func (p *paste) parse(at time.Time) describe.Result {
+	found := describe.Parse(&p.fragments, at, p.described...)
+	if found.Err != nil {
+		return found
 	}
 	// Loose status messages are used only if no pod has a status of its own.
 	if !slices.ContainsFunc(slices.Concat(p.pods, found.Pods), hasStatus) {
 		p.fragments.AddLines(strings.Join(p.lines, ""))
 	}
 	p.dropOrphanResources()
-	if len(p.objects)+len(p.log)+len(found.Pods)+len(found.Nodes) == 0 {
-		return nil, Summary{}, errNothingDescribed(found)
-	}
+	return found
+}
+
+// addTo adds the paste's objects and logs to the snapshot being built. found is the result of parse.
+func (p *paste) addTo(r *reading, found describe.Result) error {
 	if err := p.addWholeObjects(r); err != nil {
-		return nil, Summary{}, err
+		return err
 	}
 	// Drop a described pod if the paste also has its full object, which contains the same data.
 	found.Pods = slices.DeleteFunc(found.Pods, func(described corev1.Pod) bool {
@@ -244,15 +281,9 @@ func (p *paste) build(at time.Time) (*snapshot.Snapshot, Summary, error) {
 		})
 	})
 	if err := r.addParsedObjects(found, p.name); err != nil {
-		return nil, Summary{}, err
+		return err
 	}
-	r.builder.Incomplete("only the objects in this "+r.summary.Layout+" are known", snapshot.NamespacedKinds()...)
-	if len(p.log) > 0 {
-		if err := p.addLog(r); err != nil {
-			return nil, Summary{}, err
-		}
-	}
-	return r.build()
+	return p.addLogs(r)
 }
 
 // addWholeObjects adds the paste's API objects to the snapshot being built. A block that turns out to have no object becomes a warning.
@@ -286,24 +317,36 @@ func (p *paste) dropOrphanResources() {
 		return onlyResources && snapshot.HasOnlySpec(&pod) && !hasEvents
 	}
 	rest := slices.DeleteFunc(slices.Clone(p.fragments.Pods), isOrphan)
-	if len(rest) < len(p.fragments.Pods) && len(rest)+len(p.pods)+len(p.log) > 0 {
+	if len(rest) < len(p.fragments.Pods) && len(rest)+len(p.pods)+len(p.logs) > 0 {
 		p.fragments.Pods = rest
 		p.fragments.Drop("requests and limits without a container: nothing shows which container had them, or when")
 	}
 }
 
-// addLog adds the pasted log to the snapshot. A log without a host name is assigned to a pod's node only if it mentions the pod's UID
+// addLogs adds the pasted logs to the snapshot. A log without a host name is assigned to a pod's node only if it mentions the pod's UID
 // or one of its container IDs.
-func (p *paste) addLog(r *reading) error {
-	pods := slices.Concat(p.pods, p.fragments.Pods)
-	podsNode := nodeOfMentionedPod(p.log, pods)
+func (p *paste) addLogs(r *reading) error {
 	const otherNode = "<unknown-host>"
-	node, err := r.builder.AddLog(p.log, cmp.Or(podsNode, otherNode))
-	r.nodeFiles++
-	if len(pods) > 0 && !slices.ContainsFunc(pods, func(pod corev1.Pod) bool { return pod.Spec.NodeName == node }) {
-		r.summary.Notes = append(r.summary.Notes, "nothing shows that the log is from the node of a pod; explain node or scan answers from it")
+	pods := slices.Concat(p.pods, p.fragments.Pods)
+	byNode := map[string][][]byte{}
+	for _, log := range p.logs {
+		// A builder takes one log for each node, so another one finds the node first.
+		node, err := snapshot.NewBuilder().AddLog(log, cmp.Or(nodeOfMentionedPod(log, pods), otherNode))
+		if err != nil {
+			return err
+		}
+		byNode[node] = append(byNode[node], log)
 	}
-	return err
+	for _, node := range slices.Sorted(maps.Keys(byNode)) {
+		if _, err := r.builder.AddLog(bytes.Join(byNode[node], []byte("\n")), node); err != nil {
+			return err
+		}
+		r.nodeFiles++
+		if len(pods) > 0 && !slices.ContainsFunc(pods, func(pod corev1.Pod) bool { return pod.Spec.NodeName == node }) {
+			r.summary.Notes = append(r.summary.Notes, "nothing shows that the log is from the node of a pod; explain node or scan answers from it")
+		}
+	}
+	return nil
 }
 
 // nodeOfMentionedPod returns the node of the last pod whose UID or container ID is in the log, or "" if there is none. It also accepts a

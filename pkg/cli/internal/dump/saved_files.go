@@ -104,7 +104,7 @@ func (r *reading) recordListNamedAfterKind(f file, kind string) {
 // finishSavedFiles runs after all saved files are read. It decides whether they came from kubectl cluster-info dump, and assigns the
 // buffered cAdvisor metrics to their nodes.
 func finishSavedFiles(r *reading) {
-	if r.perNamespace && r.listed["Node"] {
+	if r.isClusterInfoDump() {
 		r.summary.Layout = snapshot.ClusterInfoDump
 		r.markPartialLists()
 	} else {
@@ -112,6 +112,8 @@ func finishSavedFiles(r *reading) {
 	}
 	r.addScrapedCadvisorMetrics()
 }
+
+func (r *reading) isClusterInfoDump() bool { return r.perNamespace && r.listed["Node"] }
 
 // addScrapedCadvisorMetrics adds each buffered cAdvisor scrape to the node that the stats summary in the same folder names.
 func (r *reading) addScrapedCadvisorMetrics() {
