@@ -69,7 +69,7 @@ func (o *accessOptions) add(cmd *cobra.Command, agents cobra.CompletionFunc, val
 	if value := os.Getenv(accessVariable); value != "" {
 		o.access, o.fromVariable = value, true
 	}
-	flags.DurationVar(&o.pods.Sample, "sample", 5*time.Second, "Time between the two counter samples that rates are computed from; 0 takes one sample. If not set, the kubelet's recent counters serve as a pod's first sample where possible")
+	flags.DurationVar(&o.pods.Sample, "sample", 5*time.Second, "Time between the two counter samples that rates are computed from; 0 takes one sample. If not set, explain takes one sample if no container of its subject runs")
 	o.sample, o.accessFlag = flags.Lookup("sample"), flags.Lookup("access")
 	flags.StringVar(&o.via, "via", "", "Read node files through an existing pod instead of a debug pod: ds/NAMESPACE/NAME or pod/NAMESPACE/NAME. The pod needs a shell and must mount the host's /, or /proc and /sys, as node-exporter does")
 	flags.StringVar(&o.pods.Namespace, "node-pod-namespace", nodepod.DefaultNamespace, "Namespace of the debug pod. Its Pod Security level must allow privileged pods. $"+namespaceVariable+" overrides the default")

@@ -91,7 +91,6 @@ func (o *ExplainNodeOptions) Complete(_ *cobra.Command, args []string) error {
 	if err := errors.Join(o.explainOptions.complete(), o.history.complete()); err != nil {
 		return err
 	}
-	o.readsOnce()
 	var err error
 	if o.settings, err = diagnose.ParseSettings(o.set); err != nil {
 		return fmt.Errorf("--set: %w", err)

@@ -220,7 +220,7 @@ func (o *ExplainPodOptions) Run(ctx context.Context) error {
 			defer printMessage(o.ErrOut, hinted+"this is one pod of the recording; to explain the others, run: "+commandName+" explain pods --from "+o.from)
 		}
 	}
-	want := collect.Request{Container: o.container}
+	want := collect.Request{Container: o.container, Placement: o.placement}
 	if o.from == "" {
 		var err error
 		if want.History, err = o.history.request(); err != nil {

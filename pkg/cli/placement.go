@@ -96,7 +96,6 @@ func (o *PlacementOptions) runPods(cmd *cobra.Command, pods *ExplainPodOptions, 
 	if err := pods.Validate(cmd); err != nil {
 		return err
 	}
-	o.readsOnce()
 	o.asked = slices.Concat(pods.commandWords(), args, nonEmptyFlags("-n", pods.namespace, "-c", pods.container))
 	return pods.Run(cmd.Context())
 }
@@ -134,12 +133,11 @@ func (o *PlacementOptions) Run(ctx context.Context) error {
 		}
 		o.names = []string{name}
 	}
-	o.readsOnce()
 	o.asked = append([]string{"placement"}, o.names...)
 	for _, setting := range o.set {
 		o.asked = append(o.asked, "--set", setting)
 	}
-	return o.explain(ctx, report.PlacementReport, o.names, collect.Request{Nodes: o.names}, func(s *snapshot.Snapshot, name string) (report.Report, error) {
+	return o.explain(ctx, report.PlacementReport, o.names, collect.Request{Nodes: o.names, Placement: true}, func(s *snapshot.Snapshot, name string) (report.Report, error) {
 		return diagnose.Placement(s, name, diagnose.Options{At: o.at, Set: o.settings})
 	})
 }

@@ -126,9 +126,6 @@ func (o *ScanOptions) Complete(_ *cobra.Command, args []string) error {
 	if err := o.sourceOptions.complete(); err != nil {
 		return err
 	}
-	if o.cluster.access.access != string(collect.AccessNode) { // node files need two samples to show current rates
-		o.readsOnce()
-	}
 	owners, args, err := o.cutCustomControllers(o.normalizeArgs(args), o.namespaceFlag)
 	if err != nil {
 		return err

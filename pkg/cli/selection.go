@@ -105,7 +105,7 @@ func (o *ExplainPodOptions) runSelection(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	want := collect.Request{Select: &sel, Container: o.container}
+	want := collect.Request{Select: &sel, Container: o.container, Placement: o.placement}
 	if o.from == "" {
 		if want.History, err = o.history.request(); err != nil {
 			return err

@@ -167,14 +167,6 @@ func (o *sourceOptions) withUnsaved(err *error) {
 	*err = errors.Join(*err, unsaved)
 }
 
-// readsOnce is for what makes no rates of a node's counters: the second reading is
-// for the bundle alone.
-func (o *sourceOptions) readsOnce() {
-	if access := &o.cluster.access; o.saved == "" && !o.cluster.output.embedsBundle() && !access.sample.Changed {
-		access.pods.Sample = 0
-	}
-}
-
 // Tests replace these, to open each recording once.
 var demoOpener, pathOpener = demo.Open, dump.Open
 

@@ -230,8 +230,7 @@ func (o *WhatIfOptions) request() (collect.Request, error) {
 	if o.from != "" {
 		return collect.Request{}, nil
 	}
-	o.readsOnce()
-	want := collect.Request{Nodes: o.namedNodes(), NodeLabels: o.labels, Whole: true}
+	want := collect.Request{Nodes: o.namedNodes(), NodeLabels: o.labels, Whole: true, Placement: true}
 	if len(o.pods) == 0 {
 		return want, nil
 	}

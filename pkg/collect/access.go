@@ -30,8 +30,8 @@ type NodePods struct {
 	Via nodepod.Via
 	// Connection is for the commands in warnings.
 	Connection change.Connection
-	// Sample is the time between two samples, 0 for one sample. AsNeeded takes one where
-	// the kubelet's own counters stand in for the first.
+	// Sample is the time between two samples, 0 for one sample. AsNeeded takes one if the question needs no rates,
+	// or if no container of its subject runs.
 	Sample   time.Duration
 	AsNeeded bool
 	// RunID gives a new name for each pod.

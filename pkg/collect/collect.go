@@ -68,6 +68,8 @@ type Request struct {
 	AccessRequired bool
 	// KeepInterrupted returns what was read when the context is canceled, with gaps for the rest.
 	KeepInterrupted bool
+	// Placement says that the question is only how CPUs, memory and devices are assigned, which needs no rates.
+	Placement bool
 	// Bundle reads of each node all that any report looks at, not only what a report of
 	// the subjects does.
 	Bundle bool

@@ -16,7 +16,6 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
-	"github.com/noderes/kubectl-noderes/pkg/collect/internal/debugpods"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -158,7 +157,7 @@ func TestNamespaceIsListedIfAllEventsAreForbidden(t *testing.T) {
 
 func TestEventListIsRetriedButNotDuplicated(t *testing.T) {
 	slow := func(r *http.Request) (*http.Response, error) {
-		return nil, debugpods.WaitUntil(r.Context(), time.Now().Add(2*apiclient.MinHedge))
+		return nil, delayRequest(r, 2*apiclient.MinHedge)
 	}
 	s := workloadServer(t)
 	for name, test := range map[string]struct {

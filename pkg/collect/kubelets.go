@@ -10,6 +10,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
+const (
+	metricsFile     = "metrics-cadvisor.txt"
+	metricsEndpoint = "metrics/cadvisor"
+)
+
 // minKubeletTimeout is a twelfth of the longest default of --timeout, which is that of scan.
 const minKubeletTimeout = 10 * time.Second
 

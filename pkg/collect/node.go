@@ -9,7 +9,6 @@ import (
 	"net/url"
 	"slices"
 	"sync"
-	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
@@ -128,16 +127,14 @@ func (c *collector) node(ctx context.Context, name string, object nodeObject) {
 	if needsOnlyUsage && c.nodes.access == AccessAPI {
 		delete(asked, "configz.json")
 	}
-	var metrics []byte
-	var received time.Time
 	measured := false
-	counts := atOnce || c.nodes.readsCountersFirst()
+	counts := atOnce || c.nodes.plan.withCounters
 	if counts {
 		asked[metricsFile] = "metrics/cadvisor"
 	}
 	var mu sync.Mutex
-	var counters, summary sync.WaitGroup
-	groups := map[string]*sync.WaitGroup{"configz": &part, metricsEndpoint: &counters, "stats/summary": &summary}
+	var statistics sync.WaitGroup
+	groups := map[string]*sync.WaitGroup{"configz": &part, metricsEndpoint: &statistics, "stats/summary": &statistics}
 	for file, endpoint := range asked {
 		groups[endpoint].Go(func() {
 			data, err := c.kubelets.read(ctx, name, file, endpoint)
@@ -150,30 +147,20 @@ func (c *collector) node(ctx context.Context, name string, object nodeObject) {
 				measured = true
 			case endpoint == "configz":
 				configz = data
-			case file == metricsFile:
-				metrics, received = data, time.Now()
 			}
 		})
 	}
 	part.Wait()
 	c.wholePods.Wait()
-	// The counters take seconds on a busy node, so the debug pod starts as soon as the kubelet has answered anything.
-	awaitCounters := sync.OnceFunc(func() {
-		counters.Wait()
-		if len(metrics) > 0 && !atOnce {
-			c.useSingleSampleIfPossible(name, configz, metrics, received)
-		}
-	})
+	// The statistics take seconds on a busy node, so the debug pod starts as soon as the kubelet has answered anything.
 	if !c.kubelets.hasAnswered(name) {
-		awaitCounters()
-		summary.Wait()
+		statistics.Wait()
 	}
 	if !c.kubelets.hasAnswered(name) {
 		silent = unansweredErr
 	}
-	all := c.nodeFiles(ctx, name, object.data, configz, silent, awaitCounters)
-	awaitCounters()
-	summary.Wait()
+	all := c.nodeFiles(ctx, name, object.data, configz, silent)
+	statistics.Wait()
 	if c.nodes.access != AccessAPI {
 		c.refreshPods(ctx, name)
 	}

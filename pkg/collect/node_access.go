@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"net/http"
 	"sync"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -30,9 +29,7 @@ type nodeAccess struct {
 	required bool
 	options  NodePods
 	pods     *debugpods.Manager
-	scope    reader.Scope
-	pauses   sampleSchedule
-	asNeeded bool
+	plan     readPlan
 	mark     uint32
 	without  func(node, why string)
 	subjects subjects
@@ -46,7 +43,7 @@ type nodeAccess struct {
 }
 
 func newNodeAccess(ctx context.Context, client *Client, want Request) *nodeAccess {
-	a := &nodeAccess{access: want.Access, required: want.AccessRequired, options: want.NodePods, scope: scopeOf(want), pauses: sampleSchedule{sample: want.NodePods.Sample}, asNeeded: want.NodePods.AsNeeded && !want.Bundle, mark: want.NodePods.Mark, without: want.Without, execSlot: make(chan struct{}, 2*apiclient.Parallel), exec: map[string]func() error{}}
+	a := &nodeAccess{access: want.Access, required: want.AccessRequired, options: want.NodePods, plan: newReadPlan(want), mark: want.NodePods.Mark, without: want.Without, execSlot: make(chan struct{}, 2*apiclient.Parallel), exec: map[string]func() error{}}
 	a.programs = newProgramAccess(want)
 	if want.Access == AccessNode {
 		a.pods = debugpods.NewManager(ctx, client.api, want.NodePods.config())
@@ -54,24 +51,12 @@ func newNodeAccess(ctx context.Context, client *Client, want Request) *nodeAcces
 	return a
 }
 
-// scopeOf is how much of each node is read.
-func scopeOf(want Request) reader.Scope {
-	switch {
-	case want.Bundle:
-		return reader.Whole
-	case len(want.Pods) > 0 || want.Select != nil:
-		return reader.Pods
-	}
-	return reader.Node
-}
-
 // nodeFiles reads the files of a node, as far as it may: by a node pod, else the
 // cgroups of the containers asked for. Object is the node as the API server gives
 // it, configz its kubelet's configuration; nil where they are not known. Silent is
 // the error of a kubelet that does not answer: no command reaches a pod there.
-// AwaitCounters returns once the kubelet's counters have decided how the node is sampled.
 // All says that a node pod read them.
-func (c *collector) nodeFiles(ctx context.Context, node string, object, configz []byte, silent error, awaitCounters func()) (all bool) {
+func (c *collector) nodeFiles(ctx context.Context, node string, object, configz []byte, silent error) (all bool) {
 	// Covers what nothing below names.
 	c.builder.Gap(snapshot.Gap{Path: "nodes/" + node, Reason: snapshot.ReasonRefused, Detail: c.nodes.bound(platformOf(c.store, node))})
 	var err error
@@ -82,7 +67,7 @@ func (c *collector) nodeFiles(ctx context.Context, node string, object, configz 
 			return false
 		}
 		if err = cmp.Or(silent, debugpods.CheckNode(object)); err == nil {
-			err = c.readNode(ctx, node, object, awaitCounters)
+			err = c.readNode(ctx, node, object)
 			c.failedOnNode("nodes/"+node+"/root", err, "read node files")
 		}
 		if err == nil {
@@ -97,7 +82,6 @@ func (c *collector) nodeFiles(ctx context.Context, node string, object, configz 
 		c.missingNode(node, err)
 	}
 	if silent == nil {
-		awaitCounters()
 		c.readContainers(ctx, node, configz)
 	}
 	return false
@@ -120,7 +104,7 @@ func (a *nodeAccess) isFailedRead(err error) bool {
 // readNode reads a node by a node pod. It is an error only if that told nothing.
 // A pod that comes or goes restarts Karpenter's clock of the node
 // (consolidateAfter), so what is asked of that is read before.
-func (c *collector) readNode(ctx context.Context, node string, object []byte, awaitCounters func()) error {
+func (c *collector) readNode(ctx context.Context, node string, object []byte) error {
 	<-c.removed // ends with ctx too
 	var meta struct {
 		Metadata struct{ Labels map[string]string }
@@ -128,13 +112,8 @@ func (c *collector) readNode(ctx context.Context, node string, object []byte, aw
 	if pods := c.nodes.options; pods.ResetsTimer != nil && json.Unmarshal(object, &meta) == nil && meta.Metadata.Labels[poolLabel] != "" && c.nodes.pods.Permitted() {
 		pods.ResetsTimer(node)
 	}
-	var o reader.Options
-	reading, kubelet, err := c.nodes.pods.Read(ctx, node, func() (reader.Options, time.Time) {
-		awaitCounters()
-		o = c.options(node)
-		_, after := c.nodes.pauses.forNode(node)
-		return scheduleReader(o, after)
-	})
+	o := c.options(node)
+	reading, kubelet, err := c.nodes.pods.Read(ctx, node, o)
 	if len(reading.Samples)+len(reading.Once) == 0 {
 		return err
 	}
@@ -145,8 +124,7 @@ func (c *collector) readNode(ctx context.Context, node string, object []byte, aw
 
 // options are what is read of a node.
 func (c *collector) options(node string) reader.Options {
-	o := reader.Options{Scope: c.nodes.scope, Programs: c.programsToInspect(node), Mark: c.nodes.mark}
-	o.Sample, _ = c.nodes.pauses.forNode(node)
+	o := reader.Options{Scope: c.nodes.plan.scope, Sample: c.sampleInterval(node), Programs: c.programsToInspect(node), Mark: c.nodes.mark}
 	if o.Scope == reader.Pods {
 		for _, name := range c.nodes.subjects.on(node) {
 			o.Pods = append(o.Pods, podUID(c.store, name))

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -60,9 +59,9 @@ func (c *collector) readContainers(ctx context.Context, node string, configz []b
 		object := c.store.object("pods", name)
 		targets = append(targets, targetsOf(name, object, configz)...)
 	}
-	sample, after := c.nodes.pauses.forNode(node)
+	sample := c.sampleInterval(node)
 	if len(targets) != 1 {
-		sample, after = 0, time.Time{} // a sample has one moment, which several containers do not share
+		sample = 0 // a sample has one moment, which several containers do not share
 	}
 	readings, errs := make([]reader.Reading, len(targets)), make([]error, len(targets))
 	var all sync.WaitGroup
@@ -71,11 +70,7 @@ func (c *collector) readContainers(ctx context.Context, node string, configz []b
 			if errs[i] = c.nodes.mayExec(ctx, c.client, t.pod.Namespace); errs[i] != nil {
 				return
 			}
-			programs := c.programsForExec(node, t, len(targets) == 1)
-			options, start := scheduleReader(reader.Options{Sample: sample, Programs: programs}, after)
-			if errs[i] = debugpods.WaitUntil(ctx, start); errs[i] != nil {
-				return
-			}
+			options := reader.Options{Sample: sample, Programs: c.programsForExec(t)}
 			c.nodes.execSlot <- struct{}{} // those that hold one end with ctx
 			defer func() { <-c.nodes.execSlot }()
 			readings[i], errs[i] = c.readContainer(ctx, t, configz, options)

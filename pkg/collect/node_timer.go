@@ -40,14 +40,19 @@ func isUnhealthyCondition(c corev1.NodeCondition) bool {
 }
 
 func hasUnhealthyPod(store *objectStore, node string) bool {
+	return slices.ContainsFunc(storedPodsOn(store, node), func(pod *corev1.Pod) bool { return !workload.HealthOf(pod).Well() })
+}
+
+// storedPodsOn returns the pods of a node that this run has read, in no order.
+func storedPodsOn(store *objectStore, node string) []*corev1.Pod {
+	var pods []*corev1.Pod
 	for _, item := range store.all("pods") {
-		var pod corev1.Pod
-		if !bytes.Contains(item.object, []byte(node)) || json.Unmarshal(item.object, &pod) != nil {
+		if !bytes.Contains(item.object, []byte(node)) {
 			continue
 		}
-		if pod.Spec.NodeName == node && !workload.HealthOf(&pod).Well() {
-			return true
+		if pod := new(corev1.Pod); json.Unmarshal(item.object, pod) == nil && pod.Spec.NodeName == node {
+			pods = append(pods, pod)
 		}
 	}
-	return false
+	return pods
 }

@@ -6,8 +6,6 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"sync"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -18,18 +16,13 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/program"
 )
 
-// threadPause is the time between two readings of a CPU-starved container's threads, if its node is sampled only once.
-const threadPause = 2 * time.Second
-
 // programAccess configures what a run reads about the processes in the selected containers.
 type programAccess struct {
 	// enabled is false for a scan or a table, which select no specific container.
 	enabled   bool
 	inspect   bool
 	container string // "" for all
-	// cpuStarvedNodes has the nodes where the kubelet reports a selected container as throttled or waiting for a CPU.
-	cpuStarvedNodes sync.Map
-	logSlot         chan struct{}
+	logSlot   chan struct{}
 }
 
 func newProgramAccess(want Request) *programAccess {
@@ -47,16 +40,6 @@ func (a *programAccess) selectsContainer(container string) bool {
 // selectedStatuses returns the statuses of a pod's selected containers.
 func (a *programAccess) selectedStatuses(pod *corev1.Pod) []corev1.ContainerStatus {
 	return slices.DeleteFunc(slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses), func(s corev1.ContainerStatus) bool { return !a.selectsContainer(s.Name) })
-}
-
-// processOptions returns the options for reading the processes of the given pod UIDs and container IDs on a node. If a selected container
-// on that node is short of CPU, thread statistics are read twice, with a pause in between.
-func (a *programAccess) processOptions(node string, ids []string) reader.Programs {
-	p := reader.Programs{IDs: ids, CommandLines: a.inspect}
-	if _, starved := a.cpuStarvedNodes.Load(node); starved {
-		p.ThreadPause = threadPause
-	}
-	return p
 }
 
 // selectedPodsOn returns the selected pods on a node, or nil if this run does not read container processes.
@@ -95,7 +78,7 @@ func (c *collector) programsToInspect(node string) reader.Programs {
 			}
 		}
 	}
-	return access.processOptions(node, ids)
+	return reader.Programs{IDs: ids, CommandLines: access.inspect}
 }
 
 // hasCrashed reports whether a container's latest termination was an error.
@@ -135,30 +118,22 @@ func (c *collector) replicaContainerID(node string, pod *corev1.Pod, container s
 	return ""
 }
 
-// programsForExec returns the options for reading a container's processes through exec. Threads are read twice only if the container is the
-// node's only exec target, because a sample stores the timestamps of only one container.
-func (c *collector) programsForExec(node string, t target, onlyTarget bool) reader.Programs {
+// programsForExec returns the options for reading a container's processes through exec.
+func (c *collector) programsForExec(t target) reader.Programs {
 	if !c.nodes.programs.selectsContainer(t.container) {
 		return reader.Programs{}
 	}
-	p := c.nodes.programs.processOptions(node, []string{t.id})
-	if !onlyTarget {
-		p.ThreadPause = 0
-	}
-	return p
+	return reader.Programs{IDs: []string{t.id}, CommandLines: c.nodes.programs.inspect}
 }
 
 // storeContainerProcFiles stores the /proc files that were read inside a container in a folder of that container below root.
 // They are kept apart from the node's /proc, because the PIDs differ.
 func (c *collector) storeContainerProcFiles(root string, t target, files []reader.File) {
 	for _, f := range files {
-		dest := path.Join(root, program.ContainerFolder(t.id), f.Path)
-		switch {
-		case f.Path == "proc/uptime": // it has no PID, and is stored as a file of the node
-			dest = path.Join(root, f.Path)
-		case !strings.HasPrefix(f.Path, "proc/") || strings.HasPrefix(f.Path, "proc/self/"):
+		if !strings.HasPrefix(f.Path, "proc/") || strings.HasPrefix(f.Path, "proc/self/") {
 			continue
 		}
+		dest := path.Join(root, program.ContainerFolder(t.id), f.Path)
 		if err := c.builder.Add(dest, maskNodeFile(dest, f.Data)); err != nil {
 			c.recordGap(dest, err, "")
 		}

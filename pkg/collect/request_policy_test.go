@@ -15,7 +15,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
-	"github.com/noderes/kubectl-noderes/pkg/collect/internal/debugpods"
 	"github.com/noderes/kubectl-noderes/pkg/internal/dryrun"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -79,7 +78,7 @@ func TestSlowServerLosesNoRead(t *testing.T) {
 	s := newServer(t)
 	synctest.Test(t, func(t *testing.T) {
 		client := s.through(func(r *http.Request) (*http.Response, error) {
-			return nil, debugpods.WaitUntil(r.Context(), time.Now().Add(7*time.Second))
+			return nil, delayRequest(r, 7*time.Second)
 		})
 		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 		defer cancel()
@@ -100,7 +99,7 @@ func TestSlowKubeletComputesItsStatisticsOnce(t *testing.T) {
 					return nil, nil
 				}
 				tries.Add(1)
-				return nil, debugpods.WaitUntil(r.Context(), time.Now().Add(delay))
+				return nil, delayRequest(r, delay)
 			})
 			ctx, cancel := context.WithTimeout(t.Context(), timeout)
 			defer cancel()
@@ -246,5 +245,15 @@ func TestDryRunKeepsWarningsAndAWebhooksOwnCode(t *testing.T) {
 	log := NewTrials(client).Run(t.Context(), []dryrun.Request{{Target: dryrun.Command, Object: pod, Edits: change.MergePatch(pod, struct{}{}).Edits()}})
 	if got := log[0]; got.Verdict != dryrun.Denied || len(got.Warnings) != 1 || got.Warnings[0] != "above the budget" {
 		t.Errorf("%+v", got)
+	}
+}
+
+// delayRequest waits, or returns the error of a request that was canceled meanwhile.
+func delayRequest(r *http.Request, delay time.Duration) error {
+	select {
+	case <-time.After(delay):
+		return nil
+	case <-r.Context().Done():
+		return r.Context().Err()
 	}
 }

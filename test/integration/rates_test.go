@@ -9,8 +9,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// TestRatesAtOnce: where the kubelet has counted before, one reading of the node's files tells in less than two seconds how a container
-// is throttled now, node pod included. The recording has no thread statistics, which would add two seconds.
+// TestRatesAtOnce: with --sample=0, the kubelet's counters and one reading of the node's files show in less than two seconds how a
+// container is throttled now, debug pod included.
 func TestRatesAtOnce(t *testing.T) {
 	defer live.noLeftover(t)
 	node, stop, err := live.kubelet.Live(live.recorded.Node(recording), live.uids)
@@ -27,7 +27,7 @@ func TestRatesAtOnce(t *testing.T) {
 			time.Sleep(50 * time.Millisecond)
 		}
 		begin := time.Now()
-		out, errs, err := live.noderes(t, user, "explain", "pod", "throttled", "-n", live.pods[i].Namespace, "-o", "json", "--access=node")
+		out, errs, err := live.noderes(t, user, "explain", "pod", "throttled", "-n", live.pods[i].Namespace, "-o", "json", "--access=node", "--sample=0")
 		fastest = min(fastest, time.Since(begin))
 		if err != nil || len(errs) > 0 {
 			t.Fatalf("%v\n%s", err, errs)

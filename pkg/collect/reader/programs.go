@@ -36,9 +36,9 @@ type Programs struct {
 	IDs []string
 	// CommandLines also reads their command lines, which the script reduces to sizing flags before it sends them.
 	CommandLines bool
-	// ThreadPause is the time between two readings of the threads if there is only one sample, in whole seconds. With 0 they are read once.
+	// Deprecated: ThreadPause has no effect. Threads are read with each sample.
 	ThreadPause time.Duration
-	// MinPause is the part of ThreadPause that also applies if no thread is visible. It is rounded up to whole seconds.
+	// Deprecated: MinPause has no effect.
 	MinPause time.Duration
 }
 
@@ -47,7 +47,7 @@ func (p Programs) filePatterns() []string {
 	if request(p.IDs) == "" {
 		return nil
 	}
-	files := []string{threadFiles, "proc/[0-9]*/status", "proc/uptime"}
+	files := []string{threadFiles, "proc/[0-9]*/status"}
 	if p.CommandLines {
 		files = append(files, commandLines)
 	}
@@ -61,9 +61,8 @@ func (o Options) programScript() string {
 	if p.CommandLines {
 		reduce = awkAllowlist() + reduceRules
 	}
-	minPause := (p.MinPause + time.Second - 1) / time.Second
-	return fmt.Sprintf("inspect='%s' thread_pause=%d min_pause=%d most_programs=%d most_threads=%d most_command=%d\nreduce='%s'\n",
-		strings.ReplaceAll(request(p.IDs), " ", "|"), p.ThreadPause/time.Second, minPause, maxPrograms, maxThreads, maxCommandBytes, reduce) + programFunctions
+	return fmt.Sprintf("inspect='%s' most_programs=%d most_threads=%d most_command=%d\nreduce='%s'\n",
+		strings.ReplaceAll(request(p.IDs), " ", "|"), maxPrograms, maxThreads, maxCommandBytes, reduce) + programFunctions
 }
 
 // awkAllowlist returns an awk BEGIN block that lists the known language runtimes and their flags. The node script uses it to drop all other

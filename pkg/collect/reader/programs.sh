@@ -47,23 +47,6 @@ threads() {
 	done
 }
 
-threads_and_uptime() {
-	names "$base/proc/uptime"
-	threads
-}
-
-# threads_before is the first reading of the threads if there is only one sample. Without threads,
-# it only waits for the rest of the interval since the kubelet's counters.
-threads_before() {
-	[ "$thread_pause" -gt 0 ] || return 0
-	if [ -d "${programs%%"$IFS"*}/task" ]; then
-		send threads_and_uptime
-		sleep "$thread_pause"
-	elif [ "$min_pause" -gt 0 ]; then
-		sleep "$min_pause"
-	fi
-}
-
 # command_lines sends only what $reduce keeps, and no errors. Reading one can block on the
 # memory map of a process that is thrashing, so the debug pod gives it a time limit.
 command_lines() {

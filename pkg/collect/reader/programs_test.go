@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/program"
 )
@@ -170,29 +169,15 @@ func TestThousandsOfProcesses(t *testing.T) {
 	}
 }
 
-// With one sample the threads are read before it too, and a command in a container finds the processes of its own cgroup.
+// A command in a container finds the processes of its own cgroup.
 func TestThreadsInContainer(t *testing.T) {
 	root := node(t, map[string]string{
 		"proc/self/cgroup": "0::/\n", "proc/1/cgroup": "0::/\n", "proc/1/status": "Name:\tjava\n", "proc/1/cmdline": "java\x00-Xmx1g\x00", "proc/1/task/2/schedstat": "1 2 3\n",
 		"proc/5/cgroup": "0::/../sidecar\n", "proc/5/status": "Name:\tproxy\n", "proc/5/cmdline": "node\x00", "proc/5/task/5/schedstat": "1 2 3\n",
 	})
-	r := shells(t)[0].read(t, Options{Root: root, Scope: Container, Programs: Programs{IDs: []string{"abc123"}, CommandLines: true, ThreadPause: time.Second}})
+	r := shells(t)[0].read(t, Options{Root: root, Scope: Container, Programs: Programs{IDs: []string{"abc123"}, CommandLines: true}})
 	same(t, "once", texts(r.Once), map[string]string{
-		"proc/self/cgroup": "0::/\n", "proc/uptime": "1.5 1\n", "proc/1/task/2/schedstat": "1 2 3\n", "proc/1/status": "Name:\tjava\n", "proc/1/cmdline": " java -Xmx1g",
+		"proc/self/cgroup": "0::/\n", "proc/1/status": "Name:\tjava\n", "proc/1/cmdline": " java -Xmx1g",
 	})
 	same(t, "sample", texts(r.Samples[0].Files), map[string]string{"sys/fs/cgroup/cgroup.controllers": "cpu\n", "proc/1/task/2/schedstat": "1 2 3\n"})
-}
-
-func TestOnlyMinPauseAppliesWithoutVisibleThreads(t *testing.T) {
-	for _, minPause := range []time.Duration{0, 900 * time.Millisecond} {
-		o := inspecting(node(t, map[string]string{}))
-		o.Programs.ThreadPause = 20 * time.Second
-		o.Programs.MinPause = minPause
-		start := time.Now()
-		reading := shells(t)[0].read(t, o)
-		elapsed := time.Since(start)
-		if elapsed < minPause || elapsed >= o.Programs.ThreadPause || len(reading.Samples) != 1 {
-			t.Errorf("%d samples after %s, want 1 after %s", len(reading.Samples), elapsed, minPause)
-		}
-	}
 }

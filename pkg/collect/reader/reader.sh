@@ -227,7 +227,6 @@ main() {
 	[ ! -f "$base/$checkpoint" ] || devices
 	[ -z "$levels" ] || kernel_log
 	[ -z "$inspect" ] || find_programs
-	[ "$last" = 1 ] || threads_before
 	frame done
 	first=$(since 0)
 	sample 0

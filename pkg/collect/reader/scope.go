@@ -13,12 +13,12 @@ import (
 type Scope string
 
 const (
-	// Whole is every file that any report uses. Bundles have this scope.
+	// Whole is every file that any report uses. Bundles have this scope, and so do the questions about all pods of a node.
 	Whole Scope = "whole"
 	// Pods is for reports on [Options.Pods]: all files of their cgroups and of the parent cgroups, and from other pods only the
 	// files that show contention.
 	Pods Scope = "pods"
-	// Node is for a report on the node or on its CPU and memory placement.
+	// Node is for a report on the node's CPU and memory placement.
 	Node Scope = "node"
 	// Container is the cgroup that the script runs in and nothing else.
 	Container Scope = "container"

@@ -51,10 +51,9 @@ func NewManager(ctx context.Context, client *apiclient.Client, o Config) *Manage
 	return p
 }
 
-// Read makes a pod on the node, reads in it, and takes it away. Once the pod runs, plan says
-// what to read, and not before when. What was read before an error is there. Kubelet is what
+// Read makes a pod on the node, reads in it, and takes it away. What was read before an error is there. Kubelet is what
 // was to be seen of the kubelet's root directory.
-func (p *Manager) Read(ctx context.Context, node string, plan func() (reader.Options, time.Time)) (reading reader.Reading, kubelet nodepod.Kubelet, err error) {
+func (p *Manager) Read(ctx context.Context, node string, want reader.Options) (reading reader.Reading, kubelet nodepod.Kubelet, err error) {
 	select {
 	case p.slot <- struct{}{}:
 		defer func() { <-p.slot }()
@@ -71,10 +70,6 @@ func (p *Manager) Read(ctx context.Context, node string, plan func() (reader.Opt
 	err = p.with(ctx, singleReading(node, life), func(at place) (err error) {
 		kubelet = at.kubelet
 		p.phase(node, "reading its files")
-		want, after := plan()
-		if err := WaitUntil(ctx, after); err != nil {
-			return err
-		}
 		reading, err = p.client.ReadIn(ctx, at.namespace, at.pod, at.container, at.readerOptions(want))
 		return err
 	})

@@ -1,10 +1,8 @@
 package debugpods
 
 import (
-	"context"
 	"errors"
 	"slices"
-	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/reader"
 )
@@ -19,14 +17,4 @@ func IsUnlisted(f reader.Failure) bool { return f.Path == CgroupRoot }
 
 func HasCgroups(s reader.Sample) bool {
 	return slices.ContainsFunc(s.Files, func(f reader.File) bool { return f.Path == CgroupRoot+"/cgroup.controllers" })
-}
-
-// WaitUntil sleeps until moment, or returns the error of ctx.
-func WaitUntil(ctx context.Context, moment time.Time) error {
-	select {
-	case <-time.After(time.Until(moment)):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }
