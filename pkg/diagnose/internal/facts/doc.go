@@ -6,6 +6,7 @@
 //   - Whether a pod can run on a node: package podfit, on the [SchedulerView]. Karpenter's simulator has its own rules.
 //   - The kubelet's whole admission of a new pod: managers.Admit.
 //   - A pod's workload, and its rollout and revisions: [Workload], [Rollout] and [PodSpecDifferences].
+//   - Which limit changed, when and from what: [Pod.LimitChange].
 //   - The tool that manages an object, and the first place that nothing overwrites: [ManagerOf] and [Origin].
 //   - The replicas at which an HPA settles: [HPA.Settle].
 //   - Who removed a pod or node: removals.Log. workload.Owners finds the workload of a pod that is gone.

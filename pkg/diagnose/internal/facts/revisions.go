@@ -73,16 +73,6 @@ func (w *Workload) LimitsPredate(pod *corev1.Pod) bool {
 	return slices.ContainsFunc(PodSpecDifferences(&pod.Spec, &w.Template.Spec), func(d Difference) bool { return d.Limit && d.New != "" })
 }
 
-// WasResized reports whether a pod's spec has changed since its creation, judging by metadata.generation. Increments for ephemeral
-// containers and for deletion are discounted. API servers before 1.33 keep no generation for pods.
-func WasResized(pod *corev1.Pod) bool {
-	generationIfUnchanged := int64(1 + len(pod.Spec.EphemeralContainers))
-	if pod.DeletionTimestamp != nil {
-		generationIfUnchanged++
-	}
-	return pod.Generation > generationIfUnchanged
-}
-
 // RolloutOfPod returns the progress of a single pod's start or in-place resize, expressed as a rollout of one replica.
 func RolloutOfPod(pod *corev1.Pod) Rollout {
 	controller := metav1.GetControllerOfNoCopy(pod)

@@ -72,7 +72,7 @@ func (l *Log) updateRevision(p *Pod, pod *corev1.Pod) {
 // updateResize detects an in-place resize and records the limits that it replaces. They come from an earlier reading, or else from the
 // container's status.
 func (p *Pod) updateResize(pod *corev1.Pod) {
-	p.Resized = p.Resized || facts.WasResized(pod)
+	p.Resized = p.Resized || facts.AnyResize(pod) == facts.PodResized
 	var before []Container
 	differs := false
 	for _, container := range facts.ContainersOf(pod) {
@@ -190,7 +190,7 @@ func (l *Log) mayBeFixed(p *Pod, pod *corev1.Pod, container facts.Container, end
 		return true
 	case pod.Status.Phase == corev1.PodFailed:
 		return l.isLongRunning()
-	case p.Resized && !failedAfterResize(pod, end), pod.DeletionTimestamp != nil:
+	case p.Resized && resizeMayFix(pod, end), pod.DeletionTimestamp != nil:
 		return true
 	case !container.Running(): // it counts as fixed if it has since completed, unless the failure was an OOM kill
 		return !end.OOM() && container.Status.State.Terminated != nil && container.Status.State.Terminated.ExitCode == 0
@@ -202,10 +202,13 @@ func (l *Log) mayBeFixed(p *Pod, pod *corev1.Pod, container facts.Container, end
 	return container.Status.RestartCount < 2 || uptime > 2*end.RunTime() // a single restart may only be a wait for a dependency
 }
 
-// failedAfterResize reports whether a failure is known to have followed the last resize of the container's memory, by more time than the
-// kubelet needs to apply one.
-func failedAfterResize(pod *corev1.Pod, failure Failure) bool {
+// resizeMayFix reports whether a resize may have removed the cause of a failure. It has not if the failure followed the resize of the
+// container's memory by more time than the kubelet needs to apply one, or is an OOM kill under a limit that the resize kept.
+func resizeMayFix(pod *corev1.Pod, failure Failure) bool {
 	const timeToApply = 15 * time.Second
-	at, dated := facts.LimitResizedAt(pod, failure.Container, corev1.ResourceMemory)
-	return dated && failure.At.Sub(at) > timeToApply
+	memory := facts.ResizeOf(pod, failure.Container, corev1.ResourceMemory)
+	if failure.OOM() && memory.Resize == facts.NotResized && facts.AnyResize(pod) == facts.PodResized {
+		return false
+	}
+	return memory.At.IsZero() || failure.At.Sub(memory.At) <= timeToApply
 }

@@ -52,6 +52,7 @@ type pod struct {
 	last                *exit
 	// over: its container has terminated for good, as last says.
 	over, resized bool
+	resizedAt     time.Duration
 }
 
 type job struct {
@@ -231,6 +232,7 @@ func (c *cluster) reconcile() {
 		if len(old) > 0 {
 			old[0].template = c.latest
 			old[0].resized = true
+			old[0].resizedAt = c.now
 		}
 	case c.now == c.eviction && len(updated) > 0:
 		if next := c.replace(updated[0]); c.full {

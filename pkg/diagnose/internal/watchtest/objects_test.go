@@ -82,6 +82,8 @@ func (c *cluster) podObject(p *pod) object {
 	obj["labels"] = labels
 	if p.resized {
 		obj["generation"] = 2
+		written := object{`k:{"name":"app"}`: object{"f:resources": object{"f:limits": object{"f:memory": object{}}}}}
+		obj["managedFields"] = []object{{"subresource": "resize", "time": stamp(p.resizedAt), "fieldsV1": object{"f:spec": object{"f:containers": written}}}}
 	}
 	if p.waiting == "Unschedulable" {
 		return object{"metadata": obj, "spec": spec, "status": object{"phase": "Pending", "conditions": []object{condition("PodScheduled", false, p.waiting)}}}

@@ -174,7 +174,7 @@ func causeOfDifference(pod *facts.Pod, file report.CgroupFile) string {
 		return "resource claims may add to it"
 	case isTolerated:
 		return "fits a pending resize, or other node settings"
-	case file.File == OOMScoreAdj && pod.Object.Generation > 1:
+	case file.File == OOMScoreAdj && pod.MayBeResized():
 		return "a resize does not change it"
 	}
 	return ""

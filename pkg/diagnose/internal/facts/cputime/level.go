@@ -253,7 +253,7 @@ func setRateFromKubeletReading(n *facts.Node, l *Level, current cgroup.CPUCounte
 	if reportsMax && l.MaxErr == nil && l.Group.Path != "/" && maxDiffers {
 		l.RateErr = errMaxChanged
 	}
-	if l.RateErr == nil && resizedSince(n, cgroup.ParsePath(l.Group.Path).PodUID, l.Readings.From) {
+	if l.RateErr == nil && l.resizedSince(l.Readings.From) {
 		l.RateErr = errMaxChanged // the kubelet reports the new limits with counters from before the resize
 	}
 	l.validateRate()

@@ -75,7 +75,7 @@ func (l *Level) throttledOnlyBeforeSample() bool {
 	lifetime := l.Lifetime
 	// A throttled period spends about one quota. With less usage than that, the periods were counted before the limit was raised.
 	sameQuota := float64(lifetime.UsageUsec) >= 0.8*float64(lifetime.Throttled)*float64(l.Max.Quota)
-	return IsSignificantThrottling(lifetime) && sameQuota && !resizedSince(l.node, cgroup.ParsePath(l.Group.Path).PodUID, time.Time{})
+	return IsSignificantThrottling(lifetime) && sameQuota && !l.totalsSpanResize()
 }
 
 // throttledTime returns the combined length of all CFS periods in which the cgroup was throttled since its creation.

@@ -15,30 +15,25 @@ import (
 
 var errTotalsSpanResize = errors.New("the counters were read only once, and limits.cpu was resized since they began")
 
-// resizedWhileRunning reports whether an in-place resize has changed a container's CPU limit during its current run.
-func resizedWhileRunning(pod *corev1.Pod, container corev1.Container) bool {
-	status := facts.StatusOf(slices.Concat(pod.Status.ContainerStatuses, pod.Status.InitContainerStatuses), container.Name)
-	if status == nil || status.State.Running == nil {
-		return false
-	}
-	at, resized := facts.LimitResizedAt(pod, container.Name, corev1.ResourceCPU)
-	isPending := status.Resources != nil && !status.Resources.Limits.Cpu().Equal(*container.Resources.Limits.Cpu())
-	return resized && !isPending && at.After(status.State.Running.StartedAt.Time)
+// resizedInRun reports whether a resize has changed a container's CPU limit during its current run, and after since.
+func resizedInRun(pod *facts.Pod, container facts.Container, since time.Time) bool {
+	resize := pod.Resize(container.Name, corev1.ResourceCPU)
+	return container.Running() && resize.AppliedAfter(container.Status.State.Running.StartedAt.Time) && resize.AppliedAfter(since)
 }
 
 // totalsSpanResize reports whether the lifetime counters of a container's or a pod's cgroup show throttling, and include an earlier limit.
 func (l *Level) totalsSpanResize() bool {
-	if !IsSignificantThrottling(l.Lifetime) {
-		return false
-	}
-	pod := l.pod()
-	return pod != nil && slices.ContainsFunc(slices.Concat(pod.Spec.Containers, pod.Spec.InitContainers), func(container corev1.Container) bool {
-		return (l.Kind == cgroup.Pod || container.Name == l.Name) && resizedWhileRunning(pod, container)
-	})
+	return IsSignificantThrottling(l.Lifetime) && l.resizedSince(time.Time{})
 }
 
-// resizedSince reports whether the kubelet's events show an in-place resize of the pod with this UID after the given time.
-func resizedSince(n *facts.Node, uid string, since time.Time) bool {
-	events := n.EventsOf(func(e *corev1.Event) bool { return uid != "" && string(e.InvolvedObject.UID) == uid }, "ResizeStarted", "ResizeCompleted")
-	return len(events) > 0 && facts.LastSeen(events[len(events)-1]).After(since)
+// resizedSince is resizedInRun for a container's cgroup, or for any container of a pod's cgroup.
+func (l *Level) resizedSince(since time.Time) bool {
+	object := l.pod()
+	if object == nil {
+		return false
+	}
+	pod := facts.NewPodWithoutCgroups(l.node, object)
+	return slices.ContainsFunc(pod.Containers(), func(container facts.Container) bool {
+		return (l.Kind == cgroup.Pod || container.Name == l.Name) && resizedInRun(pod, container, since)
+	})
 }

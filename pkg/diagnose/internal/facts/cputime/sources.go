@@ -77,7 +77,7 @@ func measureLifetimeCounters(pod *facts.Pod, container facts.Container) (Measure
 		return Measurement{}, false
 	}
 	m := all[i].Measurement
-	if IsSignificantThrottling(m.Throttle) && resizedWhileRunning(pod.Object, container.Container) {
+	if IsSignificantThrottling(m.Throttle) && resizedInRun(pod, container, time.Time{}) {
 		pod.Gaps.AddText("nodes/"+pod.Node.Name+"/samples", errTotalsSpanResize.Error(), "whether containers are throttled now", all[i].secondReadingAdvice)
 		m.Throttle = cgroup.Throttle{}
 		return m, true

@@ -80,7 +80,9 @@ func (p ProbeFailure) stopsEveryRun(pod *facts.Pod, container facts.Container) b
 func inferProbeKill(pod *facts.Pod, container facts.Container) (ProbeKill, bool) {
 	end := container.End()
 	kill := ProbeKill{ProbeFailure: ProbeFailure{Reason: LivenessProbeFailed, Probe: container.LivenessProbe, Pod: pod.Object}, Confidence: report.Likely}
-	if startup := container.StartupProbe; startup != nil && (kill.Probe == nil || lastedUntilStop(pod, startup, end)) {
+	startup := container.StartupProbe
+	withinStartup := startup != nil && (end.StartedAt.Unix() <= 0 || runSeconds(end) <= maxSecondsToStop(startup)+graceSeconds(pod, startup))
+	if withinStartup && (kill.Probe == nil || lastedUntilStop(pod, startup, end)) {
 		kill.Reason = StartupProbeFailed
 		kill.Probe = startup
 	}
@@ -107,14 +109,18 @@ func EventsWouldShowStop(pod *facts.Pod, container facts.Container) bool {
 
 // lastedUntilStop reports whether a run ended when a probe that fails from the start would have ended it.
 func lastedUntilStop(pod *facts.Pod, probe *corev1.Probe, end *corev1.ContainerStateTerminated) bool {
-	const shutdownSeconds = 5
 	untilSIGTERM := runSeconds(end)
 	if end.ExitCode == SIGKILL {
 		untilSIGTERM -= graceSeconds(pod, probe)
 	}
+	return untilSIGTERM > 0 && untilSIGTERM >= minSecondsToStop(probe) && untilSIGTERM <= maxSecondsToStop(probe)
+}
+
+// maxSecondsToStop returns how long a container that obeys SIGTERM runs at most if the probe never passes.
+func maxSecondsToStop(probe *corev1.Probe) float64 {
+	const shutdownSeconds = 5
 	period := float64(max(facts.ProbePeriodSeconds(probe), probe.TimeoutSeconds))
-	latest := float64(probe.InitialDelaySeconds) + float64(facts.ProbeFailureThreshold(probe))*period + float64(probe.TimeoutSeconds) + shutdownSeconds
-	return untilSIGTERM > 0 && untilSIGTERM >= minSecondsToStop(probe) && untilSIGTERM <= latest
+	return float64(probe.InitialDelaySeconds) + float64(facts.ProbeFailureThreshold(probe))*period + float64(probe.TimeoutSeconds) + shutdownSeconds
 }
 
 // minSecondsToStop returns how long a container runs at least before the probe can stop it.

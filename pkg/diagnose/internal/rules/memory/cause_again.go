@@ -3,6 +3,9 @@ package memory
 import (
 	"cmp"
 	"fmt"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
@@ -13,7 +16,8 @@ import (
 // growth gets no second one. Without measured growth, the raise may also have been too small.
 func (e exhaustedLimit) weighEarlierRaise(why *cause) {
 	unexplained := why.reason == "" && why.shortFix == ""
-	if !e.killed || e.podLevel || !(unexplained || why.reason == reasonUnboundedGrowth) {
+	hasOtherLimit := e.podLevel && !e.Container.Resources.Limits.Memory().IsZero()
+	if !e.killed || hasOtherLimit || !(unexplained || why.reason == reasonUnboundedGrowth) {
 		return
 	}
 	before := e.limitBeforeRaise()
@@ -33,10 +37,12 @@ func (e exhaustedLimit) weighEarlierRaise(why *cause) {
 
 // limitBeforeRaise returns the limit that the container had before a rollout, a copy or a resize, or 0 if none is known.
 func (e exhaustedLimit) limitBeforeRaise() uint64 {
-	if limit, changed := facts.MemoryLimitBeforeChange(e.Pod, e.Container.Name); changed {
-		return uint64(max(limit.Value(), 0))
+	const recent = 24 * time.Hour
+	change := e.Pod.LimitChange(e.Container.Name, corev1.ResourceMemory)
+	if !change.From.IsZero() && e.Pod.At.Sub(cmp.Or(change.At, change.Applied)) < recent {
+		return uint64(max(change.From.Value(), 0))
 	}
-	if kills := oomOf(e.Pod).of(e.Container.Name); len(kills) > 0 && facts.WasResized(e.Pod.Object) {
+	if kills := oomOf(e.Pod).of(e.Container.Name); len(kills) > 0 && change.Resize != facts.NotResized {
 		return kills[0].limitBytes()
 	}
 	return 0

@@ -58,15 +58,15 @@ func resizeOrderOf(pod *facts.Pod, v oomVerdict) resizeOrder {
 	if v.limit == limitPod {
 		return killedAtPresentLimit
 	}
-	resizedAt, dated := facts.LimitResizedAt(pod.Object, v.container.Name, corev1.ResourceMemory)
+	resize := pod.Resize(v.container.Name, corev1.ResourceMemory)
 	end := terminationOrEmpty(v.container.End())
 	endedByKill := end.Reason == facts.ReasonOOMKilled && !end.FinishedAt.IsZero()
-	before := pending || (dated && endedByKill && resizedAt.After(end.FinishedAt.Time) && !pod.KilledSinceStatus(v.container))
+	before := pending || (endedByKill && resize.At.After(end.FinishedAt.Time) && !pod.KilledSinceStatus(v.container))
 	if n := len(v.kills); n > 0 && v.kills[n-1].limitBytes() > 0 {
 		logged := v.kills[n-1]
 		logLacksLastKill := endedByKill && logged.Time.HasWall && end.FinishedAt.Sub(logged.Time.Wall) >= killLag
 		isLastExit := end.FinishedAt.IsZero() || (logged.Time.HasWall && end.FinishedAt.Sub(logged.Time.Wall) < killLag)
-		resized := facts.WasResized(pod.Object) || (isLastExit && len(own) > 1 && isBelow(logged.limitBytes(), own[1]))
+		resized := resize.Resize != facts.NotResized || (isLastExit && len(own) > 1 && isBelow(logged.limitBytes(), own[1]))
 		before = resized && isBelow(logged.limitBytes(), own[0]) && (before || !logLacksLastKill)
 	}
 	if before {
@@ -81,7 +81,8 @@ func isBelow(limit, inSpec uint64) bool { return saturated(limit, 64<<10) < inSp
 // podKeptOldLimit reports whether a finished resize has left the pod's cgroup with less than its containers' limits. Without the cgroup,
 // it infers that from a kubelet with the bug, and a container that crash-looped both before and after the resize.
 func podKeptOldLimit(pod *facts.Pod, v oomVerdict) bool {
-	if !facts.WasResized(pod.Object) || facts.RolloutOfPod(pod.Object).Updated == 0 || facts.HasFixFor(pod.Node, facts.MissesResize) {
+	resize := pod.Resize(v.container.Name, corev1.ResourceMemory)
+	if resize.Resize == facts.NotResized || facts.RolloutOfPod(pod.Object).Updated == 0 || facts.HasFixFor(pod.Node, facts.MissesResize) {
 		return false
 	}
 	wanted := memsize.Bytes(resourcehelper.PodLimits(pod.Object, resourcehelper.PodResourcesOptions{}))
@@ -89,14 +90,13 @@ func podKeptOldLimit(pod *facts.Pod, v oomVerdict) bool {
 	if !limited || pod.GroupsErr == nil {
 		return limited && isBelow(limit, wanted)
 	}
-	resizedAt, dated := facts.LimitResizedAt(pod.Object, v.container.Name, corev1.ResourceMemory)
-	if !dated || !terminationOrEmpty(v.container.End()).StartedAt.After(resizedAt) {
+	if resize.At.IsZero() || !terminationOrEmpty(v.container.End()).StartedAt.After(resize.At) {
 		return false
 	}
-	if n := len(v.kills); n > 0 && v.kills[n-1].Time.Wall.After(resizedAt) && v.kills[n-1].limitBytes() > 0 {
+	if n := len(v.kills); n > 0 && v.kills[n-1].Time.Wall.After(resize.At) && v.kills[n-1].limitBytes() > 0 {
 		return v.kills[n-1].limit.Level == cgroup.Pod && isBelow(v.kills[n-1].limitBytes(), wanted)
 	}
-	loopedBefore := slices.ContainsFunc(exits.ContainerEvents(pod, v.container, "BackOff"), func(e corev1.Event) bool { return facts.FirstSeen(e).Before(resizedAt) })
+	loopedBefore := slices.ContainsFunc(exits.ContainerEvents(pod, v.container, "BackOff"), func(e corev1.Event) bool { return facts.FirstSeen(e).Before(resize.At) })
 	return loopedBefore && facts.MayMissResize(pod, v.container)
 }
 

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -23,7 +22,7 @@ func init() { podRule(oomScoreAdjDiffers, report.OOMScoreAdjDiffers) }
 // inherit. A resize does not change the value of what runs, so that a pod whose
 // spec was changed since proves nothing.
 func oomScoreAdjDiffers(c *facts.Pod) []check.Finding {
-	if c.Node.Object == nil || c.Object.Generation > 1 || resizeSeen(c) || shareUnknown(c) {
+	if c.Node.Object == nil || c.MayBeResized() || shareUnknown(c) {
 		return nil
 	}
 	var out []check.Finding
@@ -109,16 +108,6 @@ func scoreDiffers(c *facts.Pod, k facts.Container, want int, arithmetic string, 
 		Effect:  "With the kubelet's value, containers below their request are killed after containers above theirs.",
 	}}
 	return f
-}
-
-// resizeSeen says whether anything tells of a resize of this pod.
-func resizeSeen(c *facts.Pod) bool {
-	for _, condition := range c.Object.Status.Conditions {
-		if strings.HasPrefix(string(condition.Type), "PodResize") {
-			return true
-		}
-	}
-	return len(c.PodEvents("ResizeStarted", "ResizeCompleted", "ResizeDeferred", "ResizeInfeasible", "ResizeError")) > 0
 }
 
 // shareUnknown says whether the kubelet's value has a part that is not computed
