@@ -38,6 +38,8 @@ type scene struct {
 	viewRole, job bool
 	// at is called before each request.
 	at func(elapsed time.Duration, files map[string][]byte)
+	// hangs selects the requests that get no response.
+	hangs func(*http.Request) bool
 
 	mu      sync.Mutex
 	elapsed time.Duration
@@ -132,6 +134,12 @@ func (s *scene) addUsage(files map[string][]byte) {
 
 func (s *scene) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
+	if s.hangs != nil && s.hangs(r) {
+		s.mu.Unlock()
+		_, _ = io.Copy(io.Discard, r.Body) // the server then notices a closed connection
+		<-r.Context().Done()
+		return
+	}
 	cluster := &bundledCluster{files: s.files(), at: fixedAt.Add(s.elapsed), version: "v1.37.2"}
 	if s.at != nil {
 		s.at(s.elapsed, cluster.files)

@@ -62,10 +62,9 @@ func (o *verifyOptions) watchCluster(ctx context.Context) (*snapshot.Snapshot, e
 		w.printStatus(hinted + "the rollout of " + subject.String() + " is not known, so its present pods count as new ones")
 	}
 	var last *snapshot.Snapshot
+	w.sampler = collect.NewTop(w.client, w.usage)
 	for {
-		w.sampler = collect.NewTop(w.client, w.usage)
 		err = w.pollUntilDone(ctx)
-		w.sampler.Close()
 		w.line.clear()
 		if err == nil && ctx.Err() == nil {
 			last, err = w.collectPodsToExplain(ctx)
@@ -75,6 +74,7 @@ func (o *verifyOptions) watchCluster(ctx context.Context) (*snapshot.Snapshot, e
 			break
 		}
 	}
+	w.sampler.Close()
 	switch {
 	case ctx.Err() != nil && w.objects == nil:
 		return nil, errInterrupted
@@ -313,6 +313,7 @@ func (w *watcher) sampleUsage(ctx context.Context, p diagnose.WatchProgress) {
 	case err == nil:
 		w.sampleCount++
 		w.lastSampleFailures = prefixWatchGaps(reading.Snapshot.FailedReads())
+		w.observer.SetDebugPodSerials(w.sampler.DebugPodSerials())
 		w.observer.Sample(reading.Snapshot)
 	case !errors.Is(ctx.Err(), context.Canceled):
 		w.lastSampleFailures = []snapshot.FailedRead{collect.FailedRead(diagnose.WatchGaps+"sample", "sample the pods", err)}
@@ -328,18 +329,26 @@ func prefixWatchGaps(gaps []snapshot.FailedRead) []snapshot.FailedRead {
 	return gaps
 }
 
-// collectPodsToExplain collects a full snapshot, as the explain command does, of the pods that verify's answer depends on.
+// lastReadingPath is the path of the gap for a last reading that failed as a whole.
+const lastReadingPath = "cluster/last-reading"
+
+// collectPodsToExplain collects a full snapshot, as the explain command does, of the pods that verify's answer depends on. It reads
+// through the running debug pods. If it fails, the latest poll takes its place, with the failure as a gap.
 func (w *watcher) collectPodsToExplain(ctx context.Context) (*snapshot.Snapshot, error) {
 	want := collect.Request{Watched: &w.watch.Of, Bundle: w.saved != "" || w.embedsBundle()}
 	for _, name := range w.observer.Progress().Explain {
 		want.Pods = append(want.Pods, types.NamespacedName{Namespace: w.watch.Of.Namespace, Name: name})
 	}
-	s, _, _, err := w.cluster.read(ctx, want)
+	s, _, _, err := w.cluster.read(ctx, w.sampler.ShareDebugPods(want))
 	if collect.IsGone(err) {
 		return nil, w.deletedError()
 	}
-	if err == nil {
-		w.observer.Inspect(s)
+	if dryRun, _ := w.cluster.access.dry(); dryRun {
+		return nil, err
 	}
-	return s, err
+	if err != nil {
+		return w.objects.WithFailedReads([]snapshot.FailedRead{collect.FailedRead(lastReadingPath, "read the logs and the node", err)})
+	}
+	w.observer.Inspect(s)
+	return s, nil
 }

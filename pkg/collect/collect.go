@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/debugpods"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/podscope"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -91,6 +92,9 @@ type Request struct {
 	Tool string
 	// Now is the moment of the snapshot where no answer of the API server tells it.
 	Now time.Time
+
+	// running is set by [Top.ShareDebugPods].
+	running *debugpods.Streams
 }
 
 // collector is one run. Each theme has a type for its own state.

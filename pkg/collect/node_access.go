@@ -47,6 +47,7 @@ func newNodeAccess(ctx context.Context, client *Client, want Request) *nodeAcces
 	a.programs = newProgramAccess(want)
 	if want.Access == AccessNode {
 		a.pods = debugpods.NewManager(ctx, client.api, want.NodePods.config())
+		a.pods.Running = want.running
 	}
 	return a
 }

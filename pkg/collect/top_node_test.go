@@ -189,6 +189,8 @@ func TestTopNodeWithoutPod(t *testing.T) {
 				c.change(b)
 				for n, made := range []int{c.made, c.made, 2 * c.made} {
 					if n == 2 {
+						time.Sleep(3 * time.Minute) // a slow pod is given up
+						b.read(t)
 						time.Sleep(debugpods.Abstinence)
 					}
 					r := b.read(t)

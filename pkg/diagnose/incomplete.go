@@ -8,7 +8,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/brief"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/watch"
 	"github.com/noderes/kubectl-noderes/pkg/internal/dryrun"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/program"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -76,8 +75,8 @@ type readDependencies struct {
 	needsFixData, needsBudgets, needsScaleDown bool
 	// usageMeasured is true if usage was checked, so a missing permission for another source on the node changes nothing.
 	usageMeasured bool
-	// cgroupsSampled is true if a watch read the cgroups, which have everything that a kubelet or the Metrics API would add.
-	cgroupsSampled bool
+	// watchComplete is true if the samples of a watch confirm a fix without its last reading.
+	watchComplete bool
 	// pricesOptional is true for plan -f, which reports the pods that it cannot place without Karpenter's metrics.
 	pricesOptional bool
 }
@@ -99,7 +98,6 @@ func readDependenciesOf(r report.Report) readDependencies {
 		d.anyNode = true
 		d.logsFolder = path.Join(program.LogsFolder, r.Metadata.Namespace)
 		d.usageMeasured = r.Answer.State == report.StateFixed
-		d.cgroupsSampled = d.usageMeasured && watch.SampledCgroups(r.Verification)
 	case report.NodeReport:
 		d.nodes = []string{r.Metadata.Name}
 		d.needsBudgets = true
@@ -124,13 +122,17 @@ func readDependenciesOf(r report.Report) readDependencies {
 
 // includes reports whether a failed read could have changed the report.
 func (d readDependencies) includes(read snapshot.FailedRead) bool {
+	ofLastSample := read.Path == WatchGaps+"sample" || read.Node != ""
+	if d.watchComplete && (isLateLastRead(read) || ofLastSample) {
+		return false
+	}
 	read.Path = strings.TrimPrefix(read.Path, WatchGaps)
 	purpose := purposeOf(read)
 	switch {
 	case read.Node != "" && !d.anyNode && !slices.Contains(d.nodes, read.Node):
 		return false // the report does not depend on that node
-	case d.cgroupsSampled && (purpose == forUsage || isFromKubeletAPI(read)):
-		return false // the cgroup samples have everything that this read would add
+	case d.watchComplete && purpose == forUsage:
+		return false // the samples have everything that this read would add
 	case read.Node != "" || purpose == forUsage:
 		// If usage was measured, a missing permission for another source changes nothing.
 		return !d.usageMeasured || !toReportedRead(read).LacksPermission()
@@ -152,10 +154,11 @@ func (d readDependencies) includes(read snapshot.FailedRead) bool {
 	return true
 }
 
-// isFromKubeletAPI reports whether a read goes through nodes/proxy.
-func isFromKubeletAPI(read snapshot.FailedRead) bool {
-	name := path.Base(read.Path)
-	return read.Node != "" && (name == "configz.json" || strings.HasPrefix(name, "metrics") || strings.HasPrefix(name, "stats-"))
+// isLateLastRead reports whether a read of a watch's last reading timed out, or got no answer from a node.
+func isLateLastRead(read snapshot.FailedRead) bool {
+	fromNode := read.Node != "" || strings.HasPrefix(read.Path, program.LogsFolder+"/")
+	late := read.Reason == snapshot.ReasonTimeout || (fromNode && read.Reason == snapshot.ReasonUnreadable)
+	return late && !strings.HasPrefix(read.Path, WatchGaps)
 }
 
 // markIncomplete returns r with the relevant failed reads in Incomplete, merged by request and reason. If there are any, a healthy answer

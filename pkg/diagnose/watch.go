@@ -64,6 +64,10 @@ func (w *Watch) Observe(s *snapshot.Snapshot) error {
 // Sample records the CPU and memory usage of the watched pods from a snapshot. Call it after [Watch.Observe].
 func (w *Watch) Sample(s *snapshot.Snapshot) { w.log.Sample(s) }
 
+// SetDebugPodSerials identifies, by node, the debug pods of the following samples. CPU is not judged between the samples of two debug pods,
+// because their replacement competes for it.
+func (w *Watch) SetDebugPodSerials(serials map[string]int) { w.log.DebugPodSerials = serials }
+
 // Record adds the container runs that recorder has captured to the watch, and returns the pods to record next.
 // s is the snapshot that was passed to [Watch.Observe].
 func (w *Watch) Record(s *snapshot.Snapshot, recorder *runs.Recorder) []corev1.Pod {
@@ -185,7 +189,9 @@ func Watched(s *snapshot.Snapshot, o WatchOptions) (report.Report, error) {
 		r.Gaps = pod.Gaps.List()
 		r.Run = reportedRun(pod, findings[r.LeadIndex()])
 	}
-	return withFailedReads(s, r), nil
+	dependencies := readDependenciesOf(r)
+	dependencies.watchComplete = verdict.IsComplete()
+	return dependencies.markIncomplete(s, r), nil
 }
 
 // choosePodToReport diagnoses the watched pods, and returns the first whose findings overrule the verdict from the samples, or else the
@@ -194,7 +200,9 @@ func (w *Watch) choosePodToReport(s *snapshot.Snapshot, verdict *watch.Verdict) 
 	newQuestion := func(pod *corev1.Pod) (*facts.Pod, check.Question) {
 		podFacts := facts.NewPod(facts.NewNode(s, pod.Spec.NodeName, time.Time{}), pod)
 		q := podQuestion(podFacts, Options{History: &History{}}) // the watch has already evaluated the history
-		q.Combine = append(q.Combine, func(findings []check.Finding) []check.Finding { return w.log.DowngradePastFailures(podFacts, findings) })
+		q.Combine = append(q.Combine, func(findings []check.Finding) []check.Finding {
+			return verdict.DropUnsampledCPUProblems(podFacts, w.log.DowngradePastFailures(podFacts, findings))
+		})
 		return podFacts, q
 	}
 	pods, _ := s.Pods()
@@ -243,6 +251,9 @@ func watchQuestion(s *snapshot.Snapshot, pod *facts.Pod, q check.Question, verdi
 			findings[i].Repeats = f.Repeats || (f.OfWorkload && f.Reason == trace.Rollout)
 		}
 		verdict.Describe(d)
+		if verdict.IsComplete() && slices.ContainsFunc(s.FailedReads(), isLateLastRead) {
+			d.Unread = "parts of the last reading, which came too late; the verdict is that of the watch"
+		}
 		d.RerunCommand = verdict.Command()
 		if pod != nil && d.Severity != report.Info {
 			d.Status = statusReasonsOf(pod, d.Subject.Container).statusLine("", 0)

@@ -21,6 +21,9 @@ type Config struct {
 	Phase      func(node, what string)
 	SlowStart  func(node, state string)
 	Warn       func(string)
+
+	// Running has debug pods that a reading uses instead of creating its own. It may be nil.
+	Running *Streams
 }
 
 // AccessHint names what may read a file that could not be read; "" if this run has tried it all.

@@ -66,8 +66,7 @@ func (p *Manager) Read(ctx context.Context, node string, want reader.Options) (r
 	}
 	ctx, cancel := WithReserve(ctx)
 	defer cancel()
-	p.phase(node, "starting a pod there")
-	err = p.with(ctx, singleReading(node, life), func(at place) (err error) {
+	err = p.withRunningOrNewPod(ctx, singleReading(node, life), func(at place) (err error) {
 		kubelet = at.kubelet
 		p.phase(node, "reading its files")
 		reading, err = p.client.ReadIn(ctx, at.namespace, at.pod, at.container, at.readerOptions(want))

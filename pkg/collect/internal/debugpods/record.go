@@ -17,8 +17,6 @@ const (
 	recordInterval = 200 * time.Millisecond
 	// overlap is how long before its renewal a recording debug pod's replacement starts, so that no container run is missed.
 	overlap = 30 * time.Second
-	// recorderStart is how long a recording debug pod may take to start.
-	recorderStart = time.Minute
 )
 
 // SetRecorded sets the nodes that keep a debug pod for recording, whether or not they are followed.
@@ -53,13 +51,13 @@ func (n *nodeStream) ensureRecording(podUIDs []string) error {
 	case n.pod == nil && time.Now().Before(n.again): // it is too early to try again after a failure
 		return n.failed
 	case n.pod == nil:
-		n.pod = n.open(recorderStart, nil)
+		n.pod = n.open(startTimeout, nil)
 	case n.next != nil && isClosed(n.next.ready) && !isClosed(n.next.ended): // the replacement is running, so switch to it
 		n.pod.cancel()
 		n.pod = n.next
 		n.next = nil
 	case n.pod.age() > Renewal: // the node has no capacity for a second debug pod
-		n.renew(recorderStart)
+		n.renew()
 	case n.pod.age() > Renewal-overlap && n.next == nil && n.pods.Via == (nodepod.Via{}):
 		// Start the replacement early, so that no container run is missed. With --via, there is no debug pod to replace.
 		n.next = n.open(overlap, nil)

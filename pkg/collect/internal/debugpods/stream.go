@@ -1,6 +1,7 @@
 package debugpods
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,6 +30,10 @@ const (
 	Abstinence = nodepod.MaxLife
 	// sampleTimeout is the shortest wait for a sample.
 	sampleTimeout = 10 * time.Second
+	// startTimeout is how long a debug pod may take to start, and maxSilence how long it may leave samples unanswered. A reading waits
+	// less, and asks the kubelet meanwhile.
+	startTimeout = 2 * time.Minute
+	maxSilence   = time.Minute
 )
 
 // Streams are the node pods of a table that is shown again and again: one on a
@@ -125,6 +130,8 @@ type nodeStream struct {
 	// last are the two newest samples, the older first, or the only one.
 	last    []reader.Reading
 	kubelet nodepod.Kubelet
+	// opened counts the node's debug pods, and lastSerial is the number of the one that sent the newest sample.
+	opened, lastSerial int
 	// failed is why there is no pod, and none is made before again.
 	failed error
 	again  time.Time
@@ -154,16 +161,20 @@ func (n *nodeStream) sample(ctx context.Context, pods []string) error {
 			if time.Now().Before(n.again) {
 				return n.failed
 			}
-			n.pod = n.open(start, nil)
+			n.pod = n.open(startTimeout, nil)
 		}
-		reading, err := n.pod.sample(ctx, pods)
+		reading, err := n.pod.sample(ctx, pods, start)
 		if err == nil {
 			n.last = append(n.last[max(len(n.last)-1, 0):], reading)
-			n.kubelet = n.pod.kubelet
+			n.kubelet = n.pod.at.kubelet
+			n.lastSerial = n.pod.serial
 			if n.pod.age() > Renewal { // now, so that it runs when it is asked
-				n.renew(start)
+				n.renew()
 			}
 			return nil
+		}
+		if n.pod.mayStillAnswer() {
+			return err
 		}
 		lost := n.pod.lost() && n.pod.age() > youth
 		n.drop()
@@ -193,30 +204,47 @@ func (n *nodeStream) dropNext() {
 }
 
 // renew replaces the pod once it is gone.
-func (n *nodeStream) renew(start time.Duration) {
+func (n *nodeStream) renew() {
 	n.dropNext()
-	n.pod = n.open(start, n.pod)
+	n.pod = n.open(startTimeout, n.pod)
 }
 
 // streamPod is a node pod, from before it is made until it is gone.
 type streamPod struct {
-	made    time.Time
-	cancel  context.CancelFunc
-	asks    chan []string
-	answers chan reader.Reading
+	made   time.Time
+	cancel context.CancelFunc
+	asks   chan sampleRequest
+	serial int
+	// silentSince is the time of the first request that it has left unanswered since its last sample.
+	silentSince time.Time
+	// waitsFor is why it has not started yet.
+	waitsFor atomic.Pointer[string]
 
-	kubelet nodepod.Kubelet // once it has answered
-	ready   chan struct{}   // closed when its reader runs
-	ended   chan struct{}
-	ran     bool  // once it has ended
-	err     error // likewise
+	at    place         // once it is ready
+	ready chan struct{} // closed when its reader runs
+	ended chan struct{}
+	ran   bool  // once it has ended
+	err   error // likewise
+}
+
+// sampleRequest has its own buffered channel, so that a late answer is not taken for the next sample.
+type sampleRequest struct {
+	pods   []string
+	answer chan reader.Reading
 }
 
 // open makes a pod, once the one before is gone. It has start to run.
 func (n *nodeStream) open(start time.Duration, before *streamPod) *streamPod {
 	ctx, cancel := context.WithCancel(n.run)
-	p := &streamPod{made: time.Now(), cancel: cancel,
-		asks: make(chan []string), answers: make(chan reader.Reading), ready: make(chan struct{}), ended: make(chan struct{})}
+	n.opened++
+	p := &streamPod{made: time.Now(), cancel: cancel, serial: n.opened,
+		asks: make(chan sampleRequest), ready: make(chan struct{}), ended: make(chan struct{})}
+	p.waitsFor.Store(new(nodepod.Late(n.pods.Options)))
+	manager := *n.pods
+	manager.Phase = func(node, reason string) {
+		p.waitsFor.Store(&reason)
+		n.pods.phase(node, reason)
+	}
 	n.work.Go(func() {
 		defer close(p.ended)
 		defer cancel()
@@ -231,8 +259,9 @@ func (n *nodeStream) open(start time.Duration, before *streamPod) *streamPod {
 				return
 			}
 		}
-		p.err = n.pods.with(starting, nodepod.Run{Node: n.node, Life: nodepod.MaxLife}, func(at place) error {
-			p.ran, p.kubelet = true, at.kubelet
+		p.err = manager.with(starting, nodepod.Run{Node: n.node, Life: nodepod.MaxLife}, func(at place) error {
+			p.ran = true
+			p.at = at
 			o := reader.Options{Scope: n.Scope, Mark: n.pods.Mark, Records: n.runs != nil, Programs: reader.Programs{CommandLines: n.inspect}}
 			return n.pods.client.SampleIn(ctx, at.namespace, at.pod, at.container, at.readerOptions(o), func(ctx context.Context, samples *reader.Samples) error {
 				return n.serve(ctx, p, samples)
@@ -260,15 +289,12 @@ func (n *nodeStream) serve(ctx context.Context, p *streamPod, samples *reader.Sa
 	close(p.ready)
 	for {
 		select {
-		case pods := <-p.asks:
-			reading, err := tableSample(samples, pods)
+		case request := <-p.asks:
+			reading, err := tableSample(samples, request.pods)
 			if err != nil {
 				return err
 			}
-			select {
-			case p.answers <- reading:
-			case <-ctx.Done():
-			}
+			request.answer <- reading
 		case <-due:
 			if err := recorder.sample(ctx, samples, ptr.Deref(n.recording.Load(), nil)); err != nil {
 				return err
@@ -287,29 +313,64 @@ func tableSample(samples *reader.Samples, pods []string) (reader.Reading, error)
 	return reading, err
 }
 
-// sample asks for one. What keeps the pod from running is known by then or soon.
-func (p *streamPod) sample(ctx context.Context, pods []string) (reader.Reading, error) {
-	select {
-	case p.asks <- pods:
-	case <-p.ended:
-		return reader.Reading{}, p.err
-	case <-ctx.Done():
-		return reader.Reading{}, ctx.Err()
+// sample asks for one. It waits for a pod that is starting until that has the age start.
+func (p *streamPod) sample(ctx context.Context, pods []string, start time.Duration) (reader.Reading, error) {
+	if err := p.awaitReady(ctx, start-p.age()); err != nil {
+		return reader.Reading{}, err
 	}
 	patience := sampleTimeout
 	if end, ok := ctx.Deadline(); ok { // the other half is to ask the kubelet instead
 		patience = max(patience, time.Until(end)/2)
 	}
-	select {
-	case reading := <-p.answers:
-		return reading, nil
-	case <-p.ended:
-		return reader.Reading{}, p.err
-	case <-time.After(patience):
-		return reader.Reading{}, errors.New("the debug pod does not respond")
-	case <-ctx.Done():
-		return reader.Reading{}, ctx.Err()
+	if p.silentSince.IsZero() {
+		p.silentSince = time.Now()
 	}
+	late := time.After(patience)
+	request := sampleRequest{pods: pods, answer: make(chan reader.Reading, 1)}
+	asks := p.asks
+	for {
+		select {
+		case asks <- request:
+			asks = nil
+		case reading := <-request.answer:
+			p.silentSince = time.Time{}
+			return reading, nil
+		case <-p.ended:
+			return reader.Reading{}, p.err
+		case <-late:
+			return reader.Reading{}, errors.New("the debug pod does not respond")
+		case <-ctx.Done():
+			return reader.Reading{}, ctx.Err()
+		}
+	}
+}
+
+// awaitReady returns nil once the pod's reader runs, or else why it does not.
+func (p *streamPod) awaitReady(ctx context.Context, patience time.Duration) error {
+	select {
+	case <-p.ready:
+	case <-p.ended:
+	case <-time.After(patience):
+	case <-ctx.Done():
+	}
+	switch {
+	case isClosed(p.ended):
+		return p.err
+	case isClosed(p.ready):
+		return nil
+	}
+	return fmt.Errorf("%s: %w", *p.waitsFor.Load(), cmp.Or(ctx.Err(), context.DeadlineExceeded))
+}
+
+// mayStillAnswer reports whether a pod that sent no sample is only slow, as on a busy node.
+func (p *streamPod) mayStillAnswer() bool {
+	switch {
+	case isClosed(p.ended):
+		return false
+	case p.silentSince.IsZero():
+		return p.age() < startTimeout
+	}
+	return time.Since(p.silentSince) < maxSilence
 }
 
 func (p *streamPod) age() time.Duration { return time.Since(p.made) }

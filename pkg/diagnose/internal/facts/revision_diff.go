@@ -151,3 +151,8 @@ func sortedKeyUnion[K ~string, V any](a, b map[K]V) []K {
 	slices.SortFunc(keys, func(x, y K) int { return strings.Compare(string(x), string(y)) })
 	return slices.Compact(keys)
 }
+
+// PodResourceDifferences lists the pod-level requests and limits that differ. [PodSpecDifferences] has them as the one field "resources".
+func PodResourceDifferences(old, updated *corev1.PodSpec) []Difference {
+	return containerDifferences(corev1.Container{Resources: PodLevelResources(old)}, corev1.Container{Resources: PodLevelResources(updated)}, false)
+}

@@ -37,10 +37,11 @@ func (l *Log) baseline() baseline {
 	return b
 }
 
-// keepIfSlowest makes a container's failure the baseline's failure if it took longer to occur than the current one. underOtherSpec is true
+// keepIfSlowest makes a failure the baseline's failure if it took longer to occur than the current one. underOtherSpec is true
 // if the spec has changed since the failure.
 func (b *baseline) keepIfSlowest(failure *Failure, underOtherSpec bool) {
-	if failure.Container != "" && (b.failure == nil || failure.RunTime() > b.failure.RunTime()) {
+	recurs := failure.Container != "" || failure.RunTime() > 0
+	if recurs && (b.failure == nil || failure.RunTime() > b.failure.RunTime()) {
 		b.failure = failure
 		b.failedUnderOtherSpec = underOtherSpec
 	}

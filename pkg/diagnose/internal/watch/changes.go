@@ -112,7 +112,7 @@ func (v *Verdict) limitChanges(container *Container) (memory, cpu limitChange) {
 	milli := uint64(max(container.MilliCPU, 0))
 	memory = limitChange{before: container.MemoryLimit, now: container.MemoryLimit, known: v.changeKnown}
 	cpu = limitChange{before: milli, now: milli, known: v.changeKnown}
-	for _, d := range v.changes {
+	for _, d := range append(v.log.inheritedChanges(container.Name), v.changes...) {
 		if d.Container != container.Name || !d.Limit {
 			continue
 		}
@@ -181,7 +181,8 @@ func (v *Verdict) changeFigure() []report.Figure {
 func (v *Verdict) describeChanges() string {
 	const maxNamed = 3
 	multiContainer := slices.ContainsFunc(v.log.Pods, func(p Pod) bool { return len(p.Containers) > 1 })
-	listed := v.changes[:min(len(v.changes), maxNamed)]
+	changes := v.shownChanges()
+	listed := changes[:min(len(changes), maxNamed)]
 	var parts []string
 	for i, d := range listed {
 		text := check.Truncate(d.Field, 60)
@@ -197,7 +198,7 @@ func (v *Verdict) describeChanges() string {
 		}
 		parts = append(parts, text)
 	}
-	if more := len(v.changes) - maxNamed; more > 0 {
+	if more := len(changes) - maxNamed; more > 0 {
 		parts = append(parts, check.Plural(more, "more field"))
 	}
 	return strings.Join(parts, ", ")

@@ -17,29 +17,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// DowngradePastFailures marks findings about OOM kills and exits from before the fix as past and informational, and drops their fixes.
-func (l *Log) DowngradePastFailures(pod *facts.Pod, findings []check.Finding) []check.Finding {
-	p := l.entryOf(pod)
-	for i, f := range findings {
-		sameContainer := func(failure Failure) bool { return cmp.Or(f.Subject.Container, failure.Container) == failure.Container }
-		aboutExit := f.Category() == report.CategoryOOMKill || f.Category() == report.CategoryTerminated
-		if !aboutExit || slices.ContainsFunc(p.Failures, func(failure Failure) bool { return sameContainer(failure) && !failure.BeforeFix }) {
-			continue
-		}
-		container := cmp.Or(p.Container(f.Subject.Container), &Container{})
-		// An earlier exit of the container does not show when a single process was killed.
-		earlierExit := !f.Code.Has(report.ChildProcess) && slices.ContainsFunc(p.Failures, sameContainer)
-		killedSinceFix := container.Kills > container.KillsBefore
-		failedBeforeFix := container.Kills > 0 || earlierExit
-		if !killedSinceFix && failedBeforeFix {
-			findings[i].Severity = report.Info
-			findings[i].Past = true
-			findings[i].Remedies = nil
-		}
-	}
-	return findings
-}
-
 // entryOf returns the log's entry for the pod, or an empty entry if there is none.
 func (l *Log) entryOf(pod *facts.Pod) *Pod {
 	if i := slices.IndexFunc(l.Pods, func(p Pod) bool { return p.UID == pod.Object.UID && p.Name == pod.Object.Name }); i >= 0 {
@@ -160,7 +137,7 @@ func sampledThrottlingFinding(v *Verdict, pod *facts.Pod) check.Finding {
 	const maxWallUsec = 1 << 50 // keeps the duration from overflowing
 	container := profile.ForContainerName(pod, v.Container.Name).Container
 	wall := time.Duration(min(v.contention.WallUsec, maxWallUsec)) * time.Microsecond
-	quota := cputime.QuotaFor(pod, container.Resources.Limits.Cpu().AsApproximateFloat64())
+	quota := cputime.QuotaFor(pod, float64(v.Container.MilliCPU)/1000)
 	m := cputime.NewMeasurement(cputime.Sample, v.contention.counterDelta, wall, quota, v.evidence()...)
 	if wall == 0 { // counters from history have no sample interval
 		m.Window = cputime.Lifetime

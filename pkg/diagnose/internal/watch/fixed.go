@@ -55,6 +55,9 @@ func (v *Verdict) fixedHeadline() string {
 	if v.fixedConfidence() == report.Possible {
 		text = "no restart"
 	}
+	if failure != nil && failure.Reason == reasonEvicted {
+		text = "no eviction or restart"
+	}
 	if failure == nil && !v.outgrewOldLimit() { // the title already shows the watched time
 		return text
 	}
@@ -70,6 +73,8 @@ func (v *Verdict) Conclusion() check.Remedy {
 		summary = "It runs to completion."
 	case failure != nil && failure.OOM():
 		summary = "The OOM kills have stopped."
+	case failure != nil && failure.Reason == reasonEvicted:
+		summary = "The evictions have stopped."
 	case failure != nil:
 		summary = "The restarts have stopped."
 	case cpuFix:

@@ -54,6 +54,9 @@ type Log struct {
 	// FailedBeforePrevious: every such failure belongs to a revision that is older than Previous.
 	FailedBeforePrevious bool `json:"failedBeforePrevious,omitempty"`
 
+	// DebugPodSerials identify, by node, the debug pods of the next samples.
+	DebugPodSerials map[string]int `json:"-"`
+
 	// The rest follows from the latest snapshot.
 	Ref      workload.Ref    `json:"-"`
 	Rollout  facts.Rollout   `json:"-"`
@@ -114,7 +117,8 @@ type Pod struct {
 type Container struct {
 	Name string `json:"name"`
 	// Init: it runs to completion before the others start.
-	Init        bool   `json:"init,omitempty"`
+	Init bool `json:"init,omitempty"`
+	// A container without a limit of its own has that of its pod.
 	MemoryLimit uint64 `json:"memoryLimit,omitempty"`
 	MilliCPU    int64  `json:"milliCPULimit,omitempty"`
 	Restarts    int32  `json:"restarts,omitempty"`

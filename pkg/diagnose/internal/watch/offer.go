@@ -111,6 +111,9 @@ func timeToFailure(podFacts *facts.Pod, container string, h *prometheus.History)
 	}
 	longest := longestMeanRun(podFacts, container)
 	for _, pod := range pods {
+		if evicted, ok := storageEviction(pod, podFacts.At); ok {
+			longest = max(longest, evicted.RunTime())
+		}
 		for _, containerFacts := range facts.ContainersOf(pod) {
 			if end := containerFacts.End(); end != nil && cmp.Or(container, containerFacts.Name) == containerFacts.Name && isFailure(pod, containerFacts, end) {
 				longest = max(longest, Failure{Started: end.StartedAt.Time, At: end.FinishedAt.Time}.RunTime())

@@ -3,6 +3,7 @@ package watch
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -61,12 +62,15 @@ func (v *Verdict) ExtensionNotice() string {
 	case v.Reason != TooShort, v.Needed-v.timeBeforeWatch() <= cmp.Or(l.For, DefaultWatchTime):
 		return ""
 	}
+	if v.Needed != requiredWatchTime(v.before.timeToFailure()) && !slices.ContainsFunc(l.podsByRevision(true), (*Pod).sampled) {
+		return fmt.Sprintf("No usage has been read yet. If that stays so, confirming a fix takes a watch of %s.", FormatDuration(roundUp(v.Needed)))
+	}
 	why := "the usage that can be read shows no trend sooner"
 	if v.Needed == requiredWatchTime(v.before.timeToFailure()) {
 		why = "it used to fail after " + check.Duration(v.before.timeToFailure())
 	}
 	if v.Needed-v.timeBeforeWatch() > l.MaxWatchTime() {
-		return fmt.Sprintf("A watch of %s can show a failure, but no fix. That takes --for %s, because %s.", FormatDuration(l.MaxWatchTime()), FormatDuration(roundUp(v.Needed)), why)
+		return fmt.Sprintf("A watch of %s may be too short to confirm a fix. That takes --for %s, because %s.", FormatDuration(l.MaxWatchTime()), FormatDuration(roundUp(v.Needed)), why)
 	}
 	return fmt.Sprintf("The watch is extended to %s, because %s.", FormatDuration(v.Needed), why)
 }

@@ -29,7 +29,7 @@ const (
 
 // Sample is one reading of a running container. Its counters are totals since the container started.
 type Sample struct {
-	At     time.Time `json:"at"`
+	At     time.Time `json:"at,omitzero"`
 	Source Source    `json:"source,omitempty"`
 	// Held is the memory that counts toward an OOM kill, and Total includes page cache.
 	Held  uint64 `json:"held"`
@@ -43,6 +43,12 @@ type Sample struct {
 	HasPeriods    bool   `json:"hasPeriods,omitempty"`
 	// StalledUsec is the time in which a thread waited for memory.
 	StalledUsec uint64 `json:"stalledUsec,omitempty"`
+	// WaitedUsec is the time in which a thread waited for a CPU, or 0 if that was not read.
+	WaitedUsec uint64 `json:"waitedUsec,omitempty"`
+	// OfPod has the CPU counters of the pod's cgroup, if the container shares a pod-level CPU limit.
+	OfPod *Sample `json:"ofPod,omitempty"`
+	// DebugPod is the serial number of the debug pod that took the sample.
+	DebugPod int `json:"debugPod,omitempty"`
 	// CPUs is the average usage of a source without counters.
 	CPUs float64 `json:"cpus,omitempty"`
 }
@@ -103,6 +109,7 @@ func (l *Log) samplePod(p *Pod, pod *facts.Pod) {
 		entry.Peak = max(entry.Peak, r.Held, r.peak)
 		entry.ExactPeak = entry.ExactPeak || r.peak > 0
 		r.At = l.Now
+		r.DebugPod = l.DebugPodSerials[pod.Object.Spec.NodeName]
 		if !l.closed {
 			entry.addSample(r.Sample)
 		}
@@ -155,6 +162,7 @@ func readUsage(pod *facts.Pod, container facts.Container, m inuse.Memory) readin
 	r.Source = FromKubelet
 	r.setCounters(counters.CPUStat(), max(counters.At.UnixMilli(), 0))
 	r.StalledUsec, _ = kubeletstats.Usec(counters.MemoryWaiting)
+	r.WaitedUsec, _ = kubeletstats.Usec(counters.CPUWaiting)
 	// The kubelet's peak includes page cache, so subtract the current cache.
 	peak, _ := kubeletstats.Whole(counters.Peak)
 	pageCache := r.Total - min(r.Total, r.Held)
@@ -175,6 +183,9 @@ func (r *reading) readCgroup(pod *facts.Pod, container facts.Container, g cgroup
 	if pressure, err := g.Pressure("memory"); err == nil && pressure.Some != nil {
 		r.StalledUsec = pressure.Some.Total
 	}
+	if pressure, err := g.Pressure("cpu"); err == nil && pressure.Some != nil {
+		r.WaitedUsec = pressure.Some.Total
+	}
 	millis := pod.At.UnixMilli()
 	if all := pod.Files.Samples(); len(all) > 0 && all[len(all)-1].HasTime {
 		millis = all[len(all)-1].Uptime.Milliseconds()
@@ -182,6 +193,13 @@ func (r *reading) readCgroup(pod *facts.Pod, container facts.Container, g cgroup
 	quota, _ := pod.QuotaGroup(container.Name)
 	if stat, err := quota.CPUStat(); err == nil {
 		r.setCounters(stat.Counters(), millis)
+	}
+	if _, owner := pod.LimitField(container.Name, corev1.ResourceCPU); owner != facts.PodLimit || pod.GroupsErr != nil {
+		return
+	}
+	if stat, err := pod.Groups.Pod.CPUStat(); err == nil {
+		r.OfPod = &Sample{}
+		r.OfPod.setCounters(stat.Counters(), millis)
 	}
 }
 
@@ -218,43 +236,4 @@ func (c *Container) samplesSince(from time.Time) []Sample {
 		}
 	}
 	return longest
-}
-
-// contention is a container's CPU throttling and memory pressure in the second half of a series.
-type contention struct {
-	cgroup.Throttle
-	counterDelta cgroup.CPUCounters
-	// stalled is the share of the time in which a thread waited for memory.
-	stalled float64
-}
-
-// contentionOf returns the CPU throttling and memory pressure between the middle and the last sample. It returns false if the samples have
-// no usable counters.
-func contentionOf(series []Sample) (contention, bool) {
-	if len(series) < 2 {
-		return contention{}, false
-	}
-	middle := series[(len(series)-1)/2]
-	last := series[len(series)-1]
-	if middle.Millis == 0 || last.Millis <= middle.Millis {
-		return contention{}, false
-	}
-	wallUsec := uint64(last.Millis-middle.Millis) * 1000
-	t, err := cgroup.Throttling(middle.counters(), last.counters(), wallUsec, 0, 0)
-	delta := cgroup.CPUCounters{Periods: int64(t.Periods), Throttled: int64(t.Throttled), ThrottledUsec: t.ThrottledUsec, UsageUsec: t.UsageUsec, HasBandwidth: t.HasBandwidth, HasUsage: t.HasUsage}
-	return contention{t, delta, facts.TimeFraction(last.StalledUsec-min(middle.StalledUsec, last.StalledUsec), wallUsec)}, err == nil
-}
-
-// peakCPU returns the highest average CPU usage between two consecutive samples.
-func peakCPU(series []Sample) (peak float64, measured bool) {
-	for i, s := range series {
-		if s.Source == FromMetrics {
-			peak = max(peak, s.CPUs)
-			measured = true
-		} else if c, ok := contentionOf(series[max(i-1, 0) : i+1]); ok {
-			peak = max(peak, c.UsedCPUs)
-			measured = true
-		}
-	}
-	return peak, measured
 }

@@ -40,13 +40,17 @@ func (l *Log) update(p *Pod, pod *corev1.Pod) {
 		if container.Status != nil {
 			l.updateFromContainerStatus(p, pod, container)
 		}
-		p.Container(container.Name).update(container)
+		p.Container(container.Name).update(container, facts.EffectiveLimits(&pod.Spec, container.Name))
 	}
 	isPodFailure := func(failure Failure) bool { return failure.Container == "" }
 	if podFailedByItself(pod) && !slices.ContainsFunc(p.Failures, isPodFailure) {
+		failure, timed := storageEviction(pod, l.Now)
+		if !timed {
+			failure = Failure{Reason: pod.Status.Reason, At: l.Now}
+		}
 		// A failure that the first reading shows predates the fix, if the pod is replaced or its Job has run again.
-		beforeFix := l.Now.Equal(l.Started) && (l.isLongRunning() || l.ranAgain(p.Job))
-		p.Failures = append(p.Failures, Failure{Reason: pod.Status.Reason, At: l.Now, BeforeFix: beforeFix})
+		failure.BeforeFix = l.Now.Equal(l.Started) && (l.isLongRunning() || l.ranAgain(p.Job))
+		p.Failures = append(p.Failures, failure)
 	}
 }
 
@@ -75,14 +79,16 @@ func (p *Pod) updateResize(pod *corev1.Pod) {
 	p.Resized = p.Resized || facts.AnyResize(pod) == facts.PodResized
 	var before []Container
 	differs := false
+	podLimits := facts.PodLevelResources(&pod.Spec).Limits
 	for _, container := range facts.ContainersOf(pod) {
-		spec := limitsOnly(container, container.Resources.Limits)
+		spec := limitsOnly(container, facts.EffectiveLimits(&pod.Spec, container.Name))
 		old := spec
 		if seen := p.Container(container.Name); seen != nil {
-			old.MemoryLimit = seen.MemoryLimit
-			old.MilliCPU = seen.MilliCPU
+			// The records of earlier releases have 0 for a pod-level limit.
+			old.MemoryLimit = cmp.Or(seen.MemoryLimit, memsize.Bytes(podLimits))
+			old.MilliCPU = cmp.Or(seen.MilliCPU, podLimits.Cpu().MilliValue())
 		} else if p.Resized && container.Running() && container.Status.Resources != nil {
-			old = limitsOnly(container, container.Status.Resources.Limits)
+			old = limitsOnly(container, facts.MergeResourceLists(podLimits, container.Status.Resources.Limits))
 		}
 		before = append(before, old)
 		differs = differs || old.MemoryLimit != spec.MemoryLimit || old.MilliCPU != spec.MilliCPU
@@ -99,7 +105,7 @@ func limitsBeforeCopy(pod *corev1.Pod) (before []Container) {
 		return nil
 	}
 	for _, container := range facts.ContainersOf(pod) {
-		before = append(before, limitsOnly(container, facts.MergeResourceLists(container.Resources.Limits, facts.LimitsBeforeCopy(pod, container.Name))))
+		before = append(before, limitsOnly(container, facts.MergeResourceLists(facts.EffectiveLimits(&pod.Spec, container.Name), facts.LimitsBeforeCopy(pod, container.Name))))
 	}
 	return before
 }
@@ -112,9 +118,9 @@ func limitsOnly(container facts.Container, limits corev1.ResourceList) Container
 // is the result.
 func (l *Log) isLongRunning() bool { return !l.Ref.IsPod() && !l.Rollout.Batch }
 
-func (c *Container) update(container facts.Container) {
-	c.MemoryLimit = memsize.Bytes(container.Resources.Limits)
-	c.MilliCPU = container.Resources.Limits.Cpu().MilliValue()
+func (c *Container) update(container facts.Container, limits corev1.ResourceList) {
+	c.MemoryLimit = memsize.Bytes(limits)
+	c.MilliCPU = limits.Cpu().MilliValue()
 	if container.Status == nil {
 		return
 	}

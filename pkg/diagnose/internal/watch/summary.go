@@ -19,7 +19,7 @@ func (v *Verdict) Verification() *report.Verification {
 		WatchedSeconds: seconds(v.Watched), HistorySeconds: seconds(v.HistorySpan), NeededSeconds: seconds(v.Needed), RemainingSeconds: seconds(v.Remaining), Containers: v.Containers()}
 	out.Unchanged = v.templateUnchanged()
 	if !out.Unchanged {
-		for _, d := range v.changes {
+		for _, d := range v.shownChanges() {
 			out.Changes = append(out.Changes, report.TemplateChange{Container: d.Container, Field: d.Field, Old: d.Old, New: d.New})
 		}
 	}
@@ -202,12 +202,4 @@ func (r run) wasThrottledBeforeResize() bool {
 	const mostPeriods = 0.5 // more than a start-up leaves behind
 	first := r.Samples[0]
 	return first.Periods >= cgroup.LeastPeriods && float64(first.Throttled) >= mostPeriods*float64(first.Periods)
-}
-
-// SampledCgroups reports whether the usage of every container that keeps running was read from its cgroup.
-func SampledCgroups(verification *report.Verification) bool {
-	unsampled := func(container report.WatchedContainer) bool {
-		return !container.Init && Source(container.Source) != FromCgroup
-	}
-	return verification != nil && len(verification.Containers) > 0 && !slices.ContainsFunc(verification.Containers, unsampled)
 }

@@ -149,12 +149,17 @@ func (s symptom) canCause(d facts.Difference) bool {
 		return false
 	case d.Kind == facts.ResourcesDifference:
 		return s.limitIsTooLow(d)
+	case isPodResources(d):
+		return slices.ContainsFunc(s.log.podLevelChanges(), s.limitIsTooLow)
 	}
 	return d.Kind != facts.PlacementDifference && s.failsFromTheStart()
 }
 
 // canBlockNewPods reports whether a field can be why new pods are rejected or cannot be scheduled.
 func (s symptom) canBlockNewPods(d facts.Difference) bool {
+	if isPodResources(d) {
+		return slices.ContainsFunc(s.log.podLevelChanges(), s.canBlockNewPods)
+	}
 	before, now := d.Amounts()
 	raised := d.Kind == facts.ResourcesDifference && now > before
 	if s.pod == nil && s.log.denial.Permanent {

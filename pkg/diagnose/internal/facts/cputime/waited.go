@@ -57,6 +57,9 @@ func CPUStarvedAcrossRuns(pod *facts.Pod, container facts.Container) (Waited, bo
 	return w, IsStarved(w.Share, w.Used) && w.Used < w.Share
 }
 
+// WaitingShare is the share of the time from which waiting for a CPU is worth a finding.
+const WaitingShare = 0.1
+
 // IsStarved reports whether a container waits for a CPU so long that this can explain a failed probe. waitShare is a fraction of the time.
 // A container with little work cannot wait most of the time, so a shorter wait also counts if it exceeds usedCPUs.
 func IsStarved(waitShare, usedCPUs float64) bool {

@@ -17,7 +17,7 @@ type Harm int
 const (
 	// Routine removals come from the workload itself, such as a rollout or a scale-in.
 	Routine Harm = iota
-	// Tolerated removals left the workload available.
+	// Tolerated removals left the workload available, or their cause has since been fixed.
 	Tolerated
 	// Harmful removals interrupted a Job, left no replica, or came from the kubelet or a preemption.
 	Harmful
@@ -104,6 +104,9 @@ func (l *Log) harmOf(records []Record) Harm {
 	hasEventOrCause := func(r Record) bool { return !r.FromHistory || !r.Unexplained() }
 	if last.Routine() || !slices.ContainsFunc(records, hasEventOrCause) {
 		return Routine
+	}
+	if last.RaisedSince != "" {
+		return Tolerated
 	}
 	observedDirectly := slices.DeleteFunc(slices.Clone(records), isIndirectRecord)
 	switch {

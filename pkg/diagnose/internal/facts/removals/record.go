@@ -35,6 +35,8 @@ type Record struct {
 	Unread string
 	// FromHistory is set if the record is from Prometheus.
 	FromHistory bool
+	// RaisedSince describes the raise of the limit or request that the kubelet evicted the pod for, or is "".
+	RaisedSince string
 
 	// createdAt is zero if it is not known.
 	createdAt time.Time

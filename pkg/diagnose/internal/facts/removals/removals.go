@@ -103,6 +103,7 @@ func buildLog(s *snapshot.Snapshot, at time.Time) *Log {
 	l.readRevisions()
 	l.attributePods(all)
 	l.markUndoneScaleIns(all)
+	l.markRaisedSince(all)
 	for _, pod := range all {
 		if pod.record != nil && !isStaleRemoval(l.asOf, pod) {
 			l.podRecords = append(l.podRecords, *pod.record)

@@ -23,7 +23,7 @@ import (
 // (cgroup-and-oom, not throttled but slow); conventions of this project.
 const (
 	// WaitingShare of the time, in which a thread waited for a CPU.
-	WaitingShare = 0.1
+	WaitingShare = cputime.WaitingShare
 	// busyShare of the time, in which CPUs had something to run.
 	busyShare = 0.9
 	// idleShare of a node's CPU time, which a container that waits could use.

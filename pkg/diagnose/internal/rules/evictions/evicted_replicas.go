@@ -47,6 +47,9 @@ func withStorageLimitFix(pod *facts.Pod, advice []check.Remedy) []check.Remedy {
 		if r.Cause != trace.StorageLimit || r.PodTrace == nil {
 			continue
 		}
+		if r.RaisedSince != "" {
+			break
+		}
 		message := eviction.ParseMessage(r.PodTrace.Event.Message)
 		limit := formatLimit(message.Limit)
 		size, known := parseAndDouble(limit)

@@ -177,7 +177,7 @@ func podFigures(n *facts.Node, r removals.Record, group removals.Group) []report
 // Requests can be sized and checked only with a pod that still exists.
 func sizeByWorkloadFixes(n *facts.Node, r removals.Record) []check.Remedy {
 	replicas, _ := logOf(n).WorkloadObject(r.Workload).Replicas()
-	if r.Cause != trace.NodePressure || r.PodTrace == nil || replicas == 0 {
+	if r.Cause != trace.NodePressure || r.PodTrace == nil || replicas == 0 || r.RaisedSince != "" {
 		return nil
 	}
 	namesConsumers := len(eviction.ParseMessage(r.PodTrace.Event.Message).Consumers) > 0

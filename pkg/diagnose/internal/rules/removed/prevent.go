@@ -20,6 +20,10 @@ import (
 func addPreventionFixes(f *check.Finding, n *facts.Node, group removals.Group) (origin string) {
 	log := logOf(n)
 	last := group.Records[len(group.Records)-1]
+	if last.RaisedSince != "" {
+		f.Remedies = []check.Remedy{check.NoChange("Since then, " + last.RaisedSince + ".")}
+		return ""
+	}
 	link := log.OriginOf(last)
 	// The VPA evicts pods again and again if their replacements do not get the new requests.
 	if last.Cause == trace.Resized && group.Harm == removals.Repeating {
