@@ -54,6 +54,7 @@ type report struct {
 type fix struct {
 	Summary, Command, Verify string
 	Alternative              bool
+	Instead                  []string
 	Settings                 []setting
 	Steps                    []struct{ Manual string }
 	Edits                    []struct {
@@ -150,18 +151,56 @@ func (t *trial) verify(ctx context.Context, label string) (report, error) {
 // longestWatch is the most that the lab spends on a second watch. Beyond it, too-early is the answer.
 const longestWatch = 12 * time.Minute
 
-// question runs a command live, saves its bundle and screen as NAME.LABEL, and reads the report from the bundle.
-func (t *trial) question(ctx context.Context, label string, command []string, live ...string) (report, error) {
+// question asks with the flags that a busy emulated node needs. The modes that make recordings take the answer from the bundle.
+func (t *trial) question(ctx context.Context, label string, command []string, flags ...string) (report, error) {
+	recordsLoops := *waitLoops && *bundles != ""
+	if *record || *demo != "" || recordsLoops {
+		return t.save(ctx, label, command, flags...)
+	}
+	return t.askWithDefaults(ctx, label, command, slices.Concat(emulationFlags(), flags)...)
+}
+
+func emulationFlags() []string {
+	flags := []string{"--timeout=5m"} // the default is too short to start a debug pod
+	if *via {
+		flags = append(flags, "--via=pod/default/"+reader)
+	}
+	return flags
+}
+
+// askWithDefaults returns the answer that is scored. It asks for JSON, which changes nothing that the plugin reads, whereas --save-bundle
+// does. With -bundles, a second run saves each question that does not watch.
+func (t *trial) askWithDefaults(ctx context.Context, label string, command []string, flags ...string) (report, error) {
+	start := time.Now()
+	data, _, err := t.lab.follow(ctx, slices.Concat(command, flags, []string{"-o", "json"}))
+	if err != nil {
+		return report{}, err
+	}
+	r, err := parseReport(data)
+	r.took = time.Since(start)
+	r.screen = r.answerText()
+	logf("%s: answer %s after %d s: %s, %s, failed reads %s\n%s", t.name, label, int(r.took.Seconds()), r.Answer.Title, r, r.Incomplete, r.screen)
+	watches := command[0] == "verify" || slices.ContainsFunc(flags, waitFlag.MatchString)
+	if err == nil && *bundles != "" && !watches {
+		_, err = t.save(ctx, label, command)
+	}
+	return r, err
+}
+
+// answerText returns the sentences and the command of the answer, from which the screen is made.
+func (r report) answerText() string {
+	fix := r.Answer.Fix
+	return fmt.Sprintf("%s\n%s\n%s\n%s\n%s\n%s", r.Answer.Headline, r.Answer.Figures, fix.Summary, fix.Steps, fix.Command, fix.Instead[:min(len(fix.Instead), 1)])
+}
+
+// save runs a command live, saves its bundle and screen as NAME.LABEL, and reads the report from the bundle.
+func (t *trial) save(ctx context.Context, label string, command []string, live ...string) (report, error) {
 	base, err := t.lab.savedAs(t.name + "." + label)
 	if err != nil {
 		return report{}, err
 	}
 	os.Remove(base + ".tar.gz")
-	// Under emulation, the default is too short to start a debug pod.
-	live = slices.Concat([]string{"--timeout=5m", "--save-bundle", base + ".tar.gz"}, live)
-	if *via {
-		live = append(live, "--via=pod/default/"+reader)
-	}
+	live = slices.Concat(emulationFlags(), []string{"--save-bundle", base + ".tar.gz"}, live)
 	start := time.Now()
 	screen, progress, err := t.lab.follow(ctx, slices.Concat(command, live))
 	took := time.Since(start)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -25,6 +26,10 @@ type lesson struct {
 	ending   ending
 	// quota limits the namespace from the start. resizeTo is a number of CPUs to which the running pod is resized.
 	quota, resizeTo string
+	// askAfter is how long the pod runs before the question, unless it fails sooner. The default is 2 minutes.
+	askAfter time.Duration
+	// watches is how often the printed verify runs at the same time; once unless set.
+	watches int
 }
 
 // An ending is the answer of verify after the first fix. Without one, verify is not run.
@@ -126,11 +131,19 @@ func (t *trial) runLesson(ctx context.Context) error {
 	if len(printed) < 4 {
 		return errors.New("the fix has no verify command")
 	}
-	verified, err := t.askWithDefaults(ctx, "verify", printed[2:4], printed[4:]...)
-	if err == nil && !t.lesson.ending.isMetBy(verified) {
-		err = fmt.Errorf("verify answers %q: %s", verified.Answer.Title, verified)
+	errs := make([]error, max(t.lesson.watches, 1))
+	var watches sync.WaitGroup
+	for i := range errs {
+		watches.Go(func() {
+			verified, err := t.askWithDefaults(ctx, "verify", printed[2:4], printed[4:]...)
+			if err == nil && !t.lesson.ending.isMetBy(verified) {
+				err = fmt.Errorf("verify answers %q: %s", verified.Answer.Title, verified)
+			}
+			errs[i] = err
+		})
 	}
-	return err
+	watches.Wait()
+	return errors.Join(errs...)
 }
 
 func (l *lesson) checkFirst(r report) error {
@@ -170,7 +183,7 @@ func (t *trial) stageLesson(ctx context.Context) error {
 		return err
 	}
 	err := t.awaitSymptom(ctx)
-	if err == nil && t.kind == job {
+	if err == nil && t.kind.isBatch() {
 		t.awaitRetry(ctx)
 	}
 	if err != nil || t.lesson.resizeTo == "" {
@@ -182,28 +195,20 @@ func (t *trial) stageLesson(ctx context.Context) error {
 
 // awaitSymptom waits until the scenario's pod is unschedulable, has failed, or has run for a while.
 func (t *trial) awaitSymptom(ctx context.Context) error {
-	return t.await(ctx, 2*patience, "", func(context.Context) bool {
+	return t.await(ctx, 2*patience, "", func(ctx context.Context) bool {
 		status := appStatus(t.pod)
-		ranAWhile := status.State.Running != nil && time.Since(status.State.Running.StartedAt.Time) > 2*time.Minute
+		ranAWhile := status.State.Running != nil && time.Since(status.State.Running.StartedAt.Time) > cmp.Or(t.lesson.askAfter, 2*time.Minute)
 		pending := slices.ContainsFunc(t.pod.Status.Conditions, func(c corev1.PodCondition) bool { return c.Reason == corev1.PodReasonUnschedulable })
-		return ranAWhile || pending || status.RestartCount >= 2 || t.pod.Status.Phase == corev1.PodFailed
+		return ranAWhile || pending || status.RestartCount >= 2 || t.hasFailedPod(ctx)
 	})
 }
 
-// askWithDefaults asks for JSON, which changes nothing that the plugin reads. With -bundles it saves a bundle and its screen instead, for
-// which the plugin reads the whole node.
-func (t *trial) askWithDefaults(ctx context.Context, label string, command []string, flags ...string) (report, error) {
-	if *bundles != "" {
-		return t.question(ctx, label, command, flags...)
-	}
-	data, _, err := t.lab.follow(ctx, slices.Concat(command, flags, []string{"-o", "json"}))
-	if err != nil {
-		return report{}, err
-	}
-	r, err := parseReport(data)
-	r.screen = fmt.Sprintf("%s\n%s\n%s\n%s", r.Answer.Headline, r.Answer.Figures, r.Answer.Fix.Summary, r.Answer.Fix.Command)
-	logf("%s: answer %s: %s, %s, failed reads %s\n%s", t.name, label, r.Answer.Title, r, r.Incomplete, r.screen)
-	return r, err
+// hasFailedPod reports whether any pod of the scenario has failed. A controller replaces an evicted pod at once.
+func (t *trial) hasFailedPod(ctx context.Context) bool {
+	failed := t.selector()
+	failed.FieldSelector = "status.phase=Failed"
+	pods, err := t.lab.client.CoreV1().Pods(namespace).List(ctx, failed)
+	return err == nil && len(pods.Items) > 0
 }
 
 // paste runs a fix, deletes the original of a copy as its warning says, and waits for the new size in the cgroups.
@@ -217,7 +222,7 @@ func (t *trial) paste(ctx context.Context, f fix) error {
 			return err
 		}
 	}
-	if t.lesson.ending == endsFailing || t.lesson.ending == endsAsLeak { // the container does not live long enough to be read
+	if !t.hasLastingCgroups() {
 		return nil
 	}
 	var script, want string
@@ -232,10 +237,16 @@ func (t *trial) paste(ctx context.Context, f fix) error {
 	return nil
 }
 
+// hasLastingCgroups reports whether the fixed container lives long enough to be read, and alone decides the limits of its pod.
+func (in incident) hasLastingCgroups() bool {
+	failsAgain := in.lesson.ending == endsFailing || in.lesson.ending == endsAsLeak
+	return !failsAgain && !in.init && in.kind != cronJob
+}
+
 // expectedCgroups returns a script that prints the limits of a pod's cgroup and of its only container's, and what it must print. It looks
 // for them under the QoS class of the spec, whatever the status says.
 func expectedCgroups(pod *corev1.Pod) (script, want string) {
-	amounts := appOf(&pod.Spec).Resources
+	amounts := cmp.Or(pod.Spec.Resources, &appOf(&pod.Spec).Resources)
 	class := "burstable"
 	if len(amounts.Limits) == 2 && equality.Semantic.DeepEqual(amounts.Requests, amounts.Limits) {
 		class = "."

@@ -137,10 +137,10 @@ func (t *trial) waitAtEachPhase(ctx context.Context) (answers [len(loopPhases)]r
 	return answers, errors.Join(errs[:]...)
 }
 
-// waitAndPack also saves the bundle in the form of a built-in recording.
+// waitAndPack, with -bundles, also saves the bundle in the form of a built-in recording.
 func (t *trial) waitAndPack(ctx context.Context, label string) (report, error) {
 	r, err := t.question(ctx, label, []string{"explain", t.workload()}, "--wait")
-	if err != nil {
+	if err != nil || r.bundle == "" {
 		return r, err
 	}
 	return r, pack(r.bundle, nil, strings.TrimSuffix(r.bundle, ".tar.gz")+".packed")

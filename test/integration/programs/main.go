@@ -19,7 +19,7 @@ import (
 
 var (
 	names       = flag.String("incidents", "", "comma-separated names of incidents or sets (known, healthy, holdout, cases, fresh, kinds, placed, capped, moments, textbook); the default is known,healthy")
-	bundles     = flag.String("bundles", "", "directory for the bundle and the screen of every question")
+	bundles     = flag.String("bundles", "", "directory for the bundle and the screen of every explain, from a second run that is not scored")
 	record      = flag.Bool("record", false, "apply no fix; ask while the program runs, when it has failed, and in back-off")
 	check       = flag.Bool("check", false, "do not run the plugin; only check that each workload fails or works as its truth says")
 	diagnose    = flag.Bool("diagnose", false, "score only the first answer, and apply no fix")

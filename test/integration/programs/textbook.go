@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
@@ -35,6 +36,16 @@ func requesting(cpu, memory string) func(*corev1.PodSpec) {
 	return func(spec *corev1.PodSpec) { appOf(spec).Resources.Requests = resources(cpu, memory) }
 }
 
+func asSidecar(spec *corev1.PodSpec) {
+	appOf(spec).RestartPolicy = new(corev1.ContainerRestartPolicyAlways)
+}
+
+// atPodLevel moves the container's requests and limits to the pod.
+func atPodLevel(spec *corev1.PodSpec) {
+	spec.Resources = appOf(spec).Resources.DeepCopy()
+	appOf(spec).Resources = corev1.ResourceRequirements{}
+}
+
 // textbook also covers each way to deliver a size: to a pod that runs, crash-loops or has ended, with and without a new QoS class.
 var textbook = []incident{
 	scratch,
@@ -58,6 +69,43 @@ var textbook = []incident{
 		name: "job-oom", kind: job, memory: "100Mi", entrypoint: holds(180, 120),
 		lesson: &lesson{code: limitOOM, ending: endsFixed, delivery: byCopy},
 		truth:  "A Job needs 180 MiB in 100Mi, and has failed.",
+	},
+	{
+		name: "sidecar-oom", init: true, shape: asSidecar, memory: "32Mi", entrypoint: holds(60, forever),
+		lesson: &lesson{code: limitOOM, ending: endsFixed, delivery: byTemplate},
+		truth:  "A native sidecar needs 60 MiB in 32Mi.",
+	},
+	{
+		name: "init-oom", init: true, memory: "64Mi", entrypoint: holds(100, 1),
+		lesson: &lesson{code: limitOOM + " init-container-oom", ending: endsFixed, delivery: byTemplate},
+		truth:  "An init container needs 100 MiB in 64Mi.",
+	},
+	{
+		name: "cron-oom", kind: cronJob, memory: "100Mi", entrypoint: holds(150, 2),
+		lesson: &lesson{code: limitOOM, ending: endsFixed, delivery: byTemplate},
+		truth:  "Each Job of a CronJob needs 150 MiB in 100Mi.",
+	},
+	{
+		name: "disk-full", volume: onDisk, entrypoint: entrypoint{program: "dd if=/dev/zero of=/data/file bs=1M count=150; " + idles.program},
+		shape: func(spec *corev1.PodSpec) {
+			appOf(spec).Resources.Limits[corev1.ResourceEphemeralStorage] = resource.MustParse("100Mi")
+		},
+		lesson: &lesson{code: "evicted-local-storage", ending: endsFixed, delivery: byTemplate, askAfter: patience},
+		truth:  "A Deployment writes 150 MiB under a storage limit of 100Mi, and its pods are evicted.",
+	},
+	{
+		name: "pod-level", memory: "200Mi", shape: atPodLevel, entrypoint: holds(250, forever),
+		lesson: &lesson{code: limitOOM + " pod-memory-limit-oom", ending: endsFixed, delivery: byTemplate},
+		truth:  "A Deployment needs 250 MiB under a pod-level limit of 200Mi.",
+	},
+	{
+		name: "three-watches", memory: "100Mi", entrypoint: holds(180, forever),
+		lesson: &lesson{code: limitOOM, ending: endsFixed, delivery: byTemplate, watches: 3},
+		truth:  "As deploy-oom, with three runs of verify whose debug pods share the node.",
+	},
+	{
+		name: "half-leaked", kind: barePod, memory: "512Mi", entrypoint: perl("leak 2"), lesson: &lesson{code: "memory-near-limit"},
+		truth: "Perl leaks 2 MiB a second, and is asked at half of its limit, two minutes before its first kill.",
 	},
 	{
 		name: "too-small", memory: "100Mi", entrypoint: holds(700, forever),
@@ -128,6 +176,10 @@ var textbook = []incident{
 	{
 		name: "idle", memory: "64Mi", cpu: "500m", entrypoint: idles, lesson: &lesson{},
 		truth: "A healthy pod does nothing.",
+	},
+	{
+		name: "young", kind: barePod, memory: "200Mi", cpu: "700m", cpuRequest: "700m", entrypoint: idles, lesson: &lesson{askAfter: 10 * time.Second},
+		truth: "A healthy pod does nothing, and the kubelet's counters still date from its start.",
 	},
 	{
 		name: "cache-only", memory: "64Mi", volume: onDisk, lesson: &lesson{},
