@@ -74,7 +74,7 @@ func ManagerOf(object *metav1.ObjectMeta, pod *corev1.Pod) Manager {
 }
 
 // Manager returns the tool or operator that manages the pod's workload, such as Helm or Argo CD.
-func (p *Pod) Manager() Manager { return ManagerOfPod(p.Object, WorkloadOf(p)) }
+func (p *Pod) Manager() Manager { return ManagerOfPod(p.Object, WorkloadOf(p)).onNode(p.Node.Object) }
 
 // ManagerOfPod is [Pod.Manager] for any pod. owner is its workload, or nil.
 func ManagerOfPod(pod *corev1.Pod, owner *Workload) Manager {

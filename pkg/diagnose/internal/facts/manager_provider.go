@@ -3,9 +3,14 @@ package facts
 import (
 	"fmt"
 	"strings"
+
+	corev1 "k8s.io/api/core/v1"
 )
 
 const addonModeLabel = "addonmanager.kubernetes.io/mode" // kubernetes/kubernetes, cluster/addons/addon-manager/README.md
+
+// addonManager is the tool behind addonModeLabel. Users copy manifests with that label into clusters that run no such tool.
+const addonManager = "the cluster's add-on manager"
 
 // provider names the cluster's provider if the object is one of its add-ons, and is "" otherwise. This comes before the signs of tools,
 // because AKS installs add-ons with a Flux and Helm that its customers cannot reach. The marks are those of recorded clusters.
@@ -19,8 +24,6 @@ func (metadata markers) provider() string {
 		return "GKE"
 	case metadata.has("doks.digitalocean.com/managed=true"):
 		return "DigitalOcean"
-	case metadata.has(addonModeLabel + "=Reconcile"):
-		return "your provider"
 	}
 	return ""
 }
@@ -31,9 +34,29 @@ func (metadata markers) isDefaultForUser() bool {
 	return metadata.pod == nil && metadata.object.Namespace == "" && !metadata.has(addonModeLabel)
 }
 
+// onNode returns the provider in place of the add-on manager, if the node belongs to a service that runs it out of its customers' reach.
+func (m Manager) onNode(node *corev1.Node) Manager {
+	switch {
+	case m.Tool != addonManager || node == nil:
+		return m
+	case node.Labels["cloud.google.com/gke-nodepool"] != "":
+		return Manager{Tool: "GKE", Provider: true}
+	case node.Labels["kubernetes.azure.com/agentpool"] != "":
+		return Manager{Tool: "AKS", Provider: true}
+	}
+	return m
+}
+
+// IsAddon reports whether the object is an add-on of the cluster, which none of the user's own tools applies.
+func (m Manager) IsAddon() bool { return m.Provider || m.Tool == addonManager }
+
 // AddonAdvice says what to do instead of editing an object of a provider's add-on.
 func (m Manager) AddonAdvice(object string) string {
-	return fmt.Sprintf("Look for a setting of the add-on at %s, which reconciles %s and reverts any edit of it.", m.Tool, object)
+	provider := "your provider"
+	if m.Provider {
+		provider = m.Tool
+	}
+	return fmt.Sprintf("Look for a setting of the add-on at %s, which reconciles %s and reverts any edit of it.", provider, object)
 }
 
 // AddonShortFix is [Manager.AddonAdvice] in a few words.

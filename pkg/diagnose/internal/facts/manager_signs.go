@@ -92,6 +92,9 @@ var toolSignatures = []toolSignature{
 		source: "k8ssandra/cass-operator, apis/cassandra/v1beta1/cassandradatacenter_types.go"},
 	{tool: "Strimzi", keys: []string{"strimzi.io/cluster"}, operator: true,
 		source: "strimzi/strimzi-kafka-operator, operator-common/src/main/java/io/strimzi/operator/common/model/Labels.java"},
+
+	{tool: addonManager, keys: []string{addonModeLabel + "=Reconcile"},
+		source: "kubernetes/kubernetes, cluster/addons/addon-manager/README.md"},
 }
 
 // matches reports whether an object's labels, annotations or field managers show that this tool applied it.

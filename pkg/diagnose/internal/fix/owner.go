@@ -89,6 +89,10 @@ func RespectOwner(pod *facts.Pod, f check.Finding, lookMayEdit bool) []check.Rem
 		return f.Remedies
 	}
 	remedies := slices.Clone(f.Remedies)
+	if manager.Provider { // every change of an add-on has become the same advice
+		repeatsAdvice := func(r check.Remedy) bool { return r.Alternative && r.Action == report.ActionNext }
+		remedies = append(remedies[:1], slices.DeleteFunc(remedies[1:], repeatsAdvice)...)
+	}
 	for i, r := range remedies {
 		inWords := i == 0 && !aboutNode && r.Intent == nil && len(r.Settings) == 0
 		isChange := inWords && len(r.Steps) == 0 && r.Does() == report.ActionFix

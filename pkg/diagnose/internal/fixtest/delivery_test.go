@@ -95,7 +95,9 @@ func TestCopyRemembersItsOldLimit(t *testing.T) {
 
 func TestAddonOfAProviderGetsNoEdit(t *testing.T) {
 	for metadata, isAddon := range map[string]bool{
-		"labels: {addonmanager.kubernetes.io/mode: Reconcile},":                                                          true,
+		"labels: {addonmanager.kubernetes.io/mode: Reconcile},":                                                          false,
+		"labels: {addonmanager.kubernetes.io/mode: Reconcile, kustomize.toolkit.fluxcd.io/name: infra},":                 false,
+		"labels: {addonmanager.kubernetes.io/mode: Reconcile}, annotations: {meta.helm.sh/release-name: dns},":           false,
 		"labels: {kubernetes.azure.com/managedby: aks, helm.toolkit.fluxcd.io/name: keda},":                              true,
 		"annotations: {meta.helm.sh/release-name: aks-managed-keda},":                                                    true,
 		"annotations: {components.gke.io/component-name: dns},":                                                          true,

@@ -19,7 +19,7 @@ import (
 // IsAddon reports whether the cluster's provider reconciles a workload, so that users cannot change it anywhere.
 func IsAddon(c *Cluster, o change.Object) bool {
 	_, isWorkload := workload.Selectable(o.Kind)
-	return isWorkload && c.managerOf(o).Provider
+	return isWorkload && c.managerOf(o).IsAddon()
 }
 
 // IsAddonPod reports whether the pod belongs to a workload that the cluster's provider reconciles.

@@ -19,7 +19,7 @@ func (c *Cluster) RespectOwner(pod *corev1.Pod, remedies []check.Remedy) []check
 		return remedies
 	}
 	switch {
-	case manager.Provider:
+	case manager.IsAddon():
 		return addonAdvice(manager, w.Object)
 	case manager.Generates():
 		return []check.Remedy{{Short: "see the operator's settings", Action: report.ActionNext, Summary: fmt.Sprintf(
