@@ -33,7 +33,10 @@ func TestWhatTerraformReplaces(t *testing.T) {
 	}
 	group := edits(file("main.tf", "resource \"google_container_node_pool\" \"a\" {\nversion = \"1.34.1\"\n}"))
 	release := edits(file("main.tf", `resource "helm_release" "a" { set = [{name = "image.tag", value = "v1"}, {name = "workers", value = 3}] }`))
+	addon := edits(file("main.tf", "resource \"aws_eks_addon\" \"a\" {\naddon_version = \"v1\"\nconfiguration_values = jsonencode({replicaCount = 3})\n}"))
 	runScenes(t, map[string]pullScene{
+		"the values of an add-on":      {base: addon, head: edits(inMain("3", "9")), want: "unrendered"},
+		"the version of an add-on":     {base: addon, head: edits(inMain("v1", "v2")), want: "passes", withoutBase: "unrendered"},
 		"renamed":                      scene("unknown", renamed),
 		"moved":                        scene("passes", renamed, moved("kubectl_manifest.a", "kubectl_manifest.b")),
 		"moved in JSON":                scene("passes", renamed, file("moved.tf.json", `{"moved":[{"from":"kubectl_manifest.a","to":"kubectl_manifest.b"}]}`)),

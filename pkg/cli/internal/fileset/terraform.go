@@ -20,8 +20,14 @@ var workloadResources = []string{
 	"helm_release", "kubernetes_deployment", "kubernetes_stateful_set", "kubernetes_daemon", "kubernetes_pod", "kubernetes_job",
 	"kubernetes_cron_job", "kubernetes_replication_controller", "kubernetes_horizontal_pod_autoscaler", "kubernetes_limit_range",
 	"kubernetes_resource_quota", "kubernetes_priority_class", "kubernetes_node_taint", "kubernetes_env", "kustomization_resource",
-	"k8s_manifest", "argocd_application",
+	"k8s_manifest", "argocd_application", eksAddon,
 }
+
+// eksAddon counts only by its eksAddonValues, which can set the replicas and resources of its pods.
+const (
+	eksAddon       = "aws_eks_addon"
+	eksAddonValues = "configuration_values"
+)
 
 // nodeResource matches the resource types that define nodes or the version of a cluster.
 var nodeResource = lazyregexp.New(`(node_?(group|pool)|(worker|machine|k8s)_pool|` +
@@ -193,6 +199,7 @@ func (i blockInstance) add() error {
 	if argument := manifestArguments[i.call.labels[0]]; argument != "" {
 		return i.addManifest(argument)
 	}
+	const clusterCommand = "kubectl get -o yaml, in a cluster where it is applied"
 	content := i.blockContent(i.call)
 	switch {
 	case definesNodes(i.call):
@@ -200,8 +207,12 @@ func (i blockInstance) add() error {
 	case i.call.labels[0] == "helm_release":
 		i.expandHelmRelease(content)
 		i.addUnread(TerraformResource, content, renderAdvice(helmCommand))
+	case i.call.labels[0] == eksAddon:
+		if values := content[eksAddonValues]; values != nil {
+			i.addUnread(TerraformResource, map[string]any{eksAddonValues: values}, renderAdvice(clusterCommand))
+		}
 	default:
-		i.addUnread(TerraformResource, content, renderAdvice("kubectl get -o yaml, in a cluster where it is applied"))
+		i.addUnread(TerraformResource, content, renderAdvice(clusterCommand))
 	}
 	return nil
 }
