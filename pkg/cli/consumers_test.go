@@ -139,3 +139,29 @@ func TestPatchSaysIfItHasMoreThanTheAnswersFix(t *testing.T) {
 		t.Errorf("want one line with the codes of the other findings, got %q", note)
 	}
 }
+
+func TestKustomizeBuildsThePlan(t *testing.T) {
+	t.Parallel()
+	items, _ := run(t, ExitReport, "plan", "--from", "demo/fleet", "-o", "kustomize")
+	kustomization := "resources: [all.yaml]\npatches:\n"
+	for _, item := range strings.Split(items, "---\n")[1:] {
+		itemJSON, err := yaml.YAMLToJSON([]byte(item))
+		if err != nil {
+			t.Fatal(err)
+		}
+		kustomization += "- " + string(itemJSON) + "\n"
+	}
+	const pool = "apiVersion: karpenter.sh/v1\nkind: NodePool\nmetadata: {name: batch}\nspec: {disruption: {consolidationPolicy: WhenEmpty}}\n"
+	built := consume(t, map[string]string{"all.yaml": pool, "kustomization.yaml": kustomization}, "kubectl", "kustomize", ".")
+	if !strings.Contains(built, "WhenEmptyOrUnderutilized") {
+		t.Errorf("the NodePool has kept its policy:\n%s", built)
+	}
+}
+
+func TestPatchHasAWorkloadBeforeItsPods(t *testing.T) {
+	t.Parallel()
+	patch, _ := run(t, ExitReport, "explain", "node", "data-01", "--from", "demo/fleet", "-o", "patch")
+	if workload := strings.Index(patch, "kind: StatefulSet\n"); workload < 0 || strings.Index(patch, "kind: Pod\n") < workload {
+		t.Errorf("want the StatefulSet, and then its Pod:\n%s", patch)
+	}
+}

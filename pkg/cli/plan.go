@@ -75,8 +75,8 @@ func NewCmdPlan(streams genericiooptions.IOStreams) *cobra.Command {
 	o.values.addFlag(cmd)
 	o.cluster.addConnectionFlags(cmd) // no debug pod flags, because plan reads no node files
 	o.addFailOnFlag(cmd)
-	o.addFormatFlags(cmd, "text, wide (with the commands), markdown, html, patch, values, prices (a file for --prices), json, yaml",
-		formatText, formatWide, formatMarkdown, formatHTML, formatPatch, formatValues, formatPrices, formatJSON, formatYAML, formatJSONPath)
+	o.addFormatFlags(cmd, "text, wide (with the commands), markdown, html, patch, kustomize, values, prices (a file for --prices), json, yaml",
+		formatText, formatWide, formatMarkdown, formatHTML, formatPatch, formatKustomize, formatValues, formatPrices, formatJSON, formatYAML, formatJSONPath)
 	o.karpenter.addFlags(cmd)
 	o.karpenter.addPriceFlags(cmd)
 	o.manifests.addFlags(cmd, "string", "Manifests to check before they are applied: NodePools, NodeClasses, PodDisruptionBudgets, workloads and HPAs")
@@ -103,9 +103,9 @@ func (o *planOptions) completeAndValidate(args []string) (err error) {
 	if err := o.change.validate(o.manifests.files, o.inputs()); err != nil {
 		return err
 	}
-	hasSearchOptions := len(o.names) > 0 || o.output == formatPatch || len(o.windows) > 0
+	hasSearchOptions := len(o.names) > 0 || o.output == formatPatch || o.output == formatKustomize || len(o.windows) > 0
 	if len(o.manifests.files) > 0 && hasSearchOptions {
-		return errors.New("--filename simulates the files and searches for no changes: it takes no NodePool names, no --window and no -o patch")
+		return errors.New("--filename simulates the files and searches for no changes: it takes no NodePool names, no --window and no -o patch or kustomize")
 	}
 	return nil
 }
@@ -204,8 +204,8 @@ func (o *planOptions) printPlan(w io.Writer, r report.Report) error {
 		return o.writeHTML(w, []report.Report{r}, nil)
 	case formatValues:
 		return render.Values(w, []report.Report{r})
-	case formatPatch:
-		return render.PlanPatches(w, r)
+	case formatPatch, formatKustomize:
+		return o.writePatches(w, []report.Report{r})
 	}
 	return render.Plan(w, r, o.style(w), o.output == formatWide)
 }

@@ -2,6 +2,7 @@ package render
 
 import (
 	"bytes"
+	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -19,15 +20,20 @@ type patch struct {
 	// edit is the first edit of the object. fields has all of its edits as a partial object, and is nil if edit has no such form.
 	edit   change.Edit
 	fields map[string]any
+	// inPlan is set for the edit of a plan, whose -o patch has only partial objects.
+	inPlan bool
 }
 
 // Patches writes the edits of the fixes as one YAML document for each object. Where two edits want different
-// values for a field, the one of the answer wins, then that of the more severe finding.
+// values for a field, the one of the answer wins, then that of the more severe finding. A plan has one document for each edit, in the order of
+// its steps.
 func Patches(w io.Writer, reports []report.Report) error {
 	var b strings.Builder
 	for _, p := range patchesOf(reports).ordered {
 		document := p.fields
-		if document == nil && p.edit.Type == change.TypeJSON {
+		if document == nil && p.inPlan {
+			p.comments = append(p.comments, strings.TrimSpace(fmt.Sprintf("Not a partial object: %s %s %s", p.edit.Type, p.edit.Object, p.edit.Patch)))
+		} else if document == nil && p.edit.Type == change.TypeJSON {
 			document = p.edit.Kustomization()
 			p.comments = append(p.comments, "This is an item for the patches of a kustomization, because a partial object would replace the whole list.")
 		}
@@ -54,6 +60,10 @@ type patchSet struct {
 func patchesOf(reports []report.Report) patchSet {
 	set := patchSet{byObject: map[change.Object]*patch{}}
 	for _, r := range reports {
+		if r.Plan != nil {
+			set.addPlan(r.Plan)
+			continue
+		}
 		for _, remedy := range leadingRemedies(r) {
 			if set.addRemedy(remedy) && !isRecommended(remedy.Remedy, r) {
 				set.extraCodes = appendUnique(set.extraCodes, string(remedy.code))
@@ -84,7 +94,7 @@ func isRecommended(remedy report.Remedy, r report.Report) bool {
 func (s *patchSet) addRemedy(remedy findingRemedy) (added bool) {
 	summary := strings.TrimSpace(remedy.Summary + " " + parenthesized(string(remedy.code)))
 	caution := strings.TrimSpace(warningText("", essentialWarning(remedy.Remedy)) + " " + otherManualSteps(remedy.Remedy))
-	for _, e := range editsOf(remedy.Remedy) {
+	for _, e := range podsLast(editsOf(remedy.Remedy)) {
 		p := s.addEdit(summary, e)
 		if p == nil {
 			continue
@@ -97,6 +107,19 @@ func (s *patchSet) addRemedy(remedy findingRemedy) (added bool) {
 	return added
 }
 
+// podsLast returns the edits with those of pods at the end, because kubectl patch reads only the first document of a file.
+func podsLast(edits []change.Edit) []change.Edit {
+	var pods, others []change.Edit
+	for _, edit := range edits {
+		if edit.Kind == "Pod" {
+			pods = append(pods, edit)
+		} else {
+			others = append(others, edit)
+		}
+	}
+	return append(others, pods...)
+}
+
 // addEdit merges an edit into the patch of its object, or adds a new patch. It returns that patch, or nil if the edit adds nothing.
 func (s *patchSet) addEdit(summary string, e change.Edit) *patch {
 	fields, isPartialObject := e.Document()
@@ -107,15 +130,22 @@ func (s *patchSet) addEdit(summary string, e change.Edit) *patch {
 		p.comments = append(p.comments, summary)
 		return p
 	}
-	p := &patch{comments: []string{summary}, edit: e, fields: fields}
+	p := s.addPatch([]string{summary}, e)
+	if isPartialObject {
+		s.byObject[e.Object] = p
+	}
+	return p
+}
+
+// addPatch adds an edit as a patch of its own.
+func (s *patchSet) addPatch(comments []string, e change.Edit) *patch {
+	fields, _ := e.Document()
+	p := &patch{comments: comments, edit: e, fields: fields}
 	switch {
 	case e.Type == change.TypeDelete:
 		p.comments = append(p.comments, "Delete "+e.Object.String()+"; no patch can do that.")
 	case e.Kind == change.KubeletKind:
 		p.comments = append(p.comments, "For the kubelet of node "+e.Name+".")
-	}
-	if isPartialObject {
-		s.byObject[e.Object] = p
 	}
 	s.ordered = append(s.ordered, p)
 	return p
