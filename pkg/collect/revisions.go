@@ -40,7 +40,7 @@ func (c *collector) readRevisions(ctx context.Context, ref workload.Ref) error {
 func (c *collector) readRevisionsOfKilledPod(ctx context.Context, pod *metav1.ObjectMeta, status *corev1.PodStatus) {
 	ref, owned := workload.Of(pod)
 	hasRevisions := owned && slices.Contains([]string{workload.Deployment.Kind, workload.StatefulSet.Kind, workload.DaemonSet.Kind}, ref.Kind.Kind)
-	if !hasRevisions || !hasKilledContainer(status) || !c.firstTime(revisionsKey(ref)) {
+	if !hasRevisions || !mayHaveLackedMemory(status) || !c.firstTime(revisionsKey(ref)) {
 		return
 	}
 	c.work.Go(func() {
@@ -54,10 +54,11 @@ func (c *collector) readRevisionsOfKilledPod(ctx context.Context, pod *metav1.Ob
 // revisionsKey is the key under which a run notes that it reads a workload's revisions.
 func revisionsKey(ref workload.Ref) string { return "revisions " + workloadPath(ref) }
 
-func hasKilledContainer(status *corev1.PodStatus) bool {
+// mayHaveLackedMemory reports whether a container has failed. A runtime whose heap is full exits with a code of its own choice.
+func mayHaveLackedMemory(status *corev1.PodStatus) bool {
 	return slices.ContainsFunc(slices.Concat(status.InitContainerStatuses, status.ContainerStatuses), func(container corev1.ContainerStatus) bool {
 		end := cmp.Or(container.State.Terminated, container.LastTerminationState.Terminated)
-		return end != nil && wasKilled(end)
+		return end != nil && (wasKilled(end) || end.ExitCode != 0)
 	})
 }
 

@@ -215,6 +215,9 @@ func describeFullHeap(p *profile.Profile, current heapCeiling, limit, heap uint6
 		a.Cause += fmt.Sprintf("; limits.memory is %s", Quantity(limit))
 		a.Arithmetic = fmt.Sprintf("limit %s − %s for %s = heap %s", FormatSize(limit), FormatSize(limit-heap), p.Runtime.OffHeap, FormatSize(heap))
 	}
+	if raise := earlierRaise(p, current.Bytes, limit); raise != "" {
+		a.Cause += ". " + raise + ", so this may be a leak"
+	}
 	if text, because, ok := DescribeIgnoredHeapFlag(p); ok {
 		a.Cause += ". " + text
 		a.Because = append(slices.Clip(a.Because), because)

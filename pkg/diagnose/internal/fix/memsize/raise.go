@@ -17,6 +17,8 @@ import (
 type Need struct {
 	// Limit is the limit that covers the demand, 0 if only a generous step can be tried.
 	Limit uint64
+	// Heap is the configured heap that the limit has to hold, or 0.
+	Heap uint64
 	// Why is the reason for that value, or advice that goes with the step.
 	Why string
 	// Condition makes the fix an alternative, and says when to choose it, such as "If the app needs all 512Mi".

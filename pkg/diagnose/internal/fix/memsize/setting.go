@@ -8,6 +8,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/setting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -51,6 +52,9 @@ func (ch Choice) Fixes(p *profile.Profile) []check.Remedy {
 		need.Condition = ch.Condition
 	}
 	raise, ok := RaiseLimit(pod, container, false, need)
+	if need.Heap > 0 { // a heap that is up to 10% too large is not reported as a cause
+		raise = fix.NotBelow(raise, int64(LimitForHeap(p, need.Heap/11*10)))
+	}
 	switch {
 	case !ok:
 		return []check.Remedy{edit}

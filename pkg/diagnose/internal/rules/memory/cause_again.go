@@ -3,7 +3,6 @@ package memory
 import (
 	"cmp"
 	"fmt"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -37,11 +36,10 @@ func (e exhaustedLimit) weighEarlierRaise(why *cause) {
 
 // limitBeforeRaise returns the limit that the container had before a rollout, a copy or a resize, or 0 if none is known.
 func (e exhaustedLimit) limitBeforeRaise() uint64 {
-	const recent = 24 * time.Hour
-	change := e.Pod.LimitChange(e.Container.Name, corev1.ResourceMemory)
-	if !change.From.IsZero() && e.Pod.At.Sub(cmp.Or(change.At, change.Applied)) < recent {
-		return uint64(max(change.From.Value(), 0))
+	if limit := memsize.LimitBeforeRecentChange(e.Pod, e.Container.Name); limit > 0 {
+		return limit
 	}
+	change := e.Pod.LimitChange(e.Container.Name, corev1.ResourceMemory)
 	if kills := oomOf(e.Pod).of(e.Container.Name); len(kills) > 0 && change.Resize != facts.NotResized {
 		return kills[0].limitBytes()
 	}

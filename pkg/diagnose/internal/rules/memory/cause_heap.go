@@ -120,20 +120,28 @@ func (e exhaustedLimit) withHeapFix(why cause, heap profile.Heap, choice memsize
 	limit := memsize.CurrentLimit(e.Profile, e.limit)
 	safeHeap := e.MaxHeapForLimit(limit)
 	choice.Goal = fmt.Sprintf("Cap the heap at %s, which leaves the rest of the limit for off-heap memory.", memsize.FormatSize(safeHeap))
-	if safeHeap == 0 { // the runtime alone needs the limit
-		limit = memsize.NextLimitOnNode(e.Pod, e.limit)
-		safeHeap = e.MaxHeapForLimit(limit)
-		if choice.Need != nil || safeHeap == 0 {
+	next := memsize.NextLimitOnNode(e.Pod, e.limit)
+	guessesBelowHeap := choice.Need != nil && choice.Need.Limit == 0 && choice.Need.Heap > 0
+	if guessesBelowHeap { // a higher limit alone would leave the cause
+		choice.Need = nil
+	}
+	raisesToo := guessesBelowHeap && !choice.PreferEdit && next > limit
+	if safeHeap == 0 || raisesToo { // without a safe heap, the runtime alone needs the limit
+		if choice.Need != nil || e.MaxHeapForLimit(next) == 0 {
 			why.shortFix = "raise the memory limit"
 			why.fixes = e.raiseLimitFixes(*cmp.Or(choice.Need, &memsize.Need{}))
 			return why
 		}
-		goal := "Raise limits.memory, and cap the heap to fit it."
-		why.fixes = []check.Remedy{memsize.SettingFix(e.Profile, memsize.SetHeap(e.Profile, heap, safeHeap), goal, limit)}
-	} else {
-		choice.Edit = memsize.SetHeap(e.Profile, heap, safeHeap)
-		why.fixes = choice.Fixes(e.Profile)
+		why.arithmetic = e.limitArithmetic(e.MaxHeapForLimit(next), next)
+		why.fixes = []check.Remedy{e.raiseLimitLoweringHeap(heap)}
+		if safeHeap > 0 {
+			why.fixes = append(why.fixes, memsize.SetHeap(e.Profile, heap, safeHeap).AsAlternative(memsize.StayAtText(limit)))
+			e.addHeapCapWarning(&why.fixes[1], safeHeap)
+		}
+		return why
 	}
+	choice.Edit = memsize.SetHeap(e.Profile, heap, safeHeap)
+	why.fixes = choice.Fixes(e.Profile)
 	why.arithmetic = fmt.Sprintf("limit %s − %s for %s = heap %s", memsize.FormatSize(limit), memsize.FormatSize(limit-safeHeap), e.Runtime.OffHeap, memsize.FormatSize(safeHeap))
 	// The heap cap is the last fix, unless it is preferred and reliable. If the higher limit comes first, so does its arithmetic.
 	capIndex := len(why.fixes) - 1
@@ -151,16 +159,30 @@ func (e exhaustedLimit) limitArithmetic(heap, limit uint64) string {
 	return fmt.Sprintf("heap %s + %s for %s = limit %s", memsize.FormatSize(heap), memsize.FormatSize(limit-heap), e.Runtime.OffHeap, memsize.FormatSize(limit))
 }
 
-// needForHeap returns the limit that a heap of a fixed size requires. A maximum far above the limit was not chosen for this container and
-// shows no need, unless the JVM touches its whole heap at startup.
+// needForHeap returns the limit that a heap of a fixed size requires. A maximum far above the next usual limit was not chosen for this
+// container and shows no need, unless the JVM touches its whole heap at startup.
 func (e exhaustedLimit) needForHeap(heap uint64) *memsize.Need {
 	initial, _ := e.Flag(program.HeapInitial)
 	_, preTouch := e.Flag(program.PreTouch)
-	touchedAtStart := preTouch == profile.Set && memsize.LimitForHeap(e.Profile, initial.Bytes) > memsize.NextLimitOnNode(e.Pod, e.limit)
-	if heap/2 > e.limit && !touchedAtStart {
-		return &memsize.Need{Why: fmt.Sprintf("the heap cap of %s does not show how much the program needs, so measure that afterwards.", memsize.FormatSize(heap))}
+	next := memsize.NextLimitOnNode(e.Pod, e.limit)
+	touchedAtStart := preTouch == profile.Set && memsize.LimitForHeap(e.Profile, initial.Bytes) > next
+	holding := memsize.LimitForHeap(e.Profile, heap)
+	allocatable := memsize.Allocatable(e.Pod)
+	outOfReach := heap/2 > next || (allocatable > 0 && holding > allocatable)
+	if farAbove := heap/2 > e.limit && !touchedAtStart; farAbove && outOfReach {
+		return &memsize.Need{Heap: heap}
 	}
-	return &memsize.Need{Limit: memsize.LimitForHeap(e.Profile, heap), Why: "it has to hold the heap and off-heap memory."}
+	return &memsize.Need{Limit: holding, Heap: heap, Why: "it has to hold the heap and off-heap memory."}
+}
+
+// raiseLimitLoweringHeap returns the fix that tries the next usual limit, with the largest heap that this limit holds.
+func (e exhaustedLimit) raiseLimitLoweringHeap(heap profile.Heap) check.Remedy {
+	limit := memsize.NextLimitOnNode(e.Pod, e.limit)
+	lowered := e.MaxHeapForLimit(limit)
+	r := memsize.SettingFix(e.Profile, memsize.SetHeap(e.Profile, heap, lowered), "Raise limits.memory, and cap the heap to fit it. The size is a guess.", limit)
+	r.Guessed = true
+	e.addHeapCapWarning(&r, lowered)
+	return r
 }
 
 // offHeapCause finds a runtime whose maximum heap fits in the limit, so that its off-heap memory must have exceeded the rest.

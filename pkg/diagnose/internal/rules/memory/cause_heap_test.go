@@ -60,14 +60,20 @@ func TestFirstFixKeepsAChosenHeap(t *testing.T) {
 				after = raised * percent / 100
 			}
 			holdsHeap := raised >= after+60
-			usualStep := heap > 2*limit && raised == 4*limit
-			if keeps := !strings.Contains(fix, "-Xm") && after >= heap; err != nil || !keeps || (!holdsHeap && !usualStep) {
+			if keeps := !strings.Contains(fix, "-Xm") && after >= heap; err != nil || !keeps || !holdsHeap {
 				t.Errorf("%s, %s: sets %q", options, life, fix)
 			}
 			if capped := f.Remedies[len(f.Remedies)-1]; !capped.Alternative || !strings.Contains(capped.Summary, "-Xmx112m") {
 				t.Errorf("%s, %s: the alternative is %q", options, life, capped.Summary)
 			}
 		}
+	}
+}
+
+func TestAHeapFarAboveTheNewLimitIsLoweredWithIt(t *testing.T) {
+	const want = "JAVA_TOOL_OPTIONS, -Xmx456m, 768Mi, 192Mi"
+	if got := changes(oomKill(t, javaWith("java"), env("JAVA_TOOL_OPTIONS", "-Xmx32g"))); got != want {
+		t.Errorf("sets %q, want %q", got, want)
 	}
 }
 
