@@ -26,6 +26,7 @@ type kind int
 
 const (
 	exitStatus kind = iota
+	lostFix
 	changedShape
 	lostField
 	lead
@@ -36,6 +37,7 @@ const (
 
 var headings = []string{
 	exitStatus:   "Exit status",
+	lostFix:      "Fixes that lost their edits or their command",
 	changedShape: "Changed shape, which can break a script",
 	lostField:    "Lost fields, with the same lead",
 	lead:         "Lead: code, reason, confidence",
@@ -185,6 +187,9 @@ func jsonDifferences(was, now fields) (found []difference) {
 		}
 	}
 	for answer := range answers {
+		if lost := lostPart(was, now, answer); lost != "" {
+			found = append(found, difference{lostFix, lost + ": " + was[answer+".code"] + " -> " + cmp.Or(now[answer+".code"], "none")})
+		}
 		before := was.edits(answer)
 		after := now.edits(answer)
 		a := was.lead(answer)
@@ -196,6 +201,18 @@ func jsonDifferences(was, now fields) (found []difference) {
 		}
 	}
 	return found
+}
+
+// lostPart names what the fix of an answer no longer has, or returns "". A command that only reads does not count.
+func lostPart(was, now fields, answer string) string {
+	command := answer + ".fix.command"
+	switch {
+	case len(was.edits(answer)) > 0 && len(now.edits(answer)) == 0:
+		return "edits"
+	case was[command] != "" && now[command] == "" && was[answer+".action"] != "Next":
+		return "command"
+	}
+	return ""
 }
 
 func (f fields) lead(answer string) string {

@@ -32,3 +32,17 @@ func TestDifferencesAreGroupedByKind(t *testing.T) {
 		}
 	}
 }
+
+func TestALostFixIsReportedWhateverTheLead(t *testing.T) {
+	const was = `{"answer":{"code":"oom","fix":{"command":"kubectl","edits":[{"type":"merge"}]}}}`
+	for now, want := range map[string]string{
+		`{"answer":{"code":"oom","fix":{"edits":[{"type":"merge"}]}}}`: "command: oom -> oom",
+		`{"answer":{"code":"healthy"}}`:                                "edits: oom -> healthy",
+	} {
+		got := summary{}
+		got.add("run", []pair{{"json", output{Stdout: was}, output{Stdout: now}}})
+		if got[difference{lostFix, want}] == nil {
+			t.Errorf("got %v, want %q", got, want)
+		}
+	}
+}
