@@ -231,6 +231,11 @@ integration-build:
 integration-scheduler: integration-build
 	cd test/integration && $(GO) test -count=1 -timeout 20m -v ./scheduler -scenes $(or $(SCENES),25)
 
+## integration-rollouts: paste the fixes of 72 generated workloads, and wait for their rollouts
+.PHONY: integration-rollouts
+integration-rollouts: integration-build
+	cd test/integration && $(GO) test -count=1 -timeout 19m -parallel 6 -v -run '^TestRolloutsFinish$$' -rollouts 72
+
 ## integration-terminals: close 20 terminals while the plugin has a debug pod
 .PHONY: integration-terminals
 integration-terminals: integration-build

@@ -54,3 +54,11 @@ func (c *collector) readComparedKind(ctx context.Context, kind string) {
 		c.settle(list.resource, c.list(ctx, list.resource, list.path, url.Values{}, ofNode))
 	}
 }
+
+// readAllQuotas lists the ResourceQuotas that the pods of plan -f must pass. The check notes a gap itself, and its verdict stays.
+func (c *collector) readAllQuotas(ctx context.Context) {
+	list := comparedPaths["ResourceQuota"]
+	err := c.list(ctx, list.resource, list.path, url.Values{}, ofNode)
+	c.store.setComplete(list.resource, err == nil)
+	c.recordListGap(list.resource, "", err, false)
+}

@@ -77,21 +77,21 @@ func (c *collector) readVolumeClaims(ctx context.Context, alreadyListed bool) {
 		anyListed = true
 		c.work.Go(func() {
 			err := c.list(ctx, "persistentvolumeclaims", "/api/v1/namespaces/"+url.PathEscape(namespace)+"/persistentvolumeclaims", nil, own)
-			c.recordStorageGap("persistentvolumeclaims", " in namespace "+namespace, err, waits)
+			c.recordListGap("persistentvolumeclaims", " in namespace "+namespace, err, waits)
 		})
 	}
 	if anyListed {
 		c.work.Go(func() {
 			err := c.list(ctx, "persistentvolumes", "/api/v1/persistentvolumes", nil, ofCluster)
 			c.store.setComplete("persistentvolumes", err == nil)
-			c.recordStorageGap("persistentvolumes", "", err, anyWaits)
+			c.recordListGap("persistentvolumes", "", err, anyWaits)
 		})
 	}
 }
 
-// recordStorageGap records a failed list. Unless a pod waits, only the check of a fix needs the list. That check reports the gap itself,
+// recordListGap records a failed list. Unless a pod waits, only the check of a fix needs the list. That check reports the gap itself,
 // so the report stays complete.
-func (c *collector) recordStorageGap(resource, scope string, err error, podWaits bool) {
+func (c *collector) recordListGap(resource, scope string, err error, podWaits bool) {
 	if err == nil {
 		return
 	}

@@ -123,6 +123,9 @@ func (c *collector) removal(ctx context.Context, want Request) {
 			part.Go(func() { _ = c.whole(ctx, list.resource, list.path, "") })
 		}
 	}
+	if comparesFiles && !slices.Contains(want.Compared, "ResourceQuota") {
+		part.Go(func() { c.readAllQuotas(ctx) })
+	}
 	for _, kind := range want.Compared {
 		part.Go(func() { c.readComparedKind(ctx, kind) })
 	}

@@ -46,6 +46,7 @@ func deliverFixes(s *snapshot.Snapshot, router *managed.Router, findings []check
 			r = nodefix.WithKubeletSteps(s, r)
 			r = nodefix.RestrictToPlatform(s, r)
 			r = fix.CheckReplicas(s, r)
+			r = fix.CheckRollouts(s, r)
 			if check.Failed(r) {
 				remedies[j] = check.Remedy{Summary: r.Summary, Check: r.Check}
 				continue

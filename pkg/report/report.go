@@ -344,6 +344,8 @@ type Check struct {
 	Effect string `json:"-"`
 	// Unrecorded marks a check that lacks only LimitRanges which the input does not include.
 	Unrecorded bool `json:"-"`
+	// NeedsAllNodes is set if nodes or pods that were not read could change the outcome, or the size of the fix.
+	NeedsAllNodes bool `json:"-"`
 	// Passed are the checks that ran on data that was read, and that accept the resulting pod.
 	Passed []CheckName `json:"passed,omitempty"`
 	// Remaining are the codes that still stand in the way once the edits are applied.

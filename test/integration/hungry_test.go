@@ -100,7 +100,7 @@ func (h *hungry) syncPods(ctx context.Context) {
 			_ = pods.Delete(ctx, pod.Name, metav1.DeleteOptions{GracePeriodSeconds: ptr.To[int64](0), Preconditions: metav1.NewUIDPreconditions(string(pod.UID))})
 		case pod.Annotations[slowStart] != "" && time.Since(pod.CreationTimestamp.Time) < 2*time.Second:
 			continue
-		case strings.HasSuffix(pod.Spec.Containers[0].Image, ":"+brokenTag):
+		case strings.HasSuffix(pod.Spec.Containers[0].Image, ":"+brokenTag), h.awaitsDisk(ctx, pod):
 			continue
 		case pod.Status.Phase == corev1.PodPending, pod.Status.Phase == corev1.PodRunning && isReady(pod) == killed:
 			setStatus(pod, killed)

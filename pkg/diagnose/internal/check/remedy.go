@@ -26,6 +26,8 @@ type Remedy struct {
 	// Intent is the change that a rule requested from package fix. The check consumes it.
 	Intent any
 	Check  *report.Check
+	// RolloutChecked is set once the steps allow for the obstacles to their rollouts.
+	RolloutChecked bool
 
 	// The route of the fix derives these.
 	Changes []change.FieldChange

@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/policy"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/rollout"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -119,7 +120,7 @@ func fixesWithoutAdjustment(e evaluation, raisePolicy check.Remedy, canRaise boo
 // isMemoryRequestCutByNode reports whether a fix that raises only a memory request had to be lowered to what the node has left.
 func isMemoryRequestCutByNode(in intent, violation *policy.Violation) bool {
 	kind, _, _ := in.resourceChange(violation.Resource)
-	return in.lowered && kind == "request" && violation.Resource == corev1.ResourceMemory && violation.Reason == NodeAllocatable
+	return in.lowered && kind == "request" && violation.Resource == corev1.ResourceMemory && violation.Reason == rollout.NodeAllocatable
 }
 
 // adjustedFix returns the fix that was adjusted to avoid a violation, with the result of its check.
@@ -144,22 +145,7 @@ func (e evaluation) withCheck(r check.Remedy) check.Remedy {
 	r.Warn(report.CautionPrecondition, e.server.caution)
 	r.Cautions = r.Cautions.And(e.server.serverWarnings())
 	r.Summary = check.Sentences(r.Summary, e.qosChangeText())
-	if e.noFit != nil {
-		nodeKind := "another"
-		if e.tooLarge {
-			nodeKind = "a larger"
-		}
-		r.Summary = check.Sentences(r.Summary, fmt.Sprintf("The new pod needs %s node: %s.", nodeKind, e.noFit))
-		e.unchecked = notChecked(NeedsAnotherNode, "The new pod fits on none of the nodes that were read.")
-		if harmful := !e.oldPodSurvives || e.tooLarge; harmful && !canProvisionNode(e.intent.pod, e.predictedPod) {
-			// The command would remove the old pod for one that may stay Pending, or start a rollout that cannot finish.
-			r.Summary = check.Sentences(r.Summary, fmt.Sprintf("Once there is one, set %s.", e.intent.want))
-			r.Steps = r.Steps.Manual()
-		}
-	}
-	if e.fitUnknown != "" {
-		e.unchecked = notChecked(FitUnknown, "The fit of the new pods was not checked: %s.", e.fitUnknown)
-	}
+	r = e.withRolloutOutcome(r)
 	r.Check = e.checkResult(r.Check)
 	r.Check.OldPodsGoFirst = r.Steps.Runnable() && e.deletesOldPodsFirst()
 	r.Check.OldPodAdmitted = r.Check.OldPodsGoFirst && e.server.oldPodAdmitted
@@ -177,11 +163,12 @@ func (e evaluation) checkResult(byRule *report.Check) *report.Check {
 		out = *notChecked(report.NotSimulated, "Whether the application works with less is not known.")
 	}
 	out.Passed = e.passedChecks
+	out.NeedsAllNodes = e.needsAllNodes
 	out.DryRun = e.server.state()
 	if passed := e.server.passedCheck(); passed != "" {
 		out.Passed = slices.Concat([]report.CheckName{passed}, e.passedChecks)
 	}
-	if ruleClears := byRule != nil && byRule.Outcome == report.Clears; ruleClears && e.noFit == nil && e.fitUnknown == "" && !e.kubeletUnchecked {
+	if ruleClears := byRule != nil && byRule.Outcome == report.Clears; ruleClears && e.noFit == nil && e.obstacle == nil && e.fitUnknown == "" && !e.kubeletUnchecked {
 		out.Outcome = report.Clears
 		for _, name := range byRule.Passed {
 			if !slices.Contains(out.Passed, name) {
@@ -199,7 +186,7 @@ func (e evaluation) checkResult(byRule *report.Check) *report.Check {
 func (e evaluation) preconditionText() string {
 	first := "Change that first"
 	switch e.rejection.Reason {
-	case NodeAllocatable, HostPortInUse, PodAntiAffinity, SchedulingConstraint, KubeletRejects:
+	case rollout.NodeAllocatable, rollout.HostPortInUse, rollout.PodAntiAffinity, KubeletRejects:
 		first = "Free resources on that node or use another"
 	case policy.QuotaExceeded:
 		first = "Raise the quota first"
@@ -237,21 +224,44 @@ func adjustToFit(original evaluation) (evaluation, *policy.Violation) {
 		violation = e.rejection
 		e = nearest
 	}
-	if e.noFit != nil && !canProvisionNode(e.intent.pod, e.predictedPod) {
-		if withoutCopy, ok := evaluateWithoutCopy(e); ok && withoutCopy.rejection == nil && withoutCopy.noFit == nil {
-			return withoutCopy, e.noFit
-		}
-		// An unread node may have more room. A lower value must therefore keep half of the increase, unless the original
-		// command would be withheld.
-		minShare := 0.0
-		if e.oldPodSurvives && !e.tooLarge {
-			minShare = 0.5
-		}
-		if placed, ok := findLargestAccepted(e, e.noFit, minShare, func(e evaluation) *policy.Violation { return cmp.Or(e.rejection, e.noFit) }); ok {
-			return placed, e.noFit
-		}
+	if placed, ok := findPlacedVariant(e); ok {
+		placed.needsAllNodes = e.needsAllNodes
+		return placed, e.lackOfRoom()
 	}
 	return e, violation
+}
+
+// lackOfRoom returns why a new pod finds no node under the workload's own strategy, or nil.
+func (e evaluation) lackOfRoom() *policy.Violation {
+	if e.noFit == nil && e.avoided != nil && e.avoided.Reason == rollout.NodeAllocatable {
+		return &e.avoided.Violation
+	}
+	return e.noFit
+}
+
+// findPlacedVariant looks for a variant of a fix that has room on the nodes. It prefers a lower value to the downtime of another strategy.
+func findPlacedVariant(e evaluation) (evaluation, bool) {
+	if e.lackOfRoom() == nil || canProvisionNode(e.intent.pod, e.predictedPod) {
+		return e, false
+	}
+	if withoutCopy, ok := evaluateWithoutCopy(e); ok && withoutCopy.rejection == nil && withoutCopy.noFit == nil {
+		return withoutCopy, true
+	}
+	// A lower value must keep half of the increase, unless the original command would be withheld.
+	const half = 0.5
+	minShare := 0.0
+	mayFitElsewhere := e.oldPodSurvives && !e.tooLarge && (e.obstacle == nil || !e.obstacle.Known)
+	if e.noFit == nil || mayFitElsewhere {
+		minShare = half
+	}
+	withOwnStrategy := func(e evaluation) *policy.Violation { return cmp.Or(e.rejection, e.lackOfRoom()) }
+	if placed, ok := findLargestAccepted(e, e.lackOfRoom(), minShare, withOwnStrategy); ok || e.noFit == nil {
+		return placed, ok
+	}
+	if e.oldPodSurvives { // a small increase is not worth the downtime
+		minShare = half
+	}
+	return findLargestAccepted(e, e.noFit, minShare, func(e evaluation) *policy.Violation { return cmp.Or(e.rejection, e.noFit) })
 }
 
 // findAcceptedVariant looks for a variant of a rejected fix that passes the local checks. It first tries replacing the pod instead

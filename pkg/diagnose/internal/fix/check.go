@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/policy"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/rollout"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -28,10 +29,6 @@ const (
 	EditDoesNotApply        report.Reason = "EditDoesNotApply"
 	PodDiffersFromTemplate  report.Reason = "PodDiffersFromTemplate"
 	NeedsAnotherNode        report.Reason = "NeedsAnotherNode"
-	NodeAllocatable         report.Reason = "NodeAllocatable"
-	HostPortInUse           report.Reason = "HostPortInUse"
-	PodAntiAffinity         report.Reason = "PodAntiAffinity"
-	SchedulingConstraint    report.Reason = "SchedulingConstraint"
 	FitUnknown              report.Reason = "FitUnknown"
 	RolloutUnschedulable    report.Reason = "RolloutUnschedulable"
 	KubeletRejects          report.Reason = "KubeletRejects"
@@ -50,6 +47,12 @@ type evaluation struct {
 	fitUnknown string
 	// oldPodSurvives is set if the old pod is not lost when the new one never starts.
 	oldPodSurvives bool
+	// obstacle is what keeps the rollout from finishing, if it is worth a warning. noFit repeats it, unless it is about a disk.
+	obstacle *rollout.Obstacle
+	// avoided is the obstacle for which the fix changes the strategy, so that old pods go first.
+	avoided *rollout.Obstacle
+	// needsAllNodes is set if nodes that were not read could change the result.
+	needsAllNodes bool
 	// tooLarge is set if the pod would not fit even if those nodes ran only their DaemonSet pods.
 	tooLarge bool
 	// kubeletUnchecked is set if the kubelet's resource managers were not simulated, and so may still reject the pod.
@@ -61,9 +64,21 @@ type evaluation struct {
 }
 
 // evaluate plans the fix, predicts the resulting pod, and checks it against the local models of admission, the scheduler and the kubelet.
+// If only its surge keeps the rollout from finishing, the result is that of a rollout without one.
 func (in intent) evaluate() evaluation {
+	e := in.evaluateAvoiding(nil)
+	if e.obstacle == nil || !e.obstacle.Known || !e.obstacle.OfSurge {
+		return e
+	}
+	withoutSurge := in.evaluateAvoiding(e.obstacle)
+	withoutSurge.needsAllNodes = e.needsAllNodes
+	return withoutSurge
+}
+
+// evaluateAvoiding evaluates the fix with the workload's strategy, or with old pods going first if obstacle is not nil.
+func (in intent) evaluateAvoiding(obstacle *rollout.Obstacle) evaluation {
 	pod := in.pod
-	e := evaluation{intent: in, plan: in.buildPlan()}
+	e := evaluation{intent: in, plan: in.buildPlan(), avoided: obstacle}
 	if e.plan.delivery == unknownDelivery {
 		e.unchecked = e.plan.unchecked
 		return e
@@ -83,7 +98,7 @@ func (in intent) evaluate() evaluation {
 		e.predictedPod.Status.QOSClass = "" // QOSClass would otherwise return the old class.
 		e.predictedPod.Status.QOSClass = alloc.QOSClass(e.predictedPod, pod.Rules)
 	}
-	replacement := quotaReplacement(pod, e.plan, e.predictedPod)
+	replacement := e.quotaReplacement()
 	e.replacement = replacement
 	unscheduled := pod.Object.Spec.NodeName == ""
 	nothingToLose := unscheduled || !facts.IsActivePod(pod.Object)
@@ -101,17 +116,13 @@ func (in intent) evaluate() evaluation {
 	return e
 }
 
-// checkSchedulerAndKubelet records in e whether the scheduler would place the predicted pod, and the kubelet would admit it. Each check
-// runs only if the fix can change its result.
+// checkSchedulerAndKubelet records in e whether the scheduler would place the predicted pod, and the kubelet would admit it.
 func checkSchedulerAndKubelet(e *evaluation) {
-	oldPod := e.intent.pod.Object
-	// A copy needs room beside the old pod. A pod that was never scheduled has no room yet for its new values.
 	isCopy := e.plan.delivery == deliverAsCopy
-	changesUnscheduledPod := oldPod.Spec.NodeName == "" && !e.plan.overrides.Empty()
 	if e.placementChanges() {
 		e.checkNewPlacement()
-	} else if isCopy || changesUnscheduledPod || facts.RequestsMore(oldPod, e.predictedPod) {
-		e.checkScheduling(e.replacement.Surge)
+	} else if e.needsMoreRoom() || e.replacesScheduledPods() {
+		e.checkRollout()
 	}
 	if e.rejection != nil || e.noFit != nil {
 		return
@@ -182,16 +193,16 @@ func predictPod(oldPod *facts.Pod, p plan, ranges []corev1.LimitRange) *corev1.P
 }
 
 // quotaReplacement returns the old and the new pod, and how many of each the plan removes and creates, for the ResourceQuota check.
-func quotaReplacement(pod *facts.Pod, p plan, newPod *corev1.Pod) policy.Replacement {
+func (e evaluation) quotaReplacement() policy.Replacement {
+	pod := e.intent.pod
+	p := e.plan
 	old := &corev1.Pod{Spec: withoutInfeasibleResize(pod.Object).Spec, Status: corev1.PodStatus{QOSClass: alloc.QOSClass(pod.Object, pod.Rules)}}
-	r := policy.Replacement{Old: old, New: newPod, Created: 1, InPlace: p.delivery == deliverInPlace}
+	r := policy.Replacement{Old: old, New: e.predictedPod, Created: 1, InPlace: p.delivery == deliverInPlace}
 	switch {
 	case p.delivery == deliverByRollout:
-		r.Created, r.Removed, r.Surge = rolloutCounts(facts.WorkloadOf(pod))
-		if r.Surge {
-			r.Removed-- // One old pod still runs beside the new ones.
-			r.SurgesAgain = true
-		} else if facts.WorkloadOf(pod).Kind == "CronJob" && !facts.IsActivePod(pod.Object) {
+		r = e.strategy().Replacement(old, e.predictedPod)
+		r.SurgesAgain = r.Surge
+		if facts.WorkloadOf(pod).Kind == "CronJob" && !facts.IsActivePod(pod.Object) {
 			r.Removed = 0 // no quota counts a pod that has ended
 		}
 	case p.delivery == deliverAsCopy:

@@ -21,7 +21,9 @@ func (e evaluation) withSideEffectWarnings(r check.Remedy) check.Remedy {
 	}
 	switch e.plan.delivery {
 	case deliverByRollout:
-		r.Cautions = r.Cautions.And(rolloutWarning(facts.WorkloadOf(pod), r.Cautions))
+		if e.avoided == nil { // otherwise a warning names the downtime
+			r.Cautions = r.Cautions.And(rolloutWarning(facts.WorkloadOf(pod), r.Cautions))
+		}
 		r.Warn(report.CautionOverwrite, e.serverSideApplyWarning())
 	case deliverInPlace:
 		r.Warn(report.CautionRestart, e.resizeWarning())

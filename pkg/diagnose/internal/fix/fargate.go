@@ -6,6 +6,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/policy"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/rollout"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 )
 
@@ -17,7 +18,7 @@ func fargateViolation(pod *corev1.Pod) *policy.Violation {
 	for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
 		if _, exceeds := over[name]; exceeds {
 			maximum := largest[name]
-			return &policy.Violation{Reason: NodeAllocatable, Resource: name, RejectedBy: "Fargate", Detail: "has no machine with more " + string(name) + " than " + maximum.String()}
+			return &policy.Violation{Reason: rollout.NodeAllocatable, Resource: name, RejectedBy: "Fargate", Detail: "has no machine with more " + string(name) + " than " + maximum.String()}
 		}
 	}
 	return nil

@@ -44,17 +44,20 @@ func growsOnDemand(pod *facts.Pod, pool *karpenter.NodePool) bool {
 	return pod.Node.Object.Labels[karpenter.NodePoolLabel] != "" && (pool == nil || !pool.IsStatic())
 }
 
+type nodePoolsKey struct{}
+
 // nodePoolOf returns the Karpenter NodePool of the pod's node, or nil if there is none or it was not read.
 func nodePoolOf(pod *facts.Pod) *karpenter.NodePool {
 	name := pod.Node.Object.Labels[karpenter.NodePoolLabel]
 	if name == "" || pod.Snap == nil {
 		return nil
 	}
-	data, err := pod.Snap.CustomList("nodepools.karpenter.sh")
-	if err != nil {
-		return nil
-	}
-	pools, _ := karpenter.DecodeNodePools(data) // a pool that cannot be decoded counts as not read
+	// A pool that cannot be decoded counts as not read.
+	pools := pod.Snap.Derived(nodePoolsKey{}, func() any {
+		data, _ := pod.Snap.CustomList("nodepools.karpenter.sh")
+		decoded, _ := karpenter.DecodeNodePools(data)
+		return decoded
+	}).([]karpenter.NodePool)
 	if i := slices.IndexFunc(pools, func(p karpenter.NodePool) bool { return p.Name == name }); i >= 0 {
 		return &pools[i]
 	}

@@ -30,6 +30,23 @@ func canProvisionNode(pod *facts.Pod, newPod *corev1.Pod) bool {
 	return allowsLargeEnoughNode(pod, newPod, pool, need)
 }
 
+// hostedPoolLabels mark the nodes of services that run Cluster Autoscaler outside the cluster.
+var hostedPoolLabels = []string{"cloud.google.com/gke-nodepool", "kubernetes.azure.com/agentpool", "doks.digitalocean.com/node-pool"}
+
+type runsAutoscalerKey struct{}
+
+// mayBeAutoscaled reports whether Cluster Autoscaler may add a node like that of the pod.
+func mayBeAutoscaled(pod *facts.Pod) bool {
+	if node := pod.Node.Object; node != nil && slices.ContainsFunc(hostedPoolLabels, func(key string) bool { return node.Labels[key] != "" }) {
+		return true
+	}
+	return pod.Snap.Derived(runsAutoscalerKey{}, func() any {
+		pods, _ := pod.Snap.Pods()
+		_, err := pod.Snap.File("cluster/cluster-autoscaler-status.yaml")
+		return err == nil || slices.ContainsFunc(pods, func(other corev1.Pod) bool { return strings.Contains(other.Name, "cluster-autoscaler") })
+	}).(bool)
+}
+
 // allowsLargeEnoughNode reports whether the NodePool's requirements, and the node selector and required node affinity of newPod, all allow
 // a node of the needed size. pool may be nil.
 func allowsLargeEnoughNode(pod *facts.Pod, newPod *corev1.Pod, pool *karpenter.NodePool, need nodeShare) bool {

@@ -12,6 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/policy"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/rollout"
 )
 
 // quotaViolation returns the ResourceQuota violation that the fix would cause, or nil.
@@ -26,7 +27,7 @@ func (e evaluation) quotaViolation(ns namespacePolicies) *policy.Violation {
 	if e.plan.delivery == deliverByRollout {
 		for _, other := range pod.SharersOf(e.plan.overrides.Container) {
 			if other.Namespace == pod.Object.Namespace {
-				quotas = policy.QuotasAfter(quotas, e.replacementOf(other, ns.ranges))
+				quotas = e.replacementOf(other, ns.ranges).Settled(quotas)
 				titles = append(titles, other.Title())
 			}
 		}
@@ -49,7 +50,8 @@ func (e evaluation) replacementOf(other facts.Sharer, ranges []corev1.LimitRange
 		policy.ApplyDefaults(pod, ranges)
 		pod.Status.QOSClass = alloc.QOSClass(pod, e.intent.pod.Rules)
 	}
-	r.Created, _, _ = rolloutCounts(other.Workload)
+	r.Created = rollout.StrategyOf(other.Workload).Desired
+	r.Removed = r.Created
 	return r
 }
 
@@ -63,7 +65,7 @@ func (e evaluation) hpaQuotaWarning(hpa *autoscalingv2.HorizontalPodAutoscaler) 
 	if e.plan.delivery != deliverByRollout || len(ns.quotas) == 0 {
 		return ""
 	}
-	_, currentReplicas, _ := rolloutCounts(facts.WorkloadOf(e.intent.pod))
+	currentReplicas := e.strategy().Current
 	maxReplicas := int(hpa.Spec.MaxReplicas)
 	violation := func(pod *corev1.Pod, replicas int) *policy.Violation {
 		return policy.CheckQuotas(policy.Replacement{Old: e.replacement.Old, New: pod, Removed: currentReplicas, Created: replicas}, ns.quotas)

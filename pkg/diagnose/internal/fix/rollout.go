@@ -10,7 +10,6 @@ import (
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/utils/ptr"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
@@ -342,48 +341,4 @@ func (in intent) planRestart() plan {
 	}
 	deletion := deletePodsFollowUp("", pod.Object)
 	return plan{summary: in.summary, cautions: deletion.cautions, steps: deletion.steps, delivery: deliverFromPodSpec}
-}
-
-// rolloutCounts returns how many pods a rollout of the workload creates, and how many old pods exist.
-// surge is true if each old pod keeps running until a new pod is ready.
-func rolloutCounts(owner *facts.Workload) (created, old int, surge bool) {
-	var (
-		desired int32 = 1
-		current int32 = 0
-	)
-	resolved := func(value *intstr.IntOrString, fallback intstr.IntOrString, roundUp bool) int {
-		n, _ := intstr.GetScaledValueFromIntOrPercent(intstr.ValueOrDefault(value, fallback), int(desired), roundUp)
-		return n
-	}
-	switch {
-	case owner.Deployment != nil:
-		d := owner.Deployment
-		desired = ptr.Deref(d.Spec.Replicas, 1)
-		current = d.Status.Replicas
-		rolling := ptr.Deref(d.Spec.Strategy.RollingUpdate, appsv1.RollingUpdateDeployment{})
-		defaultPercent := intstr.FromString("25%")
-		// As in the Deployment controller, maxUnavailable is rounded down and maxSurge is rounded up.
-		surge = d.Spec.Strategy.Type != appsv1.RecreateDeploymentStrategyType &&
-			resolved(rolling.MaxUnavailable, defaultPercent, false) == 0 && resolved(rolling.MaxSurge, defaultPercent, true) > 0
-	case owner.StatefulSet != nil:
-		desired = ptr.Deref(owner.StatefulSet.Spec.Replicas, 1)
-		current = owner.StatefulSet.Status.Replicas
-	case owner.ReplicaSet != nil:
-		desired = ptr.Deref(owner.ReplicaSet.Spec.Replicas, 1)
-		current = owner.ReplicaSet.Status.Replicas
-	case owner.DaemonSet != nil:
-		desired = owner.DaemonSet.Status.DesiredNumberScheduled
-		current = owner.DaemonSet.Status.CurrentNumberScheduled
-		if rolling := owner.DaemonSet.Spec.UpdateStrategy.RollingUpdate; rolling != nil {
-			surge = resolved(rolling.MaxSurge, intstr.FromInt32(0), true) > 0
-		}
-	default:
-		// A Deployment that was not read is assumed to have the default strategy, which allows no unavailable pod for up to three replicas.
-		surge = owner.Kind == "Deployment"
-	}
-	desired = max(desired, 1)
-	if current <= 0 {
-		current = desired
-	}
-	return int(desired), int(current), surge
 }

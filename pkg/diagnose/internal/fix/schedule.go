@@ -1,48 +1,133 @@
 package fix
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/policy"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/rollout"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// checkScheduling records in e whether each new pod fits on a node that it can reach, among those that were read. With surge, the old pod
-// still occupies its node.
-func (e *evaluation) checkScheduling(surge bool) {
-	trial := newReplicaTrial(e, surge)
-	failed := trial.placeAll()
+// needsMoreRoom reports whether the fix itself asks something new of the nodes. A copy needs room beside the old pod, and a pod that was
+// never scheduled has no room yet for its new values.
+func (e evaluation) needsMoreRoom() bool {
+	oldPod := e.intent.pod.Object
+	changesUnscheduledPod := oldPod.Spec.NodeName == "" && !e.plan.overrides.Empty()
+	return e.plan.delivery == deliverAsCopy || changesUnscheduledPod || e.placementChanges() || facts.RequestsMore(oldPod, e.predictedPod)
+}
+
+// replacesScheduledPods reports whether the fix makes pods give up their nodes.
+func (e evaluation) replacesScheduledPods() bool {
+	pod := e.intent.pod
+	hasNode := func(old *corev1.Pod) bool { return old.Spec.NodeName != "" && facts.IsActivePod(old) }
+	if e.plan.delivery == deliverByRollout {
+		return facts.WorkloadOf(pod).Kind != "CronJob" && slices.ContainsFunc(facts.ReplicasOf(pod), hasNode)
+	}
+	return e.plan.delivery != deliverInPlace && len(e.plan.steps) > 0 && hasNode(pod.Object)
+}
+
+// strategy returns how the pods are replaced. It is the zero value if the fix replaces only one.
+func (e evaluation) strategy() rollout.Strategy {
+	if e.plan.delivery != deliverByRollout {
+		return rollout.Strategy{}
+	}
+	strategy := rollout.StrategyOf(facts.WorkloadOf(e.intent.pod))
+	strategy.Surges = strategy.Surges && e.avoided == nil
+	return strategy
+}
+
+// asRollout describes the pods that the fix replaces and creates.
+func (e evaluation) asRollout() rollout.Rollout {
+	pod := e.intent.pod
+	r := rollout.Rollout{
+		Cluster: facts.TrialCluster(pod), Strategy: e.strategy(), Old: []*corev1.Pod{pod.Object}, New: e.predictedPod,
+		NewRevision: e.plan.delivery == deliverByRollout, KeepsOld: e.plan.delivery == deliverAsCopy,
+		Bound: e.plan.delivery == deliverInPlace || e.plan.node != "" || pod.NamedNode() != "",
+		Grows: mayBeAutoscaled(pod) || canProvisionNode(pod, e.predictedPod),
+	}
+	isDaemon := podfit.IsDaemon(pod.Object)
+	oneNodeOnly := r.Bound || isDaemon || e.predictedPod.Spec.NodeSelector[corev1.LabelHostname] != ""
+	r.Pinned = pod.Node.Name != "" && oneNodeOnly && !e.placementChanges()
+	if r.NewRevision && (!isDaemon || r.Pinned) {
+		r.Old = facts.ReplicasOf(pod)
+	}
+	return r
+}
+
+// checkRollout records in e whether the new pods can start. A fix that needs no more room records only an obstacle that is known.
+func (e *evaluation) checkRollout() {
+	question := e.asRollout()
+	outcome := question.Check()
+	obstacle := outcome.Obstacle()
+	isKnown := obstacle != nil && obstacle.Known
+	e.needsAllNodes = outcome.NeedsAllNodes
 	switch {
-	case failed != nil:
-		e.recordMisfit(trial, failed)
-	case trial.unknown != "":
-		e.fitUnknown = trial.unknown
-	default:
+	case outcome == rollout.Outcome{}:
 		e.passedChecks = append(e.passedChecks, report.CheckScheduler)
+	case !isKnown && !e.needsMoreRoom():
+		e.needsAllNodes = e.needsAllNodes && !question.Grows
+	case obstacle != nil:
+		e.recordObstacle(obstacle)
+	case outcome.NodesUnread:
+		e.recordUnchecked(notChecked(NodeUnreadable, "Free capacity on the nodes was not read."))
+	default:
+		e.fitUnknown = outcome.Unknown
 	}
 }
 
-// recordMisfit records in e why a replica found no node.
-func (e *evaluation) recordMisfit(trial *replicaTrial, failed *replica) {
-	hasClaims := len(podfit.ClaimNames(failed.pod)) > 0
-	noEligibleNode := failed.closest.Host == nil || (failed.closest.Reason().ExcludesNode() && (trial.cluster.Partial || !hasClaims))
-	switch {
-	case noEligibleNode && hasClaims:
-		e.fitUnknown = "the nodes that reach their volumes were not read"
-	case noEligibleNode:
-		e.recordUnchecked(notChecked(NodeUnreadable, "Free capacity on the nodes was not read."))
-	case trial.pinned || trial.filter.ForReplica(failed.pod).HasLocalVolume():
-		e.rejection = schedulingViolation(failed)
-	default:
-		e.noFit = schedulingViolation(failed)
-		e.tooLarge = trial.exceedsEmptyNodes(failed.pod)
+func (e *evaluation) recordObstacle(obstacle *rollout.Obstacle) {
+	e.obstacle = obstacle
+	if obstacle.Reason == rollout.VolumeInUse {
+		return
 	}
+	// After a cordon ends, the edit is right as it is.
+	if obstacle.OnOneNode && e.needsMoreRoom() && obstacle.Reason != rollout.SchedulingConstraint {
+		e.rejection = &obstacle.Violation
+		return
+	}
+	e.noFit = &obstacle.Violation
+	e.tooLarge = obstacle.TooLarge
+}
+
+// withRolloutOutcome returns r with the step that lets its rollout finish, or without a command if none does. It records in e what was
+// not checked.
+func (e *evaluation) withRolloutOutcome(r check.Remedy) check.Remedy {
+	pod := e.intent.pod
+	withheld := e.obstacle != nil && e.obstacle.Known
+	switch {
+	case e.noFit != nil:
+		nodeKind := "another"
+		if e.tooLarge {
+			nodeKind = "a larger"
+		}
+		r.Summary = check.Sentences(r.Summary, fmt.Sprintf("The new pod needs %s node: %s.", nodeKind, e.noFit))
+		e.unchecked = notChecked(NeedsAnotherNode, "The new pod fits on none of the nodes that were read.")
+		harmful := !e.oldPodSurvives || e.tooLarge
+		withheld = withheld || (harmful && !canProvisionNode(pod, e.predictedPod))
+		if withheld && !e.intent.want.Empty() {
+			r.Summary = check.Sentences(r.Summary, fmt.Sprintf("Once there is one, set %s.", e.intent.want))
+		}
+	case e.obstacle != nil:
+		r.Warn(report.CautionAvailability, hangWarning(workloadName(pod), e.obstacle))
+		e.unchecked = notChecked(FitUnknown, "A new pod cannot start on another node while %s.", e.obstacle)
+	case e.fitUnknown != "":
+		e.unchecked = notChecked(FitUnknown, "The fit of the new pods was not checked: %s.", e.fitUnknown)
+	}
+	if withheld {
+		r.Steps = r.Steps.Manual()
+	}
+	if owner := facts.WorkloadOf(pod); e.avoided != nil && len(r.Steps) > 0 {
+		r.Steps = strategyStep(owner, manualPlace(r.Steps, owner)).Then(r.Steps)
+		r.Cautions = r.Cautions.And(downtimeWarning(owner, e.avoided))
+	}
+	r.RolloutChecked = true
+	return r
 }
 
 // withFitWarning adds to the warning about a deleted pod that its replacement may find no node.
@@ -77,7 +162,7 @@ func (e *evaluation) checkNewPlacement() {
 	owner := facts.WorkloadOf(e.intent.pod)
 	isEligible := func(host podfit.Host) bool { return podfit.IsNodeEligible(e.predictedPod, host.Node) }
 	if slices.ContainsFunc(facts.SchedulerView(pod.Snap).Hosts, isEligible) {
-		e.checkScheduling(e.replacement.Surge)
+		e.checkRollout()
 		return
 	}
 	// No node that was read matches. A replica that already has the current template and is Unschedulable shows that the rollout is stuck.
@@ -88,6 +173,7 @@ func (e *evaluation) checkNewPlacement() {
 			return
 		}
 	}
+	e.needsAllNodes = facts.SchedulerView(pod.Snap).Partial
 	e.noFit = &policy.Violation{Reason: NeedsAnotherNode, RejectedBy: "the present template", Detail: "selects none of the nodes that were read"}
 }
 
@@ -95,21 +181,4 @@ func isUnschedulable(pod *corev1.Pod) bool {
 	return slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
 		return c.Type == corev1.PodScheduled && c.Reason == corev1.PodReasonUnschedulable
 	})
-}
-
-var reasonByPredicate = map[podfit.Predicate]report.Reason{
-	podfit.NodeResources: NodeAllocatable, podfit.NodePorts: HostPortInUse, podfit.PodAntiAffinity: PodAntiAffinity,
-}
-
-// schedulingViolation says why a replica does not fit on the node where it comes closest.
-func schedulingViolation(failed *replica) *policy.Violation {
-	misfit := failed.closest.Reason()
-	violation := &policy.Violation{
-		Reason: cmp.Or(reasonByPredicate[misfit.Predicate], SchedulingConstraint), Resource: misfit.Resource,
-		RejectedBy: "node " + failed.closest.Host.Node.Name, Detail: misfit.String(),
-	}
-	if other := failed.outOfReach; other.Host != nil && other.Host != failed.closest.Host {
-		violation.Detail += fmt.Sprintf(", and %s %s", other.Host.Node.Name, other.Reason())
-	}
-	return violation
 }

@@ -35,6 +35,8 @@ type Rollout struct {
 	// stored is nil if the cluster has no such object.
 	stored   *facts.Workload
 	replicas int
+	// oldStrategy and nextStrategy are those of an edited Deployment.
+	oldStrategy, nextStrategy appsv1.DeploymentStrategy
 }
 
 // Subject is the workload, or one of its containers, as the subject of a finding.
@@ -54,6 +56,9 @@ func (r *Rollout) LowersLimit(container string, name corev1.ResourceName) bool {
 
 // hasReplicas reports whether the workload is a Deployment or a StatefulSet.
 func (r *Rollout) hasReplicas() bool { return r.Kind == "Deployment" || r.Kind == "StatefulSet" }
+
+// keptPods returns the current pods that no scale-in removes.
+func (r *Rollout) keptPods() []*corev1.Pod { return r.pods[:min(len(r.pods), r.replicas)] }
 
 // keyOf returns the workload's reference without its API version, for use as a map key.
 func keyOf(workload objectref.Object) objectref.Object {
@@ -98,6 +103,8 @@ func (a *assessment) editedRollout(all *workloads, change edit[workloadSpec]) *R
 		rollout.replicas = 0
 		return rollout
 	}
+	rollout.oldStrategy = strategyIn(change.Before)
+	rollout.nextStrategy = strategyIn(change.After)
 	isScaled := change.Before == nil || slices.ContainsFunc(change.Keys, isReplicas)
 	if isScaled && change.next.replicas != nil {
 		rollout.replicas = int(*change.next.replicas)

@@ -40,6 +40,8 @@ type scene struct {
 	// absent and forbidden name files of the cluster.
 	absent, forbidden string
 	later             time.Duration
+	// memoryQuota is the limits.memory of a ResourceQuota, if there is one.
+	memoryQuota string
 }
 
 func (s scene) snapshot(t rapid.TB) *snapshot.Snapshot {
@@ -60,6 +62,10 @@ func (s scene) snapshot(t rapid.TB) *snapshot.Snapshot {
 			t.Fatal(err)
 		}
 		files[name] = &fstest.MapFile{Data: []byte(strings.NewReplacer(edits[name]...).Replace(string(data)))}
+	}
+	if s.memoryQuota != "" {
+		const quota = `{"kind":"List","items":[{"metadata":{"name":"team","namespace":"shop"},"status":{"hard":{"limits.memory":%q},"used":{"limits.memory":"12Gi"}}}]}`
+		files["cluster/resourcequotas.json"] = &fstest.MapFile{Data: fmt.Appendf(nil, quota, s.memoryQuota)}
 	}
 	delete(files, "cluster/"+s.absent)
 	if s.forbidden != "" {

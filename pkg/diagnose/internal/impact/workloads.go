@@ -74,6 +74,7 @@ func (a *assessment) applyWorkloads(objects *changes) (*workloads, error) {
 	if len(all.withoutPods) > 0 {
 		a.addNote("Only the template of %s was checked, because no pod shows what admission adds.", a.list(all.withoutPods))
 	}
+	a.checkQuotas(all.rollouts)
 	schedule := newSchedule(&a.after)
 	for _, rollout := range all.rollouts {
 		a.checkUnsimulated(schedule, rollout)
@@ -112,11 +113,12 @@ func isRunning(pod *corev1.Pod) bool {
 // rollOut replaces the pods of a Deployment or StatefulSet. A new pod stays on its predecessor's node if it fits there. The other pods, and
 // added replicas, are left to the forecast's scheduler.
 func (a *assessment) rollOut(schedule *schedule, rollout *Rollout) {
-	kept := rollout.pods[:min(len(rollout.pods), rollout.replicas)]
+	kept := rollout.keptPods()
 	for _, surplus := range rollout.pods[len(kept):] {
 		schedule.remove(surplus)
 	}
 	if len(kept) > 0 && !deepEqual(rollout.Before, rollout.After) {
+		a.checkSurge(schedule.cluster, rollout)
 		schedule.replace(rollout, kept)
 	}
 	if rollout.After == nil {

@@ -123,8 +123,12 @@ func (r *result) fillPlan(out *report.Plan) *forecast {
 	for i, st := range r.steps {
 		described, usage := r.describeFixes(st.fixes)
 		out.Usage = cmp.Or(usage, out.Usage)
-		st.steps = r.safeSteps(current, st)
-		routed, located := router.Deliver(report.Subject{}, check.Remedy{Steps: st.steps, Cautions: described.Warnings}, undoer)
+		checked := fix.CheckRollouts(r.cluster.Snap, check.Remedy{Steps: r.safeSteps(current, st), Cautions: described.Warnings})
+		st.steps = checked.Steps
+		if checked.Risk != "" {
+			described.Risk = scaledown.HigherRisk(described.Risk, checked.Risk)
+		}
+		routed, located := router.Deliver(report.Subject{}, checked, undoer)
 		// The manual steps are shown only if the step's YAML does not cover them, or if the fix was redirected to the object's manager.
 		manual := slices.DeleteFunc(routed.Output().Procedure, func(step report.Step) bool { return step.Manual == "" })
 		if beyondYAML := slices.ContainsFunc(manual, func(step report.Step) bool { return step.YAML == "" }); routed.Routed || beyondYAML {

@@ -87,26 +87,37 @@ func (r Replacement) peakQuotaUsage(q *corev1.ResourceQuota, key corev1.Resource
 	return usage
 }
 
-// QuotasAfter returns copies of the quotas whose status.used includes the increase from replacing a workload's pods.
-func QuotasAfter(quotas []corev1.ResourceQuota, r Replacement) []corev1.ResourceQuota {
+// Settled returns copies of the quotas with the usage that they have once the pods are replaced.
+func (r Replacement) Settled(quotas []corev1.ResourceQuota) []corev1.ResourceQuota {
 	before := quotaUsage(r.Old)
 	after := quotaUsage(r.New)
 	quotas = slices.Clone(quotas)
 	for i := range quotas {
 		q := &quotas[i]
-		if !inQuotaScope(r.New, q) {
-			continue
-		}
 		q.Status.Used = q.Status.Used.DeepCopy()
 		for key, used := range q.Status.Used {
-			if perPod := after[key]; perPod.Cmp(before[key]) > 0 {
-				used.Add(multiply(perPod, r.Created))
-				used.Sub(multiply(before[key], r.Created))
-				q.Status.Used[key] = used
+			if inQuotaScope(r.New, q) {
+				used.Add(multiply(after[key], r.Created))
 			}
+			if inQuotaScope(r.Old, q) {
+				used.Sub(multiply(before[key], r.Removed))
+			}
+			q.Status.Used[key] = used
 		}
 	}
 	return quotas
+}
+
+// MayViolate reports whether a quota that admits the old pods could reject the new ones: they use more, or drop a request or limit.
+func (r Replacement) MayViolate() bool {
+	before := quotaUsage(r.Old)
+	after := quotaUsage(r.New)
+	for key, amount := range after {
+		if total := multiply(amount, r.Created); total.Cmp(multiply(before[key], r.Removed)) > 0 {
+			return true
+		}
+	}
+	return r.Created > 0 && (len(after) < len(before) || len(allContainers(r.New)) > len(allContainers(r.Old)))
 }
 
 // QuotaDenial has the amounts from an "exceeded quota" error, each in the form "limits.memory=1Gi,pods=1".

@@ -7,9 +7,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -93,10 +93,5 @@ func podAffinityTargets(pod *facts.Pod) (explanation, bool) {
 
 // terminateOldPodsFirstFix changes a rollout to terminate old pods before it creates new ones, which conflict with them.
 func terminateOldPodsFirstFix(ref workload.Ref) check.Remedy {
-	strategy := "strategy"
-	if ref.Kind.Kind == workload.DaemonSet.Kind {
-		strategy = "updateStrategy"
-	}
-	patch := change.Field(map[string]int{"maxSurge": 0, "maxUnavailable": 1}, "spec", strategy, "rollingUpdate")
-	return check.Remedy{Summary: "Let its rollout end the old pods first.", Steps: change.MergePatch(facts.ObjectRefOf(ref), patch)}
+	return check.Remedy{Summary: "Let its rollout end the old pods first.", Steps: fix.DeleteOldPodsFirst(facts.ObjectRefOf(ref))}
 }

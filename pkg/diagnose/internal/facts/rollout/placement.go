@@ -1,4 +1,4 @@
-package fix
+package rollout
 
 import (
 	"cmp"
@@ -10,17 +10,14 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 )
 
-// replicaTrial places the pods that a fix creates, in a copy of the cluster without the pods that they replace.
-type replicaTrial struct {
-	cluster  *podfit.Cluster
+// trial places the new pods of a rollout in a copy of its cluster.
+type trial struct {
+	Rollout
 	filter   *podfit.Filter
 	replicas []*replica
-	// A bound pod bypasses the scheduler. A pinned pod can run only on the node of its predecessor.
-	bound, pinned bool
 	// nextHost is where the search continues, so that it does not try the full nodes again for each replica.
 	nextHost int
 	// unknown says why the fit of a replica is not known.
@@ -32,46 +29,44 @@ type replica struct {
 	pod *corev1.Pod
 	// mayPreempt is set for the other pods of a DaemonSet, so that one full node does not limit the size on all.
 	mayPreempt bool
-	// closest is its best verdict so far, and outOfReach that of a node that only a volume rules out.
+	// closest is its best verdict so far, and outOfReach that of a node that only a volume or a cordon rules out.
 	closest, outOfReach podfit.Verdict
 }
 
-func newReplicaTrial(e *evaluation, surge bool) *replicaTrial {
-	pod := e.intent.pod
-	owner := facts.WorkloadOf(pod)
-	isDaemonSet := owner != nil && owner.Kind == "DaemonSet"
-	trial := &replicaTrial{cluster: facts.TrialCluster(pod), bound: e.plan.delivery == deliverInPlace || e.plan.node != "" || pod.NamedNode() != ""}
-	oneNodeOnly := trial.bound || isDaemonSet || e.predictedPod.Spec.NodeSelector[corev1.LabelHostname] != ""
-	trial.pinned = pod.Node.Name != "" && oneNodeOnly && !e.placementChanges()
-
-	template := *e.predictedPod
+func (r Rollout) newTrial() *trial {
+	r.Cluster = r.Cluster.Clone()
+	template := *r.New
 	template.DeletionTimestamp = nil
-	replaced := []*corev1.Pod{pod.Object}
-	if e.plan.delivery == deliverByRollout {
+	if r.NewRevision {
 		template.Labels = labels.Merge(template.Labels, nextRevision)
-		if !isDaemonSet || trial.pinned {
-			replaced = facts.ReplicasOf(pod)
+	}
+	t := &trial{Rollout: r, filter: r.Cluster.FilterFor(&template)}
+	for _, old := range r.Old {
+		if t.needsPlace(old) {
+			t.replicas = append(t.replicas, &replica{pod: successorOf(old, template), mayPreempt: podfit.IsDaemon(old) && old.Name != r.New.Name})
+		} else if !r.KeepsOld {
+			t.filter.Remove(old)
 		}
 	}
-	trial.filter = trial.cluster.FilterFor(&template)
-	for _, old := range replaced {
-		if keepsRunning := old == pod.Object && (surge || e.plan.delivery == deliverAsCopy); !keepsRunning {
-			trial.filter.Remove(old)
-		}
-		if trial.needsPlace(old) {
-			trial.replicas = append(trial.replicas, &replica{pod: successorOf(old, template), mayPreempt: isDaemonSet && old != pod.Object})
-		}
-	}
-	if len(trial.replicas) == 0 {
-		trial.replicas = []*replica{{pod: &template}}
+	if len(t.replicas) == 0 {
+		t.replicas = []*replica{{pod: &template}}
 	}
 	// Replicas with volumes of their own cannot stand in for each other.
-	if e.plan.delivery == deliverByRollout && owner.StatefulSet != nil && len(podfit.ClaimNames(&template)) > 0 {
-		if desired, _ := owner.Replicas(); desired > len(trial.replicas) {
-			trial.unknown = fmt.Sprintf("the nodes of only %d of %d replicas were read", len(trial.replicas), desired)
-		}
+	if isControlledBy(r.New, "StatefulSet") && len(podfit.ClaimNames(r.New)) > 0 && r.Strategy.Desired > len(t.replicas) {
+		t.unknown = fmt.Sprintf("the nodes of only %d of %d replicas were read", len(t.replicas), r.Strategy.Desired)
 	}
-	return trial
+	return t
+}
+
+func (t *trial) removeOld() {
+	for _, old := range t.Old {
+		t.filter.Remove(old)
+	}
+}
+
+func isControlledBy(pod *corev1.Pod, kind string) bool {
+	controller := metav1.GetControllerOfNoCopy(pod)
+	return controller != nil && controller.Kind == kind
 }
 
 // nextRevision has the labels by which matchLabelKeys separates the new pods from the old ones.
@@ -79,13 +74,12 @@ var nextRevision = labels.Set{appsv1.DefaultDeploymentUniqueLabelKey: "next", ap
 
 // needsPlace reports whether the trial has to place the successor of a pod. It leaves out the pods on unread nodes, whose room it lacks too,
 // and the extra pods of a rollout. A StatefulSet has no extra pods.
-func (t *replicaTrial) needsPlace(old *corev1.Pod) bool {
-	controller := metav1.GetControllerOfNoCopy(old)
-	isStateful := controller != nil && controller.Kind == "StatefulSet"
+func (t *trial) needsPlace(old *corev1.Pod) bool {
+	isStateful := isControlledBy(old, "StatefulSet")
 	if old.Spec.NodeName == "" {
-		return isStateful && !t.cluster.Partial && !t.pinned
+		return isStateful && !t.Cluster.Partial && !t.Pinned
 	}
-	host := t.cluster.Host(old.Spec.NodeName)
+	host := t.Cluster.Host(old.Spec.NodeName)
 	return host != nil && !host.Unread && (isStateful || old.DeletionTimestamp == nil)
 }
 
@@ -97,11 +91,11 @@ func successorOf(old *corev1.Pod, template corev1.Pod) *corev1.Pod {
 }
 
 // placeAll places the replicas, and returns one that finds no node, or nil. Each tries its own node before any takes that of another.
-func (t *replicaTrial) placeAll() *replica {
+func (t *trial) placeAll() *replica {
 	waiting := slices.DeleteFunc(slices.Clone(t.replicas), t.placeOnOwnNode)
 	for failures := 0; len(waiting) > 0; waiting = waiting[1:] {
 		next := waiting[0]
-		if t.placeOnOwnNode(next) || (!t.pinned && t.placeAnywhere(next)) {
+		if t.placeOnOwnNode(next) || (!t.Pinned && t.placeAnywhere(next)) {
 			failures = 0
 			continue
 		}
@@ -120,19 +114,22 @@ func (t *replicaTrial) placeAll() *replica {
 	return nil
 }
 
-func (t *replicaTrial) placeOnOwnNode(next *replica) bool {
+func (t *trial) placeOnOwnNode(next *replica) bool {
 	next.closest = podfit.Verdict{}
-	host := t.cluster.Host(next.pod.Spec.NodeName)
+	host := t.Cluster.Host(next.pod.Spec.NodeName)
 	if host == nil || host.Unread {
 		return false
 	}
 	filter := t.filter.ForReplica(next.pod)
 	verdict := filter.Check(host)
-	if t.bound {
+	if t.Bound {
 		verdict = podfit.Verdict{Host: host, Misfits: host.Misfits(next.pod)}
 	}
-	if t.pinned { // its predecessor runs there despite the node's labels and taints
-		verdict.Misfits = slices.DeleteFunc(verdict.Misfits, podfit.Misfit.ExcludesNode)
+	if t.Pinned { // its predecessor runs there despite the node's labels and taints, but it came before any cordon
+		obeysCordon := !t.Bound && !podfit.IsDaemon(next.pod)
+		verdict.Misfits = slices.DeleteFunc(verdict.Misfits, func(misfit podfit.Misfit) bool {
+			return misfit.ExcludesNode() && !(obeysCordon && isCordon(misfit))
+		})
 	}
 	if next.mayPreempt && len(verdict.Victims(next.pod)) > 0 {
 		verdict = podfit.Verdict{Host: host, Unknown: "node " + host.Node.Name + " has room only if other pods are preempted"}
@@ -141,26 +138,26 @@ func (t *replicaTrial) placeOnOwnNode(next *replica) bool {
 	return t.accept(filter, verdict)
 }
 
-func (t *replicaTrial) placeAnywhere(next *replica) bool {
+func (t *trial) placeAnywhere(next *replica) bool {
 	filter := t.filter.ForReplica(next.pod)
-	for range t.cluster.Hosts {
-		if host := &t.cluster.Hosts[t.nextHost]; !host.Unread {
+	for range t.Cluster.Hosts {
+		if host := &t.Cluster.Hosts[t.nextHost]; !host.Unread {
 			verdict := filter.Check(host)
 			next.closest = next.closest.Or(verdict)
 			if len(verdict.Misfits) == 0 {
 				break
 			}
-			if verdict.Misfits[0].Predicate == podfit.VolumeAffinity {
+			if first := verdict.Misfits[0]; first.Predicate == podfit.VolumeAffinity || isCordon(first) {
 				next.outOfReach = next.outOfReach.Or(verdict)
 			}
 		}
-		t.nextHost = (t.nextHost + 1) % len(t.cluster.Hosts)
+		t.nextHost = (t.nextHost + 1) % len(t.Cluster.Hosts)
 	}
 	return t.accept(filter, next.closest)
 }
 
 // accept puts the filter's pod on the node of a verdict, unless it is known not to fit there.
-func (t *replicaTrial) accept(filter *podfit.Filter, verdict podfit.Verdict) bool {
+func (t *trial) accept(filter *podfit.Filter, verdict podfit.Verdict) bool {
 	if verdict.Host == nil || len(verdict.Misfits) > 0 {
 		return false
 	}
@@ -170,11 +167,11 @@ func (t *replicaTrial) accept(filter *podfit.Filter, verdict podfit.Verdict) boo
 }
 
 // exceedsEmptyNodes reports whether a pod is too large for every node that it can reach, even if that ran only its daemons.
-func (t *replicaTrial) exceedsEmptyNodes(pod *corev1.Pod) bool {
+func (t *trial) exceedsEmptyNodes(pod *corev1.Pod) bool {
 	filter := t.filter.ForReplica(pod)
 	exceeds := false
-	for i := range t.cluster.Hosts {
-		host := &t.cluster.Hosts[i]
+	for i := range t.Cluster.Hosts {
+		host := &t.Cluster.Hosts[i]
 		if host.Unread || filter.Check(host).Reason().ExcludesNode() {
 			continue
 		}

@@ -1,0 +1,68 @@
+// Package rollout answers whether the pods of a workload can be replaced to the end. Every fix that replaces pods asks it, and so does
+// plan -f. It knows the update strategy, ResourceQuotas, the scheduler's filters, and disks that only one node can attach.
+package rollout
+
+import (
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/policy"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
+)
+
+// Rollout is the replacement of some pods by others.
+type Rollout struct {
+	// Cluster is not changed.
+	Cluster  *podfit.Cluster
+	Strategy Strategy
+	// Old are the pods to replace. New is the pod that replaces each, as admission leaves it.
+	Old []*corev1.Pod
+	New *corev1.Pod
+	// NewRevision is set if the new pods come from a changed template.
+	NewRevision bool
+	// KeepsOld is set if the old pods keep running.
+	KeepsOld bool
+	// A Bound pod bypasses the scheduler. A Pinned pod can run only on the node of its predecessor.
+	Bound, Pinned bool
+	// Grows is set if an autoscaler may add a node for the new pod.
+	Grows bool
+}
+
+// Obstacle is a reason for which a rollout does not finish.
+type Obstacle struct {
+	policy.Violation
+	// Known is false if a node that was not read, a new node or a preemption may remove it.
+	Known bool
+	// OfSurge is set if the rollout finishes once old pods go first.
+	OfSurge bool
+	// OnOneNode is set if no other node can run the pod. TooLarge is set if the pod would not fit even beside DaemonSet pods alone.
+	OnOneNode, TooLarge bool
+}
+
+// Outcome says whether the new pods can start. The zero value means that they can.
+type Outcome struct {
+	// Room is set if a new pod finds no node, and Disk if it may get a node that cannot attach its volume.
+	Room, Disk *Obstacle
+	// Unknown says why the data do not decide it.
+	Unknown string
+	// NodesUnread is set if no node that the pod may use was read.
+	NodesUnread bool
+	// NeedsAllNodes is set if the nodes and pods that were not read could change the outcome.
+	NeedsAllNodes bool
+}
+
+// Check places the new pods. See [Strategy.QuotaObstacle] for whether they are created.
+func (r Rollout) Check() Outcome {
+	outcome := r.checkRoom()
+	outcome.Disk = r.diskObstacle()
+	outcome.NeedsAllNodes = outcome.NeedsAllNodes || (outcome.Disk != nil && r.Cluster.Partial)
+	return outcome
+}
+
+// Obstacle returns the obstacle to deal with first, or nil. A change of the strategy is pointless while a known obstacle outlasts it.
+func (o Outcome) Obstacle() *Obstacle {
+	roomLeads := o.Room != nil && o.Room.Known && !o.Room.OfSurge
+	if o.Disk == nil || roomLeads || (o.Room != nil && !o.Disk.Known) {
+		return o.Room
+	}
+	return o.Disk
+}

@@ -1,0 +1,119 @@
+package fix
+
+import (
+	"cmp"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/alloc"
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/rollout"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+// CheckRollouts asks whether each rollout of a fix can finish, unless [CheckChange] has done that. It is for the edits of a template that
+// size no pod, such as those of scale-down. A known obstacle adds a change of the strategy, or else takes the edit's command away.
+func CheckRollouts(s *snapshot.Snapshot, r check.Remedy) check.Remedy {
+	if s == nil || r.RolloutChecked {
+		return r
+	}
+	r.RolloutChecked = true
+	checked := map[change.Object]bool{}
+	edits := r.Steps.Edits()
+	for _, edit := range edits {
+		if checked[edit.Object] || !edit.RollsOut() {
+			continue
+		}
+		checked[edit.Object] = true
+		if pod := scheduledReplica(s, edit.Object); pod != nil {
+			r = withObstacleHandled(r, edit.Object, pod, obstacleAfter(pod, edit.Object, edits))
+		}
+	}
+	return r
+}
+
+// scheduledReplica returns a pod of the workload that occupies a node, or nil.
+func scheduledReplica(s *snapshot.Snapshot, o change.Object) *facts.Pod {
+	for _, pod := range s.Replicas(workload.Subject{Kind: o.Kind, Namespace: o.Namespace, Name: o.Name}) {
+		if node, err := s.NodeNamed(pod.Spec.NodeName); err == nil && node != nil && facts.IsActivePod(pod) {
+			return facts.NewPodWithoutCgroups(&facts.Node{Snap: s, Object: node}, pod)
+		}
+	}
+	return nil
+}
+
+// obstacleAfter returns the known obstacle of the rollout that the edits of workload o start, or nil.
+func obstacleAfter(pod *facts.Pod, o change.Object, edits []change.Edit) *rollout.Obstacle {
+	grows := growsOnDemand(pod, nil) || mayBeAutoscaled(pod)
+	needsPlacement := !grows || len(podfit.ClaimNames(pod.Object)) > 0 // a new node has room, but not the disk
+	quotas, _ := pod.Snap.ResourceQuotas()
+	quotas = inNamespace(quotas, o.Namespace)
+	if !needsPlacement && len(quotas) == 0 {
+		return nil
+	}
+	owner := facts.WorkloadOf(pod)
+	next, applies := editedPod(pod.Object, o, edits)
+	if owner == nil || !applies || !ReachesPods(owner, edits) {
+		return nil
+	}
+	next.Status.QOSClass = alloc.QOSClass(next, pod.Rules)
+	strategy := rollout.StrategyOf(owner)
+	obstacles := []*rollout.Obstacle{strategy.QuotaObstacle(pod.Object, next, quotas)}
+	if needsPlacement {
+		obstacles = append(obstacles, rollout.Rollout{
+			Cluster: facts.SchedulerView(pod.Snap), Strategy: strategy, Old: facts.ReplicasOf(pod), New: next, NewRevision: true,
+			Pinned: podfit.IsDaemon(next), Grows: grows,
+		}.Check().Obstacle())
+	}
+	return cmp.Or(slices.DeleteFunc(obstacles, func(obstacle *rollout.Obstacle) bool { return obstacle == nil || !obstacle.Known })...)
+}
+
+// editedPod returns a pod of workload o with the edits of its template. It returns false if one does not apply to a pod.
+func editedPod(pod *corev1.Pod, o change.Object, edits []change.Edit) (*corev1.Pod, bool) {
+	template := corev1.PodTemplateSpec{ObjectMeta: pod.ObjectMeta, Spec: pod.Spec}
+	for _, edit := range edits {
+		if edit.Object != o || !edit.RollsOut() {
+			continue
+		}
+		edited, err := edit.Template(template)
+		if err != nil {
+			return nil, false
+		}
+		template = edited
+	}
+	return &corev1.Pod{ObjectMeta: template.ObjectMeta, Spec: template.Spec}, true
+}
+
+// withObstacleHandled returns r with what an obstacle to the rollout of workload o requires. obstacle may be nil.
+func withObstacleHandled(r check.Remedy, o change.Object, pod *facts.Pod, obstacle *rollout.Obstacle) check.Remedy {
+	if obstacle == nil {
+		return r
+	}
+	owner := facts.WorkloadOf(pod)
+	startsRollout := func(step change.Step) bool {
+		return slices.ContainsFunc(step.Edits, func(edit change.Edit) bool { return edit.Object == o && edit.RollsOut() })
+	}
+	r.Steps = slices.Clone(r.Steps)
+	if obstacle.OfSurge {
+		first := slices.IndexFunc(r.Steps, startsRollout)
+		r.Steps = slices.Insert(r.Steps, first, strategyStep(owner, manualPlace(r.Steps[first:first+1], owner))...)
+		r.Cautions = r.Cautions.And(downtimeWarning(owner, obstacle))
+		if rollout.StrategyOf(owner).Desired == 1 {
+			r.Risk = report.Downtime
+		}
+		return r
+	}
+	for i := range r.Steps {
+		if startsRollout(r.Steps[i]) {
+			r.Steps[i].Pipeline = nil
+		}
+	}
+	r.Warn(report.CautionAvailability, hangWarning(owner.Title(), obstacle))
+	return r
+}
