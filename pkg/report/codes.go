@@ -163,6 +163,7 @@ const (
 	ConsolidateAfterRunning     Code = "consolidate-after-running"
 	DestinationConsolidateAfter Code = "destination-consolidate-after"
 	HighTurnover                Code = "high-turnover"
+	NodesReplaced               Code = "nodes-replaced"
 	DriftLoop                   Code = "drift-loop"
 	StartupTaintUndeclared      Code = "startup-taint-undeclared"
 	BudgetWishUnmet             Code = "budget-wish-unmet"

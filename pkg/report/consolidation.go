@@ -1,6 +1,8 @@
 package report
 
-import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+import (
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
 
 // Fate is what consolidation does with a node that it evaluates alone and now.
 type Fate string
@@ -69,8 +71,10 @@ type PoolSummary struct {
 	// where the simulation stopped at its limit, which Bounded says.
 	Settled *PlanSize `json:"settled,omitempty"`
 	Bounded bool      `json:"bounded,omitempty"`
-	// Forecast are the steps that remove nodes of the pool, now or once a budget window or a timer ends.
+	// Forecast are the steps that remove nodes of the pool, now or once a budget window or a timer ends. They leave out other pools.
 	Forecast []ForecastStep `json:"forecast,omitempty"`
+	// Departures are the nodes that left as far back as events go, are leaving, or are marked to leave. A node group has none.
+	Departures []Departure `json:"departures,omitempty"`
 	// Causes are why nodes stay, blockers first and then by their number of nodes.
 	Causes []PoolCause   `json:"causes,omitempty"`
 	Nodes  []NodeVerdict `json:"nodes,omitempty"`

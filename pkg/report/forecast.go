@@ -12,9 +12,11 @@ type ForecastStep struct {
 	// the nodes that are being deleted already.
 	Method string `json:"method"`
 	// From is the earliest time, unless that is now. FromText is that time on the reader's clock.
-	From     metav1.Time       `json:"from,omitzero"`
-	FromText string            `json:"-"`
-	Nodes    []ForecastRemoval `json:"nodes"`
+	From     metav1.Time `json:"from,omitzero"`
+	FromText string      `json:"-"`
+	// AfterMove is set if the step waits for a consolidateAfter that an earlier step restarts. Its time is then unknown, and later than From.
+	AfterMove bool              `json:"afterMove,omitempty"`
+	Nodes     []ForecastRemoval `json:"nodes"`
 	// Launches are the replacements.
 	Launches []ForecastNode `json:"launches,omitempty"`
 	// HourlySaving is in dollars, and absent if a price is not known. It can be negative for Drift.
@@ -32,6 +34,8 @@ type ForecastNode struct {
 	Name         string `json:"name,omitempty"`
 	Pool         string `json:"pool,omitempty"`
 	InstanceType string `json:"instanceType,omitempty"`
+	// HourlyCost is in dollars. Only the nodes that a step removes or launches have it.
+	HourlyCost float64 `json:"hourlyCost,omitempty"`
 }
 
 // ForecastRemoval is a node that a step removes.
@@ -57,3 +61,31 @@ type PriceSource struct {
 	Field  string `json:"field"`
 	Nodes  int    `json:"nodes"`
 }
+
+// Departure is a node that Karpenter has removed, is removing, or has marked for removal.
+type Departure struct {
+	Stage DepartureStage `json:"stage"`
+	// Node is absent if the node is gone, and no event links it to its NodeClaim.
+	Node      string `json:"node,omitempty"`
+	NodeClaim string `json:"nodeClaim"`
+	// At is when the stage began.
+	At metav1.Time `json:"at,omitzero"`
+	// Reason is absent if nothing records one. Drift is the reason of the condition Drifted.
+	Reason Reason `json:"reason,omitempty"`
+	Drift  string `json:"drift,omitempty"`
+	// Replacements are the existing nodes that were launched for it. Nodes that leave together share them.
+	Replacements []ForecastNode `json:"replacements,omitempty"`
+	// HourlyCost is in dollars, and absent for a node that is gone. HourlySaving subtracts the node's share of the replacements.
+	HourlyCost   *float64 `json:"hourlyCost,omitempty"`
+	HourlySaving *float64 `json:"hourlySaving,omitempty"`
+}
+
+// DepartureStage is how far the removal of a node has come.
+type DepartureStage string
+
+// Stages of a departure.
+const (
+	StageLeft    DepartureStage = "Left"
+	StageLeaving DepartureStage = "Leaving"
+	StageQueued  DepartureStage = "Queued" // drifted, or announced for consolidation
+)

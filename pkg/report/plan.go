@@ -150,6 +150,8 @@ type PlanKept struct {
 	Key    string `json:"key,omitempty"`
 	Detail string `json:"detail,omitempty"`
 	Nodes  int    `json:"nodes"`
+	// Constraint is the kind of scheduling constraint of the workload, such as TopologySpread. Placeholder pods have none.
+	Constraint string `json:"constraint,omitempty"`
 	// NodesOfReason counts the nodes that stay for Reason, whatever their key and detail.
 	NodesOfReason int `json:"nodesOfReason,omitempty"`
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 )
@@ -61,11 +63,17 @@ func (s *settler) recordUndecided(t *trial) {
 func (s *settler) recordPendingPods() {
 	hasLimits := slices.ContainsFunc(s.templates, func(t *template) bool { return len(t.Spec.Limits) > 0 })
 	var waiting []*resident
+	recorded := map[*corev1.Pod]bool{} // by an earlier run
+	for _, pod := range s.pending {
+		recorded[pod] = true
+	}
 	s.stillPending = nil
 	for _, r := range s.waiting {
 		unplaced := r.on == nil && r.placedAt.host == nil && r.placedAt.claim == nil
-		if unplaced {
+		if unplaced && !recorded[r.pod] {
 			s.pending = append(s.pending, r.pod)
+		}
+		if unplaced {
 			s.stillPending = append(s.stillPending, r)
 		}
 		r.waiting = unplaced && hasLimits

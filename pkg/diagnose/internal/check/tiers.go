@@ -1,6 +1,8 @@
 package check
 
-import "github.com/noderes/kubectl-noderes/pkg/report"
+import (
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
 
 // The headline answers the command's question, so each question sorts findings into tiers, and [Lead] chooses.
 // Tiers depend on the findings and on the recorded outcomes of their fixes. They are spaced so that a position in another
@@ -9,6 +11,7 @@ const (
 	// Tiers of the simulation of a node or a pool.
 	TierChurn     Tier = iota * TierSpacing // the pool is disrupted too often
 	TierFrees                               // a blocker whose fix frees nodes, as far as is known
+	TierMoves                               // the autoscaler is removing or replacing nodes
 	TierShrinks                             // the autoscaler is about to remove nodes
 	TierBlocks                              // a blocker whose fix frees nothing
 	TierRemovable                           // no blocker is known

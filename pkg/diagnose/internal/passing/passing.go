@@ -44,6 +44,8 @@ const (
 
 	// Timer: the longest consolidateAfter that is only a pause after a rollout. Karpenter's own example has it.
 	Timer = time.Minute
+	// DisruptionPass: Karpenter looks for a command every 10 s, and validates it 15 s later.
+	DisruptionPass = 25 * time.Second
 
 	// Drain: a node is cordoned or chosen for disruption. Cluster Autoscaler's --max-graceful-termination-sec.
 	Drain = 10 * time.Minute

@@ -58,6 +58,7 @@ const (
 	staysHPA        report.Reason = "HPAWouldScale"
 	staysLimitRange report.Reason = "LimitRange"
 	staysNoSaving   report.Reason = "NoSaving"
+	staysHeadroom   report.Reason = "Placeholder"
 )
 
 var stayTexts = map[report.Reason]string{
@@ -67,6 +68,7 @@ var stayTexts = map[report.Reason]string{
 	staysYoung: "a replica has just started", staysUnmeasured: "a replica was not measured", staysNoRequest: "pods differ from template",
 	staysAtLimit: "request equals limit", staysUsed: "usage too high to lower", staysNoHistory: "memory needs --since=24h",
 	staysHPA: "HPA would add replicas", staysLimitRange: "a LimitRange forbids less", staysNoSaving: "lowering frees no node",
+	staysHeadroom: "it reserves headroom",
 }
 
 // rightsizing is the decision on a workload's requests: the fix that lowers them, or why they stay unchanged.
@@ -146,6 +148,9 @@ func (s *search) rightsize(workloadDemand *demand) *rightsizing {
 	why := reasonNotToResize(workloadDemand.object, stored, pods)
 	if why == "" && scaledown.IsAddon(s.cluster, workloadDemand.object) {
 		why = staysAddon
+	}
+	if why == "" && slices.ContainsFunc(pods, scaledown.IsPlaceholder) {
+		why = staysHeadroom
 	}
 	if why != "" {
 		result.keptBecause = [...]report.Reason{why, why}

@@ -118,6 +118,8 @@ type fixSetCollector struct {
 	byKey map[string]*fixSet
 	// fixSets are sorted by level, and within a level by worth per change.
 	fixSets []*fixSet
+	// budgetSets is nil until higherBudgets has derived them.
+	budgetSets []*fixSet
 	// protections are the routine fixes that lift one. The value says whether a node that it protects also waits for a time.
 	protections map[*candidateFix]bool
 	// waiting has the time until which a window or a timer holds a node. postponed are those nodes that need a fix as well.

@@ -30,7 +30,7 @@ func (s *search) recordDataGaps(current placement.Size, last *forecast, plan *re
 		s.recordAutoscalerGaps(last, plan)
 	}
 	s.recordWorkloadGaps(plan)
-	s.recordDoubts(slices.Concat(s.baseline.Doubts, last.Doubts, s.doubts), current, pricesAdvice)
+	s.recordDoubts(slices.Concat(s.baseline.Doubts, last.realDoubts(), s.doubts), current, pricesAdvice)
 }
 
 // recordUnreadLists records a gap for each list that the simulation needs and that was not read.

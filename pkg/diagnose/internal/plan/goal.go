@@ -110,7 +110,9 @@ func (s *search) savesEnough(before, after *forecast) bool {
 // removableAlone reports whether the autoscaler would remove the target node in f if that were its only candidate. The full forecast may
 // keep the node because it removes other nodes first.
 func (s *search) removableAlone(f *forecast) bool {
-	node := s.cluster.With(f.cluster.Overlay).NodeNamed(s.node)
+	edited := f.cluster.Overlay
+	edited.Known.Now = f.Until
+	node := s.cluster.With(edited).NodeNamed(s.node)
 	if node == nil {
 		return false
 	}

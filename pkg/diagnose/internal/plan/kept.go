@@ -103,6 +103,9 @@ func withConstraint(cause report.PlanKept, need *placement.Need) report.PlanKept
 	if lacksRoom {
 		cause.Detail = cmp.Or(device, cause.Detail)
 	}
+	if !lacksRoom && !scaledown.IsPlaceholder(need.Pod) {
+		cause.Constraint = string(need.Constraint.Kind)
+	}
 	if !lacksRoom || device != "" {
 		cause.Key = scaledown.WorkloadName(need.Pod)
 	}

@@ -82,7 +82,7 @@ func (p *Planner) LaterSettlement() *placement.Settlement {
 		cluster := p.baseline.cluster
 		cluster.Known.Now = at
 		cluster.Known.Record = true
-		later = p.baseline.Resume(&cluster.Cluster, cluster.Known)
+		later = p.baseline.ResumeWith(cluster.Known)
 		return later
 	})
 	return last
@@ -116,8 +116,7 @@ func (p *Planner) firstTimerEnds() (ends []time.Time) {
 			}
 		}
 	}
-	slices.SortFunc(ends, time.Time.Compare)
-	ends = slices.CompactFunc(ends, time.Time.Equal)
+	ends = scaledown.PassEnds(ends)
 	return ends[:min(len(ends), p.limits.timers)]
 }
 

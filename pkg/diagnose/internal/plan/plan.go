@@ -145,6 +145,8 @@ func (r *result) fillPlan(out *report.Plan) *forecast {
 		if wait := r.goal.wait; !wait.at.IsZero() {
 			described.From = new(metav1.NewTime(wait.at))
 			described.Warnings = r.waitWarning(wait).And(described.Warnings)
+		} else if at := st.cluster.FirstTimerEnd(r.effect(current, st.forecast).Frees); !at.IsZero() {
+			described.From = new(metav1.NewTime(at))
 		}
 		out.Steps = append(out.Steps, withSimulatedResult(described, current, st.forecast))
 		out.Severity = report.Info

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"math"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -186,6 +187,11 @@ type forecast struct {
 
 // complete reports whether the simulation ran to its end. f may be nil.
 func (f *forecast) complete() bool { return f != nil && f.Complete() }
+
+// realDoubts returns the doubts that are not about a replica that a fix has added.
+func (f *forecast) realDoubts() []placement.Doubt {
+	return slices.DeleteFunc(slices.Clone(f.Doubts), func(doubt placement.Doubt) bool { return doubt.Pod != nil && f.cluster.IsAddedReplica(doubt.Pod) })
+}
 
 // initialSize returns the size of the cluster before the simulation.
 func (f *forecast) initialSize() placement.Size {

@@ -21,6 +21,9 @@ func (s *search) fixSetBatches(current *forecast, stepsTaken int) iter.Seq[[]*fi
 			if !s.yieldLevelBatches(groupByLevel(all, tier), stepsTaken, yield) {
 				return
 			}
+			if tier == routine && !yield(s.higherBudgets(current, stepsTaken)) {
+				return
+			}
 			for sets := range s.followUpFixSets(current, tier) {
 				if !yield(sets) {
 					return

@@ -192,7 +192,7 @@ func (s *search) tryFixSet(from *forecast, set *fixSet) (*fixSet, *forecast) {
 		f = s.simulateFixes(from, trimmed.fixes)
 	}
 	if f != nil {
-		s.addDoubts(f.Doubts)
+		s.addDoubts(f.realDoubts())
 	}
 	if !s.reachesGoal(from, set, f) {
 		s.failed[key] = s.saving(from, f)

@@ -25,6 +25,11 @@ func (r *result) toStep(from *forecast, st planStep) Step {
 	described = withSimulatedResult(described, from, st.forecast)
 	out := Step{Remedy: check.Remedy{Steps: st.steps, Risk: described.Risk, Cautions: described.Warnings}, Effect: r.effect(from, st.forecast),
 		Starts: cmp.Or(st.cluster.Starts(), r.goal.wait.at)}
+	freed := out.Effect.Frees
+	if r.node != "" {
+		freed = []string{r.node}
+	}
+	out.Starts = cmp.Or(out.Starts, st.cluster.FirstTimerEnd(freed))
 	if first := st.fixes[0]; len(described.Changes) > 1 {
 		targets := describeByTarget(st.fixes)
 		intro := "Make these changes together: "

@@ -45,6 +45,9 @@ func Summarize(c *scaledown.Cluster, plan *report.Plan, pools []string, gaps []r
 		out.Table = keptTable(plan.Kept)
 		out.More = "more in -o wide"
 	}
+	if slices.ContainsFunc(out.Action, func(row screen.Row) bool { return row.Label == screen.Instead }) {
+		maxNotes--
+	}
 	notes := s.notes()
 	out.Notes = append(notes[:min(len(notes), maxNotes)], s.otherProblems()...)
 	if len(notes) > maxNotes {

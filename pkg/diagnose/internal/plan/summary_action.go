@@ -8,6 +8,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -37,9 +38,23 @@ func (s summary) action() (report.Action, []screen.Row) {
 	case s.leadsWithForecast():
 		return report.ActionWait, []screen.Row{screen.Wait.Row("Nothing has to be changed. No change was found that frees more.")}
 	case !slices.ContainsFunc(plan.Kept, isWorthExplaining):
-		return report.ActionOK, []screen.Row{screen.OK.Row("The nodes are needed with the current requests and minimum sizes.")}
+		return s.neededAction()
 	}
 	return next("See what keeps the nodes, and the fixes that a plan leaves out:", change.Plugin(slices.Concat([]string{"explain", "nodepool"}, s.poolsToExplain())...))
+}
+
+// neededAction returns the action of a plan whose nodes all stay for their pods, or for a minimum size.
+func (s summary) neededAction() (report.Action, []screen.Row) {
+	if advice := warmUpAdvice(s.plan.Requests); advice != "" {
+		return report.ActionWait, []screen.Row{screen.Wait.Row(advice)}
+	}
+	for _, cause := range s.plan.Kept {
+		if kind := placement.ConstraintKind(cause.Constraint); scaledown.ConstraintField(kind) != "" {
+			return report.ActionOK, []screen.Row{screen.OK.Row("Nothing is needed if the scheduling constraints are intended."),
+				screen.Instead.Row(scaledown.RelaxConstraintText(kind, cause.Key))}
+		}
+	}
+	return report.ActionOK, []screen.Row{screen.OK.Row("The nodes are needed with the current requests and minimum sizes.")}
 }
 
 // mainActivity returns the first finding about the pools' activity that has a fix, or else the first of them, or nil.

@@ -4,6 +4,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown/turnover"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -41,8 +42,18 @@ func HasDrifted(c *Cluster, node string) bool {
 }
 
 // IsWidespreadDrift reports whether the finding is about a drifted node, in a pool where several nodes, and at least 10%, have drifted.
+// Those that are leaving or gone count too, so that the result holds until the last one is replaced.
 func IsWidespreadDrift(pool *report.PoolSummary, f check.Finding) bool {
-	return HasDriftFinding([]check.Finding{f}) && pool.Drifted > 1 && 10*pool.Drifted >= pool.Now.Nodes
+	if !HasDriftFinding([]check.Finding{f}) {
+		return false
+	}
+	drifted := 0
+	for _, departure := range pool.Departures {
+		if departure.Reason == turnover.Drifted {
+			drifted++
+		}
+	}
+	return pool.Drifted > 0 && drifted > 1 && 10*drifted >= pool.Now.Nodes
 }
 
 // DependsOnConsolidation reports whether only consolidation would remove the node with these findings. A drifted or cordoned node is
@@ -60,7 +71,7 @@ func BlocksOnlyConsolidation(f check.Finding) bool {
 
 // IsAboutPoolSize reports whether a finding explains why nodes are kept or can be removed, as opposed to reporting a fault of the NodePool.
 func IsAboutPoolSize(f check.Finding) bool {
-	return f.Code.Has(report.Need | report.Liftable | report.Forecast)
+	return f.Code.Has(report.Need|report.Liftable|report.Forecast) && f.Reason != ReasonPodsPending
 }
 
 // ReasonEndlessCooldown marks a scale-down cooldown that never ends, because scale-ups keep restarting it.

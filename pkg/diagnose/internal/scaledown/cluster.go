@@ -77,6 +77,8 @@ type Cluster struct {
 	overlay                  *Overlay
 	fixer                    *Fixer
 	turnovers                *turnovers
+	spreads                  map[spreadID][]int
+	activities               *activities
 	recovering               map[*policyv1.PodDisruptionBudget]bool
 
 	// Of a variant: the cluster that it is made from, and whether its edits change scheduling.
@@ -90,7 +92,7 @@ type Cluster struct {
 // rule needs them.
 func Read(s *snapshot.Snapshot, at time.Time, gaps *gap.Log, o Options) *Cluster {
 	c := &Cluster{options: o, Snap: s, At: at, Gaps: gaps, Zone: o.Zone, Ahead: o.Ahead, nodes: map[*disruption.Node]*Node{}, effort: &Effort{}, turnovers: &turnovers{},
-		recovering: map[*policyv1.PodDisruptionBudget]bool{}}
+		activities: &activities{}, spreads: map[spreadID][]int{}, recovering: map[*policyv1.PodDisruptionBudget]bool{}}
 	if c.Ahead <= 0 {
 		c.Ahead = 24 * time.Hour
 	}

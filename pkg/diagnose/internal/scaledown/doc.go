@@ -10,5 +10,7 @@
 //   - Where a managed object is edited: [RedirectToSource].
 //   - The advice for an operator's PodDisruptionBudget, and the injector of a volume: operators.go and [InjectorOf].
 //   - Every fix of disruption budgets, and the week that it shows: [BudgetPatch] and [WithBudgets].
+//   - The nodes that left a NodePool, are leaving or are marked to leave: [ActivityOf].
+//   - Whether a NodePool's limits keep pods Pending: [LimitHoldOf].
 //   - Whether turnover is so high that no fix may add evictions: package turnover, asked through HasDisruptiveTurnover.
 package scaledown

@@ -126,12 +126,23 @@ func (o *Overlay) AllowTwo(pool *karpenter.NodePool, nodes int, at time.Time) (f
 	if budget.NewPool(pool.Disruption()).Allowed(karpenter.Underutilized, nodes, at).Allowed != 1 {
 		return fix, false
 	}
-	steps, _ := BudgetPatch(pool, o.Cluster.Rules, RaiseBudgets(week.Of(pool, o.Cluster.Rules), []karpenter.Reason{karpenter.Underutilized}, week.Value{N: 2}, func(entry *week.Entry) bool {
+	return o.allowAtOnce(pool, nodes, at, 2)
+}
+
+// AllowAtOnce returns the fix that raises a NodePool's budget for Underutilized to a number of nodes, or nil if it allows that many.
+func (f *Fixer) AllowAtOnce(pool string, wanted int) []FixOption {
+	return f.budgetFix(func(o *Overlay) (FixOption, bool) {
+		return o.allowAtOnce(o.Cluster.Pools[pool], f.PoolSizes[pool], o.Known.BudgetTime(pool), wanted)
+	})
+}
+
+func (o *Overlay) allowAtOnce(pool *karpenter.NodePool, nodes int, at time.Time, wanted int) (fix FixOption, ok bool) {
+	steps, _ := BudgetPatch(pool, o.Cluster.Rules, RaiseBudgets(week.Of(pool, o.Cluster.Rules), []karpenter.Reason{karpenter.Underutilized}, week.Value{N: wanted}, func(entry *week.Entry) bool {
 		allowed, err := entry.Allowed(nodes, at)
-		return err == nil && allowed == 1
+		return err == nil && allowed > 0 && allowed < wanted
 	}))
-	return newPoolFix(pool.Name, "budget of 2 for Underutilized", check.Remedy{Summary: "Allow 2 disruptions at a time to enable multi-node consolidation.",
-		Steps: steps}), len(steps) > 0
+	summary := fmt.Sprintf("Allow %d disruptions at a time to enable multi-node consolidation.", wanted)
+	return newPoolFix(pool.Name, fmt.Sprintf("budget of %d for Underutilized", wanted), check.Remedy{Summary: summary, Steps: steps}), len(steps) > 0
 }
 
 // raiseZeroBudget returns the fix for a disruption budget that never allows the block's reason, if there is such a budget.

@@ -19,15 +19,18 @@ import (
 type ec2NodeClass struct {
 	Metadata metav1.ObjectMeta `json:"metadata"`
 	Spec     struct {
-		Terms []struct {
-			Alias string `json:"alias"`
-		} `json:"amiSelectorTerms"`
+		Terms []imageTerm `json:"amiSelectorTerms"`
 	} `json:"spec"`
 	Status struct {
 		AMIs []struct {
 			Name string `json:"name"`
 		} `json:"amis"`
 	} `json:"status"`
+}
+
+type imageTerm struct {
+	Alias string `json:"alias"`
+	ID    string `json:"id"`
 }
 
 // imageRelease is the version of an alias in the name of an Amazon Linux or Bottlerocket image.
@@ -55,9 +58,10 @@ func (c ec2NodeClass) pinnedAlias() string {
 	return family + "@" + release
 }
 
-// hasPinnedAlias reports whether the class's only AMI selector term is an alias with a fixed release, such as "al2023@v20240807".
-func (c ec2NodeClass) hasPinnedAlias() bool {
-	return len(c.Spec.Terms) == 1 && strings.Contains(c.Spec.Terms[0].Alias, "@v")
+// isPinned reports whether each AMI selector term is an id, or an alias with a fixed release, such as "al2023@v20240807".
+func (c ec2NodeClass) isPinned() bool {
+	floats := func(term imageTerm) bool { return term.ID == "" && !strings.Contains(term.Alias, "@v") }
+	return len(c.Spec.Terms) > 0 && !slices.ContainsFunc(c.Spec.Terms, floats)
 }
 
 // PinImage returns the fix that pins a NodePool's node image, or nil if the drift reason is not the image or the image is already pinned.
@@ -73,7 +77,7 @@ func PinImage(c *Cluster, pool *karpenter.NodePool, reason string) []check.Remed
 	}
 	classes := readEC2NodeClasses(c)
 	i := slices.IndexFunc(classes, func(class ec2NodeClass) bool { return class.Metadata.Name == ref.Name })
-	if i >= 0 && classes[i].hasPinnedAlias() {
+	if i >= 0 && classes[i].isPinned() {
 		return nil
 	}
 	if i < 0 || classes[i].pinnedAlias() == "" {

@@ -33,6 +33,7 @@ func (f *Fixer) loosenSpread(b Block) []FixOption {
 		return nil
 	}
 	skew := maxSkewToEmptyNode(b, name, pod.Spec.TopologySpreadConstraints[i].MaxSkew)
+	skew = max(skew, int64(SpreadCountsOf(f.origin, pod, b.Key).Skew())) // below that, no pod can even move within the fullest domain
 	action := fmt.Sprint("raise maxSkew to ", skew)
 	return f.placementFix(pod, action, SpreadPatch(pod, b.Key, "maxSkew", skew), check.Remedy{Short: action,
 		Summary: fmt.Sprintf("If availability allows, raise maxSkew of the topology spread over %s to %d.", check.Truncate(b.Key, 100), skew),
@@ -66,6 +67,9 @@ func (f *Fixer) removeNodeSelector(b Block) []FixOption {
 
 // placementFix returns a fix that loosens a scheduling constraint by applying a pod spec patch to the template of the pod's workload.
 func (f *Fixer) placementFix(pod *corev1.Pod, action string, podSpecPatch any, r check.Remedy) []FixOption {
+	if IsPlaceholder(pod) {
+		return nil
+	}
 	r.Risk = report.Scheduling
 	return []FixOption{{Remedy: f.origin.PatchTemplate(pod, podSpecPatch, r), Target: WorkloadName(pod), Action: action}}
 }

@@ -2,8 +2,10 @@ package scaledown
 
 import (
 	"slices"
+	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -13,6 +15,15 @@ type Settlement struct {
 	*placement.Settlement
 	// Removes has the index of the command that removes each of the cluster's nodes, by name.
 	Removes map[string]int
+	// Until is the last simulated time.
+	Until time.Time
+
+	cluster *disruption.Cluster
+}
+
+// ResumeWith continues the forecast with other inputs, such as a later time. The receiver is not changed.
+func (s *Settlement) ResumeWith(known placement.Known) *placement.Settlement {
+	return s.Resume(s.cluster, known)
 }
 
 // Removed reports whether an autoscaler removes the node in the simulation.
@@ -71,18 +82,29 @@ const LargeCluster = 50
 
 // Forecast simulates Karpenter and Cluster Autoscaler on the edited cluster o, and adds the work done to effort. before is the forecast
 // without o's last edits, or nil. In a large cluster, the simulation resumes from it.
+//
+// It runs through short timers, so that its result does not depend on the second at which it is made.
 func Forecast(o *Overlay, before *Settlement, effort *Effort) *Settlement {
 	known := InputsWithGroups(o)
-	out := &Settlement{Removes: map[string]int{}}
+	out := &Settlement{Removes: map[string]int{}, cluster: withReplacementsStarted(o)}
+	times := forecastTimes(out.cluster, known.Now)
+	known.Now = times[0]
+	out.Until = times[len(times)-1]
 	switch {
 	case before != nil && before.Complete() && len(o.Cluster.Nodes) > LargeCluster:
-		out.Settlement = before.Resume(&o.Cluster, known)
+		out.Settlement = before.Resume(out.cluster, known)
 	case effort.PerForecast > 0:
-		out.Settlement = o.origin.Planner().With(&o.Cluster, known).SettleWithin(effort.PerForecast)
+		out.Settlement = o.origin.Planner().With(out.cluster, known).SettleWithin(effort.PerForecast)
 	default:
-		out.Settlement = o.origin.Planner().SettleVariant(&o.Cluster, known)
+		out.Settlement = o.origin.Planner().SettleVariant(out.cluster, known)
 	}
 	effort.Spent += out.Effort
+	for _, at := range times[1:] {
+		if out.Complete() {
+			out.Settlement = out.Continue(at)
+			effort.Spent += out.Effort
+		}
+	}
 	for i, command := range out.Commands {
 		for _, n := range command.Removed {
 			out.Removes[n.Name()] = i

@@ -22,9 +22,14 @@ func ForecastSteps(c *Cluster, commands []placement.Command) (steps []report.For
 			names.groupOf[node] = group.Name
 		}
 	}
+	clock := stepClock{cluster: c, begins: forecastTimes(withReplacementsStarted(BaseOverlay(c)), c.At)[0], restarted: map[string]bool{}}
 	for _, command := range commands {
 		if len(command.Removed) > 0 {
-			steps = append(steps, names.step(command))
+			step := names.step(command)
+			step.From = metav1.NewTime(clock.start(command))
+			step.AfterMove = clock.waitsForMove(command)
+			steps = append(steps, step)
+			clock.recordMoves(command)
 		}
 	}
 	return steps
@@ -48,9 +53,6 @@ func (f forecastNames) node(node *disruption.Node) report.ForecastNode {
 func (f forecastNames) step(command placement.Command) report.ForecastStep {
 	record := command.Record
 	step := report.ForecastStep{Method: string(command.Step), Score: Rounded(record.Score)}
-	if record.At.After(f.cluster.At) {
-		step.From = metav1.NewTime(record.At)
-	}
 	for _, rival := range record.Tied {
 		step.TiedWith = append(step.TiedWith, f.node(rival))
 	}
@@ -62,6 +64,7 @@ func (f forecastNames) step(command placement.Command) report.ForecastStep {
 		saving += price
 		allPriced = allPriced && priced
 		removal := report.ForecastRemoval{ForecastNode: f.node(node), DisruptionCost: Rounded(departure.DisruptionCost), Moves: f.moves(departure.Moves)}
+		removal.HourlyCost = Rounded(price)
 		if f.cluster.Karpenter.Rules.OrderBySavingsRatio && departure.DisruptionCost > 0 {
 			removal.SavingsRatio = Rounded(price / departure.DisruptionCost)
 		}
@@ -69,7 +72,16 @@ func (f forecastNames) step(command placement.Command) report.ForecastStep {
 	}
 	for _, launched := range command.Launched {
 		saving -= launched.Price
-		step.Launches = append(step.Launches, report.ForecastNode{Pool: launched.NodePool, InstanceType: launched.InstanceType})
+		step.Launches = append(step.Launches, report.ForecastNode{Pool: launched.NodePool, InstanceType: launched.InstanceType, HourlyCost: Rounded(launched.Price)})
+	}
+	for _, node := range command.Removed {
+		for _, launched := range DepartureOf(f.cluster, node).Replacements {
+			if !slices.Contains(step.Launches, launched) {
+				saving -= launched.HourlyCost
+				allPriced = allPriced && launched.HourlyCost > 0
+				step.Launches = append(step.Launches, launched)
+			}
+		}
 	}
 	if allPriced {
 		step.HourlySaving = new(Rounded(saving))
@@ -97,9 +109,49 @@ func (f forecastNames) moves(all []placement.Move) (grouped []report.ForecastMov
 	return grouped
 }
 
+// StepsOfPools returns the steps that remove nodes of some pools. A step that also removes other nodes is reduced to the nodes, the
+// launches and the saving of those pools.
+func StepsOfPools(steps []report.ForecastStep, pools []string) (own []report.ForecastStep) {
+	isForeign := func(node report.ForecastNode) bool { return !slices.Contains(pools, node.Pool) }
+	for _, step := range steps {
+		nodes := slices.DeleteFunc(slices.Clone(step.Nodes), func(node report.ForecastRemoval) bool { return isForeign(node.ForecastNode) })
+		if len(nodes) == 0 {
+			continue
+		}
+		if len(nodes) < len(step.Nodes) {
+			step.Nodes = nodes
+			step.Launches = slices.DeleteFunc(slices.Clone(step.Launches), isForeign)
+			step.HourlySaving = savingOfPart(step)
+		}
+		own = append(own, step)
+	}
+	return own
+}
+
+func savingOfPart(step report.ForecastStep) *float64 {
+	if step.HourlySaving == nil {
+		return nil
+	}
+	saving := 0.0
+	for _, node := range step.Nodes {
+		saving += node.HourlyCost
+	}
+	for _, node := range step.Launches {
+		saving -= node.HourlyCost
+	}
+	return new(Rounded(saving))
+}
+
 // RemovalsText says what steps do to the nodes that exist now, as in "removes 3 of 7 nodes". total is the number of those nodes.
 func RemovalsText(steps []report.ForecastStep, total int) string {
 	removed, launched := countChanges(steps)
+	for _, step := range steps {
+		for _, replacement := range step.Launches {
+			if replacement.Name != "" { // it exists already, but counts as new
+				total = max(total-1, removed)
+			}
+		}
+	}
 	share := fmt.Sprintf("%d of %s", removed, check.Plural(total, "node"))
 	if launched > 0 {
 		return fmt.Sprintf("replaces %s with %s", share, check.Plural(launched, "new node"))
@@ -130,6 +182,9 @@ func countChanges(steps []report.ForecastStep) (removed, launched int) {
 
 // StartText returns the clause that says when a step can start, or "" if it can now.
 func StartText(step report.ForecastStep) string {
+	if step.AfterMove {
+		return ", after earlier moves"
+	}
 	if step.FromText == "" {
 		return ""
 	}
@@ -138,9 +193,9 @@ func StartText(step report.ForecastStep) string {
 
 // DoubtText returns a sentence about the first of the steps that is in doubt, or "".
 func DoubtText(steps []report.ForecastStep) string {
-	for _, step := range steps {
+	for i, step := range steps {
 		if step.Doubt != "" {
-			return fmt.Sprintf("Removal %d is in doubt: %s.", step.Order, step.Doubt)
+			return fmt.Sprintf("Removal %d is in doubt: %s.", i+1, step.Doubt)
 		}
 	}
 	return ""

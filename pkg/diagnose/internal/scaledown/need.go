@@ -180,7 +180,39 @@ func NeededAdvice(need *placement.Need) check.Remedy {
 	if need == nil || (LacksOnlyRoom(need) && !slices.ContainsFunc(need.Pools, excludesPool)) {
 		return check.NoChange("The pods need this capacity at their current requests.")
 	}
-	return check.NoChange(fmt.Sprintf("%s needs this capacity with its current scheduling constraints.", check.Capitalize(WorkloadName(need.Pod))))
+	return check.NoChange(fmt.Sprintf("Nothing is needed if the scheduling constraints of %s are intended.", WorkloadName(need.Pod)))
+}
+
+// ConstraintField returns the field of a pod in which its owner chose a scheduling constraint, or "" for any other kind.
+func ConstraintField(kind placement.ConstraintKind) string {
+	if kind == placement.ByResources || kind == placement.ByVolume || kind == placement.ByOthersAntiAffinity {
+		return ""
+	}
+	return constraintKinds[kind].field
+}
+
+// RelaxConstraintText is the alternative to keeping the nodes for a constraint that has a [ConstraintField].
+func RelaxConstraintText(kind placement.ConstraintKind, owner string) string {
+	return fmt.Sprintf("To let the pods move, change %s of %s. They then lose that separation or placement.", ConstraintField(kind), owner)
+}
+
+// IsPlaceholder reports whether a pod looks like one that only reserves spare capacity: any ordinary pod preempts it, and it never ends.
+func IsPlaceholder(pod *corev1.Pod) bool {
+	return pod.Spec.Priority != nil && *pod.Spec.Priority < 0 && ControllerOf(pod).Kind == "ReplicaSet"
+}
+
+// MarkHeadroom rewords the finding of a need whose pod is a placeholder. Its requests and constraints are its purpose.
+func MarkHeadroom(f *check.Finding, need *placement.Need) {
+	if need == nil || !IsPlaceholder(need.Pod) {
+		return
+	}
+	name := WorkloadName(need.Pod)
+	f.Severity = report.Info
+	f.ShortFix = "run fewer placeholders"
+	f.Figures = []report.Figure{report.FigureCause.Row(fmt.Sprintf("%s has priority %d, like the placeholder pods of overprovisioning.", name, *need.Pod.Spec.Priority))}
+	f.Because = append(slices.Clip(f.Because), PodFieldEvidence(need.Pod, "spec.priority", fmt.Sprint(*need.Pod.Spec.Priority), "any pod of default priority preempts it"))
+	f.Remedies = check.NoChange("Placeholders keep headroom on purpose, and their replicas set its size.").
+		WithInstead("For less headroom, run fewer replicas of " + name + ". More pods then wait for a new node.")
 }
 
 // LiftedConstraintNote says that a node would also stay without the constraint of a need.

@@ -244,3 +244,8 @@ func computePDBStatus(pdb *policyv1.PodDisruptionBudget, expected, healthy int32
 	status.DisruptionsAllowed = max(0, healthy-status.DesiredHealthy)
 	return status
 }
+
+// IsAddedReplica reports whether a pod exists only because an edit has raised its workload's replicas.
+func (o *Overlay) IsAddedReplica(pod *corev1.Pod) bool {
+	return slices.ContainsFunc(o.addedPods, func(added *corev1.Pod) bool { return added.Namespace == pod.Namespace && added.Name == pod.Name })
+}

@@ -9,9 +9,9 @@ import (
 func RepeatsLead(lead, f check.Finding) bool {
 	switch f.Code {
 	case report.NodePoolLimitReached:
-		return lead.Code == report.PodsFitNowhere && lead.Reason == "LimitsExceeded"
+		return lead.Code == report.PodsFitNowhere && lead.Reason == "LimitsExceeded" && f.Reason != ReasonPodsPending
 	case report.BudgetOneBarsMultiNode:
-		return f.Severity == report.Info && lead.Code.Has(report.Need)
+		return f.Severity == report.Info && (lead.Code.Has(report.Need) || lead.Code == report.NodesReplaced)
 	}
 	return lead.Reason == ReasonManyLeaving && f.Code == lead.Code
 }

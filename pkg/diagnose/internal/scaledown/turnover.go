@@ -120,8 +120,11 @@ func DisruptionsText(counts map[report.Reason]int) string {
 	return strings.Join(parts, ", ")
 }
 
-// AddTurnover adds a pool's turnover and its removed nodes by reason to its summary, if there is anything to report.
+// AddTurnover adds a pool's departures, its turnover and its removed nodes by reason to its summary, if there is anything to report.
 func AddTurnover(c *Cluster, pool string, summary *report.PoolSummary) {
+	for _, departure := range ActivityOf(c, pool).Departures {
+		summary.Departures = append(summary.Departures, departure.Departure)
+	}
 	poolTurnover := TurnoverOf(c, pool)
 	if poolTurnover == nil {
 		return

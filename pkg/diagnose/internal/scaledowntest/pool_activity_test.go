@@ -3,6 +3,7 @@ package scaledowntest
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -141,6 +142,15 @@ func TestAFreezeNamesExpirationIfNodesExpire(t *testing.T) {
 			if got := slices.ContainsFunc(compose.Report(budgetsOfFile(t, w)).Notes, isNote); got != want {
 				t.Errorf("a window of %s, nodes expire: %t; the screen has the note: %t", nodes, expires, got)
 			}
+		}
+	}
+}
+
+func TestTheWeekOfAPoolThatNeverConsolidatesSaysSo(t *testing.T) {
+	namesTimer := func(note string) bool { return strings.Contains(note, "consolidateAfter") }
+	for w, want := range map[*world]bool{newWorld().pool("a", oneAtATime, never): true, newWorld().pool("a", oneAtATime): false} {
+		if notes := budgetsOfFile(t, w).Budgets[0].Week.Notes; slices.ContainsFunc(notes, namesTimer) != want {
+			t.Errorf("got the notes %q", notes)
 		}
 	}
 }

@@ -102,7 +102,7 @@ func TestConsolidateAfterRunning(t *testing.T) {
 			has: details{Evidence: []string{"status.conditions[Consolidatable]=True"}}, wording: bundletest.InEvidence},
 		{name: "a pool that is never quiet", world: busy(), want: []string{running},
 			has: details{Values: []string{"5 2026-07-14T08:58:25Z 2026-07-14T08:59:45Z 20s 30s", "10s"}, Edits: []string{"disruption.consolidateAfter=10s"}}},
-		{name: "no node of the pool is quiet for so long", world: quiet(10*time.Second).node("a", "y", waiting, recorded(9*time.Second)).node("a", "z", waiting, recorded(8*time.Second)), want: []string{running},
+		{name: "no node of the pool is quiet for so long", world: newWorld().pool("a", consolidateAfter(10*time.Minute)).node("a", "x", waiting, recorded(10*time.Second)).node("a", "y", waiting, recorded(9*time.Second)).node("a", "z", waiting, recorded(8*time.Second)), want: []string{running},
 			has: details{Values: []string{"3", "consolidateAfter"}}, wording: bundletest.InFigures},
 		{name: "another node is", world: quiet(10*time.Second).node("a", "y", waiting, recorded(9*time.Second)).node("a", "z", waiting, recorded(time.Hour)), want: []string{running},
 			wording: bundletest.InRemedies},

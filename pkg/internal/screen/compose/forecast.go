@@ -21,11 +21,11 @@ func ForecastMethod(step report.ForecastStep) string { return methodNames[step.M
 func Forecast(steps []report.ForecastStep, maxDestinations int) screen.Table {
 	table := screen.Table{Noun: "node", Columns: []screen.Column{{Head: "ORDER"}, {Head: "NODE"}, {Head: "HOW"}, {Head: "FROM"},
 		{Head: "PODS", Right: true}, {Head: "MOVE TO", Wraps: true}, {Head: "SAVES/MO", Right: true}}}
-	for _, step := range steps {
+	for i, step := range steps {
 		saving := forecastSaving(step)
 		for _, node := range step.Nodes {
-			table.Add(forecastOrder(step), ForecastName(node.ForecastNode), ForecastMethod(step), cmp.Or(step.FromText, "now"),
-				strconv.Itoa(MovedPods(node)), Destinations(node, maxDestinations), saving)
+			table.Add(forecastOrder(i+1, step), ForecastName(node.ForecastNode), ForecastMethod(step), cmp.Or(step.FromText, "now"),
+				strconv.Itoa(MovedPods(node)), destinations(node, step.Launches, maxDestinations), saving)
 			saving = "" // it is that of the whole step
 		}
 	}
@@ -38,12 +38,39 @@ func Forecast(steps []report.ForecastStep, maxDestinations int) screen.Table {
 
 // ShortForecast returns the table of [Forecast] for a default screen, which must say when the first step starts.
 func ShortForecast(steps []report.ForecastStep) *screen.Table {
-	const maxDestinations = 2
-	table := Forecast(steps, maxDestinations)
-	if steps[0].FromText == steps[len(steps)-1].FromText {
-		table.Drop("FROM")
+	if slices.ContainsFunc(steps, func(step report.ForecastStep) bool { return step.FromText != steps[0].FromText }) {
+		return TimedForecast(steps)
+	}
+	table := narrowForecast(steps, 2)
+	table.Drop("FROM")
+	return table
+}
+
+// TimedForecast returns the table of [Forecast] for a default screen, with the time of each step.
+func TimedForecast(steps []report.ForecastStep) *screen.Table {
+	table := narrowForecast(steps, 1)
+	if hasLongNames(steps) {
+		table.Drop("HOW")
+	}
+	return table
+}
+
+// narrowForecast leaves room for long node names, such as those of EC2, by counting the destinations instead of naming them.
+func narrowForecast(steps []report.ForecastStep, maxDestinations int) *screen.Table {
+	if !hasLongNames(steps) {
+		return new(Forecast(steps, maxDestinations))
+	}
+	table := Forecast(steps, 0)
+	table.Drop("PODS")
+	if slices.ContainsFunc(steps, func(step report.ForecastStep) bool { return len(step.Launches) > 0 && len(step.Nodes[0].Moves) > 1 }) {
+		table.Drop("HOW")
 	}
 	return &table
+}
+
+func hasLongNames(steps []report.ForecastStep) bool {
+	const longestShortName = 20
+	return slices.ContainsFunc(steps, func(step report.ForecastStep) bool { return len(step.Nodes[0].Name) > longestShortName })
 }
 
 // ForecastRanking returns a table of the figures that put the steps in their order. It has no rows if there are none.
@@ -56,11 +83,11 @@ func ForecastRanking(steps []report.ForecastStep) screen.Table {
 		}
 		return strconv.FormatFloat(value, 'g', 3, 64)
 	}
-	for _, step := range steps {
+	for i, step := range steps {
 		for _, node := range step.Nodes {
 			cells := []string{figure(node.DisruptionCost), figure(node.SavingsRatio), figure(step.Score), strings.Join(TiedWith(step, node), ", "), step.Doubt}
 			if strings.Join(cells, "") != "" {
-				table.Add(append([]string{strconv.Itoa(step.Order), ForecastName(node.ForecastNode)}, cells...)...)
+				table.Add(append([]string{strconv.Itoa(i + 1), ForecastName(node.ForecastNode)}, cells...)...)
 			}
 		}
 	}
@@ -76,14 +103,14 @@ func dropEmptyColumns(table *screen.Table) {
 	}
 }
 
-func forecastOrder(step report.ForecastStep) string {
+func forecastOrder(order int, step report.ForecastStep) string {
 	switch {
 	case step.Doubt != "":
-		return fmt.Sprint(step.Order, " in doubt")
+		return fmt.Sprint(order, " in doubt")
 	case len(step.TiedWith) > 0:
-		return fmt.Sprint(step.Order, " tie")
+		return fmt.Sprint(order, " tie")
 	}
-	return strconv.Itoa(step.Order)
+	return strconv.Itoa(order)
 }
 
 func forecastSaving(step report.ForecastStep) string {
@@ -119,17 +146,45 @@ func MovedPods(node report.ForecastRemoval) (pods int) {
 	return pods
 }
 
-// Destinations names up to maxNamed nodes that take the pods of a node, and counts the others and the pods that are lost.
-func Destinations(node report.ForecastRemoval, maxNamed int) string {
-	var names, lost []string
+// Moves says where the pods of a node go, as in "1 pod moves to node a". It names up to maxNamed nodes.
+func Moves(node report.ForecastRemoval, maxNamed int) string {
+	placed := slices.DeleteFunc(slices.Clone(node.Moves), func(move report.ForecastMove) bool { return move.To == nil })
+	moved := MovedPods(report.ForecastRemoval{Moves: placed})
+	text := destinations(node, nil, maxNamed)
+	if moved == 0 {
+		return text
+	}
+	if len(placed) == 1 && placed[0].To.Name != "" {
+		text = "node " + text
+	}
+	if moved == 1 {
+		return "1 pod moves to " + text
+	}
+	return fmt.Sprint(moved, " pods move to ", text)
+}
+
+// destinations names up to maxNamed nodes that take the pods of a node, and counts the others and the pods that are lost. A replacement
+// comes first, and is always named, by its instance type.
+func destinations(node report.ForecastRemoval, launches []report.ForecastNode, maxNamed int) string {
+	var added, existing, lost []string
 	for _, move := range node.Moves {
-		if move.To == nil {
+		switch {
+		case move.To == nil:
 			lost = append(lost, fmt.Sprint(len(move.Pods), " not recreated"))
-		} else {
-			names = append(names, ForecastName(*move.To))
+		case move.To.Name == "" || slices.ContainsFunc(launches, func(launch report.ForecastNode) bool { return launch.Name == move.To.Name }):
+			added = append(added, ForecastName(report.ForecastNode{InstanceType: move.To.InstanceType}))
+		default:
+			existing = append(existing, move.To.Name)
 		}
 	}
-	if len(names) > maxNamed {
+	names := slices.Concat(added, existing)
+	maxNamed = max(maxNamed, min(len(added), 1))
+	switch {
+	case maxNamed == 0 && len(names) == 1:
+		names = []string{"another node"}
+	case maxNamed == 0 && len(names) > 1:
+		names = []string{fmt.Sprint(len(names), " other nodes")}
+	case len(names) > maxNamed:
 		names = append(names[:maxNamed], fmt.Sprint(len(names)-maxNamed, " more"))
 	}
 	return strings.Join(append(names, lost...), ", ")

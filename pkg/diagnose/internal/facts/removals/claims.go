@@ -51,6 +51,17 @@ func (l *Log) NodePool(name string) *karpenter.NodePool {
 	return nil
 }
 
+// NodesOfClaims returns the node of each removed NodeClaim of a pool, as far as events link them.
+func (l *Log) NodesOfClaims(pool string) map[string]string {
+	nodes := map[string]string{}
+	for _, c := range l.claims {
+		if c.node != nil && c.poolName() == pool {
+			nodes[c.name] = c.node.name
+		}
+	}
+	return nodes
+}
+
 // PoolPrefix returns the name prefix of a NodePool's NodeClaims. Nothing else identifies the pool of a deleted NodeClaim.
 func PoolPrefix(pool string) string {
 	const maxPrefixLength = 58 // the API server truncates generateName to this length

@@ -51,6 +51,7 @@ func podFitsNoOtherNode(node *Node) []check.Finding {
 	} else if node.verdict.Behind != nil {
 		scaledown.AddNeedBehind(&f, node.verdict.Behind)
 	}
+	scaledown.MarkHeadroom(&f, need)
 	return asNeededFinding(f)
 }
 
@@ -197,3 +198,6 @@ func (n *Node) describeVolumeConstraint(f *check.Finding) {
 		f.Headline = check.Headline(strings.TrimSpace(fmt.Sprintf("pod %s cannot move: only this node has its volume %s", scaledown.PodName(pod), f.Key)))
 	}
 }
+
+// Need returns the pod that keeps the node and its constraint, or nil.
+func (n *Node) Need() *placement.Need { return decidingNeed(n.verdict) }

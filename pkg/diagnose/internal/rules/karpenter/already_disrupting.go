@@ -52,6 +52,7 @@ func alreadyDisrupting(n *nodeCase) []check.Finding {
 	}
 	f := check.NewFinding(report.AlreadyDisrupting, report.Proven, n.Subject(), fmt.Sprintf("%s %s; meanwhile it counts against every disruption budget of its NodePool.", n.Title(), text), because...)
 	f.Headline = headline
+	f.Figures = departureFigures(scaledown.DepartureOf(n.Cluster.Cluster, n.State))
 	return []check.Finding{f}
 }
 

@@ -30,6 +30,8 @@ type Pool struct {
 
 	week     *week.Week    // see Week
 	allFixes *check.Remedy // see sharedWarningFix
+
+	afterRollout *bool // see rolloutResetTimers
 }
 
 // Usage returns the pool's node count and the nodes that count against its budgets for a reason.

@@ -57,7 +57,9 @@ func (p *Pool) weekRemarks() (remarks []string) {
 		remarks = append(remarks, wish.Doubts...)
 	}
 	remarks = append(remarks, p.clock.utcNote(p.Week().Entries)...)
-	if p.ConsolidatesOnlyEmpty() {
+	if after := p.Object.Disruption().ConsolidateAfter; after.Text == "Never" {
+		remarks = append(remarks, "Empty and Underutilized do not apply: consolidateAfter is Never.")
+	} else if p.ConsolidatesOnlyEmpty() {
 		remarks = append(remarks, "Underutilized does not apply: consolidationPolicy is WhenEmpty.")
 	}
 	if i := slices.IndexFunc(p.Week().Entries, looksLikeRate); i >= 0 {

@@ -4,9 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
@@ -132,7 +131,7 @@ func (n *nodeCase) explainGaps(f *check.Finding, after time.Duration) {
 			events = events[1:]
 		}
 	}
-	if len(events) < 3 {
+	if len(events) < 3 || isOneRollout(events) {
 		n.busyPool(f)
 		return
 	}
@@ -189,6 +188,9 @@ func timerWithin(quiet time.Duration) (timer time.Duration, found bool) {
 // pods that came by chance, and waiting does not help.
 func (n *nodeCase) busyPool(f *check.Finding) {
 	const several = 3
+	if hasShortTimer(n.pool.Object) { // it runs on every node after any rollout or scale-in
+		return
+	}
 	reset := 0
 	for _, other := range n.pool.Members {
 		if other.NodeClaim == nil || disruption.TimerOf(n.pool.Object, other.NodeClaim, n.At).State != disruption.TimerRunning {
@@ -198,7 +200,7 @@ func (n *nodeCase) busyPool(f *check.Finding) {
 			reset++
 		}
 	}
-	if reset < several || !n.pool.NodesKnown() {
+	if reset < several || !n.pool.NodesKnown() || n.pool.rolloutResetTimers() {
 		return
 	}
 	nodes := "all " + check.Plural(reset, "node")

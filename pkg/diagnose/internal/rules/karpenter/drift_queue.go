@@ -92,6 +92,11 @@ func (n *nodeCase) willBeReplacedForDrift() bool {
 	return q.obstacle == noDriftObstacle || (q.obstacle == driftAtNodeLimit && q.terminatesFirst)
 }
 
+// awaitsItsTurn reports whether a drifted node only waits for the disruption of others to end.
+func (n *nodeCase) awaitsItsTurn() bool {
+	return n.pool != nil && n.inService() && n.isDrifted() && n.driftQueue().obstacle == driftBudgetUsedUp && n.podsFitSomewhere()
+}
+
 // blockedByNodeLimit reports whether only the pool's limit of nodes prevents the replacement.
 func (q driftQueue) blockedByNodeLimit() bool {
 	return q.obstacle == driftAtNodeLimit && !q.terminatesFirst

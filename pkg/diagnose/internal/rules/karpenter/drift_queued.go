@@ -3,7 +3,6 @@ package karpenter
 import (
 	"cmp"
 	"fmt"
-	"slices"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
@@ -31,7 +30,7 @@ func driftQueued(n *nodeCase) []check.Finding {
 		reason = c.Reason
 		confidence = report.Proven
 		when = n.Since(c.LastTransitionTime)
-		e := n.claimField("status.conditions["+karpenter.ConditionDrifted+"]", c.Reason, explainDriftReason(reason))
+		e := n.claimField("status.conditions["+karpenter.ConditionDrifted+"]", c.Reason, scaledown.DriftCause(reason))
 		e.At = c.LastTransitionTime
 		because = append(because, e)
 	}
@@ -75,18 +74,6 @@ func unmarkedDrift(computed disruption.DriftReason, pool *karpenter.NodePool, cl
 	return ""
 }
 
-func explainDriftReason(reason string) string {
-	switch disruption.DriftReason(reason) {
-	case disruption.NodePoolDrifted:
-		return "the NodePool template changed after the NodeClaim was created"
-	case disruption.RequirementsDrifted:
-		return "its labels no longer satisfy the NodePool's requirements"
-	case disruption.InstanceTypeNotFoundDrift:
-		return "the cloud provider no longer offers its instance type"
-	}
-	return "detected by the cloud provider"
-}
-
 func driftEvidence(pool *Pool, claim *karpenter.NodeClaim, reason string) []report.Evidence {
 	switch disruption.DriftReason(reason) {
 	case disruption.NodePoolDrifted:
@@ -110,14 +97,4 @@ func driftEvidence(pool *Pool, claim *karpenter.NodeClaim, reason string) []repo
 		return out
 	}
 	return nil
-}
-
-// addPinImageFix adds the fix that pins the node image to the pool's drift finding, so that a new image does not replace the nodes again.
-// If the pool has high turnover, the turnover finding has that fix instead.
-func (p *Pool) addPinImageFix(found []check.Finding) {
-	i := slices.IndexFunc(found, func(f check.Finding) bool { return f.Code == report.DriftQueued })
-	if i < 0 || len(found[i].Remedies) > 0 || scaledown.HasDisruptiveTurnover(p.Cluster.Cluster, p.Object.Name) {
-		return
-	}
-	found[i].Remedies = scaledown.PinImage(p.Cluster.Cluster, p.Object, found[i].Key)
 }

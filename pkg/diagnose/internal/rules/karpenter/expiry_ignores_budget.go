@@ -103,6 +103,22 @@ func (n *nodeCase) promoteExpiry(expiry *check.Finding, found []check.Finding) {
 	expiry.Reason = "ExpiresBeforeBlockerEnds"
 	expiry.Headline = fmt.Sprintf("expires at %s (expireAfter %s), regardless of disruption budgets", n.Clock(at), scaledown.FormatDuration(claim.Spec.ExpireAfter.Duration))
 	expiry.Remedies = []check.Remedy{check.NoChange("Karpenter launches no replacement first, so the pods are Pending until a new node is ready.")}
+	if i := slices.IndexFunc(found, stopsDrain); i >= 0 && claim.Spec.TerminationGracePeriod == nil {
+		blocker := found[i]
+		expiry.Explains = append(expiry.Explains, blocker.Code)
+		expiry.Reason = "DrainWillBeBlocked"
+		expiry.Title = "Drain will be blocked"
+		expiry.Severity = blocker.Severity
+		expiry.Because = slices.Concat(expiry.Because, blocker.Because)
+		expiry.Figures = []report.Figure{report.FigureCause.Row(check.HeadlineOf(blocker) + ", and no terminationGracePeriod ends the drain")}
+		expiry.Remedies = slices.Clone(blocker.Remedies)
+		expiry.Cap(blocker.Confidence)
+	}
+}
+
+// stopsDrain reports whether f is about a pod that Karpenter will not be able to evict.
+func stopsDrain(f check.Finding) bool {
+	return !f.Passing && scaledown.BlocksRemoval(f) && (f.Code.Has(report.BlocksEviction) || f.Code == report.PodDoNotDisrupt)
 }
 
 // blockerOutlastsExpiry reports whether the blocker in f still applies when the node expires, and cannot stop the expiration. A blocker

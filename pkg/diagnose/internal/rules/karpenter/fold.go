@@ -42,7 +42,6 @@ func (p *Pool) mergedNodeFindings(otherRules func(*scaledown.Node) []check.Findi
 		}
 	}
 	tally.SortFindings(found)
-	p.addPinImageFix(found)
 	return append(scaledown.CollapseFindings(p.Subject(), found), p.mergeByCode(verdicts)...)
 }
 

@@ -69,6 +69,14 @@ func (n *nodeCase) need() *need {
 	return *n.cachedNeed
 }
 
+// NeedOf returns the pod that keeps a node and its constraint, or nil.
+func (c *Cluster) NeedOf(node *scaledown.Node) *placement.Need {
+	if need := c.nodeOf(node.State).need(); need != nil {
+		return need.Need
+	}
+	return nil
+}
+
 // findNeed combines the simulated verdict with Karpenter's last event into the reason why the node's capacity is required. It returns nil
 // if neither shows one.
 func (n *nodeCase) findNeed(v *placement.Verdict) *need {
@@ -185,6 +193,9 @@ func neededFindings(n *nodeCase) []check.Finding {
 		return cause
 	}
 	f := n.noReplacementFinding(need)
+	if need.why == placement.NoCheaper && f.Reason == "" {
+		scaledown.MarkHeadroom(&f, need.Need)
+	}
 	if len(cause) > 0 && f.Reason != limitsExceeded {
 		cause[0].Explains = []report.Code{f.Code}
 	}

@@ -51,6 +51,7 @@ func (n *nodeCase) constraintFindings(need *need) []check.Finding {
 	if len(f.Remedies) == 0 || len(f.Remedies[0].Steps) > 0 {
 		f.Remedies = append(f.Remedies, n.neededAdvice(need))
 	}
+	scaledown.MarkHeadroom(&f, need.Need)
 	return []check.Finding{f}
 }
 

@@ -53,7 +53,7 @@ func (n *nodeCase) withVerdict(found []check.Finding) []check.Finding {
 			}
 		}
 	}
-	if n.verdict().replacedByDrift {
+	if n.verdict().replacedByDrift || n.awaitsItsTurn() {
 		adjustFindingsForDrift(n.State.NodeClaim, n.blockers, found)
 	}
 	if n.willBeConsolidated() {

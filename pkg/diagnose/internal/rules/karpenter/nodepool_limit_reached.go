@@ -9,14 +9,41 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
-	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 func init() {
 	nodeRule(ofPool(nodePoolLimitReached), report.NodePoolLimitReached)
-	poolRule(nodePoolLimitReached, report.NodePoolLimitReached)
+	poolRule(poolLimits, report.NodePoolLimitReached)
+}
+
+// poolLimits reports the limits that keep pods Pending, or else those that are reached.
+func poolLimits(p *Pool) []check.Finding {
+	if found := limitKeepsPodsPending(p); len(found) > 0 {
+		return found
+	}
+	return nodePoolLimitReached(p)
+}
+
+// limitKeepsPodsPending is only likely, because something else may keep a pod Pending too.
+func limitKeepsPodsPending(p *Pool) []check.Finding {
+	hold := scaledown.LimitHoldOf(p.Snap, p.Object, p.Cluster.At)
+	if hold == nil {
+		return nil
+	}
+	usage, because := hold.Usage()
+	headline := "spec.limits keeps " + check.Plural(len(hold.Pods), "pod") + " Pending"
+	because = append(because, scaledown.PodFieldEvidence(hold.Pods[0], "status.conditions[PodScheduled]", corev1.PodReasonUnschedulable, "it would fit a new node of the NodePool"))
+	f := check.NewFinding(report.NodePoolLimitReached, report.Likely, p.Subject(), usage+", so "+headline+".", because...)
+	f.Headline = headline
+	f.Reason = scaledown.ReasonPodsPending
+	f.Key = strings.Join(hold.Resources(), ",")
+	f.Figures = []report.Figure{report.FigureCause.Row(usage + ", which leaves no room for another node"), {Name: "pending", ShownAs: screen.Pods, Text: "of " + workloads(hold.Pods)}}
+	f.Remedies = []check.Remedy{hold.Fix()}
+	return []check.Finding{f}
 }
 
 // nodePoolLimitReached reports a pool that has reached a limit, so that Karpenter launches no further node for it (Karpenter 1.14,
@@ -27,7 +54,7 @@ func nodePoolLimitReached(p *Pool) []check.Finding {
 	exceeded := false
 	for _, name := range sortedResources(p.Object.Spec.Limits) {
 		limit := p.Object.Spec.Limits[name]
-		used, ok := usedByPool(p.Object, name)
+		used, ok := scaledown.UsedByPool(p.Object, name)
 		if !ok {
 			p.Gaps.AddText("status.resources of NodePool "+p.Object.Name, "no "+string(name)+" in it", "whether spec.limits."+string(name)+" is reached is not known", "collect nodepools.karpenter.sh with its status")
 			continue
@@ -73,17 +100,6 @@ func nodePoolLimitReached(p *Pool) []check.Finding {
 	return []check.Finding{f}
 }
 
-// usedByPool returns how much of a resource the NodePool uses according to its status, and whether the status has that value.
-func usedByPool(pool *karpenter.NodePool, name corev1.ResourceName) (resource.Quantity, bool) {
-	if q, ok := pool.Status.Resources[name]; ok {
-		return q, true
-	}
-	if name == "nodes" && pool.Status.Nodes != nil {
-		return *resource.NewQuantity(*pool.Status.Nodes, resource.DecimalSI), true
-	}
-	return resource.Quantity{}, false
-}
-
 func sortedResources(list corev1.ResourceList) []corev1.ResourceName {
 	var names []corev1.ResourceName
 	for name := range list {
@@ -98,7 +114,7 @@ func sortedResources(list corev1.ResourceList) []corev1.ResourceName {
 func (p *Pool) raiseLimitsFix() (check.Remedy, bool) {
 	limits := map[corev1.ResourceName]string{}
 	for _, name := range sortedResources(p.Object.Spec.Limits) {
-		used, ok := usedByPool(p.Object, name)
+		used, ok := scaledown.UsedByPool(p.Object, name)
 		if !ok || used.Cmp(p.Object.Spec.Limits[name]) < 0 {
 			continue
 		}

@@ -12,6 +12,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+// titleWaiting is the title of a blocker that ends within about a minute.
+const titleWaiting = "Waiting"
+
 // markTransient marks the findings of a node that describe a state which ends by itself.
 func (n *nodeCase) markTransient(found []check.Finding) []check.Finding {
 	for i := range found {
@@ -19,6 +22,7 @@ func (n *nodeCase) markTransient(found []check.Finding) []check.Finding {
 		switch f.Code {
 		case report.NodeClaimNotInitialized:
 			if n.Launching(n.State) {
+				f.Title = "Starting"
 				f.Headline = fmt.Sprintf("launched %s ago, and still starting", scaledown.FormatDuration(max(0, n.At.Sub(n.State.NodeClaim.CreationTimestamp.Time))))
 				passing.Wait(f, "A new node takes a few minutes to join and initialize. If it takes longer than "+scaledown.FormatDuration(passing.Join)+", run this again.")
 			}
@@ -29,19 +33,24 @@ func (n *nodeCase) markTransient(found []check.Finding) []check.Finding {
 			}
 		case report.ConsolidateAfterRunning:
 			// The rule suggests a change only for a timer that keeps being reset.
-			// A short timer runs on every node after a rollout, so it counts as transient unless resets are known.
-			noResetsKnown := len(f.Remedies) > 0 && len(f.Remedies[0].Steps) == 0 && hasShortTimer(n.pool.Object)
-			f.Passing = len(f.Remedies) == 0 || f.Reason == "DebugPod" || noResetsKnown
+			f.Passing = len(f.Remedies) == 0 || f.Reason == "DebugPod"
+			if f.Passing && hasShortTimer(n.pool.Object) {
+				f.Title = titleWaiting
+			}
 			if len(f.Remedies) == 0 {
 				f.Remedies = []check.Remedy{check.Wait("The timer elapses at " + n.Clock(n.timer().Ends) + ", unless a pod is added or removed first.")}
 			}
 		case report.DestinationConsolidateAfter:
 			hasLongTimer := func(to *disruption.Node) bool { return !hasShortTimer(n.nodeOf(to).pool.Object) }
 			if !slices.ContainsFunc(n.need().delayedDestinations, hasLongTimer) {
+				f.Title = titleWaiting
 				passing.Wait(f, "Those nodes accept pods once their consolidateAfter has elapsed.")
 			}
 		case report.NodeNominated:
 			f.Passing = f.Reason == "" // only a lasting or repeated nomination has a reason
+			if f.Passing {
+				f.Title = titleWaiting
+			}
 		case report.AlreadyDisrupting:
 			f.Passing = true // the finding drain-stuck reports a disruption that takes too long
 		}

@@ -82,6 +82,8 @@ func driftReplacementSucceeds(n *nodeCase) bool {
 // verdictFindings returns the finding of a verdict that no rule describes.
 func (n *nodeCase) verdictFindings() []check.Finding {
 	switch v := n.verdict(); {
+	case len(v.doubts) > 0 && scaledown.DepartureOf(n.Cluster.Cluster, n.State).IsAnnounced():
+		return []check.Finding{n.announcedConsolidation()}
 	case v.reported != nil:
 		return []check.Finding{*v.reported}
 	case len(v.doubts) > 0:

@@ -104,6 +104,11 @@ func scaleUpStatusOf(pod *facts.Pod, w Wait) (status scaleUpStatus) {
 		status.shortFix = "check the node groups"
 		status.remedy = check.Remedy{Action: report.ActionNext, Summary: fmt.Sprintf("Check which node groups the autoscaler has (--nodes, --node-group-auto-discovery), and the labels and taints of their nodes: an empty node like %s would fit the pod.", nodeName)}
 	}
+	if hold := scaledown.LimitHoldOn(pod.Snap, pod.Object, pod.At); hold != nil {
+		status = scaleUpStatus{headline: "a new node would exceed the NodePool's limits", remedy: hold.Fix()}
+		status.shortFix = status.remedy.Short
+		status.message, status.because = hold.Usage()
+	}
 	if !nodeExpected {
 		status.because = append(status.because, facts.EventEvidence(*event, "why no node is added"))
 		return status

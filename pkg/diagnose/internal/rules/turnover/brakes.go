@@ -25,7 +25,7 @@ const (
 )
 
 // turnoverFixes returns the fixes for the pool's main disruption reason, the least invasive first.
-func (p highTurnoverPool) turnoverFixes() []check.Remedy {
+func (p replacedPool) turnoverFixes() []check.Remedy {
 	var out []check.Remedy
 	switch p.Reason {
 	case turnover.Underutilized:
@@ -57,7 +57,7 @@ func (p highTurnoverPool) turnoverFixes() []check.Remedy {
 }
 
 // unknownReasonFixes returns the advice on where to find out why the pool's nodes are removed, if the reason is missing or unrecognized.
-func (p highTurnoverPool) unknownReasonFixes() []check.Remedy {
+func (p replacedPool) unknownReasonFixes() []check.Remedy {
 	if len(p.OtherLabels) > 0 {
 		return []check.Remedy{{Summary: "Search Karpenter's log for that reason, and look it up in the provider's documentation.", Short: "look up the reason"}}
 	}
@@ -69,11 +69,11 @@ func (p highTurnoverPool) unknownReasonFixes() []check.Remedy {
 }
 
 // nodeLifetime is how long a node lasts at the present rate.
-func (p highTurnoverPool) nodeLifetime() time.Duration { return time.Duration(float64(day) / p.PerDay) }
+func (p replacedPool) nodeLifetime() time.Duration { return time.Duration(float64(day) / p.PerDay) }
 
 // isAlreadySlowed reports whether the pool's current settings no longer allow the observed consolidation rate. A node lasts at least
 // consolidateAfter, and the factor of 2 allows for nodes that were already old when the time range began.
-func (p highTurnoverPool) isAlreadySlowed() bool {
+func (p replacedPool) isAlreadySlowed() bool {
 	d := p.nodePool.Disruption()
 	return d.ConsolidationPolicy == karpenter.WhenEmpty || !d.ConsolidateAfter.Set || d.ConsolidateAfter.Duration > 2*p.nodeLifetime()
 }
@@ -81,13 +81,13 @@ func (p highTurnoverPool) isAlreadySlowed() bool {
 // consolidateAfterChoices are the values of consolidateAfter that are proposed.
 var consolidateAfterChoices = []time.Duration{time.Hour, 2 * time.Hour, 4 * time.Hour, 8 * time.Hour, 12 * time.Hour, day}
 
-func (p highTurnoverPool) patchSpec(value any, path ...string) change.Steps {
+func (p replacedPool) patchSpec(value any, path ...string) change.Steps {
 	return change.MergePatch(change.NodePool(p.NodePool), change.Field(change.Field(value, path...), "spec"))
 }
 
 // longerConsolidateAfterFixes raises consolidateAfter so that the rate falls to a quarter or less, because no node is consolidated before
 // that time.
-func (p highTurnoverPool) longerConsolidateAfterFixes() []check.Remedy {
+func (p replacedPool) longerConsolidateAfterFixes() []check.Remedy {
 	after := consolidateAfterChoices[len(consolidateAfterChoices)-1]
 	if i := slices.IndexFunc(consolidateAfterChoices, func(d time.Duration) bool { return d >= 4*p.nodeLifetime() }); i >= 0 {
 		after = consolidateAfterChoices[i]
@@ -107,7 +107,7 @@ func (p highTurnoverPool) longerConsolidateAfterFixes() []check.Remedy {
 	}, idle)
 }
 
-func (p highTurnoverPool) whenEmptyPolicyFixes() []check.Remedy {
+func (p replacedPool) whenEmptyPolicyFixes() []check.Remedy {
 	return p.checkFix(check.Remedy{
 		Summary: "Set consolidationPolicy: WhenEmpty.", Short: "consolidate only empty nodes",
 		Steps:    p.patchSpec(karpenter.WhenEmpty, "disruption", "consolidationPolicy"),
@@ -117,7 +117,7 @@ func (p highTurnoverPool) whenEmptyPolicyFixes() []check.Remedy {
 }
 
 // allowedTimePerWeek returns how much time in the next week the budgets allow disruptions for the reason.
-func (p highTurnoverPool) allowedTimePerWeek(d karpenter.Disruption, reason karpenter.Reason) (open time.Duration) {
+func (p replacedPool) allowedTimePerWeek(d karpenter.Disruption, reason karpenter.Reason) (open time.Duration) {
 	for _, s := range budget.NewPool(d).Timeline(reason, max(p.Size, 1), p.cluster.At, p.cluster.At.Add(week)) {
 		if s.Allowed > 0 {
 			open += s.To.Sub(s.From)
@@ -128,7 +128,7 @@ func (p highTurnoverPool) allowedTimePerWeek(d karpenter.Disruption, reason karp
 
 // nightlyWindowFixes returns a fix that adds a budget which allows the reason only in one daily window. It picks the first window from
 // 02:00 on that the existing budgets leave open.
-func (p highTurnoverPool) nightlyWindowFixes(reason karpenter.Reason) []check.Remedy {
+func (p replacedPool) nightlyWindowFixes(reason karpenter.Reason) []check.Remedy {
 	d := p.nodePool.Disruption()
 	allowedBefore := p.allowedTimePerWeek(d, reason)
 	if allowedBefore <= 7*dailyWindow {
@@ -155,7 +155,9 @@ func (p highTurnoverPool) nightlyWindowFixes(reason karpenter.Reason) []check.Re
 			lostShare := 1 - float64(allowedAfter)/float64(allowedBefore)
 			return p.checkFix(r, p.MeanNodesSaved*lostShare)
 		}
-		r.Summary += " Then find what keeps changing the NodePool or its node class."
+		if p.High {
+			r.Summary += " Then find what keeps changing the NodePool or its node class."
+		}
 		r.Warn(report.CautionSideEffect, "New images and settings reach existing nodes only in that window.")
 		return p.checkFix(r, 0)
 	}
@@ -164,7 +166,7 @@ func (p highTurnoverPool) nightlyWindowFixes(reason karpenter.Reason) []check.Re
 
 // dailyWindowPatch returns the steps that block the reason outside of a daily window, and how much time per week the reason is then
 // allowed.
-func (p highTurnoverPool) dailyWindowPatch(reason karpenter.Reason, opens time.Time) (steps change.Steps, open time.Duration) {
+func (p replacedPool) dailyWindowPatch(reason karpenter.Reason, opens time.Time) (steps change.Steps, open time.Duration) {
 	blocked := weekly.Always
 	for day := range 7 {
 		blocked = blocked.Without(weekly.Span(weekly.MinuteOf(opens)+day*weekly.Day, int(dailyWindow.Minutes())))
@@ -182,7 +184,7 @@ func (p highTurnoverPool) dailyWindowPatch(reason karpenter.Reason, opens time.T
 }
 
 // longerExpireAfterFixes returns a fix that raises expireAfter, if the pool's nodes expire soon.
-func (p highTurnoverPool) longerExpireAfterFixes() []check.Remedy {
+func (p replacedPool) longerExpireAfterFixes() []check.Remedy {
 	if !disruption.ExpiresSoon(p.nodePool.Spec.Template.Spec) {
 		return nil
 	}
@@ -198,7 +200,7 @@ func alreadySlowedFixes() []check.Remedy {
 }
 
 // pinImageFixes returns a fix that pins the node image, if the image is the only cause of drift.
-func (p highTurnoverPool) pinImageFixes() []check.Remedy {
+func (p replacedPool) pinImageFixes() []check.Remedy {
 	if len(p.Drift) != 1 {
 		return nil
 	}

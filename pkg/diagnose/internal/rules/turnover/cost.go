@@ -11,8 +11,11 @@ import (
 
 // checkFix returns r with the outcome of validating its NodePool edit and simulating its cost. idle is the mean number of idle nodes that
 // the fix would keep running.
-func (p highTurnoverPool) checkFix(r check.Remedy, idle float64) []check.Remedy {
+func (p replacedPool) checkFix(r check.Remedy, idle float64) []check.Remedy {
 	r = scaledown.RedirectToSource(p.cluster, r)
+	if !p.High { // one wave gives no rate from which to estimate a cost
+		return []check.Remedy{r}
+	}
 	after, err := p.cluster.After(r.Steps.Edits())
 	if err == nil {
 		var violations []karpenter.Violation
@@ -32,7 +35,7 @@ func (p highTurnoverPool) checkFix(r check.Remedy, idle float64) []check.Remedy 
 
 // estimateCost returns a check with the extra cost of a fix. It takes the larger of two overlapping estimates: the nodes that the forecast
 // keeps only after the fix, and the idle nodes expected at the recent rate.
-func (p highTurnoverPool) estimateCost(after *scaledown.Cluster, idle float64) *report.Check {
+func (p replacedPool) estimateCost(after *scaledown.Cluster, idle float64) *report.Check {
 	withoutFix := p.cluster.Settlement()
 	withFix := after.Settlement()
 	if !withoutFix.Complete() || !withFix.Complete() {
@@ -55,7 +58,7 @@ func (p highTurnoverPool) estimateCost(after *scaledown.Cluster, idle float64) *
 
 // extraNodesAndCost returns how many more nodes a fix keeps, and their hourly cost. Each is the difference between the two forecasts, or
 // the value for the idle nodes at the pool's mean node price if that is larger. priced is false if a price that the cost needs is unknown.
-func (p highTurnoverPool) extraNodesAndCost(withoutFix, withFix *scaledown.Settlement, idle float64) (extraNodes, cost float64, priced bool) {
+func (p replacedPool) extraNodesAndCost(withoutFix, withFix *scaledown.Settlement, idle float64) (extraNodes, cost float64, priced bool) {
 	var nodePrice float64
 	priced = true
 	for i, pool := range withoutFix.Pools {

@@ -11,7 +11,7 @@ import (
 
 // explainEmptier handles a relaunch loop in which something other than the autoscaler empties the nodes, such as a rollout or a drain. It
 // sets the key and the fix of f, and returns the cause.
-func (p highTurnoverPool) explainEmptier(f *check.Finding) (cause string) {
+func (p replacedPool) explainEmptier(f *check.Finding) (cause string) {
 	e := p.Emptier
 	delayName, _ := p.scaleDownDelay()
 	nodes := fmt.Sprintf("%d of the %d nodes", e.Nodes, e.Of)

@@ -26,13 +26,13 @@ const (
 )
 
 // hasRelaunchLoop reports whether the pool's nodes are removed as unneeded and then needed again, as opposed to being replaced.
-func (p highTurnoverPool) hasRelaunchLoop() bool {
+func (p replacedPool) hasRelaunchLoop() bool {
 	return p.Reason == turnover.Empty || p.Reason == turnover.ScaleDown
 }
 
 // explainRelaunches explains why the pool's nodes are removed and then launched again. It sets the key and the fixes of f, and returns the
 // cause.
-func (p highTurnoverPool) explainRelaunches(f *check.Finding) (cause string) {
+func (p replacedPool) explainRelaunches(f *check.Finding) (cause string) {
 	pod := p.neverScheduledPod()
 	if pod == nil && p.Emptier != nil {
 		return p.explainEmptier(f)
@@ -64,7 +64,7 @@ func (p highTurnoverPool) explainRelaunches(f *check.Finding) (cause string) {
 var nominatedClaim = lazyregexp.New(`nodeclaim/([a-z0-9.-]+)-[a-z0-9]{5}\b`)
 
 // neverScheduledPod returns a Pending pod for which the autoscaler has repeatedly launched nodes in the pool, or nil.
-func (p highTurnoverPool) neverScheduledPod() *corev1.Pod {
+func (p replacedPool) neverScheduledPod() *corev1.Pod {
 	cluster := p.cluster
 	for i := range cluster.Pods {
 		pod := &cluster.Pods[i]
@@ -86,7 +86,7 @@ func (p highTurnoverPool) neverScheduledPod() *corev1.Pod {
 }
 
 // launchesIn counts the launches in the pool that a pod's event records.
-func (p highTurnoverPool) launchesIn(e corev1.Event) int {
+func (p replacedPool) launchesIn(e corev1.Event) int {
 	if p.NodeGroup {
 		if e.Reason == "TriggeredScaleUp" && strings.Contains(e.Message, p.NodePool+" ") {
 			return int(max(e.Count, 1))
@@ -100,7 +100,7 @@ func (p highTurnoverPool) launchesIn(e corev1.Event) int {
 }
 
 // scaleDownDelay returns the name and value of the setting for how long an unneeded node is kept.
-func (p highTurnoverPool) scaleDownDelay() (name string, wait time.Duration) {
+func (p replacedPool) scaleDownDelay() (name string, wait time.Duration) {
 	if p.NodeGroup {
 		return "--" + autoscaler.FlagUnneededTime, p.cluster.Autoscaler().Settings.UnneededTime
 	}
@@ -109,7 +109,7 @@ func (p highTurnoverPool) scaleDownDelay() (name string, wait time.Duration) {
 
 // delayMayHaveBeenRaised reports whether the scale-down delay may have been raised since the observed relaunch loops. A node lasts at least
 // as long as the delay, so a delay above the shortest observed lifetime must be a newer one.
-func (p highTurnoverPool) delayMayHaveBeenRaised() bool {
+func (p replacedPool) delayMayHaveBeenRaised() bool {
 	_, wait := p.scaleDownDelay()
 	// Prefer the autoscaler's start time, because the ages of a group's removed nodes are only lower bounds.
 	if started := p.autoscalerStartTime(); !started.IsZero() {
@@ -119,7 +119,7 @@ func (p highTurnoverPool) delayMayHaveBeenRaised() bool {
 }
 
 // autoscalerStartTime returns since when the autoscaler of a node group has had its arguments, or zero if that is unknown.
-func (p highTurnoverPool) autoscalerStartTime() time.Time {
+func (p replacedPool) autoscalerStartTime() time.Time {
 	if !p.NodeGroup {
 		return time.Time{}
 	}
@@ -131,7 +131,7 @@ var scaleDownDelayChoices = []time.Duration{5 * time.Minute, 10 * time.Minute, 1
 
 // longerDelayFixes returns a fix that raises the scale-down delay, so that nodes are kept through a pause in load. It returns other advice
 // if the delay may already have been raised, or if the pods were not read.
-func (p highTurnoverPool) longerDelayFixes() []check.Remedy {
+func (p replacedPool) longerDelayFixes() []check.Remedy {
 	name, wait := p.scaleDownDelay()
 	disabled := !p.NodeGroup && !p.nodePool.Disruption().ConsolidateAfter.Set
 	switch {
@@ -157,7 +157,7 @@ func (p highTurnoverPool) longerDelayFixes() []check.Remedy {
 // delayThatBridgesPauses returns a scale-down delay of at least twice the longest pause in load. wait is the current delay. Unless an
 // autoscaler restart will reveal the change, it prefers a delay above the shortest node lifetime, so that a later diagnosis can detect
 // that the delay was raised.
-func (p highTurnoverPool) delayThatBridgesPauses(wait time.Duration) time.Duration {
+func (p replacedPool) delayThatBridgesPauses(wait time.Duration) time.Duration {
 	longestPause := wait + p.LongestGap // the gap begins only when the node is removed
 	for _, choice := range scaleDownDelayChoices {
 		recognizable := choice > p.ShortestLife || !p.autoscalerStartTime().IsZero()
@@ -170,7 +170,7 @@ func (p highTurnoverPool) delayThatBridgesPauses(wait time.Duration) time.Durati
 
 // longerUnneededTimeFixes completes r, the fix that raises Cluster Autoscaler's flag name from wait to longer, with the way to set that
 // flag in this cluster. If the provider has no such setting, it proposes a higher minimum size instead.
-func (p highTurnoverPool) longerUnneededTimeFixes(r check.Remedy, name string, wait time.Duration, longer string) []check.Remedy {
+func (p replacedPool) longerUnneededTimeFixes(r check.Remedy, name string, wait time.Duration, longer string) []check.Remedy {
 	how, settable := scaledown.HowToSet(p.cluster, support.Feature(autoscaler.FlagUnneededTime), longer)
 	r.Steps = scaledown.SetAutoscalerFlag(p.cluster, autoscaler.FlagUnneededTime, scaledown.FormatDuration(wait), longer, check.Remedy{}).Steps
 	switch {

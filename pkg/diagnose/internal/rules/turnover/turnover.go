@@ -1,4 +1,4 @@
-// Package turnover holds the rule for a NodePool whose nodes are replaced too often, the changes that slow that down, and the
+// Package turnover holds the rules for a pool whose nodes were replaced, once or too often, the changes that slow that down, and the
 // withholding of fixes that would add evictions.
 package turnover
 
@@ -20,10 +20,10 @@ import (
 )
 
 // Codes are those that the package reports.
-var Codes = []report.Code{report.HighTurnover}
+var Codes = []report.Code{report.HighTurnover, report.NodesReplaced}
 
-// highTurnoverPool is a pool with high turnover. nodePool is nil for a Cluster Autoscaler node group.
-type highTurnoverPool struct {
+// replacedPool is a pool with high turnover, or with one wave of replacements. nodePool is nil for a Cluster Autoscaler node group.
+type replacedPool struct {
 	*turnover.Pool
 	cluster  *scaledown.Cluster
 	nodePool *karpenter.NodePool
@@ -37,7 +37,7 @@ func Combine(c *scaledown.Cluster, pool string) func([]check.Finding) []check.Fi
 		if poolTurnover == nil || !poolTurnover.High {
 			return findings
 		}
-		churning := highTurnoverPool{poolTurnover, c, c.Karpenter.Pools[pool]}
+		churning := replacedPool{poolTurnover, c, c.Karpenter.Pools[pool]}
 		if scaledown.HasDisruptiveTurnover(c, pool) {
 			findings = churning.withholdEvictingFixes(findings)
 		}
@@ -46,7 +46,7 @@ func Combine(c *scaledown.Cluster, pool string) func([]check.Finding) []check.Fi
 }
 
 // finding builds the pool's HighTurnover finding, with its rate, cause, evidence and fixes.
-func (p highTurnoverPool) finding() check.Finding {
+func (p replacedPool) finding() check.Finding {
 	rate := fmt.Sprintf("%s replacements per node per day", formatNumber(p.PerDay))
 	confidence := p.rateConfidence()
 	because := p.disruptionEvidence()
@@ -86,7 +86,7 @@ func (p highTurnoverPool) finding() check.Finding {
 
 // rateConfidence returns Proven if the replacements of a NodePool were all counted and their reason is recorded, and otherwise Likely.
 // A node group's turnover is never proven, because no event names the group of a removed node.
-func (p highTurnoverPool) rateConfidence() report.Confidence {
+func (p replacedPool) rateConfidence() report.Confidence {
 	counted := p.AllLaunchesKnown && !p.ByExpiry
 	reasonInferred := p.Source != turnover.FromHistory && (p.Reason == turnover.Deleted || p.Reason == turnover.Expired)
 	if counted && !reasonInferred && !p.NodeGroup {
@@ -97,7 +97,7 @@ func (p highTurnoverPool) rateConfidence() report.Confidence {
 
 // disruptionEvidence returns the evidence for the pool's turnover, as far as it applies: expireAfter, the counts in Prometheus, the node
 // removals and the last eviction. If there is none of these, it cites the deletion timestamps of the NodeClaims.
-func (p highTurnoverPool) disruptionEvidence() []report.Evidence {
+func (p replacedPool) disruptionEvidence() []report.Evidence {
 	window := scaledown.FormatDuration(p.Window())
 	because := p.Removals
 	switch {
@@ -123,7 +123,7 @@ func (p highTurnoverPool) disruptionEvidence() []report.Evidence {
 }
 
 // headlineAndArithmetic returns the headline of the pool's finding, and the calculation of its replacements per node per day.
-func (p highTurnoverPool) headlineAndArithmetic() (headline, arithmetic string) {
+func (p replacedPool) headlineAndArithmetic() (headline, arithmetic string) {
 	if p.ByExpiry {
 		age := scaledown.FormatDuration(p.nodePool.Spec.Template.Spec.ExpireAfter.Duration)
 		headline = fmt.Sprintf("expireAfter: %s evicts %s %s times a day", age, check.Plural(len(p.LongRunningWorkloads), "service"), formatNumber(p.PerDay))
@@ -141,26 +141,26 @@ func (p highTurnoverPool) headlineAndArithmetic() (headline, arithmetic string) 
 	return fmt.Sprintf("%s disrupted in %s: %s", nodes, window, scaledown.DisruptionsText(p.Nodes)), arithmetic
 }
 
-func (p highTurnoverPool) explainThreshold() string {
+func (p replacedPool) explainThreshold() string {
 	if p.Source == turnover.FromEvents && !p.ByExpiry {
 		return "an hour of events is a small sample and must replace a quarter of the pool"
 	}
 	return "a daily scale-down or a rollout replaces each node only once"
 }
 
-func (p highTurnoverPool) disruptedNodeCount() (nodes int) {
+func (p replacedPool) disruptedNodeCount() (nodes int) {
 	for _, n := range p.Nodes {
 		nodes += n
 	}
 	return nodes
 }
 
-func (p highTurnoverPool) fieldEvidence(path, value, means string) report.Evidence {
+func (p replacedPool) fieldEvidence(path, value, means string) report.Evidence {
 	return report.Evidence{Source: "api:nodepools.karpenter.sh/" + p.NodePool, Field: path, Value: value, Means: means}
 }
 
 // causeText describes the main reason for which the pool's nodes are disrupted.
-func (p highTurnoverPool) causeText() string {
+func (p replacedPool) causeText() string {
 	switch p.Reason {
 	case turnover.Underutilized:
 		if p.Stockouts > 0 {
@@ -198,13 +198,13 @@ func (p highTurnoverPool) causeText() string {
 }
 
 // unrelatedToSpot reports whether the types of the interruptions are known and none is a spot interruption.
-func (p highTurnoverPool) unrelatedToSpot() bool {
+func (p replacedPool) unrelatedToSpot() bool {
 	return len(p.Interruptions) > 0 && !slices.Contains(p.Interruptions, "spot_interrupted")
 }
 
 // workloadsFigure returns the row that names the workloads that were evicted, or else the services that expiration will evict. Its text is
 // empty if there are neither.
-func (p highTurnoverPool) workloadsFigure() report.Figure {
+func (p replacedPool) workloadsFigure() report.Figure {
 	var names []string
 	for _, w := range p.Workloads {
 		name := w.Namespace + "/" + w.Name
@@ -237,7 +237,7 @@ func joinFirstFew(names []string) string {
 }
 
 // recurrenceFigure returns the row that shows the next expiration or the relaunch loop, or an empty figure.
-func (p highTurnoverPool) recurrenceFigure() report.Figure {
+func (p replacedPool) recurrenceFigure() report.Figure {
 	if p.Reason == turnover.Expired && p.NextToExpire != nil {
 		at, _ := disruption.ExpiresAt(p.NextToExpire.NodeClaim)
 		return report.Figure{Name: "expires", Text: "node " + p.NextToExpire.Name() + " at " + p.cluster.Clock(at)}

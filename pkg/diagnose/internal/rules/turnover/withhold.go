@@ -17,7 +17,7 @@ var codesThatAddDisruption = []report.Code{
 
 // withholdEvictingFixes returns a copy of findings in which fixes that would cause more evictions are replaced by the advice to lower the
 // turnover first.
-func (p highTurnoverPool) withholdEvictingFixes(findings []check.Finding) []check.Finding {
+func (p replacedPool) withholdEvictingFixes(findings []check.Finding) []check.Finding {
 	findings = slices.Clone(findings)
 	changesSomething := func(r check.Remedy) bool { return len(r.Steps) > 0 && r.Steps.Effect() != change.Reads }
 	for i, f := range findings {
@@ -34,7 +34,7 @@ func (p highTurnoverPool) withholdEvictingFixes(findings []check.Finding) []chec
 }
 
 // addsEvictions reports whether fixing f would make the autoscaler evict more pods.
-func (p highTurnoverPool) addsEvictions(f check.Finding) bool {
+func (p replacedPool) addsEvictions(f check.Finding) bool {
 	// A higher budget for Empty only removes nodes that have no pods to evict.
 	if f.Code.Has(report.Budgeted) && f.Key == string(karpenter.Empty) {
 		return false

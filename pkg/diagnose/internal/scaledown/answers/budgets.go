@@ -41,7 +41,7 @@ func addBudgetFigures(kind report.Kind, pool scaledown.PoolFindings, findings []
 	}
 	if needsAllowedNowFigure(pool, d, hasWeek) {
 		now := pool.Now
-		now.Wide = hasWeek || scaledown.BlocksRemoval(d.Finding) // the schedule also shows it, or another cause is decisive
+		now.Wide = hasWeek || d.Reason == scaledown.ReasonPodsPending || scaledown.BlocksRemoval(d.Finding) // the schedule also shows it, or another cause is decisive
 		d.Figures = append(report.Figures(d.Figures).Top(report.MaxFigures-1), now)
 		// The new row shows what open budgets allow.
 		markCodesAsRepeating(findings, func(code report.Code) bool { return code.Role() == report.RoleHealthy })

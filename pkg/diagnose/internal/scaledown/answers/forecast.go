@@ -51,7 +51,9 @@ func (c *Cluster) completeSteps(steps []report.ForecastStep) []report.ForecastSt
 				step.From = metav1.NewTime(at)
 			}
 		}
-		if !step.From.IsZero() {
+		if step.AfterMove {
+			step.FromText = "later"
+		} else if !step.From.IsZero() {
 			step.FromText = c.Clock(step.From.Time)
 		}
 	}
@@ -69,27 +71,19 @@ func (c *Cluster) staysInForecast(v report.NodeVerdict) bool {
 
 // poolForecast is what the forecast does with one pool.
 type poolForecast struct {
-	// steps remove nodes of the pool, and ownParts are the same steps without the nodes of other pools.
-	steps, ownParts []report.ForecastStep
-	// waits is set if the steps include those that wait for a budget window or a timer.
-	waits bool
-	// later is the pool's size after the last step. It is nil unless waiting makes the pool smaller.
+	// steps have only the pool's own nodes.
+	steps []report.ForecastStep
+	// later is the pool's size after the last step. It is nil unless a budget window or a long timer changes it.
 	later *report.PlanSize
+	// unforeseen is set if the forecast is empty, although Karpenter is about to remove nodes.
+	unforeseen bool
 }
 
 // forecastOfPool returns the part of the forecast that concerns a pool.
-func (c *Cluster) forecastOfPool(name string, pool scaledown.PoolFindings) (out poolForecast) {
+func (c *Cluster) forecastOfPool(name string) (out poolForecast) {
 	names := c.resolvePoolName(name)
-	out.waits = slices.ContainsFunc(pool.Blocking, func(b scaledown.Blocking) bool { return endsByItself(b.Cause) })
-	isOwn := func(node report.ForecastRemoval) bool { return slices.Contains(names, node.Pool) }
-	for _, step := range c.forecast(out.waits) {
-		if slices.ContainsFunc(step.Nodes, isOwn) {
-			out.steps = append(out.steps, step)
-			step.Nodes = slices.DeleteFunc(slices.Clone(step.Nodes), func(node report.ForecastRemoval) bool { return !isOwn(node) })
-			out.ownParts = append(out.ownParts, step)
-		}
-	}
-	if !out.waits || out.lastStart() == "" || c.laterSettlement().Bounded {
+	out.steps = scaledown.StepsOfPools(c.forecast(true), names)
+	if len(out.steps) == len(scaledown.StepsOfPools(c.forecast(false), names)) || c.laterSettlement().Bounded {
 		return out
 	}
 	var size placement.Size
@@ -98,64 +92,42 @@ func (c *Cluster) forecastOfPool(name string, pool scaledown.PoolFindings) (out 
 			size = size.Plus(sizes.Settled)
 		}
 	}
-	if settled := pool.Summary.Settled; settled != nil && size.Nodes < settled.Nodes {
-		out.later = new(scaledown.ToPlanSize(size))
-	}
+	out.later = new(scaledown.ToPlanSize(size))
 	return out
 }
 
-// lastStart returns the earliest time of the last step, or "" if no step waits.
-func (f poolForecast) lastStart() string {
-	if len(f.steps) == 0 {
-		return ""
+// laterText says when the last step can start.
+func (f poolForecast) laterText() string {
+	preposition := "from "
+	for _, step := range slices.Backward(f.steps) {
+		if !step.AfterMove && step.FromText != "" {
+			return preposition + step.FromText
+		}
+		preposition = "after "
 	}
-	return f.steps[len(f.steps)-1].FromText
+	return "later"
 }
 
-// addPoolForecast adds the steps that remove a pool's nodes to its summary. The answer d about findings[lead] shows them unless it has a
+// addPoolForecast adds the steps that remove a pool's nodes to the answer d, unless it has a
 // change to propose, or needs the room for its cause.
-func (c *Cluster) addPoolForecast(forecast poolForecast, summary *report.PoolSummary, findings []check.Finding, lead int, d *check.Draft) {
-	summary.Forecast = forecast.steps
-	for i, v := range summary.Nodes {
-		summary.Nodes[i].StaysInForecast = !forecast.waits && c.staysInForecast(v)
-	}
-	removed := removedNames(forecast.ownParts, "")
+func addPoolForecast(forecast poolForecast, summary *report.PoolSummary, d *check.Draft) {
+	removed := removedNames(forecast.steps, "")
 	if removed == "" {
-		return
-	}
-	if isRemovableFinding(findings[lead]) {
-		describeRemovals(forecast, summary, findings, d)
 		return
 	}
 	// The table takes the place of a picture.
 	hasRoom := d.Table == nil && (countShownRows(d.Figures) <= screen.MaxFactsBesideTable || slices.ContainsFunc(d.Figures, compose.IsPicture))
 	showsSteps := hasRoom && (d.Does() == report.ActionWait || d.Does() == report.ActionOK)
 	if showsSteps {
-		d.Table = new(compose.Forecast(forecast.steps, 1))
+		d.Table = compose.TimedForecast(forecast.steps)
 	}
 	switch {
 	case !advisesWaiting(d):
 		return
-	case scaledown.Replaces(forecast.ownParts): // names alone would read as if the nodes vanished
-		addToAdvice(d, "The forecast "+scaledown.RemovalsText(forecast.ownParts, summary.Now.Nodes)+".")
+	case scaledown.Replaces(forecast.steps): // names alone would read as if the nodes vanished
+		addToAdvice(d, "The forecast "+scaledown.RemovalsText(forecast.steps, summary.Now.Nodes)+".")
 	case !showsSteps:
 		addToAdvice(d, "The forecast removes "+removed+".")
-	}
-}
-
-// describeRemovals rewords the answer d about a pool whose nodes the autoscaler is about to remove or replace.
-func describeRemovals(forecast poolForecast, summary *report.PoolSummary, findings []check.Finding, d *check.Draft) {
-	d.Headline = "the autoscaler " + scaledown.RemovalsText(forecast.ownParts, summary.Now.Nodes) + scaledown.StartText(forecast.steps[0])
-	d.Table = compose.ShortForecast(forecast.steps)
-	drift := slices.IndexFunc(findings, func(f check.Finding) bool { return scaledown.IsWidespreadDrift(summary, f) })
-	byDrift := slices.ContainsFunc(forecast.steps, func(step report.ForecastStep) bool { return placement.Step(step.Method) == placement.Drift })
-	if drift >= 0 && byDrift {
-		d.Title = titleDrifting
-		addFigure(d, report.FigureCause.Row(driftedText(summary, findings[drift])))
-	}
-	if len(summary.Causes) > 0 {
-		cause := summary.Causes[0]
-		addFigure(d, report.FigureNote.Row(check.Plural(cause.Nodes, "node")+" kept now; "+cause.Summary))
 	}
 }
 
@@ -183,5 +155,5 @@ func removedNames(steps []report.ForecastStep, except string) string {
 }
 
 func endsByItself(cause scaledown.Cause) bool {
-	return !cause.Until.IsZero() || cause.Code == report.DestinationConsolidateAfter
+	return !cause.Until.IsZero() || cause.Code == report.DestinationConsolidateAfter || cause.Code == report.BudgetUsedUp
 }

@@ -73,7 +73,7 @@ func (s nodeSituation) tierOf(f check.Finding) check.Tier {
 		return check.TierDecisive
 	case role == report.RoleCause && f.Code.Has(report.Minor):
 		return check.TierMinor
-	case s.drifted && f.Severity == report.Info && f.Code.Has(report.ConsolidationOnly):
+	case s.drifted && (f.Severity == report.Info || isNodeNeededFinding(f)) && scaledown.BlocksOnlyConsolidation(f):
 		return check.TierOpen // a drifted node does not wait for consolidation
 	case f.Passing && !f.Code.Has(report.Forced): // nothing holds a node that is already leaving
 		return check.TierPassing

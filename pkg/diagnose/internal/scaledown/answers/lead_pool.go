@@ -14,15 +14,27 @@ import (
 const maxCandidates = check.TierSpacing
 
 // poolTiers returns the ranking tier of each finding about a pool, so that its faults or what keeps it from scaling down come first.
-func poolTiers(c *scaledown.Cluster, r check.Ranking, kind report.Kind, about report.Subject, pool scaledown.PoolFindings) []check.Tier {
+func poolTiers(c *Cluster, r check.Ranking, kind report.Kind, about report.Subject, pool scaledown.PoolFindings) []check.Tier {
 	tiers := faultTiers(r, kind)
 	if isAnswerAboutSize(r.Findings, kind, pool) {
 		rankPoolBlockers(r, tiers, about, pool)
+		rankMotion(r, tiers, c.motionOf(about.Name))
 	}
 	if pool.Summary != nil {
-		rankPoolActivity(c, r, tiers, pool.Summary)
+		rankPoolActivity(c.Cluster, r, tiers, pool.Summary)
 	}
 	return tiers
+}
+
+// rankMotion changes tiers so that the autoscaler's own removals rank first, unless a lasting blocker has a fix. Once they are over, the
+// replacement of many nodes ranks before the reasons for which the new ones are needed.
+func rankMotion(r check.Ranking, tiers []check.Tier, moving motion) {
+	if i := moving.findingIndex(r.Findings); i >= 0 {
+		tiers[i] = min(tiers[i], check.TierMoves)
+	}
+	if i := slices.IndexFunc(r.Findings, func(f check.Finding) bool { return f.Code == report.NodesReplaced }); i >= 0 {
+		tiers[i] = check.TierNeeded - 1
+	}
 }
 
 // rankPoolActivity changes tiers so that what is happening to a pool ranks before what keeps its nodes: many nodes that are leaving, or
@@ -55,9 +67,14 @@ func rankPoolActivity(c *scaledown.Cluster, r check.Ranking, tiers []check.Tier,
 // mistakes in the budgets count as faults.
 func faultTiers(r check.Ranking, kind report.Kind) []check.Tier {
 	budgetsOpen := slices.ContainsFunc(r.Findings, func(f check.Finding) bool { return f.Code.Role() == report.RoleHealthy })
+	// When a window ends, consolidation may make room below a limit.
+	frozen := slices.ContainsFunc(r.Findings, func(f check.Finding) bool { return f.Code == report.BudgetZeroNow && scaledown.BlocksRemoval(f) })
 	tiers := r.MapTiers(func(f check.Finding) check.Tier {
 		if kind == report.BudgetReport && f.Code.Has(report.Decisive) {
 			return check.TierProblem - 1 // a removal inside a window is why users ask, so it ranks before problems
+		}
+		if f.Reason == scaledown.ReasonPodsPending && !frozen {
+			return check.TierProblem - 1 // pods that do not run matter more than nodes that stay
 		}
 		if tier, ok := check.ProblemTier(f); ok {
 			return tier

@@ -164,9 +164,14 @@ func (q *NodeQuestion) Describe(findings []check.Finding, lead int, d *check.Dra
 	}
 	q.place = c.placeOf(*q.verdict(), blockers)
 	c.describePlace(q.place, d)
+	if d.Code == report.DriftQueued && len(d.Remedies) == 0 {
+		d.Remedies = []check.Remedy{check.Wait("Karpenter replaces the node as the budgets allow.")}
+		c.addWaveAlternatives(scaledown.PoolOf(c.Cluster, name), d)
+	}
 	if q.searchStopped && isNodeNeededFinding(d.Finding) && d.Does() == report.ActionOK {
 		d.Remedies = []check.Remedy{{Summary: "The search for a fix stopped at its limit. plan searches further:", Steps: change.Plugin("plan")}}
 	}
+	c.describeConstraint(nil, d)
 }
 
 // relevantBlockers filters a node's blockers. For a drifted node it omits those that block only consolidation, and so do not prevent its

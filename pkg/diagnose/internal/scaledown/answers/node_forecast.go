@@ -1,6 +1,7 @@
 package answers
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -67,7 +68,7 @@ func (c *Cluster) describePlace(place forecastPlace, d *check.Draft) {
 // describeStep adds the step that removes a node to the answer d. Its saving replaces that of removing the node alone.
 func describeStep(place forecastPlace, d *check.Draft) {
 	step := *place.step
-	if isNodeNeededFinding(d.Finding) && step.From.IsZero() {
+	if isNodeNeededFinding(d.Finding) && (step.From.IsZero() || d.Does() == report.ActionOK) {
 		d.Title = "Needed for now"
 		d.Remedies = []check.Remedy{check.Wait("The node cannot go alone, but the forecast removes it with or after others.")}
 	}
@@ -75,17 +76,21 @@ func describeStep(place forecastPlace, d *check.Draft) {
 	wide := d.Table != nil || d.Does() == report.ActionFix
 	hideFigures(d, isSavingFigure)
 	addFigure(d, report.Figure{Name: "forecast", ShownAs: screen.When, Text: place.orderText(), Wide: wide})
-	if pods := compose.MovedPods(place.removal); pods > 0 {
-		addFigure(d, report.Figure{Name: "moves", ShownAs: screen.Pods, Text: fmt.Sprint(pods, " to move: ", compose.Destinations(place.removal, 3)), Wide: wide})
+	if len(place.removal.Moves) > 0 {
+		addFigure(d, report.Figure{Name: "moves", ShownAs: screen.Pods, Text: compose.Moves(place.removal, 3), Wide: wide})
 	}
 }
 
 func isSavingFigure(figure report.Figure) bool { return figure.Kind == scaledown.FigureSaving }
 
-// orderText describes the step of a node, as in "step 2 of the forecast (single-node), after node-c; saves $70/month".
+// orderText describes the step of a node, as in "later, as step 2 of the forecast (single-node), after node-c; saves $70/month".
 func (p forecastPlace) orderText() string {
 	step := *p.step
-	text := fmt.Sprintf("step %d of the forecast (%s)%s", step.Order, compose.ForecastMethod(step), scaledown.StartText(step))
+	start := "from " + cmp.Or(step.FromText, "now")
+	if step.AfterMove {
+		start = "later"
+	}
+	text := fmt.Sprintf("%s, as step %d of the forecast (%s)", start, step.Order, compose.ForecastMethod(step))
 	if others := removedNames(p.steps[step.Order-1:step.Order], p.node); others != "" {
 		text += ", with " + others
 	}
@@ -105,8 +110,8 @@ func (p forecastPlace) orderText() string {
 // briefText describes the step of a node in one sentence, for an answer whose rows are taken.
 func (p forecastPlace) briefText() string {
 	text := fmt.Sprintf("The node is step %d of the forecast (%s)", p.step.Order, compose.ForecastMethod(*p.step))
-	if pods := compose.MovedPods(p.removal); pods > 0 {
-		text += ", with " + check.Plural(pods, "pod") + " to move: " + compose.Destinations(p.removal, 2)
+	if len(p.removal.Moves) > 0 {
+		text += ": " + compose.Moves(p.removal, 2)
 	}
 	return text + savingClause(*p.step) + "."
 }

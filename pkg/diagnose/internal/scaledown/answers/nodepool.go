@@ -130,9 +130,12 @@ func (c *Cluster) poolQuestion(kind report.Kind, name string, pool scaledown.Poo
 			c.checkFix(about, &findings[i], true, goal)
 		},
 		CheckFixes: func(findings []check.Finding) { c.checkRemainingFixes(about, findings) },
-		Tiers:      func(ranking check.Ranking) []check.Tier { return poolTiers(c.Cluster, ranking, kind, about, pool) },
+		Tiers:      func(ranking check.Ranking) []check.Tier { return poolTiers(c, ranking, kind, about, pool) },
 		Gaps:       c.Gaps.List,
 		Describe:   c.poolDescriber(kind, name, pool),
+	}
+	if kind == report.NodePoolReport {
+		q.Combine = slices.Insert(q.Combine, 0, turnover.ExplainReplacements(c.Cluster, name))
 	}
 	if c.Stated(name) {
 		q.Combine = append(q.Combine, func(findings []check.Finding) []check.Finding { return c.redirectFixesToFile(findings, name) })
@@ -158,11 +161,7 @@ func (c *Cluster) poolDescriber(kind report.Kind, name string, pool scaledown.Po
 		}
 		retitleIfFixFreesNodes(byKarpenter, d)
 		if pool.Summary != nil {
-			forecast := c.forecastOfPool(name, pool)
-			describePool(title, pool, forecast, findings, lead, d)
-			c.addPoolWorkload(pool.Summary, findings[lead], d)
-			addIdlePoolFigures(c, name, pool.Summary, d)
-			c.addPoolForecast(forecast, pool.Summary, findings, lead, d)
+			c.describePoolNodes(name, title, pool, findings, lead, d)
 		}
 		if scaledown.StopsDrift(c.Cluster, findings[lead]) {
 			d.Title = titleDriftBlocked
@@ -180,6 +179,45 @@ func (c *Cluster) poolDescriber(kind report.Kind, name string, pool scaledown.Po
 		if byKarpenter && d.Code.Has(report.PoolWide) {
 			d.Status = latestBlockedEventText(c.Snap, c.At, "NodePool", name, findings)
 		}
+	}
+}
+
+// describePoolNodes makes the answer d say what happens to the pool's nodes, or why they stay. It also adds the forecast to the summary.
+func (c *Cluster) describePoolNodes(name, title string, pool scaledown.PoolFindings, findings []check.Finding, lead int, d *check.Draft) {
+	summary := pool.Summary
+	activity := scaledown.ActivityOf(c.Cluster, name)
+	moving := c.motionOf(name)
+	forecast := c.forecastOfPool(name)
+	driftWaits := d.Code == report.DriftQueued && d.Reason == ""
+	forecast.unforeseen = len(forecast.steps) == 0 && (len(moving.begun) > 0 || driftWaits)
+	summary.Forecast = forecast.steps
+	for i, v := range summary.Nodes {
+		summary.Nodes[i].StaysInForecast = forecast.later == nil && c.staysInForecast(v)
+	}
+	if !moving.isAnswer(forecast, findings, lead, d) {
+		describePool(title, pool, forecast, findings, lead, d)
+		c.waitForUsage(name, d)
+		c.describeConstraint(summary, d)
+		addPastDepartures(activity, summary, d)
+		c.addPoolWorkload(summary, findings[lead], d)
+		addIdlePoolFigures(c, name, summary, d)
+		addPoolForecast(forecast, summary, d)
+		return
+	}
+	d.SubjectText = title
+	moving.describe(activity, forecast, summary, d)
+	c.addWaveAlternatives(name, d)
+	hideFindingsInPoolSummary(summary, findings, lead)
+	for i, f := range findings {
+		isDetail := f.Passing || (f.Severity == report.Info && f.Code.Has(report.Budgeted))
+		findings[i].Repeats = f.Repeats || (isDetail && i != lead)
+	}
+}
+
+// addWaveAlternatives adds the settings that control a wave of replacements to an answer d that only advises waiting for it.
+func (c *Cluster) addWaveAlternatives(pool string, d *check.Draft) {
+	if len(d.Remedies) == 1 && advisesWaiting(d) {
+		d.Remedies = slices.Concat(d.Remedies, turnover.WaveAlternatives(c.Cluster, pool))
 	}
 }
 

@@ -24,19 +24,29 @@ func describePool(poolTitle string, result scaledown.PoolFindings, forecast pool
 		out.Title = cmp.Or(titleOfPoolLosingNodes(f), out.Title)
 	}
 	addPoolCauses(result, f, out)
-	addPoolSizeAndTurnover(pool, forecast, out)
+	addPoolSize(pool, forecast, out)
 	hideFindingsInPoolSummary(pool, findings, lead)
 }
 
-// addPoolSizeAndTurnover adds the pool's size as the first row of the answer out, and notes on its turnover. If the answer is crowded and
+// addPoolSize adds the pool's size as the first row of the answer out. If the answer is crowded and
 // only advises waiting, the size appears only with -o wide.
-func addPoolSizeAndTurnover(pool *report.PoolSummary, forecast poolForecast, out *check.Draft) {
+func addPoolSize(pool *report.PoolSummary, forecast poolForecast, out *check.Draft) {
 	onlyWaits := len(out.Remedies) > 0 && out.Remedies[0].Does() == report.ActionWait
 	isCrowded := out.Table != nil && countShownRows(out.Figures) >= screen.MaxFactsBesideTable
 	size := report.Figure{Name: "nodes", Text: poolSizeText(pool, forecast), Wide: onlyWaits && isCrowded}
 	out.Figures = slices.Insert(slices.Clone(out.Figures), 0, size)
-	if note := turnoverNote(pool.Turnover); note != "" {
-		out.Figures = append(out.Figures, report.Figure{Kind: report.FigureNote, Name: "note", Text: note, Wide: mayFreeNodes(out.Remedies) || out.Reason == scaledown.ReasonManyLeaving})
+}
+
+// addPastDepartures adds notes on the nodes that have left the pool to the answer out.
+func addPastDepartures(activity *scaledown.Activity, pool *report.PoolSummary, out *check.Draft) {
+	isTheAnswer := out.Reason == scaledown.ReasonManyLeaving || out.Code == report.NodesReplaced
+	note := report.FigureNote.Row(turnoverNote(pool.Turnover))
+	note.Wide = isTheAnswer || mayFreeNodes(out.Remedies)
+	if wave, found := activity.Wave(); found && wave.IsOver() && wave.Setting() != "" && note.Text != "" && !isTheAnswer {
+		note = report.FigureNote.Row(fmt.Sprintf("%s replaced recently: %s, which %s controls.", check.Plural(len(wave.Departures), "node"), wave.Example().ReasonText(), wave.Setting()))
+	}
+	if note.Text != "" {
+		out.Figures = append(out.Figures, note)
 	}
 	if pool.Turnover != nil && len(pool.Turnover.Surges) > 0 {
 		out.Figures = slices.Insert(out.Figures, 1, report.Figure{Kind: report.FigureNote, Name: "surge", ShownAs: screen.Detail, Text: surgeNote(pool.Turnover.Surges)})
@@ -133,7 +143,7 @@ func titleOfPoolLosingNodes(f check.Finding) string {
 
 // driftedText counts the drifted nodes of a pool, with the reason in the finding about them.
 func driftedText(pool *report.PoolSummary, drift check.Finding) string {
-	return fmt.Sprintf("%s are drifted (%s)", shareOfPool(pool, pool.Drifted), drift.Key)
+	return fmt.Sprintf("%s %s drifted (%s)", shareOfPool(pool, pool.Drifted), check.Verb(pool.Drifted, "is", "are"), drift.Key)
 }
 
 func shareOfPool(pool *report.PoolSummary, nodes int) string {
@@ -185,15 +195,15 @@ func poolSizeText(pool *report.PoolSummary, forecast poolForecast) string {
 	switch {
 	case pool.Bounded:
 		return text + "; too large to forecast here, run plan"
-	case pool.Settled == nil:
+	case pool.Settled == nil, forecast.unforeseen:
 		return text
 	case forecast.later != nil && pool.Settled.Nodes == pool.Now.Nodes:
-		return fmt.Sprintf("%s; expected: %s from %s", text, size(*forecast.later), forecast.lastStart())
+		return fmt.Sprintf("%s; expected: %s %s", text, size(*forecast.later), forecast.laterText())
 	case forecast.later != nil:
-		return fmt.Sprintf("%s; expected: %d now, %s from %s", text, pool.Settled.Nodes, size(*forecast.later), forecast.lastStart())
-	case size(*pool.Settled) == size(pool.Now):
+		return fmt.Sprintf("%s; expected: %d now, %s %s", text, pool.Settled.Nodes, size(*forecast.later), forecast.laterText())
+	case size(*pool.Settled) == size(pool.Now) && len(forecast.steps) == 0:
 		return text + "; no removal expected now"
-	case pool.Settled.Nodes >= pool.Now.Nodes:
+	case pool.Settled.Nodes >= pool.Now.Nodes, scaledown.Replaces(forecast.steps):
 		return text + "; expected to settle at " + size(*pool.Settled)
 	}
 	return text + "; expected to scale down to " + size(*pool.Settled)

@@ -31,10 +31,10 @@ func (c *Cluster) attachPlanFix(pool string, summary *report.PoolSummary, findin
 	if i < 0 {
 		return findings
 	}
-	// An answer's fix should resolve what its headline names. If the step does not, prefer the finding's own fix if that frees a node.
-	if own := findings[i]; !stepResolves(first, own) {
+	// A plan starts with its least risky step, which may only make the nodes smaller. The fix of the cause leads if it saves more.
+	if own := findings[i]; !stepResolves(first, own) && c.savesMore(own, first) {
 		c.checkFix(report.Subject{Kind: "NodePool", Name: pool}, &own, true, forPool)
-		if fixFreesNode(own) && !check.FirstFixCheck(own).ShrinksAnyway {
+		if fixFreesNode(own) {
 			findings[i] = own
 			return findings
 		}
@@ -45,6 +45,15 @@ func (c *Cluster) attachPlanFix(pool string, summary *report.PoolSummary, findin
 	c.addAssumptions(fix.Check, first.Steps.Edits(), first.Starts)
 	prependFixes(&findings[i], fix)
 	return findings
+}
+
+// savesMore reports whether the first fix of a finding saves more than a step of a plan.
+func (c *Cluster) savesMore(f check.Finding, step plan.Step) bool {
+	if len(f.Remedies) == 0 || !scaledown.CanSimulate(f, f.Remedies[0]) {
+		return false
+	}
+	trial, err := c.planner().Try(f.Remedies[0].Steps.Edits())
+	return err == nil && trial.Effect().Worthwhile && trial.Effect().Saving > step.Effect.Saving
 }
 
 // withFindingResolvedByStep returns findings with one that the step resolves. If there is none, because the findings of a pool's nodes are
@@ -103,9 +112,11 @@ func findingIndexForStep(step plan.Step, findings []check.Finding, preferred int
 	keepsFreedNode := func(f check.Finding) bool {
 		return scaledown.BlocksRemoval(f) && slices.Contains(step.Effect.Frees, f.Subject.Name)
 	}
+	proposesStep := func(f check.Finding) bool { return len(f.Remedies) > 0 && f.Remedies[0].Steps.Equal(step.Steps) }
 	for _, matches := range []func(check.Finding) bool{
 		func(f check.Finding) bool { return stepResolves(step, f) && !isNodeNeededFinding(f) },
 		func(f check.Finding) bool { return stepResolves(step, f) },
+		func(f check.Finding) bool { return isNodeNeededFinding(f) && proposesStep(f) },
 		func(f check.Finding) bool { return isNodeNeededFinding(f) && keepsFreedNode(f) },
 		func(f check.Finding) bool { return isNodeNeededFinding(f) && scaledown.BlocksRemoval(f) },
 		keepsFreedNode, scaledown.BlocksRemoval,

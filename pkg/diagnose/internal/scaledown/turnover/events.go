@@ -26,6 +26,7 @@ func (p *Pool) countEvents(lifecycles []*nodeLifecycle, at time.Time) {
 	var removals, launches []*nodeLifecycle
 	p.setRange(FromEvents, from, at)
 	p.Nodes = map[report.Reason]int{}
+	p.LaunchReasons = map[string]report.Reason{}
 	for _, l := range lifecycles {
 		if l.stockout {
 			p.Stockouts++
@@ -36,6 +37,7 @@ func (p *Pool) countEvents(lifecycles []*nodeLifecycle, at time.Time) {
 		}
 		if !l.launched.Before(from) {
 			launches = append(launches, l)
+			p.LaunchReasons[l.name] = l.replacementReason
 			p.AllLaunchesKnown = p.AllLaunchesKnown || l.hasLaunchEvent
 		}
 		if !l.removed.Before(from) {

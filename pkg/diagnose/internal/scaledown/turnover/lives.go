@@ -158,7 +158,7 @@ func readLifecycles(in Input) []*nodeLifecycle {
 
 // toDisruption describes the NodeClaim's removal. The evidence is its removal event, or else its deletionTimestamp.
 func (l *nodeLifecycle) toDisruption() Disruption {
-	d := Disruption{NodeClaim: l.name, At: l.removed, Reason: l.reason,
+	d := Disruption{NodeClaim: l.name, Gone: l.node == nil, Drift: l.drift, At: l.removed, Reason: l.reason,
 		Evidence: report.Evidence{Source: "api:nodeclaims.karpenter.sh/" + l.name, Field: "metadata.deletionTimestamp", Value: l.removed.UTC().Format(time.RFC3339)}}
 	if l.event != nil {
 		d.Evidence = facts.EventEvidence(*l.event, "NodeClaim "+l.name)

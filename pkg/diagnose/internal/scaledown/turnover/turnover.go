@@ -90,6 +90,8 @@ type Pool struct {
 	Interruptions []string
 	// Recent are the disruptions that events and NodeClaims show, the oldest first.
 	Recent []Disruption
+	// LaunchReasons has the reason of the disruption that each NodeClaim was launched for, if any.
+	LaunchReasons map[string]report.Reason
 	// OtherLabels are the reasons in Karpenter's metrics that are not known, and count as Deleted.
 	OtherLabels []string
 	// Stockouts counts the launches that failed for lack of capacity.
@@ -115,9 +117,13 @@ type Pool struct {
 // Disruption is the removal of a NodeClaim.
 type Disruption struct {
 	NodeClaim string
-	At        time.Time
-	Reason    report.Reason
-	Evidence  report.Evidence
+	// Gone is set if the NodeClaim no longer exists. Node is then its node, if events name it.
+	Gone     bool
+	Node     string
+	Drift    string
+	At       time.Time
+	Reason   report.Reason
+	Evidence report.Evidence
 }
 
 // Window returns the length of the time range over which turnover was counted.
@@ -144,6 +150,7 @@ func Read(in Input) map[string]*Pool {
 		p := out[name]
 		p.findExpiringWorkloads(pool, lifecycles[name])
 		p.countEvents(lifecycles[name], in.At)
+		p.nameRemovedNodes(log)
 		p.findEmptier(log, lifecycles[name])
 		p.findSurges(log, lifecycles[name])
 		if in.History != nil {
@@ -152,6 +159,13 @@ func Read(in Input) map[string]*Pool {
 		p.checkExpiryRate(pool, in.At)
 	}
 	return out
+}
+
+func (p *Pool) nameRemovedNodes(log *removals.Log) {
+	nodes := log.NodesOfClaims(p.NodePool)
+	for i := range p.Recent {
+		p.Recent[i].Node = nodes[p.Recent[i].NodeClaim]
+	}
 }
 
 // countsAsTurnover reports whether removals for a reason count toward high turnover. A short expireAfter is deliberate on nodes that run

@@ -1,0 +1,127 @@
+package turnover
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown/turnover"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// ExplainReplacements adds to the findings about a NodePool why its nodes were replaced, and the settings that control that. With high
+// turnover, the finding of [Combine] has both.
+func ExplainReplacements(c *scaledown.Cluster, pool string) func([]check.Finding) []check.Finding {
+	return func(findings []check.Finding) []check.Finding {
+		if c.Karpenter.Pools[pool] == nil || scaledown.HasDisruptiveTurnover(c, pool) {
+			return findings
+		}
+		findings = slices.Clone(findings)
+		wave, found := scaledown.ActivityOf(c, pool).Wave()
+		if i := slices.IndexFunc(findings, isUnhinderedDrift); i >= 0 {
+			findings[i].Remedies = poolOfWave(c, pool, wave).waitingDriftRemedies(findings[i].Key)
+		}
+		if found && wave.IsOver() {
+			findings = append(findings, poolOfWave(c, pool, wave).replacedFinding(wave))
+		}
+		return findings
+	}
+}
+
+// WaveAlternatives returns the settings that control the replacement of a large part of a NodePool, if there is one.
+func WaveAlternatives(c *scaledown.Cluster, pool string) []check.Remedy {
+	wave, found := scaledown.ActivityOf(c, pool).Wave()
+	if !found || c.Karpenter.Pools[pool] == nil {
+		return nil
+	}
+	return poolOfWave(c, pool, wave).alternatives(wave.Example())
+}
+
+func isUnhinderedDrift(f check.Finding) bool {
+	return f.Code == report.DriftQueued && len(f.Remedies) == 0
+}
+
+func poolOfWave(c *scaledown.Cluster, pool string, wave scaledown.Wave) replacedPool {
+	return replacedPool{&turnover.Pool{Turnover: report.Turnover{NodePool: pool}, Size: wave.Size}, c, c.Karpenter.Pools[pool]}
+}
+
+// waitingDriftRemedies returns the remedies for a pool whose drifted nodes wait. Only an image that changes by itself needs a fix.
+func (p replacedPool) waitingDriftRemedies(drift string) []check.Remedy {
+	remedies := p.pinFixes(drift)
+	if len(remedies) == 0 {
+		remedies = []check.Remedy{check.Wait("Karpenter replaces the drifted nodes as the budgets allow.")}
+	}
+	return append(remedies, p.driftWindowAlternatives()...)
+}
+
+func (p replacedPool) pinFixes(drift string) (fixes []check.Remedy) {
+	for _, fix := range scaledown.PinImage(p.cluster, p.nodePool, drift) {
+		fixes = append(fixes, scaledown.RedirectToSource(p.cluster, fix))
+	}
+	return fixes
+}
+
+func (p replacedPool) driftWindowAlternatives() []check.Remedy {
+	return asAlternatives(p.nightlyWindowFixes(karpenter.Drifted), "Updates then wait for that window.")
+}
+
+// alternatives returns the settings that control a departure, the least invasive first.
+func (p replacedPool) alternatives(departure scaledown.Departure) []check.Remedy {
+	switch departure.Reason {
+	case turnover.Drifted:
+		all := append(asAlternatives(p.pinFixes(departure.Drift), "Security updates then wait for you."), p.driftWindowAlternatives()...)
+		if len(all) == 0 {
+			return check.Alternatives("To choose another time, change the schedule of the budget that limits Drifted.")
+		}
+		return all
+	case turnover.Underutilized:
+		settings := p.nodePool.Disruption()
+		if !settings.ConsolidateAfter.Set || settings.ConsolidationPolicy == karpenter.WhenEmpty {
+			return nil
+		}
+		const harm = "Idle capacity then stays longer."
+		longer := fmt.Sprintf("To move pods less often, raise consolidateAfter from %s. %s", scaledown.FormatDuration(settings.ConsolidateAfter.Duration), harm)
+		return append(check.Alternatives(longer), asAlternatives(append(p.whenEmptyPolicyFixes(), p.nightlyWindowFixes(karpenter.Underutilized)...), harm)...)
+	case turnover.Expired:
+		if age, expires := scaledown.ExpireAfterOf(p.nodePool); expires {
+			return check.Alternatives("To renew nodes less often, raise expireAfter from " + age + ". That change replaces them once more.")
+		}
+	case turnover.Interrupted:
+		return check.Alternatives("If spot capacity was reclaimed, allow more instance types and zones, or use on-demand nodes, which cost more.")
+	}
+	return nil
+}
+
+func asAlternatives(fixes []check.Remedy, harm string) []check.Remedy {
+	for i := range fixes {
+		fixes[i].Alternative = true
+		fixes[i].Summary = check.Sentences(fixes[i].Summary, harm)
+	}
+	return fixes
+}
+
+// replacedFinding reports a wave that is over. It is never proven, because only their times link the new nodes to the old ones.
+func (p replacedPool) replacedFinding(wave scaledown.Wave) check.Finding {
+	example := wave.Example()
+	replaced := len(wave.Departures)
+	headline := fmt.Sprintf("%d of %s %s replaced, last at %s", replaced, check.Plural(wave.Size, "node"), check.Verb(replaced, "was", "were"), p.cluster.Clock(wave.Departures[replaced-1].At.Time))
+	f := check.NewFinding(report.NodesReplaced, report.Likely, report.Subject{Kind: "NodePool", Name: p.NodePool},
+		fmt.Sprintf("In NodePool %s, %s: %s.", p.NodePool, headline, example.ReasonText()))
+	for _, departure := range wave.Departures[max(0, replaced-scaledown.MaxNamed):] {
+		f.Because = append(f.Because, departure.Evidence)
+	}
+	f.Headline = headline
+	f.Reason = example.Reason
+	f.Key = example.Drift
+	f.Figures = []report.Figure{report.FigureCause.Row(example.CauseText())}
+	f.Remedies = append([]check.Remedy{check.NoChange("Nothing is needed if the workloads tolerate that.")}, p.alternatives(example)...)
+	if example.Reason == turnover.Deleted {
+		f.Remedies = p.unknownReasonFixes()
+		if age, expires := scaledown.ExpireAfterOf(p.nodePool); expires {
+			f.Remedies = append(f.Remedies, check.Instead("If they expired, raise expireAfter from "+age+". That change replaces the nodes once more."))
+		}
+	}
+	return f
+}

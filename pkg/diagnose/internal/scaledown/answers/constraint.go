@@ -1,0 +1,94 @@
+package answers
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/floor"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// constraintOf returns the need behind a finding, if that is a scheduling constraint that a workload's owner chose.
+func (c *Cluster) constraintOf(f check.Finding) *placement.Need {
+	node := c.NodeNamed(f.Subject.Name)
+	if !isNodeNeededFinding(f) || f.Subject.Kind != "Node" || node == nil {
+		return nil
+	}
+	var need *placement.Need
+	if inGroup := c.autoscaler.NodeOf(node); inGroup == nil {
+		need = c.karpenter.NeedOf(node)
+	} else if f.Code != report.CANotUnderutilized {
+		need = inGroup.Need()
+	}
+	if need == nil || scaledown.ConstraintField(need.Constraint.Kind) == "" || scaledown.IsPlaceholder(need.Pod) {
+		return nil
+	}
+	return need
+}
+
+// describeConstraint adds the figures of the constraint that keeps nodes to the answer d, and what would lift it if no fix was found.
+// pool is nil in an answer about one node.
+func (c *Cluster) describeConstraint(pool *report.PoolSummary, d *check.Draft) {
+	need := c.constraintOf(d.Finding)
+	if need == nil {
+		return
+	}
+	var spread scaledown.SpreadCounts
+	if need.Constraint.Kind == placement.BySpread {
+		spread = scaledown.SpreadCountsOf(c.Cluster, need.Pod, need.Constraint.Key)
+	}
+	skewed := spread.Skew() > spread.MaxSkew && !need.Constraint.Preferred
+	clauses := slices.DeleteFunc([]string{spread.Text(), c.surplusText(pool)}, func(clause string) bool { return clause == "" })
+	if len(clauses) > 0 {
+		addFigure(d, report.Figure{Name: "constraint", ShownAs: screen.Pods, Text: strings.Join(clauses, "; "), Wide: mayFreeNodes(d.Remedies) && !skewed})
+	}
+	if d.Does() != report.ActionOK || len(d.Remedies) == 0 {
+		return
+	}
+	owner := scaledown.WorkloadName(need.Pod)
+	action := d.Remedies[0]
+	if skewed {
+		action = check.Remedy{Action: report.ActionNext, Summary: "The skew exceeds maxSkew, as after a scale-in. Check whether a restart of " + owner + " or the descheduler can rebalance it."}
+	}
+	d.Remedies = action.WithInstead(scaledown.RelaxConstraintText(need.Constraint.Kind, owner))
+}
+
+// surplusText says how few of a pool's nodes the requests alone need. It is empty if they need all.
+func (c *Cluster) surplusText(pool *report.PoolSummary) string {
+	if pool == nil {
+		return ""
+	}
+	var nodes []*disruption.Node
+	for _, verdict := range pool.Nodes {
+		if node := c.NodeNamed(verdict.Name); node != nil {
+			nodes = append(nodes, node.State)
+		}
+	}
+	inService := floor.Of(nodes)
+	needed := 0
+	for _, bound := range inService.Floors() {
+		if bound.By == floor.Requests || bound.By == floor.LargePods {
+			needed = max(needed, bound.Nodes)
+		}
+	}
+	if needed == 0 || needed >= len(inService.Nodes) {
+		return ""
+	}
+	return fmt.Sprintf("the requests alone fill %d of %d nodes", needed, len(inService.Nodes))
+}
+
+// waitForUsage replaces the OK of an answer d about needed nodes if a workload looks oversized, but is too new to be measured.
+func (c *Cluster) waitForUsage(pool string, d *check.Draft) {
+	if !isNodeNeededFinding(d.Finding) || d.Does() != report.ActionOK {
+		return
+	}
+	if advice := c.planner().WarmUpAdvice(c.resolvePoolName(pool)); advice != "" {
+		d.Remedies = []check.Remedy{check.Wait(advice)}
+	}
+}
