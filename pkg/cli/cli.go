@@ -30,7 +30,7 @@ func Main(ctx context.Context, args []string, streams genericiooptions.IOStreams
 	cmd := NewCmdNoderes(streams)
 	defer releaseCommand(cmd)
 	cmd.SetArgs(joinDryRunValue(args))
-	err := cmd.ExecuteContext(ctx)
+	selected, err := cmd.ExecuteContextC(ctx)
 	if dry := (dryRunOutput{}); errors.As(err, &dry) {
 		err = dry.write(streams.Out)
 	}
@@ -40,7 +40,7 @@ func Main(ctx context.Context, args []string, streams genericiooptions.IOStreams
 	case errors.Is(err, errFinding):
 		return ExitFinding
 	default:
-		printError(streams.ErrOut, withCommandHint(err, args))
+		printError(streams.ErrOut, withSuggestion(err, selected, args))
 		return ExitError
 	}
 }

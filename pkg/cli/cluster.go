@@ -109,7 +109,7 @@ func (o *clusterOptions) read(ctx context.Context, want collect.Request) (*snaps
 	return s, failed, client, err
 }
 
-var errNoCluster = errors.New("no cluster is configured: set up a kubeconfig, read a bundle with --from=PATH, or try --from=demo")
+var errNoCluster = errors.New("no cluster is configured: set up a kubeconfig, or read a file with --from=PATH")
 
 // configured says in our words that there is no kubeconfig.
 func configured(err error) error {

@@ -33,7 +33,7 @@ func NewCmdDemo(streams genericiooptions.IOStreams) *cobra.Command {
 			# Explain a CPU throttled Deployment, and see that its fix worked
 			kubectl noderes explain deploy/search --from demo/shop
 			kubectl noderes verify deploy/search --from demo/shop-fixed`),
-		Args:              cobra.NoArgs,
+		Args:              rejectRecordingName,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return o.Run(cmd.Context())

@@ -5,7 +5,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -40,7 +39,7 @@ func (o *ExplainPodOptions) impliedArgs(cmd *cobra.Command) ([]string, error) {
 		return nil, nil
 	}
 	found := o.problemsIn(s)
-	scanHint := "run: " + change.Plugin("scan").Flags(o.fromArgs()...).String()
+	scanHint := "run: " + o.commandOnSameSource("scan")
 	onlyPodsMatter := hasPods && !found.ofNodes && len(pools) == 0
 	switch {
 	case found.ofPods, onlyPodsMatter:
@@ -89,7 +88,7 @@ func (o *ExplainPodOptions) problemsIn(s *snapshot.Snapshot) (found inputProblem
 		}
 		found.ofNodes = true
 		found.hasFaultyNode = found.hasFaultyNode || !isOfScaleDown
-		if isOfNode && !slices.Contains(found.nodes, row.Subject.Name) {
+		if isOfNode && row.Subject.Name != "" && !slices.Contains(found.nodes, row.Subject.Name) {
 			found.nodes = append(found.nodes, row.Subject.Name)
 		}
 	}

@@ -11,7 +11,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
-	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/collect"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -21,7 +20,7 @@ import (
 func (o *ExplainPodOptions) explainBareName(cmd *cobra.Command, arg string) error {
 	err := o.Complete(cmd, []string{arg})
 	if err == nil && len(o.names) == 1 {
-		err = o.fallBackToWorkload(cmd.Context(), o.names[0])
+		err = o.withTypeHint(o.fallBackToWorkload(cmd.Context(), o.names[0]))
 	}
 	if err == nil {
 		err = o.validateAndRun(cmd)
@@ -144,7 +143,12 @@ func (o *ExplainPodOptions) hintForUnsupportedType(ctx context.Context, object *
 	if object.isService() && o.from == "" && namespace != "" {
 		return o.hintForService(ctx, namespace, object.name)
 	}
-	refs, _ := o.workloadsNamed(ctx, namespace, object.name)
+	return o.hintForWorkloads(ctx, namespace, object.name)
+}
+
+// hintForWorkloads suggests an explain command for each workload of this name. It returns nil if there is none.
+func (o *ExplainPodOptions) hintForWorkloads(ctx context.Context, namespace, name string) error {
+	refs, _ := o.workloadsNamed(ctx, namespace, name)
 	var lines []error
 	for _, ref := range refs {
 		lines = append(lines, fmt.Errorf("to explain the %s of that name, run: %s", ref.Kind.Kind, o.explainCommand(namespace, ref.Argument())))
@@ -176,8 +180,5 @@ func (o *ExplainPodOptions) explainCommand(namespace string, subject ...string) 
 	if o.allNamespaces {
 		words = append(words, "-A")
 	}
-	if o.from != "" {
-		return change.Plugin(words...).Flags(o.fromArgs()...).String()
-	}
-	return o.cluster.formatCommand(change.Plugin(words...))
+	return o.commandOnSameSource(words...)
 }

@@ -116,6 +116,12 @@ func (o *ExplainPodOptions) validateAndRun(cmd *cobra.Command) error {
 		return err
 	}
 	err := o.Run(cmd.Context())
+	var missing *diagnose.NotFoundError
+	if o.from != "" && errors.As(err, &missing) && missing.What == "pods" {
+		if hint := o.hintForWorkloads(cmd.Context(), o.namespace, missing.Name); hint != nil {
+			return errors.Join(err, hint)
+		}
+	}
 	return o.withTypeHint(o.history.withSinceHint(err, o.data, o.live))
 }
 

@@ -170,6 +170,7 @@ func (o *historyOptions) withSinceHint(err error, s *snapshot.Snapshot, live boo
 		if _, unread := s.Events(); unread != nil {
 			return errors.Join(err, errors.New("the input has no events, which may show a removal; add them, or ask the cluster without --from"))
 		}
+		return errors.Join(err, errors.New("events last an hour; for an earlier removal, ask the cluster with --since=24h instead of --from"))
 	}
 	return errors.Join(err, errors.New("events last an hour; for an earlier removal, add --since=24h to read Prometheus"))
 }

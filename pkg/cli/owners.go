@@ -4,13 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path"
 	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/collect"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -68,11 +66,8 @@ func (e *unsupportedTypeError) isService() bool {
 }
 
 // errNotAType returns the error for an argument word/name in which word is not a supported resource type.
-// If the argument looks like a file path or a misspelled type, the error suggests a correction.
+// If the argument looks like a misspelled type, the error suggests a correction.
 func (o *sourceOptions) errNotAType(word, name, namespace string) error {
-	if slices.Contains([]string{".yaml", ".yml", ".json", ".txt", ".gz", ".html"}, path.Ext(name)) {
-		return fmt.Errorf("to read a file, run: %s", change.Plugin("explain", "pods", "--from", word+"/"+name))
-	}
 	if isUnsupportedType(word) {
 		return &unsupportedTypeError{resource: word, name: name, namespace: namespace}
 	}

@@ -11,7 +11,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/collect"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose"
 	"github.com/noderes/kubectl-noderes/pkg/render"
@@ -272,8 +271,5 @@ func (o *ExplainPodOptions) restCommand(sel workload.Selection, pods int) string
 	case o.from == "" || o.allNamespaces:
 		words = append(words, "-A")
 	}
-	if o.from != "" {
-		return change.Plugin(words...).Flags(o.fromArgs()...).String()
-	}
-	return o.cluster.formatCommand(change.Plugin(words...))
+	return o.commandOnSameSource(words...)
 }

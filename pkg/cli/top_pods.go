@@ -79,7 +79,8 @@ func newCmdTopPods(o *TopPodsOptions) *cobra.Command {
 // Complete fills what arguments and flags imply.
 func (o *TopPodsOptions) Complete(_ *cobra.Command, args []string) error {
 	if refs, _, _ := workloadNames(args); len(refs) > 0 {
-		return fmt.Errorf("top pods takes pod names or -l SELECTOR; for a workload, use explain %s", shellJoin([]string{refs[0].Argument()}))
+		words := append([]string{"explain", refs[0].Argument()}, nonEmptyFlags("-n", o.namespaceFlag)...)
+		return fmt.Errorf("top pods takes pod names or -l SELECTOR; for a workload, run: %s", o.commandOnSameSource(words...))
 	}
 	args, err := cutNamespaces(args, &o.namespaceFlag)
 	if err != nil {

@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -78,14 +77,14 @@ func joinDryRunValue(args []string) []string {
 
 // missingFlagHints has hints for kubectl flags that a command does not have.
 var missingFlagHints = []struct{ command, flags, hint string }{
-	{"explain node", "l selector A all-namespaces field-selector", "explain node takes node names: use top nodes -l or scan --nodes to find them"},
+	{"explain node", "l selector A all-namespaces field-selector", "explain node takes node names: use top nodes -l SELECTOR or scan --nodes to find them"},
 	{"explain nodepool", "l selector A all-namespaces field-selector", "without a name, all NodePools are explained"},
 	{"explain", "w watch", "to watch pods, use top pods --watch"},
 	{"collect", "f filename", "use -o FILE to name the bundle"},
 	{"collect", "A all-namespaces", "node/NAME collects a node and its pods in all namespaces"},
 	{"explain", "since until", sinceHint},
 	{"top nodes", "since until", sinceHint},
-	{"placement", "l selector", "placement takes node names: use top nodes -l to find them"},
+	{"placement", "l selector", "placement takes node names: use top nodes -l SELECTOR to find them"},
 }
 
 // withFlagHint extends the error for an unknown flag with advice on what to use instead, or with the most similar flag.
@@ -125,7 +124,7 @@ func withCommandHint(err error, args []string) error {
 	if _, names, ok := strings.Cut(suggestions, "this?"); ok {
 		lines = append(lines, didYouMean(strings.Join(strings.Fields(names), " or ")))
 	} else if strings.HasSuffix(text, strconv.Quote(commandName)) {
-		lines = append(lines, fmt.Errorf("to explain it, run: %s", change.Plugin("explain").Flags(maskToken(args)...)))
+		lines = append(lines, suggestExplain(args))
 	}
 	return errors.Join(append(lines, seeHelp(commandName))...)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/capacity"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/admission"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/coverage"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/nodes"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown/answers"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
@@ -133,6 +134,10 @@ func describeNode(n *facts.Node, d *check.Draft) {
 		d.SubjectText = "the node"
 	} else {
 		d.RerunCommand = change.ExplainNode(n.Name)
+	}
+	if _, isLog := n.Snap.OnlyLog(); isLog && d.Code.Has(report.Coverage) {
+		d.Headline = coverage.UnknownLog
+		d.Remedies = []check.Remedy{check.Next(coverage.InsteadOfLog, nil)}
 	}
 	_, up, known := n.Ready()
 	switch scaleDown := d.Code.Group() == report.GroupShrinking; {

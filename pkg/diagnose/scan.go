@@ -72,15 +72,18 @@ func Scan(s *snapshot.Snapshot, scope Scope, o Options) (report.Report, error) {
 	if _, err := s.Nodes(); nodesOnly && snapshot.Reason(err) == snapshot.ReasonForbidden {
 		return report.Report{}, fmt.Errorf("nodes: %w", err)
 	}
+	var unsavedLists []string
 	if scope.Nodes {
 		scanner.scanNodes()
 		names := scanner.scanPools()
+		unsavedLists = scanner.scanPartialScaleDown(names)
 		if scope.NodePool != "" && scanner.out.Nodes.Total == 0 && !slices.Contains(names, scope.NodePool) {
 			return report.Report{}, &facts.NotFoundError{What: "nodepools.karpenter.sh", Name: scope.NodePool, In: "what was read", Known: names}
 		}
 	}
 	scanner.recordUnreadableObjects()
 	findings := scan.Rank(scanner.results, o.At, &scanner.out)
+	scanner.noteExcerpt()
 	r := report.Report{
 		APIVersion: report.APIVersion,
 		Kind:       report.ScanReport,
@@ -88,6 +91,7 @@ func Scan(s *snapshot.Snapshot, scope Scope, o Options) (report.Report, error) {
 		Findings:   findings,
 		Scan:       &scanner.out,
 		Gaps:       scanner.gaps.List(),
+		Incomplete: scanner.unsavedReads(unsavedLists),
 	}
 	r.Answer = scan.Answer(scanner.out.Rows)
 	dependencies := readDependenciesOf(r)

@@ -48,6 +48,12 @@ func scanGaps(s report.Scan) (rows []screen.Row) {
 		rows = append(rows, screen.Note.Row(countOf(s.NotJudged, "more unhealthy pod")+" not analyzed. Narrow the scan with -n or -l."))
 	}
 	label := screen.Missing
+	if gap := s.NotChecked; leadsWithNotChecked(s) {
+		rows = append(rows, screen.Row{Label: screen.Next, Text: gap.Advice, Command: gap.Command})
+	} else if gap != nil {
+		rows = append(rows, screen.Row{Label: label, Text: "Not checked: " + gap.What + ". " + gap.Advice, Command: gap.Command})
+		label = screen.NoLabel
+	}
 	if text := Unmeasured(s); text != "" && !leadsWithUnmeasured(s) {
 		rows = append(rows, label.Row(text))
 		label = screen.NoLabel
@@ -58,9 +64,14 @@ func scanGaps(s report.Scan) (rows []screen.Row) {
 	return rows
 }
 
+// leadsWithNotChecked reports whether a scan has nothing to show but that its input is too partial.
+func leadsWithNotChecked(s report.Scan) bool {
+	return s.NotChecked != nil && len(s.Rows)+len(s.Interrupted)+s.Filtered+s.Starting == 0
+}
+
 // leadsWithUnmeasured reports whether a complete scan found no problem but could not measure some pods, which its summary line then says.
 func leadsWithUnmeasured(s report.Scan) bool {
-	isWhole := !s.Pods.AtLeast && !s.Nodes.AtLeast
+	isWhole := !s.Pods.AtLeast && !s.Nodes.AtLeast && !leadsWithNotChecked(s)
 	return len(s.Rows)+s.Filtered+s.Starting == 0 && isWhole && s.Pods.Total > 0 && Unmeasured(s) != ""
 }
 
@@ -139,6 +150,8 @@ func emptyScanSummary(s report.Scan) string {
 	noPodsOrHiddenRows := s.Pods.Total+s.Filtered == 0
 	unmeasuredPods := s.Pods.Total - s.Pods.Measured
 	switch {
+	case leadsWithNotChecked(s):
+		return "Not checked: " + s.NotChecked.What
 	case noPodsOrHiddenRows && s.Incomplete:
 		return partlyChecked
 	case noPodsOrHiddenRows && s.Manifests > 0 && !s.Pods.AtLeast:

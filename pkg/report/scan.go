@@ -31,6 +31,15 @@ type Scan struct {
 	Incomplete bool `json:"incomplete,omitempty"`
 	// Missing names the smallest permission or the flag with which more pods would be measured.
 	Missing string `json:"missing,omitempty"`
+	// NotChecked is set if the input is too partial for an all-clear.
+	NotChecked *ScanGap `json:"notChecked,omitempty"`
+}
+
+// ScanGap says what a scan could not check in its input, and what to give instead.
+type ScanGap struct {
+	What    string `json:"what"`
+	Advice  string `json:"advice"`
+	Command string `json:"command,omitempty"`
 }
 
 // ScanCount counts the scanned pods or nodes. Hurt counts those that a row affects.
@@ -45,6 +54,8 @@ type ScanCount struct {
 	Measured int `json:"measured"`
 	// UsageOnly counts further pods whose usage is from the Metrics API, which does not report throttling.
 	UsageOnly int `json:"usageOnly,omitempty"`
+	// NotChecked counts the nodes without a known blocker whose scale-down depends on objects that the input lacks.
+	NotChecked int `json:"notChecked,omitempty"`
 }
 
 // ScanRow is one cause. Its finding describes the least healthy pod, and its counts cover all affected ones.

@@ -60,7 +60,9 @@ func (j *Judged) rows(at time.Time) []*row {
 	lead := j.Report.LeadIndex()
 	checkFindings := check.FromReport(findings)
 	for i, f := range findings {
-		notable := f.Severity != report.Info || (i == lead && wastesMuch(j.Report.Pool, checkFindings[i]))
+		// Without the report of its pool, nothing else says why a node stays.
+		keepsNode := i == lead && j.Report.Kind == report.NodeReport && scaledown.BlocksRemoval(checkFindings[i])
+		notable := f.Severity != report.Info || keepsNode || (i == lead && wastesMuch(j.Report.Pool, checkFindings[i]))
 		if !notable || len(f.Folded) > 0 || (i != lead && redundant(findings, i, lead)) {
 			continue
 		}

@@ -23,6 +23,9 @@ func (s summary) action() (report.Action, []screen.Row) {
 	activity, hasFix := s.mainActivity()
 	switch {
 	case plan.Settled == nil:
+		if advice := scaledown.SaveAdvice(s.cluster, len(s.cluster.Karpenter.Pools) > 0); advice != nil {
+			return next(advice[0].Summary, advice[0].Steps)
+		}
 		return next("The simulation needs these permissions, or a bundle with their data: "+check.Join(neededReads(s.gaps))+".", nil)
 	case len(plan.Steps) == 1:
 		return report.ActionFix, []screen.Row{screen.Fix.Row("Apply the step. -o wide has its command and all warnings.")}

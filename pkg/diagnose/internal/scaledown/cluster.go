@@ -127,6 +127,9 @@ func (c *Cluster) buildModel() {
 	claims, err := DecodeCustomList(c.Snap, "nodeclaims.karpenter.sh", karpenter.DecodeNodeClaims)
 	c.ClaimsErr = err
 	c.Nodes, c.Unlaunched = disruption.Join(nodes, claims, c.Pods)
+	if snapshot.Reason(err) == snapshot.ReasonNotCollected {
+		c.Nodes = withUnlinkedNodes(c.Nodes, nodes, c.Pods)
+	}
 	c.Matching, err = disruption.NewPDBs(c.PDBs)
 	if err != nil {
 		c.PDBsErr = err

@@ -86,7 +86,7 @@ func (o *Overlay) InheritsDoNotDisrupt(n *disruption.Node) bool {
 // In that case the fixes are not marked as routine (Planned), because every replacement node has the annotation too.
 func (o *Overlay) UnprotectNode(n *disruption.Node) []FixOption {
 	const key = karpenter.DoNotDisruptAnnotation
-	annotated := change.NodeClaim(n.NodeClaim.Name)
+	annotated := change.NodeClaim(n.Name())
 	if n.Node != nil && n.Registered() { // from then on, the Node's annotations count
 		annotated = change.Node(n.Node.Name)
 	}

@@ -38,7 +38,7 @@ var messages = []struct {
 }
 
 // killedRow is a row of kubectl get pods.
-var killedRow = lazyregexp.New(`(?m)^[ \t]*(?:([a-z0-9-]+)[ \t]+)?([a-z0-9][a-z0-9.-]*)[ \t]+[0-9]+/[0-9]+[ \t]+OOMKilled[ \t]+([0-9]{1,9})\b`)
+var killedRow = lazyregexp.New(`(?m)^[ \t]*(?:([a-z0-9-]+)[ \t]+)?([a-z0-9][a-z0-9.-]*)[ \t]+[0-9]+/[0-9]+[ \t]+(OOMKilled|Evicted)[ \t]+([0-9]{1,9})\b`)
 
 // HasLines reports whether [Set.AddLines] finds anything in a text.
 func HasLines(text string) bool {
@@ -48,31 +48,43 @@ func HasLines(text string) bool {
 			return true
 		}
 	}
-	return unwrap.FindNear(killedRow(), data, "OOMKilled ", "OOMKilled\t") != nil
+	return unwrap.FindNear(killedRow(), data, "OOMKilled ", "OOMKilled\t", "Evicted ", "Evicted\t") != nil
 }
 
 // AddLines adds the pods that single lines of text imply: rows of kubectl get pods with the status OOMKilled, or else known event messages.
+// A row with the status Evicted counts unless such a message says more.
 // Use it only for a text that has no other status, because such a line usually repeats one.
 func (s *Set) AddLines(text string) {
 	rows := killedRow().FindAllStringSubmatch(text, maxParts+1)
 	if len(rows) > maxParts {
 		rows = rows[:maxParts]
-		s.Drop("the rows of kubectl get pods after the first %d that say OOMKilled: pass the output of kubectl get pods -o json", maxParts)
+		s.Drop("the rows of kubectl get pods after the first %d that say OOMKilled or Evicted: pass the output of kubectl get pods -o json", maxParts)
 	}
-	for _, row := range rows {
-		restarts, _ := strconv.ParseInt(row[3], 10, 32) // nine digits fit
-		s.addKill(row[1], row[2], int32(restarts))
-	}
-	if len(rows) > 0 {
+	hasKill := slices.ContainsFunc(rows, func(row []string) bool { return row[3] == "OOMKilled" })
+	if !hasKill && s.addMessages(text) {
 		return
 	}
+	for _, row := range rows {
+		if row[3] == "OOMKilled" {
+			restarts, _ := strconv.ParseInt(row[4], 10, 32) // nine digits fit
+			s.addKill(row[1], row[2], int32(restarts))
+		} else if !slices.ContainsFunc(s.Pods, func(p corev1.Pod) bool { return p.Name == row[2] }) {
+			s.AddPod(podOfEvents(metav1.ObjectMeta{Namespace: row[1], Name: row[2]}, []corev1.Event{{Reason: row[3]}}), nil)
+		}
+	}
+}
+
+// addMessages adds a pod for each known event message in a text, and reports whether there is one.
+func (s *Set) addMessages(text string) (found bool) {
 	for _, m := range messages {
 		if at := m.pattern().FindStringSubmatchIndex(text); at != nil {
 			message := strings.Join(strings.Fields(text[at[0]:at[1]]), " ")
 			event := corev1.Event{Reason: string(m.pattern().ExpandString(nil, m.reason, text, at)), Message: strings.TrimRight(message, "*`\"' ")}
 			s.AddPod(podOfEvents(metav1.ObjectMeta{}, []corev1.Event{event}), nil)
+			found = true
 		}
 	}
+	return found
 }
 
 // addKill records an OOMKilled row of kubectl get pods. The row does not name the container, so an unknown one gets the status. Repeated

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
@@ -16,6 +18,18 @@ const (
 	SpecUnchecked = "usage, throttling, node fit, injected containers, and settings in images, ConfigMaps and Secrets"
 )
 
+// What the answer says about an input in which nothing was understood, and what it asks for instead.
+const (
+	UnknownLog       = "the log has no known message of the kernel or the kubelet"
+	InsteadOfLog     = "Give the pod as kubectl get -o yaml prints it, or for scale-down the file that kubectl noderes collect nodepools saves."
+	InsteadOfExcerpt = "Give the output of kubectl get pods -o yaml, or for Helm values that of helm template."
+)
+
+// IsExcerpt reports whether the input leaves out the arguments or variables of one of the pod's containers, as Helm values do.
+func IsExcerpt(pod *corev1.Pod) bool {
+	return slices.ContainsFunc(pod.Spec.Containers, func(c corev1.Container) bool { return fragment.Unseen(&pod.ObjectMeta, fragment.Settings(c.Name)) })
+}
+
 // SpecOnly returns the finding for a manifest in which no rule found a problem. It does not declare the pod healthy, because only the spec
 // was checked.
 func SpecOnly(pod *facts.Pod) check.Finding {
@@ -27,6 +41,14 @@ func SpecOnly(pod *facts.Pod) check.Finding {
 	f.Title = check.TitlePartlyChecked
 	f.Headline = "no problem in the spec; nothing that runs was checked"
 	f.Figures = []report.Figure{{Name: "checked", Text: SpecChecks}}
+	if IsExcerpt(pod.Object) {
+		f.Summary = "The input shows only a part of the pod's spec."
+		f.Reason = check.ReasonNotChecked
+		f.Title = ""
+		f.Headline = "the input shows only a part of its spec"
+		f.Figures = nil
+		f.Remedies = []check.Remedy{check.Next(InsteadOfExcerpt, nil)}
+	}
 	showsLimits := func(container facts.Container) bool { return !pod.Unseen(fragment.Limits(container.Name)) }
 	if !slices.ContainsFunc(pod.Containers(), showsLimits) {
 		f.Summary = "The input shows neither the pod's status nor a memory limit."

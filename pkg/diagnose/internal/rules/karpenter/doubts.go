@@ -32,10 +32,11 @@ func missingNodeClaimDoubts(node *scaledown.Node, claimsErr error) []doubt {
 	}
 	text := "it looks like a Karpenter node, but no NodeClaim has its providerID, so Karpenter does not disrupt it; the cloud provider may or may not garbage-collect the instance"
 	switch {
-	case node.State.Node.Spec.ProviderID == "":
-		text = "it looks like a Karpenter node but has no spec.providerID, which links it to its NodeClaim, so Karpenter does not disrupt it yet"
 	case claimsErr != nil:
 		text = "it looks like a Karpenter node, but its NodeClaim, which records its state and last pod event, could not be read"
+		return []doubt{{text: text, evidence: []report.Evidence{marker}}}
+	case node.State.Node.Spec.ProviderID == "":
+		text = "it looks like a Karpenter node but has no spec.providerID, which links it to its NodeClaim, so Karpenter does not disrupt it yet"
 	}
 	return []doubt{{text: text, evidence: []report.Evidence{marker, node.Field("spec.providerID", cmp.Or(check.Truncate(node.State.Node.Spec.ProviderID, 100), "(absent)"), "links a NodeClaim to its node")}}}
 }

@@ -30,6 +30,9 @@ func (p *Pool) mergedNodeFindings(otherRules func(*scaledown.Node) []check.Findi
 		nodeFindings := append(n.markTransient(check.Apply(rules, n)), otherRules(n.Node)...)
 		verdicts = append(verdicts, n.verdictFindings()...)
 		n.addToTally(tally, nodeFindings)
+		if reported := n.verdict().reported; reported != nil && !node.Managed() {
+			nodeFindings = append(nodeFindings, *reported)
+		}
 		for _, f := range nodeFindings {
 			if f.Code == report.PriceUnknown { // merged into one finding for the pool, like the verdicts
 				verdicts = append(verdicts, f)
@@ -110,6 +113,9 @@ func (p *Pool) mergeFindings(code report.Code, findings []check.Finding) check.F
 		text = "The prices of %d of the %s of NodePool %s are not known; the savings from removing them, their rank among candidates and whether other types are cheaper cannot be computed: %s."
 		remedy = scaledown.MissingPricesFix()
 	default:
+		if advice := scaledown.SaveAdvice(p.Cluster.Cluster, true); advice != nil {
+			remedy = advice[0]
+		}
 		headline = "the data does not show whether %d of %d nodes can be consolidated"
 		text = "For %d of the %s of NodePool %s, the data does not show whether Karpenter can remove them: %s."
 	}

@@ -34,12 +34,17 @@ const blockerEventValidity = 3 * time.Hour
 // blockerFromEvents returns the blocker in Karpenter's latest event, for a node whose deciding objects were not read.
 func (n *nodeCase) blockerFromEvents() (check.Finding, bool) {
 	event, ok := n.LastEvent(isBlockerEvent)
-	if !ok || n.At.Sub(facts.LastSeen(event)) > blockerEventValidity {
+	var age time.Duration
+	when := "" // a text may not show when it was printed, and its events then have no time
+	if seen := facts.LastSeen(event); !seen.IsZero() {
+		age = n.At.Sub(seen)
+		when = " " + scaledown.FormatDuration(age) + " ago"
+	}
+	if !ok || age > blockerEventValidity {
 		return check.Finding{}, false
 	}
 	m, known := blockedMessages.Match(event.Message)
 	code := report.Code(m.Values["code"])
-	age := n.At.Sub(facts.LastSeen(event))
 	if nominationExpired := code == report.NodeNominated && age > passing.Nomination; !known || nominationExpired {
 		return check.Finding{}, false
 	}
@@ -47,7 +52,7 @@ func (n *nodeCase) blockerFromEvents() (check.Finding, bool) {
 		return check.Finding{}, false // the node was initialized after the event
 	}
 	f := check.NewFinding(code, report.Likely, n.Subject(),
-		fmt.Sprintf("Karpenter reported a blocker for %s %s ago: %s.", lowerTitle(n), scaledown.FormatDuration(age), m.Headline),
+		fmt.Sprintf("Karpenter reported a blocker for %s%s: %s.", lowerTitle(n), when, m.Headline),
 		n.EventEvidence(event, "Karpenter reports only the first blocker"))
 	m.ApplyTo(&f)
 	f.Remedies = []check.Remedy{{Summary: m.Fix, Steps: describeObjectSteps(n.State.Labels()[karpenter.NodePoolLabel], m)}}

@@ -118,6 +118,9 @@ func (c *Cluster) nodeOf(n *disruption.Node) *nodeCase {
 func (c *Cluster) newNodeCase(n *disruption.Node) *nodeCase {
 	node := &nodeCase{Cluster: c, Node: c.NodeOf(n), blockers: c.Karpenter.Blockers(n, c.At)}
 	node.events = eventsOf(c.Cluster, node.Node)
+	if scaledown.HasUnreadClaim(c.Cluster, n) {
+		node.blockers = c.blockersWithoutClaim(n)
+	}
 	node.blockers = append(node.blockers, c.pdbsHiddenByAnnotations(n, node.blockers)...)
 	if n.Managed() && n.NodeClaim.DeletionTimestamp != nil {
 		// Pods no longer block the selection of a node that is being deleted. The drain findings report their effect instead.
@@ -129,6 +132,17 @@ func (c *Cluster) newNodeCase(n *disruption.Node) *nodeCase {
 		}
 	}
 	return node
+}
+
+// blockersWithoutClaim returns the annotations and PodDisruptionBudgets that block a node's consolidation, whatever its NodeClaim says.
+func (c *Cluster) blockersWithoutClaim(n *disruption.Node) (blockers []disruption.Blocker) {
+	if n.Deleting() {
+		return nil
+	}
+	if n.Annotations()[karpenter.DoNotDisruptAnnotation] == "true" {
+		blockers = append(blockers, disruption.Blocker{Check: disruption.CheckNodeDoNotDisrupt, Text: karpenter.NodeDoNotDisrupt})
+	}
+	return append(blockers, c.Karpenter.PodBlockers(n, c.At)...)
 }
 
 // pdbsHiddenByAnnotations returns the PodDisruptionBudget blockers that Karpenter would report only after do-not-disrupt is removed from

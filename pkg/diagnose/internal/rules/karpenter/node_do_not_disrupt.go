@@ -20,9 +20,9 @@ func nodeDoNotDisrupt(n *nodeCase) []check.Finding {
 	key := karpenter.DoNotDisruptAnnotation
 	field := "metadata.annotations[" + key + "]"
 	from := ""
-	evidence := n.claimField(field, "true", "blocks all voluntary disruption until it is removed")
-	if n.State.Node != nil && n.State.Registered() {
-		evidence = n.Field(field, "true", evidence.Means)
+	evidence := n.Field(field, "true", "blocks all voluntary disruption until it is removed")
+	if n.State.Node == nil || !n.State.Registered() {
+		evidence = n.claimField(field, "true", evidence.Means)
 	}
 	f := check.NewFinding(report.NodeDoNotDisrupt, report.Proven, n.Subject(), "", evidence)
 	f.Remedies = fixesFor(n, disruption.CheckNodeDoNotDisrupt)

@@ -73,6 +73,7 @@ func (p *Pool) withUnreadDataCaveat(findings []check.Finding) []check.Finding {
 	f := check.NewFinding(report.ShrinkBlockerUnknown, report.Possible, p.Subject(),
 		fmt.Sprintf("Whether Karpenter can remove nodes of NodePool %s is not known: the %s could not be read.", p.Object.Name, check.Join(unread)), because...)
 	f.Reason = "ObjectsUnread"
+	f.Remedies = scaledown.SaveAdvice(p.Cluster.Cluster, true)
 	f.Headline = "the budgets allow disruption, but the " + check.Join(unread) + " were not read"
 	return append(findings, f)
 }

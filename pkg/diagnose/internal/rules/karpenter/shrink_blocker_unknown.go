@@ -32,6 +32,7 @@ func (n *nodeCase) shrinkBlockerUnknown(doubts []doubt) check.Finding {
 		fmt.Sprintf("Whether Karpenter can remove %s is not known: %s.", lowerTitle(n), strings.Join(texts, "; ")), because...)
 	f.Arithmetic = strings.Join(sums, "; ")
 	f.Headline = "the data does not show whether Karpenter can consolidate the node"
+	f.Remedies = scaledown.SaveAdvice(n.Cluster.Cluster, true)
 	if confidence == report.Likely {
 		f.Headline = doubts[0].headline
 		f.Figures = []report.Figure{report.FigureCause.Row(scaledown.JoinSentences(doubts[0].detail, check.Capitalize(replacementText(n.need()))+"."))}

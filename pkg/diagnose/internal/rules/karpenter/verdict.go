@@ -46,7 +46,8 @@ func (n *nodeCase) verdict() *verdict {
 	n.cachedVerdict = v
 	switch {
 	case !n.State.Managed():
-		v.kept = n.NotKarpenters() || n.DeletionOverdue()
+		isBlocked := scaledown.HasUnreadClaim(n.Cluster.Cluster, n.State) && len(n.blockers) > 0
+		v.kept = isBlocked || n.NotKarpenters() || n.DeletionOverdue()
 		if !v.kept {
 			v.doubts = missingNodeClaimDoubts(n.Node, n.ClaimsErr)
 		}
@@ -61,8 +62,8 @@ func (n *nodeCase) verdict() *verdict {
 		}
 		v.replacedByDrift = v.kept && driftReplacementSucceeds(n)
 	}
-	// Without the NodePool or the pods, fall back to the blocker in Karpenter's last event.
-	if len(v.doubts) > 0 && (n.pool == nil || n.PodsErr != nil) {
+	// Without the NodePool, the NodeClaims or the pods, fall back to the blocker in Karpenter's last event.
+	if len(v.doubts) > 0 && (n.pool == nil || n.PodsErr != nil || n.ClaimsErr != nil) {
 		if f, found := n.blockerFromEvents(); found {
 			v.reported = &f
 			if n.State.Managed() && f.Code.Has(report.Blocker) && !f.Code.Has(report.Need) {

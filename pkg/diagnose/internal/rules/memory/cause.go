@@ -309,9 +309,6 @@ func (why *cause) guessDemand(exhausted exhaustedLimit, needsMore string, hasDom
 	case exhausted.runDuration >= 24*time.Hour && !exhausted.runsToCompletion():
 		why.text = "An occasional spike or a slow leak"
 		why.confidence = report.Possible
-	case exhausted.mayHaveBeenStarting():
-		why.text = needsMore + " as it starts"
-		why.confidence = report.Likely
 	case hasDominantProgram:
 		why.text = needsMore
 		why.confidence = report.Likely

@@ -248,7 +248,8 @@ func noNodePoolsError(s *snapshot.Snapshot, err error) error {
 	for absent, why := range map[error]string{fs.ErrNotExist: "is missing", snapshot.ErrNotCollected: "was not collected"} {
 		if errors.Is(err, absent) {
 			return errors.New("the bundle has no NodePools: cluster/nodepools.karpenter.sh.json " + why +
-				"; for Cluster Autoscaler's node groups, it needs ConfigMap kube-system/cluster-autoscaler-status")
+				"; for Cluster Autoscaler's node groups, it needs ConfigMap kube-system/cluster-autoscaler-status" +
+				"; to save either, run: " + scaledown.SaveCommand().String())
 		}
 	}
 	return fmt.Errorf("NodePools: %w", err)
