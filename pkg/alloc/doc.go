@@ -1,7 +1,8 @@
-// Package alloc decides as the kubelet's resource managers decide: which containers get CPUs of their own, from which reservation and
-// on which node state. It is pure: values in, values out. The pieces that it reads are in its sub-packages: cpuset, topology,
-// checkpoint and kubeletconfig. The managers themselves are replayed in cpumanager, memorymanager and topologymanager, which tell each
-// other hints (hint), and node ties them together as the kubelet does; trace records what decided.
+// Package alloc decides as the kubelet does which QoS class a pod has, and which containers get exclusive CPUs. It reads no file and no
+// cluster.
 //
-// Comments name the version whose source was read; Rules holds what other versions do differently.
+// Get the [Rules] of a kubelet version from [RulesFor]. Pass them with a pod to [QOSClass], [GuaranteedCPUs] or [RequestsOf].
+//
+// To find out which CPUs and NUMA nodes a pod gets, use the subpackage node. It combines cpumanager, memorymanager and topologymanager,
+// and takes what topology, kubeletconfig and checkpoint parse.
 package alloc

@@ -1,11 +1,8 @@
-// Package cgroup knows the control groups of a Kubernetes node, cgroup v2
-// only: where the kubelet and the container runtime put the groups of a pod,
-// what the kernel's files hold there, and what they ought to hold.
+// Package cgroup reads the cgroup v2 files of a Kubernetes node, and computes the values that the kubelet and the runtime write there.
 //
-// Reading and parsing are apart. A [Group] is one directory of the hierarchy
-// in a file system rooted at the node's own "/"; its methods are named after
-// the files they read. Three things are kept distinct all the way up: a file
-// that is absent or unreadable (the file system's own error, wrapped), a file
-// that is empty or damaged (a [*ParseError]), and a file that lacks a key (the
-// accessor's second result is false). None of them is ever a zero.
+// To read a cgroup, make a [Group] from the node's root file system, such as os.DirFS("/"), and a path. [PodPath] returns the path of a
+// pod. Each method of a Group is named after the file that it reads. For the expected values, call [PodValues] or [ContainerValues].
+//
+// Missing data is never a zero. An absent or unreadable file gives the file system's error, and an empty or damaged one a [*ParseError].
+// If a file lacks a key, the accessor's second result is false.
 package cgroup

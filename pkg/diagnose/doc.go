@@ -1,5 +1,13 @@
-// Package diagnose answers questions about a snapshot. It is the driver of the rules below internal/rules: each
-// question becomes a [check.Question], which runs and combines rules, checks fixes, ranks findings and builds the answer.
+// Package diagnose answers questions about a snapshot. It uses neither the network nor the clock.
+//
+// Open a bundle or saved objects with [snapshot.Open]. Then call [Pod], [Node], [NodePool], [Scan] or [Plan]; the zero [Options] are the
+// defaults. Each returns a [report.Report], whose Answer has the main finding and its fix. Missing data is not an error: the report lists
+// it in Gaps. Package render prints a report.
+//
+// # For contributors
+//
+// This package drives the rules below internal/rules. Each question becomes a [check.Question], which runs and combines rules, checks
+// fixes, ranks findings and builds the answer.
 //
 // These concepts have one owner each:
 //
