@@ -132,7 +132,7 @@ func askBundle(t *testing.T, archive []byte, format string, args ...string) (out
 }
 
 // No format, and no bundle in a page, shows a secret from any field of free text.
-func TestPlantedSecrets(t *testing.T) {
+func TestSweepPlantedSecrets(t *testing.T) {
 	const secret = "h0u1s2h3"
 	forms := []string{"password=%s", "DB_PASS=%s", "api_key: %s", "postgres://app:%s@db", `{"clientSecret": "%s"}`, "--auth-token %s", "https://a.example/?k=%s"}
 	freeText := regexp.MustCompile(`\.(message|detail|note)$|\.annotations\.`)
@@ -178,7 +178,7 @@ func TestPlantedSecrets(t *testing.T) {
 }
 
 // No string of an object becomes a flag of a printed command.
-func TestPlantedFlags(t *testing.T) {
+func TestSweepPlantedFlags(t *testing.T) {
 	const planted = "--planted"
 	asFlag := regexp.MustCompile(`"command": "(?:[^"\\]|\\.)* '?` + planted)
 	tried := 0

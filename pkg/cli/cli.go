@@ -27,7 +27,7 @@ var errFinding = errors.New("a finding matches --fail-on")
 
 // Main runs the command line and returns its exit code.
 func Main(ctx context.Context, args []string, streams genericiooptions.IOStreams) int {
-	cmd := NewCmdNoderes(streams)
+	cmd := newRoot(streams, subcommandsFor(args))
 	defer releaseCommand(cmd)
 	cmd.SetArgs(joinDryRunValue(args))
 	selected, err := cmd.ExecuteContextC(ctx)

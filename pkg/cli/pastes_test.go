@@ -90,7 +90,7 @@ func TestEveryWrapperGivesTheCleanPrices(t *testing.T) {
 }
 
 // An answer from any run of lines has the kill if the lines have it, and no fact of the other lines.
-func TestEveryCutOfDescribeOutput(t *testing.T) {
+func TestSweepEveryCutOfDescribeOutput(t *testing.T) {
 	lines := slices.Collect(strings.Lines(pasted(t, "describe.txt")))
 	// A fact appears in the answer, as the first matches, only if the cut has the second.
 	facts := map[string]string{

@@ -8,8 +8,39 @@ import (
 
 const commandName = "kubectl noderes"
 
+// commandBuilders create subcommands, by name.
+type commandBuilders map[string]func(genericiooptions.IOStreams) *cobra.Command
+
+// subcommandsFor returns the subcommand that a command line starts with, or else all of them. cobra keeps every flag with a completion
+// for good, so a program that runs many commands must not build the unused ones.
+func subcommandsFor(args []string) commandBuilders {
+	all := commandBuilders{
+		"explain":   NewCmdExplain,
+		"verify":    NewCmdVerify,
+		"scan":      NewCmdScan,
+		"plan":      NewCmdPlan,
+		"budgets":   NewCmdBudgets,
+		"placement": NewCmdPlacement,
+		"whatif":    NewCmdWhatIf,
+		"top":       NewCmdTop,
+		"collect":   NewCmdCollect,
+		"cleanup":   NewCmdCleanup,
+		"demo":      NewCmdDemo,
+		"version":   NewCmdVersion,
+		"helm-diff": newCmdHelmDiff,
+	}
+	if len(args) > 0 && all[args[0]] != nil {
+		return commandBuilders{args[0]: all[args[0]]}
+	}
+	return all
+}
+
 // NewCmdNoderes is the root command.
 func NewCmdNoderes(streams genericiooptions.IOStreams) *cobra.Command {
+	return newRoot(streams, subcommandsFor(nil))
+}
+
+func newRoot(streams genericiooptions.IOStreams, builders commandBuilders) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "kubectl-noderes",
 		Short: "Explain OOM kills, CPU throttling, NUMA placement and blocked scale-down",
@@ -41,22 +72,10 @@ func NewCmdNoderes(streams genericiooptions.IOStreams) *cobra.Command {
 	cmd.SetIn(streams.In)
 	cmd.SetOut(streams.Out)
 	cmd.SetErr(streams.ErrOut)
-	cmd.AddCommand(
-		NewCmdExplain(streams),
-		NewCmdVerify(streams),
-		newCmdHelmDiff(streams),
-		NewCmdScan(streams),
-		NewCmdPlan(streams),
-		NewCmdBudgets(streams),
-		NewCmdPlacement(streams),
-		NewCmdWhatIf(streams),
-		NewCmdTop(streams),
-		NewCmdCollect(streams),
-		NewCmdCleanup(streams),
-		NewCmdDemo(streams),
-		NewCmdVersion(streams),
-		newCmdOptions(streams.Out),
-	)
+	for _, build := range builders {
+		cmd.AddCommand(build(streams))
+	}
+	cmd.AddCommand(newCmdOptions(streams.Out))
 	cmd.SetUsageFunc(printUsage)
 	cmd.SetHelpFunc(printHelp)
 	cmd.SetFlagErrorFunc(withFlagHint)

@@ -193,7 +193,7 @@ var ofTheUnknown = []report.Code{report.EvidenceMissing, report.ShrinkBlockerUnk
 // A file of a cluster is lost or holds something else: there is a report or an
 // error, what could not be read is a gap, and with less known nothing new is
 // proven.
-func TestDamagedCluster(t *testing.T) {
+func TestSweepDamagedCluster(t *testing.T) {
 	t.Parallel()
 	for b, archive := range []string{"karpenter-20-no-room-or-two/bundle", "karpenter-04-do-not-disrupt/bundle", "71-kst-three-windows/bundle", "63-two-pdbs-on-one-pod/bundle"} {
 		t.Run(archive, func(t *testing.T) {

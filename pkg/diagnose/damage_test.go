@@ -36,7 +36,7 @@ var damages = map[string]string{
 // One file of a pod's cgroups, or of its node, is lost or holds something else.
 // Whatever that is, there is a report, nothing in it is proven by what cannot
 // be understood, and with less known nothing new is proven.
-func TestDamagedFile(t *testing.T) {
+func TestSweepDamagedFile(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name string

@@ -109,7 +109,7 @@ func snapshotOf(t *testing.T, files map[string]string) *snapshot.Snapshot {
 	return (&bundletest.Bundle{T: t, Files: files}).Open()
 }
 
-func TestEveryFixIsSafeToPaste(t *testing.T) {
+func TestSweepEveryFixIsSafeToPaste(t *testing.T) {
 	withEdits := 0
 	eachReport(t, func(at string, r report.Report) {
 		for _, f := range r.Findings {
@@ -142,7 +142,7 @@ func TestEveryFixIsSafeToPaste(t *testing.T) {
 	}
 }
 
-func TestEveryAnswerCanBeUndoneOrWarns(t *testing.T) {
+func TestSweepEveryAnswerCanBeUndoneOrWarns(t *testing.T) {
 	withCommand := 0
 	eachReport(t, func(at string, r report.Report) {
 		fix := r.Answer.Fix
@@ -176,7 +176,7 @@ func programs(steps change.Steps) (out []string) {
 	return out
 }
 
-func TestAnswerIsOfTheLead(t *testing.T) {
+func TestSweepAnswerIsOfTheLead(t *testing.T) {
 	eachReport(t, func(at string, r report.Report) {
 		if lead := r.Findings[r.LeadIndex()]; !lead.Lead || lead.Code != r.Answer.Code {
 			t.Errorf("%s: the answer is %s, the lead %s", at, r.Answer.Code, lead.Code)

@@ -15,7 +15,7 @@ import (
 var update = flag.Bool("update", false, "rewrite the examples of the finding pages")
 
 // The example on a finding's page is the screen of a recorded case in which it leads, or else would lead.
-func TestFindingPagesShowRealOutput(t *testing.T) {
+func TestSweepFindingPagesShowRealOutput(t *testing.T) {
 	examples := map[report.Code]report.Report{}
 	for _, leading := range []bool{true, false} {
 		eachReport(t, func(_ string, r report.Report) {
@@ -63,7 +63,7 @@ func TestFindingPagesShowRealOutput(t *testing.T) {
 }
 
 // What a page says about confidence holds for every recorded finding of its code, and so for its example.
-func TestFindingPagesStateConfidence(t *testing.T) {
+func TestSweepFindingPagesStateConfidence(t *testing.T) {
 	type rating struct {
 		code       report.Code
 		confidence report.Confidence

@@ -20,11 +20,11 @@ func checkGrammar(t *testing.T, at string, r report.Report) {
 	}
 }
 
-func TestEveryScreenFollowsTheGrammar(t *testing.T) {
+func TestSweepEveryScreenFollowsTheGrammar(t *testing.T) {
 	eachReport(t, func(at string, r report.Report) { checkGrammar(t, at, r) })
 }
 
-func TestScreensAreSmall(t *testing.T) {
+func TestSweepScreensAreSmall(t *testing.T) {
 	const (
 		terminalRows = 24
 		maxRows      = 32
@@ -64,7 +64,7 @@ func breakableLongLine(screen string) string {
 	return ""
 }
 
-func TestHeightOfTheTerminalChangesNothing(t *testing.T) {
+func TestSweepHeightOfTheTerminalChangesNothing(t *testing.T) {
 	eachReport(t, func(at string, r report.Report) {
 		var tall strings.Builder
 		if err := render.Answer(&tall, []report.Report{r}, render.Style{Width: 80, Height: 100, Unicode: true}); err != nil || tall.String() != screenOf(t, r) {
@@ -73,7 +73,7 @@ func TestHeightOfTheTerminalChangesNothing(t *testing.T) {
 	})
 }
 
-func TestWideHasWhatTheScreenLeavesOut(t *testing.T) {
+func TestSweepWideHasWhatTheScreenLeavesOut(t *testing.T) {
 	eachReport(t, func(at string, r report.Report) {
 		var wide strings.Builder
 		if err := render.Text(&wide, []report.Report{r}, render.Style{Unicode: true}); err != nil {

@@ -29,7 +29,7 @@ func eachSmallCluster(t *testing.T, visit func(at string, s *snapshot.Snapshot, 
 	}
 }
 
-func TestAnswerOfAPoolHasOneCause(t *testing.T) {
+func TestSweepAnswerOfAPoolHasOneCause(t *testing.T) {
 	eachReport(t, func(at string, r report.Report) {
 		answer := r.Answer
 		if r.Kind != report.NodePoolReport || r.Pool == nil {

@@ -45,7 +45,7 @@ func eachRecordedPod(t *testing.T, f func(t *testing.T, explain func(Options) re
 }
 
 // Another moment moves what depends on the clock and no data.
-func TestOptionsAt(t *testing.T) {
+func TestSweepOptionsAt(t *testing.T) {
 	t.Parallel()
 	eachRecordedPod(t, func(t *testing.T, explain func(Options) report.Report, _ []string) {
 		now := explain(Options{})
@@ -108,7 +108,7 @@ func summaryOf(r report.Report, code report.Code) string {
 
 // A container's report has what is said of it and of its pod, in the same
 // order, and never nothing.
-func TestOptionsContainer(t *testing.T) {
+func TestSweepOptionsContainer(t *testing.T) {
 	t.Parallel()
 	eachRecordedPod(t, func(t *testing.T, explain func(Options) report.Report, containers []string) {
 		whole := explain(Options{})

@@ -87,7 +87,7 @@ func cannotTell(a *report.Answer) bool {
 	return a.Role == report.RoleUnknown && a.Confidence != report.Proven && a.Fix != nil && a.Fix.Command != ""
 }
 
-func TestPeriodicLoadAtEveryPhase(t *testing.T) {
+func TestSweepPeriodicLoadAtEveryPhase(t *testing.T) {
 	for _, cycle := range []time.Duration{time.Minute, 3 * time.Minute} {
 		for _, between := range []activity{sleeps, wakes} {
 			for _, cycles := range []time.Duration{3, 30} {

@@ -23,7 +23,7 @@ func screenOf(t *testing.T, r report.Report) string {
 }
 
 // What kubectl shows for the pod, or for the container that the answer is about, is on the screen unchanged.
-func TestStatusReasonReachesTheScreen(t *testing.T) {
+func TestSweepStatusReasonReachesTheScreen(t *testing.T) {
 	seen := map[string]bool{}
 	for _, recording := range allRecorded() {
 		pods, _ := recording.s.Pods()
@@ -64,7 +64,7 @@ func TestStatusReasonReachesTheScreen(t *testing.T) {
 // privateWords are paraphrases of terms that Kubernetes users know under another name.
 var privateWords = regexp.MustCompile(`(?i)\b(anew|mend(s|ed|ing)?|may go|hurts?|booked|the past|node pods?|for want of)\b`)
 
-func TestStandardTerms(t *testing.T) {
+func TestSweepStandardTerms(t *testing.T) {
 	// Promised values and keys, and a message of the kubelet about calico-node.
 	promised := regexp.MustCompile(`"state":"[^"]*"|"hurt":|-node pod=`)
 	checked := map[string]bool{}
