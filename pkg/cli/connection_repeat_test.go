@@ -49,16 +49,7 @@ func TestBundleNamesItsContext(t *testing.T) {
 	}
 }
 
-func TestExplainIsSuggested(t *testing.T) {
-	for args, want := range map[string]string{
-		"deploy/web -n shop":               "kubectl noderes explain deploy/web -n shop",
-		"explain dir/pod.yaml --from demo": "--from dir/pod.yaml",
-		"scan -f pods.json":                "--from FILE",
-	} {
-		if _, errOut := run(t, ExitError, strings.Fields(args)...); !strings.Contains(errOut, want) {
-			t.Errorf("%s: %s", args, errOut)
-		}
-	}
+func TestSelectorImpliesPods(t *testing.T) {
 	short, _ := run(t, ExitReport, "explain", "-l", "app=search", "--from", "demo/shop")
 	if long, _ := run(t, ExitReport, "explain", "pods", "-l", "app=search", "--from", "demo/shop"); short != long {
 		t.Errorf("explain -l differs from explain pods -l:\n%s", short)

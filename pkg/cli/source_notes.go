@@ -100,14 +100,11 @@ func formatListCount[T any](list func() ([]T, error), noun string) string {
 	return formatCount(len(items), noun)
 }
 
-// withAcceptedFormats appends the list of formats that --from accepts if err says that the input was not recognized.
+// withAcceptedFormats says what to give instead if err says that the input was not recognized.
 func withAcceptedFormats(err error) error {
 	if !errors.Is(err, dump.ErrUnknown) {
 		return err
 	}
-	lines := []error{err, errors.New("--from accepts these inputs")}
-	for _, form := range dump.Forms {
-		lines = append(lines, errors.New("- "+form))
-	}
-	return errors.Join(lines...)
+	return errors.Join(err, errors.New("give the output of kubectl get -o yaml, kubectl describe, helm template, dmesg or lscpu, "+
+		"a kubelet's log or configuration, a support dump, or a bundle of collect"))
 }

@@ -40,6 +40,9 @@ func (s *scanner) scanPartialScaleDown(scannedPools []string) (unsaved []string)
 		case len(lists) > 0 || mayHideAutoscaler:
 			hasPoolReport := slices.Contains(scannedPools, pool) || (!isKarpenters && len(scannedPools) > 0)
 			blockers := s.blockersOf(state.Node.Name)
+			if hasPoolReport { // its notes get no row
+				blockers = slices.DeleteFunc(blockers, func(f check.Finding) bool { return f.Severity == report.Info })
+			}
 			if len(blockers) == 0 {
 				s.out.Nodes.NotChecked++
 				unsaved = append(unsaved, lists...)
@@ -93,5 +96,6 @@ func (s *scanner) noteExcerpt() {
 		s.out.NotChecked = &report.ScanGap{What: coverage.UnknownLog, Advice: coverage.InsteadOfLog}
 	case s.scope.Pods != nil && slices.ContainsFunc(pods, func(pod corev1.Pod) bool { return coverage.IsExcerpt(&pod) }):
 		s.out.NotChecked = &report.ScanGap{What: "the settings of pods that the input shows only in part", Advice: coverage.InsteadOfExcerpt}
+		s.out.Pods.AtLeast = s.out.Pods.AtLeast || s.out.Pods.Total > 0 // of a table, only the failed pods are read
 	}
 }

@@ -50,9 +50,6 @@ func scanGaps(s report.Scan) (rows []screen.Row) {
 	label := screen.Missing
 	if gap := s.NotChecked; leadsWithNotChecked(s) {
 		rows = append(rows, screen.Row{Label: screen.Next, Text: gap.Advice, Command: gap.Command})
-	} else if gap != nil {
-		rows = append(rows, screen.Row{Label: label, Text: "Not checked: " + gap.What + ". " + gap.Advice, Command: gap.Command})
-		label = screen.NoLabel
 	}
 	if text := Unmeasured(s); text != "" && !leadsWithUnmeasured(s) {
 		rows = append(rows, label.Row(text))
@@ -60,6 +57,10 @@ func scanGaps(s report.Scan) (rows []screen.Row) {
 	}
 	if s.Missing != "" {
 		rows = append(rows, label.Row(s.Missing))
+		label = screen.NoLabel
+	}
+	if gap := s.NotChecked; gap != nil && !leadsWithNotChecked(s) {
+		rows = append(rows, screen.Row{Label: label, Text: "Not checked: " + gap.What + ". " + gap.Advice, Command: gap.Command})
 	}
 	return rows
 }

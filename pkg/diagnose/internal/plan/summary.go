@@ -106,6 +106,9 @@ func partOfCost(part, whole report.PlanSize) string {
 
 // facts returns the fact rows of the screen: the size of the pools, and either the saving from waiting or the usage of the requests.
 func (s summary) facts() []screen.Row {
+	if s.plan.Settled == nil && s.plan.Now.Nodes == 0 { // the nodes could not be counted
+		return nil
+	}
 	facts := []screen.Row{screen.Nodes.Row(s.sizesText())}
 	usage := compose.PlanUsage(s.plan.Requests)
 	activity, _ := s.mainActivity()

@@ -78,6 +78,9 @@ func skippedForEffort(about report.Subject) *report.Check {
 
 // tryFix has the planner try the edits, and runs the rules on the result. The check says whether the edits resolve f and free nodes.
 func (c *Cluster) tryFix(about report.Subject, f check.Finding, edits []change.Edit, goal fixGoal) *report.Check {
+	if node := c.NodeNamed(about.Name); about.Kind == "Node" && node != nil && scaledown.HasUnreadClaim(c.Cluster, node.State) {
+		return &report.Check{Outcome: report.NotChecked, Reason: "NodeClaimUnread", Detail: "Whether the fix frees the node cannot be simulated without its NodeClaim."}
+	}
 	trial, err := c.planner().Try(edits)
 	switch {
 	case errors.Is(err, plan.ErrTooManyTrials):

@@ -31,7 +31,8 @@ func latestBlockedEventText(s *snapshot.Snapshot, at time.Time, kind, name strin
 	}
 	const maxLength = 185 // three lines on the screen
 	text := last.Reason + ": " + last.Message
-	if age := at.Sub(facts.LastSeen(*last)); age >= time.Minute {
+	seen := facts.LastSeen(*last)
+	if age := at.Sub(seen); age >= time.Minute && !seen.IsZero() {
 		text = check.Duration(age) + " ago, " + text
 	}
 	return check.CutAtWord(text, maxLength)
