@@ -309,7 +309,7 @@ func (why *cause) guessDemand(exhausted exhaustedLimit, needsMore string, hasDom
 	case exhausted.runDuration >= 24*time.Hour && !exhausted.runsToCompletion():
 		why.text = "An occasional spike or a slow leak"
 		why.confidence = report.Possible
-	case hasDominantProgram:
+	case hasDominantProgram, exhausted.mayHaveBeenStarting(): // a short run is hardly a leak
 		why.text = needsMore
 		why.confidence = report.Likely
 	}
