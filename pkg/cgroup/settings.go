@@ -1,6 +1,10 @@
 package cgroup
 
-import "cmp"
+import (
+	"cmp"
+
+	"github.com/noderes/kubectl-noderes/pkg/alloc/kubeletconfig"
+)
 
 // Settings is what the values of a node's cgroup files follow from besides the
 // pods: the kubelet's version, the parts of its configuration and its feature
@@ -67,8 +71,8 @@ const (
 )
 
 const (
-	oldestMinor = 30
-	newestMinor = 38
+	oldestMinor = kubeletconfig.OldestMinor
+	newestMinor = kubeletconfig.MaxMinor
 	// defaultMinor stands in for a version that was not given.
 	defaultMinor = 34
 

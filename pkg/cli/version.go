@@ -10,6 +10,7 @@ import (
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 	"k8s.io/kubectl/pkg/util/templates"
 
+	"github.com/noderes/kubectl-noderes/pkg/alloc/kubeletconfig"
 	"github.com/noderes/kubectl-noderes/pkg/render"
 )
 
@@ -18,7 +19,7 @@ import (
 var version, commit, date string
 
 // replayProfile names the components whose rules the plugin applies.
-const replayProfile = "kubelet 1.30-1.38"
+var replayProfile = fmt.Sprintf("kubelet 1.%d-1.%d", kubeletconfig.OldestMinor, kubeletconfig.MaxMinor)
 
 // VersionInfo is what `version` shows.
 type VersionInfo struct {

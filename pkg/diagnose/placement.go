@@ -14,6 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/admission"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/placement"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -51,14 +52,11 @@ func Placement(s *snapshot.Snapshot, name string, o Options) (report.Report, err
 		if len(o.Set) == 0 {
 			describePlacement(n, d)
 		}
-		preview.Describe(findings, d)
-		describeVersion(n, d)
 		if !n.Snap.Unnamed() {
 			d.RerunCommand = change.Plugin("placement", n.Name)
-			for _, setting := range o.Set.Texts() {
-				d.RerunCommand = d.RerunCommand.Flags("--set", setting)
-			}
 		}
+		preview.Describe(findings, d)
+		describeVersion(n, d)
 	}
 	findings, answer := q.Answer()
 	return withFailedReads(s, report.Report{
@@ -118,10 +116,8 @@ func firstOf(findings []check.Finding) []check.Finding {
 func describePlacement(n *facts.Node, d *check.Draft) {
 	text, figures := managers.Of(n).ExclusiveCPUSummary()
 	switch {
-	case d.Severity != report.Info && len(d.Figures) > 0:
-		d.Figures = managers.Of(n).WithWholeMachineMap(d.Figures)
 	case d.Severity != report.Info:
-		d.Figures = managers.Of(n).CPURows()
+		d.Figures = withMachineMap(d.Figures, figures)
 	case text != "":
 		d.SetState("placed")
 		d.SubjectText, d.Headline, d.Figures, d.Remedies = "node "+n.Name, text, figures, nil
@@ -131,4 +127,24 @@ func describePlacement(n *facts.Node, d *check.Draft) {
 		}
 		d.Figures = append(figures, d.Figures...)
 	}
+}
+
+// withMachineMap returns the figures of a problem with the map of the whole machine in place of its own. Beside a tall map, only the cause
+// stays on the screen.
+func withMachineMap(problem, machine []report.Figure) []report.Figure {
+	const tallMap = 6
+	machine = slices.DeleteFunc(slices.Clone(machine), func(figure report.Figure) bool { return !compose.IsPicture(figure) })
+	if len(machine) == 0 {
+		return problem
+	}
+	var above, within []report.Figure
+	for _, figure := range problem {
+		figure.Wide = figure.Wide || (len(machine) >= tallMap && !figure.Essential())
+		if !compose.IsPicture(figure) {
+			above = append(above, figure)
+		} else if figure.Marks == "" && figure.Share == nil { // it continues the row of its NUMA node
+			within = append(within, figure)
+		}
+	}
+	return slices.Concat(above, machine, within)
 }

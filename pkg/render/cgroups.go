@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/charmbracelet/lipgloss"
+
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -28,6 +30,9 @@ func writeCgroups(w io.Writer, top report.Top, o TopOptions, s Style) error {
 	}
 	var dropped []string
 	if !o.Wide {
+		if o.Headers { // a script needs one line for each row
+			setLongNamesApart(&tree, s.Width)
+		}
 		dropped = fitCgroups(&tree, s.Width, top.SortBy)
 	}
 	if !o.Headers {
@@ -145,6 +150,25 @@ func evictionRank(rank report.EvictionRank) string {
 		text += tieMark
 	}
 	return text
+}
+
+// setLongNamesApart gives a name a line of its own if it would push figures out of the terminal.
+func setLongNamesApart(tree *table, width int) {
+	const minNameWidth = 20
+	room := width
+	for _, cells := range tree.widths()[1:] {
+		room -= cells + 1
+	}
+	if room < minNameWidth { // there is no terminal, or nearly every row would take two lines
+		return
+	}
+	tree.above = map[int]string{}
+	for i, row := range tree.rows {
+		if lipgloss.Width(row[0]) > room {
+			tree.above[i] = row[0]
+			row[0] = ""
+		}
+	}
 }
 
 // fitCgroups narrows the gaps of a tree, and in a terminal then drops columns, which it returns. Names are never cut.

@@ -53,6 +53,8 @@ type table struct {
 	keys    int
 	gap     int
 	rows    [][]string
+	// above has, by row, a line that precedes the row and does not count for the widths.
+	above map[int]string
 }
 
 // narrow takes out the wide columns but the one that the rows are sorted by.
@@ -220,7 +222,8 @@ func (p *page) block(indent int, t table, keys int) {
 		return b.String()
 	}
 	p.line(indent, p.palette.strong, line(func(i int) string { return t.columns[i].head }))
-	for _, row := range t.rows {
+	for index, row := range t.rows {
+		p.line(indent, p.palette.plain, t.above[index])
 		p.line(indent, p.palette.plain, line(func(i int) string { return cell(row, i) }))
 	}
 }

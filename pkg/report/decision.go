@@ -10,6 +10,8 @@ type Decision struct {
 	TopologyPolicy string         `json:"topologyPolicy"`
 	Choices        []trace.Choice `json:"choices"`
 	Picks          []trace.Pick   `json:"picks,omitempty"`
+	// Options are the policy options of the CPU and Topology Manager that chose the CPUs or NUMA nodes.
+	Options []string `json:"options,omitempty"`
 	// Unlocated are requested devices whose NUMA nodes are unknown. The choices lack their hints.
 	Unlocated []string `json:"unlocated,omitempty"`
 }
@@ -19,13 +21,17 @@ type DecisionBasis string
 
 // Bases of a decision.
 const (
-	// BasisAdmission is rebuilt from the pods that came earlier, and gives the result that the kubelet recorded.
+	// BasisAdmission is the state that the pod met. The data allow no other.
 	BasisAdmission DecisionBasis = "Admission"
+	// BasisReplayed has the known pods that came earlier, and gives the result that the kubelet recorded. Others may have come and gone.
+	BasisReplayed DecisionBasis = "Replayed"
 	// BasisSimulated admits the pod to the node as it is now.
 	BasisSimulated DecisionBasis = "Simulated"
 	// BasisEmptyNode admits it to the node without pods, because their allocations were not read.
 	BasisEmptyNode DecisionBasis = "EmptyNode"
 	// BasisPresent has only the needs and what is free now, because the state at admission cannot be rebuilt.
+	//
+	// Deprecated: such a pod has no decision.
 	BasisPresent DecisionBasis = "Present"
 )
 
@@ -45,6 +51,8 @@ type PodAllocation struct {
 	Exclusive   string `json:"exclusive,omitempty"`
 	Shared      string `json:"shared,omitempty"`
 	MemoryNodes string `json:"memoryNodes,omitempty"`
+	// SplitOver are the NUMA nodes of the exclusive CPUs, if they are several.
+	SplitOver string `json:"splitOver,omitempty"`
 }
 
 // RestartEffect is what a restart with other settings does to a pod.

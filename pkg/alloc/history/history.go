@@ -82,6 +82,8 @@ type Step struct {
 	Exhausted bool
 	// Trace is the run that gives the record; nil for NotFound and Never.
 	Trace *trace.Trace
+	// OmitsEnded is set if Trace lacks a listed pod that held CPUs or memory at the time and has ended, so its state is not the true one.
+	OmitsEnded bool
 
 	before []Pod
 }

@@ -3,7 +3,7 @@ package history
 import (
 	"maps"
 	"slices"
-	"time"
+	"sync"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/cpumanager"
@@ -26,6 +26,8 @@ type replay struct {
 	cut  bool
 
 	cpuStatic, memoryStatic bool
+	// ended has the listed pods that held something and have ended.
+	ended func() []endedPod
 }
 
 func newReplay(in Input) (*replay, error) {
@@ -38,6 +40,7 @@ func newReplay(in Input) (*replay, error) {
 	if r.memoryStatic || in.Config.Kubelet.TopologyManagerPolicy != "none" {
 		r.most = affordableRuns(len(in.Config.Topology.NUMANodes))
 	}
+	r.ended = sync.OnceValue(r.placeEnded)
 	return r, nil
 }
 
@@ -225,9 +228,8 @@ func (r *replay) follow(groups [][]Pod) []Step {
 		}
 	}
 	for i := range steps {
-		s := &steps[i]
-		if s.Verdict == NotFound && r.followListed(s) {
-			s.Verdict = FollowsListed
+		if s := &steps[i]; s.Verdict != Nothing {
+			r.countEnded(s)
 		}
 	}
 	return steps
@@ -297,21 +299,6 @@ func key(pods []Pod) string {
 	return k
 }
 
-// followListed counts what is known of pods that are over: those in the record whose pods are not active, and ended ones, which are
-// admitted at their time.
-func (r *replay) followListed(s *Step) bool {
-	stale := r.stale()
-	if len(stale) > 0 && r.try(s, append(r.holders(s.before), stale...)) {
-		return true
-	}
-	at := s.Pod.Admitted
-	if at.IsZero() {
-		at = s.Pod.CreationTimestamp.Time
-	}
-	ended := r.endedAt(at, s.before)
-	return len(ended) > 0 && r.try(s, append(r.holders(s.before), ended...))
-}
-
 // stale are the record's entries of pods that are not active.
 func (r *replay) stale() []held {
 	uids := map[string]bool{}
@@ -331,48 +318,6 @@ func (r *replay) stale() []held {
 	var out []held
 	for _, uid := range slices.Sorted(maps.Keys(uids)) {
 		out = append(out, r.recordOf(uid))
-	}
-	return out
-}
-
-// endedAt replays what the ended pods held at a moment.
-func (r *replay) endedAt(at time.Time, before []Pod) []held {
-	pods := slices.Clone(r.in.Ended)
-	slices.SortStableFunc(pods, func(a, b Pod) int { return a.Admitted.Compare(b.Admitted) })
-	type got struct {
-		pod Pod
-		held
-	}
-	var all []got
-	for _, p := range pods {
-		if p.Admitted.After(at) {
-			break
-		}
-		var holders []held
-		var earlier []Pod
-		for _, b := range before {
-			if !b.Admitted.After(p.Admitted) {
-				holders, earlier = append(holders, r.recordOf(string(b.UID))), append(earlier, b)
-			}
-		}
-		for _, g := range all {
-			if g.pod.Ended.After(p.Admitted) {
-				holders = append(holders, g.held)
-			}
-		}
-		s, ok := r.situation(holders...)
-		if !ok {
-			continue
-		}
-		if o := r.run(r.admission(p, earlier), s, nil); !o.failed && o.refusal == "" {
-			all = append(all, got{p, o.all})
-		}
-	}
-	var out []held
-	for _, g := range all {
-		if !g.pod.Ended.Before(at) {
-			out = append(out, g.held)
-		}
 	}
 	return out
 }

@@ -5,7 +5,9 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/noderes/kubectl-noderes/pkg/alloc/cpuset"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/hint"
+	"github.com/noderes/kubectl-noderes/pkg/alloc/topology"
 )
 
 // Choice is the choice of NUMA nodes for one container, or for the whole pod under pod scope.
@@ -44,6 +46,8 @@ type NUMASet struct {
 	// Offers has one entry for each of the choice's needs.
 	Offers  []Offer `json:"offers"`
 	Outcome Outcome `json:"outcome,omitempty"`
+	// CrossesSockets is set for NUMA nodes of different sockets, if one socket has as many NUMA nodes.
+	CrossesSockets bool `json:"crossesSockets,omitempty"`
 }
 
 // Offer is what one resource says of a set of NUMA nodes.
@@ -167,6 +171,7 @@ func (r *round) choice(container string) Choice {
 			set.Offers = append(set.Offers, r.offer(need, mask))
 		}
 		set.Outcome = r.outcome(mask, set.Offers)
+		set.CrossesSockets = r.crossesSockets(set.NUMANodes)
 		choice.Sets = append(choice.Sets, set)
 	}
 	slices.SortStableFunc(choice.Sets, func(left, right NUMASet) int {
@@ -177,6 +182,18 @@ func (r *round) choice(container string) Choice {
 		choice.Sets = slices.Clone(choice.Sets[:maxSets])
 	}
 	return choice
+}
+
+func (r *round) crossesSockets(numaNodes []int) bool {
+	if len(numaNodes) < 2 || len(numaNodes)*len(r.Machine.Sockets) > r.Machine.NumNUMANodes {
+		return false
+	}
+	var cpus cpuset.Set
+	for _, id := range numaNodes {
+		numa, _ := r.Machine.NUMANode(id)
+		cpus = cpus.Union(numa.CPUs)
+	}
+	return !slices.ContainsFunc(r.Machine.Sockets, func(socket topology.Group) bool { return cpus.IsSubsetOf(socket.CPUs) })
 }
 
 // masks returns each NUMA node, each offered set and the chosen one, in ascending order.
@@ -252,6 +269,8 @@ func (s NUMASet) rank() int {
 		return 0
 	case s.Outcome == LostByID, s.Outcome == LostByScore, s.Outcome == Farther, s.Outcome == Wider:
 		return 1
+	case s.Outcome == SeveralNodes:
+		return 4
 	case slices.Contains(s.Offers, PreferredHint):
 		return 2
 	case len(s.NUMANodes) == 1:

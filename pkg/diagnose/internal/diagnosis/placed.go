@@ -49,6 +49,16 @@ var policyRules = map[string]string{
 	topologymanager.SingleNUMANode: "single-numa-node needs one NUMA node",
 }
 
+// optionRules say what the policy options in a decision do.
+var optionRules = map[string]string{
+	cpumanager.DistributeAcrossNUMA:        "spreads them evenly",
+	cpumanager.DistributeAcrossCores:       "spreads them over cores",
+	cpumanager.PreferAlignUncoreCache:      "packs them into caches",
+	cpumanager.AlignBySocket:               "takes a socket as aligned",
+	topologymanager.PreferClosestNUMANodes: "breaks a tie by distance",
+	topologymanager.NUMAAllocationStrategy: "breaks a tie by usage",
+}
+
 // Cause says why the main container's CPUs are exclusive or shared, and what the Topology Manager requires. It can be empty.
 func (p Placed) Cause() string {
 	main := p.Main()
@@ -58,7 +68,11 @@ func (p Placed) Cause() string {
 	} else if main.SharedBecause != "" {
 		parts = append(parts, p.whyShared(main))
 	}
-	if p.Decision != nil && len(p.Decision.Choices[0].Sets) > 1 {
+	if p.Decision == nil {
+		return strings.Join(parts, "; ")
+	}
+	onlyOptionsDecide := p.Decision.TopologyPolicy == topologymanager.None && len(p.Decision.Options) > 0
+	if len(p.Decision.Choices[0].Sets) > 1 && !onlyOptionsDecide {
 		rule := policyRules[p.Decision.TopologyPolicy]
 		if p.Decision.Choices[0].Container == "" {
 			rule += " for the whole pod"
@@ -67,7 +81,38 @@ func (p Placed) Cause() string {
 		}
 		parts = append(parts, rule)
 	}
+	for _, option := range p.Decision.Options {
+		parts = append(parts, option+" "+optionRules[option])
+	}
 	return strings.Join(parts, "; ")
+}
+
+// SharedCPUsAdvice says that shared CPUs are no fault, and lists all that the main container lacks for exclusive ones.
+func (p Placed) SharedCPUsAdvice() []check.Remedy {
+	main := p.Main()
+	var steps []string
+	if main.SharedBecause == string(alloc.PolicyNone) {
+		steps = append(steps, "set cpuManagerPolicy: static and reservedSystemCPUs on the kubelet")
+	}
+	byContainers := *p.Pod
+	if _, why := alloc.GuaranteedCPUs(p.Pod, main.Name, p.Rules); why != "" && !main.PodPool && p.Pod.Spec.Resources != nil {
+		byContainers.Spec.Resources = nil
+		steps = append(steps, "remove the pod-level resources")
+	}
+	if main.PodPool {
+		steps = append(steps, "give "+main.Name+" CPU and memory requests with equal limits")
+	} else if offenders := alloc.QOSOffenders(&byContainers, p.Rules); len(offenders) > 0 {
+		steps = append(steps, "make the pod Guaranteed with equal requests and limits for "+offendersText(offenders))
+	}
+	for _, container := range facts.ContainersOf(p.Pod) {
+		if request := container.Resources.Requests.Cpu(); container.Name == main.Name && (request.IsZero() || !alloc.IsWhole(*request)) {
+			steps = append(steps, "request a whole number of CPUs")
+		}
+	}
+	if len(steps) == 0 {
+		return nil
+	}
+	return []check.Remedy{check.NoChange("Shared CPUs suit most workloads."), check.Instead("For exclusive CPUs, " + strings.Join(steps, ", and ") + ".")}
 }
 
 func (p Placed) whyShared(container report.WhatIfContainer) string {

@@ -131,9 +131,6 @@ func (n *Node) Supposing(overrides Settings, config kubeletconfig.Config) *Node 
 	return &simulated
 }
 
-// newestKubelet stands in for a version that is not known.
-const newestKubelet = "v1.38.0"
-
 // readObjects loads the Node, its pods and the events from the snapshot, and selects the rules for the kubelet's version.
 func (n *Node) readObjects() {
 	var err error
@@ -158,7 +155,7 @@ func (n *Node) readObjects() {
 		n.RulesKnown = err == nil
 	}
 	if !n.RulesKnown {
-		n.Rules, _, _ = alloc.RulesFor(newestKubelet)
+		n.Rules = alloc.Rules{Minor: kubeletconfig.MaxMinor} // NewNode completes them
 		n.RulesExact = false
 	}
 }

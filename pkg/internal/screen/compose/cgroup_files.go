@@ -16,10 +16,38 @@ func CgroupFiles(pod *report.PodCgroups, wide bool) *screen.Table {
 	if pod == nil || len(pod.Files) == 0 {
 		return nil
 	}
+	files := slices.DeleteFunc(slices.Clone(pod.Files), func(file report.CgroupFile) bool { return file.Wide && !wide })
+	return cgroupFilesTable(pod, files, wide)
+}
+
+// PredictedCgroupFiles is [CgroupFiles] for the screen of whatif. If the rows are too many, it leaves out the fields that are not set, and
+// then the given containers, which complete before the others start.
+func PredictedCgroupFiles(pod *report.PodCgroups, completing []string) *screen.Table {
+	table := CgroupFiles(pod, false)
+	if table == nil {
+		return nil
+	}
+	allRows := len(table.Rows)
+	files := slices.Clone(pod.Files)
+	for _, isMinor := range []func(report.CgroupFile) bool{
+		func(file report.CgroupFile) bool { return file.Wide || (file.Field != "" && file.Amount == "") },
+		func(file report.CgroupFile) bool { return slices.Contains(completing, file.Container) },
+	} {
+		files = slices.DeleteFunc(files, isMinor)
+		if len(table.Rows)+min(table.Omitted, 1) > table.MaxLines && len(files) > 0 {
+			table = cgroupFilesTable(pod, files, false)
+			table.Omitted = allRows - len(table.Rows)
+		}
+	}
+	return table
+}
+
+func cgroupFilesTable(pod *report.PodCgroups, files []report.CgroupFile, wide bool) *screen.Table {
 	const linesOfTwoContainers = 13
 	table := &screen.Table{Columns: screen.Columns("SPEC ("+pod.QOSClass+")", "BECOMES", "BECAUSE"), Noun: "row", MaxLines: linesOfTwoContainers}
-	files := slices.DeleteFunc(slices.Clone(pod.Files), func(file report.CgroupFile) bool { return file.Wide && !wide })
-	hasSeveral := slices.ContainsFunc(files, func(file report.CgroupFile) bool { return file.Container != "" && file.Container != files[0].Container })
+	hasSeveral := slices.ContainsFunc(pod.Files, func(file report.CgroupFile) bool {
+		return file.Container != "" && file.Container != pod.Files[0].Container
+	})
 	byCgroup := wide || hasSeveral
 	if !byCgroup { // the pod's file follows that of its only container
 		position := func(file report.CgroupFile) int {

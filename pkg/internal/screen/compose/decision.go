@@ -24,7 +24,7 @@ var basisHeads = map[report.DecisionBasis]string{
 	report.BasisAdmission: "AT ADMISSION",
 	report.BasisSimulated: "IF TRIED NOW",
 	report.BasisEmptyNode: "IF EMPTY",
-	report.BasisPresent:   "AT PRESENT",
+	report.BasisReplayed:  "AS REPLAYED",
 }
 
 var offerTexts = map[trace.Offer]string{
@@ -48,19 +48,17 @@ var outcomeTexts = map[trace.Outcome]string{
 	trace.Impossible:   "not possible",
 }
 
-// DecisionTable has a row for each resource, and a column for the chosen NUMA nodes and each of their nearest rivals. It always includes
+// DecisionTable has a row for each resource, and columns for the chosen NUMA nodes and those that explain the choice. It always includes
 // the given container. It returns nil without a decision.
 func DecisionTable(decision *report.Decision, container string) *screen.Table {
 	if decision == nil || len(decision.Choices) == 0 {
 		return nil
 	}
 	choices, omitted := shownChoices(decision.Choices, container)
-	sets := nearestSets(choices)
-	table := decisionTable(decision, choices, sets)
-	for len(sets) > 2 && widthOf(table) > decisionWidth {
-		sets = sets[:len(sets)-1]
-		table = decisionTable(decision, choices, sets)
+	fits := func(columns []numaColumn) bool {
+		return widthOf(decisionTable(decision, choices, columns)) <= decisionWidth
 	}
+	table := decisionTable(decision, choices, columnsThatFit(choices, fits))
 	table.Omitted = omitted
 	return table
 }
@@ -85,34 +83,16 @@ func shownChoices(all []trace.Choice, container string) (shown []trace.Choice, o
 	return shown, len(all) - len(shown)
 }
 
-// Contenders returns the chosen set and its nearest rivals. A set of several NUMA nodes that no resource prefers explains only a rejection.
-func Contenders(choice trace.Choice) []trace.NUMASet {
-	return slices.DeleteFunc(slices.Clone(choice.Sets[:min(len(choice.Sets), maxDecisionSets)]), func(set trace.NUMASet) bool {
-		return len(set.NUMANodes) > 1 && !choice.Rejected && !set.Outcome.Won() && !slices.Contains(set.Offers, trace.PreferredHint)
+func decisionTable(decision *report.Decision, choices []trace.Choice, columns []numaColumn) *screen.Table {
+	columns = slices.SortedFunc(slices.Values(columns), func(left, right numaColumn) int {
+		return cmp.Or(len(left[0])-len(right[0]), slices.Compare(left.ids(), right.ids()))
 	})
-}
-
-// nearestSets returns the best set of each choice, then the second best, and so on.
-func nearestSets(choices []trace.Choice) (sets [][]int) {
-	for place := range maxDecisionSets {
-		for _, choice := range choices {
-			contenders := Contenders(choice)
-			if place < len(contenders) && !slices.ContainsFunc(sets, func(ids []int) bool { return slices.Equal(ids, contenders[place].NUMANodes) }) {
-				sets = append(sets, contenders[place].NUMANodes)
-			}
-		}
-	}
-	return sets[:min(len(sets), maxDecisionSets)]
-}
-
-func decisionTable(decision *report.Decision, choices []trace.Choice, sets [][]int) *screen.Table {
-	sets = slices.SortedFunc(slices.Values(sets), func(left, right []int) int { return cmp.Or(len(left)-len(right), slices.Compare(left, right)) })
 	table := &screen.Table{Columns: screen.Columns(basisHeads[decision.Basis], "NEEDS"), Noun: "container", Essential: true, WithMap: true}
-	for _, ids := range sets {
-		table.Columns = append(table.Columns, screen.Column{Head: NUMAName(ids)})
+	for _, column := range columns {
+		table.Columns = append(table.Columns, screen.Column{Head: column.head()})
 	}
 	for _, choice := range choices {
-		rows := choiceRows(choice, sets)
+		rows := choiceRows(choice, columns)
 		if len(choices) > 1 { // the first column is needed for the container
 			for _, cells := range rows {
 				cells[1] = sentences(cells[0], cells[1])
@@ -123,27 +103,23 @@ func decisionTable(decision *report.Decision, choices []trace.Choice, sets [][]i
 		table.Rows = append(table.Rows, rows...)
 	}
 	for _, resource := range decision.Unlocated {
-		table.Add(append([]string{path.Base(resource), ""}, slices.Repeat([]string{"not known"}, len(sets))...)...)
+		table.Add(append([]string{path.Base(resource), ""}, slices.Repeat([]string{"not known"}, len(columns))...)...)
 	}
 	table.MaxLines = len(table.Rows)
 	return table
 }
 
 // choiceRows returns a row for each need, and one for the result if there is any.
-func choiceRows(choice trace.Choice, sets [][]int) (rows [][]string) {
+func choiceRows(choice trace.Choice, columns []numaColumn) (rows [][]string) {
 	for _, need := range choice.Needs {
 		rows = append(rows, []string{path.Base(need.Resource), NeedAmount(need, need.Amount)})
 	}
 	result := []string{"result", ""}
-	for _, ids := range sets {
-		set := trace.NUMASet{NUMANodes: ids}
-		if i := slices.IndexFunc(choice.Sets, func(other trace.NUMASet) bool { return slices.Equal(other.NUMANodes, ids) }); i >= 0 {
-			set = choice.Sets[i]
-		}
+	for _, column := range columns {
 		for i := range choice.Needs {
-			rows[i] = append(rows[i], OfferText(choice, set, i))
+			rows[i] = append(rows[i], column.offerText(choice, i))
 		}
-		result = append(result, OutcomeText(choice, set))
+		result = append(result, OutcomeText(choice, setOf(choice, column[0])))
 	}
 	if strings.Join(result[1:], "") == "" {
 		return rows
@@ -212,6 +188,9 @@ func OfferText(choice trace.Choice, set trace.NUMASet, index int) string {
 func OutcomeText(choice trace.Choice, set trace.NUMASet) string {
 	if set.Outcome.Won() && choice.Error != "" {
 		return "allocation fails"
+	}
+	if set.CrossesSockets && set.Outcome.Won() {
+		return outcomeTexts[set.Outcome] + ", across sockets"
 	}
 	return outcomeTexts[set.Outcome]
 }

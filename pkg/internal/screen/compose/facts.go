@@ -31,7 +31,10 @@ func Facts(figures []report.Figure) []screen.Row {
 	current := -1
 	for _, figure := range figures {
 		row := figureRow(figure)
-		if isLegend := row.Label == screen.NoLabel; !isLegend { // a legend stays in the group of the previous row
+		isLegend := row.Label == screen.NoLabel
+		if isLegend && current >= 0 && groups[current][0].Label == screen.NUMA { // the legend of a map follows all its rows
+			current = -1
+		} else if !isLegend { // any other legend stays in the group of the previous row
 			current = slices.IndexFunc(groups, func(group []screen.Row) bool { return belongTogether(group[0], row) })
 		}
 		if current < 0 {

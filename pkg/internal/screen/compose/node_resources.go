@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"strconv"
+	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -29,7 +30,7 @@ func nodeAmount(resource string, value *int64) string {
 	switch {
 	case value == nil:
 		return "?"
-	case resource == "memory" && *value > 0:
+	case isBytes(resource) && *value > 0:
 		return RoundedBytes(uint64(*value))
 	case resource == "cpu" && *value%1000 == 0:
 		return strconv.FormatInt(*value/1000, 10)
@@ -45,4 +46,16 @@ func shareSuffix(part, whole *int64) string {
 		return ""
 	}
 	return fmt.Sprintf(" (%.0f%%)", math.Floor(100*float64(*part)/float64(*whole)))
+}
+
+func isBytes(resource string) bool {
+	return resource == "memory" || resource == "ephemeral-storage" || strings.HasPrefix(resource, "hugepages-")
+}
+
+// NodeAmountChange names a resource with its old and new amount. It uses Mi if rounding would hide the difference.
+func NodeAmountChange(resource string, before, after int64) string {
+	if nodeAmount(resource, &before) == nodeAmount(resource, &after) {
+		return fmt.Sprintf("%s %dMi → %dMi", resource, before>>20, after>>20)
+	}
+	return resource + " " + nodeAmount(resource, &before) + " → " + nodeAmount(resource, &after)
 }

@@ -75,6 +75,9 @@ func allocationText(own, other report.PodAllocation, maxList int) string {
 	if set, err := cpuset.Parse(list); err == nil && len(list) > maxList {
 		text = countOf(set.Size(), kind+" CPU")
 	}
+	if own.SplitOver != "" {
+		text += " across NUMA " + own.SplitOver
+	}
 	if own.MemoryNodes != "" && own.MemoryNodes != other.MemoryNodes && other != (report.PodAllocation{}) {
 		text += ", memory on NUMA " + own.MemoryNodes
 	}

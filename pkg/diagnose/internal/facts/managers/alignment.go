@@ -111,7 +111,7 @@ func (n *Node) MachineMapFigures() []report.Figure {
 	if len(nodes) > maxDrawnNodes || slices.ContainsFunc(nodes, tooWide) {
 		return n.compactMachineFigures(m)
 	}
-	out := m.Figures(nodes)
+	out := m.rowsWithLegend(nodes, true, manyHolders)
 	var memory []string
 	for _, node := range nodes {
 		if used, all, ok := n.numaMemoryUsage(node.ID); ok {
@@ -130,7 +130,7 @@ func (n *Node) MachineMapFigures() []report.Figure {
 		}
 		out = append(out, freeDevicesFigure(group, parts))
 	}
-	return append(out, report.Figure{Name: "legend", Text: "one character per CPU; spaces separate cores"})
+	return out
 }
 
 // freeDevicesFigure returns a report row with the free devices of one resource. perNUMANode are the formatted counts for each NUMA node,

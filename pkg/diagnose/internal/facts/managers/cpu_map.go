@@ -63,6 +63,11 @@ type CPUHolder struct {
 const (
 	// maxMapWidth is the widest map that leaves room for its legend on a line.
 	maxMapWidth = 32
+	// maxRowWidth is the widest map beside its label, at 80 columns.
+	maxRowWidth = 68
+	// A legend names fewHolders beside other facts, and manyHolders for the map of a whole node.
+	fewHolders  = 4
+	manyHolders = 8
 	// mapLetters leave out R, which stands for reserved.
 	mapLetters = "abcdefghijklmnopqrstuvwxyz"
 )
@@ -72,7 +77,7 @@ func (m CPUMap) Figure(node topology.NUMANode) report.Figure {
 	f := report.Figure{Name: fmt.Sprintf("NUMA %d", node.ID)}
 	if marks := m.drawCores(node); len(marks) <= maxMapWidth {
 		f.Marks = marks
-		f.Text = m.legend(node.CPUs, true)
+		f.Text = m.legend(node.CPUs, true, fewHolders)
 		return f
 	}
 	total := node.CPUs.Size()
@@ -81,6 +86,47 @@ func (m CPUMap) Figure(node topology.NUMANode) report.Figure {
 	f.Share = &share
 	f.Text = fmt.Sprintf("%d of %d CPUs allocated, %d %s", total-unassigned, total, unassigned, m.unassignedState)
 	return f
+}
+
+// rowsWithLegend draws each NUMA node in one row, and explains the characters in one more.
+func (m CPUMap) rowsWithLegend(nodes []topology.NUMANode, withIDs bool, maxHolders int) (rows []report.Figure) {
+	var drawn cpuset.Set
+	for _, node := range nodes {
+		row := report.Figure{Name: numaName(node.ID), Marks: m.drawCores(node)}
+		switch {
+		case node.CPUs.IsEmpty():
+			row.Text = "no CPUs"
+		case len(row.Marks) > maxRowWidth:
+			row = m.Figure(node)
+		default:
+			drawn = drawn.Union(node.CPUs)
+		}
+		rows = append(rows, row)
+	}
+	if drawn.IsEmpty() {
+		return rows
+	}
+	return append(rows, report.Figure{Name: "legend", Text: m.legend(drawn, withIDs, maxHolders)})
+}
+
+// MachineRows draws the whole machine with one legend. Adjacent NUMA nodes that look the same share a row.
+func (m CPUMap) MachineRows() (rows []report.Figure) {
+	nodes := m.topology.NUMANodes
+	all := m.rowsWithLegend(nodes, false, manyHolders)
+	var ids []int
+	for i, row := range all[:len(nodes)] {
+		ids = append(ids, nodes[i].ID)
+		if i+1 < len(nodes) && all[i+1].Marks == row.Marks && all[i+1].Text == row.Text {
+			continue
+		}
+		if len(ids) > 1 {
+			row.Name = "NUMA " + facts.FormatIDList(ids)
+			row.Text = strings.TrimSpace(row.Text + " on each")
+		}
+		rows = append(rows, row)
+		ids = nil
+	}
+	return append(rows, all[len(nodes):]...)
 }
 
 // FreeCPUCount returns the number of CPUs of a NUMA node that are neither reserved nor exclusive.
@@ -92,27 +138,6 @@ func (m CPUMap) unassigned(cpus cpuset.Set) cpuset.Set {
 		cpus = cpus.Difference(h.CPUs)
 	}
 	return cpus.Difference(m.reserved)
-}
-
-// WholeMachineFigure draws all CPUs of the machine in one report row, with "|" between NUMA nodes. It returns false if that is too wide.
-func (m CPUMap) WholeMachineFigure() (report.Figure, bool) {
-	if m.topology == nil {
-		return report.Figure{}, false
-	}
-	var nodes []string
-	var ids []int
-	var cpus cpuset.Set
-	for _, node := range m.topology.NUMANodes {
-		cpus = cpus.Union(node.CPUs)
-		nodes = append(nodes, m.drawCores(node))
-		ids = append(ids, node.ID)
-	}
-	f := report.Figure{Name: "CPUs", Marks: strings.Join(nodes, " | ")}
-	f.Text = m.legend(cpus, false)
-	if len(nodes) > 1 {
-		f.Text = fmt.Sprintf("NUMA %s; %s", facts.FormatIDList(ids), f.Text)
-	}
-	return f, len(f.Marks) <= maxMapWidth
 }
 
 // drawCores returns one character for each CPU of a NUMA node, with a space between cores.
@@ -127,9 +152,8 @@ func (m CPUMap) drawCores(node topology.NUMANode) string {
 }
 
 // legend explains the characters that the CPU map uses for cpus, such as "R = reserved". If withIDs is set, it also lists their CPU IDs.
-func (m CPUMap) legend(cpus cpuset.Set, withIDs bool) string {
+func (m CPUMap) legend(cpus cpuset.Set, withIDs bool, maxHolders int) string {
 	const (
-		maxHolders      = 4
 		maxIDListLength = 11
 	)
 	var out []string
@@ -265,32 +289,6 @@ func (n *Node) unusedAllocationFigures() []report.Figure {
 // formatCPUs formats a set as "2 CPUs (ID 4-5)". It includes the count because a single ID could be mistaken for a count.
 func formatCPUs(set cpuset.Set) string {
 	return fmt.Sprintf("%s (ID %s)", check.Plural(set.Size(), "CPU"), set)
-}
-
-// CPURows returns a compact CPU map, to show beside a finding. It is nil without a topology, or if exclusive CPUs are neither assigned nor
-// known to be available.
-func (n *Node) CPURows() []report.Figure {
-	m := n.CPUMap()
-	if m.topology == nil || (m.unassignedState != cpusFree && len(m.holders) == 0) {
-		return nil
-	}
-	return n.WithWholeMachineMap(m.Figures(m.topology.NUMANodes))
-}
-
-// WithWholeMachineMap replaces the CPU maps among the report rows with a one-line map of the whole machine. It changes nothing if every
-// NUMA node is already drawn, if the line is too wide, or if the static CPU Manager's assignments are not known.
-func (n *Node) WithWholeMachineMap(figures []report.Figure) []report.Figure {
-	m := n.CPUMap()
-	if m.unassignedState != cpusFree {
-		return figures
-	}
-	row, fits := m.WholeMachineFigure()
-	isCPUMap := func(f report.Figure) bool { return f.Marks != "" }
-	otherRows := slices.DeleteFunc(slices.Clone(figures), isCPUMap)
-	if !fits || len(figures)-len(otherRows) == len(m.topology.NUMANodes) {
-		return figures
-	}
-	return append(otherRows, row)
 }
 
 // CPUMap returns the node's CPU assignments.

@@ -3,10 +3,12 @@ package managers
 import (
 	"cmp"
 	"slices"
+	"strconv"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc"
+	"github.com/noderes/kubectl-noderes/pkg/alloc/cpuset"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/hint"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/node"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/podresources"
@@ -22,14 +24,42 @@ func (n *Node) Decision(pod *corev1.Pod, record *trace.Trace, basis report.Decis
 		return nil
 	}
 	decision := &report.Decision{Basis: basis, TopologyPolicy: n.Config.TopologyManagerPolicy, Choices: choices, Picks: record.Picks(), Unlocated: n.ResourcesWithUnlocatedDevices(pod)}
-	if basis == report.BasisPresent { // the pod already has what it needs, so no NUMA node has too little
-		for _, choice := range choices {
-			for i := range choice.Sets {
-				choice.Sets[i].Offers = nil
-			}
+	decision.Options = n.decidingOptions(decision)
+	return decision
+}
+
+// decidingOptions returns the policy options whose rules appear in a decision.
+func (n *Node) decidingOptions(decision *report.Decision) (options []string) {
+	add := func(option string, applied bool) {
+		if applied {
+			options = append(options, option)
 		}
 	}
-	return decision
+	enabled := func(option string) bool {
+		on, _ := strconv.ParseBool(n.Config.CPUManagerPolicyOptions[option]) // an absent option is off
+		return on
+	}
+	for _, pick := range decision.Picks {
+		cpus, _ := cpuset.Parse(pick.CPUs) // a formatted set
+		add(cpumanager.DistributeAcrossNUMA, len(pick.SpreadOver) > 0)
+		add(cpumanager.PreferAlignUncoreCache, pick.Unit == trace.UncoreCache || pick.Unit == trace.PartialUncore)
+		add(cpumanager.DistributeAcrossCores, enabled(cpumanager.DistributeAcrossCores) && pick.Unit == trace.SingleCPU)
+		add(cpumanager.AlignBySocket, enabled(cpumanager.AlignBySocket) && leavesOneNUMANode(decision, n.NUMANodesOf(cpus)))
+	}
+	for _, choice := range decision.Choices {
+		for _, set := range choice.Sets {
+			add(topologymanager.PreferClosestNUMANodes, set.Outcome == trace.Farther)
+			add(topologymanager.NUMAAllocationStrategy, set.Outcome == trace.LostByScore)
+		}
+	}
+	return sortedSet(options)
+}
+
+// leavesOneNUMANode reports whether the Topology Manager made a choice, and CPUs on these NUMA nodes do not follow from a choice of one.
+func leavesOneNUMANode(decision *report.Decision, used []int) bool {
+	return decision.TopologyPolicy != topologymanager.None && !slices.ContainsFunc(decision.Choices, func(choice trace.Choice) bool {
+		return len(used) == 1 && slices.Equal(choice.Sets[0].NUMANodes, used)
+	})
 }
 
 // Places returns the CPUs and memory that each container of a running pod has.

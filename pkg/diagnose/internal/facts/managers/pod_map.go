@@ -9,12 +9,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// PodMapFigures draws a pod's CPUs among those of its neighbors, in at most two rows. It returns nil if the pod has no CPUs of its own.
+// PodMapFigures draws a pod's CPUs among those of its neighbors, in at most two rows and a legend. It returns nil if the pod has no
+// CPUs of its own.
 func PodMapFigures(pod *facts.Pod) []report.Figure {
-	const (
-		maxRows  = 2
-		maxWidth = 68 // beside the label, at 80 columns
-	)
+	const maxRows = 2
 	m := Of(pod.Node).CPUMap()
 	i := slices.IndexFunc(m.holders, func(h CPUHolder) bool { return h.Name == pod.Object.Namespace+"/"+pod.Object.Name })
 	if i < 0 {
@@ -28,21 +26,24 @@ func PodMapFigures(pod *facts.Pod) []report.Figure {
 	if len(nodes) > maxRows {
 		nodes = slices.DeleteFunc(slices.Clone(nodes), func(node topology.NUMANode) bool { return node.CPUs.Intersection(own).IsEmpty() })
 	}
-	var figures []report.Figure
-	for _, node := range nodes[:min(len(nodes), maxRows)] {
-		figure := report.Figure{Name: numaName(node.ID), Marks: m.drawCores(node), Text: m.legend(node.CPUs, false)}
-		if len(figure.Marks) > maxWidth {
-			figure = m.Figure(node)
-		} else if len(figure.Marks) > maxMapWidth { // there is no room to name the neighbors
-			figure.Text = "# = this pod"
-		}
+	asked, _ := pod.AssignedCPUs(pod.UID, pod.Only)
+	nodes = slices.SortedStableFunc(slices.Values(nodes), func(left, right topology.NUMANode) int {
+		return right.CPUs.Intersection(asked).Size() - left.CPUs.Intersection(asked).Size()
+	})
+	shown := nodes[:min(len(nodes), maxRows)]
+	if len(shown) == 0 { // the checkpoint names CPUs that the machine lacks
+		return nil
+	}
+	slices.SortFunc(shown, func(left, right topology.NUMANode) int { return left.ID - right.ID })
+	figures := m.rowsWithLegend(shown, false, fewHolders)
+	last := &figures[len(figures)-1]
+	for _, node := range shown {
 		if devices := deviceCountTexts(Of(pod.Node).DevicesOf(pod.Object, ""), node.ID); len(devices) > 0 {
-			figure.Text += "; the pod has " + check.Join(devices) + " here"
+			last.Text += "; the pod has " + check.Join(devices) + " on " + numaName(node.ID)
 		}
-		figures = append(figures, figure)
 	}
 	if more := len(nodes) - maxRows; more > 0 {
-		figures[maxRows-1].Text += "; -o html has " + check.Plural(more, "more NUMA node")
+		last.Text += "; -o html has " + check.Plural(more, "more NUMA node")
 	}
 	return figures
 }

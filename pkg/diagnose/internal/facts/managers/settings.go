@@ -29,6 +29,7 @@ var settable = map[string]bool{
 	"cpuManagerPolicyOptions":      true,
 	"reservedSystemCPUs":           false,
 	"memoryManagerPolicy":          false,
+	"memoryReservationPolicy":      false,
 	"reservedMemory":               false,
 	"topologyManagerPolicy":        false,
 	"topologyManagerScope":         false,

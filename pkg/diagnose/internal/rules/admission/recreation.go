@@ -12,6 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/alloc"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/hint"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/node"
+	"github.com/noderes/kubectl-noderes/pkg/alloc/topology"
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
@@ -53,15 +54,18 @@ func replayRecreation(input managers.ReplayInput, pod node.Pod) (recreated recre
 	case !result.Admit:
 		return recreation{details: []string{result.Reason}}, true
 	}
-	return recreation{admitted: true, details: assignments(nd, nd.Requests(string(pod.UID)))}, true
+	return recreation{admitted: true, details: assignments(nd, input.Config.Topology, nd.Requests(string(pod.UID)))}, true
 }
 
 // assignments lists a pod's assignments: "app CPUs 2-3", "app memory on NUMA node 0".
-func assignments(nd *node.Node, p *alloc.PodRequests) []string {
+func assignments(nd *node.Node, machine *topology.Topology, p *alloc.PodRequests) []string {
 	var parts []string
 	for _, c := range p.Containers {
 		if set, own := nd.CPU.Get(p.UID, c.Name); own {
 			parts = append(parts, fmt.Sprintf("%s %s %s", c.Name, check.Noun(set.Size(), "CPU"), set))
+			if split := splitOver(machine, set); split != "" {
+				parts[len(parts)-1] += " across NUMA " + split
+			}
 		}
 		var nodes hint.Mask
 		for _, b := range nd.Memory.Get(p.UID, c.Name) {

@@ -133,6 +133,9 @@ func (n *nodeView) groupConflict(a *admissionReplay, container string, subject r
 		w.free, w.total = a.memoryByNode(w.name)
 		if most, _ := w.most(1); most < r.Size || headline == "" {
 			headline = fmt.Sprintf("%s fits on no single NUMA node, and other allocations prevent a split", w.amount(w.need))
+			if most >= r.Size {
+				headline = fmt.Sprintf("%s is free only on NUMA nodes that are in another memory group", w.amount(w.need))
+			}
 			figures = a.groupFigures(w, n.Name)
 		}
 	}

@@ -133,7 +133,7 @@ func (c *podView) replayedRefusal() (out []check.Finding, now string) {
 		return out, now
 	}
 	if c.sameAnswer(a) {
-		a.basis = report.BasisAdmission
+		a.basis = report.BasisReplayed
 		if _, _, later := c.atRefusal(m); len(later) > 0 {
 			a.basis = report.BasisSimulated
 		}
@@ -195,7 +195,7 @@ func (c *podView) thenRefused(m managers.ReplayInput, pod node.Pod, now string) 
 			continue
 		}
 		a.gone = gone
-		a.basis = report.BasisAdmission
+		a.basis = report.BasisReplayed
 		found := c.explained(a)
 		for j := range found {
 			found[j].Because = append(found[j].Because, report.Evidence{Source: "api:pods", Field: "metadata.name", Value: namesOf(left, 6),

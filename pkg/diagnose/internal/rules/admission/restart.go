@@ -159,7 +159,7 @@ func (sim Simulator) Restart(present *facts.Node, set facts.Settings, findings [
 		because = append(because, report.Evidence{Source: facts.SetSource, Field: strings.TrimSuffix(s.Field+"."+s.Key, "."), Value: cmp.Or(s.Value, "removed"), Means: "assumed by --set" + c.managers.Replaced(s)})
 	}
 	found := sim.startFindings(c)
-	preview := &Preview{Node: c.Node}
+	preview := &Preview{Node: c.Node, present: present}
 	if starts := !slices.ContainsFunc(found, func(f check.Finding) bool { return f.Code != report.KubeletCheckpointInvalid }); starts {
 		found = append(found, c.supposedRestart(n, supposed, preview)...)
 	} else if mended, ok := withoutGates(set, found); ok {
@@ -212,6 +212,7 @@ func (n *nodeView) supposedly() string {
 func (n *nodeView) supposedRestart(present *nodeView, supposed string, preview *Preview) []check.Finding {
 	run, err := restartOf(n.Node)()
 	if err != nil {
+		preview.notSimulated = err
 		if !errors.Is(err, facts.ErrNoNode) {
 			n.Gaps.AddText("nodes/"+n.Name, facts.ShortReadError(err), "whether the pods would be readmitted", "")
 		}

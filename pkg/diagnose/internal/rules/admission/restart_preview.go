@@ -5,12 +5,16 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strings"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -24,6 +28,9 @@ type Preview struct {
 	// Restart is nil if the kubelet would not start, or was not replayed.
 	Restart *report.Readmitted
 	run     *restartRun
+	// present is the node as it is. notSimulated names the data without which its pods were not admitted again.
+	present      *facts.Node
+	notSimulated error
 }
 
 type effectWords struct {
@@ -53,11 +60,48 @@ func isAboutRestart(code report.Code) bool {
 	return code == report.KubeletCheckpointInvalid || slices.Contains(namesSettings, code)
 }
 
-// Describe shows the pods before and after in an answer that is about the restart.
+// Describe shows what the settings change, and says if the pods were not simulated.
 func (p *Preview) Describe(findings []check.Finding, d *check.Draft) {
-	if p.Restart == nil || !isAboutRestart(d.Code) {
+	if p.present == nil {
 		return
 	}
+	if p.Restart != nil && isAboutRestart(d.Code) {
+		p.describePods(findings, d)
+	}
+	if text := allocatableChange(p.present.Object, p.Node.Object); text != "" {
+		d.Figures = slices.Concat([]report.Figure{{Name: "node", Text: text}}, d.Figures)
+	}
+	if p.notSimulated != nil && !d.Code.Has(report.Coverage) {
+		d.Cap(report.Likely)
+		d.Unread = "the pods were not simulated: " + check.Clip(facts.ShortReadError(p.notSimulated))
+	}
+	for _, setting := range p.Node.Supposed.Texts() {
+		if len(d.RerunCommand) > 0 {
+			d.RerunCommand = d.RerunCommand.Flags("--set", setting)
+		}
+	}
+}
+
+// allocatableChange lists the allocatable amounts that differ, as in "allocatable memory 28.5Gi → 24.5Gi". It is empty if none does.
+func allocatableChange(before, after *corev1.Node) string {
+	if before == nil {
+		return ""
+	}
+	var parts []string
+	for _, name := range managers.SortedNames(before.Status.Allocatable) {
+		old := podfit.Amount(name, before.Status.Allocatable[name])
+		if changed := podfit.Amount(name, after.Status.Allocatable[name]); changed != old {
+			parts = append(parts, compose.NodeAmountChange(string(name), old, changed))
+		}
+	}
+	if len(parts) == 0 {
+		return ""
+	}
+	return "allocatable " + strings.Join(parts, ", ")
+}
+
+// describePods shows the pods before and after the restart.
+func (p *Preview) describePods(findings []check.Finding, d *check.Draft) {
 	const maxList = 20
 	d.Title = "Simulated"
 	d.SubjectText = "node " + p.Node.Name

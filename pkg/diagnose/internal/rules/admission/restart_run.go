@@ -10,6 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/alloc/cpuset"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/hint"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/node"
+	"github.com/noderes/kubectl-noderes/pkg/alloc/topology"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -164,6 +165,7 @@ func allocationOf(input managers.ReplayInput, pod *corev1.Pod) report.PodAllocat
 		allocation.Shared = shared.String()
 	}
 	allocation.Exclusive = own.String()
+	allocation.SplitOver = splitOver(input.Config.Topology, own)
 	if state := input.Recorded.Memory; state != nil {
 		var nodes hint.Mask
 		for _, blocks := range state.Entries[uid] {
@@ -174,6 +176,20 @@ func allocationOf(input managers.ReplayInput, pod *corev1.Pod) report.PodAllocat
 		allocation.MemoryNodes = ids(nodes.IDs())
 	}
 	return allocation
+}
+
+// splitOver lists the NUMA nodes of some CPUs, if they are several.
+func splitOver(machine *topology.Topology, cpus cpuset.Set) string {
+	var used []int
+	for _, numa := range machine.NUMANodes {
+		if !numa.CPUs.Intersection(cpus).IsEmpty() {
+			used = append(used, numa.ID)
+		}
+	}
+	if len(used) < 2 {
+		return ""
+	}
+	return ids(used)
 }
 
 func effectOf(before, after report.PodAllocation) report.RestartEffect {

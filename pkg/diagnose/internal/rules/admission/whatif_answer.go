@@ -11,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -143,12 +144,22 @@ func describeWhatIf(findings []check.Finding, nodes []nodeAnswer, existing *core
 		out.Headline = admittingHeadline(nodes[0])
 		describeAdmission(nodes[0], out)
 		if result := nodes[0].result; out.Table == nil && !slices.ContainsFunc(result.Containers, func(c report.WhatIfContainer) bool { return c.Exclusive }) {
-			out.Table = compose.CgroupFiles(result.Cgroups, false)
+			out.Table = compose.PredictedCgroupFiles(result.Cgroups, completingContainers(nodes[0].question.pod))
 		}
 	} else {
 		ShowRejection(out)
 	}
 	warnOfRestart(nodes, out)
+}
+
+// completingContainers names the init containers that are no sidecars.
+func completingContainers(pod *corev1.Pod) (names []string) {
+	for _, container := range facts.ContainersOf(pod) {
+		if container.Init && !container.Sidecar {
+			names = append(names, container.Name)
+		}
+	}
+	return names
 }
 
 // versionNote returns the note of the first node that was simulated with the rules of another kubelet version, or "" if there is none.

@@ -3,6 +3,9 @@ package placement
 import (
 	"slices"
 
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/alloc/cpuset"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/history"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/topologymanager"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/trace"
@@ -11,8 +14,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Decision returns how the kubelet placed an active pod. If the state at its admission cannot be rebuilt, the decision has only the present
-// state. It is nil if the managers align nothing of the pod, or cannot be replayed.
+// Decision returns how the kubelet placed an active pod. It is nil if the managers align nothing of the pod, or if a replay with the known
+// pods does not give its placement.
 func Decision(of *facts.Pod) *report.Decision {
 	pod := podOf(of)
 	input, err := pod.managers.ReplayInput()
@@ -20,19 +23,66 @@ func Decision(of *facts.Pod) *report.Decision {
 		return nil
 	}
 	replay, step, holds := pod.pastStep()
+	var decision *report.Decision
 	switch {
-	case step.Verdict == history.Follows, step.Verdict == history.FollowsListed:
-		if decision := pod.managers.Decision(pod.Object, step.Trace, report.BasisAdmission); pod.explainsDevices(decision) {
-			return decision
-		}
-	case !holds && !managers.RequestsExtendedResources(pod.Object):
+	case step.OmitsEnded, pod.metDevicesOfEndedPod():
 		return nil
-	case !holds:
-		if decision := pod.deviceDecision(input, replay.Steps); pod.explainsDevices(decision) {
-			return decision
+	case step.Verdict == history.Follows, step.Verdict == history.FollowsListed:
+		decision = pod.managers.Decision(pod.Object, step.Trace, report.BasisReplayed)
+	case !holds && managers.RequestsExtendedResources(pod.Object):
+		decision = pod.deviceDecision(input, replay.Steps)
+	}
+	if !pod.explainsDevices(decision) {
+		return nil
+	}
+	if tookAllFreeCPUs(step, decision) && cameLast(step, replay.Steps) {
+		decision.Basis = report.BasisAdmission
+	}
+	return decision
+}
+
+// tookAllFreeCPUs reports whether a pod needs only CPUs, and has each one that the replay shows as free. Any other free CPU or memory may
+// have belonged to a pod that left no trace.
+func tookAllFreeCPUs(step history.Step, decision *report.Decision) bool {
+	if step.Verdict != history.Follows || len(step.RecordedMemory) > 0 || managers.RequestsExtendedResources(step.Pod.Pod.Pod) {
+		return false
+	}
+	var own cpuset.Set
+	for _, cpus := range step.Recorded {
+		own = own.Union(cpus)
+	}
+	var free uint64
+	for _, count := range decision.Choices[0].Needs[0].Free {
+		free += count
+	}
+	return free == uint64(own.Size())
+}
+
+// cameLast reports whether every other pod with an allocation was both created and admitted earlier. A kubelet that starts without a
+// checkpoint admits pods in the order of their creation.
+func cameLast(step history.Step, all []history.Step) bool {
+	return !slices.ContainsFunc(all, func(other history.Step) bool {
+		admittedEarlier := !other.Pod.Admitted.IsZero() && other.Pod.Admitted.Before(step.Pod.Admitted)
+		cameEarlier := admittedEarlier && other.Pod.CreationTimestamp.Before(&step.Pod.CreationTimestamp)
+		return other.Verdict != history.Nothing && other.Pod.UID != step.Pod.UID && !cameEarlier
+	})
+}
+
+// metDevicesOfEndedPod reports whether a pod that has ended held devices of this pod's kind at its admission. Nothing records which ones.
+func (p *podView) metDevicesOfEndedPod() bool {
+	admitted := startTime(p.Object)
+	for resource := range deviceRequests(p.Object) {
+		if !facts.IsExtendedResource(corev1.ResourceName(resource)) {
+			continue
+		}
+		for i := range p.Pods {
+			other, hasEnded := ended(&p.Pods[i])
+			if hasEnded && !other.Admitted.After(admitted) && other.Ended.After(admitted) && deviceRequests(&p.Pods[i])[resource] {
+				return true
+			}
 		}
 	}
-	return pod.presentState(input)
+	return false
 }
 
 // deviceDecision replays a pod that needs only devices, after the pods that came before it. Under policy none, the device plugin decides.
@@ -50,7 +100,7 @@ func (p *podView) deviceDecision(input managers.ReplayInput, steps []history.Ste
 	if err != nil || !replay.Result.Admit {
 		return nil
 	}
-	return p.managers.Decision(p.Object, &replay.Trace, report.BasisAdmission)
+	return p.managers.Decision(p.Object, &replay.Trace, report.BasisReplayed)
 }
 
 // explainsDevices reports whether there is a decision, and the pod's devices are on the NUMA nodes that it chose.
@@ -66,45 +116,4 @@ func (p *podView) explainsDevices(decision *report.Decision) bool {
 		}
 	}
 	return true
-}
-
-// presentState returns the pod's needs beside what is free now, starting with the NUMA nodes that it uses.
-func (p *podView) presentState(input managers.ReplayInput) *report.Decision {
-	kubelet, err := input.Start()
-	if err != nil {
-		return nil
-	}
-	record := kubelet.Needs(p.managers.WithDeviceHints(managers.KubeletPod(p.Object), func(string, string) bool { return true }))
-	decision := p.managers.Decision(p.Object, record, report.BasisPresent)
-	if decision == nil {
-		return nil
-	}
-	for _, choice := range decision.Choices {
-		used := p.usedNUMANodes(choice.Container)
-		for i, set := range choice.Sets {
-			if slices.Contains(used, set.NUMANodes[0]) {
-				choice.Sets[i].Outcome = trace.Used
-			}
-		}
-		slices.SortStableFunc(choice.Sets, func(left, right trace.NUMASet) int {
-			return trueLast[right.Outcome.Won()] - trueLast[left.Outcome.Won()]
-		})
-	}
-	return decision
-}
-
-// usedNUMANodes returns the NUMA nodes of the CPUs, memory and devices of a container, or for "" of the whole pod.
-func (p *podView) usedNUMANodes(name string) []int {
-	used := p.deviceNUMANodes(name)
-	for _, container := range p.Containers() {
-		if name != "" && container.Name != name {
-			continue
-		}
-		cpus, _ := p.AssignedCPUs(p.UID, container.Name)
-		used = append(used, p.NUMANodesOf(cpus)...)
-		for _, block := range p.MemoryBlocks(p.UID, container.Name) {
-			used = append(used, block.NUMANodes...)
-		}
-	}
-	return used
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
-	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -72,23 +71,32 @@ func (v View) Describe(findings []check.Finding, d *check.Draft) {
 	decision := v.placed.Decision
 	if d.Severity == report.Info && d.Code != report.EvidenceMissing && len(v.placed.Containers) > 0 {
 		v.describeCPUs(findings, d)
-	} else if d.Code.Has(report.Alignment) && !v.setByOtherAllocator() {
-		v.describeMisaligned(d)
+	} else if len(v.placed.Containers) > 0 {
+		v.describeBesideProblem(d)
 	}
 	diagnosis.ShowDecision(d, decision, d.Subject.Container)
 	for i, f := range findings { // the screen has what these notes say
 		findings[i].Repeats = f.Repeats || f.Code == report.ExclusiveCPUs
 	}
-	switch {
-	case decision == nil:
-		return
-	case decision.Basis == report.BasisAdmission:
-		d.Proof += "; the replay agrees"
-	case check.Has(findings, report.PlacementNeedsGonePods):
-		d.Proof += "; the state at admission is unknown, because pods were deleted since"
-	default:
-		d.Proof += "; the choice at admission cannot be replayed"
+	if remark := v.replayRemark(); remark != "" {
+		d.Proof += "; " + remark
 	}
+}
+
+// replayRemark says what the table of the decision rests on, or why there is none.
+func (v View) replayRemark() string {
+	_, step, holds := v.pod.pastStep()
+	switch decision := v.placed.Decision; {
+	case decision != nil && decision.Basis == report.BasisAdmission:
+		return "the replay agrees"
+	case decision != nil:
+		return "replay of known pods"
+	case !step.Held.IsEmpty():
+		return fmt.Sprintf("the replay differs: other pods may have held %s %s, or the settings have changed", check.Noun(step.Held.Size(), "CPU"), step.Held)
+	case holds:
+		return "the choice at admission cannot be replayed"
+	}
+	return ""
 }
 
 func (v View) describeCPUs(findings []check.Finding, d *check.Draft) {
@@ -107,8 +115,13 @@ func (v View) describeCPUs(findings []check.Finding, d *check.Draft) {
 		d.Headline = "in the node's shared pool"
 	}
 	d.Figures = slices.Concat(v.causeFigures(), v.containerFigures(), v.pictures())
-	if !main.Exclusive && len(d.Remedies) > 0 { // shared CPUs are no fault
-		d.Remedies = []check.Remedy{check.NoChange("Shared CPUs suit most workloads."), check.Instead(d.Remedies[0].Summary)}
+	if !main.Exclusive {
+		d.Remedies = v.placed.SharedCPUsAdvice()
+	} else if advice := v.unpinAdvice(); advice != "" {
+		if len(d.Remedies) == 0 {
+			d.Remedies = []check.Remedy{check.NoChange("Each container that requests whole CPUs gets its own.")}
+		}
+		d.Remedies = append(slices.Clip(d.Remedies), check.Instead(advice))
 	}
 	for i, f := range findings {
 		if f.Lead { // the other containers have rows
@@ -120,26 +133,38 @@ func (v View) describeCPUs(findings []check.Finding, d *check.Draft) {
 	}
 }
 
-// describeMisaligned adds why and how the draft's container got its exclusive CPUs, and marks them on the map as the pod's own.
-func (v View) describeMisaligned(d *check.Draft) {
-	i := slices.IndexFunc(v.placed.Containers, func(container report.WhatIfContainer) bool { return container.Name == d.Subject.Container })
-	if i < 0 || !v.placed.Containers[i].Exclusive {
+// unpinAdvice says how a container beside the pod's main one gives up its exclusive CPUs. It is empty if the view has no such container.
+func (v View) unpinAdvice() string {
+	whole := diagnosis.Placed{Pod: v.pod.Object, Containers: managers.Places(v.pod.Pod)}
+	for _, place := range whole.ByImportance()[1:] {
+		container, _ := v.pod.ContainerNamed(place.Name)
+		isShown := v.pod.Only == "" || v.pod.Only == place.Name
+		if isShown && place.Exclusive && !container.Finished() {
+			return fmt.Sprintf("To run %s on shared CPUs, give it a fractional CPU request and an equal limit, such as %dm. The pod stays Guaranteed.",
+				place.Name, container.Resources.Requests.Cpu().MilliValue()-100)
+		}
+	}
+	return ""
+}
+
+// describeBesideProblem starts the facts of a problem with the CPUs of its container. For a misaligned one, it also says why the container
+// got them, and marks them on the map as the pod's own.
+func (v View) describeBesideProblem(d *check.Draft) {
+	if i := slices.IndexFunc(v.placed.Containers, func(place report.WhatIfContainer) bool { return place.Name == d.Subject.Container }); i >= 0 {
+		v.placed.Containers = v.placed.Containers[i : i+1]
+	}
+	figures := slices.Concat(v.containerRows()[:1], d.Figures)
+	d.Figures = figures
+	if !d.Code.Has(report.Alignment) || !v.placed.Main().Exclusive || v.setByOtherAllocator() {
 		return
 	}
-	v.placed.Containers = v.placed.Containers[i : i+1]
-	var cause []report.Figure
-	if !report.Figures(d.Figures).Has(report.FigureCause) {
-		cause = v.causeFigures()
+	d.Figures = slices.DeleteFunc(slices.Clone(figures), func(figure report.Figure) bool { return figure.Marks != "" })
+	if len(d.Figures) < len(figures) {
+		d.Figures = append(d.Figures, managers.PodMapFigures(v.pod.Pod)...)
 	}
-	others := slices.DeleteFunc(slices.Clone(d.Figures), func(figure report.Figure) bool { return figure.Marks != "" })
-	if len(others) < len(d.Figures) {
-		others = append(others, managers.PodMapFigures(v.pod.Pod)...)
+	if !report.Figures(figures).Has(report.FigureCause) {
+		d.Figures = append(v.causeFigures(), d.Figures...)
 	}
-	pictures := slices.IndexFunc(others, compose.IsPicture)
-	if pictures < 0 {
-		pictures = len(others)
-	}
-	d.Figures = slices.Concat(cause, others[:pictures], v.containerFigures(), others[pictures:])
 }
 
 // AddToHealthy replaces the memory bar on the screen of a healthy pod with its exclusive CPUs, their reason and their map.

@@ -6,6 +6,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc/history"
+	"github.com/noderes/kubectl-noderes/pkg/alloc/topologymanager"
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
@@ -44,7 +45,11 @@ func (p *podView) alignmentFixes() []check.Remedy {
 		return nil
 	}
 	if p.host.enforcesAlignment() {
-		restart := fix.Restart(p.Pod, fmt.Sprintf("Recreate the pod once one NUMA node has enough free capacity. Until then, policy %s would reject it.", p.Config.TopologyManagerPolicy))
+		summary := fmt.Sprintf("Recreate the pod once one NUMA node has enough free capacity. Without that, policy %s rejects it.", p.Config.TopologyManagerPolicy)
+		if _, failed := simulateRecreation(p.managers, p.Object); failed == nil && p.Config.TopologyManagerPolicy == topologymanager.SingleNUMANode {
+			summary = "Recreate the pod. One NUMA node has room for it now (simulated)."
+		}
+		restart := fix.Restart(p.Pod, summary)
 		restart.Warn(report.CautionAvailability, "Without enough free capacity the pod is rejected, and its controller recreates it in a loop.")
 		return []check.Remedy{restart}
 	}

@@ -120,7 +120,7 @@ func (n *nodeView) mismatchFindings(explanation history.Explanation, holders, mi
 			"%d of the %s with exclusive CPUs or pinned memory %s from the earlier pods, in the order of %s.", len(holders)-len(mismatches), check.Plural(len(holders), "pod"), check.Verb(len(holders)-len(mismatches), "follows", "follow"), explanation.Order))
 		f.Headline = fmt.Sprintf("%s not placed as the replay predicts", check.Plural(len(podFindings), "pod")+check.Verb(len(podFindings), " is", " are"))
 		if code == report.PlacementNeedsGonePods {
-			f.Headline = fmt.Sprintf("the placement of %s depends on pods that were since deleted", check.Plural(len(podFindings), "pod"))
+			f.Headline = fmt.Sprintf("the known pods and settings do not explain the placement of %s", check.Plural(len(podFindings), "pod"))
 		}
 		mergePodMismatches(&f, podFindings)
 		out = append(out, f)

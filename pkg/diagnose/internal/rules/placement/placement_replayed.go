@@ -63,7 +63,7 @@ func afterText(holders int) string {
 // Other holdings can explain it as well: what was tried is not all there is.
 func (c *podView) neededFinding(e history.Explanation, s history.Step) check.Finding {
 	f := check.NewFinding(report.PlacementNeedsGonePods, report.Likely, c.Subject(""), fmt.Sprintf(
-		"The recorded placement, %s, does not follow from the existing pods, which would give %s. The replay matches if pods that were since deleted held %s at admission.",
+		"The recorded placement, %s, does not follow from the existing pods, which would give %s. The replay matches if other pods held %s at admission. The settings may also have changed since.",
 		recordText(s), replayText(s), heldText(s)))
 	switch {
 	case s.Only:

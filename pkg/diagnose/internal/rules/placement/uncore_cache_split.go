@@ -41,7 +41,11 @@ func uncoreCacheSplit(c *podView) []check.Finding {
 		f.Harm = float64(touched - least)
 		f.Headline = fmt.Sprintf("the CPUs span %d last-level caches, but would fit in %d", touched, least)
 		const mostParts = 3
-		f.Figures = []report.Figure{{Name: "caches", Text: check.Join(parts[:min(mostParts, len(parts))])}}
+		shown := parts
+		if len(parts) > mostParts {
+			shown = append(slices.Clone(parts[:mostParts-1]), fmt.Sprintf("the rest in %d more", len(parts)-mostParts+1))
+		}
+		f.Figures = []report.Figure{{Name: "caches", Text: check.Join(shown)}}
 		source := "node:lscpu -p"
 		if topo.Source == topology.Sysfs {
 			first, _ := k.CPUs.First()
