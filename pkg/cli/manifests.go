@@ -39,8 +39,9 @@ func (o *manifestOptions) validate(from []string) error {
 }
 
 // read parses the files of -f and -k. If allowBareBudgets is set, a file may also hold disruption budgets without their NodePool.
+// Otherwise it may hold the bare spec of a pod.
 func (o *manifestOptions) read(in io.Reader, allowBareBudgets bool) (*fileset.Files, error) {
-	return fileset.Read(fileset.Options{Names: o.files, In: in, Recursive: o.recursive, Budgets: allowBareBudgets})
+	return fileset.Read(fileset.Options{Names: o.files, In: in, Recursive: o.recursive, Budgets: allowBareBudgets, PodSpecs: !allowBareBudgets})
 }
 
 // unrenderedInputs returns the inputs that could not be read, and the objects that another tool, such as Helm, would first have to render.

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -23,6 +24,9 @@ type PlacementOptions struct {
 	names    []string
 	set      []string
 	settings diagnose.Settings
+	// manifests have the pods to admit, and podNamespace replaces their namespace.
+	manifests    manifestOptions
+	podNamespace string
 }
 
 // NewCmdPlacement maps who holds which CPUs and memory of a node, or shows how pods got theirs.
@@ -33,7 +37,7 @@ func NewCmdPlacement(streams genericiooptions.IOStreams) *cobra.Command {
 	pods.placement = true
 	pods.history.url = noPrometheus
 	cmd := &cobra.Command{
-		Use:   "placement (NODE... | node/NODE... | pod/NAME... | WORKLOAD/NAME...)",
+		Use:   "placement (NODE... [-f FILE] | pod/NAME... | WORKLOAD/NAME...)",
 		Short: "Show who holds a node's CPUs, or why a pod got its CPUs",
 		Long: templates.LongDesc(`
 			For a pod or workload, the plugin replays the kubelet's CPU, Memory and Topology Manager. It
@@ -41,7 +45,10 @@ func NewCmdPlacement(streams genericiooptions.IOStreams) *cobra.Command {
 
 			For a node, a map shows whether each CPU is exclusive, reserved or shared. With --set, a table
 			shows which pods other kubelet settings would pin, move or reject. The name is optional if a
-			bundle has only one node.`),
+			bundle has only one node.
+
+			With -f, the pods of the files are admitted to the node in order. The node can also be the
+			output of lscpu and a KubeletConfiguration.`),
 		Example: templates.Examples(`
 			# Why did this pod get these CPUs? (built-in recording)
 			kubectl noderes placement pod/excl-a --from demo
@@ -50,7 +57,10 @@ func NewCmdPlacement(streams genericiooptions.IOStreams) *cobra.Command {
 			kubectl noderes placement --from demo
 
 			# Which pods would the static policy pin or reject?
-			kubectl noderes placement worker-1 --set cpuManagerPolicy=static`),
+			kubectl noderes placement worker-1 --set cpuManagerPolicy=static
+
+			# What would these pods get on a machine that is in no cluster yet?
+			kubectl noderes placement -f pods.yaml --from lscpu.txt --from kubelet.yaml`),
 		ValidArgsFunction: completeOne(&o.sourceOptions, &pods.namespaceFlag, collect.Nodes),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			args = joinTypeAndNames(args)
@@ -60,6 +70,7 @@ func NewCmdPlacement(streams genericiooptions.IOStreams) *cobra.Command {
 			if pods.container != "" {
 				return usageErrorf(cmd, "--container applies only to pods")
 			}
+			o.podNamespace = pods.namespaceFlag
 			if err := o.Complete(args); err != nil {
 				return err
 			}
@@ -74,6 +85,7 @@ func NewCmdPlacement(streams genericiooptions.IOStreams) *cobra.Command {
 	o.outputOptions.addFlags(cmd)
 	o.cluster.check.addFlag(cmd)
 	addSetFlag(cmd, &o.set)
+	o.manifests.addFlags(cmd, "stringArray", "Pods or workloads to admit to the node in order")
 	pods.addPodFlags(cmd)
 	return cmd
 }
@@ -87,6 +99,9 @@ func namesPods(arg string) bool {
 
 // runPods shows how each pod was placed.
 func (o *PlacementOptions) runPods(cmd *cobra.Command, pods *ExplainPodOptions, args []string) error {
+	if len(o.manifests.files) > 0 {
+		return usageErrorf(cmd, "--filename needs a node, not a pod or workload")
+	}
 	if len(o.set) > 0 {
 		return usageErrorf(cmd, "--set applies only to nodes; for a pod, use whatif --set")
 	}
@@ -115,8 +130,11 @@ func (o *PlacementOptions) Complete(args []string) error {
 
 // Validate refuses options that cannot be answered.
 func (o *PlacementOptions) Validate(cmd *cobra.Command) error {
-	if err := o.explainOptions.validate(); err != nil {
+	if err := errors.Join(o.explainOptions.validate(), o.manifests.validate(o.inputs())); err != nil {
 		return err
+	}
+	if len(o.names) == 0 && o.from == "" && len(o.manifests.files) > 0 {
+		return usageErrorf(cmd, "specify a node, or the output of lscpu with --from")
 	}
 	if len(o.names) == 0 && o.from == "" {
 		return usageErrorf(cmd, "specify a node, pod/NAME or a workload")
@@ -137,7 +155,26 @@ func (o *PlacementOptions) Run(ctx context.Context) error {
 	for _, setting := range o.set {
 		o.asked = append(o.asked, "--set", setting)
 	}
+	if len(o.manifests.files) > 0 {
+		return o.runManifests(ctx)
+	}
 	return o.explain(ctx, report.PlacementReport, o.names, collect.Request{Nodes: o.names, Placement: true}, func(s *snapshot.Snapshot, name string) (report.Report, error) {
 		return diagnose.Placement(s, name, diagnose.Options{At: o.at, Set: o.settings})
+	})
+}
+
+// runManifests admits the pods of the files to each node.
+func (o *PlacementOptions) runManifests(ctx context.Context) error {
+	pods, err := o.manifests.templates(o.IOStreams, o.output, o.podNamespace)
+	if err != nil {
+		return err
+	}
+	o.asked = slices.Concat(o.asked, o.manifests.args(), nonEmptyFlags("-n", o.podNamespace))
+	options := diagnose.WhatIfOptions{At: o.at, Set: o.settings}
+	if !slices.Contains(o.manifests.files, "-") { // a command cannot repeat standard input
+		options.Args = o.asked[1+len(o.names):]
+	}
+	return o.explain(ctx, report.PlacementReport, o.names, collect.Request{Nodes: o.names, Whole: true}, func(s *snapshot.Snapshot, name string) (report.Report, error) {
+		return diagnose.PlacePods(s, name, pods, options)
 	})
 }

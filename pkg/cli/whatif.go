@@ -204,12 +204,7 @@ func (o *WhatIfOptions) args(podNamespace string, nodes []string) (args []string
 	for _, name := range o.pods {
 		args = append(args, "pod/"+name)
 	}
-	for _, file := range o.manifests.files {
-		args = append(args, "-f", file)
-	}
-	if o.manifests.recursive {
-		args = append(args, "-R")
-	}
+	args = append(args, o.manifests.args()...)
 	if o.namespaceFlag != "" {
 		args = append(args, "-n", o.namespaceFlag)
 	} else if len(o.pods) > 0 { // a bundle finds a pod by its name alone, and a cluster does not
@@ -276,35 +271,9 @@ func (o *WhatIfOptions) templates() ([]diagnose.Template, error) {
 	if len(o.manifests.files) == 0 {
 		return nil, nil
 	}
-	files, err := o.manifests.read(o.In, false)
-	if err == nil {
-		err = files.ErrConcerning("containers")
-	}
-	if err != nil {
-		return nil, err
-	}
-	for _, object := range files.Objects {
-		if diagnose.HoldsPod(object.Kind) && object.DependsOnExpression("spec") {
-			return nil, object.Wrap(errors.New(object.UnknownAdvice()))
-		}
-	}
-	objects := files.Manifests()
-	found, err := diagnose.Templates(objects)
-	err = withRenderHint(err, files)
-	if err == nil {
-		noteUnrendered(o.ErrOut, files.UnreadObjects(), "pods")
-	}
-	if err == nil && o.output == formatText {
-		noteSkipped(o.ErrOut, files, diagnose.HoldsPod)
-		if len(found) > 1 {
-			fmt.Fprintf(o.ErrOut, "note: each of the %d objects is simulated separately, without the others\n", len(found))
-		}
-	}
-	for _, t := range found {
-		noteUnknownFields(o.ErrOut, t.File, t.Ignored)
-		if o.namespaceFlag != "" {
-			t.Namespace = o.namespaceFlag
-		}
+	found, err := o.manifests.templates(o.IOStreams, o.output, o.namespaceFlag)
+	if len(found) > 1 && o.output == formatText {
+		fmt.Fprintf(o.ErrOut, "note: each of the %d objects is simulated separately, without the others; placement -f admits them together\n", len(found))
 	}
 	return found, err
 }

@@ -10,10 +10,12 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/admission"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/placement"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -26,6 +28,14 @@ func Placement(s *snapshot.Snapshot, name string, o Options) (report.Report, err
 		return report.Report{}, &facts.NotFoundError{What: "nodes", Name: name, Known: known}
 	}
 	n := facts.NewNode(s, name, o.At)
+	if n.Planned && len(o.Set) > 0 { // it has no pods to restart
+		changed, err := managers.Of(n).With(o.Set)
+		if err != nil {
+			return report.Report{}, fmt.Errorf("--set: %w", err)
+		}
+		n = changed.Node
+		o.Set = nil
+	}
 	preview := &admission.Preview{Node: n}
 	var found []check.Finding
 	if len(o.Set) > 0 {
@@ -58,19 +68,47 @@ func Placement(s *snapshot.Snapshot, name string, o Options) (report.Report, err
 		preview.Describe(findings, d)
 		describeVersion(n, d)
 	}
+	assumed := diagnosis.AssumedFor(preview.Node)
+	findings, answer := assumed.Apply(q).Answer()
+	return withFailedReads(s, withoutPlaceholderNames(report.Report{
+		APIVersion:  report.APIVersion,
+		Kind:        report.PlacementReport,
+		Metadata:    nodeMetadata(n),
+		ObservedAt:  metav1.NewTime(n.At),
+		Versions:    preview.Node.Versions(),
+		Answer:      answer,
+		Findings:    check.Output(findings),
+		Placement:   placed,
+		Restart:     preview.Restart,
+		Gaps:        assumed.Gaps(n.Gaps.List()),
+		Assumptions: assumed.Report,
+	})), nil
+}
+
+// PlacePods admits the pods of templates to a node in order, each beside those before it. o.Args are the arguments of the placement
+// command that asks the same question. Errors: *NotFoundError, or settings that the node's configuration cannot take.
+func PlacePods(s *snapshot.Snapshot, name string, templates []Template, o WhatIfOptions) (report.Report, error) {
+	if known := s.NodeNames(); !slices.Contains(known, name) {
+		return report.Report{}, &facts.NotFoundError{What: "nodes", Name: name, Known: known}
+	}
+	n := facts.NewNode(s, name, o.At)
+	r, q, err := simulator.Together(n, templates, o.Set)
+	if err != nil {
+		return r, err
+	}
+	describe := q.Describe
+	q.Describe = func(findings []check.Finding, lead int, d *check.Draft) {
+		describe(findings, lead, d)
+		if len(o.Args) > 0 && !fragment.IsUnknown(name) {
+			d.RerunCommand = change.Plugin("placement", name).Flags(o.Args...)
+		}
+	}
+	q.CheckFixes = func(findings []check.Finding) { finalizeFixes(s, findings) }
 	findings, answer := q.Answer()
-	return withFailedReads(s, report.Report{
-		APIVersion: report.APIVersion,
-		Kind:       report.PlacementReport,
-		Metadata:   nodeMetadata(n),
-		ObservedAt: metav1.NewTime(n.At),
-		Versions:   preview.Node.Versions(),
-		Answer:     answer,
-		Findings:   check.Output(findings),
-		Placement:  placed,
-		Restart:    preview.Restart,
-		Gaps:       n.Gaps.List(),
-	}), nil
+	r.Metadata = nodeMetadata(n)
+	r.Findings = check.Output(findings)
+	r.Answer = answer
+	return withFailedReads(s, withoutPlaceholderNames(r)), nil
 }
 
 // placementFindings are the replay of a node, its faults that bear on placement, and the alignment of its pods.

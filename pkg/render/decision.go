@@ -14,6 +14,24 @@ func writeDecision(p *page, decision *report.Decision) {
 		return
 	}
 	p.section("DECISION", "* is a preferred hint")
+	writeChoices(p, decision)
+}
+
+// writeAdmissions writes the decision and the kubelet's message for each pod that has one.
+func writeAdmissions(p *page, admissions []report.PodAdmission) {
+	for _, pod := range admissions {
+		if pod.Decision == nil && pod.Message == "" {
+			continue
+		}
+		p.section("DECISION", Escape(pod.Namespace+"/"+pod.Pod)+"; * is a preferred hint")
+		p.prose(rowIndent, p.palette.plain, pod.Message)
+		if pod.Decision != nil {
+			writeChoices(p, pod.Decision)
+		}
+	}
+}
+
+func writeChoices(p *page, decision *report.Decision) {
 	for i, choice := range decision.Choices {
 		if i > 0 {
 			p.blank()

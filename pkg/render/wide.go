@@ -91,6 +91,7 @@ func writeViews(p *page, r report.Report) {
 	}
 	writeRestart(p, r.Restart, r.Answer)
 	p.whatIf(r.WhatIf)
+	writeAdmissions(p, r.Admissions)
 	writeForecast(p, r)
 	writeConsolidation(p, r)
 	p.capacity(r.Capacity)

@@ -48,6 +48,10 @@ type Report struct {
 	// Decision is how a pod was placed or why it was rejected. Restart is what --set does to the pods of a node.
 	Decision *Decision   `json:"decision,omitempty"`
 	Restart  *Readmitted `json:"restart,omitempty"`
+	// Admissions are the pods of placement -f, in their order.
+	Admissions []PodAdmission `json:"admissions,omitempty"`
+	// Assumptions is set if a simulation needed more than the input has.
+	Assumptions *Assumptions `json:"assumptions,omitempty"`
 	// Calendar replaces Timeline for a NodePool whose nodes are not known.
 	Calendar []CalendarSegment `json:"calendar,omitempty"`
 	// Zone is that of the reader, if one was asked for.

@@ -79,3 +79,26 @@ type ReadmitRefusal struct {
 	Reason    string `json:"reason"`
 	Message   string `json:"message,omitempty"`
 }
+
+// PodAdmission is the kubelet's answer to one of several pods that come in order.
+type PodAdmission struct {
+	Namespace string `json:"namespace"`
+	Pod       string `json:"pod"`
+	// CPURequest is that of the whole pod.
+	CPURequest string `json:"cpuRequest"`
+	// Admitted is nil if the pod was not simulated. Message then says why.
+	Admitted *bool `json:"admitted,omitempty"`
+	// Reason and Message are the kubelet's own if it rejects the pod.
+	Reason     string            `json:"reason,omitempty"`
+	Message    string            `json:"message,omitempty"`
+	Containers []WhatIfContainer `json:"containers,omitempty"`
+	// MissingResources are extended resources that the node lacks. The kubelet ignores them, but the scheduler would not choose the node.
+	MissingResources []string  `json:"missingResources,omitempty"`
+	Decision         *Decision `json:"decision,omitempty"`
+}
+
+// Assumptions say what a simulation took for granted, and which needs of the pods it did not check.
+type Assumptions struct {
+	Assumed   []string `json:"assumed,omitempty"`
+	Unchecked []string `json:"unchecked,omitempty"`
+}

@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc/topology"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/machinefile"
 	"github.com/noderes/kubectl-noderes/pkg/manifest"
 )
 
@@ -119,11 +120,11 @@ func (n *Node) checkLscpu(data []byte) error {
 	}) {
 		return nil
 	}
-	text, err := manifest.Text(data)
+	lscpu, err := machinefile.ReadLscpu(data)
 	if err != nil {
 		return nil //nolint:nilerr // the table's reader reports it
 	}
-	table, err := topology.FromLscpu(text)
+	table, err := topology.FromLscpu(lscpu.Table)
 	if capacity := node.Status.Capacity.Cpu().Value(); err == nil && int64(len(table.CPUs)) < capacity {
 		return damagedFileError(n.folder+"/"+lscpuName, fmt.Sprintf("%s lists %d CPUs, but the Node has %d", lscpuName, len(table.CPUs), capacity))
 	}

@@ -23,17 +23,7 @@ type Machine struct {
 // Hints are the device manager's hints for a pod that is admitted while the devices of the pods that holds reports are in use
 // (devicemanager/topology_hints.go, kubelet 1.37), and these besides. Resources that no device is known of are left out.
 func (r *Resources) Hints(pod *corev1.Pod, m Machine, holds func(namespace, name string) bool, besides ...Device) (node.DeviceHints, error) {
-	used := map[deviceID]bool{}
-	for _, p := range r.Pods {
-		if !holds(p.Namespace, p.Name) {
-			continue
-		}
-		for _, c := range p.Containers {
-			for _, d := range c.Devices {
-				used[deviceID{d.Resource, d.ID}] = true
-			}
-		}
-	}
+	used := r.heldDevices(holds)
 	for _, d := range besides {
 		used[deviceID{d.Resource, d.ID}] = true
 	}
@@ -69,6 +59,22 @@ func (r *Resources) Hints(pod *corev1.Pod, m Machine, holds func(namespace, name
 // hintsAfter are those of the container that follows the placed ones. Each of them has taken the devices of earlier init containers
 // first, then those on its NUMA nodes, then others. Within these groups the plugin chooses, so the lowest IDs stand in.
 func (r *Resources) hintsAfter(pod *corev1.Pod, placed []hint.Hint, m Machine, used map[deviceID]bool) []hint.Resource {
+	next := slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers)[len(placed)]
+	hints, _ := r.hintsFor(next.Resources.Limits, m, used, r.take(pod, placed, used)) // Hints has met any error
+	return hints
+}
+
+// Allocate returns the devices that a new pod takes of those that no pod has. placed are the merged hints of its containers.
+func (r *Resources) Allocate(pod *corev1.Pod, placed []hint.Hint) []Device {
+	taken := r.take(pod, placed, r.heldDevices(func(string, string) bool { return true }))
+	return slices.DeleteFunc(slices.Clone(r.Devices), func(d Device) bool {
+		_, isTaken := taken[deviceID{d.Resource, d.ID}]
+		return !isTaken
+	})
+}
+
+// take marks the devices of the placed containers as used, and returns for each whether a later container may reuse it.
+func (r *Resources) take(pod *corev1.Pod, placed []hint.Hint, used map[deviceID]bool) map[deviceID]bool {
 	containers := slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers)
 	reusable := map[deviceID]bool{}
 	for i, near := range placed {
@@ -87,8 +93,7 @@ func (r *Resources) hintsAfter(pod *corev1.Pod, placed []hint.Hint, m Machine, u
 			}
 		}
 	}
-	hints, _ := r.hintsFor(containers[len(placed)].Resources.Limits, m, used, reusable) // Hints has met any error
-	return hints
+	return reusable
 }
 
 type deviceID struct{ Resource, ID string }
@@ -197,4 +202,19 @@ func (r *Resources) hintsOf(name string, request int64, m Machine, used, reusabl
 		hints[i].Preferred = hints[i].Mask.Count() == least
 	}
 	return hints, nil
+}
+
+func (r *Resources) heldDevices(holds func(namespace, name string) bool) map[deviceID]bool {
+	used := map[deviceID]bool{}
+	for _, p := range r.Pods {
+		if !holds(p.Namespace, p.Name) {
+			continue
+		}
+		for _, c := range p.Containers {
+			for _, d := range c.Devices {
+				used[deviceID{d.Resource, d.ID}] = true
+			}
+		}
+	}
+	return used
 }

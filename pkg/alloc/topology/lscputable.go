@@ -41,7 +41,9 @@ func parseLscpu(text string) (lscpuTable, error) {
 	var columns []string
 	seen := map[int]bool{}
 	spaced := false // as lscpu -e has it
+	number := 0
 	for line := range strings.Lines(text) {
+		number++
 		line = strings.TrimSpace(line)
 		if spaced = spaced || columns == nil && strings.HasPrefix(line, "CPU "); spaced {
 			line = strings.Join(strings.Fields(strings.ReplaceAll(line, ",", ".")), ",") // MHz have the decimal sign of the locale
@@ -60,16 +62,16 @@ func parseLscpu(text string) (lscpuTable, error) {
 		if columns == nil {
 			var err error
 			if columns, err = lscpuColumns(header); err != nil {
-				return lscpuTable{}, err
+				return lscpuTable{}, fmt.Errorf("%w (above line %d)", err, number)
 			}
 			table.caches, table.hasOnline = lscpuCacheColumns(columns), slices.Contains(columns, "online")
 		}
 		row, err := lscpuLine(line, columns, len(table.caches))
 		if err != nil {
-			return lscpuTable{}, err
+			return lscpuTable{}, fmt.Errorf("%w (line %d)", err, number)
 		}
 		if seen[row.cpu] {
-			return lscpuTable{}, fmt.Errorf("cpu %d has two rows", row.cpu)
+			return lscpuTable{}, fmt.Errorf("cpu %d has two rows (line %d)", row.cpu, number)
 		}
 		seen[row.cpu] = true
 		table.rows = append(table.rows, row)

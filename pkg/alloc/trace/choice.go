@@ -88,13 +88,19 @@ func (o Outcome) Won() bool { return o == Chosen || o == BestEffort || o == Used
 const maxSets = 255
 
 // Choices returns the choices of an admission in their order. A container that needs no alignment has none.
-func (t *Trace) Choices() (choices []Choice) {
+func (t *Trace) Choices() []Choice { return t.choices(false) }
+
+// PreferredChoices is [Trace.Choices] without the sets of several NUMA nodes that lost, and that no resource prefers or the policy
+// forbids. OmittedSets counts them.
+func (t *Trace) PreferredChoices() []Choice { return t.choices(true) }
+
+func (t *Trace) choices(onlyPreferred bool) (choices []Choice) {
 	if t == nil {
 		return nil
 	}
 	for i, step := range t.Steps {
 		if step.Request != nil && len(step.Request.Needs) > 0 {
-			choices = append(choices, readRound(t.Steps[i:]).choice(step.Container))
+			choices = append(choices, readRound(t.Steps[i:]).choice(step.Container, onlyPreferred))
 		}
 	}
 	return choices
@@ -160,12 +166,16 @@ func (r *round) addAllocation(allocation *Allocate) {
 	}
 }
 
-func (r *round) choice(container string) Choice {
+func (r *round) choice(container string, onlyPreferred bool) Choice {
 	choice := Choice{Container: container, Needs: r.Needs, Rejected: r.merge != nil && !r.merge.Admit}
 	if r.err != nil {
 		choice.Error = r.err.Error()
 	}
 	for _, mask := range r.masks() {
+		if onlyPreferred && !r.isContender(mask) {
+			choice.OmittedSets++
+			continue
+		}
 		set := NUMASet{NUMANodes: mask.IDs()}
 		for _, need := range r.Needs {
 			set.Offers = append(set.Offers, r.offer(need, mask))
@@ -178,10 +188,17 @@ func (r *round) choice(container string) Choice {
 		return cmp.Or(left.rank()-right.rank(), cmp.Compare(r.shortfall(left), r.shortfall(right)), len(left.NUMANodes)-len(right.NUMANodes))
 	})
 	if len(choice.Sets) > maxSets {
-		choice.OmittedSets = len(choice.Sets) - maxSets
+		choice.OmittedSets += len(choice.Sets) - maxSets
 		choice.Sets = slices.Clone(choice.Sets[:maxSets])
 	}
 	return choice
+}
+
+func (r *round) isContender(mask hint.Mask) bool {
+	if mask.Count() == 1 || r.merge == nil || mask == r.merge.Best.Mask {
+		return true
+	}
+	return !r.merge.SingleNode && slices.ContainsFunc(r.Needs, func(need Need) bool { return r.hints[need.Resource][mask] })
 }
 
 func (r *round) crossesSockets(numaNodes []int) bool {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/cli/internal/describe"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/machinefile"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/objectstream"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/unwrap"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -28,6 +29,7 @@ var Forms = []string{
 	"a pod's status, resources or events, or a pasted text with any of these",
 	"kubectl cluster-info dump, printed or as a folder",
 	"a troubleshoot.sh support bundle, a must-gather, an Insights archive or a sosreport",
+	"the output of lscpu or numactl -H, and a KubeletConfiguration",
 	"a kubelet log or a kernel log",
 	"any of these folders as tar, tar.gz, tar.xz or zip",
 }
@@ -39,6 +41,8 @@ var ErrUnknown = errors.New("unknown format")
 type Summary struct {
 	// Layout names what the input was taken for.
 	Layout string
+	// OnlyMachine is set if the input has nothing but the files of a machine, so that no object and no time can be missing.
+	OnlyMachine bool
 	// Files were read, Skipped ones were not wanted, and Links were not followed.
 	Files, Skipped, Links int
 	// TimeFrom is where the snapshot's time is from, empty if the input has none.
@@ -125,6 +129,9 @@ func readText(in io.Reader, name string, at time.Time) (*snapshot.Snapshot, Summ
 	case len(bytes.TrimSpace(data)) == 0:
 		return nil, Summary{}, fmt.Errorf("%w: it is empty", ErrUnknown)
 	case len(data) <= maxPasteBytes:
+		if _, found := new(machinefile.Files).Extract(name, data); found && !isPage(data) && !isClusterInfoDump(data, name) {
+			return readWithMachine(data, name, at)
+		}
 		return readPaste(data, name, at)
 	}
 	in = io.MultiReader(bytes.NewReader(data), in)

@@ -94,6 +94,9 @@ func readFiles(walk func(visitor) error) (*snapshot.Snapshot, Summary, error) {
 		if err := walk(func(e entry) error { return r.visitEntry(layouts, e) }); err != nil {
 			return nil, Summary{}, err
 		}
+		if r.machine.Found() {
+			r.layout = &savedFiles
+		}
 		if r.layout != nil {
 			r.summary.Layout = r.layout.name
 			r.layout.finish(r)

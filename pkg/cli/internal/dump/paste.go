@@ -342,6 +342,7 @@ func (p *paste) addLogs(r *reading) error {
 			return err
 		}
 		r.nodeFiles++
+		r.logNodes = append(r.logNodes, node)
 		if len(pods) > 0 && !slices.ContainsFunc(pods, func(pod corev1.Pod) bool { return pod.Spec.NodeName == node }) {
 			r.summary.Notes = append(r.summary.Notes, "nothing shows that the log is from the node of a pod; explain node or scan answers from it")
 		}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/machinefile"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
@@ -20,6 +21,9 @@ type reading struct {
 	summary  Summary
 	layout   *layout
 	root     string
+	// machine has the description of a machine, and logNodes are the nodes of pasted logs.
+	machine  machinefile.Files
+	logNodes []string
 
 	// buffered has, by path, the files that can only be processed after all other files are read.
 	buffered  map[string][]byte
@@ -189,6 +193,9 @@ func (r *reading) nodeOfHost(host string) string {
 
 // build returns the finished snapshot and a summary of what was read. It fails if the input had no objects and no node files.
 func (r *reading) build() (*snapshot.Snapshot, Summary, error) {
+	if err := r.addMachine(); err != nil {
+		return nil, Summary{}, err
+	}
 	if more := r.warnings - maxWarnings; more > 0 {
 		r.summary.Warnings = append(r.summary.Warnings, fmt.Sprintf("skipped %d more files or parts that could not be used", more))
 	}

@@ -23,6 +23,7 @@ var savedFiles = layout{
 		{pattern: "kubelet/metrics/cadvisor", read: bufferFile},
 		{pattern: "*", wants: func(parts []string) bool { return isObjectFile(parts[0]) }, read: readSavedObjects},
 		{pattern: "*dump*.txt", read: readSavedObjects},
+		{pattern: "*", wants: func(parts []string) bool { return mayDescribeMachine(parts[0]) }, read: readMachineFile, common: true},
 	},
 	finish: finishSavedFiles,
 }
@@ -55,7 +56,11 @@ func readSavedObjects(r *reading, f file) error {
 	if kind == "" && confidential().MatchString(f.path) {
 		return skipError{errors.New("not read, because its name suggests credentials")}
 	}
-	added, err := r.builder.AddObjects(f, f.path, "")
+	rest, hasMachine := r.extractMachine(f)
+	added, err := r.builder.AddObjects(rest, f.path, "")
+	if hasMachine && errors.Is(err, snapshot.ErrNoObjects) {
+		return nil
+	}
 	if errors.Is(err, snapshot.ErrNoObjects) {
 		if kind != "" { // the list of this kind is unreadable, not empty
 			return r.addObjectList(file{Reader: failingReader{errors.New("no objects")}, path: f.path}, kind)

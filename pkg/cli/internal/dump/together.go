@@ -167,6 +167,18 @@ func (s *fileSet) addFile(content *io.SectionReader, name string) error {
 	case content.Size() > maxPasteBytes:
 		return s.addUnedited(fromStart, text[:min(len(text), sniffBytes)], name)
 	}
+	rest, hasMachine := s.machine.Extract(name, start)
+	err = s.addText(rest, name)
+	if hasMachine && (errors.Is(err, ErrUnknown) || len(bytes.TrimSpace(rest)) == 0) {
+		return nil
+	}
+	return err
+}
+
+// addText adds a text that is short enough to be searched for blocks.
+func (s *fileSet) addText(start []byte, name string) error {
+	fromStart := func() *io.SectionReader { return io.NewSectionReader(bytes.NewReader(start), 0, int64(len(start))) }
+	text, _ := unwrap.Decode(start) // the readers below report a wrong encoding
 	alone, summary, err := readRaw(bytes.NewReader(start), name)
 	if summary.Layout == snapshot.ClusterInfoDump {
 		return errStandalone

@@ -24,6 +24,8 @@ type Options struct {
 	Recursive bool
 	// Budgets also accepts blocks of disruption budgets, as [manifest.ReadWithBudgets] does.
 	Budgets bool
+	// PodSpecs also accepts the bare spec of a pod, as [manifest.DecodeWithPodSpecs] does.
+	PodSpecs bool
 	// Synced also reads the directories of the checkout that Flux or Argo CD objects sync. Otherwise they become [Unread] entries.
 	Synced bool
 	// Head is set when the names are the base revision of other files. A name that is missing or has no object is then listed in
@@ -253,6 +255,9 @@ func (r *reader) readNamedManifest(name string, data []byte) error {
 }
 
 func (r *reader) decode(data []byte, name string) ([]manifest.Object, error) {
+	if r.PodSpecs {
+		return manifest.DecodeWithPodSpecs(data, name)
+	}
 	if r.Budgets {
 		return manifest.DecodeWithBudgets(data, name)
 	}

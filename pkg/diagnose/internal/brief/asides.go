@@ -76,6 +76,9 @@ func reservedCPUsNote(r report.Report) (screen.Row, bool) {
 // trusted.
 func notesOf(r report.Report) (caveats, others []screen.Row) {
 	answer := r.Answer
+	if r.Assumptions != nil {
+		caveats = append(caveats, assumptionsNote(*r.Assumptions))
+	}
 	offer := waitSuggestionRow(answer)
 	if answer.Record != nil && answer.Record.Decides { // the fix depends on a run that was not recorded
 		caveats = append(caveats, offer)
@@ -96,6 +99,17 @@ func notesOf(r report.Report) (caveats, others []screen.Row) {
 		others = append(others, contextNotes(r)...)
 	}
 	return slices.DeleteFunc(caveats, screen.Row.IsEmpty), slices.DeleteFunc(others, screen.Row.IsEmpty)
+}
+
+func assumptionsNote(assumptions report.Assumptions) screen.Row {
+	var parts []string
+	if len(assumptions.Assumed) > 0 {
+		parts = append(parts, "assumes "+check.Join(assumptions.Assumed))
+	}
+	if len(assumptions.Unchecked) > 0 {
+		parts = append(parts, "not checked: "+strings.Join(assumptions.Unchecked, ", "))
+	}
+	return screen.Note.Row(strings.Join(parts, "; "))
 }
 
 // contextNotes returns a note for each finding that is background information.

@@ -1,7 +1,10 @@
 package facts
 
 import (
+	"bytes"
+	"cmp"
 	"encoding/json"
+	"fmt"
 	"io/fs"
 	"path"
 	"strings"
@@ -37,7 +40,10 @@ func (n *Node) KubeletConfig() (data []byte, file string, err error) {
 		return data, "", nil
 	}
 	for _, file := range configFiles {
-		config := readKubeletConfigPath(n.FS, file)
+		config, parseErr := readKubeletConfigPath(n.FS, file)
+		if parseErr != nil {
+			return nil, "", parseErr
+		}
 		if len(config) == 0 {
 			continue
 		}
@@ -45,47 +51,55 @@ func (n *Node) KubeletConfig() (data []byte, file string, err error) {
 			return text, file, nil
 		}
 	}
+	if n.Planned { // the kubelet's defaults apply
+		return []byte("{}"), "", nil
+	}
 	return nil, "", err
 }
 
 // readKubeletConfigPath returns the KubeletConfiguration at a location, which is either a file or a drop-in directory. A JSON file is
 // merged with its own drop-in directory, which has the suffix ".d". The result is empty if nothing was found.
-func readKubeletConfigPath(files fs.FS, location string) map[string]any {
+func readKubeletConfigPath(files fs.FS, location string) (map[string]any, error) {
 	config := map[string]any{}
-	if isFile := addConfigFile(files, config, location); !isFile {
-		addConfigDir(files, config, location)
-	} else if strings.HasSuffix(location, ".json") {
-		addConfigDir(files, config, location+".d")
+	err := addConfigFile(files, config, location)
+	switch {
+	case err != nil:
+		return nil, err
+	case len(config) == 0:
+		err = addConfigDir(files, config, location)
+	case strings.HasSuffix(location, ".json"):
+		err = addConfigDir(files, config, location+".d")
 	}
-	return config
+	return config, err
 }
 
-// addConfigFile merges a KubeletConfiguration file into config. It returns false if the file is unreadable or of another kind.
-func addConfigFile(files fs.FS, config map[string]any, file string) bool {
-	data, err := fs.ReadFile(files, file)
-	if err != nil {
-		return false
+// addConfigFile merges a KubeletConfiguration file into config. It skips a file that is unreadable or of another kind.
+func addConfigFile(files fs.FS, config map[string]any, file string) error {
+	const kind = "KubeletConfiguration"
+	data, _ := fs.ReadFile(files, file)
+	data, _ = manifest.Text(data)
+	if !bytes.Contains(data, []byte(kind)) {
+		return nil
 	}
 	var parsed map[string]any
-	data, err = manifest.Text(data)
-	if err != nil || safeyaml.Unmarshal(data, &parsed) != nil || parsed["kind"] != "KubeletConfiguration" {
-		return false
+	if err := safeyaml.Unmarshal(data, &parsed); err != nil {
+		return fmt.Errorf("/%s: %w", file, safeyaml.WithoutValues(err))
 	}
-	mergePatch(config, parsed)
-	return true
+	if parsed["kind"] == kind {
+		mergePatch(config, parsed)
+	}
+	return nil
 }
 
 // addConfigDir merges a drop-in directory into config in lexical order, as the kubelet's mergeKubeletConfigurations does.
-func addConfigDir(files fs.FS, config map[string]any, folder string) {
-	entries, err := fs.ReadDir(files, folder)
-	if err != nil {
-		return
-	}
+func addConfigDir(files fs.FS, config map[string]any, folder string) (err error) {
+	entries, _ := fs.ReadDir(files, folder) // most nodes have none
 	for _, e := range entries {
 		if path.Ext(e.Name()) == ".conf" {
-			addConfigFile(files, config, folder+"/"+e.Name())
+			err = cmp.Or(err, addConfigFile(files, config, folder+"/"+e.Name()))
 		}
 	}
+	return err
 }
 
 // mergePatch applies a JSON merge patch to config.

@@ -1,6 +1,7 @@
 package facts
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -19,8 +20,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/cgroup/kernlog"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/machinefile"
 	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
-	"github.com/noderes/kubectl-noderes/pkg/manifest"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -37,6 +38,8 @@ type Node struct {
 	Gaps    *gap.Log
 
 	Object *corev1.Node // nil: not in the snapshot
+	// Planned is set for a machine that only its lscpu, numactl or kubelet configuration describes. Its Object is derived from them.
+	Planned bool
 	// Unit is the kubelet's systemd unit, if only its log identifies it.
 	Unit string
 	Pods []corev1.Pod // those assigned to the node
@@ -68,6 +71,7 @@ type Node struct {
 	ConfigFile string
 	// loggedDir is the root directory that the kubelet's log names, "" for none.
 	loggedDir func() string
+	lscpu     func() (*machinefile.Lscpu, error)
 	// LastOfKubelet returns the last lines of the kubelet's log, newest first.
 	LastOfKubelet func() []string
 
@@ -100,6 +104,8 @@ func NewNode(s *snapshot.Snapshot, name string, at time.Time) *Node {
 	n.FS = n.Files.Files()
 	n.loggedDir = sync.OnceValue(n.readLoggedDir)
 	n.LastOfKubelet = sync.OnceValue(n.readKubeletLogTail)
+	n.lscpu = sync.OnceValues(n.readLscpu)
+	n.Planned = IsPlanned(s, name)
 	n.readObjects()
 	n.readSamples()
 	n.readCgroupTree()
@@ -116,6 +122,9 @@ func NewNode(s *snapshot.Snapshot, name string, at time.Time) *Node {
 	n.Stats = sync.OnceValues(n.readStats)
 	n.Cadvisor = sync.OnceValues(n.readCadvisor)
 	n.PodMetrics = ReadPodMetrics(s)
+	if n.Planned {
+		n.Object = n.plannedObject()
+	}
 	return n
 }
 
@@ -317,14 +326,10 @@ func (n *Node) readMemoryState() (checkpoint.MemoryState, error) {
 
 // readTopology reads the CPU and NUMA topology from sysfs or saved lscpu output. It fails if the data covers only part of the machine.
 func (n *Node) readTopology() (*topology.Topology, error) {
-	lscpu, err := n.Files.File("lscpu.txt")
-	if err != nil {
-		lscpu = nil
-	} else if text, err := manifest.Text(lscpu); err == nil { // the user's shell may have saved it in another encoding
-		lscpu = text
-	}
+	lscpu, lscpuErr := n.lscpuTable()
 	t, err := topology.Read(missingAsAbsent{n.FS}, lscpu)
 	if err != nil {
+		err = cmp.Or(lscpuErr, err)
 		n.Gaps.AddError(n.FilePath("sys/devices/system/cpu"), err, "cores, NUMA nodes and caches behind the CPU numbers", "the debug pod")
 		return nil, err
 	}

@@ -63,11 +63,15 @@ func (n *Node) ManagerState(running bool) (Host, error) {
 	// A kubelet does not start if the CPU Manager policy none has options, so that case must still be simulated.
 	kubeletStarts := running || len(n.Config.CPUManagerPolicyOptions) == 0
 	h.Unmanaged = n.ConfigErr == nil && allNone && kubeletStarts
+	if h.Unmanaged && n.Planned { // its capacity comes from its CPUs
+		_, err := n.Topology()
+		return h, err
+	}
 	if h.Unmanaged {
 		return h, nil
 	}
 	var err error
-	h.ReplayInput, err = n.ReplayInput()
+	h.ReplayInput, err = n.SimulationInput()
 	if err != nil {
 		return Host{}, err
 	}

@@ -229,7 +229,7 @@ func (m CPUMap) Figures(nodes []topology.NUMANode) []report.Figure {
 // ExclusiveCPUSummary returns a sentence about the node's exclusive and free CPUs, "" if they are unknown, and report rows with a CPU map.
 func (n *Node) ExclusiveCPUSummary() (string, []report.Figure) {
 	m := n.CPUMap()
-	_, read := n.CPUCheckpoint()
+	read := n.knowsAssignments()
 	exclusive := cpuset.Set{}
 	for _, h := range m.holders {
 		exclusive = exclusive.Union(h.CPUs)
@@ -299,7 +299,7 @@ func (n *Node) CPUMap() CPUMap {
 	}
 	reserved, _ := n.ReservedCPUs()
 	m := NewCPUMap(topo, reserved, n.cpuHolders())
-	_, read := n.CPUCheckpoint()
+	read := n.knowsAssignments()
 	switch static, known := n.StaticCPU(); {
 	case !known, static && !read: // the policy or the kubelet's assignments were not read
 		m.unassignedState = cpusUnknown

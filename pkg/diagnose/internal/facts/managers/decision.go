@@ -3,15 +3,16 @@ package managers
 import (
 	"cmp"
 	"slices"
-	"strconv"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc"
+	"github.com/noderes/kubectl-noderes/pkg/alloc/cpumanager"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/cpuset"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/hint"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/node"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/podresources"
+	"github.com/noderes/kubectl-noderes/pkg/alloc/topologymanager"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/trace"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -19,11 +20,19 @@ import (
 
 // Decision returns the record of a replayed admission as a report has it. It returns nil if the pod needs nothing that the managers align.
 func (n *Node) Decision(pod *corev1.Pod, record *trace.Trace, basis report.DecisionBasis) *report.Decision {
-	choices := record.Choices()
+	return n.decisionOf(pod, record.Choices(), record.Picks(), basis)
+}
+
+// ShortDecision is [Node.Decision] for one of many simulated pods. It omits the sets of several NUMA nodes that no resource prefers.
+func (n *Node) ShortDecision(pod *corev1.Pod, record *trace.Trace) *report.Decision {
+	return n.decisionOf(pod, record.PreferredChoices(), record.Picks(), report.BasisSimulated)
+}
+
+func (n *Node) decisionOf(pod *corev1.Pod, choices []trace.Choice, picks []trace.Pick, basis report.DecisionBasis) *report.Decision {
 	if len(choices) == 0 {
 		return nil
 	}
-	decision := &report.Decision{Basis: basis, TopologyPolicy: n.Config.TopologyManagerPolicy, Choices: choices, Picks: record.Picks(), Unlocated: n.ResourcesWithUnlocatedDevices(pod)}
+	decision := &report.Decision{Basis: basis, TopologyPolicy: n.Config.TopologyManagerPolicy, Choices: choices, Picks: picks, Unlocated: n.ResourcesWithUnlocatedDevices(pod)}
 	decision.Options = n.decidingOptions(decision)
 	return decision
 }
@@ -35,16 +44,12 @@ func (n *Node) decidingOptions(decision *report.Decision) (options []string) {
 			options = append(options, option)
 		}
 	}
-	enabled := func(option string) bool {
-		on, _ := strconv.ParseBool(n.Config.CPUManagerPolicyOptions[option]) // an absent option is off
-		return on
-	}
 	for _, pick := range decision.Picks {
 		cpus, _ := cpuset.Parse(pick.CPUs) // a formatted set
 		add(cpumanager.DistributeAcrossNUMA, len(pick.SpreadOver) > 0)
 		add(cpumanager.PreferAlignUncoreCache, pick.Unit == trace.UncoreCache || pick.Unit == trace.PartialUncore)
-		add(cpumanager.DistributeAcrossCores, enabled(cpumanager.DistributeAcrossCores) && pick.Unit == trace.SingleCPU)
-		add(cpumanager.AlignBySocket, enabled(cpumanager.AlignBySocket) && leavesOneNUMANode(decision, n.NUMANodesOf(cpus)))
+		add(cpumanager.DistributeAcrossCores, n.HasCPUOption(cpumanager.DistributeAcrossCores) && pick.Unit == trace.SingleCPU)
+		add(cpumanager.AlignBySocket, n.HasCPUOption(cpumanager.AlignBySocket) && leavesOneNUMANode(decision, n.NUMANodesOf(cpus)))
 	}
 	for _, choice := range decision.Choices {
 		for _, set := range choice.Sets {

@@ -5,7 +5,6 @@ import (
 	"iter"
 	"slices"
 	"strings"
-	"sync"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -95,8 +94,7 @@ func (l DeviceLayout) withAssumedNUMANodes(name string, numaNodes []int, text st
 		}
 	}
 	n := *l.Node
-	n.pluginDevices = func() pluginDevices { return plugins }
-	n.Devices = sync.OnceValues(n.readDevices)
+	n.setPluginDevices(plugins)
 	if l.Text != "" {
 		text = l.Text + " and " + check.Clip(name) + " " + text
 	}

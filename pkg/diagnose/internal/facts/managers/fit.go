@@ -27,6 +27,16 @@ func (n *Node) OtherActivePods(pod *corev1.Pod, excluded ...types.UID) []*corev1
 	return others
 }
 
+// activePods returns the node's active pods as the kubelet sees them.
+func (n *Node) activePods() (active []*corev1.Pod) {
+	for i := range n.Pods {
+		if facts.IsActivePod(&n.Pods[i]) {
+			active = append(active, KubeletPod(&n.Pods[i]).Pod)
+		}
+	}
+	return active
+}
+
 // FitFailures returns why the kubelet's fit check rejects a pod on a node that runs others, in the kubelet's order. known is false without
 // the Node object, or if the result depends on a request that is invalid or overflows.
 func (n *Node) FitFailures(pod *corev1.Pod, others []*corev1.Pod, requests Requests) (misfits []podfit.Misfit, known bool) {
@@ -40,12 +50,21 @@ func (n *Node) FitFailures(pod *corev1.Pod, others []*corev1.Pod, requests Reque
 			"whether a pod passes the kubelet's resource fit check", "")
 	}
 	// If a request cannot be counted, the resource check is unreliable. A failure of any other check still decides the result.
-	for _, m := range podfit.KubeletHost(n.Object, others, requests.Counted).Misfits(pod) {
+	for _, m := range n.fitHost(others, requests).Misfits(pod) {
 		if m.Predicate != podfit.NodeResources || uncountable == "" {
 			misfits = append(misfits, m)
 		}
 	}
 	return misfits, uncountable == "" || len(misfits) > 0
+}
+
+// fitHost returns the node with these pods, for the kubelet's fit check. An amount that a planned node does not know rejects no pod.
+func (n *Node) fitHost(pods []*corev1.Pod, requests Requests) podfit.Host {
+	host := podfit.KubeletHost(n.Object, pods, requests.Counted)
+	if n.Planned {
+		host.Unlimited = []corev1.ResourceName{corev1.ResourceMemory}
+	}
+	return host
 }
 
 // rejectingConditions returns the node pressure conditions for which the kubelet rejects a pod. Under pressure it admits only critical

@@ -34,6 +34,8 @@ type Node struct {
 	patchedCopies map[string]*Node
 	// recordedState returns the content of the checkpoints, interpreted with the settings under which the kubelet wrote them.
 	recordedState func() (node.State, error)
+	// emptyState returns what the checkpoints must hold, if they were not read and no pod can have an entry.
+	emptyState func() (node.State, bool)
 }
 
 // Of returns the managers of a node. Each fact is computed once, when it is first used.
@@ -49,6 +51,7 @@ func newNode(base *facts.Node) *Node {
 	n.AllDevices = sync.OnceValue(func() []Device { return slices.Concat(n.pluginDevices().all, n.draDevices()) })
 	n.Devices = sync.OnceValues(n.readDevices)
 	n.recordedState = sync.OnceValues(n.readCheckpointState)
+	n.emptyState = sync.OnceValues(n.inferEmptyState)
 	n.StartFaults = sync.OnceValue(n.findStartFaults)
 	n.HeldForInits = sync.OnceValue(n.readInitContainerCPUs)
 	return n

@@ -20,6 +20,9 @@ func (n *Node) AsNewlyCreatedPod(pod *corev1.Pod) *corev1.Pod {
 		return inCPU || inMemory || slices.ContainsFunc(n.Pods, func(p corev1.Pod) bool { return p.UID == uid })
 	}
 	pod = WithAPIDefaults(pod, n.Rules)
+	if n.Planned {
+		dropUncheckable(pod)
+	}
 	for pod.UID = "whatif"; taken(pod.UID); {
 		pod.UID += "-"
 	}

@@ -38,10 +38,7 @@ func (n *Node) PodAfterAdmission(pod *corev1.Pod, cpu cpumanager.State, memory m
 	after := n.Supposing(n.Supposed, n.Config)
 	after.Topology = n.Topology
 	after.Pods = append(slices.DeleteFunc(slices.Clone(n.Pods), func(p corev1.Pod) bool { return p.UID == pod.UID }), *pod)
-	after.CPUState = func() (checkpoint.CPUState, error) {
-		return checkpoint.CPUState{PolicyName: "static", Default: cpu.Default, Entries: cpu.Entries, PodEntries: cpu.PodEntries}, nil
-	}
-	after.MemoryState = func() (checkpoint.MemoryState, error) { return toMemoryCheckpoint(memory), nil }
+	setCheckpoints(after, "static", cpu, memory)
 	node := Of(after)
 	node.ReplayInput = n.ReplayInput
 	node.PickedCPUs = n.PickedCPUs
@@ -50,4 +47,12 @@ func (n *Node) PodAfterAdmission(pod *corev1.Pod, cpu cpumanager.State, memory m
 	node.pluginDevices = n.pluginDevices
 	node.AllDevices = n.AllDevices
 	return facts.NewPodWithoutCgroups(after, pod)
+}
+
+// setCheckpoints gives a node the checkpoints of a simulated state.
+func setCheckpoints(after *facts.Node, cpuPolicy string, cpu cpumanager.State, memory memorymanager.State) {
+	after.CPUState = func() (checkpoint.CPUState, error) {
+		return checkpoint.CPUState{PolicyName: cpuPolicy, Default: cpu.Default, Entries: cpu.Entries, PodEntries: cpu.PodEntries}, nil
+	}
+	after.MemoryState = func() (checkpoint.MemoryState, error) { return toMemoryCheckpoint(memory), nil }
 }

@@ -35,13 +35,15 @@ type ReplayInput struct {
 
 // readReplayInput gathers the configuration, checkpoints and active pods needed to simulate the kubelet's resource managers. An error
 // names data that is missing, and is not an error of the kubelet.
-func (n *Node) readReplayInput() (ReplayInput, error) {
+func (n *Node) readReplayInput() (ReplayInput, error) { return n.replayInputWith(n.recordedState) }
+
+func (n *Node) replayInputWith(state func() (node.State, error)) (ReplayInput, error) {
 	input := ReplayInput{Budget: &SearchBudget{}}
 	var err error
 	if input.Config, err = n.ManagerConfig(); err != nil {
 		return input, err
 	}
-	if input.Recorded, err = n.recordedState(); err != nil {
+	if input.Recorded, err = state(); err != nil {
 		return input, err
 	}
 	if _, up, known := n.Ready(); known {
@@ -77,7 +79,7 @@ func (n *Node) ManagerConfig() (node.Config, error) {
 	if err != nil {
 		return node.Config{}, fmt.Errorf("the machine's topology: %w", err)
 	}
-	if err := n.DistancesDoubt(topo); err != nil {
+	if err := cmp.Or(n.MissingOutput(topo), n.DistancesDoubt(topo)); err != nil {
 		return node.Config{}, fmt.Errorf("the machine's topology: %w", err)
 	}
 	reserved, err := n.Config.Reservation(n.Capacity(), n.Rules.Minor)

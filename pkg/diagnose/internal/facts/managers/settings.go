@@ -183,6 +183,7 @@ func (n *Node) withConfig(set facts.Settings, data []byte) (*Node, error) {
 	}
 	supposed := Of(changed)
 	supposed.recordedState = n.recordedState
+	supposed.emptyState = n.emptyState
 	if n.ConfigErr != nil { // What is allocatable cannot be told from what it was.
 		supposed.ReplayInput = n.ReplayInput
 	}

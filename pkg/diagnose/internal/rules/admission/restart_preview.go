@@ -229,7 +229,7 @@ func warnOfRestart(nodes []nodeAnswer, d *check.Draft) {
 		advice.Warn(report.CautionRestart, fmt.Sprintf("These settings reject the running %s %s on %s (%s).",
 			check.Noun(len(run.rejected), "pod"), run.rejectedNames(), worst.now.Name, run.rejected[0].reason))
 	}
-	if len(d.Remedies) == 0 {
+	if len(d.Remedies) == 0 || d.Remedies[0].Action == report.ActionOK {
 		d.Remedies = []check.Remedy{advice}
 		return
 	}

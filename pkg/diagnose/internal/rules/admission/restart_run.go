@@ -38,6 +38,9 @@ var restartOf = facts.MemoizePerNode(func(n *facts.Node) func() (*restartRun, er
 // only the older pods. The error names missing data, or is a *node.StartError.
 func (n *nodeView) restart() (*restartRun, error) {
 	input, err := n.managers.ReplayInput()
+	if len(n.Supposed) > 0 {
+		input, err = n.managers.SimulationInput()
+	}
 	if err != nil {
 		return nil, err
 	}

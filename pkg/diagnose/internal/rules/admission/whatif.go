@@ -16,6 +16,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/alloc/node"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cgroupfiles"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
@@ -55,6 +56,7 @@ func (sim Simulator) WhatIf(s *snapshot.Snapshot, t Template, nodes []string, o 
 	known := s.NodeNames()
 	gaps := &gap.Log{}
 	var answers []nodeAnswer
+	var assumed diagnosis.Assumed
 	for i, name := range nodes {
 		if !slices.Contains(known, name) {
 			return r, check.Question{}, &facts.NotFoundError{What: "nodes", Name: name, Known: known}
@@ -66,6 +68,9 @@ func (sim Simulator) WhatIf(s *snapshot.Snapshot, t Template, nodes []string, o 
 		}
 		q.rules = sim
 		fact, findings := q.answer()
+		if own := diagnosis.AssumedFor(q.changed.Node, t.Pod); own.Report != nil {
+			assumed = own
+		}
 		for j := range findings {
 			adaptFixesToSimulatedSettings(q.changed, &findings[j])
 		}
@@ -97,7 +102,9 @@ func (sim Simulator) WhatIf(s *snapshot.Snapshot, t Template, nodes []string, o 
 	if len(o.Set) > 0 {
 		was = nil // the nodes do not have these settings
 	}
-	return r, whatIfQuestion(r, answers, was, o.Args), nil
+	r.Assumptions = assumed.Report
+	r.Gaps = assumed.Gaps(r.Gaps)
+	return r, assumed.Apply(whatIfQuestion(r, answers, was, o.Args)), nil
 }
 
 // dropAskNodes takes out the advice that was just followed.
@@ -179,6 +186,10 @@ func (t trial) admitted() bool {
 // ended.
 func (q *whatIf) run(n *nodeView, w world, pod *corev1.Pod, gone ...types.UID) (trial, error) {
 	a, err := n.managers.Admit(w.Host, pod, gone...)
+	return q.trialOf(n, a, pod, gone...), err
+}
+
+func (q *whatIf) trialOf(n *nodeView, a managers.Admission, pod *corev1.Pod, gone ...types.UID) trial {
 	t := trial{misfits: n.describeFitFailures(a.Misfits, pod, q.source), fitKnown: a.FitKnown}
 	if len(a.Pressure) > 0 {
 		t.misfits, t.fitKnown = []fitFailure{n.describePressure(a.Pressure)}, true
@@ -188,7 +199,7 @@ func (q *whatIf) run(n *nodeView, w world, pod *corev1.Pod, gone ...types.UID) (
 		t.source, t.gone = q.source, gone
 		t.basis = report.BasisSimulated
 	}
-	return t, err
+	return t
 }
 
 // answer runs the question.

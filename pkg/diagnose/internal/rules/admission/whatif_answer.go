@@ -143,7 +143,7 @@ func describeWhatIf(findings []check.Finding, nodes []nodeAnswer, existing *core
 	} else if admitted {
 		out.Headline = admittingHeadline(nodes[0])
 		describeAdmission(nodes[0], out)
-		if result := nodes[0].result; out.Table == nil && !slices.ContainsFunc(result.Containers, func(c report.WhatIfContainer) bool { return c.Exclusive }) {
+		if result := nodes[0].result; out.Table == nil && !slices.ContainsFunc(result.Containers, isExclusive) {
 			out.Table = compose.PredictedCgroupFiles(result.Cgroups, completingContainers(nodes[0].question.pod))
 		}
 	} else {

@@ -58,6 +58,21 @@ func (q *whatIf) nearest(t trial, w world) []nearChange {
 	return s.found
 }
 
+// nearestRequests is the first kind of change to the pod's own requests that admits it. It tries more CPUs only for whole cores.
+func (q *whatIf) nearestRequests(t trial, w world) []nearChange {
+	s := &search{whatIf: q, refused: t, world: w}
+	steps := []func(container string){s.fewerCPUs, s.initCPUs, s.memory, s.fewerDevices}
+	if reason, _ := t.answerText(); reason == "SMTAlignmentError" {
+		steps = slices.Insert(steps, 0, s.moreCPUs)
+	}
+	for _, step := range steps {
+		if len(s.found) == 0 && !s.blocked() {
+			step(s.target())
+		}
+	}
+	return s.found
+}
+
 // more reports whether another run may be made.
 func (s *search) more() bool {
 	s.runs++

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -18,10 +19,8 @@ func (w *whatIf) predictedFindings(t trial, world world) []check.Finding {
 	}
 	pod := w.changed.managers.PodAfterAdmission(w.pod, t.node.CPU.State, t.node.Memory.State)
 	var out []check.Finding
-	for _, rule := range w.rules.Placement {
-		if slices.ContainsFunc(rule.Codes, func(code report.Code) bool { return slices.Contains(predictedCodes, code) }) {
-			out = append(out, rule.Find(pod)...)
-		}
+	for _, rule := range w.rules.predictingRules() {
+		out = append(out, rule.Find(pod)...)
 	}
 	confidence, _ := w.confidence(t, world)
 	for i := range out {
@@ -52,3 +51,10 @@ func (p *podView) markPredicted(f *check.Finding) {
 
 // actsOnPod reports whether a remedy has steps and does not change the kubelet's configuration.
 func actsOnPod(r check.Remedy) bool { return len(r.Steps) > 0 && !check.ChangesKubelet(r) }
+
+// predictingRules returns the rules that report [predictedCodes].
+func (sim Simulator) predictingRules() []check.Rule[*facts.Pod] {
+	return slices.DeleteFunc(slices.Clone(sim.Placement), func(rule check.Rule[*facts.Pod]) bool {
+		return !slices.ContainsFunc(rule.Codes, func(code report.Code) bool { return slices.Contains(predictedCodes, code) })
+	})
+}

@@ -37,12 +37,18 @@ func (w *whatIf) suitability() nodeSuitability {
 		verdict := podfit.SchedulerHost(n.Object, n.managers.OtherActivePods(w.pod)).CheckAlone(w.pod)
 		suitability.excluded = slices.ContainsFunc(verdict.Misfits, func(m podfit.Misfit) bool { return m.Predicate != podfit.NodeResources })
 	}
+	suitability.missingResources = w.missingResources()
+	return suitability
+}
+
+// missingResources returns the pod's extended resources that the node does not advertise.
+func (w *whatIf) missingResources() (missing []string) {
 	for _, name := range slices.Sorted(maps.Keys(requestedDevices(w.pod))) {
-		if n.managers.LacksResource(string(name)) {
-			suitability.missingResources = append(suitability.missingResources, string(name))
+		if w.changed.managers.LacksResource(string(name)) {
+			missing = append(missing, string(name))
 		}
 	}
-	return suitability
+	return missing
 }
 
 // sortedBySuitability puts the most promising node first.

@@ -6,10 +6,8 @@ import (
 	"fmt"
 	"strings"
 
-	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 
-	"github.com/noderes/kubectl-noderes/pkg/alloc/node"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
 	"github.com/noderes/kubectl-noderes/pkg/manifest"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -60,11 +58,11 @@ func replicasOf(o manifest.Object) (int, error) {
 	if n < 0 {
 		return 0, fmt.Errorf("the number of pods cannot be negative: %d", n)
 	}
-	return int(max(n, 1)), nil // a workload scaled to zero is checked with one pod
+	return int(n), nil
 }
 
 // admitReplicas simulates the admission of a workload's remaining pods, after the first was admitted in t, and returns how many the node
-// admits. The count stays unknown for pods with devices, because device allocation is not simulated.
+// admits. The count stays unknown for pods with devices, which their plugins choose.
 func (w *whatIf) admitReplicas(t trial, world world) *report.WhatIfReplicas {
 	if w.wanted <= 1 {
 		return nil
@@ -73,19 +71,11 @@ func (w *whatIf) admitReplicas(t trial, world world) *report.WhatIfReplicas {
 	if managers.RequestsExtendedResources(w.pod) || !t.fitKnown || world.PodsUnknown {
 		return out
 	}
-	// Replay the resource managers with the first pod admitted. kubelet stays nil if they admit every pod.
-	var kubelet *node.Node
-	if !world.Unmanaged {
-		var err error
-		kubelet, err = world.Start()
-		if err != nil {
-			return out
-		}
-		if _, err = kubelet.Admit(node.Pod{Pod: w.pod}, nil); err != nil {
-			return out
-		}
+	sequence, err := w.startSequence(world)
+	if err != nil {
+		return out
 	}
-	pods := append(w.changed.managers.OtherActivePods(w.pod), w.pod)
+	sequence.Admit(w.pod)
 	for admitted := 1; ; admitted++ {
 		if admitted == w.wanted {
 			out.Admitted = &admitted
@@ -96,31 +86,12 @@ func (w *whatIf) admitReplicas(t trial, world world) *report.WhatIfReplicas {
 		}
 		next := w.pod.DeepCopy()
 		next.UID = types.UID(fmt.Sprintf("%s/%d", w.pod.UID, admitted))
-		if reason, message, ok := w.admitsAnother(kubelet, next, pods); !ok {
+		if t := w.trialOf(w.changed, sequence.Admit(next), next); !t.admitted() {
 			out.Admitted = &admitted
-			out.Reason = reason
-			out.Message = message
+			out.Reason, out.Message = t.answerText()
 			return out
 		}
-		pods = append(pods, next)
 	}
-}
-
-// admitsAnother reports whether the kubelet admits one more pod. kubelet is nil if its resource managers admit every pod.
-func (w *whatIf) admitsAnother(kubelet *node.Node, pod *corev1.Pod, others []*corev1.Pod) (reason, message string, ok bool) {
-	if kubelet != nil {
-		result, err := kubelet.Admit(node.Pod{Pod: pod}, nil)
-		if err != nil {
-			return "", err.Error(), false
-		}
-		if !result.Admit {
-			return result.Reason, result.Message, false
-		}
-	}
-	if failures, _ := w.changed.fitCheckWithPods(pod, w.source, others, w.changed.managers.Requests()); len(failures) > 0 {
-		return failures[0].reason, failures[0].message, false
-	}
-	return "", "", true
 }
 
 // replicasText says how many of a workload's pods the nodes admit in total, such as "all 3 of its pods" or "2 of its 3 pods". It is "" for

@@ -31,7 +31,8 @@ type Template struct {
 	// Replicas is how many such pods the workload has, 1 for a pod alone.
 	Replicas int
 
-	original *corev1.Pod // the pod in the cluster, or nil if the template is from a file
+	scaledToZero bool        // whatif checks such a workload with one pod
+	original     *corev1.Pod // the pod in the cluster, or nil if the template is from a file
 }
 
 // podTemplatePaths maps each kind that contains a pod to the path of that pod in the object.
@@ -63,8 +64,6 @@ func apiVersionOf(kind string) string {
 	return "apps/v1"
 }
 
-const maxTemplates = 64
-
 // HasPodTemplate reports whether objects of a kind are a pod or have a pod template.
 func HasPodTemplate(kind string) bool { return podTemplatePaths[kind] != nil }
 
@@ -79,8 +78,8 @@ func Templates(objects []manifest.Object) ([]Template, error) {
 		if has {
 			out = append(out, t)
 		}
-		if len(out) > maxTemplates {
-			return nil, fmt.Errorf("%s: more than %d pods", o.Place, maxTemplates)
+		if len(out) > maxReplicas {
+			return nil, fmt.Errorf("%s: more than %d pods", o.Place, maxReplicas)
 		}
 	}
 	if len(out) == 0 {
@@ -142,6 +141,8 @@ func templateAt(o manifest.Object, path []string) (Template, error) {
 	if err := kjson.UnmarshalCaseSensitivePreserveInts(text, t.Pod); err != nil { // a pod template has only fields that a pod has too
 		return Template{}, err
 	}
+	t.scaledToZero = t.Replicas == 0
+	t.Replicas = max(t.Replicas, 1)
 	pod := t.Pod
 	pod.Status = corev1.PodStatus{}
 	pod.Name = o.Name

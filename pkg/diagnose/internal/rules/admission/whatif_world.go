@@ -19,10 +19,10 @@ type world struct {
 func (q *whatIf) world(n *nodeView) (world, error) {
 	h, err := n.managers.ManagerState(n == q.now)
 	w := world{Host: h}
-	if err != nil || h.Unmanaged && n == q.now {
+	if err != nil || (h.Unmanaged && (n == q.now || n.Planned)) {
 		return w, err
 	}
-	if n == q.now {
+	if n == q.now || n.Planned { // a planned node starts with its settings
 		if _, err := node.Start(h.Config, h.Recorded, h.Pods...); !node.MayStart(err) {
 			w.nextStart = err
 		}

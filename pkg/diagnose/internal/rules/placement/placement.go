@@ -18,6 +18,9 @@ func init() { nodeRule(provenReplayMismatches, report.PlacementDiffers) }
 // replaySummary replays the admission of all pods with exclusive CPUs or pinned memory, and reports whether the result matches the
 // kubelet's checkpoints.
 func replaySummary(n *nodeView) []check.Finding {
+	if _, err := n.managers.ManagerConfig(); n.Planned && err == nil {
+		return []check.Finding{check.NewFinding(report.PlacementReplayed, report.Likely, n.Subject(), "The node has no pods yet.", n.placementEvidence(nil)...)}
+	}
 	recordedReplay, err := n.recordedReplay()
 	if err != nil {
 		return []check.Finding{noReplayFinding(n, err)}

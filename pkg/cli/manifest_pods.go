@@ -1,0 +1,52 @@
+package cli
+
+import (
+	"errors"
+
+	"k8s.io/cli-runtime/pkg/genericiooptions"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose"
+)
+
+// templates returns the pods of the files. namespace, unless it is empty, replaces theirs.
+func (o *manifestOptions) templates(streams genericiooptions.IOStreams, format, namespace string) ([]diagnose.Template, error) {
+	files, err := o.read(streams.In, false)
+	if err == nil {
+		err = files.ErrConcerning("containers")
+	}
+	if err != nil {
+		return nil, err
+	}
+	for _, object := range files.Objects {
+		if diagnose.HoldsPod(object.Kind) && object.DependsOnExpression("spec") {
+			return nil, object.Wrap(errors.New(object.UnknownAdvice()))
+		}
+	}
+	objects := files.Manifests()
+	found, err := diagnose.Templates(objects)
+	err = withRenderHint(err, files)
+	if err == nil {
+		noteUnrendered(streams.ErrOut, files.UnreadObjects(), "pods")
+	}
+	if err == nil && format == formatText {
+		noteSkipped(streams.ErrOut, files, diagnose.HoldsPod)
+	}
+	for _, t := range found {
+		noteUnknownFields(streams.ErrOut, t.File, t.Ignored)
+		if namespace != "" {
+			t.Namespace = namespace
+		}
+	}
+	return found, err
+}
+
+// args are the flags that name the same files.
+func (o *manifestOptions) args() (args []string) {
+	for _, file := range o.files {
+		args = append(args, "-f", file)
+	}
+	if o.recursive {
+		args = append(args, "-R")
+	}
+	return args
+}

@@ -1,0 +1,116 @@
+package diagnosis
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// Assumed is what the answer about a node takes for granted.
+type Assumed struct {
+	// Report is nil if that is nothing.
+	Report *report.Assumptions
+	node   *facts.Node
+}
+
+// AssumedFor returns the assumptions of a question about a node, which has the settings of --set, and about some new pods.
+func AssumedFor(n *facts.Node, pods ...*corev1.Pod) Assumed {
+	assumed := n.AssumedLayout()
+	if simulates := len(pods) > 0 || len(n.Supposed) > 0; simulates || n.Planned {
+		assumed = managers.Of(n).Assumptions()
+	}
+	if len(assumed) == 0 {
+		return Assumed{}
+	}
+	return Assumed{Report: &report.Assumptions{Assumed: assumed, Unchecked: managers.Of(n).Unchecked(pods...)}, node: n}
+}
+
+func (a Assumed) isPlanned() bool { return a.node != nil && a.node.Planned }
+
+// missingOutput returns the command without whose output the managers of a planned node cannot be simulated, or nil.
+func (a Assumed) missingOutput() *facts.MissingOutputError {
+	_, err := managers.Of(a.node).ManagerConfig()
+	missing, _ := errors.AsType[*facts.MissingOutputError](err)
+	return missing
+}
+
+// Gaps returns the gaps that the user can close. A planned node has nothing more to read than the output of a command.
+func (a Assumed) Gaps(all []report.Gap) []report.Gap {
+	if !a.isPlanned() {
+		return all
+	}
+	if missing := a.missingOutput(); missing != nil {
+		return []report.Gap{gap.New(missing.Command, report.FailureNotCollected, "", missing.Data, "pass its output with --from")}
+	}
+	return nil
+}
+
+// Apply returns a question in which no finding is proven, if anything is assumed.
+func (a Assumed) Apply(q check.Question) check.Question {
+	if a.Report == nil {
+		return q
+	}
+	q.Combine = append(q.Combine, func(findings []check.Finding) []check.Finding {
+		for i := range findings {
+			findings[i].Cap(report.Likely)
+			if a.isPlanned() {
+				adaptToPlannedNode(&findings[i])
+			}
+		}
+		return findings
+	})
+	describe := q.Describe
+	q.Describe = func(findings []check.Finding, lead int, d *check.Draft) {
+		describe(findings, lead, d)
+		if a.isPlanned() {
+			a.describePlanned(d)
+		}
+	}
+	return q
+}
+
+// adaptToPlannedNode removes what presumes a running node: the commands of a fix, and its Node and checkpoints as sources.
+func adaptToPlannedNode(f *check.Finding) {
+	f.Remedies = slices.DeleteFunc(slices.Clone(f.Remedies), check.IsNodeSearch)
+	for i, remedy := range f.Remedies {
+		f.Remedies[i].Steps = nil
+		if check.ChangesKubelet(remedy) {
+			f.Remedies[i].Steps = remedy.Steps.Manual().In("the kubelet's configuration")
+		}
+	}
+	f.Because = slices.Clone(f.Because)
+	for i, evidence := range f.Because {
+		if strings.HasPrefix(evidence.Source, "api:") || strings.HasSuffix(evidence.Source, "_manager_state") {
+			f.Because[i].Source = managers.SimulatedSource
+		}
+	}
+}
+
+// describePlanned asks for a missing output, unless the answer has found a problem without it.
+func (a Assumed) describePlanned(d *check.Draft) {
+	d.Proof = "a simulated kubelet"
+	d.Gaps = nil
+	d.Unread = ""
+	if d.SubjectText == check.SubjectText(a.node.Subject()) {
+		d.SubjectText = "the node"
+	}
+	missing := a.missingOutput()
+	if missing == nil {
+		return
+	}
+	d.Proof = "the given files"
+	if d.Severity == report.Info || d.Code.Has(report.Coverage) {
+		d.SetState(report.EvidenceMissing.State())
+		d.Role = report.RoleUnknown
+		d.Headline = missing.Data + " are not known"
+		d.Remedies = []check.Remedy{check.Next("Run "+missing.Command+" on the machine, and pass its output with another --from.", nil)}
+	}
+}
