@@ -182,19 +182,20 @@ scheduled:
 .PHONY: conformance conformance-build conformance-all conformance-karpenter conformance-karpenter-build conformance-plan integration integration-build integration-scheduler integration-flux integration-karpenter integration-karpenter-build integration-history integration-history-build integration-victoria
 
 ## conformance: compare the replay with the code of kubelet 1.37
-conformance: conformance-build
+conformance: build conformance-build
 	bin/conformance -n $(SCENARIOS) -seed $(SEED)
+	bin/conformance -placement $(BIN) -n 200 -seed $(SEED)
 
 conformance-build:
 	cd test/kubelet/1.37 && $(GO) build -o ../../../bin/conformance .
 
-## conformance-all: compare it with the other supported kubelets
+# A kubelet that asks for another Go than the plugin gets a newer one; the go command fetches it.
+## conformance-all: compare it with every supported kubelet
 conformance-all:
-	cd test/kubelet/1.38 && GOTOOLCHAIN=go1.27.5 $(GO) run . -n $(SCENARIOS) -seed $(SEED)
-	@for version in 1.36 1.35 1.34; do \
-		(cd test/kubelet/$$version && $(GO) run . -n $(SCENARIOS) -seed $(SEED)) || exit 1; \
+	@for module in $(dir $(wildcard test/kubelet/*/go.mod)); do \
+		toolchain=; grep -qxF "$$(grep '^go ' go.mod)" $$module/go.mod || toolchain=GOTOOLCHAIN=go1.27.5; \
+		(cd $$module && env $$toolchain $(GO) run . -n $(SCENARIOS) -seed $(SEED)) || exit 1; \
 	done
-	cd test/kubelet/older && $(GO) run . -n $(SCENARIOS) -seed $(SEED)
 	cd test/kubelet/older && $(GO) run -modfile 1.32.mod . -n $(SCENARIOS) -seed $(SEED)
 	cd test/kubelet/older && $(GO) run -modfile 1.31.mod -tags nopodlevel . -n $(SCENARIOS) -seed $(SEED)
 	cd test/kubelet/older && $(GO) run -modfile 1.30.mod -tags nopodlevel . -n $(SCENARIOS) -seed $(SEED)
@@ -316,7 +317,7 @@ bench-growth:
 ## bench-views: compare each view with explain node, on 8 NUMA nodes with 250 pods
 .PHONY: bench-views
 bench-views:
-	$(GO) test ./test/growth -count=1 -v -run '^TestLargeNode$$' -rounds 5
+	$(GO) test ./test/growth -count=1 -v -run '^TestLargeNode' -rounds 5
 
 ## bench-plan: measure plan for NODES nodes
 bench-plan: build

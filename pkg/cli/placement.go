@@ -174,7 +174,7 @@ func (o *PlacementOptions) runManifests(ctx context.Context) error {
 	if !slices.Contains(o.manifests.files, "-") { // a command cannot repeat standard input
 		options.Args = o.asked[1+len(o.names):]
 	}
-	return o.explain(ctx, report.PlacementReport, o.names, collect.Request{Nodes: o.names, Whole: true}, func(s *snapshot.Snapshot, name string) (report.Report, error) {
+	return o.explain(ctx, report.PlacementReport, o.names, collect.Request{Nodes: o.names, Whole: true, Placement: true}, func(s *snapshot.Snapshot, name string) (report.Report, error) {
 		return diagnose.PlacePods(s, name, pods, options)
 	})
 }

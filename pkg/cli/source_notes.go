@@ -35,7 +35,7 @@ func (o *sourceOptions) printInputNotes() {
 	}
 	o.notesPrinted = true
 	w := o.errOut()
-	if o.summary.IsDump() {
+	if o.summary.IsDump() && !o.summary.OnlyMachine {
 		for _, line := range describeDump(o.opened, o.summary, o.at) {
 			printMessage(w, line)
 		}

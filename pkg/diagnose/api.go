@@ -72,7 +72,7 @@ func WhatIf(s *snapshot.Snapshot, t Template, nodes []string, o WhatIfOptions) (
 	findings, answer := q.Answer()
 	r.Findings = check.Output(findings)
 	r.Answer = answer
-	return withFailedReads(s, r), nil
+	return withFailedReads(s, withoutPlaceholderNames(r)), nil
 }
 
 // TopOptions narrow [TopPods] and [TopNodes].

@@ -61,25 +61,25 @@ func TestDecision(t *testing.T) {
 		want string
 	}{
 		"no policy": {on(bundletest.AdjacentThreads(8, 2, 8, 8), nil, "0,4-7", holds("a app 1-3"), pod("a", 1, "3")),
-			"Admission; app [0] 3 of 7 Used; app takes 1 Core 2-3; app takes 1 CPU 1"},
+			"Replayed; app [0] 3 of 7 Used; app takes 1 Core 2-3; app takes 1 CPU 1"},
 		"a whole cache": {on(bundletest.AdjacentThreads(16, 2, 16, 4), bundletest.WithOptions("prefer-align-cpus-by-uncorecache"), "0-3,8-15", holds("a app 4-7"), pod("a", 1, "4")),
-			"Admission; app [0] 4 of 15 Used; app takes 1 UncoreCache 4-7"},
+			"Replayed; app [0] 4 of 15 Used; app takes 1 UncoreCache 4-7"},
 		"spread": {on(bundletest.AdjacentThreads(8, 1, 4, 4), bundletest.WithOptions("distribute-cpus-across-numa"), "0,7", holds("a app 1-6"), pod("a", 1, "6")),
-			"Admission; app [1] 6 of 4 Used; app [0] 6 of 3 Used; app takes 6 Core 1-6"},
+			"Replayed; app [1] 6 of 4 Used; app [0] 6 of 3 Used; app takes 6 Core 1-6"},
 		"a tie, before a later pod came": {on(two, single, "0-1", holds("a app 2-3", "b app 4-7"), pod("a", 1, "2"), pod("b", 2, "4")),
-			"Admission; app [0] 2 of 3 Chosen; app [1] 2 of 4 LostByID; app [0 1] 2 of 7 SeveralNodes; app takes 1 Core 2-3"},
+			"Replayed; app [0] 2 of 3 Chosen; app [1] 2 of 4 LostByID; app [0 1] 2 of 7 SeveralNodes; app takes 1 Core 2-3"},
 		"container scope": {on(two, single, "0-1,6-7", holds("a app 2-3", "a b 4-5"), pair),
-			"Admission; app [0] 2 of 3 Chosen; app [1] 2 of 4 LostByID; app [0 1] 2 of 7 SeveralNodes; " +
+			"Replayed; app [0] 2 of 3 Chosen; app [1] 2 of 4 LostByID; app [0 1] 2 of 7 SeveralNodes; " +
 				"b [1] 2 of 4 Chosen; b [0] 2 of 1 NotPossible; b [0 1] 2 of 5 SeveralNodes; app takes 1 Core 2-3; b takes 1 Core 4-5"},
 		"pod scope": {on(two, map[string]any{"topologyManagerPolicy": "restricted", "topologyManagerScope": "pod"}, "0-3", holds("a app 4-5", "a b 6-7"), pair),
-			"Admission; [1] 4 of 4 Chosen; [0] 4 of 3 NotPossible; [0 1] 4 of 7 NotPreferred; app takes 1 Core 4-5; b takes 1 Core 6-7"},
+			"Replayed; [1] 4 of 4 Chosen; [0] 4 of 3 NotPossible; [0 1] 4 of 7 NotPreferred; app takes 1 Core 4-5; b takes 1 Core 6-7"},
 		"the CPUs of an init container are reused": {on(two, single, "0-1,4-7", holds("a app 2-3", "a b 2-3"), withInit),
-			"Admission; b [0] 2 of 3 Chosen; b [1] 2 of 4 LostByID; b [0 1] 2 of 7 SeveralNodes; " +
+			"Replayed; b [0] 2 of 3 Chosen; b [1] 2 of 4 LostByID; b [0 1] 2 of 7 SeveralNodes; " +
 				"app [0] 2 of 3 Chosen; app [1] 2 of 4 NotPossible; app [0 1] 2 of 7 SeveralNodes; b takes 1 Core 2-3; app takes 1 Core 2-3"},
-		"no past is invented for deleted pods": {on(two, single, "0-3,6-7", holds("a app 4-5"), pod("a", 1, "2")),
-			"Present; app [1] 2 of 2 Used; app [0] 2 of 3"},
+		"the last free CPUs": {on(two, single, "0", holds("a app 4-7", "b app 1-3"), pod("a", 2, "4"), pod("b", 1, "3")),
+			"Admission; app [1] 4 of 4 Chosen; app [0] 4 of 0 NotPossible; app [0 1] 4 of 4 SeveralNodes; app takes 1 NUMANode 4-7"},
 		"a rejection": {on(two, single, "0-3,6-7", holds("b app 4-5"), rejected, pod("b", 1, "2")),
-			"Admission; app [0] 4 of 3 NotPossible; app [1] 4 of 2 NotPossible; app [0 1] 4 of 5 SeveralNodes"},
+			"Replayed; app [0] 4 of 3 NotPossible; app [1] 4 of 2 NotPossible; app [0 1] 4 of 5 SeveralNodes"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := placementOf(t, tc.on(t))

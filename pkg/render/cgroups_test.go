@@ -7,7 +7,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// However long a name is, its row keeps it whole and escaped on one line, and the screen names each column that it drops.
+// However long a name is, it stays whole and escaped on one line, and the table keeps all its columns.
 func TestCgroupsFitTheTerminal(t *testing.T) {
 	for length := range 45 {
 		name := "\x1b/" + strings.Repeat("x", length)
@@ -17,8 +17,8 @@ func TestCgroupsFitTheTerminal(t *testing.T) {
 			t.Fatal(err)
 		}
 		lines := strings.Split(out.String(), "\n")
-		fits := len(lines[1]) <= 80 && strings.Contains(lines[1], Escape(name)) && strings.Contains(lines[0], "WEIGHT")
-		if !fits || strings.Contains(out.String(), "\x1b") || !strings.Contains(out.String(), "LIMIT") {
+		fits := len(lines[1]) <= 80 && strings.Contains(lines[1], Escape(name)) && len(lines[0]) <= 80 && len(strings.Fields(lines[0])) == 9
+		if !fits || strings.Contains(out.String(), "\x1b") {
 			t.Errorf("%q", out.String())
 		}
 	}

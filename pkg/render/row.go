@@ -27,7 +27,12 @@ func writeRows(p *page, rows ...screen.Row) {
 		columns.picture = max(columns.picture, lipgloss.Width(pictureOf(row, p.style)))
 	}
 	marksFit := p.fits(rowIndent + columns.label + columns.picture)
+	inMap := false
 	for _, row := range rows {
+		inMap = row.Label == screen.NUMA || (inMap && row.Label == screen.NoLabel)
+		if inMap { // its legend has marks too
+			row.Text = drawBlocks(row.Text, p.style)
+		}
 		if !row.IsEmpty() && (row.Marks == "" || marksFit) {
 			writeRow(p, row, columns)
 		}

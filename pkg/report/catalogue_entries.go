@@ -204,7 +204,7 @@ var catalogue = []Entry{
 	{Code: "placement-replayed", Group: GroupPlacement, Severity: Info, Role: RoleContext, State: "placed", Traits: Decisive,
 		Title: "replaying the kubelet gives exactly the recorded allocation"},
 	{Code: "placement-needs-gone-pods", Group: GroupPlacement, Severity: Info, Role: RoleContext, State: "placed", Traits: Decisive,
-		Title: "the recorded allocation follows only if since deleted pods held CPUs"},
+		Title: "the recorded allocation does not follow from the known pods and settings"},
 	{Code: "placement-differs-from-replay", Group: GroupPlacement, Severity: Warning, Role: RoleCause, State: "odd placement",
 		Title: "replaying the kubelet does not give the recorded allocation", ShortFix: "recreate the pod"},
 	{Code: "cpuset-drift", Group: GroupPlacement, Severity: Warning, Role: RoleCause, State: "on wrong CPUs",

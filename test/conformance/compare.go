@@ -28,16 +28,22 @@ var (
 	record  = flag.String("record", "", "write the scenarios and the kubelet's results, shortened, to this file, compressed")
 	one     = flag.Bool("one", false, "run the one scenario of the standard input on the kubelet's code, and print the result")
 	timed   = flag.Bool("bench", false, "compare the times of admissions instead")
+	plugin  = flag.String("placement", "", "compare placement -f of this binary instead, on machines that are written as files")
 	rounds  = flag.Int("rounds", 10, "of each comparison of times")
 )
 
 // Main is a command that ends with status 1 if there is any difference.
 func Main(k *Kubelet) {
 	flag.Parse()
+	if *seed == 0 {
+		*seed = uint64(time.Now().UnixNano())
+	}
 	err := k.compare
 	switch {
 	case *one:
 		err = k.runOne
+	case *plugin != "":
+		err = k.comparePlacement
 	case *timed:
 		err = k.bench
 	}
@@ -98,9 +104,6 @@ type recorded struct {
 }
 
 func (k *Kubelet) compare() error {
-	if *seed == 0 {
-		*seed = uint64(time.Now().UnixNano())
-	}
 	profiles := scenario.Profiles()
 	if *profile != "" {
 		profiles = []string{*profile}

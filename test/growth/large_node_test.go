@@ -4,8 +4,10 @@ package growth
 
 import (
 	"flag"
+	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -51,18 +53,51 @@ func TestLargeNode(t *testing.T) {
 				}
 			}
 			if *rounds > 0 {
-				compareCost(t, view.command, bundle)
+				compareCost(t, view.command, bundle, bundle, 1.2)
 			}
 		})
 	}
 }
 
-func compareCost(t *testing.T, command, bundle string) {
-	const maxRatio = 1.2
+// Placing 250 pods on the files of the large node's machine costs at most twice as much as explain node with 250 pods there.
+func TestLargeNodeFromFiles(t *testing.T) {
+	bundle := largeNode(t)
+	machine := largeBundle{t, t.TempDir()}
+	lscpu, err := os.ReadFile(filepath.Join(bundle, "nodes/large/lscpu.txt"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	machine.write("lscpu.txt", string(lscpu))
+	machine.write("kubelet.yaml", "cpuManagerPolicy: static\nreservedSystemCPUs: 0-1\ntopologyManagerPolicy: single-numa-node\nmaxPods: 300")
+	for name, tc := range map[string]struct{ pinned, cpus, admitted int }{"the node's pods": {40, 4, 250}, "all pinned": {250, 1, 250}, "half rejected": {250, 2, 127}} {
+		t.Run(name, func(t *testing.T) {
+			var documents []string
+			for i := range 250 {
+				cpus := "100m"
+				if i < tc.pinned {
+					cpus = fmt.Sprint(tc.cpus)
+				}
+				documents = append(documents, fmt.Sprintf("kind: Pod\nmetadata: {name: p%d}\nspec: {containers: [{name: app, resources: {limits: {cpu: %s, memory: 1Gi}}}]}", i, cpus))
+			}
+			manifests := largeBundle{t, t.TempDir()}
+			manifests.write("pods.yaml", strings.Join(documents, "\n---\n"))
+			command := "placement -f " + manifests.directory
+			if screen := new(cost).run(t, command, machine.directory); !strings.Contains(screen, fmt.Sprint(tc.admitted, " of 250")) || strings.Count(screen, "\n") > 32 {
+				t.Errorf("want %d admitted pods in at most 32 rows:\n%s", tc.admitted, screen)
+			}
+			if *rounds > 0 {
+				compareCost(t, command, machine.directory, bundle, 2)
+			}
+		})
+	}
+}
+
+// compareCost compares a command on input with explain node on bundle.
+func compareCost(t *testing.T, command, input, bundle string, maxRatio float64) {
 	var view, explain cost
 	for range *rounds {
 		explain.run(t, "explain node large", bundle)
-		view.run(t, command, bundle)
+		view.run(t, command, input)
 	}
 	cpu := view.seconds / explain.seconds
 	memory := view.peakMemory / explain.peakMemory

@@ -80,6 +80,7 @@ func (r *reading) addMachine() error {
 	if len(nodes) == 0 {
 		nodes = []string{fragment.Unknown}
 		_, err = r.builder.AddObjects(strings.NewReader(`{"apiVersion":"v1","kind":"PodList","items":[]}`), "", "Pod")
+		r.builder.Incomplete("the files of a machine have no pods of a cluster", "Pod")
 	}
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		r.addNodeFile(nodes[0], name, files[name])

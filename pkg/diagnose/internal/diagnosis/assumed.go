@@ -62,8 +62,9 @@ func (a Assumed) Apply(q check.Question) check.Question {
 		for i := range findings {
 			findings[i].Cap(report.Likely)
 			if a.isPlanned() {
-				adaptToPlannedNode(&findings[i])
+				findings[i].Remedies = withoutSteps(findings[i].Remedies)
 			}
+			findings[i].Because = a.markSimulated(findings[i].Because)
 		}
 		return findings
 	})
@@ -77,21 +78,29 @@ func (a Assumed) Apply(q check.Question) check.Question {
 	return q
 }
 
-// adaptToPlannedNode removes what presumes a running node: the commands of a fix, and its Node and checkpoints as sources.
-func adaptToPlannedNode(f *check.Finding) {
-	f.Remedies = slices.DeleteFunc(slices.Clone(f.Remedies), check.IsNodeSearch)
-	for i, remedy := range f.Remedies {
-		f.Remedies[i].Steps = nil
-		if check.ChangesKubelet(remedy) {
-			f.Remedies[i].Steps = remedy.Steps.Manual().In("the kubelet's configuration")
+// withoutSteps returns the fixes for a node that does not run yet. It has nothing to drain or restart.
+func withoutSteps(remedies []check.Remedy) (kept []check.Remedy) {
+	for _, remedy := range remedies {
+		if !check.IsNodeSearch(remedy) {
+			kept = append(kept, check.Remedy{Action: remedy.Action, Summary: remedy.Summary, Short: remedy.Short, Alternative: remedy.Alternative, Effect: remedy.Effect})
 		}
 	}
-	f.Because = slices.Clone(f.Because)
-	for i, evidence := range f.Because {
-		if strings.HasPrefix(evidence.Source, "api:") || strings.HasSuffix(evidence.Source, "_manager_state") {
-			f.Because[i].Source = managers.SimulatedSource
+	return kept
+}
+
+// markSimulated corrects the source of evidence from a checkpoint or a Node that was assumed, not read.
+func (a Assumed) markSimulated(evidence []report.Evidence) []report.Evidence {
+	if a.node == nil || !managers.CheckpointUnread(a.node) {
+		return evidence
+	}
+	evidence = slices.Clone(evidence)
+	for i := range evidence {
+		source := &evidence[i].Source
+		if strings.HasSuffix(*source, "_manager_state") || (a.isPlanned() && strings.HasPrefix(*source, "api:")) {
+			*source = managers.SimulatedSource
 		}
 	}
+	return evidence
 }
 
 // describePlanned asks for a missing output, unless the answer has found a problem without it.
@@ -111,6 +120,10 @@ func (a Assumed) describePlanned(d *check.Draft) {
 		d.SetState(report.EvidenceMissing.State())
 		d.Role = report.RoleUnknown
 		d.Headline = missing.Data + " are not known"
+		if d.Code == report.NodeHealthy {
+			d.Title = check.TitlePartlyChecked
+			d.Headline = "no fault found in the configuration, but " + d.Headline
+		}
 		d.Remedies = []check.Remedy{check.Next("Run "+missing.Command+" on the machine, and pass its output with another --from.", nil)}
 	}
 }

@@ -19,7 +19,7 @@ import (
 const (
 	LscpuPath  = "lscpu.txt"
 	ConfigPath = "root/var/lib/kubelet/config.yaml"
-	NUMAPath   = "root/sys/devices/system/node"
+	numaPath   = "root/sys/devices/system/node"
 )
 
 // Files collects what the texts of one input say about a machine.
@@ -83,11 +83,11 @@ func (f *Files) Extract(name string, data []byte) (rest []byte, found bool) {
 
 // take parses sections, and marks their lines as taken.
 func take[T any](into *[]located[T], name string, sections []section, parse func(section) (T, error)) (errs []error) {
-	const maxSections = 8
-	if len(sections)+len(*into) > maxSections {
-		return []error{fmt.Errorf("%s: the input describes more than one machine", name)}
-	}
+	const maxSections = 32
 	for _, part := range sections {
+		if len(errs)+len(*into) >= maxSections {
+			return append(errs, fmt.Errorf("%s: more than %d descriptions of a machine", name, maxSections))
+		}
 		if value, err := parse(part); err != nil {
 			errs = append(errs, fmt.Errorf("%s: %w", name, err))
 		} else {
@@ -119,12 +119,12 @@ func (f *Files) Found() bool { return len(f.lscpus)+len(f.numactls)+len(f.config
 
 // NodeFiles returns the node's files by their paths. It fails if a text could not be parsed, or if two contradict each other.
 func (f *Files) NodeFiles() (map[string][]byte, error) {
-	if err := cmp.Or(cmp.Or(f.errs...), f.contradiction()); err != nil {
+	if err := cmp.Or(f.contradiction(), cmp.Or(f.errs...)); err != nil {
 		return nil, err
 	}
 	files := map[string][]byte{}
 	addNUMAFile := func(id int, name, text string) {
-		files[fmt.Sprintf("%s/node%d/%s", NUMAPath, id, name)] = []byte(text + "\n")
+		files[fmt.Sprintf("%s/node%d/%s", numaPath, id, name)] = []byte(text + "\n")
 	}
 	for _, lscpu := range f.lscpus {
 		if files[LscpuPath] == nil || !lscpu.value.IsSummary { // a table needs no assumptions

@@ -84,10 +84,7 @@ func groupKey(choices []trace.Choice, ids []int, byAmounts bool) string {
 	key := []any{len(ids) > 1}
 	for _, choice := range choices {
 		set := setOf(choice, ids)
-		key = append(key, set.Outcome)
-		if set.Outcome != trace.SeveralNodes {
-			key = append(key, set.Offers)
-		}
+		key = append(key, set.Outcome, set.Offers)
 		for _, need := range choice.Needs {
 			if byAmounts {
 				key = append(key, NeedAmount(need, need.FreeOn(ids)))
@@ -100,8 +97,12 @@ func groupKey(choices []trace.Choice, ids []int, byAmounts bool) string {
 // tellingSets returns the chosen set, those that would have won a tie against it, and then its other rivals. A set of several NUMA nodes
 // that no resource prefers explains only a rejection.
 func tellingSets(choice trace.Choice) []trace.NUMASet {
+	const setsOfTwoNUMANodes = 3
 	var first, rest []trace.NUMASet
 	for _, set := range choice.Sets {
+		if set.Outcome == trace.SeveralNodes && len(choice.Sets) > setsOfTwoNUMANodes { // one forbidden set of many says nothing
+			continue
+		}
 		best := choice.Sets[0]
 		hasLowerID := len(set.NUMANodes) == len(best.NUMANodes) && slices.Compare(set.NUMANodes, best.NUMANodes) < 0
 		isRival := len(set.NUMANodes) == 1 || choice.Rejected || slices.Contains(set.Offers, trace.PreferredHint)

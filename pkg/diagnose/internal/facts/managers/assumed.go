@@ -8,6 +8,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/node"
+	"github.com/noderes/kubectl-noderes/pkg/alloc/topology"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
@@ -108,4 +109,22 @@ func dropUncheckable(pod *corev1.Pod) (dropped []string) {
 		}
 	}
 	return dropped
+}
+
+// faultsOnAnyMachine returns the errors in the policies and options of the CPU and Topology Manager. It starts them on a machine that
+// suits every valid configuration.
+func (n *Node) faultsOnAnyMachine() []StartFault {
+	const manyCPUs = 256
+	cpus := make([]topology.CPU, slices.Max(append(n.Config.ReservedSystemCPUs.List(), manyCPUs))+1)
+	for id := range cpus {
+		cpus[id] = topology.CPU{ID: id, Core: id}
+	}
+	machine, _ := topology.New(cpus, []topology.NUMANode{{Distances: []uint64{10}, HasDistances: true}}) // the IDs are valid
+	config := node.Config{Topology: machine, Kubelet: n.Config, Rules: n.Rules, Reservation: corev1.ResourceList{}}
+	config.Kubelet.MemoryManagerPolicy = "None"
+	reserved, _ := n.Config.Reservation(corev1.ResourceList{corev1.ResourceCPU: {}}, n.Rules.Minor) // the caller has checked it
+	for name, amount := range reserved {
+		config.Reservation[name] = amount.Quantity
+	}
+	return n.managerFaults(config)
 }

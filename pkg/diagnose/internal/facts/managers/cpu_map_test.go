@@ -22,8 +22,8 @@ func TestLettersOfHolders(t *testing.T) {
 		{"a/x-b", "b/x-b", "RR aa | bb ..", "a = a/x-b, b = b/x-b"},
 	} {
 		m := NewCPUMap(machine, cpuset.Of(0, 1), []CPUHolder{{c.last, cpuset.Of(2, 3)}, {c.first, cpuset.Of(4, 5)}})
-		if f, fits := m.WholeMachineFigure(); !fits || f.Marks != c.marks || f.Text != "NUMA 0-1; R = reserved, "+c.text+", . = free" {
-			t.Errorf("%q %q", f.Marks, f.Text)
+		if rows := m.MachineRows(); rows[0].Marks+" | "+rows[1].Marks != c.marks || rows[2].Text != "R = reserved, "+c.text+", . = free" {
+			t.Errorf("%+v", rows)
 		}
 	}
 }
@@ -34,7 +34,7 @@ func TestLegendNamesPods(t *testing.T) {
 		holders = append(holders, CPUHolder{name, cpuset.Of(cpu)})
 	}
 	for pods, want := range map[int]string{3: "a = api, b = db, c = dns, . = free", 5: "a = api, b = db, c = dns, other letters = 2 more pods"} {
-		if got := NewCPUMap(nil, cpuset.Set{}, holders[:pods]).legend(cpuset.Of(0, 1, 2, 3, 4), false); got != want {
+		if got := NewCPUMap(nil, cpuset.Set{}, holders[:pods]).legend(cpuset.Of(0, 1, 2, 3, 4), false, fewHolders); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -74,6 +74,9 @@ func (n *Node) findStartFaults() []StartFault {
 	if err != nil {
 		return append(faults, reservationFaults(err)...)
 	}
+	if n.Planned && topoErr != nil && len(faults) == 0 {
+		return n.faultsOnAnyMachine()
+	}
 	// The start of the managers can be simulated only with a known topology and a valid configuration.
 	if topoErr != nil || len(faults) > 0 {
 		return faults

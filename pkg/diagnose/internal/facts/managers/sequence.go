@@ -1,6 +1,7 @@
 package managers
 
 import (
+	"cmp"
 	"slices"
 	"sync"
 
@@ -129,6 +130,10 @@ func (n *Node) SimulatedPlacement() *report.Placement {
 			placement.Containers = append(placement.Containers, container)
 		}
 	}
+	// The letters of a map follow the names.
+	slices.SortStableFunc(placement.Containers, func(left, right report.PlacementContainer) int {
+		return cmp.Or(cmp.Compare(left.Namespace, right.Namespace), cmp.Compare(left.Pod, right.Pod))
+	})
 	return placement
 }
 

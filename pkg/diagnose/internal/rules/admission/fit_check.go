@@ -230,7 +230,7 @@ func insufficientResourceFinding(n *nodeView, failures []fitFailure, subject rep
 		report.Evidence{Source: source, Field: "requests." + string(failure.resource), Value: failure.formatAmount(failure.requested), Means: "the pod's total, as the kubelet counts it"},
 		report.Evidence{Source: "api:pods", Field: "requests." + string(failure.resource), Value: failure.formatAmount(failure.used), Means: "the sum of the node's active pods"},
 		n.APIEvidence("status.allocatable."+string(failure.resource), failure.formatAmount(failure.allocatable), ""))
-	f.Headline = fmt.Sprintf("requests %s, but only %s is free on %s", sizeText(failure.resource, resource.MustParse(failure.formatAmount(failure.requested))), failure.formatRounded(max(free, 0)), n.Name)
+	f.Headline = fmt.Sprintf("requests %s, but only %s is free on %s", sizeText(failure.resource, resource.MustParse(failure.formatAmount(failure.requested))), failure.formatRounded(max(free, 0)), nodeName(n.Name))
 	if failure.resource == corev1.ResourcePods {
 		f.Headline = fmt.Sprintf("%s is at its pod limit (maxPods)", n.Name)
 	}

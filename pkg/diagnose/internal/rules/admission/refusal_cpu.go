@@ -91,7 +91,7 @@ func (n *nodeView) cpusExhausted(a *admissionReplay, container string, subject r
 		a.requestEvidence(container, corev1.ResourceCPU, fmt.Sprint(need)),
 		n.defaultSetEvidence(a, a.node.CPU.State.Default, "the shared pool"),
 		n.setAsideEvidence(a, "never assigned exclusively"))
-	f.Headline = fmt.Sprintf("requests %s, but %s on %s", check.Plural(need, "CPU"), onlyFreeText(fmt.Sprint(all.Size())), n.Name)
+	f.Headline = fmt.Sprintf("requests %s, but %s on %s", check.Plural(need, "CPU"), onlyFreeText(fmt.Sprint(all.Size())), nodeName(n.Name))
 	f.Figures = a.figures(a.cpuWish(need), report.FigureCause.Row("a Guaranteed pod with an integer CPU request needs exclusive CPUs"))
 	f.Arithmetic = fmt.Sprintf("shared pool %s without the reserved %s = %s: %d < %d", a.node.CPU.State.Default, a.node.CPU.Reserved, setOrNone(free), all.Size(), need)
 	f.Remedies = append(a.cpuCountFixes(n, container, min(all.Size(), need-1), -1), a.removeOtherPodFixes(n)...)

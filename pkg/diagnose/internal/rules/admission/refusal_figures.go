@@ -36,7 +36,7 @@ func (r resourceHints) headline(a *admissionReplay, node string) string {
 	case r.free == nil: // the free amounts are not known
 		return noNodeHas + " " + r.text() + " free"
 	case r.sum() < r.need:
-		return fmt.Sprintf("requests %s, but %s on %s", r.text(), onlyFreeText(r.amount(r.sum())), node)
+		return fmt.Sprintf("requests %s, but %s on %s", r.text(), onlyFreeText(r.amount(r.sum())), nodeName(node))
 	}
 	if maxFree, bestNodes := r.most(r.allowedNUMANodeCount(a)); maxFree >= r.need {
 		return fmt.Sprintf("%s free on %s, but the pod cannot be placed there", r.text(), numaText(bestNodes))
@@ -144,7 +144,7 @@ func (a *admissionReplay) cpuMap() managers.CPUMap {
 
 // requirementText describes the alignment that the policy required for a resource.
 func (r resourceHints) requirementText(a *admissionReplay, node string) string {
-	return fmt.Sprintf("%s on %s of %s (%s)", r.text(), numaNodeCountText(r.allowedNUMANodeCount(a)), node, a.from.Config.Kubelet.TopologyManagerPolicy)
+	return fmt.Sprintf("%s on %s of %s (%s)", r.text(), numaNodeCountText(r.allowedNUMANodeCount(a)), nodeName(node), a.from.Config.Kubelet.TopologyManagerPolicy)
 }
 
 func numaNodeCountText(nodes int) string {

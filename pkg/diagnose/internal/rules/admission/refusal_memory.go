@@ -45,7 +45,7 @@ func (n *nodeView) memoryRefused(a *admissionReplay, container string, subject r
 		w.free, w.total = a.memoryByNode(w.name)
 		most, at := w.most(1)
 		if most < r.Size && headline == "" {
-			headline, figures = fmt.Sprintf("requests %s, but no NUMA node has more than %s free", w.text(), check.Bytes(most)), a.figures(w, report.FigureCause.Row(fmt.Sprintf("the Memory Manager on %s allocates memory per NUMA node", n.Name)))
+			headline, figures = fmt.Sprintf("requests %s, but no NUMA node has more than %s free", w.text(), check.Bytes(most)), a.figures(w, report.FigureCause.Row(fmt.Sprintf("the Memory Manager on %s allocates memory per NUMA node", nodeName(n.Name))))
 		}
 		because = append(because, a.requestEvidence(container, r.Type, fmt.Sprint(r.Size)))
 		because = append(because, n.memoryEvidence(a, w)...)
@@ -150,7 +150,7 @@ func (n *nodeView) groupConflict(a *admissionReplay, container string, subject r
 
 // groupFigures are those of the memory, with what binds each NUMA node.
 func (a *admissionReplay) groupFigures(w resourceHints, node string) []report.Figure {
-	figures := a.figures(w, report.FigureCause.Row(fmt.Sprintf("the Memory Manager on %s allocates memory per NUMA node", node)))
+	figures := a.figures(w, report.FigureCause.Row(fmt.Sprintf("the Memory Manager on %s allocates memory per NUMA node", nodeName(node))))
 	rows := w.groupEqualNodes(maxFigures - 1)
 	if w.hasLinePerNode() {
 		rows = slices.Collect(slices.Chunk(w.nodes(), 1))

@@ -107,15 +107,7 @@ func (t *together) addPods(sim Simulator, n *nodeView, templates []Template, set
 }
 
 func (t *together) start() (err error) {
-	changed := t.first.changed
-	if isNew := changed.Planned || len(t.first.set) > 0; isNew {
-		for _, fault := range changed.managers.StartFaults() {
-			if fault.Kind != managers.InvalidCheckpoint { // the restart deletes such a checkpoint
-				return errors.New(fault.Message)
-			}
-		}
-	}
-	if t.world, err = t.first.world(changed); err == nil {
+	if t.world, err = t.first.world(t.first.changed); err == nil {
 		t.sequence, err = t.first.startSequence(t.world)
 	}
 	return err

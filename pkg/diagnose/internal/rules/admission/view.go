@@ -4,6 +4,7 @@ package admission
 import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
 )
 
 type nodeView struct {
@@ -31,4 +32,12 @@ func (n *nodeView) withSettings(set facts.Settings) (*nodeView, error) {
 		return nil, err
 	}
 	return nodeOf(node.Node), nil
+}
+
+// nodeName returns a node's name for a sentence, or "the node" if the input has none.
+func nodeName(name string) string {
+	if fragment.IsUnknown(name) {
+		return "the node"
+	}
+	return name
 }

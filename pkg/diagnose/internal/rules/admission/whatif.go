@@ -259,7 +259,7 @@ func (q *whatIf) notRunning(fact report.WhatIf, err error) (report.WhatIf, []che
 	_, up, known := q.now.Ready()
 	var start *node.StartError
 	switch {
-	case errors.As(err, &start) || errors.Is(err, hint.ErrWouldHang):
+	case errors.As(err, &start) || errors.Is(err, hint.ErrWouldHang) || errors.As(err, new(configError)):
 	case len(why) > 0 && !(known && up):
 	default:
 		// Whatever the managers would say, the fit check after them refuses the pod.

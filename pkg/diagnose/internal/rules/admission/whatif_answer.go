@@ -12,6 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -29,6 +30,14 @@ type nodeAnswer struct {
 }
 
 func (a nodeAnswer) admits() bool { return a.result.Admitted != nil && *a.result.Admitted }
+
+// nodeText is "node NAME", or "the node" if the input has no name for it.
+func (a nodeAnswer) nodeText() string {
+	if fragment.IsUnknown(a.result.Node) {
+		return "the node"
+	}
+	return "node " + a.result.Node
+}
 
 // rank returns the node's sort order: 0 if it admits the pod, 1 if it rejects it, and 2 if that is unknown.
 func (a nodeAnswer) rank() int {
@@ -201,9 +210,9 @@ func admittingHeadline(a nodeAnswer) string {
 		return "by the kubelet on " + a.result.Node + ", but without its devices"
 	}
 	if replicas := replicasText([]nodeAnswer{a}); replicas != "" {
-		return replicas + ", on node " + a.result.Node
+		return replicas + ", on " + a.nodeText()
 	}
-	return "on node " + a.result.Node
+	return "on " + a.nodeText()
 }
 
 // describeAdmission shows what a pod would get on the one node that was asked, and why.
@@ -256,7 +265,7 @@ func nearestFix(nodes []nodeAnswer, fallback []check.Remedy) []check.Remedy {
 			continue
 		}
 		first := max(0, slices.IndexFunc(a.changes, func(c nearChange) bool { return c.roundsUp }))
-		fix := check.Remedy{Summary: fmt.Sprintf("%s. Node %s then admits the pod (simulated).", nearChangeInstruction(a.changes[first]), a.result.Node)}
+		fix := check.Remedy{Summary: fmt.Sprintf("%s. %s then admits the pod (simulated).", nearChangeInstruction(a.changes[first]), check.Capitalize(a.nodeText()))}
 		if first > 0 {
 			return fix.WithInstead(nearChangeInstruction(a.changes[0]) + ".")
 		}

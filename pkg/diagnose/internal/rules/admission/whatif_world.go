@@ -15,8 +15,20 @@ type world struct {
 	nextStart error
 }
 
+// configError is the kubelet's message about a configuration that it rejects before it starts its managers.
+type configError string
+
+func (e configError) Error() string { return string(e) }
+
 // world is the node now, or with other settings as its kubelet's restart leaves it. A *node.StartError: that kubelet does not start.
 func (q *whatIf) world(n *nodeView) (world, error) {
+	if n.Planned || n != q.now { // no kubelet has accepted this configuration yet
+		for _, fault := range n.managers.StartFaults() {
+			if fault.Stage == "" { // the managers report their own errors below
+				return world{}, configError(fault.Message)
+			}
+		}
+	}
 	h, err := n.managers.ManagerState(n == q.now)
 	w := world{Host: h}
 	if err != nil || (h.Unmanaged && (n == q.now || n.Planned)) {

@@ -33,6 +33,9 @@ func nodeHealthy(n *facts.Node, findings []check.Finding) []check.Finding {
 	if slices.ContainsFunc(findings, func(f check.Finding) bool { return f.Severity != report.Info }) {
 		return nil
 	}
+	if n.Planned {
+		return []check.Finding{validConfiguration(n)}
+	}
 	checked, evidence, arithmetic := passedNodeChecks(n)
 	if len(checked) == 0 {
 		if slices.ContainsFunc(findings, func(f check.Finding) bool { return f.Plays() != report.RoleContext }) {
@@ -52,6 +55,19 @@ func nodeHealthy(n *facts.Node, findings []check.Finding) []check.Finding {
 	}
 	noteUncheckedSources(n, &f)
 	return []check.Finding{f}
+}
+
+// validConfiguration is all that can be said for a node that does not run yet.
+func validConfiguration(n *facts.Node) check.Finding {
+	f := check.NewFinding(report.NodeHealthy, report.Likely, n.Subject(), "No fault found in the kubelet's configuration. No running node was checked.",
+		n.ConfigEvidence("cpuManagerPolicy", n.Config.CPUManagerPolicy, "the policy that assigns CPUs"))
+	f.Reason = check.ReasonNotChecked
+	f.Role = report.RoleUnknown
+	f.State = report.EvidenceMissing.State()
+	f.Title = check.TitlePartlyChecked
+	f.Headline = "no fault found in the kubelet's configuration"
+	f.Remedies = []check.Remedy{check.Next("To see what pods would get, pass their manifests to placement -f.", nil)}
+	return f
 }
 
 // passedNodeChecks names the checks for which a node without faults has data, and returns their evidence and calculation.
