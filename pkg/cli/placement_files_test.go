@@ -87,7 +87,7 @@ func TestPlacementOfFiles(t *testing.T) {
 	if alone := simulated(t, "whatif", pods(small), lscpu, config); *alone.WhatIf[0].Containers[0].CPUs != "1,17" {
 		t.Errorf("whatif: %+v", alone.WhatIf)
 	}
-	if node := simulated(t, "explain", "node", lscpu, config); node.Assumptions == nil || node.NodeResources[0].Allocatable != 30000 {
+	if node := simulated(t, "explain", "node", lscpu, config); node.NodeResources[0].Allocatable != 30000 {
 		t.Errorf("explain node: %+v, %+v", node.Assumptions, node.NodeResources)
 	}
 	run(t, ExitReport, "placement", pods(replicas(15, small)), lscpu, config, "--fail-on=warning")

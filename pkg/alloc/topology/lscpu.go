@@ -3,6 +3,7 @@ package topology
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -30,6 +31,7 @@ func fromLscpu(text []byte, nodeOf func(lscpuRow) (int, error)) (*Topology, erro
 	if err != nil {
 		return nil, fmt.Errorf("lscpu: %w", err)
 	}
+	separateKindsOfCore(table)
 	t := &Topology{Source: Lscpu}
 	rows := map[int]lscpuRow{}
 	var online, offline cpuset.Set
@@ -91,6 +93,26 @@ func fromLscpu(text []byte, nodeOf func(lscpuRow) (int, error)) (*Topology, erro
 		return nil, fmt.Errorf("lscpu: %w", err)
 	}
 	return t, nil
+}
+
+// separateKindsOfCore gives each CPU a core of its own if the cores are unequal and no CPUs share an L1 cache. On Arm, lscpu numbers each
+// kind of core from 0, so equal numbers there are no sibling threads.
+func separateKindsOfCore(table lscpuTable) {
+	firstLevel := slices.IndexFunc(table.caches, func(cache lscpuCache) bool { return cache.level == 1 && cache.typ == "Instruction" })
+	threads := map[[3]int]int{}
+	seen := map[int]bool{}
+	for _, row := range table.rows {
+		if firstLevel < 0 || !row.caches[firstLevel].ok || seen[row.caches[firstLevel].n] {
+			return
+		}
+		seen[row.caches[firstLevel].n] = true
+		threads[[3]int{row.node.n, row.socket.n, row.core.n}]++
+	}
+	if sizes := slices.Collect(maps.Values(threads)); slices.Min(sizes) != slices.Max(sizes) {
+		for i := range table.rows {
+			table.rows[i].core.n = i
+		}
+	}
 }
 
 // lscpuCaches returns, for each cache column, the CPUs by cache id, and puts the caches into the kernel's view.

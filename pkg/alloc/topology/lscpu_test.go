@@ -285,3 +285,11 @@ func TestLscpuWithDecimalCommas(t *testing.T) {
 		t.Errorf("%+v, %v", got, err)
 	}
 }
+
+func TestEqualNumbersOfUnequalCoresAreNoSiblings(t *testing.T) {
+	for rows, want := range map[string]int{"0,0,0,0\n1,1,0,1\n2,0,0,2\n": 3, "0,0,0,0\n1,1,0,1\n2,0,0,0\n": 2} {
+		if machine, err := FromLscpu([]byte("# CPU,Core,Socket,L1i\n" + rows)); err != nil || machine.NumCores != want {
+			t.Errorf("%q: %+v, %v, want %d cores", rows, machine, err, want)
+		}
+	}
+}

@@ -64,7 +64,7 @@ func (f *Files) Extract(name string, data []byte) (rest []byte, found bool) {
 	if err != nil || !slices.ContainsFunc(keywords, func(word string) bool { return bytes.Contains(text, []byte(word)) }) {
 		return data, false
 	}
-	original := strings.Split(string(text), "\n")
+	original := splitLines(text)
 	lines := cleanLines(original)
 	f.errs = slices.Concat(f.errs,
 		take(&f.lscpus, name, findLscpu(lines), parseLscpu),
@@ -100,6 +100,10 @@ func take[T any](into *[]located[T], name string, sections []section, parse func
 	return errs
 }
 
+func splitLines(text []byte) []string {
+	return strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(text)), "\n")
+}
+
 var quoteOrColor = lazyregexp.New(`^(?:> ?)+|\x1b\[[0-9;]*[mK]`)
 
 // cleanLines returns lines without what a terminal, a mail or a web page has added.
@@ -109,7 +113,7 @@ func cleanLines(lines []string) []string {
 		if strings.ContainsAny(line, ">\x1b") {
 			line = quoteOrColor().ReplaceAllString(line, "")
 		}
-		clean[i] = strings.TrimRight(strings.ReplaceAll(line, "\u00a0", " "), " \t\r"+taken)
+		clean[i] = strings.TrimRight(strings.ReplaceAll(line, "\u00a0", " "), " \t"+taken)
 	}
 	return clean
 }

@@ -40,7 +40,7 @@ func ReadLscpu(data []byte) (*Lscpu, error) {
 	if err != nil {
 		return nil, err
 	}
-	sections := findLscpu(cleanLines(strings.Split(string(text), "\n")))
+	sections := findLscpu(cleanLines(splitLines(text)))
 	if len(sections) == 0 {
 		return nil, errors.New("no table of CPUs with their cores: lscpu -p and lscpu -e print one")
 	}
