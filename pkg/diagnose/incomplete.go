@@ -65,6 +65,12 @@ func FailedReadsOfEmptySelection(s *snapshot.Snapshot) []report.FailedRead {
 	return readDependencies{}.markIncomplete(s, report.Report{}).Incomplete
 }
 
+// FailedReads returns the failed reads that could make any report from a snapshot incomplete.
+func FailedReads(s *snapshot.Snapshot) []report.FailedRead {
+	all := readDependencies{anyNode: true, logsFolder: program.LogsFolder, needsFixData: true, needsBudgets: true, needsScaleDown: true}
+	return all.appendRelevantReads(nil, s.FailedReads())
+}
+
 // readDependencies are the reads on which a report depends.
 type readDependencies struct {
 	// anyNode is true if the report depends on every node that was read. Otherwise it depends on those in nodes.
@@ -79,6 +85,8 @@ type readDependencies struct {
 	watchComplete bool
 	// pricesOptional is true for plan -f, which reports the pods that it cannot place without Karpenter's metrics.
 	pricesOptional bool
+	// settingsOptional is true for a scan, which needs no permission for ConfigMaps.
+	settingsOptional bool
 }
 
 // readDependenciesOf returns which reads could have changed a report, based on its kind and findings.
@@ -109,6 +117,7 @@ func readDependenciesOf(r report.Report) readDependencies {
 			d.nodes = append(d.nodes, w.Node)
 		}
 	case report.ScanReport:
+		d.settingsOptional = true
 		d.anyNode = true
 		d.usageMeasured = r.Scan.Pods.Total > 0 && r.Scan.Pods.Measured >= r.Scan.Pods.Total
 	case report.BudgetReport:
@@ -140,7 +149,7 @@ func (d readDependencies) includes(read snapshot.FailedRead) bool {
 		return d.logsFolder != "" && strings.HasPrefix(read.Path, d.logsFolder+"/")
 	case purpose == forFiles:
 		return false // plan -f itself reports what it could not check
-	case d.pricesOptional && read.Path == scaledown.MetricsFile:
+	case d.pricesOptional && read.Path == scaledown.MetricsFile, d.settingsOptional && read.Path == program.ConfigMapsFile:
 		return !toReportedRead(read).LacksPermission()
 	case purpose == forFix:
 		return d.needsFixData

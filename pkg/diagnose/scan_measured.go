@@ -120,7 +120,7 @@ func (s *scanner) readUsageFromNodes(pods map[string]*corev1.Pod) *scannedUsage 
 		for _, row := range table.Pods {
 			name := row.Namespace + "/" + row.Name
 			switch {
-			case pods[name] != nil && row.CPU.Throttled != nil:
+			case pods[name] != nil && throttlingMeasured(pods[name], row.CPU.Throttled, s.options.At):
 				out.measured[name] = true
 			case pods[name] != nil && row.Memory.Current != nil:
 				out.usageOnly[name] = true
@@ -129,6 +129,16 @@ func (s *scanner) readUsageFromNodes(pods map[string]*corev1.Pod) *scannedUsage 
 		}
 	}
 	return out
+}
+
+// throttlingMeasured reports whether a pod has throttling counters that cover more than the start of its containers.
+func throttlingMeasured(pod *corev1.Pod, throttled *report.TopThrottled, at time.Time) bool {
+	if throttled == nil || throttled.Periods == nil || throttled.Over != report.OverLifetime {
+		return throttled != nil
+	}
+	return !slices.ContainsFunc(pod.Status.ContainerStatuses, func(status corev1.ContainerStatus) bool {
+		return cputime.FromFirstMoment(&status, *throttled.Periods, at)
+	})
 }
 
 // addUsageFromMetricsAPI adds to usage the running pods that have no data from their node, but have some from the Metrics API.

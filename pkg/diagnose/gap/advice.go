@@ -47,10 +47,15 @@ func parseAdvice(detail string) Advice {
 	return Advice{Text: detail}
 }
 
-// trimServerMessage removes the API server's message, which is in parentheses at the end of a gap's detail.
+// trimServerMessage removes the message of the API server or the kubelet. It is in parentheses at the end of a gap's detail, or before
+// the remedy.
 func trimServerMessage(detail string) string {
-	if text, _, hasParenthesis := strings.Cut(detail, " ("); hasParenthesis && strings.HasSuffix(detail, ")") {
+	text, rest, hasParenthesis := strings.Cut(detail, " (")
+	if hasParenthesis && strings.HasSuffix(detail, ")") {
 		return text
+	}
+	if end := strings.LastIndex(rest, "); "); end >= 0 {
+		return text + rest[end+len(")"):]
 	}
 	return detail
 }

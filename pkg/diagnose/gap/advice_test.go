@@ -12,6 +12,8 @@ func TestAdviceFor(t *testing.T) {
 		"": {Text: "cgroup stats: collect with --access=node", Flag: "--access=node", Missing: "cgroup stats: not read"},
 		"not read with --access=api; use --access=node": {
 			Text: "cgroup stats: not read with --access=api; use --access=node", Flag: "--access=node", Missing: "cgroup stats: not read with --access=api"},
+		"no image (429 (slow down)); set a mirror": {
+			Text: "cgroup stats: no image (429 (slow down)); set a mirror", Action: "cgroup stats: no image; set a mirror"},
 		"use --via: a policy rejects it (no (really))": {
 			Text: "cgroup stats: use --via: a policy rejects it (no (really))", Action: "cgroup stats: use --via: a policy rejects it"},
 	} {

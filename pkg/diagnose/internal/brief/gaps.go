@@ -73,14 +73,15 @@ func foundNoProblem(answer *report.Answer) bool {
 	return answer.Role == report.RoleHealthy || answer.Role == report.RoleUnknown
 }
 
-// gapText names the missing data and how to get it. A long reason, such as a quoted error, is left to -o wide.
+// gapText names the missing data and how to get it. A long reason, such as a quoted error, is left to -o wide, but the reason
+// and remedy for a debug pod that could not run always stay.
 func gapText(answer *report.Answer) string {
 	gap := answer.Gap
 	switch {
 	case gap.Flag != "":
 		return cmp.Or(gap.Sources, answer.Unread) + ": needs " + gap.Flag
 	case gap.Sources != "" && utf8.RuneCountInString(answer.Unread) > maxGapWidth(answer):
-		return gap.Sources + ": not read; -o wide says why"
+		return cmp.Or(answer.UnreadAction, gap.Sources+": not read; -o wide says why")
 	}
 	return answer.Unread
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memcg"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -60,6 +61,10 @@ func DescribeHealthy(pod *facts.Pod, findings []check.Finding, d *check.Draft) {
 	if check.Has(findings, report.CPUThrottleHistoryOnly) {
 		d.Headline += " now"
 	}
+	if !growthMeasured(pod) {
+		d.Headline = "no OOM kill or throttling now; memory growth was not measured"
+		d.Cap(report.Likely)
+	}
 	var because []report.Evidence
 	for _, f := range findings {
 		because = append(because, f.Because[:min(1, len(f.Because))]...)
@@ -73,6 +78,15 @@ func DescribeHealthy(pod *facts.Pod, findings []check.Finding, d *check.Draft) {
 		d.Headline += "; the pod is not Ready yet"
 		d.Cap(report.Likely)
 	}
+}
+
+// growthMeasured reports whether the memory of each running container in question was sampled twice.
+func growthMeasured(pod *facts.Pod) bool {
+	return !slices.ContainsFunc(pod.Containers(), func(container facts.Container) bool {
+		inQuestion := pod.Only == "" || pod.Only == container.Name
+		_, sampled := memcg.TrendOf(pod, container)
+		return inQuestion && container.Running() && !sampled
+	})
 }
 
 // capHealthyConfidence limits the confidence of a healthy verdict to that of its weakest check. Without cpu.stat it is at most Likely: the
@@ -108,6 +122,9 @@ func WithdrawUncheckedVerdict(pod *facts.Pod, findings []check.Finding, d *check
 		return
 	case oneChecked:
 		markNotChecked(d, "no memory problem; CPU throttling was not checked")
+		if !growthMeasured(pod) {
+			d.Headline = "no OOM kill; memory growth and CPU throttling were not checked"
+		}
 		d.Title = check.TitlePartlyChecked
 		d.Remedies = nil // a lower memory limit is optional, and not a fix
 		if slices.ContainsFunc(cputime.Containers(pod), hasTooFewPeriods) {

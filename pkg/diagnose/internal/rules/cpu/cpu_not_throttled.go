@@ -100,6 +100,8 @@ func (p *Pod) checkNotThrottled(container Container) (facts.Answer, check.Findin
 			continue
 		case !measured, sampled && cputime.ThrottledInTooFewPeriods(t):
 			return facts.Unknown, check.Finding{}
+		case isOwn && !sampled && cputime.FromFirstMoment(container.Status, m.Periods, p.At):
+			return facts.Unknown, check.Finding{}
 		case sampled && m.IsThrottled():
 			if byParent, _ := cputime.ThrottledByParent(p.Pod, container); !isOwn && byParent == facts.No {
 				continue // the ancestor is throttled, but that does not affect this container

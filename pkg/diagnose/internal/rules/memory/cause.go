@@ -122,7 +122,7 @@ func (e exhaustedLimit) firstCause() cause {
 			return found
 		}
 	}
-	return unknownDemandCause(e)
+	return withUnmeasuredVolume(e, unknownDemandCause(e))
 }
 
 // maxFigures is the most figures that a finding may have.

@@ -37,6 +37,40 @@ func memoryVolumeCause(exhausted exhaustedLimit) (cause, bool) {
 	return why, true
 }
 
+// withUnmeasuredVolume names a memory-backed volume as the possible cause of a kill, if nothing shows what kind of memory filled the limit.
+func withUnmeasuredVolume(exhausted exhaustedLimit, why cause) cause {
+	if !exhausted.killed || exhausted.usage.total > 0 {
+		return why
+	}
+	volumes := exits.MemoryVolumes(exhausted.Pod)
+	i := slices.IndexFunc(volumes, exhausted.mayBeFilledBy)
+	if i < 0 {
+		return why
+	}
+	why.text = fmt.Sprintf("Files in memory-backed volume %s count against the limit, and may have filled it", volumes[i].Name)
+	why.confidence = report.Possible
+	why.because = volumeEvidence(exhausted.Pod)
+	return why
+}
+
+// mayBeFilledBy reports whether the container can write to a memory-backed volume that may hold a quarter of its limit.
+func (e exhaustedLimit) mayBeFilledBy(volume corev1.Volume) bool {
+	i := slices.IndexFunc(e.Container.VolumeMounts, func(mount corev1.VolumeMount) bool { return mount.Name == volume.Name && !mount.ReadOnly })
+	if i < 0 {
+		return false
+	}
+	significant := e.limit / 4
+	if used, measured := volumeUse(e.Pod, volume.Name); measured {
+		return used >= significant
+	}
+	if size := volume.EmptyDir.SizeLimit; size != nil && size.Sign() > 0 {
+		return uint64(size.Value()) >= significant
+	}
+	// Injected sidecars keep their configuration and credentials in such volumes.
+	mountPath := e.Container.VolumeMounts[i].MountPath
+	return !slices.ContainsFunc([]string{"/etc/", "/run/", "/var/run/", "/vault/"}, func(prefix string) bool { return strings.HasPrefix(mountPath, prefix) })
+}
+
 // fullestVolume is the memory-backed volume that most likely holds the pod's tmpfs pages.
 func fullestVolume(pod *facts.Pod) (corev1.Volume, bool) {
 	volumes := exits.MemoryVolumes(pod)
