@@ -96,3 +96,11 @@ func TestNodeClusterRoles(t *testing.T) {
 		}
 	}
 }
+
+func TestReadOnlyRoleLacksOnlyTheProxies(t *testing.T) {
+	want := granted(t, "api-only.yaml")
+	maps.DeleteFunc(want, func(right string, _ bool) bool { return strings.HasSuffix(right, "/proxy") })
+	if got := granted(t, "read-only.yaml"); !maps.Equal(got, want) {
+		t.Errorf("granted %v, want %v", slices.Sorted(maps.Keys(got)), slices.Sorted(maps.Keys(want)))
+	}
+}
