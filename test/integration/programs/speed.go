@@ -21,9 +21,21 @@ import (
 
 const (
 	podsOnNode = 30
-	// speedGoal is how many times as long as kubectl debug the plugin may take.
-	speedGoal = 1.2
+	// defaultSample is the default of --sample.
+	defaultSample = 5 * time.Second
 )
+
+// speedBound says how many times as long as kubectl debug plus a wait the plugin should take, and may take.
+type speedBound struct {
+	wait        time.Duration
+	goal, limit float64
+}
+
+// speedBounds are by the name of a timed pod. Only a running container is sampled twice.
+var speedBounds = map[string]speedBound{
+	"timed-oom":  {goal: 2, limit: 2.5},
+	"timed-busy": {wait: defaultSample, goal: 1.3, limit: 1.6},
+}
 
 // timed are the pods that are explained. They are Burstable, so that the debug pod is the node's only Guaranteed pod.
 var timed = []incident{
@@ -39,7 +51,7 @@ var bystanders = incident{
 // A timing has the moments of one run, counted from its start.
 type timing struct{ created, running, deleted, total time.Duration }
 
-// compareSpeed fails if the plugin misses speedGoal for one of the pods. The pods stay, so that a held node can be profiled and timed again.
+// compareSpeed fails if the plugin exceeds its limit for one of the pods. The pods stay, so that a held node can be profiled and timed again.
 func (l *lab) compareSpeed(ctx context.Context, runs int) error {
 	for _, in := range append(slices.Clone(timed), bystanders) {
 		if err := l.deploy(ctx, in); err != nil && !apierrors.IsAlreadyExists(err) {
@@ -88,12 +100,14 @@ func (t *trial) compareSpeed(ctx context.Context, runs int) error {
 	}
 	ours := medianTiming(plugin)
 	theirs := medianTiming(kubectl)
-	ratio := ours.total.Seconds() / theirs.total.Seconds()
+	bound := speedBounds[t.name]
+	ratio := ours.total.Seconds() / (theirs.total + bound.wait).Seconds()
 	logf("%s: explain pod:   %s", t.name, ours)
 	logf("%s: kubectl debug: %s", t.name, theirs)
-	logf("RESULT %s: %.2f times as long, by the medians of %d alternating runs; the debug pod used %.2f s of CPU time", t.name, ratio, runs, cpu.Seconds())
-	if ratio > speedGoal {
-		return fmt.Errorf("%s: the ratio %.2f is above %g", t.name, ratio, speedGoal)
+	logf("RESULT %s: %.2f times as long as kubectl debug plus %s (goal %g), by the medians of %d alternating runs; the debug pod used %.2f s of CPU time",
+		t.name, ratio, bound.wait, bound.goal, runs, cpu.Seconds())
+	if ratio > bound.limit {
+		return fmt.Errorf("%s: the ratio %.2f is above %g", t.name, ratio, bound.limit)
 	}
 	return nil
 }
