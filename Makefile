@@ -127,6 +127,11 @@ help:
 sweeps:
 	$(GO) test -timeout 20m -run '$(SWEEPS)' ./pkg/cli ./pkg/diagnose ./pkg/diagnose/internal/watchtest ./test/growth ./test/schema
 
+## recordings: run the debug pod's script on every recorded node, and compare the answers
+.PHONY: recordings
+recordings:
+	$(GO) test -timeout 20m ./pkg/collect -run '^TestDefaultRunAnswersAsTheRecording$$' -all-recordings
+
 ## race: run the race detector; needs a C compiler
 # TestReadIsEnough compares reports, which takes minutes with the detector.
 race race-build: export CGO_ENABLED := 1

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/validate/content"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/rand"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect"
@@ -51,7 +52,11 @@ var (
 
 func (o *accessOptions) addFlags(cmd *cobra.Command, agents cobra.CompletionFunc) {
 	o.add(cmd, agents, accessValues, collect.AccessNode, "api (read-only), exec (also runs commands in the containers) or node (also starts a short-lived debug pod)")
-	cmd.PersistentFlags().BoolVar(&o.noInspect, "no-inspect", false, "Do not read the logs and command lines of the selected containers. By default, only known error signatures and sizing flags such as -Xmx are kept from them")
+	o.addInspectFlag(cmd)
+}
+
+func (o *accessOptions) addInspectFlag(cmd *cobra.Command) {
+	cmd.PersistentFlags().BoolVar(&o.noInspect, "no-inspect", false, "Do not read the logs, ConfigMaps and command lines of the selected containers. By default, only known error signatures and sizing flags such as -Xmx are kept from them")
 	setFlagGroup(cmd.PersistentFlags(), inputFlags, "no-inspect")
 }
 
@@ -165,6 +170,19 @@ func (o *clusterOptions) making(line *progressLine) func(*corev1.Pod) {
 				where = fmt.Sprintf("each of %d nodes", of)
 			}
 			line.above(render.Escape(fmt.Sprintf("Starting a short-lived debug pod on %s, in namespace %s. Use --access=api to avoid this.", where, pod.Namespace)))
+		})
+	}
+}
+
+// executing announces the first command in a container of the user, because many clusters alert on that.
+func (o *clusterOptions) executing(line *progressLine) func(types.NamespacedName, string) {
+	var once sync.Once
+	return func(pod types.NamespacedName, container string) {
+		if o.output.forPrograms() && !line.isTerminal {
+			return
+		}
+		once.Do(func() {
+			line.above(render.Escape(fmt.Sprintf("Running a read-only shell script (exec) in the selected containers, starting with %s of pod %s. Use --access=api to avoid this.", container, pod)))
 		})
 	}
 }

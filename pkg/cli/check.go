@@ -28,7 +28,9 @@ var checkValues = []string{checkAuto, checkLocal, checkServer}
 // checkOptions hold --check, which selects whether the first fix is checked locally or by a server-side dry run.
 type checkOptions struct {
 	mode string
-	// reports builds the command's reports from a snapshot. It is nil for a command whose fixes are not dry-run.
+	// noDryRun is set by a command that has no --check flag.
+	noDryRun bool
+	// reports builds the command's reports from a snapshot. It is nil for a command whose fixes need no further request.
 	reports func(*snapshot.Snapshot) []report.Report
 }
 
@@ -58,7 +60,7 @@ func (o *checkOptions) hideDryRunsIfLocal(s *snapshot.Snapshot) *snapshot.Snapsh
 
 // dryRunFixes sends server-side dry runs for the first fix of each report, and returns the snapshot with their results added.
 // It returns no error, because a failed dry run is recorded as a result.
-func (o *clusterOptions) dryRunFixes(ctx context.Context, client *collect.Client, s *snapshot.Snapshot) *snapshot.Snapshot {
+func (o *clusterOptions) dryRunFixes(ctx context.Context, client *collect.Client, s *snapshot.Snapshot, reports []report.Report) *snapshot.Snapshot {
 	const (
 		// maxRounds allows for searching for a smaller size, and for trying the next fix after a denial.
 		maxRounds = 20
@@ -68,7 +70,7 @@ func (o *clusterOptions) dryRunFixes(ctx context.Context, client *collect.Client
 		maxWait = 15 * time.Second
 	)
 	readOnly := o.access.access == string(collect.AccessAPI) && o.check.mode != checkServer
-	if o.check.reports == nil || o.check.mode == checkLocal || readOnly {
+	if o.check.noDryRun || o.check.mode == checkLocal || readOnly {
 		return s
 	}
 	ctx, stop := untilSignal(ctx)
@@ -81,12 +83,13 @@ func (o *clusterOptions) dryRunFixes(ctx context.Context, client *collect.Client
 	dryRunner := collect.NewTrials(client)
 	var log dryrun.Log
 	for range maxRounds {
-		wanted := diagnose.WantedDryRuns(o.check.reports(s))
+		wanted := diagnose.WantedDryRuns(reports)
 		if len(wanted) == 0 {
 			break
 		}
 		log = append(log, dryRunner.Run(ctx, wanted[:min(len(wanted), maxPerRound)])...)
 		s = s.WithDryRuns(log.Encode())
+		reports = o.check.reports(s)
 	}
 	return s
 }

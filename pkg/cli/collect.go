@@ -19,6 +19,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/collect"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose"
+	"github.com/noderes/kubectl-noderes/pkg/render"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -240,16 +241,22 @@ func (o *CollectOptions) Run(ctx context.Context) error {
 		return err
 	}
 	o.check.reports = podReportsFunc(o.want, diagnose.Options{}, o.history.read)
-	s = o.dryRunFixes(ctx, client, s)
+	s = o.checkFixes(ctx, client, s)
 	if err := writeBundle(s, o.output); err != nil {
 		return err
 	}
 	if slices.Contains([]string{formatText, formatWide, formatJSON, formatYAML, formatName}, strings.ToLower(o.output)) {
 		fmt.Fprintf(o.ErrOut, "note: -o names a file, not a format: %s is a .tar.gz bundle\n", o.output)
 	}
+	for _, read := range s.FailedReads() { // these have an Incomplete line
+		delete(without, read.Detail)
+	}
 	for _, why := range slices.Sorted(maps.Keys(without)) {
 		slices.Sort(without[why])
 		printMessage(o.ErrOut, fmt.Sprintf("warning: could not read the files of node %s: %s", strings.Join(without[why], ", "), why))
+	}
+	for _, line := range render.Incomplete(diagnose.FailedReads(s), true) {
+		printMessage(o.ErrOut, "warning: "+line)
 	}
 	if note := o.leftPods(s); note != "" {
 		printMessage(o.ErrOut, note)

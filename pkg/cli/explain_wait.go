@@ -244,6 +244,7 @@ func (w *runWaiter) configureDebugPods() {
 	w.nodePods.Sample = 0
 	w.nodePods.Warn = w.warn
 	w.nodePods.Connection = w.cluster.flagsToRepeat()
+	w.nodePods.Executing = w.cluster.executing(w.line)
 	w.nodePods.Making = func(pod *corev1.Pod) {
 		announce.Do(func() {
 			w.printStatus(fmt.Sprintf("Keeping a debug pod on each node of the recorded pods until the run ends, in namespace %s. Each lives at most %.0f minutes, and is then replaced. Use --access=api to avoid this.",
@@ -344,7 +345,7 @@ func (w *runWaiter) showProgress(p diagnose.WaitProgress) {
 // sampleWithoutDebugPod samples running pods by exec or through the API if their node has no debug pod. unrecorded maps each such node
 // to the reason. A sample takes several requests, so samples become less frequent as the wait goes on.
 func (w *runWaiter) sampleWithoutDebugPod(ctx context.Context, p diagnose.WaitProgress, unrecorded map[string]error) {
-	want := collect.Request{Access: collect.AccessExec, NodePods: collect.NodePods{Mark: w.nodePods.Mark}, Container: w.container, Inspect: !w.cluster.access.noInspect, Now: time.Now()}
+	want := collect.Request{Access: collect.AccessExec, NodePods: collect.NodePods{Mark: w.nodePods.Mark, Executing: w.nodePods.Executing}, Container: w.container, Inspect: !w.cluster.access.noInspect, Now: time.Now()}
 	if w.access == collect.AccessAPI {
 		want.Access = collect.AccessAPI
 	}

@@ -29,7 +29,7 @@ func showFirstAnswer(ctx context.Context, client *collect.Client, want collect.R
 	go func() {
 		defer close(done)
 		if first := fetchFirstAnswer(ctx, client, quick); first != nil && ctx.Err() == nil {
-			notice.setAnswer(first.Answer, hasProblem(*first))
+			notice.setAnswer(first.Answer)
 		}
 	}()
 	return func() {

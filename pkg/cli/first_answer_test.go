@@ -102,17 +102,17 @@ func TestCommandsWithoutAClusterAcceptItsFlags(t *testing.T) {
 	}
 }
 
-func TestALongWaitShowsAnyAnswer(t *testing.T) {
+func TestAnyAnswerIsShownAtOnce(t *testing.T) {
 	for _, prints := range []bool{true, false} {
 		line := &progressLine{w: io.Discard, isTerminal: true}
 		notice := &waitNotice{line: line, printsOnInterrupt: prints}
-		notice.setAnswer(&report.Answer{Subject: "shop/web-0"}, false)
+		notice.setAnswer(&report.Answer{Subject: "shop/web-0"})
 		before := line.early
 		notice.setState("n1", "ContainerCreating")
 		during := line.early
 		notice.setState("n1", "")
-		if before != "" || line.early != "" {
-			t.Errorf("got %q before the wait and %q after it, want nothing", before, line.early)
+		if !strings.Contains(before, "shop/web-0") || line.early != before {
+			t.Errorf("got %q before the wait and %q after it, want only the answer", before, line.early)
 		}
 		if !strings.Contains(during, "shop/web-0") || !strings.Contains(during, "ContainerCreating") || strings.Contains(during, "Ctrl-C") != prints {
 			t.Errorf("got %q, want the answer, the state, and Ctrl-C only if that prints a report (%v)", during, prints)

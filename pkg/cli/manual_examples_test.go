@@ -19,6 +19,7 @@ var coveredElsewhere = []struct{ text, file, test string }{
 	{"make install", "test/krew/readme_test.go", "TestReadme"},
 	{"export PATH=", "test/krew/readme_test.go", "TestReadme"},
 	{"make test", "test/scripts/ci_linux_test.go", "TestCIRunsEverySection"},
+	{"--role=noderes-debug-pod", "test/integration/debug_pod_policy_test.go", "TestDebugPodPolicy"},
 	{" --via ", "pkg/cli/via_test.go", "TestLiveVia"},
 }
 
@@ -117,8 +118,8 @@ var (
 	complaint  = regexp.MustCompile(`(?mi)^(error|warning):|not found|No such file`)
 )
 
-// noDebugPod is expected, because the stand-in API server runs no pods.
-const noDebugPod = "warning: could not read the files of node"
+// expectedWarnings removes those that the stand-in API server causes: it runs no pods, and forbids what its recording lacks.
+var expectedWarnings = strings.NewReplacer("warning: could not read the files of node", "", "warning: Incomplete: forbidden to", "")
 
 func runExample(t *testing.T, e example, cmd *exec.Cmd, dir string) string {
 	t.Helper()
@@ -131,7 +132,7 @@ func runExample(t *testing.T, e example, cmd *exec.Cmd, dir string) string {
 		err = nil
 	}
 	switch {
-	case err != nil || complaint.MatchString(strings.ReplaceAll(errOut.String(), noDebugPod, "")):
+	case err != nil || complaint.MatchString(expectedWarnings.Replace(errOut.String())):
 		t.Errorf("%s: %v\n%s", e.command, err, &errOut)
 	case out.Len() == 0 && !writesFile.MatchString(e.command):
 		t.Errorf("%s prints nothing", e.command)

@@ -48,6 +48,10 @@ type ScanOptions struct {
 	scope diagnose.Scope
 	// namespaceInferred is true if the namespace comes from NAMESPACE/NAME, which could also be an unknown TYPE/NAME.
 	namespaceInferred bool
+
+	lastScanned *snapshot.Snapshot
+	lastReport  report.Report
+	lastErr     error
 }
 
 // NewScanOptions returns the default options.
@@ -94,6 +98,7 @@ func NewCmdScan(streams genericiooptions.IOStreams) *cobra.Command {
 	o.cluster.addConnectionFlags(cmd)
 	useLongTimeout(cmd)
 	o.cluster.access.addTableFlags(cmd, completeAgents(o.cluster))
+	o.cluster.access.addInspectFlag(cmd)
 	o.addFailOnFlag(cmd)
 	o.addFormatFlags(cmd, "text, wide (each row in full), markdown, html, csv, jsonl, prometheus, junit, name, patch, kustomize, json, yaml",
 		formatText, formatWide, formatMarkdown, formatHTML, formatCSV, formatJSONL, formatMetrics, formatJUnit, formatName, formatPatch, formatKustomize, formatJSON, formatYAML, formatJSONPath)
@@ -301,6 +306,12 @@ func (o *ScanOptions) Run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	if o.from == "" {
+		o.cluster.check = checkOptions{noDryRun: true, reports: func(s *snapshot.Snapshot) []report.Report {
+			r, _ := o.scanOnce(s) // the error is returned below
+			return []report.Report{r}
+		}}
+	}
 	s, _, err := o.read(ctx, want)
 	if err != nil {
 		return err
@@ -309,7 +320,7 @@ func (o *ScanOptions) Run(ctx context.Context) (err error) {
 	o.live = o.from == ""
 	o.asked = o.argsToReproduce()
 	o.scanned = o.scope.Pods
-	r, err := diagnose.Scan(s, o.scope, diagnose.Options{At: o.at, Shrink: o.karpenter.options()})
+	r, err := o.scanOnce(s)
 	if err != nil {
 		return err
 	}
@@ -327,6 +338,15 @@ func (o *ScanOptions) Run(ctx context.Context) (err error) {
 		o.printWhyNoRows(r, foundObjects)
 	}
 	return o.checkFailOn([]report.Report{r})
+}
+
+// scanOnce returns the report of a snapshot, and reuses the last one if the snapshot is the same.
+func (o *ScanOptions) scanOnce(s *snapshot.Snapshot) (report.Report, error) {
+	if s != o.lastScanned {
+		o.lastScanned = s
+		o.lastReport, o.lastErr = diagnose.Scan(s, o.scope, diagnose.Options{At: o.at, Shrink: o.karpenter.options()})
+	}
+	return o.lastReport, o.lastErr
 }
 
 // printWhyNoRows prints why a scan has no rows, if it found no objects or a filter may have removed the rows.

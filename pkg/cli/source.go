@@ -114,7 +114,7 @@ func (o *sourceOptions) read(ctx context.Context, want collect.Request) (*snapsh
 		want.KeepInterrupted = !onlyPlans && o.saved == ""
 		s, failed, client, err := o.readLive(ctx, want)
 		if s = o.values.addToSnapshot(s); err == nil && !o.cluster.interrupted {
-			s = o.cluster.dryRunFixes(ctx, client, s)
+			s = o.cluster.checkFixes(ctx, client, s)
 		}
 		if err == nil && o.saved != "" && len(failed) == 0 { // of all subjects or not at all
 			o.unsaved = writeBundle(s, o.saved)

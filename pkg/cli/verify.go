@@ -181,7 +181,7 @@ func (o *verifyOptions) dryRunNextFix(ctx context.Context, s *snapshot.Snapshot)
 		r, _ := diagnose.Watched(s, o.watch) // after an error, the empty report requests no dry run
 		return []report.Report{r}
 	}
-	return o.cluster.dryRunFixes(ctx, client, s)
+	return o.cluster.checkFixes(ctx, client, s)
 }
 
 // Run watches the pod or workload, or loads a recorded watch with --from, and prints whether the fix worked.

@@ -146,6 +146,7 @@ func (o *verifyOptions) newWatcher() (*watcher, error) {
 	var once sync.Once
 	debugPods.Sample = 0
 	debugPods.Warn = w.warn
+	debugPods.Executing = o.cluster.executing(w.line)
 	debugPods.Making = func(pod *corev1.Pod) {
 		once.Do(func() {
 			w.printStatus(fmt.Sprintf("Keeping a debug pod on each node of the sampled pods until the watch ends, in namespace %s. Each lives at most %.0f minutes, and is then replaced. Use --access=api to avoid this.",

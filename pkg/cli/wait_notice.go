@@ -18,18 +18,15 @@ type waitNotice struct {
 
 	mu     sync.Mutex
 	answer string
-	// urgent shows the answer at once. One without a problem appears only during a long wait, because node files may still show one.
-	urgent bool
 	// states has those of the debug pods that are slow to start, by node.
 	states map[string]string
 	shown  string
 }
 
-func (n *waitNotice) setAnswer(answer *report.Answer, urgent bool) {
+func (n *waitNotice) setAnswer(answer *report.Answer) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.answer = "From the API so far: " + answer.Heading() + " " + answer.Subject + ": " + answer.Headline
-	n.urgent = urgent
 	n.update()
 }
 
@@ -49,7 +46,7 @@ func (n *waitNotice) setState(node, state string) {
 
 func (n *waitNotice) update() {
 	var paragraphs []string
-	if n.answer != "" && (n.urgent || len(n.states) > 0) {
+	if n.answer != "" {
 		paragraphs = append(paragraphs, n.answer)
 	}
 	if len(n.states) > 0 {

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/debugpods"
@@ -40,6 +41,8 @@ type NodePods struct {
 	Mark uint32
 	// Making is told of each node pod before it is made; nil if nobody asks.
 	Making func(*corev1.Pod)
+	// Executing is called before each command in a container of the user; nil if nobody asks.
+	Executing func(pod types.NamespacedName, container string)
 	// ResetsTimer is told of each Karpenter node before a pod is made there, which restarts its consolidateAfter; nil if nobody asks.
 	ResetsTimer func(node string)
 	// SparedTimer, if set, is told of each Karpenter node without a symptom instead, and no pod is made there.

@@ -320,6 +320,9 @@ func (c *collector) storeCensus(ctx context.Context, nodesToRead map[string]bool
 	if err != nil {
 		return err
 	}
+	if c.nodes.programs.inspect {
+		c.work.Go(func() { c.inspectCrashedPods(ctx, state.census.Kept()) })
+	}
 	data, err := json.Marshal(&state.census)
 	if err == nil {
 		err = c.builder.Add(workload.CensusFile, data)

@@ -169,6 +169,9 @@ func Collect(ctx context.Context, client *Client, want Request) (*snapshot.Snaps
 	if want.Census == nil && want.Removal == NoRemoval && len(want.Nodes) == 0 && want.NodeLabels == nil {
 		ctx = apiclient.WithNarrowPolicy(ctx)
 	}
+	if want.Census != nil {
+		ctx = context.WithValue(ctx, scanKey{}, true)
+	}
 	c := newCollector(ctx, client, want)
 	var version string
 	if !want.ObjectsOnly {

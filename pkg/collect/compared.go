@@ -21,12 +21,18 @@ func (c *collector) readNodeClasses(ctx context.Context, requested bool) {
 	for _, p := range nodeclass.Providers {
 		if slices.ContainsFunc(claims, func(claim karpenter.NodeClaim) bool {
 			drifted := claim.Condition(karpenter.ConditionDrifted)
-			imageDrift := p == nodeclass.EC2 && drifted != nil && drifted.Reason == "AMIDrift"
+			imageDrift := p == nodeclass.EC2 && drifted != nil && drifted.Reason == amiDrift
 			return imageDrift || (requested && claim.Spec.NodeClassRef.Kind == p.Kind)
 		}) {
-			_ = c.whole(ctx, p.Resource, "/apis/"+p.Group+"/"+p.Version+"/"+p.Plural, "")
+			c.listNodeClasses(ctx, p)
 		}
 	}
+}
+
+const amiDrift = "AMIDrift"
+
+func (c *collector) listNodeClasses(ctx context.Context, provider *nodeclass.Provider) {
+	c.listWholeOnce(ctx, provider.Resource, "/apis/"+provider.Group+"/"+provider.Version+"/"+provider.Plural)
 }
 
 // The objects of GitOps tools, which plan -f compares with its files if it has no base revision.

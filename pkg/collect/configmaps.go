@@ -24,14 +24,18 @@ func (c *collector) readConfigMaps(ctx context.Context, node string) {
 		return
 	}
 	for _, pod := range c.selectedPodsOn(node) {
-		for _, container := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
-			if !c.nodes.programs.selectsContainer(container.Name) {
-				continue
-			}
-			names := program.ConfigMapsOf(&pod.Spec, &container)
-			for _, name := range names[:min(len(names), maxConfigMaps)] {
-				c.readConfigMap(ctx, types.NamespacedName{Namespace: pod.Namespace, Name: name}, &container)
-			}
+		c.readConfigMapsOf(ctx, pod, c.nodes.programs.selectsContainer)
+	}
+}
+
+func (c *collector) readConfigMapsOf(ctx context.Context, pod *corev1.Pod, selects func(container string) bool) {
+	for _, container := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
+		if !selects(container.Name) {
+			continue
+		}
+		names := program.ConfigMapsOf(&pod.Spec, &container)
+		for _, name := range names[:min(len(names), maxConfigMaps)] {
+			c.readConfigMap(ctx, types.NamespacedName{Namespace: pod.Namespace, Name: name}, &container)
 		}
 	}
 }

@@ -24,6 +24,9 @@ type Plan struct {
 // of them, and which of the rights it grants; nothing is made either way. Without it,
 // nothing is asked but on which nodes the pods are, and what these have room for.
 func DryRun(ctx context.Context, client *Client, want Request, server bool) (Plan, error) {
+	if want.Access == AccessExec {
+		return Plan{Notes: []string{"--access=exec creates no pod.", "A read-only shell script would run in the selected containers."}}, nil
+	}
 	if want.Access != AccessNode {
 		return Plan{Notes: []string{fmt.Sprintf("--access=%s creates no pod.", want.Access)}}, nil
 	}
@@ -65,5 +68,8 @@ func DryRun(ctx context.Context, client *Client, want Request, server bool) (Pla
 		}
 	}
 	plan, err := debugpods.DryRun(ctx, client.api, want.NodePods.config(), nodes, server)
+	if len(want.Pods) > 0 || want.Select != nil {
+		plan.Notes = append(plan.Notes, "If a node cannot be read this way, a read-only shell script would run in the selected containers instead.")
+	}
 	return Plan(plan), err
 }

@@ -31,6 +31,11 @@ const (
 
 // list reads all pages of a list, or nothing of it.
 func (c *collector) list(ctx context.Context, resource, path string, query url.Values, as rank) error {
+	return c.listObserved(ctx, resource, path, query, as, func([]byte) {})
+}
+
+// listObserved is like list, and also shows each item to observe before its redaction.
+func (c *collector) listObserved(ctx context.Context, resource, path string, query url.Values, as rank, observe func([]byte)) error {
 	items := map[string]item{}
 	total := 0
 	take, accept := func(l apiclient.ListItem) (string, json.RawMessage, error) {
@@ -44,6 +49,7 @@ func (c *collector) list(ctx context.Context, resource, path string, query url.V
 		take, accept = beside[resource], apiclient.Protobuf
 	}
 	err := c.client.api.Each(ctx, path, query, accept, func(l apiclient.ListItem) error {
+		observe(l.Data)
 		key, object, err := take(l)
 		if err != nil {
 			return fmt.Errorf("an item of %s: %w", resource, err)

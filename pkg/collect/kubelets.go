@@ -15,14 +15,25 @@ const (
 	metricsEndpoint = "metrics/cadvisor"
 )
 
-// minKubeletTimeout is a twelfth of the longest default of --timeout, which is that of scan.
-const minKubeletTimeout = 10 * time.Second
+// A request to a kubelet gets a part of the time that is left. With a command's default --timeout, that is minKubeletTimeout.
+const (
+	minKubeletTimeout  = 10 * time.Second
+	kubeletDivisor     = 3
+	scanKubeletDivisor = 12
+)
+
+// scanKey marks the context of a scan, whose default --timeout is longer.
+type scanKey struct{}
 
 // withKubeletTimeout bounds a request to a kubelet, so that one that is gone does not hold up the rest. A longer --timeout extends it.
 func withKubeletTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	divisor := time.Duration(kubeletDivisor)
+	if ctx.Value(scanKey{}) != nil {
+		divisor = scanKubeletDivisor
+	}
 	timeout := minKubeletTimeout
 	if end, ok := ctx.Deadline(); ok {
-		timeout = max(timeout, time.Until(end)/12)
+		timeout = max(timeout, time.Until(end)/divisor)
 	}
 	return context.WithTimeout(ctx, timeout)
 }

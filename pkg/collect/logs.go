@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"sync"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -34,17 +35,22 @@ func (c *collector) readLogs(ctx context.Context, node string, kubeletErr error)
 	}
 	for _, pod := range c.selectedPodsOn(node) {
 		for _, s := range c.nodes.programs.selectedStatuses(pod) {
-			if apiclient.ValidatePathSegments(pod.Namespace, pod.Name, s.Name) != nil {
-				continue
-			}
-			justCrashed := s.State.Terminated != nil && hasCrashed(s)
-			if s.State.Running != nil || justCrashed {
-				c.work.Go(func() { c.readLog(ctx, pod, s, false) })
-			}
-			if s.State.Terminated == nil && s.LastTerminationState.Terminated != nil {
-				c.work.Go(func() { c.readLog(ctx, pod, s, true) })
-			}
+			c.readLogsOf(ctx, &c.work, pod, s)
 		}
+	}
+}
+
+// readLogsOf adds the reads of a container's current and previous log to a group.
+func (c *collector) readLogsOf(ctx context.Context, reads *sync.WaitGroup, pod *corev1.Pod, s corev1.ContainerStatus) {
+	if apiclient.ValidatePathSegments(pod.Namespace, pod.Name, s.Name) != nil {
+		return
+	}
+	justCrashed := s.State.Terminated != nil && hasCrashed(s)
+	if s.State.Running != nil || justCrashed {
+		reads.Go(func() { c.readLog(ctx, pod, s, false) })
+	}
+	if s.State.Terminated == nil && s.LastTerminationState.Terminated != nil {
+		reads.Go(func() { c.readLog(ctx, pod, s, true) })
 	}
 }
 

@@ -82,6 +82,27 @@ func (c *collector) poolsFor(ctx context.Context, node []byte) {
 	}
 }
 
+// readPodsOfNode stores the pods of a node. If a debug pod has to fit beside them, it also returns them unredacted.
+func (c *collector) readPodsOfNode(ctx context.Context, name string) (raw [][]byte) {
+	query := url.Values{"fieldSelector": {fields.OneTermEqualSelector("spec.nodeName", name).String()}, "resourceVersion": {"0"}}
+	as := ofNode
+	if c.counting != nil { // of which the pods that matter are there already
+		as = ofCluster
+	}
+	err := c.listObserved(ctx, "pods", "/api/v1/pods", query, as, func(pod []byte) {
+		if c.nodes.pods != nil && as == ofNode {
+			raw = append(raw, slices.Clone(pod))
+		}
+	})
+	if err != nil {
+		// A path of its own: the pods of other nodes may well be there.
+		c.recordGap("nodes/"+name+"/pods.json", err, "list pods of all namespaces")
+		return nil
+	}
+	c.recordListedScopes(podscope.OfNode(name))
+	return raw
+}
+
 // node reads of a node its pods and what its kubelet and its files tell.
 func (c *collector) node(ctx context.Context, name string, object nodeObject) {
 	var configz []byte
@@ -104,25 +125,14 @@ func (c *collector) node(ctx context.Context, name string, object nodeObject) {
 		c.readLogs(ctx, name, nil)
 	}
 	needsOnlyUsage := c.counting.needsOnlyUsage(name)
-	if !needsOnlyUsage {
+	var rawPods [][]byte
+	if !needsOnlyUsage { // otherwise its pods are there
 		part.Go(func() { c.readObjectEvents(ctx, "default", "Node", name) })
+		part.Go(func() { rawPods = c.readPodsOfNode(ctx, name) })
 	}
-	part.Go(func() {
-		if needsOnlyUsage { // its pods are there
-			return
-		}
-		query := url.Values{"fieldSelector": {fields.OneTermEqualSelector("spec.nodeName", name).String()}, "resourceVersion": {"0"}}
-		as := ofNode
-		if c.counting != nil { // of which the pods that matter are there already
-			as = ofCluster
-		}
-		if err := c.list(ctx, "pods", "/api/v1/pods", query, as); err != nil {
-			// A path of its own: the pods of other nodes may well be there.
-			c.recordGap("nodes/"+name+"/pods.json", err, "list pods of all namespaces")
-			return
-		}
-		c.recordListedScopes(podscope.OfNode(name))
-	})
+	if expectsDebugPod := c.nodes.pods != nil && c.nodes.options.SparedTimer == nil; expectsDebugPod {
+		c.work.Go(c.nodes.pods.CheckPermissions)
+	}
 	asked := map[string]string{"configz.json": "configz", "stats-summary.json": "stats/summary"}
 	if needsOnlyUsage && c.nodes.access == AccessAPI {
 		delete(asked, "configz.json")
@@ -152,6 +162,9 @@ func (c *collector) node(ctx context.Context, name string, object nodeObject) {
 	}
 	part.Wait()
 	c.wholePods.Wait()
+	if rawPods != nil && object.err == nil {
+		c.nodes.pods.Reuse(name, object.data, rawPods)
+	}
 	// The statistics take seconds on a busy node, so the debug pod starts as soon as the kubelet has answered anything.
 	if !c.kubelets.hasAnswered(name) {
 		statistics.Wait()

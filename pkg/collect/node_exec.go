@@ -70,6 +70,9 @@ func (c *collector) readContainers(ctx context.Context, node string, configz []b
 			if errs[i] = c.nodes.mayExec(ctx, c.client, t.pod.Namespace); errs[i] != nil {
 				return
 			}
+			if announce := c.nodes.options.Executing; announce != nil {
+				announce(t.pod, t.container)
+			}
 			options := reader.Options{Sample: sample, Programs: c.programsForExec(t)}
 			c.nodes.execSlot <- struct{}{} // those that hold one end with ctx
 			defer func() { <-c.nodes.execSlot }()

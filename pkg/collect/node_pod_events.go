@@ -7,6 +7,9 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 )
 
 // maxFailureReasons limits the reasons whose events are stored.
@@ -23,6 +26,31 @@ func (c *collector) readFailedPodEvents(ctx context.Context, nodes []string) {
 		return event.InvolvedObject.Kind == "Pod" && slices.Contains(reasons, event.Reason) && isReportedByNode(event, nodes)
 	})
 	c.storeFoundEvents("", events, ofNode, err)
+}
+
+// readProbeEvents reads the events that show whether a probe killed the crashed containers on the given nodes, if there are any.
+func (c *collector) readProbeEvents(ctx context.Context, nodes []string) {
+	crashed := map[types.UID]bool{}
+	for _, node := range nodes {
+		for _, pod := range storedPodsOn(c.store, node) {
+			if len(crashedContainers(pod)) > 0 && slices.ContainsFunc(pod.Spec.Containers, hasKillingProbe) {
+				crashed[pod.UID] = true
+			}
+		}
+	}
+	if len(crashed) == 0 {
+		return
+	}
+	events, err := c.events.matching(ctx, "", func(event *corev1.Event) bool {
+		return crashed[event.InvolvedObject.UID] && (event.Reason == "Unhealthy" || event.Reason == "Killing")
+	})
+	if !apiclient.Refuses(err) {
+		c.storeFoundEvents("", events, ofNode, err)
+	}
+}
+
+func hasKillingProbe(container corev1.Container) bool {
+	return container.LivenessProbe != nil || container.StartupProbe != nil
 }
 
 // failureReasons returns the status reasons of the failed pods on the nodes, plus Evicted if a node met an eviction threshold.

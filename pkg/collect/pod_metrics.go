@@ -64,6 +64,18 @@ func (u *usageReader) readFallback(ctx context.Context, selected *subjects, scan
 	u.read(ctx, wanted)
 }
 
+// startNodeUsageReads starts reading from the Metrics API the usage of those nodes that reported none. A failure adds no gap, because the
+// kubelet's gap already says that the usage is missing.
+func (c *collector) startNodeUsageReads(ctx context.Context, nodes []string) {
+	for _, node := range nodes {
+		if c.usage.unmeasured[node] {
+			c.work.Go(func() {
+				_ = c.list(ctx, kubeletstats.NodeMetrics, metricsAPI+"/nodes", url.Values{"fieldSelector": {"metadata.name=" + node}}, own)
+			})
+		}
+	}
+}
+
 // read reads the pods' usage from the Metrics API, which the built-in view role allows, and skips pods that were read before.
 // It sends one list per namespace. For many namespaces, it tries a cluster-wide list first.
 func (u *usageReader) read(ctx context.Context, pods []types.NamespacedName) {

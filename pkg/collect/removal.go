@@ -13,6 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/nodeclass"
 	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -52,7 +53,7 @@ const (
 )
 
 // cluster are the lists of the whole cluster that WholeCluster reads, besides
-// Karpenter's own. The first two tell why the scheduler finds no node for a pod.
+// Karpenter's own.
 var cluster = []struct{ resource, path string }{
 	{"nodes", "/api/v1/nodes"},
 	{"pods", "/api/v1/pods"},
@@ -62,6 +63,9 @@ var cluster = []struct{ resource, path string }{
 	{"deployments", "/apis/apps/v1/deployments"},
 	{"daemonsets", "/apis/apps/v1/daemonsets"},
 }
+
+// nodesAndPods are the lists that show where a pod fits.
+var nodesAndPods = cluster[:2]
 
 // forPlan are the lists that Request.Plan adds.
 var forPlan = []struct{ resource, path string }{
@@ -161,6 +165,9 @@ func (c *collector) removal(ctx context.Context, want Request) {
 	}
 	if part.Wait(); autoscaled {
 		c.readClusterAutoscalerInputs(ctx)
+	}
+	if served && c.store.anyContains("events", amiDrift) { // the drifted NodeClaims may be gone
+		c.listNodeClasses(ctx, nodeclass.EC2)
 	}
 	c.readEmptiedNodeEvents(ctx, want.NodeUsage)
 }

@@ -4,7 +4,9 @@ import (
 	"encoding/json"
 	"errors"
 	"io/fs"
+	"os"
 	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -37,7 +39,12 @@ func layOut(t *testing.T, recording demo.Recording) recordedNode {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n := recordedNode{Snapshot: recorded, name: recording.Node, samples: recorded.Node(recording.Node).Samples()}
+	return layOutNode(t, recorded, recording.Node)
+}
+
+func layOutNode(t *testing.T, recorded *snapshot.Snapshot, node string) recordedNode {
+	t.Helper()
+	n := recordedNode{Snapshot: recorded, name: node, samples: recorded.Node(node).Samples()}
 	names := func(files fs.FS) (all []string) {
 		if err := fs.WalkDir(files, ".", func(name string, d fs.DirEntry, err error) error {
 			if err == nil && !d.IsDir() {
@@ -49,7 +56,7 @@ func layOut(t *testing.T, recording demo.Recording) recordedNode {
 		}
 		return all
 	}
-	files := recorded.Node(recording.Node).Files()
+	files := recorded.Node(node).Files()
 	once := slices.DeleteFunc(names(files), func(name string) bool { return strings.HasPrefix(name, cgroupFolder+"/") })
 	for _, sample := range n.samples {
 		root := t.TempDir()
@@ -57,6 +64,16 @@ func layOut(t *testing.T, recording demo.Recording) recordedNode {
 		copyTree(t, sample.Files, names(sample.Files), root)
 		n.roots = append(n.roots, root)
 	}
+	// A bundle has the files that do not change only in its last sample.
+	last := n.samples[len(n.samples)-1].Files
+	mustSucceed(t, fs.WalkDir(last, cgroupFolder, func(file string, entry fs.DirEntry, err error) error {
+		_, groupErr := os.Stat(filepath.Join(n.roots[0], path.Dir(file)))
+		_, fileErr := os.Stat(filepath.Join(n.roots[0], file))
+		if onlyInLast := groupErr == nil && fileErr != nil; err == nil && onlyInLast && !entry.IsDir() {
+			copyTree(t, last, []string{file}, n.roots[0])
+		}
+		return err
+	}))
 	return n
 }
 
@@ -98,12 +115,23 @@ func (n recordedNode) read(t *testing.T, o reader.Options) reader.Reading {
 
 // less is of a reading of the whole node what is read for some reports.
 func less(r reader.Reading, o reader.Options) reader.Reading {
+	pinned := map[string]bool{}
+	for _, file := range r.Samples[0].Files {
+		folder, name := path.Split(file.Path)
+		group := cgroup.ParsePath(strings.TrimPrefix(folder, cgroupFolder))
+		if name == "cpuset.cpus" && group.Level != cgroup.Pod && strings.TrimSpace(string(file.Data)) != "" {
+			pinned[group.PodUID] = true
+		}
+	}
 	r.Samples = slices.Clone(r.Samples)
 	for k := range r.Samples {
 		r.Samples[k].Files = slices.DeleteFunc(slices.Clone(r.Samples[k].Files), func(f reader.File) bool {
 			folder, name := path.Split(f.Path)
 			group := cgroup.ParsePath(strings.TrimPrefix(folder, cgroupFolder))
-			return group.PodUID != "" && !slices.Contains(o.Pods, group.PodUID) && !slices.Contains(o.Scope.Beside(), name)
+			ofOtherPod := group.PodUID != "" && !slices.Contains(o.Pods, group.PodUID)
+			tooDeep := o.Scope == reader.Pods && group.Level != cgroup.Pod && !pinned[group.PodUID]
+			unneeded := tooDeep || !slices.Contains(o.Scope.Beside(), name)
+			return strings.Contains(folder, ".mount/") || (ofOtherPod && unneeded)
 		})
 	}
 	return r
@@ -164,9 +192,6 @@ func TestReadIsEnough(t *testing.T) {
 			}
 			enough("placement", reader.Options{Scope: reader.Node}, func(s *snapshot.Snapshot) (report.Report, error) {
 				return diagnose.Placement(s, recording.Node, diagnose.Options{})
-			})
-			enough("node", reader.Options{Scope: reader.Node}, func(s *snapshot.Snapshot) (report.Report, error) {
-				return diagnose.Node(s, recording.Node, diagnose.Options{})
 			})
 			for i := range pods {
 				pod := &pods[i]

@@ -129,7 +129,7 @@ func (c *collector) readPodWithEvents(ctx context.Context, want Request, pod typ
 func (c *collector) startPendingPodReads(ctx context.Context, want Request) {
 	clusterIsListed := want.Removal == WholeCluster
 	if c.pending.unschedulable && !want.ObjectsOnly && !clusterIsListed {
-		for _, list := range cluster[:2] { // nodes and pods
+		for _, list := range nodesAndPods {
 			c.work.Go(func() { _ = c.whole(ctx, list.resource, list.path, "") })
 		}
 	}
@@ -153,6 +153,9 @@ func (c *collector) startHistoryReads(ctx context.Context, want Request, pods []
 // readNodesAndWait reads the nodes, and then the usage, events and DRA objects that depend on their pods. It returns when all reads of the
 // collection have finished.
 func (c *collector) readNodesAndWait(ctx context.Context, want Request, nodes map[string]nodeObject) {
+	if c.nodes.pods != nil {
+		defer c.nodes.pods.AwaitDeletions()
+	}
 	cancelEarlyUsage := c.requestUsageEarly(ctx, nodes)
 	defer cancelEarlyUsage()
 	c.readNodes(ctx, nodes, want.Progress)
@@ -164,6 +167,11 @@ func (c *collector) readNodesAndWait(ctx context.Context, want Request, nodes ma
 	c.wholePods.Wait()
 
 	c.work.Go(func() { c.readFailedPodEvents(ctx, want.Nodes) })
+	if !want.Placement {
+		c.work.Go(func() { c.readProbeEvents(ctx, want.Nodes) })
+		c.startNodeUsageReads(ctx, want.Nodes)
+	}
+	c.startKarpenterReads(ctx)
 	c.readDRAObjects(ctx, nodes)
 	c.work.Wait()
 }

@@ -113,6 +113,7 @@ func (t *Top) Read(ctx context.Context, now time.Time) (TopReading, error) {
 	}
 	if t.want.Access == AccessExec && !t.want.OfNodes {
 		c.nodes.access, c.nodes.mark = AccessExec, t.want.NodePods.Mark
+		c.nodes.options.Executing = t.want.NodePods.Executing
 		c.selectExecPods(names, t.want.isRow)
 	}
 	var mu sync.Mutex

@@ -242,9 +242,9 @@ func podsWithExplainedRemoval(events []traceEvent, owner workload.Subject) map[s
 	explained := map[string]bool{}
 	for _, t := range events {
 		namesCause := t.Role == trace.Deletes || (t.Role == trace.Removes && !trace.NodeMayExplain(t.Cause))
-		// A consolidated node may have been launched for a rollout.
-		consolidated := t.Cause == trace.Underutilized
-		if namesCause && !consolidated && owner.Kind != workload.StatefulSet.Kind { // a StatefulSet reuses pod names
+		// The node's events name its NodePool, and show whether it was launched for a rollout.
+		byKarpenter := t.Actor == trace.Karpenter
+		if namesCause && !byKarpenter && owner.Kind != workload.StatefulSet.Kind { // a StatefulSet reuses pod names
 			explained[t.PodName()] = true
 		}
 	}

@@ -22,7 +22,7 @@ import (
 
 const (
 	// DefaultImage is the busybox that the end-to-end tests of Kubernetes 1.37 and 1.38
-	// run (test/utils/image/manifest.go). A tag: no public source states its digest.
+	// run (test/utils/image/manifest.go). docs/rbac/debug-pod.yaml names it too.
 	DefaultImage = "registry.k8s.io/e2e-test-images/busybox:1.37.0-2"
 	// DefaultNamespace is that of kubectl's own debugging pods where a kubeconfig
 	// names none.

@@ -67,6 +67,8 @@ func (o Options) Script() string {
 	set("levels", names.levels)
 	set("asked", map[bool]string{true: "1"}[o.Scope.isOnRequest()])
 	set("services", map[bool]string{true: "1"}[o.Scope == NodeTree])
+	set("only_pinned", map[bool]string{true: "1"}[o.Scope == Pods])
+	set("skip_units", map[bool]string{true: "1"}[o.Scope == Pods || o.Scope == Node])
 	set("sample_processes", map[bool]string{true: "1"}[o.Scope.isOnRequest() && len(names.process) > 0])
 	set("later", map[bool]string{true: "later"}[len(names.otherPodsOnce) > 0])
 	for _, f := range names.fileLists() {

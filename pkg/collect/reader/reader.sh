@@ -98,6 +98,17 @@ tree() { # NAMES FOLDER LEVELS
 	done
 }
 
+# is_pinned says whether a container of a pod has a cpuset. The pod's own cgroup then does
+# not show which CPUs it competes for.
+is_pinned() { # FOLDER
+	for file in "$1"/*/cpuset.cpus; do
+		cpus=
+		[ ! -f "$file" ] || { read -r cpus <"$file"; } 2>/dev/null
+		[ -z "$cpus" ] || return 0
+	done
+	return 1
+}
+
 # pod names those of a pod, whose UID ends the name of its cgroup.
 pod() { # PART FOLDER
 	uid=${2##*pod} uid=${uid%.slice}
@@ -106,7 +117,11 @@ pod() { # PART FOLDER
 	case "$1  $pods " in
 	"own "*" ${uid:-/} "*) is_group "$2" && tree own "$2" 9 ;;
 	"own "* | *" ${uid:-/} "*) ;;
-	*) is_group "$2" && tree "$1" "$2" "$levels" ;;
+	*)
+		depth=$levels
+		[ -z "$only_pinned" ] || is_pinned "$2" || depth=0
+		is_group "$2" && tree "$1" "$2" "$depth"
+		;;
 	esac
 }
 
@@ -118,6 +133,7 @@ groups() { # PART FOLDER top|way|pods
 	[ "$1-$3" != own-top ] || true <"$2"
 	for folder in "$2"/*/; do
 		folder=${folder%/}
+		case $skip_units-$folder in 1-*.mount | 1-*.socket | 1-*.swap) continue ;; esac
 		case $3-${folder##*/} in
 		pods-*burstable | pods-*burstable.slice | pods-*besteffort | pods-*besteffort.slice) is_group "$folder" && groups "$1" "$folder" pods ;;
 		pods-*) pod "$1" "$folder" ;;

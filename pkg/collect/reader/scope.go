@@ -16,7 +16,7 @@ const (
 	// Whole is every file that any report uses. Bundles have this scope, and so do the questions about all pods of a node.
 	Whole Scope = "whole"
 	// Pods is for reports on [Options.Pods]: all files of their cgroups and of the parent cgroups, and from other pods only the
-	// files that show contention.
+	// files that show contention. Their containers are read only if they have a cpuset.
 	Pods Scope = "pods"
 	// Node is for a report on the node's CPU and memory placement.
 	Node Scope = "node"

@@ -41,6 +41,9 @@ type Manager struct {
 	denied func() []nodepod.Right
 	// left takes over a pod whose deletion failed.
 	left func(*corev1.Pod, error)
+	// capacities has the nodeCapacity of each node that the run has already read.
+	capacities sync.Map
+	reads      sync.WaitGroup
 }
 
 func NewManager(ctx context.Context, client *apiclient.Client, o Config) *Manager {
@@ -51,9 +54,8 @@ func NewManager(ctx context.Context, client *apiclient.Client, o Config) *Manage
 	return p
 }
 
-// Read makes a pod on the node, reads in it, and takes it away. What was read before an error is there. Kubelet is what
-// was to be seen of the kubelet's root directory.
-func (p *Manager) Read(ctx context.Context, node string, want reader.Options) (reading reader.Reading, kubelet nodepod.Kubelet, err error) {
+// readAndDelete creates a pod on the node, reads in it, and deletes it. It passes a complete reading to done before the deletion.
+func (p *Manager) readAndDelete(ctx context.Context, node string, want reader.Options, done func(reader.Reading, nodepod.Kubelet)) (reading reader.Reading, kubelet nodepod.Kubelet, err error) {
 	select {
 	case p.slot <- struct{}{}:
 		defer func() { <-p.slot }()
@@ -70,6 +72,9 @@ func (p *Manager) Read(ctx context.Context, node string, want reader.Options) (r
 		kubelet = at.kubelet
 		p.phase(node, "reading its files")
 		reading, err = p.client.ReadIn(ctx, at.namespace, at.pod, at.container, at.readerOptions(want))
+		if err == nil {
+			done(reading, kubelet)
+		}
 		return err
 	})
 	return reading, kubelet, err
@@ -230,9 +235,15 @@ func (e *refusedError) Error() string { return e.text }
 func refusal(o nodepod.Options, err error) error {
 	var status *apiclient.StatusError
 	if errors.As(err, &status) && nodepod.Refuses(status.Code, status.Message) {
-		return &refusedError{nodepod.Refusal(o, status.Code, status.Message), status.Code, strings.Contains(strings.ToLower(status.Message), "cpu")}
+		return &refusedError{nodepod.Refusal(o, status.Code, status.Message), status.Code, mentionsCPU(status.Message)}
 	}
 	return err
+}
+
+// mentionsCPU ignores the volume with the CPU Manager's checkpoint, which a refusal of hostPath volumes names.
+func mentionsCPU(message string) bool {
+	withoutVolume := strings.NewReplacer("cpu-manager-state", "", "cpu_manager_state", "").Replace(strings.ToLower(message))
+	return strings.Contains(withoutVolume, "cpu")
 }
 
 // rejectsExtraCPU reports whether a quota, a LimitRange or a policy may admit the pod without its extra CPU.

@@ -32,11 +32,31 @@ type nodeCapacity struct {
 // fetchNodeCapacity reads a node and its pods, and returns its free capacity for a debug pod. If RBAC denies that, the capacity is unknown
 // and the kubelet decides.
 func fetchNodeCapacity(ctx context.Context, client *apiclient.Client, node string) (nodeCapacity, error) {
-	var object corev1.Node
 	data, err := client.Get(ctx, apiclient.NodePath(node), nil)
-	if err == nil {
-		err = snapshot.CheckQuantities(data)
+	if err != nil {
+		return nodeCapacity{}, err
 	}
+	return capacityOf(data, func(visit func(*corev1.Pod)) error { return eachPodOnNode(ctx, client, "/api/v1/pods", node, visit) })
+}
+
+// Reuse passes on a node and all of its pods as the API server sent them, so that Read does not request them again.
+func (m *Manager) Reuse(node string, object []byte, pods [][]byte) {
+	found, err := capacityOf(object, func(visit func(*corev1.Pod)) error {
+		for _, pod := range pods {
+			if err := visitPod(pod, visit); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err == nil {
+		m.capacities.Store(node, found)
+	}
+}
+
+func capacityOf(data []byte, eachPod func(visit func(*corev1.Pod)) error) (nodeCapacity, error) {
+	var object corev1.Node
+	err := snapshot.CheckQuantities(data)
 	if err == nil && json.Unmarshal(data, &object) != nil {
 		err = errors.New("the response is not a node")
 	}
@@ -45,7 +65,7 @@ func fetchNodeCapacity(ctx context.Context, client *apiclient.Client, node strin
 	}
 	found := nodeCapacity{room: nodepod.NewRoom(&object), devices: deviceplugin.MayRunOn(&object), platform: platform.Of(&object)}
 	kubelet := kubeletdir.New(&object)
-	err = eachPodOnNode(ctx, client, "/api/v1/pods", node, func(pod *corev1.Pod) {
+	err = eachPod(func(pod *corev1.Pod) {
 		found.room.Take(pod)
 		found.agents.Add(pod)
 		kubelet.Add(pod)
@@ -70,8 +90,11 @@ func (n nodeCapacity) fit(run nodepod.Run) nodepod.Run {
 // checkCapacity returns a node's free capacity. It warns if the debug pod has a critical priority and the node is or may be full, because
 // the kubelet would evict a pod for it.
 func (m *Manager) checkCapacity(ctx context.Context, node string) nodeCapacity {
-	found, err := fetchNodeCapacity(ctx, m.client, node)
 	critical := nodepod.Critical(m.PriorityClass)
+	if known, ok := m.capacities.Load(node); ok && !critical { // with a critical pod, an outdated count could cause an eviction
+		return known.(nodeCapacity)
+	}
+	found, err := fetchNodeCapacity(ctx, m.client, node)
 	switch {
 	case !critical || m.Warn == nil || ctx.Err() != nil:
 		return found
@@ -87,17 +110,19 @@ func (m *Manager) checkCapacity(ctx context.Context, node string) nodeCapacity {
 // eachPodOnNode lists the pods at an API path, such as /api/v1/pods, and calls visit for each pod that is scheduled to the node.
 func eachPodOnNode(ctx context.Context, client *apiclient.Client, path, node string, visit func(*corev1.Pod)) error {
 	query := url.Values{"fieldSelector": {fields.OneTermEqualSelector("spec.nodeName", node).String()}, "resourceVersion": {"0"}}
-	return client.Each(ctx, path, query, apiclient.WholeObjects, func(l apiclient.ListItem) error {
-		var pod corev1.Pod
-		if err := snapshot.CheckQuantities(l.Data); err != nil {
-			return err
-		}
-		if json.Unmarshal(l.Data, &pod) != nil {
-			return errors.New("a list item is not a pod")
-		}
-		visit(&pod)
-		return nil
-	})
+	return client.Each(ctx, path, query, apiclient.WholeObjects, func(l apiclient.ListItem) error { return visitPod(l.Data, visit) })
+}
+
+func visitPod(data []byte, visit func(*corev1.Pod)) error {
+	var pod corev1.Pod
+	if err := snapshot.CheckQuantities(data); err != nil {
+		return err
+	}
+	if json.Unmarshal(data, &pod) != nil {
+		return errors.New("a list item is not a pod")
+	}
+	visit(&pod)
+	return nil
 }
 
 // podLimitError returns the error for a node that is too full to start a debug pod. It suggests --via where that could help.

@@ -1,0 +1,55 @@
+package collect
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+)
+
+// WithAllNodes returns a copy of a snapshot with all nodes and pods of the cluster, which show where else a pod fits. The objects that it
+// already has stay as they are. If the API server refuses a list, it returns the snapshot unchanged. Any other failure is added as a
+// failed read.
+func WithAllNodes(ctx context.Context, client *Client, s *snapshot.Snapshot) (*snapshot.Snapshot, error) {
+	ctx = apiclient.WithIdleTimeout(ctx, apiclient.IdleTimeoutDivisor, nil)
+	c := newCollector(ctx, client, Request{})
+	errs := make([]error, len(nodesAndPods))
+	for i, list := range nodesAndPods {
+		c.work.Go(func() { errs[i] = c.list(ctx, list.resource, list.path, nil, ofCluster) })
+	}
+	c.work.Wait()
+	if slices.ContainsFunc(errs, apiclient.Refuses) {
+		return s, nil
+	}
+	files := map[string][]byte{}
+	for i, list := range nodesAndPods {
+		file := "cluster/" + list.resource + ".json"
+		if errs[i] != nil {
+			return s.WithFailedReads([]snapshot.FailedRead{newFailedRead(file, errs[i], rightToList(list.resource))})
+		}
+		c.store.putAll(list.resource, itemsOfFile(s, file))
+		files[file] = encodeList(c.store.lists[list.resource])
+	}
+	return s.WithCompleteFiles(files)
+}
+
+// itemsOfFile returns the objects of a list that an earlier collection wrote, if it has that list.
+func itemsOfFile(s *snapshot.Snapshot, file string) map[string]item {
+	var list struct{ Items []json.RawMessage }
+	data, err := s.File(file)
+	if err != nil || json.Unmarshal(data, &list) != nil {
+		return nil
+	}
+	items := map[string]item{}
+	for _, object := range list.Items {
+		var named struct{ Metadata types.NamespacedName }
+		if json.Unmarshal(object, &named) == nil {
+			items[named.Metadata.String()] = item{object, own}
+		}
+	}
+	return items
+}
