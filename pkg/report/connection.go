@@ -78,6 +78,9 @@ func (r *Report) eachCommand(visit func(command *string)) {
 	}
 	if r.Scan != nil {
 		visit(&r.Scan.Next)
+		if gap := r.Scan.NotChecked; gap != nil {
+			visit(&gap.Command)
+		}
 	}
 	if r.Verification != nil {
 		undo(r.Verification.Undo)

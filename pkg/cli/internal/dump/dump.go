@@ -20,21 +20,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// Forms is what can be opened, for a message about an input that is none of it.
-var Forms = []string{
-	"a bundle or an HTML page of kubectl noderes",
-	"objects as kubectl get -o json or -o yaml prints them, or a folder of such files",
-	"the output of kubectl describe pod or kubectl describe node, or a part of it",
-	"manifests, as helm template or kustomize build prints them",
-	"a pod's status, resources or events, or a pasted text with any of these",
-	"kubectl cluster-info dump, printed or as a folder",
-	"a troubleshoot.sh support bundle, a must-gather, an Insights archive or a sosreport",
-	"the output of lscpu or numactl -H, and a KubeletConfiguration",
-	"a kubelet log or a kernel log",
-	"any of these folders as tar, tar.gz, tar.xz or zip",
-}
-
-// ErrUnknown is the error of an input that is none of the [Forms].
+// ErrUnknown is the error of an input in no supported format.
 var ErrUnknown = errors.New("unknown format")
 
 // Summary says how an input was read. It is zero for a bundle, a log and a plain file of objects.
@@ -60,7 +46,7 @@ func (s Summary) IsDump() bool {
 	return !slices.Contains([]string{"", snapshot.PastedText, describeLayout, togetherLayout}, s.Layout)
 }
 
-// Open builds a snapshot from a file or folder in any of the supported [Forms].
+// Open builds a snapshot from a file or folder in any supported format.
 // at is the time to assume for a text that has only ages, and may be zero.
 func Open(path string, at time.Time) (*snapshot.Snapshot, Summary, error) {
 	info, err := os.Stat(path)

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/cli/internal/describe"
@@ -95,6 +96,8 @@ type fileSet struct {
 	// texts has the blocks of the files that are not plain objects.
 	texts *paste
 	at    time.Time
+	// manifests names the files with workloads that were never applied.
+	manifests []string
 }
 
 // add reads one input. It returns errStandalone for a bundle or a dump.
@@ -184,6 +187,9 @@ func (s *fileSet) addText(start []byte, name string) error {
 		return errStandalone
 	}
 	if err == nil && isComplete(alone) && !unwrap.Misleading(text) {
+		if templates, _ := alone.Templates(); len(templates) > 0 && !bytes.Contains(text, []byte("resourceVersion")) {
+			s.manifests = append(s.manifests, name)
+		}
 		pods, _ := alone.Pods()
 		s.texts.pods = append(s.texts.pods, pods...)
 		return s.addObjects(fromStart(), name)
@@ -247,5 +253,12 @@ func (s *fileSet) finish() (*snapshot.Snapshot, Summary, error) {
 		return nil, Summary{}, err
 	}
 	finishSavedFiles(s.reading)
-	return s.build()
+	built, summary, err := s.build()
+	if err != nil {
+		return nil, Summary{}, err
+	}
+	if templates, _ := built.Templates(); len(templates) == 0 && len(s.manifests) > 0 {
+		summary.Notes = append(summary.Notes, "manifests are not checked beside nodes or running pods; to check them, pass only "+strings.Join(s.manifests, ", "))
+	}
+	return built, summary, nil
 }

@@ -277,7 +277,8 @@ func (p *parts) decodeContainers(pod *corev1.Pod, found []object, names *Names, 
 		p.decode(fields, c)
 		c.Name = names.OrPlaceholder(c.Name)
 		markUnseenResources(pod, c, o, elided)
-		if elided || p.kind == "" {
+		isValues := c.Image == "" && !has(o, "name") // such as those of a HelmRelease, whose other keys only the chart understands
+		if elided || p.kind == "" || isValues {
 			MarkUnseen(&pod.ObjectMeta, Settings(c.Name))
 		}
 	}

@@ -1,0 +1,32 @@
+package dump
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
+)
+
+func TestUncheckedManifestIsNamed(t *testing.T) {
+	const folder = "../../testdata/own-files/"
+	for other, want := range map[string]bool{"pod.yaml": true, "cluster.json": true, "nodepool.yaml": false} {
+		_, summary, err := OpenAll([]string{folder + "deploy.yaml", folder + other}, nil, time.Time{})
+		if named := strings.Contains(strings.Join(summary.Notes, " "), "deploy.yaml"); err != nil || named != want {
+			t.Errorf("beside %s: notes %q, error %v", other, summary.Notes, err)
+		}
+	}
+}
+
+func TestValuesOfAReleaseHaveUnknownSettings(t *testing.T) {
+	const release = "apiVersion: helm.toolkit.fluxcd.io/v2\nkind: HelmRelease\nmetadata: {name: a}\n" +
+		"spec:\n  values:\n    javaOpts: -Xmx1g\n    resources:\n      limits: {memory: 512Mi}\n"
+	s, _, err := Read(strings.NewReader(release), "release.yaml", time.Time{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	pods, _ := s.Pods()
+	if len(pods) != 1 || !fragment.Unseen(&pods[0].ObjectMeta, fragment.Settings(pods[0].Spec.Containers[0].Name)) {
+		t.Errorf("got %+v", pods)
+	}
+}
