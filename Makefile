@@ -253,7 +253,7 @@ integration-flux:
 
 ## integration-karpenter: compare verdicts with what a running Karpenter does
 integration-karpenter: integration-karpenter-build
-	cd test/integration && $(GO) test -count=1 -timeout 40m -v ./karpenter
+	cd test/integration && $(GO) test -count=1 -timeout 60m -v ./karpenter
 
 integration-karpenter-build:
 	cd test/integration && $(GO) run . karpenter

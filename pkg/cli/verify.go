@@ -27,6 +27,7 @@ type verifyOptions struct {
 	history   historyOptions
 
 	watch diagnose.WatchOptions
+	nodes diagnose.NodeWatchOptions
 	// after is time.After, except in tests.
 	after func(time.Duration) <-chan time.Time
 }
@@ -50,7 +51,7 @@ func newCmdVerify(streams genericiooptions.IOStreams, after func(time.Duration) 
 	o.cluster = &clusterOptions{}
 	cmd := &cobra.Command{
 		Use:   "verify TYPE/NAME [--for DURATION]",
-		Short: "Watch a pod, workload or Job, and tell whether a fix worked",
+		Short: "Watch a workload, pool or node, and tell whether a fix worked",
 		Long: templates.LongDesc(`
 			Run this after you apply a fix. It waits for the rollout, samples the new pods, and changes
 			nothing. The answer is fixed, failing, worse or too-early, each with the next step. The exit
@@ -59,17 +60,23 @@ func newCmdVerify(streams genericiooptions.IOStreams, after func(time.Duration) 
 			By default it watches twice as long as the failure used to take, from 2 to 30 minutes, and a
 			Job until it completes. It states its time limit at the start, and Ctrl-C prints what is known
 			so far. It does not see whether requests succeed. For an operator's kind, such as
-			database/main, run it after the operator has replaced the pods.`),
+			database/main, run it after the operator has replaced the pods.
+
+			For nodepool/NAME or node/NAME, it waits until the nodes are gone and the pods that moved
+			are Ready. It starts no debug pod.`),
 		Example: templates.Examples(`
 			# Did the fix for a Deployment work?
 			kubectl noderes verify deploy/web -n shop
+
+			# Did the NodePool shrink to 3 nodes?
+			kubectl noderes verify nodepool/default --target nodes=3
 
 			# In a pipeline
 			kubectl rollout status deploy/web && kubectl noderes verify deploy/web
 
 			# Has it worked since yesterday?
 			kubectl noderes verify sts/db --for 12h --since 24h`),
-		ValidArgsFunction: completeTypes(&o.sourceOptions, &o.namespace, append([]cobra.Completion{"pod/"}, workloadTypes()...)...),
+		ValidArgsFunction: completeTypes(&o.sourceOptions, &o.namespace, append([]cobra.Completion{"pod/", "node/", "nodepool/"}, workloadTypes()...)...),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := o.Complete(cmd, args); err != nil {
 				return err
@@ -90,7 +97,8 @@ func newCmdVerify(streams genericiooptions.IOStreams, after func(time.Duration) 
 	flags.StringVar(&o.forFlag, "for", "", "How long to watch after the rollout, such as 10m")
 	flags.DurationVar(&o.interval, "interval", defaultInterval, "Longest time between samples")
 	flags.DurationVar(&o.watch.RolloutTimeout, "rollout-timeout", defaultRolloutTimeout, "How long to wait for the rollout. If not set, a rollout that makes progress gets up to 30m")
-	for _, name := range []string{"for", "interval", "rollout-timeout"} {
+	flags.StringVar(&o.nodes.Target, "target", "", "What a scale-down fix promised: nodes=N, cpus=N, cost=N or drifted=N for a pool, or gone for a node")
+	for _, name := range []string{"for", "target", "interval", "rollout-timeout"} {
 		mustRegisterCompletion(cmd, name, cobra.NoFileCompletions)
 	}
 	o.addFromFlag(cmd)
@@ -99,6 +107,9 @@ func newCmdVerify(streams genericiooptions.IOStreams, after func(time.Duration) 
 	o.cluster.addFlags(cmd)
 	o.cluster.check.addFlag(cmd)
 	o.addReportFlags(cmd)
+	o.karpenter.addFlags(cmd)
+	o.karpenter.addPriceFlags(cmd)
+	o.karpenter.addZoneFlag(cmd)
 	o.history.addFlags(cmd)
 	_ = flags.MarkHidden("until") // the history must extend to the start of the watch
 	mustRegisterCompletion(cmd, "namespace", completeNamespaces(&o.sourceOptions))
@@ -108,7 +119,11 @@ func newCmdVerify(streams genericiooptions.IOStreams, after func(time.Duration) 
 // Complete derives the watch options from the arguments and flags.
 func (o *verifyOptions) Complete(cmd *cobra.Command, args []string) error {
 	var err error
-	o.watch.Of, err = o.parseSubject(cmd, joinTypeAndNames(args))
+	args = joinTypeAndNames(args)
+	o.nodes.Of, err = parseNodeSubject(args)
+	if err == nil && !o.watchesNodes() {
+		o.watch.Of, err = o.parseSubject(cmd, args)
+	}
 	if err != nil {
 		return err
 	}
@@ -127,7 +142,7 @@ func (o *verifyOptions) Complete(cmd *cobra.Command, args []string) error {
 // parseSubject returns the pod or workload that the arguments name.
 func (o *verifyOptions) parseSubject(cmd *cobra.Command, args []string) (workload.Ref, error) {
 	if len(args) != 1 {
-		return workload.Ref{}, usageErrorf(cmd, "specify one pod or workload, such as deploy/web")
+		return workload.Ref{}, usageErrorf(cmd, "specify one pod, workload, nodepool or node, such as deploy/web")
 	}
 	owners, args, err := o.cutCustomControllers(args, o.namespace)
 	if len(owners) > 0 {
@@ -147,9 +162,9 @@ func (o *verifyOptions) parseSubject(cmd *cobra.Command, args []string) (workloa
 	case len(refs) > 0:
 		return refs[0], nil
 	case typed && isResourceType(resource) && resourceKind(resource) != kindPod:
-		return workload.Ref{}, fmt.Errorf("cannot verify %q: only pods and workloads are watched; to see whether its problem remains, run: %s", args[0], o.cluster.formatCommand(change.Plugin("explain").Flags(args...)))
+		return workload.Ref{}, fmt.Errorf("cannot verify %q: only pods, workloads, pools and nodes are watched; to see whether its problem remains, run: %s", args[0], o.cluster.formatCommand(change.Plugin("explain").Flags(args...)))
 	case isResourceType(args[0]):
-		return workload.Ref{}, usageErrorf(cmd, "cannot verify %q: specify TYPE/NAME of a pod, deploy, sts, ds, rs, job or cronjob", args[0])
+		return workload.Ref{}, usageErrorf(cmd, "cannot verify %q: specify TYPE/NAME of a pod, deploy, sts, ds, rs, job, cronjob, nodepool or node", args[0])
 	}
 	pods, err := resourceNames(kindPod, args)
 	if err != nil {
@@ -165,10 +180,12 @@ func (o *verifyOptions) Validate() error {
 		return fmt.Errorf("--interval=%s must be between %s and %s", o.interval, leastInterval, mostInterval)
 	case o.watch.RolloutTimeout <= 0:
 		return fmt.Errorf("--rollout-timeout=%s must be greater than 0", o.watch.RolloutTimeout)
+	case o.cluster.timeout <= 0 && o.from == "":
+		return fmt.Errorf("--timeout=%s must be greater than 0", o.cluster.timeout)
 	case o.history.untilFlag != "":
 		return errors.New("--until cannot be used with verify: the history has to reach the present")
 	}
-	return o.explainOptions.validate()
+	return errors.Join(o.validateNodeFlags(), o.explainOptions.validate())
 }
 
 // dryRunNextFix sends a server-side dry run of the fix that verify will suggest next, and returns the snapshot with the result added.
@@ -184,13 +201,8 @@ func (o *verifyOptions) dryRunNextFix(ctx context.Context, s *snapshot.Snapshot)
 	return o.cluster.checkFixes(ctx, client, s)
 }
 
-// Run watches the pod or workload, or loads a recorded watch with --from, and prints whether the fix worked.
-func (o *verifyOptions) Run(ctx context.Context) (err error) {
-	defer o.withUnsaved(&err)
-	if err := o.readValues(); err != nil {
-		return err
-	}
-	var s *snapshot.Snapshot
+// verifyPods watches a pod or a workload, or loads a recording, and returns the report with its snapshot.
+func (o *verifyOptions) verifyPods(ctx context.Context) (r report.Report, s *snapshot.Snapshot, err error) {
 	o.watch.Of.Namespace = o.namespace
 	if o.from != "" {
 		s, _, err = o.read(ctx, collect.Request{})
@@ -198,21 +210,34 @@ func (o *verifyOptions) Run(ctx context.Context) (err error) {
 		s, err = o.watchCluster(ctx)
 		if err == nil {
 			s = o.dryRunNextFix(ctx, o.values.addToSnapshot(s))
-			if o.saved != "" {
-				o.unsaved = writeBundle(s, o.saved)
-			}
 		}
 	}
-	if err != nil {
+	if err == nil {
+		r, err = diagnose.Watched(s, o.watch)
+	}
+	o.asked = []string{"verify", o.watch.Of.Argument(), "-n", r.Metadata.Namespace}
+	return r, s, err
+}
+
+// Run watches the subject, or loads a recorded watch with --from, and prints whether the fix worked.
+func (o *verifyOptions) Run(ctx context.Context) (err error) {
+	defer o.withUnsaved(&err)
+	if err := o.readValues(); err != nil {
 		return err
 	}
-	r, err := diagnose.Watched(s, o.watch)
-	if err != nil {
-		return err
+	verify := o.verifyPods
+	if o.watchesNodes() {
+		verify = o.verifyNodes
 	}
+	r, s, err := verify(ctx)
 	o.data = s
 	o.live = o.from == ""
-	o.asked = []string{"verify", o.watch.Of.Argument(), "-n", r.Metadata.Namespace}
+	if s != nil && o.live && o.saved != "" {
+		o.unsaved = writeBundle(s, o.saved)
+	}
+	if err != nil {
+		return err
+	}
 	r.Connect(o.cluster.flagsToRepeat())
 	if err := o.write(o.Out, r.Kind, []report.Report{r}, false); err != nil {
 		return err

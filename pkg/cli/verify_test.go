@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -38,6 +39,8 @@ type scene struct {
 	viewRole, job bool
 	// at is called before each request.
 	at func(elapsed time.Duration, files map[string][]byte)
+	// start replaces fixedAt as the time of the first request.
+	start time.Time
 	// hangs selects the requests that get no response.
 	hangs func(*http.Request) bool
 
@@ -140,7 +143,7 @@ func (s *scene) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		<-r.Context().Done()
 		return
 	}
-	cluster := &bundledCluster{files: s.files(), at: fixedAt.Add(s.elapsed), version: "v1.37.2"}
+	cluster := &bundledCluster{files: s.files(), at: cmp.Or(s.start, fixedAt).Add(s.elapsed), version: "v1.37.2"}
 	if s.at != nil {
 		s.at(s.elapsed, cluster.files)
 	}

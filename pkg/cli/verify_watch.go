@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"sync"
 	"time"
@@ -16,26 +15,17 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/collect/nodepod"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose"
 	"github.com/noderes/kubectl-noderes/pkg/internal/runs"
-	"github.com/noderes/kubectl-noderes/pkg/render"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// watcher polls the subject of verify.
+// watcher polls a pod or a workload.
 type watcher struct {
-	*verifyOptions
-	client   *collect.Client
-	usage    collect.TopRequest
-	sampler  *collect.Top
-	line     *progressLine
-	observer *diagnose.Watch
-	// objects is the latest reading of the subject, nil before the first.
-	objects     *snapshot.Snapshot
+	*poller
+	usage       collect.TopRequest
+	sampler     *collect.Top
+	observer    *diagnose.Watch
 	sampleCount int
-	began       time.Time
-	// reported is the progress that was last written as a line, nil before the first.
-	reported  *diagnose.WatchProgress
-	extension string
 	// firstPollFailures are the failed reads of the first poll, which also reads earlier failures. lastSampleFailures are those of the last
 	// sample.
 	firstPollFailures, lastSampleFailures []snapshot.FailedRead
@@ -50,21 +40,15 @@ func (o *verifyOptions) watchCluster(ctx context.Context) (*snapshot.Snapshot, e
 	if err != nil {
 		return nil, err
 	}
-	ctx, stop := untilSignal(ctx)
+	ctx, stop := w.untilInterrupted(ctx)
 	defer stop()
-	defer outlivePipe()()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	if !w.line.isTerminal {
-		w.line.w = cancelingWriter{w.line.w, cancel}
-	}
 	if subject := o.watch.Of; subject.Kind.IsCustom() {
 		w.printStatus(hinted + "the rollout of " + subject.String() + " is not known, so its present pods count as new ones")
 	}
 	var last *snapshot.Snapshot
 	w.sampler = collect.NewTop(w.client, w.usage)
 	for {
-		err = w.pollUntilDone(ctx)
+		err = w.pollUntilDone(ctx, w)
 		w.line.clear()
 		if err == nil && ctx.Err() == nil {
 			last, err = w.collectPodsToExplain(ctx)
@@ -107,29 +91,7 @@ func (w *watcher) withRunsAndFailedReads(s *snapshot.Snapshot) (_ *snapshot.Snap
 	return s, nil
 }
 
-// cancelingWriter cancels the watch when a write fails, as when piped to head, so that the debug pods are deleted.
-type cancelingWriter struct {
-	io.Writer
-	cancel context.CancelFunc
-}
-
-func (w cancelingWriter) Write(data []byte) (int, error) {
-	n, err := w.Writer.Write(data)
-	if err != nil {
-		w.cancel()
-	}
-	return n, err
-}
-
-// isOver reports whether the watch is done or has passed its time limit. It uses the local clock, whereas p uses the API server's.
-func (w *watcher) isOver(p diagnose.WatchProgress) bool {
-	return p.Done || time.Since(w.began) >= p.Bound+w.interval
-}
-
 func (o *verifyOptions) newWatcher() (*watcher, error) {
-	if o.cluster.timeout <= 0 {
-		return nil, fmt.Errorf("--timeout=%s must be greater than 0", o.cluster.timeout)
-	}
 	access, debugPods, err := o.cluster.access.complete(o.cluster.timeout)
 	if err != nil {
 		return nil, err
@@ -138,11 +100,12 @@ func (o *verifyOptions) newWatcher() (*watcher, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &watcher{verifyOptions: o, line: newProgressLine(o.ErrOut), observer: diagnose.NewWatch(o.watch), began: time.Now()}
-	w.client, err = o.cluster.client()
+	w := &watcher{observer: diagnose.NewWatch(o.watch)}
+	w.poller, err = o.newPoller(o.watch.Of.String())
 	if err != nil {
 		return nil, err
 	}
+	w.onProgress = w.showHints
 	var once sync.Once
 	debugPods.Sample = 0
 	debugPods.Warn = w.warn
@@ -158,97 +121,28 @@ func (o *verifyOptions) newWatcher() (*watcher, error) {
 	return w, nil
 }
 
-// printStatus prints a status message, unless the output format is machine-readable and standard error is not a terminal.
-func (w *watcher) printStatus(text string) {
-	if w.line.isTerminal || !w.forPrograms() {
-		w.line.above(render.Escape(text))
-	}
-}
+func (w *watcher) progress() diagnose.WatchProgress { return w.observer.Progress() }
 
-func (w *watcher) warn(text string) { w.line.above("warning: " + render.Escape(text)) }
-
-// pollUntilDone samples until the watch is done or ctx ends. Failed reads are retried for up to --timeout.
-func (w *watcher) pollUntilDone(ctx context.Context) error {
-	var failingSince time.Time
-	for {
-		begin := time.Now()
-		s, err := w.readObjects(ctx)
-		switch {
-		case ctx.Err() != nil:
-			return nil
-		case err != nil && w.objects == nil: // the first read is not retried
-			return err
-		case collect.IsGone(err):
-			return w.deletedError()
-		case err != nil && failingSince.IsZero():
-			failingSince = begin
-			w.warn("a sample failed, trying again: " + err.Error())
-		case err != nil && time.Since(failingSince) >= w.cluster.timeout:
-			return fmt.Errorf("the watch of %s ended without an answer (%s): %w", w.watch.Of, w.observer.Progress().Text, err)
-		case err == nil:
-			failingSince = time.Time{}
-			if err := w.observe(ctx, s); err != nil {
-				return err
-			}
-		}
-		p := w.observer.Progress()
-		if dryRun, _ := w.cluster.access.dry(); w.isOver(p) || dryRun {
-			return nil
-		}
-		w.showProgress(p)
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-w.after(min(w.nextInterval(p), p.Bound-p.Elapsed) - time.Since(begin)):
-		}
-	}
-}
-
-// showProgress updates the progress line on a terminal. Without a terminal, it prints a line when the phase changes, and once a minute.
-func (w *watcher) showProgress(p diagnose.WatchProgress) {
-	const maxSilence = 55 * time.Second // leaves time for a reading
-	first := w.reported == nil
-	if first {
-		w.printStatus(p.Plan)
-	}
-	if p.Extension != "" && p.Extension != w.extension {
-		w.extension = p.Extension
-		w.printStatus(p.Extension)
-	}
-	w.line.say(p.Text)
-	p.Elapsed = max(p.Elapsed, time.Since(w.began)) // p.Elapsed does not advance while reads fail
-	changed := first || p.Phase != w.reported.Phase
-	// Print now if the silence would be too long by the next sample.
-	if changed || p.Elapsed+w.nextInterval(p)-w.reported.Elapsed >= maxSilence {
-		w.reported = &p
-		if !w.line.isTerminal {
-			w.printStatus(w.watch.Of.String() + ": " + p.Text)
-		}
-	}
-	// The hint to start a Job is due once per phase. It waits for the recorder, because a short Job that starts earlier is not measured.
-	w.jobHintDue = (w.jobHintDue || changed) && len(p.RunNow) > 0
+// showHints shows the command that starts a Job, once per phase. It waits for the recorder, because a short Job that starts earlier is not
+// measured.
+func (w *watcher) showHints(p diagnose.WatchProgress, newPhase bool) {
+	w.jobHintDue = (w.jobHintDue || newPhase) && len(p.RunNow) > 0
 	if w.jobHintDue && !w.sampler.RecorderIsStarting() {
 		w.jobHintDue = false
 		w.printStatus(hinted + "to start a Job now, run: " + w.cluster.formatCommand(p.RunNow))
 	}
 }
 
-// nextInterval returns the time until the next sample. It is shorter than --interval where needed to catch the start and end of a
-// rollout, or to take enough samples in a short watch.
-func (w *watcher) nextInterval(p diagnose.WatchProgress) time.Duration {
-	const (
-		minSamples    = 12
-		duringRollout = 2 * time.Second
-	)
+// poll reads and samples the pod or workload once.
+func (w *watcher) poll(ctx context.Context) (retry bool, err error) {
+	s, err := w.readObjects(ctx)
 	switch {
-	case p.Hurried:
-		return leastInterval
-	case !p.RolledOut:
-		return min(w.interval, duringRollout)
-	case w.watch.For > 0:
-		return min(w.interval, max(w.watch.For/minSamples, leastInterval))
+	case collect.IsGone(err) && w.objects != nil:
+		return false, w.deletedError()
+	case err != nil, ctx.Err() != nil:
+		return true, err
 	}
-	return w.interval
+	return false, w.observe(ctx, s)
 }
 
 // deletedError returns the error for a subject that was deleted during the watch. For a pod, it suggests verifying its workload.

@@ -8,6 +8,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/brief"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown/nodewatch"
 	"github.com/noderes/kubectl-noderes/pkg/internal/dryrun"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/program"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -83,6 +84,8 @@ type readDependencies struct {
 	usageMeasured bool
 	// watchComplete is true if the samples of a watch confirm a fix without its last reading.
 	watchComplete bool
+	// onlyEvents is true if a watch saw nodes go. It cannot run without the nodes and pods, and events show which pods moved.
+	onlyEvents bool
 	// pricesOptional is true for plan -f, which reports the pods that it cannot place without Karpenter's metrics.
 	pricesOptional bool
 	// settingsOptional is true for a scan, which needs no permission for ConfigMaps.
@@ -106,6 +109,9 @@ func readDependenciesOf(r report.Report) readDependencies {
 		d.anyNode = true
 		d.logsFolder = path.Join(program.LogsFolder, r.Metadata.Namespace)
 		d.usageMeasured = r.Answer.State == report.StateFixed
+		d.needsBudgets = r.Verification.Nodes != nil
+		d.needsScaleDown = d.needsBudgets
+		d.onlyEvents = r.Answer.Reason == nodewatch.NodesWent
 	case report.NodeReport:
 		d.nodes = []string{r.Metadata.Name}
 		d.needsBudgets = true
@@ -138,6 +144,8 @@ func (d readDependencies) includes(read snapshot.FailedRead) bool {
 	read.Path = strings.TrimPrefix(read.Path, WatchGaps)
 	purpose := purposeOf(read)
 	switch {
+	case d.onlyEvents:
+		return read.Path == "cluster/events.json"
 	case read.Node != "" && !d.anyNode && !slices.Contains(d.nodes, read.Node):
 		return false // the report does not depend on that node
 	case d.watchComplete && purpose == forUsage:

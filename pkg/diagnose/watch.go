@@ -246,9 +246,9 @@ func watchQuestion(s *snapshot.Snapshot, pod *facts.Pod, q check.Question, verdi
 	}
 	q.Tiers = watchTiers
 	q.Describe = func(findings []check.Finding, _ int, d *check.Draft) {
-		// Pods that the fix's own rollout removed are a repeat, because the answer already shows that rollout as Applied.
+		// Pods that the fix's own rollout removed are a repeat, as are those that it cured. The answer shows the fix as Applied.
 		for i, f := range findings {
-			findings[i].Repeats = f.Repeats || (f.OfWorkload && f.Reason == trace.Rollout)
+			findings[i].Repeats = f.Repeats || (f.OfWorkload && (f.Reason == trace.Rollout || f.Past))
 		}
 		verdict.Describe(d)
 		if verdict.IsComplete() && slices.ContainsFunc(s.FailedReads(), isLateLastRead) {

@@ -59,6 +59,9 @@ func writePlanStep(p *page, number int, step report.PlanStep) {
 	for line := range strings.Lines(BudgetsBlock(step)) {
 		p.line(blockIndent, p.palette.plain, Escape(strings.TrimSuffix(line, "\n")))
 	}
+	if step.Verify != "" {
+		writeRows(p, screen.Row{Label: screen.Verify, Command: step.Verify})
+	}
 }
 
 // writePlanUndo writes the undo commands in reverse order. They are separate from the steps, so that pasting the steps does not revert

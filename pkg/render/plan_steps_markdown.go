@@ -23,6 +23,9 @@ func markdownWholePlan(b *strings.Builder, r report.Report) {
 		writeCodeBlock(b, "sh", escapeLines(step.Command))
 		writeCodeBlock(b, "yaml", escapeLines(ManualBlock(step)))
 		writeCodeBlock(b, "yaml", escapeLines(BudgetsBlock(step)))
+		if step.Verify != "" {
+			markdownRow(b, screen.Row{Label: screen.Verify, Command: step.Verify})
+		}
 		if step.Undo != nil {
 			writeCollapsed(b, fmt.Sprint("Undo of step ", i+1), func() { markdownUndo(b, "Undo", step.Undo) })
 		}

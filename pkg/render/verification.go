@@ -10,7 +10,7 @@ import (
 )
 
 func watchedContainers(v *report.Verification) []table {
-	if v == nil {
+	if v == nil || v.Nodes != nil {
 		return nil
 	}
 	seconds := func(n int64) string { return (time.Duration(n) * time.Second).String() }

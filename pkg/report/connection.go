@@ -68,6 +68,7 @@ func (r *Report) eachCommand(visit func(command *string)) {
 	}
 	for _, step := range r.planSteps() {
 		visit(&step.Command)
+		visit(&step.Verify)
 		steps(step.Manual)
 		undo(step.Undo)
 	}

@@ -127,6 +127,8 @@ type PlanStep struct {
 	Values []Values `json:"values,omitempty"`
 	// Budgets are those of each NodePool whose disruption budgets the step changes.
 	Budgets []PlanBudgets `json:"budgets,omitempty"`
+	// Verify is the command that checks the pool which the step shrinks most.
+	Verify string `json:"verify,omitempty"`
 	// Undo restores the state after the step before.
 	Undo *Undo `json:"undo,omitempty"`
 	// After is the size of all NodePools once this step and those before it have settled, and Saves the difference to the step before.

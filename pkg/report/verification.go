@@ -35,8 +35,24 @@ type Verification struct {
 	Unchanged bool             `json:"unchanged,omitempty"`
 	// Containers are those of the latest revision, each over all of its pods.
 	Containers []WatchedContainer `json:"containers,omitempty"`
+	// Nodes is set for a NodePool, a node group or a node.
+	Nodes *WatchedNodes `json:"nodes,omitempty"`
 	// Undo is set for the state worse.
 	Undo *Undo `json:"undo,omitempty"`
+}
+
+// WatchedNodes is what a watch saw of a pool, or of a node and its pool.
+type WatchedNodes struct {
+	// Target is the value of --target.
+	Target string `json:"target,omitempty"`
+	// Before is the pool's size at the start of the watch. Both sizes are absent for a node whose pool is not known.
+	Before *PlanSize `json:"before,omitempty"`
+	Now    *PlanSize `json:"now,omitempty"`
+	// Left counts the nodes that left during the watch, or within the hour of the events.
+	Left int `json:"left"`
+	// ReadyPods counts the pods that moved and are Ready. WaitingPods are the others, as namespace/name.
+	ReadyPods   int      `json:"readyPods"`
+	WaitingPods []string `json:"waitingPods,omitempty"`
 }
 
 // TemplateChange is a changed field of a pod template.

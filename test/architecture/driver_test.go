@@ -88,12 +88,13 @@ func TestOneFunctionChoosesTheLead(t *testing.T) {
 
 // codeLimits bound the references to single codes in each part. The longest prefix applies.
 var codeLimits = map[string]int{
-	module:                 20, // the driver, the commands and the renderers
-	internal + "facts":     0,
-	internal + "fix":       7,
-	internal + "diagnosis": 9, // most say which codes are one cause, which no trait can
-	internal + "scaledown": 26,
-	internal + "watch":     15,
+	module:                           20, // the driver, the commands and the renderers
+	internal + "facts":               0,
+	internal + "fix":                 7,
+	internal + "diagnosis":           9, // most say which codes are one cause, which no trait can
+	internal + "scaledown":           26,
+	internal + "scaledown/nodewatch": 4, // the findings of its own verdicts
+	internal + "watch":               15,
 }
 
 // What is needed of a code outside the rules, the planner and the table of blockers is a trait in its catalogue row.

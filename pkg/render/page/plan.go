@@ -88,7 +88,8 @@ func (w *writer) writePlanStep(number int, step report.PlanStep, lowered []rende
 		screen.Fix.Row(step.Summary),
 		screen.Warning.Row(harmful.String()),
 		screen.Note.Row(harmless.String()),
-		screen.Row{Command: step.Command, YAML: render.ManualBlock(step)})
+		screen.Row{Command: step.Command, YAML: render.ManualBlock(step)},
+		screen.Row{Label: screen.Verify, Command: step.Verify})
 	w.writeTables(lowered, "")
 	if budgets := render.BudgetsBlock(step); budgets != "" {
 		w.openDetails("The budgets after this step", "")

@@ -6,7 +6,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"os"
 	"os/exec"
 	"slices"
 	"strings"
@@ -358,11 +357,7 @@ func (tenant *tenant) applyRemedy(ctx context.Context, t *testing.T) {
 		tenant.patch(ctx, t, nodePools, tenant.pool, tenant.byHand)
 		return
 	}
-	shell := exec.CommandContext(ctx, "/bin/bash", "-e", "-o", "pipefail", "-c", remedies[i].Command)
-	shell.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + t.TempDir(), "KUBECONFIG=" + tenant.kubeconfig}
-	if out, err := shell.CombinedOutput(); err != nil {
-		t.Fatalf("%s: %v\n%s", remedies[i].Command, err, out)
-	}
+	tenant.paste(ctx, t, remedies[i].Command)
 }
 
 // awaitChange waits until the change has reached the pods. It starts the next run of work that ends.

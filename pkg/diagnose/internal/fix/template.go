@@ -154,7 +154,7 @@ func (d *templateDiff) missingAmounts(want, inPod, template corev1.ResourceList,
 		raisesLimit := set && kind == "limit" && direction > 0
 		switch inTemplate, ok := template[name]; {
 		case ok && inTemplate.Cmp(wanted)*direction >= 0:
-			d.alreadySet = append(d.alreadySet, fmt.Sprintf("a %s %s of %s", name, kind, &inTemplate))
+			d.alreadySet = append(d.alreadySet, fmt.Sprintf("%s %s of %s", withArticle(name), kind, &inTemplate))
 		case !ok && raisesLimit && d.intent.limitDropped(d.workload, name):
 			d.alreadySet = append(d.alreadySet, fmt.Sprintf("no %s limit", name))
 		default:
@@ -162,6 +162,13 @@ func (d *templateDiff) missingAmounts(want, inPod, template corev1.ResourceList,
 		}
 	}
 	return missing
+}
+
+func withArticle(name corev1.ResourceName) string {
+	if name == corev1.ResourceEphemeralStorage {
+		return "an " + string(name)
+	}
+	return "a " + string(name)
 }
 
 // compareEnv moves the environment variables that the template's container already has from d.missing to d.alreadySet.

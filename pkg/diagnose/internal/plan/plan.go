@@ -138,6 +138,7 @@ func (r *result) fillPlan(out *report.Plan) *forecast {
 		described.Warnings = routed.Cautions
 		described.Undo = routed.Undo
 		described.Command = st.steps.String()
+		described.Verify = scaledown.VerifyPool(r.cluster, r.effect(current, st.forecast), "", cmp.Or(st.cluster.Starts(), r.goal.wait.at))
 		described.YAML = st.steps.Snippet()
 		described.Edits = st.steps.Edits()
 		described.Budgets = r.changedBudgets(current, st.forecast)

@@ -22,6 +22,8 @@ type Effect struct {
 	AddsPending bool
 	// Shrinks is set if the cluster loses nodes even without the edits.
 	Shrinks bool
+
+	without, with *placement.Settlement
 }
 
 // Judge returns the effect of some edits, such as the saving and the freed nodes, by comparing the scale-down forecasts without and with
@@ -33,7 +35,7 @@ func Judge(c *Cluster, without, with *Settlement) Effect {
 	now, before := TotalSizes(without.Settlement)
 	_, after := TotalSizes(with.Settlement)
 	measure := SizeScorer(now)
-	e := Effect{Known: true, Saves: Saving(before, after), Saving: measure(before) - measure(after),
+	e := Effect{Known: true, without: without.Settlement, with: with.Settlement, Saves: Saving(before, after), Saving: measure(before) - measure(after),
 		AddsPending: len(with.Pending) > len(without.Pending), Shrinks: before.Nodes < now.Nodes}
 	e.Worthwhile = e.Saving >= MinSaving(now) && !e.AddsPending
 	// List only nodes that exist now, because a forecast also removes nodes that it has launched itself.

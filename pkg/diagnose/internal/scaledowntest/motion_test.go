@@ -2,6 +2,7 @@ package scaledowntest
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"strings"
 	"testing"
 	"time"

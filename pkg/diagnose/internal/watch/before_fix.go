@@ -39,7 +39,7 @@ func (p *Pod) exitPredatesFix(f check.Finding) bool {
 
 // removalsPredateFix reports whether a finding about a workload's removed pods has a cause that hit only earlier revisions.
 func (l *Log) removalsPredateFix(f check.Finding) bool {
-	if !f.OfWorkload || f.Severity == report.Info || len(f.Removals) == 0 {
+	if !f.OfWorkload || len(f.Removals) == 0 {
 		return false
 	}
 	return !slices.ContainsFunc(f.Removals, func(r report.Removal) bool { return r.Cause == f.Reason && !l.isOfEarlierRevision(r) })

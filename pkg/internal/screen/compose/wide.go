@@ -145,5 +145,6 @@ func isAboutPlacement(r report.Report) bool {
 }
 
 func isAnsweredPod(r report.Report) bool {
-	return r.Answer != nil && (r.Kind == report.PodReport || r.Verification != nil)
+	watchesPods := r.Verification != nil && r.Verification.Nodes == nil
+	return r.Answer != nil && (r.Kind == report.PodReport || watchesPods)
 }

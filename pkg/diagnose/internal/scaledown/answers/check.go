@@ -61,6 +61,7 @@ func (c *Cluster) checkFix(about report.Subject, f *check.Finding, isDisplayed b
 				remedy.Check = skippedForEffort(about)
 			default:
 				remedy.Check = c.tryFix(about, *f, remedy.Steps.Edits(), goal)
+				remedy.Verify = c.verifyTriedFix(about, *f, *remedy, goal)
 			}
 		}
 		if shouldTry && len(remedy.Steps) > 0 && !check.Failed(*remedy) {

@@ -43,6 +43,7 @@ func (c *Cluster) attachPlanFix(pool string, summary *report.PoolSummary, findin
 	fix.Check = &report.Check{Outcome: report.Clears, Reason: scaledown.ReasonPlanStep}
 	c.recordSaving(fix.Check, first.Effect)
 	c.addAssumptions(fix.Check, first.Steps.Edits(), first.Starts)
+	fix.Verify = scaledown.VerifyPool(c.Cluster, first.Effect, names[0], first.Starts)
 	prependFixes(&findings[i], fix)
 	return findings
 }
@@ -81,6 +82,7 @@ func (c *Cluster) fixFromStep(node string, step plan.Step) check.Remedy {
 	}
 	c.recordFreedNode(fix.Check, node, nil, step.Effect)
 	c.addAssumptions(fix.Check, step.Steps.Edits(), step.Starts)
+	fix.Verify = c.verifyFreedNode(node, fix.Check, step.Effect, step.Starts)
 	return fix
 }
 

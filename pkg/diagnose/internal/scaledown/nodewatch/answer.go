@@ -1,0 +1,219 @@
+package nodewatch
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown/answers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/watch"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// Question returns the question whose answer is the verdict. For nodes that are still kept, it is that of explain.
+func (v Verdict) Question() (check.Question, error) {
+	q := check.Question{Run: func() []check.Finding { return []check.Finding{v.finding()} }, CheckFixes: func([]check.Finding) {}}
+	q.Describe = func(_ []check.Finding, _ int, d *check.Draft) {
+		d.SubjectText = v.subjectText()
+		d.Proof = "nodes, pods, events"
+	}
+	if v.Reason == StillKept {
+		var err error
+		if q, err = v.blockerQuestion(); err != nil {
+			return q, err
+		}
+		q.Tiers = answers.LastingFirst(q.Tiers)
+	}
+	describe := q.Describe
+	q.Describe = func(findings []check.Finding, lead int, d *check.Draft) {
+		describe(findings, lead, d)
+		d.State = v.State()
+		d.Reason = v.Reason
+		d.Title = v.title()
+	}
+	return q, nil
+}
+
+func (v Verdict) blockerQuestion() (check.Question, error) {
+	if v.isNode() {
+		node := v.cluster.AskNode(v.about.Name, nil)
+		if len(node.Findings()) == 0 {
+			return check.Question{}, fmt.Errorf("cannot verify %s: no autoscaler manages it", v.Subject)
+		}
+		return check.Question{Run: node.Findings, Combine: []func([]check.Finding) []check.Finding{node.Combine}, Try: node.Try, CheckFixes: node.CheckFixes,
+			Tiers: func(ranking check.Ranking) []check.Tier { return node.Tiers(ranking, false) }, Describe: node.Describe}, nil
+	}
+	pool, err := v.cluster.AskPool(report.NodePoolReport, v.about.Name)
+	if err != nil {
+		return check.Question{}, err
+	}
+	return pool.Question, nil
+}
+
+func (v Verdict) title() string {
+	if v.Reason == NothingToRemove {
+		return "Nothing to remove"
+	}
+	return check.Capitalize(strings.ReplaceAll(v.State(), "-", " "))
+}
+
+func (v Verdict) subjectText() string {
+	if !v.isNode() && slices.Contains(v.cluster.NodeGroups(), v.Pools[0]) {
+		return "node group " + v.about.Name
+	}
+	return check.SubjectText(v.about)
+}
+
+// finding returns the finding that states a verdict other than failing.
+func (v Verdict) finding() check.Finding {
+	code := report.EvidenceMissing
+	confidence := report.Likely
+	switch v.State() {
+	case report.StateFixed:
+		code = report.NothingHappened
+	case report.StateWorse:
+		code = report.PodUnschedulable
+		if v.waitingPods[0].Spec.NodeName != "" {
+			code = report.ContainerNotCreated
+		}
+	}
+	if v.Reason == NodesWent && v.leftDuringWatch() > 0 { // the watch saw which pods had to move
+		confidence = report.Proven
+	}
+	evidence := report.Evidence{Source: "api:nodes", Field: "nodes of " + v.Subject, Value: fmt.Sprint(len(v.nodes)), At: metav1.NewTime(v.cluster.At)}
+	f := check.NewFinding(code, confidence, v.about, check.Capitalize(v.headline())+".", evidence)
+	f.Reason = v.Reason
+	f.Headline = check.Headline(v.headline())
+	f.Figures = v.figures()
+	f.Remedies = []check.Remedy{v.nextStep()}
+	return f
+}
+
+func (v Verdict) headline() string {
+	pods := len(v.waitingPods)
+	switch v.Reason {
+	case NodesWent:
+		return v.fixedHeadline()
+	case NothingToRemove:
+		return "no node is known to have gone, and none is blocked or expected to go"
+	case StillKept:
+		return "no removal is expected"
+	case PodsPending:
+		return check.Plural(pods, "pod") + " that moved " + check.Verb(pods, "stays", "stay") + " Pending"
+	case PodsNotReady:
+		return check.Plural(pods, "pod") + " that moved " + check.Verb(pods, "is", "are") + " not Ready"
+	case PodsChanging:
+		return "pods or nodes are still starting or stopping"
+	}
+	switch {
+	case v.due.After(v.cluster.At):
+		return "the autoscaler waits until " + v.cluster.Clock(v.due)
+	case v.Reason == NotForecast:
+		return "the data do not show whether the autoscaler will act"
+	}
+	return "the autoscaler has not finished"
+}
+
+func (v Verdict) fixedHeadline() string {
+	switch {
+	case v.isNode():
+		return "the node is gone"
+	case v.leftDuringWatch() == v.left && v.left > 0:
+		return check.Plural(v.left, "node") + check.Verb(v.left, " was", " were") + " removed"
+	case v.left > 0:
+		return check.Plural(v.left, "node") + check.Verb(v.left, " was", " were") + " removed in the last hour"
+	}
+	return "it has reached its target"
+}
+
+func sizeText(size report.PlanSize) string {
+	if cost := scaledown.CostText(size); cost != "" {
+		return fmt.Sprintf("%d (%s)", size.Nodes, cost)
+	}
+	return fmt.Sprint(size.Nodes)
+}
+
+// nodesText describes the size of the pool, at the start of the watch and now.
+func (v Verdict) nodesText() string {
+	text := sizeText(scaledown.ToPlanSize(v.pool.Size))
+	if before := sizeText(v.Before); before != text {
+		text = before + " → " + text
+	}
+	if v.isNode() {
+		return text + " in " + check.Join(v.Pools)
+	}
+	if v.pool.Drifted > 0 {
+		text += fmt.Sprintf(", %d drifted", v.pool.Drifted)
+	}
+	if v.Target != "" {
+		text += "; target " + v.Target
+	}
+	return text
+}
+
+func (v Verdict) figures() (figures []report.Figure) {
+	if len(v.Pools) > 0 {
+		figures = append(figures, report.Figure{Name: "nodes", Text: v.nodesText()})
+	}
+	if len(v.waitingPods) > 0 {
+		pod := v.waitingPods[0]
+		figures = append(figures, report.Figure{Name: "pods", Text: scaledown.PodName(pod) + " has waited for " + check.Duration(v.cluster.At.Sub(pod.CreationTimestamp.Time))})
+	} else if v.readyPods > 0 {
+		figures = append(figures, report.Figure{Name: "pods", Text: fmt.Sprintf("%d moved, and %s Ready", v.readyPods, check.Verb(v.readyPods, "is", "are"))})
+	}
+	watched := watch.FormatDuration(v.elapsed())
+	if v.Interrupted {
+		watched += ", then interrupted"
+	}
+	return append(figures, report.Figure{Name: "watched", Text: watched, Wide: v.elapsed() == 0})
+}
+
+func (v Verdict) nextStep() check.Remedy {
+	again := scaledown.VerifyCommand(v.resource(), v.about.Name, v.target, max(v.For, passing.Drain))
+	switch v.Reason {
+	case NodesWent:
+		return check.NoChange("Nothing more is needed. No pod that moved is waiting to start.")
+	case NothingToRemove:
+		return check.NoChange("The nodes are needed with the current requests and constraints.")
+	case PodsPending, PodsNotReady:
+		pod := v.waitingPods[0]
+		return check.Next("See why the pod does not start:", change.ExplainPod(pod.Namespace, pod.Name))
+	case NotDueYet:
+		return check.Next("A timer or a budget window outlasts the watch. Run this after "+v.cluster.Clock(v.due)+":", again)
+	}
+	stalled := v.elapsed() >= passing.Drain && v.leftDuringWatch() == 0
+	if stalled || v.Reason == NotForecast {
+		return check.Next("See what may keep the nodes:", change.Plugin("explain", v.resource(), v.about.Name))
+	}
+	return check.Next("Verify again:", again)
+}
+
+// Progress returns a progress line for the waiting user, and the time since the start. phase changes only when something happens.
+func (v Verdict) Progress() (line, phase string, elapsed time.Duration) {
+	phase = v.headline()
+	if !v.isNode() {
+		phase = check.Plural(v.pool.Nodes, "node") + "; " + phase
+	}
+	return fmt.Sprintf("%s (%s of %s)", phase, watch.FormatDuration(v.elapsed()), watch.FormatDuration(v.For)), phase, v.elapsed()
+}
+
+// Verification returns the section of the report that has the watch's measurements.
+func (v Verdict) Verification() *report.Verification {
+	nodes := &report.WatchedNodes{Target: v.Target, Left: v.left, ReadyPods: v.readyPods}
+	if len(v.Pools) > 0 {
+		nodes.Before = new(v.Before)
+		nodes.Now = new(scaledown.ToPlanSize(v.pool.Size))
+	}
+	for _, pod := range v.waitingPods {
+		nodes.WaitingPods = append(nodes.WaitingPods, scaledown.PodName(pod))
+	}
+	return &report.Verification{Kind: v.about.Kind, StartedAt: metav1.NewTime(v.Started), Interrupted: v.Interrupted, Nodes: nodes,
+		WatchedSeconds: int64(v.elapsed().Seconds()), RemainingSeconds: int64(max(v.due.Sub(v.cluster.At), 0).Seconds())}
+}

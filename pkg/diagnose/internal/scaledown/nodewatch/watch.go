@@ -1,0 +1,172 @@
+// Package nodewatch decides whether a scale-down fix worked. A [Watch] takes in one snapshot after another. Its verdict follows from the
+// last snapshot and a small [Record] of the earlier ones, so a bundle gives the same verdict as the live run.
+package nodewatch
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/removals"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown/answers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/watch"
+	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+// Record is what a watch keeps of its earlier snapshots. Its JSON form is [workload.WatchFile].
+type Record struct {
+	// Subject is as "nodepool general".
+	Subject     string        `json:"subject"`
+	Target      string        `json:"target,omitempty"`
+	For         time.Duration `json:"forNanos"`
+	Started     time.Time     `json:"started"`
+	Interrupted bool          `json:"interrupted,omitempty"`
+	// Pools are the NodePool or node groups of the subject, and Before is their size at the start.
+	Pools  []string        `json:"pools,omitempty"`
+	Before report.PlanSize `json:"before"`
+	// Residents has each node of the subject that was seen, with the workloads that had a Ready pod there.
+	Residents map[string][]report.Subject `json:"residents"`
+}
+
+// Watch follows a NodePool, a node group or a node after a fix.
+type Watch struct {
+	Record
+	about  report.Subject
+	target scaledown.Target
+
+	// These are from the latest snapshot. nodes are those of the subject, and pool is the state of its pools.
+	cluster  *answers.Cluster
+	removals *removals.Log
+	nodes    []*disruption.Node
+	pool     scaledown.PoolState
+
+	cache outlookCache
+	// failingSince is the time since which every verdict was failing.
+	failingSince time.Time
+}
+
+// New returns a watch of a Node or NodePool that takes at most limit, or the default time if that is 0.
+func New(about report.Subject, target string, limit time.Duration) (*Watch, error) {
+	w := &Watch{about: about}
+	w.Record = Record{Subject: w.resource() + " " + about.Name, Target: target, For: cmp.Or(limit, watch.LongestWatchTime)}
+	return w, w.parseTarget()
+}
+
+func (w *Watch) resource() string { return strings.ToLower(w.about.Kind) }
+func (w *Watch) isNode() bool     { return w.about.Kind == "Node" }
+
+func (w *Watch) parseTarget() (err error) {
+	w.target, err = scaledown.ParseTarget(w.Target)
+	if err == nil && w.Target != "" && w.isNode() != (w.target.Measure == scaledown.Gone) {
+		err = errors.New("gone is the only target of a node, and none of a pool")
+	}
+	if err != nil {
+		return fmt.Errorf("--target=%q: %w", w.Target, err)
+	}
+	return nil
+}
+
+// Restore continues the watch of the same subject that a snapshot stores, if any. A target that was given replaces the stored one.
+func (w *Watch) Restore(s *snapshot.Snapshot) error {
+	data, err := s.File(workload.WatchFile)
+	if facts.IsAbsent(err) {
+		return nil
+	}
+	var stored Record
+	if err != nil || json.NewDecoder(bytes.NewReader(data)).Decode(&stored) != nil {
+		return fmt.Errorf("%s is not the record of a watch", workload.WatchFile)
+	}
+	if stored.Subject == w.Subject {
+		stored.Target = cmp.Or(w.Target, stored.Target)
+		w.Record = stored
+	}
+	return w.parseTarget()
+}
+
+// Observe takes in the next snapshot. After an error, the watch is unchanged.
+func (w *Watch) Observe(c *answers.Cluster) error {
+	pools, err := w.findPools(c)
+	if err != nil {
+		return err
+	}
+	w.cluster = c
+	w.removals = removals.Read(c.Snap, c.At)
+	w.Pools = pools
+	w.nodes = nil
+	w.pool = scaledown.PoolState{}
+	for _, node := range c.Nodes {
+		watched := slices.Contains(pools, scaledown.PoolOf(c.Cluster, node.Name()))
+		if watched {
+			w.addToPool(node)
+		}
+		if w.isNode() {
+			watched = node.Name() == w.about.Name
+		}
+		if watched {
+			w.nodes = append(w.nodes, node)
+		}
+	}
+	if w.Started.IsZero() {
+		w.Started = c.At
+		w.Before = scaledown.ToPlanSize(w.pool.Size)
+	}
+	w.recordResidents()
+	return nil
+}
+
+// findPools returns the pools of the subject. It fails if the subject is unknown, or if a list is missing whose absence would look like
+// removed nodes.
+func (w *Watch) findPools(c *answers.Cluster) ([]string, error) {
+	if _, err := c.PoolNames(); err != nil {
+		return nil, err
+	}
+	unread := cmp.Or(c.NodesErr, c.PodsErr)
+	if len(c.NodePools()) > 0 {
+		unread = cmp.Or(unread, c.ClaimsErr)
+	}
+	if unread != nil {
+		return nil, fmt.Errorf("cannot verify %s without all nodes, NodeClaims and pods: %w", w.Subject, unread)
+	}
+	if w.isNode() {
+		return w.findPoolOfNode(c)
+	}
+	pools, err := c.PoolsNamed(w.about.Name)
+	if err != nil && c.PoolsErr == nil && w.target == (scaledown.Target{Measure: scaledown.ByNodes}) { // an emptied NodePool may be deleted
+		return []string{w.about.Name}, nil
+	}
+	return pools, err
+}
+
+func (w *Watch) findPoolOfNode(c *answers.Cluster) ([]string, error) {
+	name := w.about.Name
+	removal, traced := removals.Read(c.Snap, c.At).DeletedNodeRemoval(name)
+	switch pool := cmp.Or(scaledown.PoolOf(c.Cluster, name), removal.Pool); {
+	case !w.Started.IsZero():
+		return w.Pools, nil
+	case pool != "":
+		return []string{pool}, nil
+	case c.NodeNamed(name) == nil && !traced && w.Target == "":
+		return nil, fmt.Errorf("nodes %q not found, and no event shows its removal; if the name is right, add --target gone", name)
+	}
+	return nil, nil
+}
+
+func (w *Watch) addToPool(node *disruption.Node) {
+	w.pool.Size = w.pool.Plus(scaledown.SizeOfNode(w.cluster.Cluster, node))
+	if scaledown.HasDrifted(w.cluster.Cluster, node.Name()) {
+		w.pool.Drifted++
+	}
+}
+
+func (w *Watch) elapsed() time.Duration { return w.cluster.At.Sub(w.Started) }
+func (w *Watch) deadline() time.Time    { return w.Started.Add(w.For) }

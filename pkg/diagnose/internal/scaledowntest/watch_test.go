@@ -1,0 +1,158 @@
+package scaledowntest
+
+import (
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown/answers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown/nodewatch"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+// watchOf parses a printed verify command.
+func watchOf(t *testing.T, command string) diagnose.NodeWatchOptions {
+	t.Helper()
+	var subject, target, duration string
+	if _, err := fmt.Sscanf(command, "kubectl noderes verify %s --target %s --for %s", &subject, &target, &duration); err != nil {
+		t.Fatalf("%q: %v", command, err)
+	}
+	return diagnose.NodeWatchOptions{Of: watchedSubject(subject), Target: target, For: must[time.Duration](t)(time.ParseDuration(duration))}
+}
+
+func watchedSubject(argument string) report.Subject {
+	resource, name, _ := strings.Cut(argument, "/")
+	return report.Subject{Kind: map[string]string{"node": "Node", "nodepool": "NodePool"}[resource], Name: name}
+}
+
+// withoutNodes returns a copy of the world in which the nodes and their pods are gone.
+func (w *world) withoutNodes(names ...string) *world {
+	after := *w
+	after.Nodes = slices.DeleteFunc(slices.Clone(w.Nodes), func(node corev1.Node) bool { return slices.Contains(names, node.Name) })
+	after.Claims = slices.DeleteFunc(slices.Clone(w.Claims), func(claim karpenter.NodeClaim) bool { return slices.Contains(names, claim.Status.NodeName) })
+	after.Pods = slices.DeleteFunc(slices.Clone(w.Pods), func(pod corev1.Pod) bool { return slices.Contains(names, pod.Spec.NodeName) })
+	return &after
+}
+
+func verdictAfter(t *testing.T, o diagnose.NodeWatchOptions, clusters ...*scaledown.Cluster) nodewatch.Verdict {
+	t.Helper()
+	watch := must[*nodewatch.Watch](t)(nodewatch.New(o.Of, o.Target, o.For))
+	for _, cluster := range clusters {
+		if err := watch.Observe(answers.NewCluster(cluster)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return watch.Judge()
+}
+
+// Every fix that frees nodes prints a verify command. That fails without the fix, waits with it, and is fixed once the nodes are gone,
+// whether or not it saw them go.
+func TestPrintedVerifyFollowsItsFix(t *testing.T) {
+	fixes := map[string]int{}
+	for seed := range uint64(40) {
+		byKarpenter := seed%2 == 0
+		w := wasteful(rand.New(rand.NewPCG(seed, 7)), byKarpenter, 3+int(seed%5))
+		s := w.open(t)
+		for _, r := range []report.Report{must[report.Report](t)(diagnose.NodePool(s, "a", diagnose.Options{})), must[report.Report](t)(diagnose.Node(s, "n0", diagnose.Options{}))} {
+			outcome := fixCheck(r)
+			promisesNothing := len(outcome.Frees) == 0 || (outcome.MayStay && outcome.ShrinksAnyway)
+			if !promisesNothing {
+				fixes[fmt.Sprint(r.Kind, byKarpenter)]++
+				t.Run(fmt.Sprint(r.Kind, seed), func(t *testing.T) { checkPrintedVerify(t, w, r.Answer.Fix) })
+			}
+		}
+	}
+	if len(fixes) < 4 {
+		t.Errorf("not every question had a fix under both autoscalers: %v", fixes)
+	}
+}
+
+func checkPrintedVerify(t *testing.T, w *world, fix *report.Fix) {
+	o := watchOf(t, fix.Verify)
+	before := diagnose.ReadRemoval(w.open(t), diagnose.Options{}).Cluster
+	control := must[report.Report](t)(diagnose.WatchedNodes(before.Snap, o))
+	atRest := len(before.Settlement().Removes) == 0
+	if state := control.Answer.State; state == report.StateFixed || (atRest && state != report.StateFailing) {
+		t.Errorf("%s without the fix: %s, %s", fix.Verify, state, control.Answer.Reason)
+	}
+	edited := must[*scaledown.Cluster](t)(before.After(fix.Edits))
+	if v := verdictAfter(t, o, edited); v.Reason != nodewatch.InProgress {
+		t.Errorf("%s with the fix: %s", fix.Verify, v.Reason)
+	}
+	var removed []string
+	for name := range edited.Settlement().Removes {
+		removed = append(removed, name)
+	}
+	settled := diagnose.ReadRemoval(w.withoutNodes(removed...).open(t), diagnose.Options{}).Cluster
+	for _, seen := range [][]*scaledown.Cluster{{before, settled}, {settled}} {
+		if v := verdictAfter(t, o, seen...); v.Reason != nodewatch.NodesWent {
+			t.Errorf("%s without %v, after %d readings: %s", fix.Verify, removed, len(seen), v.Reason)
+		}
+	}
+}
+
+// threeThinNodes has one small pod on each node.
+func threeThinNodes(edits ...func(*corev1.Pod)) *world {
+	w := newWorld()
+	w.pool("a")
+	for i := range 3 {
+		w.node("a", fmt.Sprint("n", i)).pod(fmt.Sprint("n", i), fmt.Sprint("web-", i), edits...)
+	}
+	return w
+}
+
+func startingFor(age time.Duration, phase corev1.PodPhase) func(*corev1.Pod) {
+	return func(pod *corev1.Pod) {
+		pod.CreationTimestamp = metav1.NewTime(now.Add(-age))
+		pod.Status = corev1.PodStatus{Phase: phase}
+	}
+}
+
+func TestVerdictsOnNodes(t *testing.T) {
+	kept := func() *world { return threeThinNodes(protected("true")) }
+	closed := threeThinNodes()
+	inBlockingWindow(closed)
+	closedAndKept := kept()
+	inBlockingWindow(closedAndKept)
+	for name, c := range map[string]struct {
+		subject, target string
+		now             *world
+		want            report.Reason
+	}{
+		"another blocker keeps the rest":   {"nodepool/a", "nodes=2", kept().withoutNodes("n0"), nodewatch.NodesWent},
+		"at rest within the range":         {"nodepool/a", "nodes=1-2", kept().withoutNodes("n0"), nodewatch.NodesWent},
+		"still moving within the range":    {"nodepool/a", "nodes=1-2", threeThinNodes().withoutNodes("n0"), nodewatch.InProgress},
+		"at rest above the target":         {"nodepool/a", "nodes=1", kept().withoutNodes("n0"), nodewatch.StillKept},
+		"no target, and a node went":       {"nodepool/a", "", kept().withoutNodes("n0"), nodewatch.NodesWent},
+		"no target, and none went":         {"nodepool/a", "", kept(), nodewatch.StillKept},
+		"no price to compare":              {"nodepool/a", "cost=100", kept(), nodewatch.NotForecast},
+		"the fix is being rolled out":      {"nodepool/a", "nodes=1", kept().pod("n0", "web-new", startingFor(time.Second, corev1.PodPending)), nodewatch.PodsChanging},
+		"a closed window":                  {"nodepool/a", "nodes=1", closed, nodewatch.NotDueYet},
+		"a blocker that outlasts a window": {"node/n0", "gone", closedAndKept, nodewatch.StillKept},
+		"a moved pod starts":               {"node/n0", "", kept().withoutNodes("n0").pod("", "web-new", startingFor(time.Second, corev1.PodPending)), nodewatch.PodsNotReady},
+		"a moved pod stays Pending":        {"node/n0", "", kept().withoutNodes("n0").pod("", "web-new", startingFor(3*time.Minute, corev1.PodPending)), nodewatch.PodsPending},
+		"a pod was Pending before":         {"node/n0", "", kept().withoutNodes("n0").pod("", "web-new", startingFor(time.Hour, corev1.PodPending)), nodewatch.NodesWent},
+	} {
+		o := diagnose.NodeWatchOptions{Of: watchedSubject(c.subject), Target: c.target}
+		start := diagnose.ReadRemoval(kept().open(t), diagnose.Options{At: now.Add(-5 * time.Minute)}).Cluster
+		record := must[[]byte](t)(json.Marshal(verdictAfter(t, o, start).Record))
+		last := must[*snapshot.Snapshot](t)(c.now.open(t).WithFile(workload.WatchFile, record))
+		r := must[report.Report](t)(diagnose.WatchedNodes(last, o))
+		if faults := bundletest.GrammarFaults(r); r.Answer.Reason != c.want || len(faults) > 0 {
+			t.Errorf("%s: %s, want %s; %v", name, r.Answer.Reason, c.want, faults)
+		}
+	}
+}
