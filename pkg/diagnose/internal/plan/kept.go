@@ -103,7 +103,9 @@ func withConstraint(cause report.PlanKept, need *placement.Need) report.PlanKept
 	if lacksRoom {
 		cause.Detail = cmp.Or(device, cause.Detail)
 	}
-	if !lacksRoom && !scaledown.IsPlaceholder(need.Pod) {
+	if scaledown.IsPlaceholder(need.Pod) {
+		cause.Detail = fmt.Sprint("placeholder pods with priority ", *need.Pod.Spec.Priority)
+	} else if !lacksRoom {
 		cause.Constraint = string(need.Constraint.Kind)
 	}
 	if !lacksRoom || device != "" {

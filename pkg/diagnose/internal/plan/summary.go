@@ -148,7 +148,7 @@ func (s summary) sizesText() string {
 		parts = append(parts, strconv.Itoa(plan.Settled.Nodes)+" with no change")
 	case sizeText(*plan.Settled) != sizeText(plan.Now):
 		parts = append(parts, sizeText(*plan.Settled)+" with no change")
-	case len(plan.Steps) == 0:
+	case len(plan.Steps) == 0 && !s.expectsRemovalNow():
 		parts = append(parts, "no removal expected now")
 	}
 	if steps := len(plan.Steps); steps > 0 {
@@ -159,6 +159,12 @@ func (s summary) sizesText() string {
 		}
 	}
 	return strings.Join(parts, "; ")
+}
+
+// expectsRemovalNow reports whether the forecast starts at once, or Karpenter has announced a consolidation.
+func (s summary) expectsRemovalNow() bool {
+	startsNow := len(s.plan.Forecast) > 0 && s.plan.Forecast[0].From.IsZero()
+	return startsNow || check.Has(s.activity, report.ProbablyRemovable)
 }
 
 func sizeText(size report.PlanSize) string {

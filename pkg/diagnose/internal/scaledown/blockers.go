@@ -1,6 +1,8 @@
 package scaledown
 
 import (
+	"slices"
+
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
@@ -33,7 +35,13 @@ func BlocksRemoval(f check.Finding) bool {
 }
 
 // HasDriftFinding reports whether a node's findings say that Karpenter will replace it because of drift, regardless of any saving.
-func HasDriftFinding(findings []check.Finding) bool { return check.Has(findings, report.DriftQueued) }
+func HasDriftFinding(findings []check.Finding) bool { return slices.ContainsFunc(findings, IsDrift) }
+
+// IsDrift reports whether f is about a drifted node that waits for its replacement.
+func IsDrift(f check.Finding) bool { return f.Code == report.DriftQueued }
+
+// IsFinishedWave reports whether f is about a [Wave] that is over.
+func IsFinishedWave(f check.Finding) bool { return f.Code == report.NodesReplaced }
 
 // HasDrifted reports whether Karpenter has marked a node as drifted.
 func HasDrifted(c *Cluster, node string) bool {
@@ -44,7 +52,7 @@ func HasDrifted(c *Cluster, node string) bool {
 // IsWidespreadDrift reports whether the finding is about a drifted node, in a pool where several nodes, and at least 10%, have drifted.
 // Those that are leaving or gone count too, so that the result holds until the last one is replaced.
 func IsWidespreadDrift(pool *report.PoolSummary, f check.Finding) bool {
-	if !HasDriftFinding([]check.Finding{f}) {
+	if !IsDrift(f) {
 		return false
 	}
 	drifted := 0

@@ -11,7 +11,7 @@ func RepeatsLead(lead, f check.Finding) bool {
 	case report.NodePoolLimitReached:
 		return lead.Code == report.PodsFitNowhere && lead.Reason == "LimitsExceeded" && f.Reason != ReasonPodsPending
 	case report.BudgetOneBarsMultiNode:
-		return f.Severity == report.Info && (lead.Code.Has(report.Need) || lead.Code == report.NodesReplaced)
+		return f.Severity == report.Info && (lead.Code.Has(report.Need) || IsFinishedWave(lead))
 	}
 	return lead.Reason == ReasonManyLeaving && f.Code == lead.Code
 }
@@ -36,7 +36,7 @@ func StopsDrift(c *Cluster, f check.Finding) bool {
 		return false
 	}
 	switch {
-	case HasDriftFinding([]check.Finding{f}):
+	case IsDrift(f):
 		return f.Reason != "" // only an obstacle has a reason
 	case f.Code.Has(report.Need):
 		return !BlocksOnlyConsolidation(f)

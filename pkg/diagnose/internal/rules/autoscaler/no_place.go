@@ -199,5 +199,10 @@ func (n *Node) describeVolumeConstraint(f *check.Finding) {
 	}
 }
 
-// Need returns the pod that keeps the node and its constraint, or nil.
-func (n *Node) Need() *placement.Need { return decidingNeed(n.verdict) }
+// NeedBehind returns the pod and the constraint that a finding of the node is about, or nil.
+func (n *Node) NeedBehind(f check.Finding) *placement.Need {
+	if need := decidingNeed(n.verdict); need != nil && constraintCode(need.Constraint) == f.Code {
+		return need
+	}
+	return nil
+}

@@ -42,3 +42,13 @@ func (n *nodeCase) announcedConsolidation() check.Finding {
 	f.Remedies = []check.Remedy{check.Wait("Karpenter validates that for 15s, and then disrupts the node.")}
 	return f
 }
+
+// announcements returns a finding for each node of the pool whose consolidation Karpenter has announced.
+func (p *Pool) announcements() (found []check.Finding) {
+	for _, node := range p.Members {
+		if scaledown.DepartureOf(p.Cluster.Cluster, node).IsAnnounced() {
+			found = append(found, p.nodeOf(node).announcedConsolidation())
+		}
+	}
+	return found
+}

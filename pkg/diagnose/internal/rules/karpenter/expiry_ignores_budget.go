@@ -116,6 +116,17 @@ func (n *nodeCase) promoteExpiry(expiry *check.Finding, found []check.Finding) {
 	}
 }
 
+// promoteImminentExpiry makes a node's expiry the answer about its pool, if the drain begins within minutes and will be blocked.
+func (n *nodeCase) promoteImminentExpiry(found []check.Finding) {
+	i := slices.IndexFunc(found, func(f check.Finding) bool { return f.Code == report.ExpiryIgnoresBudget })
+	if i < 0 || n.State.NodeClaim.Spec.TerminationGracePeriod != nil || !slices.ContainsFunc(found, stopsDrain) {
+		return
+	}
+	if at, _ := disruption.ExpiresAt(n.State.NodeClaim); at.Sub(n.At) <= maxReactionTime {
+		n.promoteExpiry(&found[i], found)
+	}
+}
+
 // stopsDrain reports whether f is about a pod that Karpenter will not be able to evict.
 func stopsDrain(f check.Finding) bool {
 	return !f.Passing && scaledown.BlocksRemoval(f) && (f.Code.Has(report.BlocksEviction) || f.Code == report.PodDoNotDisrupt)

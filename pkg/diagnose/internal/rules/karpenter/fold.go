@@ -28,6 +28,7 @@ func (p *Pool) mergedNodeFindings(otherRules func(*scaledown.Node) []check.Findi
 		n := p.nodeOf(node)
 		n.recordGaps()
 		nodeFindings := append(n.markTransient(check.Apply(rules, n)), otherRules(n.Node)...)
+		n.promoteImminentExpiry(nodeFindings)
 		verdicts = append(verdicts, n.verdictFindings()...)
 		n.addToTally(tally, nodeFindings)
 		if reported := n.verdict().reported; reported != nil && !node.Managed() {

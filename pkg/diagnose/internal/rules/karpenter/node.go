@@ -80,6 +80,9 @@ func adjustFindingsForDrift(claim *karpenter.NodeClaim, blockers []disruption.Bl
 			f.Severity = report.Info
 			f.Role = report.RoleContext
 		}
+		if f.Code == report.DriftQueued { // it comes before the reasons for which consolidation would keep the node
+			f.Explains = neededCodes
+		}
 		if grace := claim.Spec.TerminationGracePeriod; f.Code == report.DriftQueued && grace != nil && slices.ContainsFunc(blockers, disruption.Blocker.OfPod) {
 			f.Figures = append(f.Figures, report.FigureNote.Row(fmt.Sprintf("Protected pods delay its drain by up to %s (terminationGracePeriod), and are then deleted.", scaledown.FormatDuration(grace.Duration))))
 		}

@@ -42,10 +42,10 @@ func (c *Cluster) Settings(name string) []check.Finding {
 }
 
 // Activity returns the findings on what is happening to a pool that a forecast does not explain: pods that its limits keep Pending, many
-// nodes that leave at once, and launches for a taint that is not declared. It simulates nothing.
+// nodes that leave at once, launches for a taint that is not declared, and announcements. It simulates nothing.
 func (c *Cluster) Activity(name string) []check.Finding {
 	p := c.poolOf(c.Karpenter.Pools[name])
-	return slices.Concat(limitKeepsPodsPending(p), manyNodesLeaving(p), startupTaintUndeclared(p))
+	return slices.Concat(limitKeepsPodsPending(p), manyNodesLeaving(p), startupTaintUndeclared(p), p.announcements())
 }
 
 // withUnreadDataCaveat lowers the confidence of a finding that the budgets are open, if the pool's nodes, NodeClaims or pods were not

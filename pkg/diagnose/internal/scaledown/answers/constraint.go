@@ -23,8 +23,8 @@ func (c *Cluster) constraintOf(f check.Finding) *placement.Need {
 	var need *placement.Need
 	if inGroup := c.autoscaler.NodeOf(node); inGroup == nil {
 		need = c.karpenter.NeedOf(node)
-	} else if f.Code != report.CANotUnderutilized {
-		need = inGroup.Need()
+	} else {
+		need = inGroup.NeedBehind(f)
 	}
 	if need == nil || scaledown.ConstraintField(need.Constraint.Kind) == "" || scaledown.IsPlaceholder(need.Pod) {
 		return nil

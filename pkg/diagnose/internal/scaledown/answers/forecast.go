@@ -155,5 +155,5 @@ func removedNames(steps []report.ForecastStep, except string) string {
 }
 
 func endsByItself(cause scaledown.Cause) bool {
-	return !cause.Until.IsZero() || cause.Code == report.DestinationConsolidateAfter || cause.Code == report.BudgetUsedUp
+	return !cause.Until.IsZero() || cause.Code == report.DestinationConsolidateAfter
 }

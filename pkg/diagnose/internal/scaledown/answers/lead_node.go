@@ -103,6 +103,8 @@ func nodeTierByRole(f check.Finding, role report.Role, scaleDown bool) check.Tie
 
 func isCordonFinding(f check.Finding) bool { return f.Code == report.NodeCordoned }
 
+func isClosedWindow(f check.Finding) bool { return f.Code == report.BudgetZeroNow }
+
 func isRemovableFinding(f check.Finding) bool { return f.Code == report.ProbablyRemovable }
 
 // isNodeNeededFinding reports whether f says that a node is needed because its pods have nowhere better to run.

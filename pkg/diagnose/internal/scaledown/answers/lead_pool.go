@@ -32,7 +32,7 @@ func rankMotion(r check.Ranking, tiers []check.Tier, moving motion) {
 	if i := moving.findingIndex(r.Findings); i >= 0 {
 		tiers[i] = min(tiers[i], check.TierMoves)
 	}
-	if i := slices.IndexFunc(r.Findings, func(f check.Finding) bool { return f.Code == report.NodesReplaced }); i >= 0 {
+	if i := slices.IndexFunc(r.Findings, scaledown.IsFinishedWave); i >= 0 {
 		tiers[i] = check.TierNeeded - 1
 	}
 }
@@ -68,7 +68,7 @@ func rankPoolActivity(c *scaledown.Cluster, r check.Ranking, tiers []check.Tier,
 func faultTiers(r check.Ranking, kind report.Kind) []check.Tier {
 	budgetsOpen := slices.ContainsFunc(r.Findings, func(f check.Finding) bool { return f.Code.Role() == report.RoleHealthy })
 	// When a window ends, consolidation may make room below a limit.
-	frozen := slices.ContainsFunc(r.Findings, func(f check.Finding) bool { return f.Code == report.BudgetZeroNow && scaledown.BlocksRemoval(f) })
+	frozen := slices.ContainsFunc(r.Findings, func(f check.Finding) bool { return isClosedWindow(f) && scaledown.BlocksRemoval(f) })
 	tiers := r.MapTiers(func(f check.Finding) check.Tier {
 		if kind == report.BudgetReport && f.Code.Has(report.Decisive) {
 			return check.TierProblem - 1 // a removal inside a window is why users ask, so it ranks before problems

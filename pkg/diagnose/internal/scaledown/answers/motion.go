@@ -42,8 +42,8 @@ func (m motion) findingIndex(findings []check.Finding) int {
 		return -1
 	}
 	for _, matches := range []func(check.Finding) bool{
-		func(f check.Finding) bool { return f.Code == report.DriftQueued && f.Reason == "" && m.drifts() },
-		func(f check.Finding) bool { return f.Code == report.AlreadyDisrupting && f.Passing },
+		func(f check.Finding) bool { return scaledown.IsDrift(f) && f.Reason == "" && m.drifts() },
+		func(f check.Finding) bool { return f.Code.Has(report.Forced) && f.Passing },
 		isRemovableFinding,
 		func(f check.Finding) bool { return f.Passing && f.Code.Has(report.ConsolidationOnly) },
 		func(f check.Finding) bool { return f.Passing && scaledown.BlocksRemoval(f) },
@@ -64,7 +64,7 @@ func hasUndisputedStep(steps []report.ForecastStep) bool {
 func (m motion) isAnswer(forecast poolForecast, findings []check.Finding, lead int, d *check.Draft) bool {
 	f := findings[lead]
 	switch {
-	case f.Reason == scaledown.ReasonManyLeaving, d.Does() == report.ActionFix && f.Code != report.DriftQueued:
+	case f.Reason == scaledown.ReasonManyLeaving, d.Does() == report.ActionFix && !scaledown.IsDrift(f):
 		return false
 	case lead == m.findingIndex(findings):
 		return true
@@ -101,7 +101,7 @@ func (m motion) describe(activity *scaledown.Activity, forecast poolForecast, su
 	switch {
 	case isRemovableFinding(d.Finding) && len(m.begun) == 0:
 		d.Remedies = nil // the title says it all
-	case d.Code != report.DriftQueued:
+	case !scaledown.IsDrift(d.Finding):
 		d.Remedies = []check.Remedy{check.Wait(m.advice(forecast.steps))}
 	}
 }

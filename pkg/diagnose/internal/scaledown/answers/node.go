@@ -164,7 +164,7 @@ func (q *NodeQuestion) Describe(findings []check.Finding, lead int, d *check.Dra
 	}
 	q.place = c.placeOf(*q.verdict(), blockers)
 	c.describePlace(q.place, d)
-	if d.Code == report.DriftQueued && len(d.Remedies) == 0 {
+	if scaledown.IsDrift(d.Finding) && len(d.Remedies) == 0 {
 		d.Remedies = []check.Remedy{check.Wait("Karpenter replaces the node as the budgets allow.")}
 		c.addWaveAlternatives(scaledown.PoolOf(c.Cluster, name), d)
 	}

@@ -24,12 +24,14 @@ type forecastPlace struct {
 	stays bool
 }
 
-// placeOf finds a node in the forecast. It simulates nothing for a node with a lasting blocker.
+// placeOf finds a node in the forecast. It simulates nothing for a node with a lasting blocker, unless it has drifted.
 func (c *Cluster) placeOf(v report.NodeVerdict, blockers []scaledown.Cause) forecastPlace {
 	place := forecastPlace{node: v.Name}
 	blocked := v.Verdict == report.FateBlocked
 	isLasting := func(cause scaledown.Cause) bool { return !endsByItself(cause) }
-	if v.Verdict == report.FateLeaving || (blocked && slices.ContainsFunc(c.relevantBlockers(v.Name, blockers), isLasting)) {
+	awaitsItsTurn := scaledown.HasDrifted(c.Cluster, v.Name) && c.Settlement().Removed(v.Name)
+	staysBlocked := blocked && !awaitsItsTurn && slices.ContainsFunc(c.relevantBlockers(v.Name, blockers), isLasting)
+	if v.Verdict == report.FateLeaving || staysBlocked {
 		return place
 	}
 	place.steps = c.forecast(blocked)
@@ -71,6 +73,10 @@ func describeStep(place forecastPlace, d *check.Draft) {
 	if isNodeNeededFinding(d.Finding) && (step.From.IsZero() || d.Does() == report.ActionOK) {
 		d.Title = "Needed for now"
 		d.Remedies = []check.Remedy{check.Wait("The node cannot go alone, but the forecast removes it with or after others.")}
+		if !step.From.IsZero() {
+			hideFigures(d, func(figure report.Figure) bool { return figure.Kind == report.FigureNote }) // they hold only now
+			d.Remedies = []check.Remedy{check.Wait("The node cannot go yet, but the forecast removes it once other nodes accept its pods.")}
+		}
 	}
 	// A change to propose, or a list of blockers, needs the room.
 	wide := d.Table != nil || d.Does() == report.ActionFix
@@ -100,7 +106,7 @@ func (p forecastPlace) orderText() string {
 	if rivals := compose.TiedWith(step, p.removal); len(rivals) > 0 {
 		text += "; tied with " + screen.FirstNames(rivals)
 	}
-	text += savingClause(step)
+	text += p.savingClause()
 	if step.Score > 0 {
 		text += fmt.Sprintf("; it scores %.2f, and Balanced requires %.2f", step.Score, disruption.Score{}.Threshold())
 	}
@@ -113,10 +119,12 @@ func (p forecastPlace) briefText() string {
 	if len(p.removal.Moves) > 0 {
 		text += ": " + compose.Moves(p.removal, 2)
 	}
-	return text + savingClause(*p.step) + "."
+	return text + p.savingClause() + "."
 }
 
-func savingClause(step report.ForecastStep) string {
+// savingClause gives what the step saves in the node's own pool.
+func (p forecastPlace) savingClause() string {
+	step := scaledown.StepsOfPools([]report.ForecastStep{*p.step}, []string{p.removal.Pool})[0]
 	if step.HourlySaving == nil || *step.HourlySaving <= 0 {
 		return ""
 	}

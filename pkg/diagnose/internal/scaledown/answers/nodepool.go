@@ -188,7 +188,7 @@ func (c *Cluster) describePoolNodes(name, title string, pool scaledown.PoolFindi
 	activity := scaledown.ActivityOf(c.Cluster, name)
 	moving := c.motionOf(name)
 	forecast := c.forecastOfPool(name)
-	driftWaits := d.Code == report.DriftQueued && d.Reason == ""
+	driftWaits := scaledown.IsDrift(d.Finding) && d.Reason == ""
 	forecast.unforeseen = len(forecast.steps) == 0 && (len(moving.begun) > 0 || driftWaits)
 	summary.Forecast = forecast.steps
 	for i, v := range summary.Nodes {

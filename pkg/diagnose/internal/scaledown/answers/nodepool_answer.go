@@ -39,7 +39,7 @@ func addPoolSize(pool *report.PoolSummary, forecast poolForecast, out *check.Dra
 
 // addPastDepartures adds notes on the nodes that have left the pool to the answer out.
 func addPastDepartures(activity *scaledown.Activity, pool *report.PoolSummary, out *check.Draft) {
-	isTheAnswer := out.Reason == scaledown.ReasonManyLeaving || out.Code == report.NodesReplaced
+	isTheAnswer := out.Reason == scaledown.ReasonManyLeaving || scaledown.IsFinishedWave(out.Finding)
 	note := report.FigureNote.Row(turnoverNote(pool.Turnover))
 	note.Wide = isTheAnswer || mayFreeNodes(out.Remedies)
 	if wave, found := activity.Wave(); found && wave.IsOver() && wave.Setting() != "" && note.Text != "" && !isTheAnswer {
@@ -133,7 +133,7 @@ func titleOfPoolLosingNodes(f check.Finding) string {
 	switch {
 	case f.Title != "":
 		return ""
-	case scaledown.HasDriftFinding([]check.Finding{f}) && f.Category() != report.CategoryBlocked:
+	case scaledown.IsDrift(f) && f.Category() != report.CategoryBlocked:
 		return titleDrifting
 	case f.Code.Has(report.Queued|report.Forced) && f.Category() != report.CategoryBlocked:
 		return "Removing a node"

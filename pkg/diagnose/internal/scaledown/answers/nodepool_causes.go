@@ -14,7 +14,7 @@ import (
 // addPoolCauses adds to the answer d why the pool's nodes stay, starting with the cause of lead. A single cause needs no table, and an
 // answer about something else, such as drift, gets none.
 func addPoolCauses(result scaledown.PoolFindings, lead check.Finding, d *check.Draft) {
-	if scaledown.HasDriftFinding([]check.Finding{lead}) && !scaledown.BlocksRemoval(lead) {
+	if scaledown.IsDrift(lead) && !scaledown.BlocksRemoval(lead) {
 		addDriftDelay(result.Blocking, d)
 		return
 	}

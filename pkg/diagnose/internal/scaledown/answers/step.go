@@ -159,7 +159,7 @@ func addSavings(causes []report.PoolCause, steps []plan.Step) {
 // prependFixes puts fixes at the front of the finding's list, and drops their duplicates. The advice to wait for a budget window to
 // end stays first.
 func prependFixes(f *check.Finding, first ...check.Remedy) {
-	if f.Code == report.BudgetZeroNow && len(f.Remedies) > 0 && f.Remedies[0].NoChange && !first[0].NoChange {
+	if isClosedWindow(*f) && len(f.Remedies) > 0 && f.Remedies[0].NoChange && !first[0].NoChange {
 		first = slices.Concat(f.Remedies[:1], first)
 		f.Remedies = f.Remedies[1:]
 	}
