@@ -17,6 +17,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 )
 
+// TitleWaiting is the title of a blocker that is part of a rollout or a disruption, and ends with it.
+const TitleWaiting = "Waiting"
+
 // IsPassing reports whether a state is probably transient: it began at since, and has not yet lasted longer than usual. If the snapshot has
 // no capture time, an age is only a lower bound, so the result is false.
 func (c *Cluster) IsPassing(usual time.Duration, since time.Time) bool {

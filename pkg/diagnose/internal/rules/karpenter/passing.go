@@ -12,9 +12,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// titleWaiting is the title of a blocker that ends within about a minute.
-const titleWaiting = "Waiting"
-
 // markTransient marks the findings of a node that describe a state which ends by itself.
 func (n *nodeCase) markTransient(found []check.Finding) []check.Finding {
 	for i := range found {
@@ -35,7 +32,7 @@ func (n *nodeCase) markTransient(found []check.Finding) []check.Finding {
 			// The rule suggests a change only for a timer that keeps being reset.
 			f.Passing = len(f.Remedies) == 0 || f.Reason == "DebugPod"
 			if f.Passing && hasShortTimer(n.pool.Object) {
-				f.Title = titleWaiting
+				f.Title = scaledown.TitleWaiting
 			}
 			if len(f.Remedies) == 0 {
 				f.Remedies = []check.Remedy{check.Wait("The timer elapses at " + n.Clock(n.timer().Ends) + ", unless a pod is added or removed first.")}
@@ -43,13 +40,13 @@ func (n *nodeCase) markTransient(found []check.Finding) []check.Finding {
 		case report.DestinationConsolidateAfter:
 			hasLongTimer := func(to *disruption.Node) bool { return !hasShortTimer(n.nodeOf(to).pool.Object) }
 			if !slices.ContainsFunc(n.need().delayedDestinations, hasLongTimer) {
-				f.Title = titleWaiting
+				f.Title = scaledown.TitleWaiting
 				passing.Wait(f, "Those nodes accept pods once their consolidateAfter has elapsed.")
 			}
 		case report.NodeNominated:
 			f.Passing = f.Reason == "" // only a lasting or repeated nomination has a reason
 			if f.Passing {
-				f.Title = titleWaiting
+				f.Title = scaledown.TitleWaiting
 			}
 		case report.AlreadyDisrupting:
 			f.Passing = true // the finding drain-stuck reports a disruption that takes too long

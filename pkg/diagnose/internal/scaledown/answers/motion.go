@@ -132,7 +132,7 @@ func (m motion) causeRow(activity *scaledown.Activity, summary *report.PoolSumma
 		return report.FigureCause.Row(marked[0].CauseText())
 	}
 	for _, cause := range summary.Causes {
-		if karpenterWaits(m.steps) && !cause.Code.Has(report.Liftable) { // it holds only while timers run
+		if karpenterWaits(m.steps) && !cause.Code.Has(report.ConsolidationOnly) { // the timers explain the wait
 			continue
 		}
 		return report.FigureNote.Row(check.Plural(cause.Nodes, "node") + " kept now; " + cause.Summary)

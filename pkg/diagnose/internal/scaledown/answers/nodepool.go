@@ -196,6 +196,9 @@ func (c *Cluster) describePoolNodes(name, title string, pool scaledown.PoolFindi
 	}
 	if !moving.isAnswer(forecast, findings, lead, d) {
 		describePool(title, pool, forecast, findings, lead, d)
+		if d.Passing && d.Code.Has(report.BlocksEviction|report.PoolWide) { // a budget that running replacements use up
+			d.Title = scaledown.TitleWaiting
+		}
 		c.waitForUsage(name, d)
 		c.describeConstraint(summary, d)
 		addPastDepartures(activity, summary, d)
