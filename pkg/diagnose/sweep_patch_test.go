@@ -42,7 +42,7 @@ func TestSweepPatchesDoWhatChangesSay(t *testing.T) {
 						continue
 					}
 					applied++
-					checkChanges(object, scalarsOf(before), scalarsOf(after), remedy.Changes, fail)
+					checkChanges(object, scalarsOf(before), scalarsOf(after), changesOfEdits(remedy), fail)
 					if undo := remedy.Undo; undo != nil && undo.Irreversible == "" && patchedObjects(recording.s, undo.Edits)[object] != nil {
 						undone++
 						if restored, err := patchAll(object, after, undo.Edits); err != nil || len(differing(scalarsOf(before), scalarsOf(restored))) > 0 {
@@ -56,6 +56,15 @@ func TestSweepPatchesDoWhatChangesSay(t *testing.T) {
 	atLeast(t, applied, 300, "patched objects")
 	atLeast(t, undone, 200, "restored objects")
 	atLeast(t, named, 100, "fields named in a summary")
+}
+
+// changesOfEdits leaves out what a step without edits changes, such as the strategy of a rollout.
+func changesOfEdits(r report.Remedy) []change.FieldChange {
+	return slices.DeleteFunc(slices.Clone(r.Changes), func(field change.FieldChange) bool {
+		return slices.ContainsFunc(r.Steps, func(step change.Step) bool {
+			return len(step.Edits) == 0 && step.Sets != nil && step.Sets.Object == field.Object && step.Sets.Field == field.Field
+		})
+	})
 }
 
 var namedField = regexp.MustCompile(`(?:^|\. )(?:Raise|Lower|Set|Remove) ((?:limits|requests)\.(?:cpu|memory|ephemeral-storage))\b`)

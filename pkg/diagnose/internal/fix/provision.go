@@ -1,6 +1,7 @@
 package fix
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"strconv"
@@ -35,10 +36,18 @@ var hostedPoolLabels = []string{"cloud.google.com/gke-nodepool", "kubernetes.azu
 
 type runsAutoscalerKey struct{}
 
-// mayBeAutoscaled reports whether Cluster Autoscaler may add a node like that of the pod.
+// mayBeAutoscaled reports whether Cluster Autoscaler, or a NodePool other than the pod's own, may add a node for the pod.
 func mayBeAutoscaled(pod *facts.Pod) bool {
-	if node := pod.Node.Object; node != nil && slices.ContainsFunc(hostedPoolLabels, func(key string) bool { return node.Labels[key] != "" }) {
+	own := cmp.Or(pod.Node.Object, &corev1.Node{}).Labels
+	if slices.ContainsFunc(hostedPoolLabels, func(key string) bool { return own[key] != "" }) {
 		return true
+	}
+	nodes, _ := pod.Snap.Nodes()
+	for i := range nodes {
+		pool := nodes[i].Labels[karpenter.NodePoolLabel]
+		if pool != "" && pool != own[karpenter.NodePoolLabel] && podfit.IsNodeEligible(pod.Object, &nodes[i]) {
+			return true
+		}
 	}
 	return pod.Snap.Derived(runsAutoscalerKey{}, func() any {
 		pods, _ := pod.Snap.Pods()

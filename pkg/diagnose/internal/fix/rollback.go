@@ -70,6 +70,7 @@ func Rollback(s *snapshot.Snapshot, regression Regression, pod *facts.Pod) check
 		r.Summary = p.summary
 		r.Steps = p.steps
 		r.Cautions = r.Cautions.And(p.cautions)
+		r = checkRollback(pod, w, patch.Edits(), r)
 	}
 	return r
 }

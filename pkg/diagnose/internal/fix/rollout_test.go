@@ -39,20 +39,23 @@ func TestEveryFixAsksWhetherItsRolloutFinishes(t *testing.T) {
 		recreate  = `strategy: {type: Recreate},`
 		disk      = `accessModes: [ReadWriteOnce], csi: {driver: ebs.csi.aws.com}`
 	)
+	extra := `{metadata: {` + ofDeployment + ` namespace: shop, name: web-1}, spec: {` + mounts + ` nodeName: "n", containers: [{name: app, resources: ` + burstable + `}]}}`
 	for name, test := range map[string]struct{ strategy, volume, nodes, pods, memory, labels, want string }{
-		"room for the surge":            {want: plain},
-		"a full node":                   {memory: "200Mi", want: oldPodsFirst},
-		"a full node under Karpenter":   {memory: "200Mi", labels: "karpenter.sh/nodepool: a", want: plain},
-		"a full node and a spare":       {memory: "200Mi", nodes: spareNode, want: plain},
-		"a full node and a cordon":      {memory: "200Mi", nodes: cordoned, want: oldPodsFirst},
-		"a full node with Recreate":     {memory: "200Mi", strategy: recreate, want: plain},
-		"a disk":                        {volume: disk, nodes: spareNode, want: oldPodsFirst},
-		"a disk on the only node":       {volume: disk, want: plain},
-		"a disk and a node to launch":   {volume: disk, memory: "200Mi", labels: "karpenter.sh/nodepool: a", want: oldPodsFirst},
-		"a disk with Recreate":          {volume: disk, nodes: spareNode, strategy: recreate, want: plain},
-		"a disk that another pod holds": {volume: disk, nodes: spareNode, pods: sharer, want: withheld},
-		"a file system":                 {volume: `accessModes: [ReadWriteOnce], csi: {driver: efs.csi.aws.com}`, nodes: spareNode, want: plain},
-		"a disk for many nodes":         {volume: `accessModes: [ReadWriteMany], csi: {driver: ebs.csi.aws.com}`, nodes: spareNode, want: plain},
+		"room for the surge":               {want: plain},
+		"a full node":                      {memory: "200Mi", want: oldPodsFirst},
+		"a full node under Karpenter":      {memory: "200Mi", labels: "karpenter.sh/nodepool: a", want: plain},
+		"a full node and a spare":          {memory: "200Mi", nodes: spareNode, want: plain},
+		"a full node and a cordon":         {memory: "200Mi", nodes: cordoned, want: oldPodsFirst},
+		"a full node with Recreate":        {memory: "200Mi", strategy: recreate, want: plain},
+		"a disk":                           {volume: disk, nodes: spareNode, want: oldPodsFirst},
+		"a disk on the only node":          {volume: disk, want: plain},
+		"a disk and a node to launch":      {volume: disk, memory: "200Mi", labels: "karpenter.sh/nodepool: a", want: oldPodsFirst},
+		"a disk with Recreate":             {volume: disk, nodes: spareNode, strategy: recreate, want: plain},
+		"a disk that another pod holds":    {volume: disk, nodes: spareNode, pods: sharer, want: withheld},
+		"the room of an unready extra pod": {memory: "300Mi", pods: extra, want: plain},
+		"a disk in an unfinished rollout":  {volume: disk, nodes: spareNode, pods: extra, want: oldPodsFirst},
+		"a file system":                    {volume: `accessModes: [ReadWriteOnce], csi: {driver: efs.csi.aws.com}`, nodes: spareNode, want: plain},
+		"a disk for many nodes":            {volume: `accessModes: [ReadWriteMany], csi: {driver: ebs.csi.aws.com}`, nodes: spareNode, want: plain},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := scene{metadata: ofDeployment, ready: true, nodeMemory: test.memory, nodeLabels: test.labels, lists: map[string]string{

@@ -49,7 +49,7 @@ func (e evaluation) asRollout() rollout.Rollout {
 		Cluster: facts.TrialCluster(pod), Strategy: e.strategy(), Old: []*corev1.Pod{pod.Object}, New: e.predictedPod,
 		NewRevision: e.plan.delivery == deliverByRollout, KeepsOld: e.plan.delivery == deliverAsCopy,
 		Bound: e.plan.delivery == deliverInPlace || e.plan.node != "" || pod.NamedNode() != "",
-		Grows: mayBeAutoscaled(pod) || canProvisionNode(pod, e.predictedPod),
+		Grows: canProvisionNode(pod, e.predictedPod) || mayBeAutoscaled(pod),
 	}
 	isDaemon := podfit.IsDaemon(pod.Object)
 	oneNodeOnly := r.Bound || isDaemon || e.predictedPod.Spec.NodeSelector[corev1.LabelHostname] != ""

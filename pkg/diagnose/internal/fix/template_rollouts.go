@@ -38,6 +38,25 @@ func CheckRollouts(s *snapshot.Snapshot, r check.Remedy) check.Remedy {
 	return r
 }
 
+// checkRollback is [CheckRollouts] for a rollback, whose command may not show its edits. While a pod of the earlier revision runs, the
+// rollout has not got far, and the rollback keeps that pod.
+func checkRollback(pod *facts.Pod, w *facts.Workload, edits []change.Edit, r check.Remedy) check.Remedy {
+	r.RolloutChecked = true
+	isEarlier := func(other *corev1.Pod) bool { return revisionHash(other) != revisionHash(pod.Object) }
+	if pod.Node.Object == nil || slices.ContainsFunc(facts.ReplicasOf(pod), isEarlier) {
+		return r
+	}
+	obstacle := obstacleAfter(pod, w.Object, edits)
+	if obstacle != nil && obstacle.OfSurge {
+		r.Steps = strategyStep(w, manualPlace(r.Steps, w)).Then(r.Steps)
+		r.Cautions = r.Cautions.And(downtimeWarning(w, obstacle))
+	} else if obstacle != nil {
+		r.Steps = r.Steps.Manual()
+		r.Warn(report.CautionAvailability, hangWarning(w.Title(), obstacle))
+	}
+	return r
+}
+
 // scheduledReplica returns a pod of the workload that occupies a node, or nil.
 func scheduledReplica(s *snapshot.Snapshot, o change.Object) *facts.Pod {
 	for _, pod := range s.Replicas(workload.Subject{Kind: o.Kind, Namespace: o.Namespace, Name: o.Name}) {

@@ -41,8 +41,11 @@ func (r Rollout) obstacleOfClaim(name string) *Obstacle {
 	if servesSeveralNodes := slices.ContainsFunc(users, func(user *corev1.Pod) bool { return user.Spec.NodeName != node }); servesSeveralNodes {
 		return nil
 	}
-	isReplaced := slices.ContainsFunc(r.Old, func(old *corev1.Pod) bool { return old.Name == users[0].Name })
-	released := len(users) == 1 && isReplaced && !r.KeepsOld
+	stays := func(user *corev1.Pod) bool {
+		return r.KeepsOld || !slices.ContainsFunc(r.Old, func(old *corev1.Pod) bool { return old.Name == user.Name })
+	}
+	hasOneSuccessor := len(users) == 1 || r.Strategy.Desired == 1
+	released := hasOneSuccessor && !slices.ContainsFunc(users, stays)
 	if (released && !r.Strategy.Surges) || !r.mayLeave(node) {
 		return nil
 	}

@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 )
 
@@ -41,8 +42,11 @@ func (r Rollout) newTrial() *trial {
 		template.Labels = labels.Merge(template.Labels, nextRevision)
 	}
 	t := &trial{Rollout: r, filter: r.Cluster.FilterFor(&template)}
+	t.Old = nil
+	surplus := r.surplus()
 	for _, old := range r.Old {
-		if t.needsPlace(old) {
+		if t.needsPlace(old) && !surplus[old] {
+			t.Old = append(t.Old, old)
 			t.replicas = append(t.replicas, &replica{pod: successorOf(old, template), mayPreempt: podfit.IsDaemon(old) && old.Name != r.New.Name})
 		} else if !r.KeepsOld {
 			t.filter.Remove(old)
@@ -56,6 +60,21 @@ func (r Rollout) newTrial() *trial {
 		t.unknown = fmt.Sprintf("the nodes of only %d of %d replicas were read", len(t.replicas), r.Strategy.Desired)
 	}
 	return t
+}
+
+// surplus returns the extra pods of an unfinished rollout. A Deployment deletes those that are not Ready without waiting for new ones.
+func (r Rollout) surplus() map[*corev1.Pod]bool {
+	if !r.NewRevision || r.Strategy.Assumed || !isControlledBy(r.New, "ReplicaSet") {
+		return nil
+	}
+	scheduled := slices.DeleteFunc(slices.Clone(r.Old), func(old *corev1.Pod) bool { return old.Spec.NodeName == "" || old.DeletionTimestamp != nil })
+	surplus := map[*corev1.Pod]bool{}
+	for _, old := range scheduled {
+		if len(scheduled)-len(surplus) > r.Strategy.Desired && !facts.PodReady(old) {
+			surplus[old] = true
+		}
+	}
+	return surplus
 }
 
 func (t *trial) removeOld() {

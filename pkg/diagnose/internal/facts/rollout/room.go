@@ -60,7 +60,7 @@ func (t *trial) placeBesideLastOldPod() *replica {
 	}
 	displaces := func(old *corev1.Pod) bool {
 		host := t.Cluster.Host(old.Spec.NodeName)
-		return host != nil && t.needsPlace(old) && len(host.Insufficient(old)) > 0
+		return host != nil && len(host.Insufficient(old)) > 0
 	}
 	i := slices.IndexFunc(t.Old, displaces)
 	if i < 0 {
