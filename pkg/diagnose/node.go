@@ -3,6 +3,7 @@ package diagnose
 import (
 	"slices"
 	"strings"
+	"sync"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -53,30 +54,36 @@ func Node(s *snapshot.Snapshot, name string, o Options) (report.Report, error) {
 		versions.Replay += "; " + removal.RulesName()
 	}
 
+	var gaps []report.Gap
+	gapsListed := false
+	pods := sync.OnceValue(func() nodePods {
+		if !gapsListed { // what the rules of its pods lack is no gap of this report
+			return diagnosePods(facts.NewNode(s, name, o.At), o)
+		}
+		return diagnosePods(n, o)
+	})
 	q.Run, q.Try, q.CheckFixes = scaleDown.Findings, scaleDown.Try, scaleDown.CheckFixes
-	q.Combine = append(q.Combine, scaleDown.Combine, func(findings []check.Finding) []check.Finding { return demoteMinorFinding(n, findings) })
+	q.Combine = append(q.Combine, scaleDown.Combine, func(findings []check.Finding) []check.Finding { return demoteMinorFinding(pods, findings) })
 	if removal.Restarts(name) || removal.Removed(name) {
 		q.Combine = append(q.Combine, nodes.ExpectNotReady)
 	}
 	q.Tiers = func(r check.Ranking) []check.Tier {
-		return raiseRejectionAtRestart(n, r, raiseRemovals(r, scaleDown.Tiers(r, supposed)))
+		return raiseRejectionAtRestart(pods, r, raiseRemovals(r, scaleDown.Tiers(r, supposed)))
 	}
 	var placed *report.Placement
-	var gaps []report.Gap
 	var resources []report.NodeResource
 	q.Describe = func(findings []check.Finding, lead int, d *check.Draft) {
 		describeNode(n, d)
 		scaleDown.Describe(findings, lead, d)
 		placed = managers.Of(n).Placement(n.Pods)
-		gaps = n.Gaps.List() // what the rules of its pods lack is no gap of this report
+		gaps = n.Gaps.List()
+		gapsListed = true
 		if !supposed && shouldShowPodProblems(findings[lead]) {
-			if problems := podProblems(n); len(problems) > 0 {
-				describePodProblems(n, problems, d)
-			}
+			describePodProblems(n, pods(), d)
 		}
 		if !supposed { // other settings may reserve other amounts
 			resources = capacity.Of(n)
-			describeCapacity(resources, d)
+			describeCapacity(n, resources, d)
 		}
 		preview.Describe(findings, d)
 		describeVersion(n, d)

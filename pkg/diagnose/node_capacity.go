@@ -3,10 +3,13 @@ package diagnose
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/inuse"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -16,11 +19,15 @@ import (
 func foundNoFault(lead report.Code) bool { return lead.Has(report.Coverage) || lead.Has(report.Minor) }
 
 // describeCapacity shows where a node's capacity went, if the node itself has no problem to show.
-func describeCapacity(resources []report.NodeResource, draft *check.Draft) {
+func describeCapacity(n *facts.Node, resources []report.NodeResource, draft *check.Draft) {
 	if !foundNoFault(draft.Code) || draft.Table != nil || len(resources) == 0 {
 		return
 	}
 	draft.Table = compose.NodeResources(resources)
+	draft.Table.Legend = "REQUESTED: % of allocatable. USED: % of capacity"
+	if window := inuse.CPUOfNode(n).Window; window != "" {
+		draft.Table.Legend += ", CPU over " + strings.TrimPrefix(window, "the ")
+	}
 	draft.Figures = slices.Clone(draft.Figures)
 	for i := range draft.Figures {
 		if figure := &draft.Figures[i]; figure.Kind == report.FigureCPU || figure.Kind == report.FigureMemory {

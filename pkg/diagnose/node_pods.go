@@ -3,13 +3,12 @@ package diagnose
 import (
 	"fmt"
 	"slices"
-	"time"
-
-	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/coverage"
+	"github.com/noderes/kubectl-noderes/pkg/internal/debugpod"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -20,10 +19,17 @@ func shouldShowPodProblems(lead check.Finding) bool {
 	return lead.Code.Has(report.Coverage) || (minor && lead.Severity == report.Info)
 }
 
-// describePodProblems rewrites the answer about a node to show the pods that were killed, evicted, rejected, misplaced or not started
-// there, because they are usually why the user asks. The findings, and so the exit status, stay those of the node.
-func describePodProblems(n *facts.Node, problems []check.Finding, draft *check.Draft) {
+// describePodProblems rewrites the answer about a node to show the pods that have a problem,
+// because they are usually why the user asks. The findings, and so the exit status, stay those of the node.
+func describePodProblems(n *facts.Node, pods nodePods, draft *check.Draft) {
 	const maxRows = 3
+	problems := pods.problems
+	if len(problems) == 0 {
+		if pods.unchecked > 0 && draft.Role == report.RoleHealthy {
+			draft.Headline += "; not checked: throttling of " + check.Plural(pods.unchecked, "pod")
+		}
+		return
+	}
 	original := *draft
 	draft.SetState("pods in trouble")
 	draft.Reason = report.PodsInTrouble
@@ -63,74 +69,74 @@ func affectedPodsHeadline(affected, total int) string {
 
 // demoteMinorFinding turns a minor finding, such as the lack of an autoscaler, into context if the node could not be fully checked and its
 // pods have problems. The answer can then show those pods.
-func demoteMinorFinding(n *facts.Node, findings []check.Finding) []check.Finding {
+func demoteMinorFinding(pods func() nodePods, findings []check.Finding) []check.Finding {
 	i := slices.IndexFunc(findings, func(f check.Finding) bool { return f.Code.Has(report.Minor) })
 	// If the node was fully checked, that result is the answer anyway.
 	unchecked := slices.ContainsFunc(findings, func(f check.Finding) bool { return f.Code.Has(report.Coverage) && f.Code.Role() == report.RoleUnknown })
-	// The pods are checked on a copy of the node, so that their gaps are not reported for the node.
-	if i >= 0 && unchecked && len(podProblems(facts.NewNode(n.Snap, n.Name, n.At))) > 0 {
+	if i >= 0 && unchecked && len(pods().problems) > 0 {
 		findings[i].Role = report.RoleContext
 	}
 	return findings
 }
 
 // raiseRejectionAtRestart lets a running pod that a kubelet restart would reject lead over "no fault found", unless pods already fail.
-func raiseRejectionAtRestart(n *facts.Node, r check.Ranking, tiers []check.Tier) []check.Tier {
+func raiseRejectionAtRestart(pods func() nodePods, r check.Ranking, tiers []check.Tier) []check.Tier {
 	i := slices.IndexFunc(r.Findings, func(f check.Finding) bool { return check.RejectsAtRestart(f.Finding) })
-	if i >= 0 && foundNoFault(r.Findings[slices.Index(tiers, slices.Min(tiers))].Code) && len(podProblems(facts.NewNode(n.Snap, n.Name, n.At))) == 0 {
+	if i >= 0 && foundNoFault(r.Findings[slices.Index(tiers, slices.Min(tiers))].Code) && len(pods().problems) == 0 {
 		tiers[i] = slices.Min(tiers) - 1
 	}
 	return tiers
 }
 
-// podProblems returns the most severe resource finding of each pod on a node, worst first. It checks a limited number of failed pods,
-// because a controller can leave thousands. It does not use pod cgroups or events, which are not collected for a node report.
-func podProblems(n *facts.Node) (out []check.Finding) {
-	const maxPerFailureKind = 30
-	type failureKind struct{ active, rejected, evicted bool }
-	countByKind := map[failureKind]int{}
+// nodePods is the diagnosis of a node's pods.
+type nodePods struct {
+	// problems has the lead of each pod with a current problem, worst first.
+	problems []check.Finding
+	// unchecked counts the other running pods whose throttling or memory is not known.
+	unchecked int
+}
+
+// diagnosePods asks podQuestion about the pods of a node. It asks about a limited number of ended pods, because a controller can leave
+// thousands.
+func diagnosePods(n *facts.Node, o Options) (pods nodePods) {
+	const maxEndedPerReason = 30
+	showsProblem := newTriage(n)
+	ended := map[string]int{}
 	for i := range n.Pods {
-		pod := &n.Pods[i]
-		failing := failedRecently(n, pod) || hasWaitingContainer(pod)
-		if failing {
-			kind := failureKind{facts.IsActivePod(pod), facts.RejectedByKubelet(pod.Status), pod.Status.Reason == facts.ReasonEvicted}
-			countByKind[kind]++
-			if countByKind[kind] > maxPerFailureKind {
-				continue
-			}
-		} else if !facts.IsActivePod(pod) {
+		object := &n.Pods[i]
+		if debugpod.Is(object) { // a debug pod is throttled by design
 			continue
 		}
-		podFacts := facts.NewPodWithoutCgroups(n, pod)
-		podFacts.WithoutEvents = true
-		// Every pod is checked for a split across NUMA nodes. Only a failing pod is checked for what ended it.
-		found := applyOnly(podRules, podFacts, func(code report.Code) bool { return code == report.NUMASplit || (failing && code.Has(report.EndsPod)) })
-		check.Order(found)
-		if len(found) > 0 && found[0].Severity != report.Info {
-			out = append(out, setStatusTitles(podFacts, found[:1])...)
+		if !facts.IsActivePod(object) {
+			reason := string(object.Status.Phase) + object.Status.Reason
+			ended[reason]++
+			if ended[reason] > maxEndedPerReason {
+				continue
+			}
+		}
+		pod := facts.NewPod(n, object)
+		switch showsProblem(pod) {
+		case facts.Unknown:
+			pods.unchecked++
+			continue
+		case facts.No:
+			continue
+		}
+		findings, lead := podQuestion(pod, Options{History: o.History}).Ranked()
+		if lead >= 0 && isCurrentProblem(pod, findings[lead]) {
+			pods.problems = append(pods.problems, findings[lead])
+		} else if !pod.Ended() && slices.ContainsFunc(findings, coverage.Unchecked) {
+			pods.unchecked++
 		}
 	}
-	check.Order(out)
-	return out
+	check.Order(pods.problems)
+	return pods
 }
 
-// failedRecently reports whether the pod or one of its containers failed within a day.
-func failedRecently(n *facts.Node, pod *corev1.Pod) bool {
-	var last time.Time
-	for _, container := range facts.ContainersOf(pod) {
-		if end := container.End(); end != nil && end.ExitCode != 0 && end.FinishedAt.After(last) {
-			last = end.FinishedAt.Time
-		}
-	}
-	if last.IsZero() && pod.Status.Phase == corev1.PodFailed {
-		last = pod.CreationTimestamp.Time
-	}
-	return !last.IsZero() && n.At.Sub(last) < 24*time.Hour
-}
-
-// hasWaitingContainer reports whether a pod is active and has a container in the Waiting state.
-func hasWaitingContainer(pod *corev1.Pod) bool {
-	return facts.IsActivePod(pod) && slices.ContainsFunc(facts.ContainersOf(pod), func(container facts.Container) bool {
-		return container.Status != nil && container.Status.State.Waiting != nil
-	})
+// isCurrentProblem reports whether a pod's lead is a problem of that pod which has not ended.
+func isCurrentProblem(pod *facts.Pod, lead check.Finding) bool {
+	keepsExiting := lead.Category() == report.CategoryTerminated && !pod.Ended() && !pod.PodReady() // a back-off is only an info
+	warns := lead.Severity != report.Info && lead.Plays() == report.RoleCause
+	isOwn := lead.Subject.Kind == "Pod" && !lead.OfWorkload
+	return isOwn && !lead.Past && (warns || keepsExiting)
 }

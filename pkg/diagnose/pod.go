@@ -1,6 +1,7 @@
 package diagnose
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 
@@ -75,13 +76,21 @@ func explainPod(s *snapshot.Snapshot, pod *corev1.Pod, o Options) (report.Report
 		Decision:   decision,
 		Resources:  resources,
 		Gaps:       n.Gaps.List(),
-		Workload:   scan.SubjectOf(workload.SubjectOf(&pod.ObjectMeta)),
+		Workload:   workloadSubject(c),
 	}
 	r.Run = reportedRun(c, findings[r.LeadIndex()])
 	if c.IsFragment() {
 		addMissingFieldsGap(c, &r)
 	}
 	return withFailedReads(s, withoutPlaceholderNames(r)), nil
+}
+
+// workloadSubject returns the workload that a fix of the pod edits, such as the CronJob of its Job, or else its controller or the pod.
+func workloadSubject(pod *facts.Pod) report.Subject {
+	if owner := pod.Workload(); owner != nil {
+		return report.Subject{Kind: owner.Kind, Namespace: pod.Object.Namespace, Name: owner.Name}
+	}
+	return scan.SubjectOf(workload.SubjectOf(&pod.Object.ObjectMeta))
 }
 
 // podQuestion asks what is wrong with a pod, for explain and for scan.
@@ -138,7 +147,7 @@ func describePod(c *facts.Pod, findings []check.Finding, d *check.Draft) {
 		coverage.DescribeHealthy(c, findings, d)
 	} else {
 		status := statusReasonsOf(c, d.Subject.Container)
-		d.Status = status.statusLine(d.Heading(), d.KillsInHeadline)
+		d.Status = status.statusLine(d.Heading(), cmp.Or(d.Occurred, &report.Occurrences{}).Count)
 		for i, f := range findings { // the status has the exit code and the restarts
 			restates := termination.RestatesStatus(f) || diagnosis.RestatesProbeKill(f.Finding, d.Finding.Finding)
 			findings[i].Repeats = f.Repeats || (!f.Lead && f.Subject == d.Subject && restates)

@@ -277,15 +277,15 @@ func TestKubeletsReadingIsRefused(t *testing.T) {
 	}
 }
 
-// What is said of a node needs one reading of its files.
-func TestNodeIsReadOnce(t *testing.T) {
+// Usage and throttling need two readings, but the findings of these nodes need only one.
+func TestNodeFindingsNeedOneReading(t *testing.T) {
 	for _, archive := range []string{"smt2-k612/bundle", "numa4-k61/bundle"} {
 		two := sampled(t, archive)
 		one := two.Clone()
 		one.T = t
 		one.OneReading()
-		want, errWant := json.Marshal(explainNode(two, Options{}))
-		got, errGot := json.Marshal(explainNode(one, Options{}))
+		want, errWant := json.Marshal(explainNode(two, Options{}).Findings)
+		got, errGot := json.Marshal(explainNode(one, Options{}).Findings)
 		if errWant != nil || errGot != nil || string(want) != string(got) {
 			t.Errorf("%s: another report: %s", archive, cmp.Diff(string(want), string(got)))
 		}

@@ -31,6 +31,8 @@ type Scope struct {
 	NodePool string
 	// OwnerLabel is the label that names the owner of a pod or node. By default the namespace is the owner.
 	OwnerLabel string
+	// JoinJobs puts the Jobs of a CronJob into one row.
+	JoinJobs bool
 }
 
 // scanner is one scan.
@@ -77,6 +79,7 @@ func Scan(s *snapshot.Snapshot, scope Scope, o Options) (report.Report, error) {
 		scanner.scanNodes()
 		names := scanner.scanPools()
 		unsavedLists = scanner.scanPartialScaleDown(names)
+		scanner.scanUngroupedNodes(names)
 		if scope.NodePool != "" && scanner.out.Nodes.Total == 0 && !slices.Contains(names, scope.NodePool) {
 			return report.Report{}, &facts.NotFoundError{What: "nodepools.karpenter.sh", Name: scope.NodePool, In: "what was read", Known: names}
 		}
@@ -147,7 +150,8 @@ func (s *scanner) cachedHost(name string) *scannedHost {
 
 // podReport builds the part of a pod's report that a scan row needs, with the same ranking and fix as explain.
 func (h *scannedHost) podReport(pod *corev1.Pod, o Options) report.Report {
-	q := podQuestion(facts.NewPod(h.Node, pod), o)
+	podFacts := facts.NewPod(h.Node, pod)
+	q := podQuestion(podFacts, o)
 	q.Gaps = func() []report.Gap {
 		if h.gaps == nil {
 			h.gaps = h.Gaps.List()
@@ -155,7 +159,8 @@ func (h *scannedHost) podReport(pod *corev1.Pod, o Options) report.Report {
 		return h.gaps
 	}
 	findings, answer := q.Answer()
-	return report.Report{Metadata: report.Metadata{Namespace: pod.Namespace, Name: pod.Name, Node: h.Name}, Answer: answer, Findings: check.Output(findings), Gaps: h.gaps}
+	return report.Report{Metadata: report.Metadata{Namespace: pod.Namespace, Name: pod.Name, Node: h.Name}, Answer: answer, Findings: check.Output(findings), Gaps: h.gaps,
+		Workload: workloadSubject(podFacts)}
 }
 
 // inScope reports whether the scan includes a pod.
@@ -263,6 +268,9 @@ func (s *scanner) explainGroup(group *workload.Look, examples []*corev1.Pod) {
 		result := scan.Judged{
 			Report: r, Of: scan.SubjectOf(group.Of), Pods: group.Pods, Down: group.Down, Nodes: len(group.On), Since: s.problemStart(group, pod), Last: group.Last,
 			Owner: s.ownerOf(pod.Labels, pod.Namespace), Pool: s.poolOf(pod.Spec.NodeName), Begins: s.isStarting(pod), Restarts: restartCounts(pod),
+		}
+		if s.scope.JoinJobs && r.Workload.Kind == workload.CronJob.Kind {
+			result.Of = r.Workload
 		}
 		if since, notReady := s.notReadySince[pod.Spec.NodeName]; notReady && scan.OfNode(r) {
 			result.Since = since

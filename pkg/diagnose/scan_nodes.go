@@ -7,7 +7,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/scan"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
@@ -66,7 +68,7 @@ func (s *scanner) attributeToNotReadyNodes(group *workload.Look, owner string) *
 	return &rest
 }
 
-// scanNodes checks the nodes that have an unhealthy condition, and those whose data was read.
+// scanNodes checks every node. Rows are only informational for a node with healthy conditions whose data was not read.
 func (s *scanner) scanNodes() {
 	nodes, err := s.snap.Nodes()
 	if err != nil && !absent(err) {
@@ -85,6 +87,7 @@ func (s *scanner) scanNodes() {
 			s.out.Nodes.Measured++
 		}
 		if !wasRead && conditionsHealthy(node) {
+			s.noteNode(node, nodeQuestion(facts.NewNode(s.snap, node.Name, s.options.At)).Run())
 			continue
 		}
 		s.scanNode(node)
@@ -95,6 +98,41 @@ func (s *scanner) scanNodes() {
 			s.out.Nodes.Measured++
 			s.scanNode(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}})
 		}
+	}
+}
+
+// noteNode adds a node's warnings to the scan as informational rows.
+func (s *scanner) noteNode(node *corev1.Node, found []check.Finding) {
+	found = slices.DeleteFunc(found, func(f check.Finding) bool { return f.Severity == report.Info || f.Plays() != report.RoleCause })
+	if found, answer := questionOf(s.snap, found).Answer(); answer != nil {
+		s.results = append(s.results, scan.Judged{
+			Report: report.Report{Metadata: report.Metadata{Name: node.Name}, Answer: answer, Findings: check.Output(found)},
+			Owner:  node.Labels[s.scope.OwnerLabel], Pool: node.Labels[karpenter.NodePoolLabel], AsInfo: true,
+		})
+	}
+}
+
+// scanUngroupedNodes notes what blocks the removal of the nodes that are in none of the pools. Only explain checks their fixes.
+func (s *scanner) scanUngroupedNodes(pools []string) {
+	listed := map[string]bool{} // by scanPartialScaleDown
+	for i := range s.results {
+		if r := &s.results[i].Report; r.Kind == report.NodeReport {
+			listed[r.Metadata.Name] = true
+		}
+	}
+	nodes, _ := s.snap.Nodes()
+	for i := range nodes {
+		name := nodes[i].Name
+		inScope := s.scope.NodePool == "" || s.poolOf(name) == s.scope.NodePool
+		if !inScope || listed[name] || slices.Contains(pools, scaledown.PoolOf(s.options.Removal.Cluster, name)) {
+			continue
+		}
+		question := s.options.Removal.explainer.AskNode(name, nil)
+		found := question.Findings()
+		for j := range found {
+			found[j].Remedies = []check.Remedy{{Summary: "Explain the node to get a fix that covers all its blockers.", Steps: change.ExplainNode(name)}}
+		}
+		s.noteNode(&nodes[i], question.Combine(found))
 	}
 }
 

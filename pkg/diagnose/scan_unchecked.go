@@ -73,7 +73,7 @@ func (s *scanner) addBlockedNode(node *corev1.Node, blockers []check.Finding) {
 	found, answer := question.Answer()
 	s.results = append(s.results, scan.Judged{
 		Report: report.Report{Kind: report.NodeReport, Metadata: report.Metadata{Name: node.Name}, Answer: answer, Findings: check.Output(found)},
-		Owner:  node.Labels[s.scope.OwnerLabel], Pool: s.poolOf(node.Name),
+		Owner:  node.Labels[s.scope.OwnerLabel], Pool: s.poolOf(node.Name), AsInfo: s.poolOf(node.Name) == "",
 	})
 }
 

@@ -82,7 +82,7 @@ func ScanTable(w io.Writer, r report.Report, o ScanOptions, s Style) error {
 // writeProblemRows writes each problem on one line. A width of 0 is unlimited. It reports whether rows or columns are left out.
 func writeProblemRows(p *page, problems screen.Table, width int) (hasMore bool) {
 	dropEmptyColumns(&problems, "PODS", "LAST", "AGE", "FIX")
-	dropped := width > 0 && dropColumnsToFit(&problems, Style{Width: width, Unicode: p.style.Unicode}, "AGE", "PODS", "OWNER", "FIX", "LAST")
+	dropped := width > 0 && dropColumnsToFit(&problems, Style{Width: width, Unicode: p.style.Unicode}, "AGE", "PODS", "OWNER", "RESTARTS", "FIX", "LAST")
 	style := p.style
 	p.style.Width = 0 // no cell wraps
 	writeTableAt(p, &problems, 0)
@@ -106,21 +106,30 @@ func resolvedRestartsText(rows []report.ScanRow, now time.Time) string {
 	return text
 }
 
-// countedReasons returns the reason of each row with its number of restarts, as in "OOMKilled x12".
+// countedReasons returns the reason of each row with its number of kills, as in "OOMKilled x12".
 func countedReasons(r report.Report) []string {
 	reasons := scanReasons(r)
-	for i, row := range r.Scan.Rows {
-		if row.Restarts > 1 {
-			reasons[i] += fmt.Sprintf(" x%d", row.Restarts)
+	for i := range reasons {
+		if kills := killsOfRow(r, i); kills > 0 {
+			reasons[i] += fmt.Sprintf(" x%d", kills)
 		}
 	}
 	return reasons
+}
+
+// killsOfRow returns the number of kills that a row's finding states, or 0.
+func killsOfRow(r report.Report, i int) uint64 {
+	if i >= len(r.Findings) || r.Findings[i].Occurred == nil {
+		return 0
+	}
+	return r.Findings[i].Occurred.Count
 }
 
 // writeScanWithoutHeaders writes each problem on one line with the same columns, for a script.
 func writeScanWithoutHeaders(w io.Writer, r report.Report, o ScanOptions, s Style) error {
 	problems := problemsTable(r, o.Namespaces, scanReasons(r), func(report.ScanRow) bool { return false })
 	problems.Drop("LAST") // scripts count the columns
+	problems.Drop("RESTARTS")
 	t := tableOf(problems)
 	for i := range t.columns {
 		t.columns[i].head = ""
@@ -136,9 +145,10 @@ func writeScanWithoutHeaders(w io.Writer, r report.Report, o ScanOptions, s Styl
 // problemsTable returns the table of a scan's problems, without the rows that are shown elsewhere. It has a NAMESPACE column if
 // the rows span several namespaces or namespaces is set, and an OWNER column if an owner differs from its namespace.
 func problemsTable(r report.Report, namespaces bool, reasons []string, shownElsewhere func(report.ScanRow) bool) screen.Table {
-	t := screen.Table{Noun: "row", Columns: screen.Columns("NAMESPACE", "NAME", "PODS", "REASON", "LAST", "AGE", "OWNER", "FIX")}
+	t := screen.Table{Noun: "row", Columns: screen.Columns("NAMESPACE", "NAME", "PODS", "REASON", "RESTARTS", "LAST", "AGE", "OWNER", "FIX")}
 	seen := map[string]bool{}
 	hasOwners := false
+	needsRestarts := false
 	for i, row := range r.Scan.Rows {
 		if shownElsewhere(row) {
 			continue
@@ -152,14 +162,22 @@ func problemsTable(r report.Report, namespaces bool, reasons []string, shownElse
 		if row.Pods > 0 {
 			pods = strconv.Itoa(row.Pods)
 		}
+		restarts := none
+		if row.Restarts > 0 {
+			restarts = strconv.Itoa(row.Restarts)
+		}
+		needsRestarts = needsRestarts || (row.Restarts > 1 && killsOfRow(r, i) == 0)
 		last := none
 		if row.Restarts > 0 || row.Last.After(row.Since.Time) {
 			last = age(r.ObservedAt.Time, row.Last.Time)
 		}
-		t.Add(orNone(namespace), scanName(row), pods, reasons[i], last, age(r.ObservedAt.Time, row.Since.Time), withOthers(orNone(row.Owner), len(row.Owners)), orNone(row.Fix))
+		t.Add(orNone(namespace), scanName(row), pods, reasons[i], restarts, last, age(r.ObservedAt.Time, row.Since.Time), withOthers(orNone(row.Owner), len(row.Owners)), orNone(row.Fix))
 	}
 	if needed := len(seen) > 1 || (namespaces && len(seen) > 0); !needed {
 		t.Drop("NAMESPACE")
+	}
+	if !needsRestarts {
+		t.Drop("RESTARTS")
 	}
 	if !hasOwners {
 		t.Drop("OWNER")

@@ -77,7 +77,8 @@ func topLegend(top report.Top, shown table) string {
 		}
 		return "THROTTLED: share of CFS periods. " + wait + "MEMORY%: of the limit, now. OOM-KILLS: processes killed."
 	}
-	return "PSI-CPU: share of the time in which a task waited for a CPU. OOM-KILLS: processes killed in pods since the node started."
+	return "CPU: used" + overSample(top.Nodes[0].SampleSeconds) + ", of the CPUs online. MEMORY: working set. " +
+		"PSI-CPU: share of the time in which a task waited for a CPU. OOM-KILLS: processes killed in pods since the node started."
 }
 
 func topPods(rows []report.TopPod) table {
@@ -100,9 +101,24 @@ func topPods(rows []report.TopPod) table {
 		}
 		t.add(append(cells, orNone(strings.TrimSpace(Escape(r.Node))), cpusOver(r.CPU.Used, windowOf(r.CPU.Over, r.CPU.Source)), cpuLimit(r.CPU.Quota, r.CPU.Period),
 			throttled(r.CPU.Throttled), waiting(r.CPU.Waiting), mebibytes(r.Memory.Current), memoryShare(r.Memory),
-			nonReclaimable(r.Memory.NonReclaimable), marked(count(r.OOMKills), r.OOMKillsAtLeast), optional(r.CPUs, ownCPUs), count(r.Restarts))...)
+			nonReclaimable(r.Memory.NonReclaimable), oomKills(r), optional(r.CPUs, ownCPUs), count(r.Restarts))...)
 	}
 	return t
+}
+
+func oomKills(r report.TopPod) string {
+	if r.OOMKillsOfPod {
+		return marked(count(r.OOMKills), r.OOMKillsAtLeast, "pod")
+	}
+	return marked(count(r.OOMKills), r.OOMKillsAtLeast)
+}
+
+// overSample names the window of a sample, after a space. It is "" without one.
+func overSample(seconds *float64) string {
+	if seconds == nil {
+		return ""
+	}
+	return " over " + decimal(*seconds, 1) + " s"
 }
 
 // pastPods are rows of a time that is over.

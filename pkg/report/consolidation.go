@@ -95,6 +95,8 @@ type PoolCause struct {
 	Needed int `json:"needed,omitempty"`
 	// Object is what has to change for a blocker to end, such as "PDB shop/web".
 	Object string `json:"object,omitempty"`
+	// Key is that of the findings about a blocker.
+	Key string `json:"-"`
 	// Saves is what the step of the pool's plan saves that lifts the blocker, after the steps before it.
 	Saves *PlanSize `json:"saves,omitempty"`
 }

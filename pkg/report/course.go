@@ -1,6 +1,10 @@
 package report
 
-import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+import (
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
 
 // Course is the timeline of a problem, over the time range that the data cover.
 type Course struct {
@@ -41,4 +45,11 @@ type Zone struct {
 type ZoneOffset struct {
 	From    metav1.Time `json:"from"`
 	Seconds int         `json:"seconds"`
+}
+
+// Occurrences is how often and when an event happened. What is not known is zero.
+type Occurrences struct {
+	// Count is set if it is exact and above 1. The headline then states it.
+	Count       uint64
+	First, Last time.Time
 }

@@ -73,7 +73,7 @@ type Report struct {
 	Run *Run `json:"run,omitempty"`
 	// Verification is set in a [VerifyReport].
 	Verification *Verification `json:"verification,omitempty"`
-	// Workload is the controller of the pod that a [PodReport] is about, or else that pod.
+	// Workload is the top-level workload of the pod that a [PodReport] is about, or else that pod.
 	Workload Subject `json:"-"`
 	// Connection is for the commands that a renderer adds, see [Report.Connect].
 	Connection change.Connection `json:"-"`
@@ -205,6 +205,8 @@ type Finding struct {
 	// its own limit of 128Mi". Figures are the few that decide, four at most.
 	Headline string   `json:"headline,omitempty"`
 	Figures  []Figure `json:"figures,omitempty"`
+	// Occurred is set for an OOM kill. Every summary takes the count and the times from here.
+	Occurred *Occurrences `json:"-"`
 	// Course is when it happened, where more than one moment is known.
 	Course *Course `json:"course,omitempty"`
 	// Removals are the records of the pods, node or Job that the finding is about, the oldest first.

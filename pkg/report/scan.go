@@ -86,6 +86,8 @@ type ScanRow struct {
 	Answer *Answer `json:"answer"`
 	// Workloads are the affected workloads, if there are several.
 	Workloads []Subject `json:"workloads,omitempty"`
+	// TopWorkloads are the top-level workloads of the pods, such as the CronJob of a Job.
+	TopWorkloads []Subject `json:"-"`
 	// KeptBy is set for a scale-down blocker. It has an entry for each object to edit.
 	KeptBy []ScanBlocker `json:"keptBy,omitempty"`
 	// Examples are a few of the pods or nodes, for explain.

@@ -43,6 +43,8 @@ type TopPod struct {
 	OOMKills *uint64 `json:"oomKills,omitempty"`
 	// OOMKillsAtLeast marks a lower bound: the kills since the kubelet's start, or those in the pod's status.
 	OOMKillsAtLeast bool `json:"oomKillsAtLeast,omitempty"`
+	// OOMKillsOfPod is set in a container's row if the kills may be those of the pod's other containers.
+	OOMKillsOfPod bool `json:"-"`
 	// Restarts are those in the pod's status or, where the rows are of a time that is over, those in that time.
 	Restarts *uint64 `json:"restarts,omitempty"`
 	// CPUs are those that the CPU Manager has given away to the row.

@@ -14,7 +14,7 @@ import (
 
 // largeNode writes the bundle of a node with 8 NUMA nodes, 256 CPUs and 250 pods. The 40 oldest pods have 4 exclusive CPUs each, where
 // single-numa-node puts them.
-func largeNode(t *testing.T) string {
+func largeNode(t testing.TB) string {
 	t.Helper()
 	const (
 		pods   = 250
@@ -36,7 +36,7 @@ func largeNode(t *testing.T) string {
 	b.write("nodes/large/lscpu.txt", table)
 	b.write("nodes/large/root/sys/fs/cgroup/cgroup.controllers", "cpuset cpu memory pids")
 	b.cgroup("system.slice", "0-255", "max", 100, 4)
-	b.cgroup("kubepods", "0-255", fmt.Sprint(int64(1)<<40), 9922, pods)
+	b.cgroup("kubepods", "0-255", fmt.Sprint(int64(1)<<40), 9921, pods)
 	b.cgroup("kubepods/burstable", "0-255", "max", 821, pods-pinned)
 
 	var items, entries []string
@@ -63,6 +63,7 @@ func largeNode(t *testing.T) string {
 		b.cgroup(pod.parent+"/pod"+uid, "0-255", fmt.Sprint(1<<30), pod.weight, 1)
 		b.cgroup(pod.parent+"/pod"+uid+"/"+id, pod.cpus, fmt.Sprint(1<<30), pod.weight, 1)
 	}
+	b.write(fmt.Sprintf("nodes/large/root/sys/fs/cgroup/kubepods/burstable/pod00000000-0000-4000-8000-%012d/memory.events", pods-1), "max 9\noom 1\noom_kill 1")
 	b.write("cluster/pods.json", `{"apiVersion":"v1","kind":"PodList","items":[`+strings.Join(items, ",")+"]}")
 	b.write("nodes/large/root/var/lib/kubelet/cpu_manager_state", fmt.Sprintf(`{"policyName":"static","defaultCpuSet":%q,"entries":{%s}}`, shared, strings.Join(entries, ",")))
 	return b.directory
@@ -74,7 +75,7 @@ type largePod struct {
 }
 
 type largeBundle struct {
-	t         *testing.T
+	t         testing.TB
 	directory string
 }
 

@@ -3,6 +3,7 @@
 package growth
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
@@ -15,6 +16,8 @@ import (
 )
 
 var rounds = flag.Int("rounds", 0, "compare the cost of each view of the large node with that of explain node, in so many rounds")
+
+var baseline = flag.String("baseline", "", "an earlier build of the plugin, for BenchmarkExplainLargeNode")
 
 // largeNodeViews are the commands to run on [largeNode], with the most rows of their screens and some of their content.
 var largeNodeViews = []struct {
@@ -92,6 +95,27 @@ func TestLargeNodeFromFiles(t *testing.T) {
 	}
 }
 
+// BenchmarkExplainLargeNode measures explain node on 250 pods. It may cost 1.5 times as much as with the build in -baseline.
+func BenchmarkExplainLargeNode(b *testing.B) {
+	const maxRatio = 1.5
+	bundle := largeNode(b)
+	var now cost
+	before := cost{binary: *baseline}
+	for b.Loop() {
+		if screen := now.run(b, "explain node large", bundle); !strings.Contains(screen, "shop/web-249") {
+			b.Errorf("the killed pod was not diagnosed:\n%s", screen)
+		}
+		before.run(b, "explain node large", bundle)
+	}
+	cpu := now.seconds / before.seconds
+	memory := now.peakMemory / before.peakMemory
+	b.ReportMetric(cpu, "cpu/baseline")
+	b.ReportMetric(memory, "memory/baseline")
+	if max(cpu, memory) > maxRatio {
+		b.Errorf("%.2f times the CPU time and %.2f times the memory, want at most %.1f", cpu, memory, maxRatio)
+	}
+}
+
 // compareCost compares a command on input with explain node on bundle.
 func compareCost(t *testing.T, command, input, bundle string, maxRatio float64) {
 	var view, explain cost
@@ -108,12 +132,16 @@ func compareCost(t *testing.T, command, input, bundle string, maxRatio float64) 
 }
 
 // cost is the sum over several runs.
-type cost struct{ seconds, peakMemory float64 }
+type cost struct {
+	seconds, peakMemory float64
+	// binary is "" for this build.
+	binary string
+}
 
 // run adds the cost of a command, and returns its screen.
-func (c *cost) run(t *testing.T, command, bundle string) string {
+func (c *cost) run(t testing.TB, command, bundle string) string {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), os.Args[0], append(strings.Fields(command), "--from", bundle)...)
+	cmd := exec.CommandContext(t.Context(), cmp.Or(c.binary, os.Args[0]), append(strings.Fields(command), "--from", bundle)...)
 	cmd.Env = []string{asPlugin + "=1", "GOMAXPROCS=1", "COLUMNS=80"}
 	out, err := cmd.CombinedOutput()
 	if err != nil {

@@ -299,7 +299,7 @@ func TestKernel61(t *testing.T) {
 
 const (
 	bare1 = "[    1.000000] Memory cgroup out of memory: Killed process 11 (a) total-vm:4kB, anon-rss:3kB, file-rss:2kB, shmem-rss:1kB, UID:1000 pgtables:5kB oom_score_adj:990\n"
-	bare2 = "[    1.100000] Memory cgroup out of memory: Killed process 12 (b) total-vm:4kB, anon-rss:3kB, file-rss:2kB, shmem-rss:1kB, UID:1000 pgtables:5kB oom_score_adj:990\n"
+	bare2 = "[    1.100000] Memory cgroup out of memory: Killed process 12 (b) total-vm:14kB, anon-rss:3kB, file-rss:2kB, shmem-rss:1kB, UID:1000 pgtables:5kB oom_score_adj:990\n"
 	bare3 = "[    9.000000] Out of memory: Killed process 13 (c) total-vm:4kB, anon-rss:3kB, file-rss:2kB, shmem-rss:1kB, UID:0 pgtables:5kB oom_score_adj:0\n"
 	other = "[    0.500000] eth0: link up\n[    0.600000] eth0: link down\n"
 )

@@ -48,13 +48,14 @@ func (p *parser) addVictim(r *report, v Victim) bool {
 // sizes is the victim without what differs between threads of one process.
 func (v Victim) sizes() Victim {
 	v.PID, v.TID, v.Reaped, v.Unreaped = 0, 0, false, false
+	v.Comm = ""
 	return v
 }
 
 // holds says whether a process is a member of the group that r killed. A
 // member's line may name any of its threads, which the task table does not
-// have: then name and oom_score_adj have to be those of a row. Without a table
-// only the time can tell.
+// have: then its sizes or its name, and its oom_score_adj, have to be those of
+// a process. Without a table only the time can tell.
 func (r *report) holds(v Victim, now Stamp) bool {
 	if r.GroupKill == "" {
 		return false
@@ -66,7 +67,9 @@ func (r *report) holds(v Victim, now Stamp) bool {
 		if _, ok := r.row(v.PID); ok {
 			return true
 		}
-		if v.HasOOMScoreAdj && !r.index().kinds[taskKind{v.Comm, v.OOMScoreAdj}] {
+		_, printedBefore := r.bySizes[v.sizes()]
+		isThread := v.HasSizes && (printedBefore || r.unkilledRow(v) >= 0)
+		if !isThread && v.HasOOMScoreAdj && !r.index().kinds[taskKind{v.Comm, v.OOMScoreAdj}] {
 			return false
 		}
 	}
@@ -77,30 +80,34 @@ func (r *report) holds(v Victim, now Stamp) bool {
 // about: a victim of which the same was printed before, or else a row of the
 // task table of the same size.
 func (r *report) identify(v Victim) Victim {
-	if _, ok := r.byPID[v.PID]; ok || len(r.Tasks) == 0 {
+	if _, ok := r.byPID[v.PID]; ok {
 		return v
 	}
 	if _, ok := r.row(v.PID); ok {
 		return v
 	}
-	if i, ok := r.bySizes[v.sizes()]; ok && v.HasSizes {
+	// Without a table, a line with the same name and sizes may be a forked twin.
+	if i, ok := r.bySizes[v.sizes()]; ok && v.HasSizes && (len(r.Tasks) > 0 || r.Victims[i].Comm != v.Comm) {
 		v.PID, v.TID = r.Victims[i].PID, v.PID
-		return v
+	} else if row := r.unkilledRow(v); row >= 0 {
+		v.PID, v.TID = r.Tasks[row].PID, v.PID
+		v.Comm = r.Tasks[row].Name
 	}
+	return v
+}
+
+// unkilledRow returns a row of the task table with the size and oom_score_adj of v that is no victim yet, or -1. A thread can have any name.
+func (r *report) unkilledRow(v Victim) int {
+	shapes := r.index().shapes
 	for _, pageKB := range []uint64{4, 16, 64} {
-		shape := taskShape{taskKind{v.Comm, v.OOMScoreAdj}, v.TotalVMKB / pageKB}
-		rows := r.index().shapes[shape]
-		for len(rows) > 0 {
-			pid := r.Tasks[rows[0]].PID
-			rows = rows[1:]
-			r.index().shapes[shape] = rows
-			if _, killed := r.byPID[pid]; !killed {
-				v.PID, v.TID = pid, v.PID
-				return v
+		shape := taskShape{v.OOMScoreAdj, v.TotalVMKB / pageKB}
+		for ; len(shapes[shape]) > 0; shapes[shape] = shapes[shape][1:] {
+			if _, killed := r.byPID[r.Tasks[shapes[shape][0]].PID]; !killed {
+				return shapes[shape][0]
 			}
 		}
 	}
-	return v
+	return -1
 }
 
 // taskIndex finds the rows of a task table.
@@ -116,7 +123,7 @@ type taskKind struct {
 }
 
 type taskShape struct {
-	taskKind
+	adj     int
 	totalVM uint64
 }
 
@@ -134,7 +141,7 @@ func (r *report) index() *taskIndex {
 		r.tasks.byID[t.TGID] = i
 		kind := taskKind{t.Name, t.OOMScoreAdj}
 		r.tasks.kinds[kind] = true
-		shape := taskShape{kind, t.TotalVM}
+		shape := taskShape{t.OOMScoreAdj, t.TotalVM}
 		r.tasks.shapes[shape] = append(r.tasks.shapes[shape], i)
 	}
 	for i := range r.Tasks {

@@ -39,6 +39,8 @@ type Judged struct {
 	Restarts map[string]int
 	// Pool is the node's NodePool or node group, from its labels.
 	Pool string
+	// AsInfo makes the rows informational, so that they fail no check.
+	AsInfo bool
 }
 
 // row is a row that is being built, with its finding.
@@ -48,6 +50,9 @@ type row struct {
 	pool    string
 	nodes   map[string]bool
 	noPods  bool
+	// blocks is set for a scale-down blocker of the pool reportedBy. Unlike pool, that stays when rows merge.
+	blocks     bool
+	reportedBy string
 	// idle is how long ago ready pods last failed. It is 0 for a problem that lasts.
 	idle time.Duration
 }
@@ -66,16 +71,11 @@ func (j *Judged) rows(at time.Time) []*row {
 		if !notable || len(f.Folded) > 0 || (i != lead && redundant(findings, i, lead)) {
 			continue
 		}
-		answer := j.answerForRow(checkFindings, i, lead)
-		answer.More = 0
-		if f.Severity == report.Info && j.Report.Kind == report.NodePoolReport {
-			f.Subject = report.Subject{Kind: "NodePool", Name: j.Report.Metadata.Name} // the saving is the pool's, whichever node shows it
-		}
-		r := j.newRow(f, &answer)
+		r := j.rowOf(checkFindings, i)
 		if j.Pods > 0 && j.Down == 0 && isEvent(f) && !r.Last.IsZero() && r.Restarts > 0 {
 			r.idle = max(at.Sub(r.Last.Time), 0)
 		}
-		if f.Past || j.recovered(f, r.Last.Time, at) {
+		if f.Past || j.recovered(f, j.lastSeen(f.Because), at) {
 			r.Over = true
 			if j.Pods > 0 {
 				r.Severity = report.Info
@@ -91,6 +91,24 @@ func (j *Judged) rows(at time.Time) []*row {
 		return out
 	}
 	return j.unreadyPodRows(checkFindings, lead, at)
+}
+
+// rowOf returns the row of the report's finding at index i.
+func (j *Judged) rowOf(checkFindings []check.Finding, i int) *row {
+	f := j.Report.Findings[i]
+	answer := j.answerForRow(checkFindings, i, j.Report.LeadIndex())
+	answer.More = 0
+	if f.Severity == report.Info && j.Report.Kind == report.NodePoolReport {
+		f.Subject = report.Subject{Kind: "NodePool", Name: j.Report.Metadata.Name} // the saving is the pool's, whichever node shows it
+	}
+	if j.AsInfo {
+		f.Severity = report.Info
+	}
+	r := j.newRow(f, &answer)
+	if r.blocks && f.Subject.Kind == "Node" { // the pool's answer counts all causes with this code
+		answer.Headline = check.HeadlineOf(checkFindings[i])
+	}
+	return r
 }
 
 // addFoldedNodes counts the nodes without a finding of their own toward the row that shows their problem.
@@ -239,13 +257,7 @@ func (j *Judged) newRow(f report.Finding, answer *report.Answer) *row {
 	}
 	r.Subject.Container = ""
 	r.finding.Lead = false
-	r.Since.Time = j.Since
-	r.Last.Time = j.Last
-	for _, e := range f.Because {
-		if at := e.At.Time; !at.IsZero() && j.Pods > 0 && at.After(r.Last.Time) {
-			r.Last.Time = at
-		}
-	}
+	r.Since.Time, r.Last.Time = j.timesOf(f)
 	if len(j.Workloads) > 0 { // a node's report, with the workloads on that node
 		r.Pods = j.Pods
 		r.Down = j.Down
@@ -256,6 +268,7 @@ func (j *Judged) newRow(f report.Finding, answer *report.Answer) *row {
 		r.Down = j.Down
 		r.Examples = []report.Metadata{{Namespace: j.Report.Metadata.Namespace, Name: j.Report.Metadata.Name, Node: j.Report.Metadata.Node}}
 		r.Workloads = []report.Subject{j.Of}
+		r.TopWorkloads = []report.Subject{j.Report.Workload}
 		if f.Subject.Kind == "Pod" {
 			r.Subject = j.Of
 		}
@@ -271,27 +284,42 @@ func (j *Judged) newRow(f report.Finding, answer *report.Answer) *row {
 			r.Nodes = *b.Nodes
 		}
 	}
-	r.KeptBy = j.scaleDownBlockers(r)
+	r.blocks = j.blocksScaleDown(r)
+	r.reportedBy = j.Pool
 	return r
 }
 
-// scaleDownBlockers returns the objects that block scale-down for the row of a blocker. It returns nil for a stuck removal, which is a
-// failure rather than a blocker.
-func (j *Judged) scaleDownBlockers(r *row) (out []report.ScanBlocker) {
-	isBlocker := r.Code.Has(report.Blocker|report.Budgeted) && r.Severity != report.Critical
-	if !isBlocker || j.Report.Kind != report.NodePoolReport || j.Report.Pool == nil {
-		return nil
+// timesOf returns the first and last time of a finding's problem. An event has its own times. A state lasts until its newest evidence.
+func (j *Judged) timesOf(f report.Finding) (since, last time.Time) {
+	occurred := f.Occurred
+	if occurred == nil {
+		ended := f.Category() != report.CategoryOther
+		return j.Since, j.lastSeen(slices.DeleteFunc(slices.Clone(f.Because), func(e report.Evidence) bool { return ended && isReading(e) }))
 	}
-	for _, cause := range j.Report.Pool.Causes {
-		if cause.Code == r.Code {
-			out = append(out, report.ScanBlocker{Pool: j.Pool, PoolCause: cause})
+	since = j.Since
+	if !occurred.First.IsZero() && occurred.First.Before(cmp.Or(since, occurred.Last)) {
+		since = occurred.First
+	}
+	if j.Pods > 1 && j.Last.After(occurred.Last) { // of another pod in the group
+		return since, j.Last
+	}
+	return since, occurred.Last
+}
+
+// isReading reports whether evidence has the time at which it was read, and not that of what it shows.
+func isReading(e report.Evidence) bool {
+	return strings.HasPrefix(e.Source, "node:") || strings.HasPrefix(e.Source, "kubelet:")
+}
+
+// lastSeen returns the newest time in the pods' status and in the evidence.
+func (j *Judged) lastSeen(evidence []report.Evidence) time.Time {
+	last := j.Last
+	for _, e := range evidence {
+		if j.Pods > 0 && e.At.After(last) {
+			last = e.At.Time
 		}
 	}
-	if len(out) == 0 {
-		cause := report.PoolCause{Code: r.Code, Summary: r.Answer.Headline, Nodes: max(r.Nodes, len(r.nodes)), Object: r.Subject.Kind + " " + r.Subject.Name}
-		out = []report.ScanBlocker{{Pool: j.Pool, PoolCause: cause}}
-	}
-	return out
+	return last
 }
 
 // SubjectOf converts a workload's subject to a report's subject.

@@ -51,7 +51,7 @@ func Keep(r *report.Report, f Filter) {
 	}
 	r.Scan.Pods.Hurt = sum(pods)
 	r.Scan.Pods.Uncreated = min(uncreated, r.Scan.Pods.Uncreated)
-	r.Scan.Nodes.Hurt = sum(nodes)
+	r.Scan.Nodes.Hurt = min(sum(nodes), r.Scan.Nodes.Hurt) // a node can have several blockers
 }
 
 func sum(counts map[report.Subject]int) int {
@@ -79,7 +79,7 @@ func (f *Filter) empty() bool {
 // matchesRow reports whether the name is that of a row's subject, or of one of its workloads or example pods.
 func (n Name) matchesRow(row *report.ScanRow) bool {
 	isExample := func(m report.Metadata) bool { return n.matches(report.Subject{Kind: "Pod", Name: m.Name}) }
-	return n.matches(row.Subject) || slices.ContainsFunc(row.Workloads, n.matches) || slices.ContainsFunc(row.Examples, isExample)
+	return n.matches(row.Subject) || slices.ContainsFunc(slices.Concat(row.Workloads, row.TopWorkloads), n.matches) || slices.ContainsFunc(row.Examples, isExample)
 }
 
 func (n Name) matches(s report.Subject) bool {

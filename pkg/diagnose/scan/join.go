@@ -51,13 +51,10 @@ func mergeRows(rows []*row) []*row {
 }
 
 // keyWithinWorkloadOrPool is the key for [mergeByKey] that merges the pods of one workload with different statuses, and the nodes of one
-// pool. Scale-down blockers with the same code merge whatever their names.
+// pool.
 func keyWithinWorkloadOrPool(r *row) (key string, subject report.Subject, mergeable bool) {
-	switch {
-	case r.Subject.Kind != "Node":
+	if r.Subject.Kind != "Node" {
 		return r.causeKey(r.finding.Subject.Container, r.Subject.Kind, r.Subject.Namespace, r.Subject.Name), report.Subject{}, true
-	case r.Code.Group() == report.GroupShrinking && r.pool != "":
-		return string(r.Code) + "\x00" + r.pool, report.Subject{}, true
 	}
 	return r.causeKey(r.pool), report.Subject{}, true
 }
@@ -101,7 +98,7 @@ func mergeByKey(rows []*row, key func(*row) (string, report.Subject, bool)) []*r
 		k, common, ok := key(r)
 		into := first[k]
 		switch {
-		case !ok:
+		case !ok, r.KeptBy != nil: // the row of a pool's cause is complete
 			out = append(out, r)
 		case into == nil:
 			first[k] = r
@@ -154,11 +151,7 @@ func (r *row) merge(other *row) {
 			r.Owners = append(r.Owners, owner)
 		}
 	}
-	for _, b := range other.KeptBy {
-		if !slices.Contains(r.KeptBy, b) {
-			r.KeptBy = append(r.KeptBy, b)
-		}
-	}
+	r.TopWorkloads = append(r.TopWorkloads, other.TopWorkloads...)
 	r.Nodes = max(r.Nodes, other.Nodes)
 	r.Examples = append(r.Examples, other.Examples...)
 	r.Examples = r.Examples[:min(len(r.Examples), maxExamples)]

@@ -18,7 +18,7 @@ const currentFor = time.Hour
 
 // Rank fills the scan with its rows, the worst first, and with the counts of affected pods and nodes. It returns the finding of each row.
 func Rank(judged []Judged, at time.Time, into *report.Scan) []report.Finding {
-	var rows []*row
+	var rows, ofFindings []*row
 	ofPods := problemsOfPods(judged)
 	rowsOf := make([][]*row, len(judged))
 	for i := range judged {
@@ -37,12 +37,14 @@ func Rank(judged []Judged, at time.Time, into *report.Scan) []report.Finding {
 		} else {
 			into.Starting += judged[i].Down
 		}
-		rows = append(rows, causes...)
+		ofFindings = append(ofFindings, causes...)
+		rows = append(rows, judged[i].withRowPerCause(causes)...)
 	}
-	into.Nodes.Hurt = countAffectedNodes(rows)
+	into.Nodes.Hurt = countAffectedNodes(ofFindings)
 	rows = mergeRows(rows)
 	for _, r := range rows {
 		r.Nodes = max(r.Nodes, len(r.nodes))
+		r.listAsBlocker()
 		slices.SortFunc(r.Workloads, compareSubjects)
 		if len(r.Workloads) == 1 && r.Workloads[0] == r.Subject {
 			r.Workloads = nil

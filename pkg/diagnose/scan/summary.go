@@ -22,7 +22,7 @@ func summarize(s *report.Scan) {
 func blockersByObject(rows []report.ScanRow) (kept []report.ScanBlocker) {
 	type object struct{ pool, name string }
 	index := map[object]int{}
-	codes := map[int][]report.Code{}
+	causes := map[int]int{}
 	for _, row := range rows {
 		for _, blocker := range row.KeptBy {
 			key := object{blocker.Pool, cmp.Or(blocker.Object, blocker.Summary)}
@@ -34,13 +34,11 @@ func blockersByObject(rows []report.ScanRow) (kept []report.ScanBlocker) {
 			}
 			kept[i].Nodes = max(kept[i].Nodes, blocker.Nodes)
 			kept[i].Saves = cmp.Or(kept[i].Saves, blocker.Saves)
-			if !slices.Contains(codes[i], blocker.Code) {
-				codes[i] = append(codes[i], blocker.Code)
-			}
+			causes[i]++
 		}
 	}
 	for i := range kept {
-		if others := len(codes[i]) - 1; others > 0 {
+		if others := causes[i] - 1; others > 0 {
 			kept[i].Summary += ", and " + check.Plural(others, "more cause")
 		}
 	}
@@ -58,7 +56,7 @@ func compareWorstBlockers(left, right []report.ScanBlocker) int {
 	if len(left) == 0 || len(right) == 0 {
 		return len(left) - len(right)
 	}
-	return compareBlockers(slices.MinFunc(left, compareBlockers), slices.MinFunc(right, compareBlockers))
+	return compareBlockers(left[0], right[0])
 }
 
 // compareSavings orders savings by their cost, and then by their CPUs. Either may be nil.

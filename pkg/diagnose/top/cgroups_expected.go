@@ -7,10 +7,12 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/ptr"
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cgroupfiles"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/inuse"
 	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -19,16 +21,16 @@ import (
 // what it reports. whole is false if only the way to the pods is wanted.
 func expectedTree(n *topNode, pods []*tablePod, whole bool) branch {
 	root := newBranch("/", cgroup.Root)
-	var node report.TopNode
-	n.kubeletUsage.fillNode(&node, n.tableNode)
-	root.CPU = report.TopCPU{Used: node.CPU.Used, Over: node.CPU.Over}
-	root.Memory.WorkingSet = n.kubeletUsage.recent[kubeletstats.Cgroup{}].WorkingSet
+	cpu := n.topNodeCPU()
+	root.CPU = report.TopCPU{Used: cpu.Used, Over: cpu.Over}
+	memory, _ := inuse.MemoryOfNode(n.Node)
+	root.Memory.WorkingSet = memory.WorkingSet
 	if capacity := n.Settings("").CapacityMemory; capacity > 0 {
 		root.Memory.Max = &report.Limit{Value: uint64(capacity)}
 	}
 	kubepods := expectedKubepods(n, pods, whole)
 	stats, _ := n.Stats()
-	for _, system := range stats.Node.SystemContainers {
+	for _, system := range disjointSystemContainers(stats.Node.SystemContainers) {
 		if system.Name == "pods" {
 			kubepods.setReported(system)
 		} else if whole {
@@ -44,6 +46,26 @@ func expectedTree(n *topNode, pods []*tablePod, whole bool) branch {
 	return root
 }
 
+// disjointSystemContainers leaves out misc, which may contain the other services, and joins a kubelet and a runtime that share a cgroup,
+// as on k3s.
+func disjointSystemContainers(all []kubeletstats.ContainerStats) (disjoint []kubeletstats.ContainerStats) {
+	for _, system := range all {
+		same := slices.IndexFunc(disjoint, func(other kubeletstats.ContainerStats) bool {
+			measured := other.Memory != nil && system.Memory != nil && system.Memory.WorkingSet != nil
+			return measured && other.Name != "pods" && system.Name != "pods" && ptr.Equal(other.Memory.WorkingSet, system.Memory.WorkingSet)
+		})
+		if system.Name == "misc" {
+			continue
+		}
+		if same >= 0 {
+			disjoint[same].Name = "kubelet+runtime"
+		} else {
+			disjoint = append(disjoint, system)
+		}
+	}
+	return disjoint
+}
+
 func (b *branch) setReported(stats kubeletstats.ContainerStats) {
 	if stats.CPU != nil {
 		b.CPU.Used, b.CPU.Over = used(kubeletstats.Pair{}, kubeletstats.Recent{NanoCores: stats.CPU.NanoCores})
@@ -54,7 +76,7 @@ func (b *branch) setReported(stats kubeletstats.ContainerStats) {
 }
 
 func expectedKubepods(n *topNode, pods []*tablePod, whole bool) branch {
-	metrics := readMetricsAPI(n.Snap, kubeletstats.PodMetrics, n.Gaps)
+	metrics := readMetricsAPI(n.Snap, n.Gaps)
 	byClass := map[corev1.PodQOSClass][]branch{}
 	for _, pod := range pods {
 		row := podBranch(pod, func(row *branch) { row.setExpectedPod(n, pod, metrics) })

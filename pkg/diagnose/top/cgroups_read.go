@@ -48,7 +48,9 @@ func (r treeReader) root() branch {
 	group := cgroup.Group{FS: r.node.FS, Path: "/"}
 	row := newBranch("/", cgroup.Root)
 	row.Path = group.Path
-	row.CPU.Used = r.node.topNodeCPU().Used
+	if cpu := r.node.topNodeCPU(); cpu.Over == "" { // the other rows are of the sample
+		row.CPU.Used = cpu.Used
+	}
 	row.Memory = memcg.Usage(group)
 	// The kernel's own root has no memory.current. That of a node in a container has.
 	memory, _ := cgroup.ReadMeminfo(r.node.FS)

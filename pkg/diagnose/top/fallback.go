@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -56,16 +57,10 @@ func (n *topNode) completeFromKubelet(pod *report.TopPod, tablePod *tablePod) {
 // metricsAPI is the usage that metrics.k8s.io served, read when a row first needs it.
 type metricsAPI func() map[kubeletstats.Cgroup]corev1.ResourceList
 
-func readMetricsAPI(s *snapshot.Snapshot, resource string, gaps *gap.Log) metricsAPI {
+func readMetricsAPI(s *snapshot.Snapshot, gaps *gap.Log) metricsAPI {
 	return sync.OnceValue(func() map[kubeletstats.Cgroup]corev1.ResourceList {
-		file := "cluster/" + resource + ".json"
-		data, err := s.CustomList(resource)
-		if err != nil {
-			gaps.AddError(file, s.Partial(file), "CPU and memory usage", "list "+resource) // a gap only if the list was requested
-			return nil
-		}
-		usage, err := kubeletstats.ParseMetrics(data)
-		gaps.AddError(file, err, "CPU and memory usage", "")
+		usage, err := facts.ReadPodMetrics(s)()
+		gaps.AddError(facts.PodMetricsFile, err, "CPU and memory usage", "list "+kubeletstats.PodMetrics)
 		return usage
 	})
 }
@@ -85,37 +80,6 @@ func (m metricsAPI) fill(row *report.TopPod, pod *corev1.Pod) {
 	}
 	if memory, ok := usage[corev1.ResourceMemory]; ok && memory.Value() >= 0 && row.Memory.Current == nil {
 		setMemory(row, pod, uint64(memory.Value()))
-	}
-}
-
-// fillNode sets a node's CPU and memory usage from the Metrics API, where the row does not have them yet.
-func (m metricsAPI) fillNode(row *report.TopNode, node *corev1.Node) {
-	if row.CPU.Used != nil && row.Memory.WorkingSet != nil {
-		return
-	}
-	const source = "api:" + kubeletstats.NodeMetrics
-	// The parser stores the metrics of a node under the node's name in the Pod field.
-	usage := m()[kubeletstats.Cgroup{Pod: row.Name}]
-	var capacity corev1.ResourceList
-	if node != nil {
-		capacity = node.Status.Capacity
-	}
-	if cpu, ok := usage[corev1.ResourceCPU]; ok && cpu.Sign() >= 0 && row.CPU.Used == nil {
-		cpus := cpu.AsApproximateFloat64()
-		row.CPU.Used = &cpus
-		row.CPU.Over = report.OverKubelet
-		row.CPU.Source = source
-		if count := int(capacity.Cpu().Value()); count > 0 && row.CPU.Online == nil {
-			row.CPU.Online = &count
-		}
-	}
-	if memory, ok := usage[corev1.ResourceMemory]; ok && memory.Value() >= 0 && row.Memory.WorkingSet == nil {
-		working := uint64(memory.Value())
-		row.Memory = report.TopNodeMemory{WorkingSet: &working, Source: source}
-		if all := capacity.Memory().Value(); all >= memory.Value() {
-			available := uint64(all) - working
-			row.Memory.Available = &available
-		}
 	}
 }
 

@@ -2,8 +2,6 @@ package top
 
 import (
 	"io/fs"
-	"math"
-	"slices"
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc/cpuset"
@@ -11,9 +9,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/inuse"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memcg"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/nodepressure"
 	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -54,13 +51,10 @@ func Nodes(s *snapshot.Snapshot, o Options) (report.Top, error) {
 		}
 	}
 	var gaps gap.Log
-	metrics := readMetricsAPI(s, kubeletstats.NodeMetrics, &gaps)
 	for _, name := range known {
 		if wanted.take(name) {
 			n := newTopNode(s, name, o.Usage)
-			row := n.row()
-			metrics.fillNode(&row, n.Object)
-			top.Nodes = append(top.Nodes, row)
+			top.Nodes = append(top.Nodes, n.row())
 			gaps.Join(n.Gaps)
 		}
 	}
@@ -76,7 +70,7 @@ func Nodes(s *snapshot.Snapshot, o Options) (report.Top, error) {
 func (n *topNode) row() report.TopNode {
 	r := report.TopNode{Name: n.Name, SampleSeconds: n.sampleSeconds(), CPU: n.topNodeCPU(), Memory: n.topNodeMemory()}
 	if n.TreeErr != nil || n.onlyContainerCgroups {
-		n.kubeletUsage.fillNode(&r, n.tableNode)
+		n.kubeletUsage.fillNode(&r)
 	}
 	for i, waiting := range []**report.TopWaiting{&r.Pressure.CPU, &r.Pressure.Memory, &r.Pressure.IO} {
 		if *waiting == nil {
@@ -99,35 +93,23 @@ func (n *topNode) row() report.TopNode {
 	return r
 }
 
-// topNodeCPU takes the CPU time of the root's cpu.stat, as that of the pods is
-// read, else of /proc/stat. Time stolen by the hypervisor is not used.
-func (n *tableNode) topNodeCPU() report.TopNodeCPU {
-	var out report.TopNodeCPU
+// topNodeCPU is the node's CPU usage. During --watch, two readings of the kubelet's counters are a sample too.
+func (n *topNode) topNodeCPU() report.TopNodeCPU {
+	cpu := inuse.CPUOfNode(n.Node).TopNodeCPU
+	sampled := cpu.Used != nil && cpu.Over == ""
+	if rate, _ := used(n.kubeletUsage.reading[kubeletstats.Cgroup{}], kubeletstats.Recent{}); rate != nil && !sampled {
+		cpu = report.TopNodeCPU{Used: rate, Source: facts.CadvisorSource}
+	}
+	if !sampled && n.Last != nil {
+		_, err := cgroup.ReadCPUTimes(n.Last.Files)
+		n.Gaps.AddError(n.FilePath("proc/stat"), err, "how much CPU the node uses", "the debug pod")
+	}
 	if online, ok := n.OnlineCPUs(); ok && !online.IsEmpty() {
-		count := online.Size()
-		out.Online = &count
+		cpu.Online = new(online.Size())
+	} else if cpu.Used != nil && n.Object != nil && n.Object.Status.Capacity.Cpu().Value() > 0 {
+		cpu.Online = new(int(n.Object.Status.Capacity.Cpu().Value()))
 	}
-	if n.First == nil {
-		return out
-	}
-	root := cgroup.Group{FS: n.FS, Path: "/"}
-	usec, ok := n.Grown(root, cputime.UserAndSystemUsec)
-	out.Source = n.Source(root.File("cpu.stat"))
-	if !ok {
-		const file = "proc/stat"
-		before, errA := cgroup.ReadCPUTimes(n.First.Files)
-		after, errB := cgroup.ReadCPUTimes(n.Last.Files)
-		u, known := before.Usage(after, after.CPUs())
-		if errA != nil || errB != nil || !known || u.Busy > math.MaxUint64/cputime.UsecPerTick {
-			n.Gaps.AddError(n.FilePath(file), errB, "how much CPU the node uses", "the debug pod")
-			out.Source = ""
-			return out
-		}
-		usec, out.Source = u.Busy*cputime.UsecPerTick, n.Source(file)
-	}
-	used := facts.TimeFraction(usec, n.WallUsec)
-	out.Used = &used
-	return out
+	return cpu
 }
 
 // nodePressure is that of all tasks of the node: the root group's file, as that
@@ -158,23 +140,18 @@ func (n *tableNode) nodePressure(resource string) *report.TopWaiting {
 		"proc/pressure/"+resource, "how long tasks of the node wait for "+resource)
 }
 
-// topNodeMemory is the kubelet's signal memory.available: as it measures it, else
-// computed from the node's files.
+// topNodeMemory is the node's working set. Without one, it records the files that were not read.
 func (n *tableNode) topNodeMemory() report.TopNodeMemory {
-	signals := nodepressure.Signals(n.Node)
-	i := slices.IndexFunc(signals, func(s nodepressure.Signal) bool { return s.Name == nodepressure.SignalMemory })
-	if i < 0 || signals[i].Available < 0 || signals[i].Capacity < signals[i].Available {
+	memory, _ := inuse.MemoryOfNode(n.Node)
+	if memory.WorkingSet == nil {
 		const costs = "the eviction signal memory.available"
 		_, err := cgroup.ReadMeminfo(n.FS)
 		n.Gaps.AddError(n.FilePath("proc/meminfo"), err, costs, "the debug pod")
 		root := cgroup.Group{FS: n.FS, Path: "/"}
 		_, err = root.MemoryStat()
 		n.Gaps.AddError(n.FilePath(root.File("memory.stat")), err, costs, "the debug pod")
-		return report.TopNodeMemory{}
 	}
-	s := signals[i]
-	available, working := uint64(s.Available), uint64(s.Capacity-s.Available)
-	return report.TopNodeMemory{WorkingSet: &working, Available: &available, Source: s.Source()}
+	return memory
 }
 
 // topCPUSets are the CPUs that containers own and those that the others share.

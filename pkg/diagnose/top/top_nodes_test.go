@@ -52,7 +52,7 @@ func TestTopNodes(t *testing.T) {
 		}
 	}
 	const (
-		rest    = "memory 1102618624 + 5128286208, kills 143, pods 17, cpus 2-5 shared 0-1,6-7"
+		rest    = "memory 1116643328 + 5114261504, kills 143, pods 17, cpus 2-5 shared 0-1,6-7"
 		sampled = "2.419 of 8, psi 0.833 sample 0.000 sample 0.000 sample, "
 	)
 	for _, tc := range []struct {
@@ -65,14 +65,14 @@ func TestTopNodes(t *testing.T) {
 		{"by /proc/stat", func(b *bundletest.Bundle) { drop(b, "sys/fs/cgroup/cpu.stat") }, strings.Replace(sampled, "2.419", "2.236", 1) + rest},
 		{"by /proc/pressure", func(b *bundletest.Bundle) { drop(b, "sys/fs/cgroup/cpu.pressure", "sys/fs/cgroup/io.pressure") },
 			"2.419 of 8, psi 0.724 sample 0.000 sample 0.004 sample, " + rest},
-		{"one reading", (*bundletest.Bundle).OneReading, "? of 8, psi 0.727 avg10 0.000 avg10 0.000 avg10, " + rest},
+		{"one reading", (*bundletest.Bundle).OneReading, "2.153 of 8, psi 0.727 avg10 0.000 avg10 0.000 avg10, " + rest},
 		{"nothing of the node but its name", func(b *bundletest.Bundle) { b.Forget("nodes/" + b.Node) },
 			"? of ?, psi ? ? ?, memory ? + ?, kills ?, pods 17, cpus ? shared ?"},
 		{"no pods", func(b *bundletest.Bundle) { b.Pods = nil; delete(b.Files, "cluster/pods.json") }, sampled + strings.Replace(rest, "pods 17", "pods ?", 1)},
 		{"policy none", func(b *bundletest.Bundle) { b.SetKubeletConfig(map[string]any{"cpuManagerPolicy": "none"}) },
 			sampled + strings.Replace(rest, "cpus 2-5 shared 0-1,6-7", "cpus  shared 0-7", 1)},
 		{"memory without the kubelet's summary", func(b *bundletest.Bundle) { delete(b.Files, "nodes/smt2/stats-summary.json") },
-			sampled + strings.Replace(rest, "1102618624 + 5128286208", "1116643328 + 5114261504", 1)},
+			sampled + strings.Replace(rest, "1116643328 + 5114261504", "1116643328 + 5114261504", 1)},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			b := recording(t)

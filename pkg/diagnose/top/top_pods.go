@@ -15,7 +15,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memcg"
-	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -75,7 +74,7 @@ func PodColumns() []string { return columnNames(topPodColumns) }
 // together with the joined *NotFoundErrors. Any other error comes with an empty report.
 func Pods(s *snapshot.Snapshot, o Options) (report.Top, error) {
 	table := podTable{options: o, wanted: newWantedNames(o.Names), rows: []report.TopPod{}}
-	table.metrics = readMetricsAPI(s, kubeletstats.PodMetrics, &table.gaps)
+	table.metrics = readMetricsAPI(s, &table.gaps)
 	parts := s.SplitByNode()
 	if o.Node != "" || o.Usage != nil { // the caller has already decoded all pods, so splitting saves nothing
 		parts = slices.Values([]*snapshot.Snapshot{s})
@@ -148,6 +147,7 @@ func (p *tablePod) topRow(container string) report.TopPod {
 	}
 	if p.GroupsErr == nil {
 		row.OOMKills = memcg.ReadEvents(p.Host.Node, p.Groups.Pod).OOMKilledProcesses()
+		row.OOMKillsOfPod = container != "" && len(p.Containers()) > 1 && ptr.Deref(row.OOMKills, 0) > 0
 	}
 	for _, containerFacts := range p.Containers() {
 		if containerFacts.Status != nil && (container == "" || containerFacts.Name == container) {
@@ -157,16 +157,18 @@ func (p *tablePod) topRow(container string) report.TopPod {
 	return row
 }
 
-// fillKillsFromStatus gives a row without a kill counter a lower bound: the containers whose last termination was OOMKilled.
+// fillKillsFromStatus raises a row's kills to a lower bound: its containers whose last termination was OOMKilled.
 func (p *tablePod) fillKillsFromStatus(row *report.TopPod) {
-	if row.OOMKills != nil {
-		return
-	}
+	var killed uint64
 	for _, container := range p.Containers() {
-		if end := container.End(); end != nil && end.Reason == "OOMKilled" {
-			row.OOMKills = ptr.To(ptr.Deref(row.OOMKills, 0) + 1)
-			row.OOMKillsAtLeast = true
+		inRow := row.Container == "" || row.Container == container.Name
+		if end := container.End(); inRow && end != nil && end.Reason == facts.ReasonOOMKilled {
+			killed++
 		}
+	}
+	if killed > ptr.Deref(row.OOMKills, 0) {
+		row.OOMKills = &killed
+		row.OOMKillsAtLeast = true
 	}
 }
 

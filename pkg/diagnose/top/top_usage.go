@@ -6,7 +6,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/nodepressure"
 	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -271,23 +270,11 @@ func limitOf(c kubeletstats.Counters) *report.Limit {
 }
 
 // fillNode sets what the kubelet tells of its node.
-func (u kubeletUse) fillNode(r *report.TopNode, n *tableNode) {
+func (u kubeletUse) fillNode(r *report.TopNode) {
 	own := u.reading[kubeletstats.Cgroup{}]
 	recent := u.recent[kubeletstats.Cgroup{}]
 	if seconds, two := own.Seconds(); two {
 		r.SampleSeconds = &seconds
-	}
-	if cpus, over := used(own, recent); r.CPU.Used == nil && cpus != nil {
-		r.CPU.Used, r.CPU.Over = cpus, over
-		if r.CPU.Source = facts.CadvisorSource; over != "" {
-			r.CPU.Source = nodepressure.StatsSource
-		}
-		if r.CPU.Online == nil && n.Object != nil {
-			if all := n.Object.Status.Capacity.Cpu().Value(); all > 0 && all < 1<<20 {
-				count := int(all)
-				r.CPU.Online = &count
-			}
-		}
 	}
 	r.Pressure = report.TopPressure{
 		CPU:    waited(own, func(c kubeletstats.Counters) float64 { return c.CPUWaiting }, recent.CPU),

@@ -12,6 +12,8 @@ type Table struct {
 	// Noun is what a row stands for, such as "cause". Omitted counts the rows that were left out.
 	Noun    string
 	Omitted int
+	// Legend says what the figures of a short table are of.
+	Legend string
 	// MaxLines replaces [MaxTableRows] for a table that is of little use in part.
 	MaxLines int
 	// Essential keeps the table on the screen beside a long fix.
@@ -50,11 +52,11 @@ func (t Table) First(n int) *Table {
 	return &t
 }
 
-// Rest counts the omitted rows, as in "and 2 more causes". It is empty if there are none.
+// Rest counts the omitted rows, as in "and 2 more causes". It is the legend if there are none.
 func (t Table) Rest() string {
 	switch t.Omitted {
 	case 0:
-		return ""
+		return t.Legend
 	case 1:
 		return "and 1 more " + t.Noun
 	}

@@ -9,8 +9,6 @@ type Finding struct {
 	// The remedies of the embedded finding stay empty.
 	report.Finding
 	Remedies []Remedy
-	// KillsInHeadline is the number of OOM kills that the headline states, 0 if it states none.
-	KillsInHeadline uint64
 	// Starved is set if the container waits for a CPU so long that this can explain a failed probe.
 	Starved bool
 	// Decision is the replay that explains a rejection.

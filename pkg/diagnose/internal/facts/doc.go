@@ -13,5 +13,6 @@
 //   - A pod's cgroup files against its spec: package cgroupfiles. The order of eviction: nodepressure.RankForEviction.
 //   - A recorded run as evidence: package lastrun.
 //   - CPU throttling and memory usage, from any source: cputime.Measurement and inuse.Memory.
+//   - A node's usage, with its source and window: inuse.CPUOfNode and inuse.MemoryOfNode.
 //   - The present value of a program's setting, and its source: profile.Profile.EffectiveValue.
 package facts

@@ -19,9 +19,6 @@ const (
 
 // PodEvents returns the pod's events that have one of the reasons, oldest first.
 func (p *Pod) PodEvents(reasons ...string) []corev1.Event {
-	if p.WithoutEvents {
-		return nil
-	}
 	return p.EventsOf(func(e *corev1.Event) bool {
 		o := e.InvolvedObject
 		sameName := o.Kind == "Pod" && o.Namespace == p.Object.Namespace && o.Name == p.Object.Name

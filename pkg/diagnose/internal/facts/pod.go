@@ -20,8 +20,6 @@ import (
 
 // Pod is what the rules know of one pod on its node.
 type Pod struct {
-	// WithoutEvents hides the pod's events, for questions that do not collect them.
-	WithoutEvents bool
 	// Only is the container that the question is about, or "" for all.
 	Only string
 	// OfWorkload is set if the question is about the pod's workload, and not about this pod alone.
@@ -50,16 +48,37 @@ func NewPod(n *Node, pod *corev1.Pod) *Pod {
 	case n.Mode != cgroup.V2:
 		p.GroupsErr = errNotV2
 	default:
-		p.Groups, p.GroupsErr = n.Tree.Pod(pod)
+		found := n.cgroupsOf(pod)
+		p.Groups = found.groups
+		p.GroupsErr = found.err
 		if p.GroupsErr != nil && !p.Ended() {
 			n.Gaps.AddError(n.FilePath("sys/fs/cgroup/…/pod"+p.UID), p.GroupsErr, "limits and counters of this pod", "the debug pod")
 		}
-		p.Sandboxed = p.GroupsErr == nil && p.Groups.Sandboxed(pod)
+		p.Sandboxed = found.sandboxed
 		if p.Sandboxed {
 			p.Groups.Containers = nil
 		}
 	}
 	return p
+}
+
+type podCgroups struct {
+	groups    cgroup.PodGroups
+	err       error
+	sandboxed bool
+}
+
+var knownCgroups = MemoizePerNode(func(*Node) map[*corev1.Pod]podCgroups { return map[*corev1.Pod]podCgroups{} })
+
+// cgroupsOf looks up a pod's cgroups once, because several rules of a node visit all of its pods.
+func (n *Node) cgroupsOf(pod *corev1.Pod) podCgroups {
+	found, known := knownCgroups(n)[pod]
+	if !known {
+		found.groups, found.err = n.Tree.Pod(pod)
+		found.sandboxed = found.err == nil && found.groups.Sandboxed(pod)
+		knownCgroups(n)[pod] = found
+	}
+	return found
 }
 
 // NewPodWithoutCgroups returns the facts of a pod without looking up its cgroups, for use when no node files are read.

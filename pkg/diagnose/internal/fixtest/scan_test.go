@@ -57,7 +57,10 @@ func TestScanOfAnUntidyCluster(t *testing.T) {
 			if len(lines) != wantLines || slices.ContainsFunc(lines, func(line string) bool { return width > 0 && len(line) > width }) {
 				t.Errorf("width %d, unfolded %t:\n%s", width, unfolded, table)
 			}
-			wantText(t, lines[1], []string{pods[0].name, "x1800", "4m"}, nil)
+			wantText(t, lines[1], []string{pods[0].name, "4m"}, []string{"x1800"})
+			if width == 0 {
+				wantText(t, table, []string{"RESTARTS", "1800"}, nil)
+			}
 		}
 	}
 }

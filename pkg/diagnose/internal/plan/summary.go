@@ -144,8 +144,6 @@ func (s summary) sizesText() string {
 	case len(plan.Later) > 0 && plan.Settled.Nodes != plan.Now.Nodes:
 		later := plan.Later[len(plan.Later)-1]
 		parts = append(parts, fmt.Sprintf("with no change, %d %s and %d from %s", plan.Settled.Nodes, first, later.Settled.Nodes, s.cluster.Clock(later.At.Time)))
-	case len(plan.Steps) > 1 && plan.Settled.Nodes != plan.Now.Nodes:
-		parts = append(parts, strconv.Itoa(plan.Settled.Nodes)+" with no change")
 	case sizeText(*plan.Settled) != sizeText(plan.Now):
 		parts = append(parts, sizeText(*plan.Settled)+" with no change")
 	case len(plan.Steps) == 0 && !s.expectsRemovalNow():

@@ -17,7 +17,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/price"
 	"github.com/noderes/kubectl-noderes/pkg/internal/support"
-	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
@@ -66,7 +65,6 @@ type Cluster struct {
 	injectedAnnotationCounts map[string]int // workloads whose pods have an annotation that their template lacks
 	autoscaler               *Autoscaler
 	groups                   *Groups
-	usage                    map[kubeletstats.Cgroup]corev1.ResourceList // of nodes
 	planner                  *placement.Planner
 	topology                 *floor.Topology
 	constraintChecks         int // pairs of a pod and a node that Constrained tried

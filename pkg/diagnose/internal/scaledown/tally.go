@@ -10,7 +10,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
-	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -40,7 +39,7 @@ func (n Need) Cause() report.PoolCause {
 
 // Row returns the blocker as a row of a pool's causes.
 func (b Blocking) Row() report.PoolCause {
-	return report.PoolCause{Code: b.Code, Summary: b.Name, Nodes: b.Nodes, Needed: b.Nodes - b.Freeable, Object: b.Object}
+	return report.PoolCause{Code: b.Code, Summary: b.Name, Nodes: b.Nodes, Needed: b.Nodes - b.Freeable, Object: b.Object, Key: b.Key}
 }
 
 // AddNode records a node's verdict, and adds its CPUs and hourly cost to the pool's totals.
@@ -166,19 +165,11 @@ func NodeUsage(n *Node) (cpu, memory report.NodeUse) {
 	if n.State.Node == nil {
 		return cpu, memory
 	}
-	if n.cluster.usage == nil {
-		n.cluster.usage = map[kubeletstats.Cgroup]corev1.ResourceList{}
-		if data, err := n.cluster.Snap.CustomList(kubeletstats.NodeMetrics); err == nil {
-			if usage, err := kubeletstats.ParseMetrics(data); err == nil {
-				n.cluster.usage = usage
-			}
-		}
-	}
+	usage, _ := facts.NodeMetricsOf(n.cluster.Snap, n.State.Node.Name)
 	uses := map[corev1.ResourceName]*report.NodeUse{corev1.ResourceCPU: &cpu, corev1.ResourceMemory: &memory}
 	for name, use := range uses {
 		use.Allocatable = check.CountedAmount(name, n.State.Node.Status.Allocatable[name])
-		// The parser stores the metrics of a node under the node's name in the Pod field.
-		if used, measured := n.cluster.usage[kubeletstats.Cgroup{Pod: n.State.Node.Name}][name]; measured {
+		if used, measured := usage[name]; measured {
 			use.Used = new(check.CountedAmount(name, used))
 		}
 	}

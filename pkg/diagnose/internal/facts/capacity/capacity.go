@@ -7,7 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/nodepressure"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/inuse"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -33,9 +33,15 @@ func Of(n *facts.Node) []report.NodeResource {
 		}
 		switch {
 		case name == corev1.ResourceCPU:
-			resource.Used, resource.UsedSource = usedCPU(n)
+			if cpu := inuse.CPUOfNode(n); cpu.Used != nil {
+				resource.Used = new(int64(min(math.Round(1000**cpu.Used), math.MaxInt32)))
+				resource.UsedSource = cpu.Source
+			}
 		case name == corev1.ResourceMemory:
-			resource.Used, resource.UsedSource = usedMemory(n)
+			if memory, _ := inuse.MemoryOfNode(n); memory.WorkingSet != nil {
+				resource.Used = new(int64(min(*memory.WorkingSet, math.MaxInt64)))
+				resource.UsedSource = memory.Source
+			}
 		case requested != nil:
 			resource.Used = new(runningPods(n))
 		}
@@ -67,22 +73,4 @@ func runningPods(n *facts.Node) (count int64) {
 		}
 	}
 	return count
-}
-
-// usedCPU returns the kubelet's average, because a report on a node takes only one sample.
-func usedCPU(n *facts.Node) (milli *int64, source string) {
-	if stats, _ := n.Stats(); stats.Node.CPU != nil && stats.Node.CPU.NanoCores != nil {
-		return new(int64(*stats.Node.CPU.NanoCores / 1e6)), nodepressure.StatsSource
-	}
-	return nil, ""
-}
-
-func usedMemory(n *facts.Node) (bytes *int64, source string) {
-	if stats, _ := n.Stats(); stats.Node.Memory != nil && stats.Node.Memory.WorkingSet != nil {
-		return new(int64(min(*stats.Node.Memory.WorkingSet, math.MaxInt64))), nodepressure.StatsSource
-	}
-	if signal, ok := nodepressure.MemorySignal(n); ok {
-		return new(signal.Capacity - signal.Available), signal.Source()
-	}
-	return nil, ""
 }

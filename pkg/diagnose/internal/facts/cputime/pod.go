@@ -35,17 +35,3 @@ var Containers = facts.MemoizePerPod(func(pod *facts.Pod) []Container {
 	}
 	return out
 })
-
-// UsecPerTick is a tick of /proc/stat: USER_HZ is 100 wherever Kubernetes runs.
-const UsecPerTick = 10_000
-
-// UserAndSystemUsec returns a cgroup's user plus system CPU time. Unlike the root cgroup's usage_usec, this excludes steal time.
-func UserAndSystemUsec(g cgroup.Group) (uint64, bool) {
-	s, err := g.CPUStat()
-	if err != nil {
-		return 0, false
-	}
-	user, okUser := s.UserUsec()
-	system, okSystem := s.SystemUsec()
-	return user + system, okUser && okSystem && user+system >= user
-}

@@ -9,7 +9,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/nodepressure"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -22,23 +21,17 @@ func NodeUsageFigures(n *facts.Node) (figures []report.Figure, evidence []report
 			evidence = append(evidence, e...)
 		}
 	}
-	statsEvidence := func(field string, value uint64) report.Evidence {
-		return report.Evidence{Source: nodepressure.StatsSource, Field: field, Value: fmt.Sprint(value), Means: "what the node uses"}
-	}
 	var capacity corev1.ResourceList
 	if n.Object != nil {
 		capacity = n.Object.Status.Capacity
 	}
-	stats, _ := n.Stats()
-	if cpu := stats.Node.CPU; cpu != nil && cpu.NanoCores != nil {
-		used := float64(*cpu.NanoCores) / 1e9
+	if cpu := CPUOfNode(n); cpu.Used != nil {
 		total := capacity.Cpu().AsApproximateFloat64()
-		add(report.FigureCPU, "cpu", used, total, fmt.Sprintf("%.2f of %g CPUs in use", used, total), statsEvidence("node.cpu.usageNanoCores", *cpu.NanoCores))
+		add(report.FigureCPU, "cpu", *cpu.Used, total, fmt.Sprintf("%.2f of %g CPUs in use over %s", *cpu.Used, total, cpu.Window), cpu.Evidence...)
 	}
-	m := stats.Node.Memory
-	total := uint64(max(capacity.Memory().Value(), 0))
-	if m != nil && m.WorkingSet != nil {
-		add(report.FigureMemory, "memory", float64(*m.WorkingSet), float64(total), fmt.Sprintf("%s of %s in use now (working set)", check.Bytes(*m.WorkingSet), check.Bytes(total)), statsEvidence("node.memory.workingSetBytes", *m.WorkingSet))
+	if m, because := MemoryOfNode(n); m.WorkingSet != nil {
+		total := uint64(max(capacity.Memory().Value(), 0))
+		add(report.FigureMemory, "memory", float64(*m.WorkingSet), float64(total), fmt.Sprintf("%s of %s in use now (working set)", check.Bytes(*m.WorkingSet), check.Bytes(total)), because...)
 	}
 	if f, e, ok := lowAllocatableFigure(n); ok {
 		figures = append(figures, f)
@@ -64,12 +57,12 @@ func NodeMemoryNearlyFull(n *facts.Node) bool {
 	if free, ok := info["MemAvailable"]; ok && float64(free) < minFreeShare*float64(info["MemTotal"]) {
 		return true
 	}
-	stats, _ := n.Stats()
-	if n.Object == nil || stats.Node.Memory == nil || stats.Node.Memory.WorkingSet == nil {
+	memory, _ := MemoryOfNode(n)
+	if n.Object == nil || memory.WorkingSet == nil {
 		return false
 	}
 	capacity := n.Object.Status.Capacity.Memory().AsApproximateFloat64()
-	return capacity > 0 && float64(*stats.Node.Memory.WorkingSet) > (1-minFreeShare)*capacity
+	return capacity > 0 && float64(*memory.WorkingSet) > (1-minFreeShare)*capacity
 }
 
 // lowAllocatableFigure returns a report row that explains where a node's memory goes, if less than three quarters of it is allocatable.

@@ -266,7 +266,7 @@ func OfPod(pod *facts.Pod) (Record, bool) {
 	l := Read(pod.Snap, pod.At)
 	for _, instance := range slices.Backward(l.instances[podKey(pod.Object)]) {
 		isPod := instance.uid == pod.Object.UID || IsKnownOnlyFromEvents(pod.Object)
-		if isPod && instance.record != nil && !pod.WithoutEvents {
+		if isPod && instance.record != nil {
 			return *instance.record, true
 		}
 	}

@@ -5,11 +5,10 @@ import (
 	"math"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc/cpuset"
-
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/inuse"
 	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
 )
 
@@ -91,7 +90,7 @@ func (p *Pod) rootUsageIsComplete(root cgroup.Group) bool {
 // stolenUsecOfRoot returns the part of the root cgroup's usage, in microseconds, that is neither user nor system time, or 0 if that is
 // unknown.
 func stolenUsecOfRoot(root cgroup.Group, usedUsec uint64) uint64 {
-	userAndSystem, ok := cputime.UserAndSystemUsec(root)
+	userAndSystem, ok := inuse.UserAndSystemUsec(root)
 	if !ok {
 		return 0
 	}

@@ -9,11 +9,11 @@ import (
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc/cpuset"
-
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/inuse"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
 	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -25,7 +25,7 @@ const (
 	// WaitingShare of the time, in which a thread waited for a CPU.
 	WaitingShare = cputime.WaitingShare
 	// busyShare of the time, in which CPUs had something to run.
-	busyShare = 0.9
+	busyShare = inuse.FullShare
 	// idleShare of a node's CPU time, which a container that waits could use.
 	idleShare = 0.2
 	// runnableShare of the CPUs that a container may run on is the use from

@@ -235,6 +235,8 @@ func (n *Node) topConsumerFixes(top cpuConsumer) []check.Remedy {
 			return r.WithInstead("If that pod should use less, set a limit on its CPU.")
 		}
 		return check.Remedy{Summary: fmt.Sprintf("Set a CPU limit on %s.", strings.TrimPrefix(top.name, "pod "))}.WithInstead("Move that pod to a dedicated node.")
+	case top.unmeasured:
+		return []check.Remedy{{Summary: "Find the pod that uses the CPU time. It most likely started in the last minute.", Steps: change.Plugin("top", "pods", "--node", n.Name, "--sort-by", "cpu")}}
 	case essentialServices().MatchString(top.unit):
 		return []check.Remedy{{
 			Summary: fmt.Sprintf("Check the log of %s. Frequent exec probes and restarting containers are common causes of its CPU usage.", top.unit),

@@ -11,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/inuse"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -33,6 +34,8 @@ type cpuConsumer struct {
 	pod  *corev1.Pod // nil for a service
 	unit string      // the systemd unit of a service, or ""
 	cpus float64
+	// unmeasured stands for all pods without a rate of their own.
+	unmeasured bool
 }
 
 // Shares of a node's CPU time from which something is worth a finding; conventions of this project.
@@ -43,16 +46,21 @@ const (
 	serviceShare     = 0.3  // of all CPUs, used by one service
 )
 
-// readCPUUsage measures the node's CPU usage from two samples, or else from the kubelet's average of the last 10 to 15 seconds.
+// readCPUUsage divides the node's CPU usage among its consumers. The Metrics API shows neither those nor whether a thread waits.
 func (n *Node) readCPUUsage() (nodeCPUUsage, bool) {
-	if n.First != nil {
-		return n.usageFromSamples()
+	cpu := inuse.CPUOfNode(n.Node)
+	if cpu.Used == nil || cpu.Source == inuse.NodeMetricsSource {
+		return nodeCPUUsage{}, false
 	}
-	return n.usageFromKubelet()
+	usage := nodeCPUUsage{used: cpu.Busy, sampled: cpu.Over == "", window: cpu.Window, evidence: slices.Clone(cpu.Evidence)}
+	if n.First != nil {
+		return n.usageFromSamples(usage)
+	}
+	return n.usageFromKubelet(usage)
 }
 
-// usageFromSamples computes the node's CPU usage, and its largest consumers, from two readings of /proc/stat and the cgroups.
-func (n *Node) usageFromSamples() (nodeCPUUsage, bool) {
+// usageFromSamples adds interrupts, stolen time and the largest consumers, from two readings of /proc/stat and the cgroups.
+func (n *Node) usageFromSamples(usage nodeCPUUsage) (nodeCPUUsage, bool) {
 	const file = "proc/stat"
 	before, errA := cgroup.ReadCPUTimes(n.First.Files)
 	after, errB := cgroup.ReadCPUTimes(n.Last.Files)
@@ -65,9 +73,8 @@ func (n *Node) usageFromSamples() (nodeCPUUsage, bool) {
 	if !ok || total == 0 {
 		return nodeCPUUsage{}, false
 	}
-	usage := nodeCPUUsage{cpus: float64(all.Size()), sampled: true, window: check.Usec(float64(n.WallUsec))}
+	usage.cpus = float64(all.Size())
 	toCPUs := func(ticks uint64) float64 { return usage.cpus * float64(ticks) / total }
-	usage.used = toCPUs(u.Busy)
 	usage.interrupts = toCPUs(u.Interrupts)
 	usage.stolen = toCPUs(u.Stolen)
 	usage.evidence = []report.Evidence{n.FileEvidence(file, "cpu", fmt.Sprintf("+%d busy, +%d of it in interrupts, +%d idle, +%d stolen", u.Busy, u.Interrupts, u.Idle, u.Stolen), "ticks in the sample, of all CPUs")}
@@ -87,15 +94,13 @@ func (n *Node) usageFromSamples() (nodeCPUUsage, bool) {
 	return usage, true
 }
 
-// usageFromKubelet returns the CPU usage of the node and its pods from the kubelet's summary stats.
-func (n *Node) usageFromKubelet() (nodeCPUUsage, bool) {
+// usageFromKubelet adds the consumers from the kubelet's summary stats.
+func (n *Node) usageFromKubelet(usage nodeCPUUsage) (nodeCPUUsage, bool) {
 	stats, err := n.Stats()
-	hasUsage := err == nil && stats.Node.CPU != nil && stats.Node.CPU.NanoCores != nil
-	if !hasUsage || n.Object == nil {
+	if err != nil || n.Object == nil {
 		return nodeCPUUsage{}, false
 	}
-	usage := nodeCPUUsage{cpus: n.Object.Status.Capacity.Cpu().AsApproximateFloat64(), used: float64(*stats.Node.CPU.NanoCores) / 1e9, window: "the last 10 to 15 s"}
-	usage.evidence = []report.Evidence{{Source: "kubelet:/stats/summary", Field: "node.cpu.usageNanoCores", Value: fmt.Sprint(*stats.Node.CPU.NanoCores), Means: "billionths of a CPU that the node uses"}}
+	usage.cpus = n.Object.Status.Capacity.Cpu().AsApproximateFloat64()
 	rest := usage.used
 	for _, p := range stats.Pods {
 		if p.CPU == nil || p.CPU.NanoCores == nil {
@@ -104,6 +109,13 @@ func (n *Node) usageFromKubelet() (nodeCPUUsage, bool) {
 		used := float64(*p.CPU.NanoCores) / 1e9
 		rest -= used
 		usage.consumers = append(usage.consumers, cpuConsumer{name: "pod " + p.PodRef.Namespace + "/" + p.PodRef.Name, pod: n.podByUID(p.PodRef.UID), cpus: used})
+	}
+	for _, system := range stats.Node.SystemContainers {
+		if system.Name == "pods" && system.CPU != nil && system.CPU.NanoCores != nil { // it includes the pods that are too young for a rate
+			outside := min(rest, usage.used-float64(*system.CPU.NanoCores)/1e9)
+			usage.consumers = append(usage.consumers, cpuConsumer{name: "pods that the kubelet has not measured yet", unmeasured: true, cpus: rest - outside})
+			rest = outside
+		}
 	}
 	if len(usage.consumers) > 0 {
 		usage.consumers = append(usage.consumers, cpuConsumer{name: "processes outside pods", cpus: max(rest, 0)})

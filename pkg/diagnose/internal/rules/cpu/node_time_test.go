@@ -77,6 +77,10 @@ func nodeTimeFamily() bundletest.Family {
 	return bundletest.Family{Name: "CPU time of the node", Codes: []report.Code{report.NodeCPUBusy, report.NodeCPUSlowed}, Cases: []bundletest.RuleCase{
 		{Name: "full, and pods wait", On: starvedPod, Node: true, Edit: edits(spends(98, 1, 0), podsWait(20e6)), Want: []string{busy + "proven"}},
 		{Name: "full, and nobody waits", On: starvedPod, Node: true, Edit: edits(spends(98, 1, 0), podsWait(1000)), Want: nil},
+		{Name: "filled by a pod without a rate", On: starvedPod, Node: true, Edit: edits(kubeletReports(0, 1), func(b *bundletest.Bundle) {
+			file := "nodes/" + b.Node + "/stats-summary.json"
+			b.Files[file] = strings.Replace(b.Files[file], `"node":{`, `"node":{"systemContainers":[{"name":"pods","cpu":{"usageNanoCores":7700000000}}],`, 1)
+		}), Want: []string{busy + "likely"}, Has: details{Values: []string{"6700m"}}, HasNot: details{Values: []string{"6900m"}}},
 		{Name: "half full", On: starvedPod, Node: true, Edit: edits(spends(50, 1, 0), podsWait(20e6)), Want: nil},
 		{Name: "interrupts", On: starvedPod, Node: true, Edit: edits(spends(20, 70, 0), podsWait(20e6)), Want: []string{busy + "proven"}, Has: details{Values: []string{"70%"}}},
 		{Name: "the hypervisor takes a third", On: starvedPod, Node: true, Edit: edits(spends(60, 1, 33), podsWait(20e6)), Want: []string{slowed + "proven"},

@@ -212,7 +212,7 @@ func largestUsageFigure(pod *facts.Pod, v oomVerdict) (report.Figure, bool) {
 // killTimes lists the times of the kills, or only the last one if there are too many or some have no time.
 func killTimes(pod *facts.Pod, v oomVerdict) (report.Figure, bool) {
 	const maxShown = 4
-	times := knownKillTimes(v)
+	times := knownKillTimes(pod, v)
 	if len(times) == 0 {
 		return report.Figure{}, false
 	}
@@ -230,9 +230,9 @@ func killTimes(pod *facts.Pod, v oomVerdict) (report.Figure, bool) {
 	return figure, true
 }
 
-// knownKillTimes returns the times of the logged kills that are of the same kind as the last one: node-wide, or at a limit. If the log has
-// no time, it returns the time of the last exit, provided that this exit was the kill.
-func knownKillTimes(v oomVerdict) []time.Time {
+// knownKillTimes returns the times of the logged kills that are of the same kind as the last one: node-wide, or at a limit. It adds the
+// time of the last exit, if that was a kill which the log lacks.
+func knownKillTimes(pod *facts.Pod, v oomVerdict) []time.Time {
 	var times []time.Time
 	for _, k := range v.kills {
 		if k.Time.HasWall && k.Global == v.kills[len(v.kills)-1].Global {
@@ -244,7 +244,10 @@ func knownKillTimes(v oomVerdict) []time.Time {
 	}
 	end := v.container.End()
 	exitIsKill := end != nil && (end.Reason == facts.ReasonOOMKilled || v.line != nil)
-	if undated := len(times) == 0 && !v.earlier; undated && exitIsKill && !end.FinishedAt.IsZero() {
+	if !exitIsKill || v.earlier || end.FinishedAt.IsZero() {
+		return times
+	}
+	if len(times) == 0 || (end.StartedAt.Sub(times[len(times)-1]) >= killLag && isLastExitTheKill(pod, v, end)) {
 		times = append(times, end.FinishedAt.Time)
 	}
 	return times

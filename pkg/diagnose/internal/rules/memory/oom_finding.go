@@ -63,7 +63,11 @@ func oomFinding(pod *facts.Pod, v oomVerdict) (check.Finding, bool) {
 	f.Headline = oomHeadline(pod, v)
 	f.Figures = oomFigures(pod, v)
 	f.Course = killTimeline(pod, v)
-	f.KillsInHeadline = killsInHeadline(pod, v)
+	f.Occurred = &report.Occurrences{Count: killsInHeadline(pod, v)}
+	if times := knownKillTimes(pod, v); len(times) > 0 {
+		f.Occurred.First = times[0]
+		f.Occurred.Last = times[len(times)-1]
+	}
 	explainVictim(pod, &f, v)
 	f.Because = append(f.Because, apartFromEviction(pod, v)...)
 	f.Past = runningSinceKill(pod, v) != ""

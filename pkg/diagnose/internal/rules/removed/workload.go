@@ -60,7 +60,7 @@ func EmptyWorkload(n *facts.Node, subject report.Subject, h *removals.History) (
 }
 
 func hasEarlierPods(pod *facts.Pod) bool {
-	return !pod.WithoutEvents && pod.Object.DeletionTimestamp == nil && metav1.GetControllerOfNoCopy(pod.Object) != nil
+	return pod.Object.DeletionTimestamp == nil && metav1.GetControllerOfNoCopy(pod.Object) != nil
 }
 
 // earlierPods returns the reportable removal records that are not about the pod itself. A record that has the pod's name but no UID counts
