@@ -25,7 +25,7 @@ func newCmdExplainFinding(o *explainOptions) *cobra.Command {
 		Short:   "Describe a finding code, a Kubernetes reason or an alert",
 		Long: templates.LongDesc(`
 			Every report ends with the code of its finding. For a code, the command prints its meaning and
-			its fix. -o wide prints the whole page, which also says how the plugin detects the cause.
+			its fix. -o wide prints the whole page, which also covers confidence and similar findings.
 
 			For a Kubernetes reason, such as OOMKilled or DisruptionBlocked, the command lists the
 			codes that can explain it. For a common Prometheus alert, such as CPUThrottlingHigh or
@@ -114,9 +114,9 @@ func writeFindingPage(w io.Writer, code, page, format string) error {
 	if err := render.ManualPage(w, summary, style); err != nil {
 		return err
 	}
-	rest := "For the whole page, with how the plugin detects this, run:"
+	rest := "For the whole page, run:"
 	if fixIsCut {
-		rest = "For the rest of the fix, and how the plugin detects this, run:"
+		rest = "For the whole page, with the rest of the fix, run:"
 	}
 	_, err := fmt.Fprintf(w, "\n%s  %s\n", wrapText("", "", rest, style.Width), change.Plugin("explain", "finding", code, "-o", formatWide))
 	return err

@@ -27,7 +27,7 @@ func TestEveryFindingHasAShortSummary(t *testing.T) {
 			}
 		}
 		hasBoth := strings.Contains(summary, "\nMEANING:\n  ") && strings.Contains(summary, "\nFIX:\n  ")
-		if !hasBoth || strings.HasSuffix(text[len(text)-1], ":") || !strings.HasSuffix(footer, code+" -o wide\n") || !strings.Contains(page, "\nDETECTION:\n") {
+		if !hasBoth || strings.HasSuffix(text[len(text)-1], ":") || !strings.HasSuffix(footer, code+" -o wide\n") || !strings.Contains(page, "\nCONFIDENCE:\n") {
 			t.Errorf("%s:\n%s", code, summary)
 		}
 	}
