@@ -31,10 +31,9 @@ const (
 // pageSections stand on every page in this order; others may follow.
 var pageSections = []string{
 	"Meaning",
-	"Detection",
+	"Fix",
 	"Confidence",
 	"Similar findings",
-	"Fix",
 }
 
 var (
