@@ -60,6 +60,14 @@ func TestOwnFileThatIsNotUnderstoodGetsNoAllClear(t *testing.T) {
 	}
 }
 
+func TestOwnMachineIsNoScannedCluster(t *testing.T) {
+	for _, file := range []string{"lscpu.txt", "kubelet.yaml"} {
+		if out, _ := run(t, ExitReport, "scan", "-f", ownFiles+file, "-o", "jsonpath={.scan.notChecked.what}"); out == "" {
+			t.Errorf("%s gets an all-clear", file)
+		}
+	}
+}
+
 // Whichever lists are saved, each node is either blocked or not checked, and --fail-on does not pass.
 func TestOwnListsGiveNoAllClear(t *testing.T) {
 	fleet, err := demoOpener(demo.Priced)
