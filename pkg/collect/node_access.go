@@ -127,6 +127,9 @@ func (c *collector) readNode(ctx context.Context, node string, object []byte) er
 func (c *collector) options(node string) reader.Options {
 	o := reader.Options{Scope: c.nodes.plan.scope, Sample: c.sampleInterval(node), Programs: c.programsToInspect(node), Mark: c.nodes.mark}
 	if o.Scope == reader.Pods {
+		// A pod's status lags behind a restart, so the node has the last word on whether nothing runs.
+		o.OnlyIfRunning = o.Sample < c.nodes.plan.interval
+		o.Sample = c.nodes.plan.interval
 		for _, name := range c.nodes.subjects.on(node) {
 			o.Pods = append(o.Pods, podUID(c.store, name))
 		}

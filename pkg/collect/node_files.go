@@ -177,7 +177,8 @@ func (c *collector) keepReading(node string, o reader.Options, r reader.Reading,
 		lost, why = debugpods.FailureOf(failed)
 	}
 	samples := 1
-	if o.Sample > 0 {
+	nothingRan := o.OnlyIfRunning && failed == nil && len(r.Samples) == 1
+	if o.Sample > 0 && !nothingRan {
 		samples = 2
 	}
 	whole := len(r.Samples) == samples

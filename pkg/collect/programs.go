@@ -61,6 +61,9 @@ func (c *collector) selectedPodsOn(node string) []*corev1.Pod {
 // processes, so the same container of a running replica on that node is read instead.
 func (c *collector) programsToInspect(node string) reader.Programs {
 	access := c.nodes.programs
+	if !access.enabled {
+		return c.threadsOfAllPods(node)
+	}
 	var ids []string
 	for _, pod := range c.selectedPodsOn(node) {
 		statuses := access.selectedStatuses(pod)
@@ -79,6 +82,20 @@ func (c *collector) programsToInspect(node string) reader.Programs {
 		}
 	}
 	return reader.Programs{IDs: ids, CommandLines: access.inspect}
+}
+
+// threadsOfAllPods returns the options for a question about a whole node. The threads of a starved pod decide the size of its fix.
+func (c *collector) threadsOfAllPods(node string) (programs reader.Programs) {
+	if c.nodes.plan.scope != reader.Whole || c.nodes.plan.interval == 0 {
+		return programs
+	}
+	for _, pod := range storedPodsOn(c.store, node) {
+		if hasRunningContainer(pod) {
+			programs.IDs = append(programs.IDs, cgroup.PodUID(pod))
+		}
+	}
+	slices.Sort(programs.IDs)
+	return programs
 }
 
 // hasCrashed reports whether a container's latest termination was an error.

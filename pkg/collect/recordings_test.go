@@ -28,7 +28,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-var allRecordings = flag.Bool("all-recordings", false, "replay every recorded node, and not only a leak and a starved pod")
+var allRecordings = flag.Bool("all-recordings", false, "replay every recorded node, and not only a few")
 
 // The real script reads each recorded node as a run with default flags does. Each answer must be that of the whole recording.
 func TestDefaultRunAnswersAsTheRecording(t *testing.T) {
@@ -64,8 +64,10 @@ func TestDefaultRunAnswersAsTheRecording(t *testing.T) {
 
 func recordingFiles(t *testing.T) (files []string) {
 	t.Helper()
+	// A leak, a starved pod, and a container that runs before its status says so.
+	examples := []string{"705-python-leak", "scheduler.1", "compile.1"}
 	mustSucceed(t, filepath.WalkDir("..", func(file string, _ fs.DirEntry, err error) error {
-		isExample := strings.Contains(file, "705-python-leak") || strings.Contains(file, "718-noisy-neighbour")
+		isExample := slices.ContainsFunc(examples, func(name string) bool { return strings.Contains(file, name) })
 		if strings.HasSuffix(file, ".tar.gz") && (*allRecordings || isExample) {
 			files = append(files, file)
 		}
@@ -211,11 +213,8 @@ func (n replayedNode) runScript(t *testing.T, options reader.Options) reader.Rea
 	t.Helper()
 	last := len(n.samples) - 1
 	taken := []int{0, last}
-	if options.Sample == 0 {
-		taken = []int{last}
-	}
 	root := filepath.Join(t.TempDir(), "root")
-	mustSucceed(t, os.Symlink(n.roots[taken[0]], root))
+	mustSucceed(t, os.Symlink(n.roots[0], root))
 	if log, err := n.Node(n.name).File(reader.KernelLog); err == nil {
 		mustSucceed(t, os.WriteFile(root+".log", log, 0o600))
 	}
@@ -227,7 +226,7 @@ func (n replayedNode) runScript(t *testing.T, options reader.Options) reader.Rea
 	options.Root = "/host"
 	reading, err := client.ReadIn(t.Context(), "", "", "", options)
 	mustSucceed(t, err)
-	for i, k := range taken {
+	for i, k := range taken[:len(reading.Samples)] {
 		clock := reader.Clock{Node: n.samples[k].Time, Uptime: n.samples[k].Uptime, HasUptime: true}
 		reading.Samples[i].Begin = clock
 		reading.Samples[i].End = clock

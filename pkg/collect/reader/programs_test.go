@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/program"
 )
@@ -180,4 +181,17 @@ func TestThreadsInContainer(t *testing.T) {
 		"proc/self/cgroup": "0::/\n", "proc/1/status": "Name:\tjava\n", "proc/1/cmdline": " java -Xmx1g",
 	})
 	same(t, "sample", texts(r.Samples[0].Files), map[string]string{"sys/fs/cgroup/cgroup.controllers": "cpu\n", "proc/1/task/2/schedstat": "1 2 3\n"})
+}
+
+func TestSecondSampleOnlyIfAContainerRuns(t *testing.T) {
+	const pods = "sys/fs/cgroup/kubepods/"
+	root := node(t, map[string]string{pods + "podaa/sandbox/cpu.stat": "", pods + "podbb/sandbox/cpu.stat": "", pods + "podbb/app/cpu.stat": ""})
+	for _, shell := range shells(t) {
+		for uid, want := range map[string]int{"aa": 1, "bb": 2} {
+			reading := shell.read(t, Options{Root: root, Scope: Pods, Pods: []string{uid}, Sample: time.Millisecond, OnlyIfRunning: true})
+			if len(reading.Samples) != want {
+				t.Errorf("pod %s: got %d samples, want %d", uid, len(reading.Samples), want)
+			}
+		}
+	}
 }

@@ -22,6 +22,8 @@ type Options struct {
 	Root string
 	// Sample is the time between two samples, in whole seconds; 0 takes one sample.
 	Sample time.Duration
+	// OnlyIfRunning drops the second sample unless the node has the cgroup of a container of Pods.
+	OnlyIfRunning bool
 	// Within is how long the reading may take, 0 for as long as it does: the second
 	// sample is taken earlier if need be.
 	Within time.Duration
@@ -61,6 +63,7 @@ func (o Options) Script() string {
 	set("pause", int(o.Sample/time.Second))
 	set("within", int(o.Within/time.Second))
 	set("last", last)
+	set("only_if_running", map[bool]string{true: "1"}[o.OnlyIfRunning])
 	set("skip", lastPart(o.SkipPod))
 	set("pods", request(o.Pods))
 	set("checkpoint", names.checkpoint)

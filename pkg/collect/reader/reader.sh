@@ -148,6 +148,16 @@ groups() { # PART FOLDER top|way|pods
 	done
 }
 
+# running_pods names the pods asked for that have a cgroup beside that of their sandbox.
+running_pods() (
+	own() { :; }
+	tree() {
+		set -- "$2" "$2"/*/
+		[ "$#" -le 2 ] || printf '%s\n' "$1"
+	}
+	groups own "$top" top 2>/dev/null
+)
+
 # sample reads what changes, always in the same order, so that between two samples the
 # same time passes for every file. Its clocks are about what was asked for.
 sample() { # NUMBER
@@ -244,6 +254,7 @@ main() {
 	[ -z "$levels" ] || kernel_log
 	[ -z "$inspect" ] || find_programs
 	frame done
+	[ -z "$only_if_running" ] || [ -n "$(running_pods)" ] || last=0
 	first=$(since 0)
 	sample 0
 	if [ "$last" = 1 ]; then

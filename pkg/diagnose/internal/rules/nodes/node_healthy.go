@@ -51,6 +51,9 @@ func nodeHealthy(n *facts.Node, findings []check.Finding) []check.Finding {
 	f.Headline = "the checks found no fault"
 	f.Arithmetic = arithmetic
 	if active := len(slices.DeleteFunc(slices.Clone(n.Pods), func(p corev1.Pod) bool { return !facts.IsActivePod(&p) })); n.PodsErr == nil && len(n.Pods) > 0 {
+		if sampledOnce := n.Only != nil && n.First == nil; sampledOnce && active > 0 {
+			f.Headline = "no fault found; memory growth was not measured"
+		}
 		f.Headline = check.Plural(active, "pod") + ", and " + f.Headline
 	}
 	noteUncheckedSources(n, &f)
