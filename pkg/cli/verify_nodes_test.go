@@ -115,3 +115,17 @@ func TestVerifyNodeArguments(t *testing.T) {
 		run(t, status, slices.Concat([]string{"verify", "--from", "demo/karpenter"}, strings.Fields(args))...)
 	}
 }
+
+// In this recording of a running Karpenter, the fix starts a timer of 5 minutes, or releases drifted nodes without known prices.
+func TestVerifyIsPrintedForALaterGain(t *testing.T) {
+	for pool, target := range map[string]string{"never": "nodes=1", "drift": "drifted=0"} {
+		const from = "--from=testdata/verify/tutorial-pools.tar.gz"
+		printed, _ := run(t, ExitReport, "explain", "nodepool", pool, from, "--context=", "-o=jsonpath={.answer.fix.verify}")
+		if !strings.Contains(printed, "--target "+target+" ") {
+			t.Fatalf("%s: %q", pool, printed)
+		}
+		if state, _ := run(t, ExitFinding, append(strings.Fields(printed)[2:], from, "-o=jsonpath={.answer.state}")...); strings.TrimSpace(state) != report.StateFailing {
+			t.Errorf("%s without the fix: %s", pool, state)
+		}
+	}
+}

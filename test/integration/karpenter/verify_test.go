@@ -144,8 +144,8 @@ func (scenario tutorial) follow(ctx context.Context, t *testing.T, c *cluster, s
 	if slices.Equal(before, after) || c.running(ctx, t, scenario.name+"-app") < nodesOfPool {
 		t.Errorf("the fix did not work: the nodes were %v, and are %v", before, after)
 	}
-	// After a fix for one node, the others of its pool are still blocked.
-	if !scenario.ofNode {
+	// The fix removes the annotation of one node, so the rest of such a pool is still blocked.
+	if !scenario.app.keepNode {
 		score.add(t, samples, len(after))
 	}
 }
@@ -188,7 +188,14 @@ func forecastSize(pool *noderes.PoolSummary) int {
 	if pool.Settled == nil {
 		return -1
 	}
-	return pool.Settled.Nodes
+	if len(pool.Forecast) == 0 || pool.Settled.Nodes != pool.Now.Nodes {
+		return pool.Settled.Nodes
+	}
+	size := pool.Now.Nodes // the steps may wait for a long timer
+	for _, step := range pool.Forecast {
+		size += len(step.Launches) - len(step.Nodes)
+	}
+	return size
 }
 
 // nodesOf returns the sorted names of a pool's nodes.

@@ -134,15 +134,15 @@ func VerifyPool(c *Cluster, effect Effect, preferred string, starts time.Time) s
 	freed := func(pool string) int { return without[pool].Nodes - with[pool].Nodes }
 	slices.SortStableFunc(pools, func(left, right string) int { return freed(right) - freed(left) })
 	for _, pool := range slices.Insert(pools, 0, preferred) {
-		if target, gains := targetBetween(without[pool], with[pool]); gains {
+		if target, gains := TargetBetween(without[pool], with[pool]); gains {
 			return VerifyCommand("nodepool", pool, target, timeToRemove(c, effect.Frees, starts)).String()
 		}
 	}
 	return ""
 }
 
-// targetBetween returns the simplest target that a pool reaches only with a fix. It accepts two thirds of the gain.
-func targetBetween(without, with PoolState) (Target, bool) {
+// TargetBetween returns the simplest target that a pool reaches only with a fix. It accepts two thirds of the gain.
+func TargetBetween(without, with PoolState) (Target, bool) {
 	for _, measure := range []Measure{ByNodes, ByDrifted, ByCPUs, ByCost} {
 		before, knownBefore := measure.Of(without)
 		after, knownAfter := measure.Of(with)

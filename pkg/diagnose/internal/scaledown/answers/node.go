@@ -177,14 +177,18 @@ func (q *NodeQuestion) Describe(findings []check.Finding, lead int, d *check.Dra
 // relevantBlockers filters a node's blockers. For a drifted node it omits those that block only consolidation, and so do not prevent its
 // replacement, unless there are no others.
 func (c *Cluster) relevantBlockers(node string, blockers []scaledown.Cause) []scaledown.Cause {
-	blockingDrift := slices.DeleteFunc(slices.Clone(blockers), func(cause scaledown.Cause) bool {
-		otherBudget := cause.Code.Has(report.PoolWide) && cause.Key != "" && cause.Key != string(karpenter.Drifted)
-		return cause.Code.Has(report.ConsolidationOnly) || otherBudget
-	})
+	blockingDrift := blockersOfDrift(blockers)
 	if scaledown.HasDrifted(c.Cluster, node) && len(blockingDrift) > 0 {
 		return blockingDrift
 	}
 	return blockers
+}
+
+func blockersOfDrift(blockers []scaledown.Cause) []scaledown.Cause {
+	return slices.DeleteFunc(slices.Clone(blockers), func(cause scaledown.Cause) bool {
+		otherBudget := cause.Code.Has(report.PoolWide) && cause.Key != "" && cause.Key != string(karpenter.Drifted)
+		return cause.Code.Has(report.ConsolidationOnly) || otherBudget
+	})
 }
 
 // Verdict returns the node's scale-down verdict with its blockers, for the report. It is nil unless an autoscaler manages the node.

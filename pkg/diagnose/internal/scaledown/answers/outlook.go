@@ -69,16 +69,9 @@ func (c *Cluster) PoolOutlook(name string, now scaledown.PoolState, target scale
 	out := c.outlookOfSteps(removals, func(node report.ForecastRemoval) bool { return slices.Contains(names, node.Pool) && counts(node.Name) })
 	out.Reaches = out.Moves && (target.Measure == "" || target.Measure.IsWithin(c.finalState(names), target.Accepted))
 	out.Moves = out.Moves || len(c.motionOf(name).begun) > 0
-	causes := causesByCode(pool.Blocking)
 	for _, verdict := range pool.Summary.Nodes {
-		var blockers []scaledown.Cause
-		for _, code := range verdict.Blockers {
-			cause := causes[code]
-			cause.Code = code
-			blockers = append(blockers, cause)
-		}
-		if counts(verdict.Name) {
-			c.weighNode(&out, verdict, blockers)
+		if counts(verdict.Name) && c.NodeNamed(verdict.Name) != nil {
+			c.weighNode(&out, verdict, c.blockers(verdict.Name, nil))
 		}
 	}
 	if target.Measure == "" {
@@ -99,17 +92,6 @@ func (c *Cluster) withProblemOfPool(out Outlook, name string, pool scaledown.Poo
 	}
 	out.Held = out.Held || findings[lead].Severity != report.Info || fixFreesNode(findings[lead])
 	return out
-}
-
-// causesByCode returns one of a pool's causes for each code, a lasting one if there is any.
-func causesByCode(blocking []scaledown.Blocking) map[report.Code]scaledown.Cause {
-	causes := map[report.Code]scaledown.Cause{}
-	for _, b := range blocking {
-		if _, known := causes[b.Code]; !known || b.Until.IsZero() {
-			causes[b.Code] = b.Cause
-		}
-	}
-	return causes
 }
 
 // stopsRemovals reports whether a finding holds up removals that the forecast takes for granted.
@@ -149,12 +131,18 @@ func (c *Cluster) finalState(names []string) (sum scaledown.PoolState) {
 	return sum
 }
 
+func needsAFix(cause scaledown.Cause) bool {
+	return !endsByItself(cause) && cause.Code != report.NodeNominated
+}
+
 // weighNode records whether a lasting blocker holds a node, or whether it may go although the forecast cannot show that.
 func (c *Cluster) weighNode(out *Outlook, verdict report.NodeVerdict, blockers []scaledown.Cause) {
-	blockers = c.relevantBlockers(verdict.Name, blockers)
+	if scaledown.HasDrifted(c.Cluster, verdict.Name) {
+		blockers = blockersOfDrift(blockers)
+	}
 	has := func(fate report.Fate) bool { return verdict.Verdict == fate || verdict.Unblocked == fate }
 	needed := has(report.FateNeeded) && !scaledown.HasDrifted(c.Cluster, verdict.Name)
-	if slices.ContainsFunc(blockers, func(cause scaledown.Cause) bool { return !endsByItself(cause) && cause.Code != report.NodeNominated }) {
+	if slices.ContainsFunc(blockers, needsAFix) {
 		out.Held = out.Held || !needed
 		return
 	}
