@@ -69,6 +69,9 @@ func (c *collector) readLog(ctx context.Context, pod *corev1.Pod, s corev1.Conta
 	if err == nil {
 		err = c.builder.Add(file, log.JSON())
 	}
+	if _, heapIsFull := log.Find(program.JVMHeapFull, program.NodeJSHeapFull, program.DotNetHeapFull); heapIsFull {
+		c.readEarlierSizes(ctx, &pod.ObjectMeta)
+	}
 	noSuchRun := apiclient.HasStatus(err, http.StatusBadRequest) // as for the container of an evicted pod
 	if errors.Is(err, errLogGone) || noSuchRun {
 		c.builder.Gap(snapshot.Gap{Path: file, Reason: snapshot.ReasonNotFound, Detail: errLogGone.Error()})

@@ -35,12 +35,18 @@ func (c *collector) readRevisions(ctx context.Context, ref workload.Ref) error {
 	})
 }
 
-// readRevisionsOfKilledPod reads, in the background, the revisions of a killed pod's workload. They show whether its limit was raised
-// before. Without them the answer says nothing of an earlier raise, so a failed read is not recorded.
 func (c *collector) readRevisionsOfKilledPod(ctx context.Context, pod *metav1.ObjectMeta, status *corev1.PodStatus) {
+	if hasKilledContainer(status) {
+		c.readEarlierSizes(ctx, pod)
+	}
+}
+
+// readEarlierSizes reads, in the background, the revisions of a pod's workload. They show whether its limit or heap was raised
+// before. Without them the answer says nothing of an earlier raise, so a failed read is not recorded.
+func (c *collector) readEarlierSizes(ctx context.Context, pod *metav1.ObjectMeta) {
 	ref, owned := workload.Of(pod)
 	hasRevisions := owned && slices.Contains([]string{workload.Deployment.Kind, workload.StatefulSet.Kind, workload.DaemonSet.Kind}, ref.Kind.Kind)
-	if !hasRevisions || !mayHaveLackedMemory(status) || !c.firstTime(revisionsKey(ref)) {
+	if !hasRevisions || !c.firstTime(revisionsKey(ref)) {
 		return
 	}
 	c.work.Go(func() {
@@ -54,11 +60,10 @@ func (c *collector) readRevisionsOfKilledPod(ctx context.Context, pod *metav1.Ob
 // revisionsKey is the key under which a run notes that it reads a workload's revisions.
 func revisionsKey(ref workload.Ref) string { return "revisions " + workloadPath(ref) }
 
-// mayHaveLackedMemory reports whether a container has failed. A runtime whose heap is full exits with a code of its own choice.
-func mayHaveLackedMemory(status *corev1.PodStatus) bool {
+func hasKilledContainer(status *corev1.PodStatus) bool {
 	return slices.ContainsFunc(slices.Concat(status.InitContainerStatuses, status.ContainerStatuses), func(container corev1.ContainerStatus) bool {
 		end := cmp.Or(container.State.Terminated, container.LastTerminationState.Terminated)
-		return end != nil && (wasKilled(end) || end.ExitCode != 0)
+		return end != nil && wasKilled(end)
 	})
 }
 
