@@ -53,7 +53,9 @@ func TestRecordedIsWhole(t *testing.T) {
 				}
 				if r.Decision != nil { // it and its map depend on the pods that were cut
 					r.Decision = nil
-					r.Answer.Figures = slices.DeleteFunc(slices.Clone(r.Answer.Figures), func(f report.Figure) bool { return strings.HasPrefix(f.Name, "NUMA") })
+					r.Answer.Figures = slices.DeleteFunc(slices.Clone(r.Answer.Figures), func(f report.Figure) bool {
+						return strings.HasPrefix(f.Name, "NUMA") || f.Name == "legend"
+					})
 				}
 				needsNewPod := pod == "shop/excl-a" || pod == "mill/two-app" // whether it fits depends on the pods that were cut
 				if needsNewPod {

@@ -194,6 +194,8 @@ func (n *Node) RejectionAsReplacement(pod, old *corev1.Pod) (string, error) {
 		return "", err
 	case a.RejectionReason() != "":
 		return a.RejectionReason(), nil
+	case !h.Unmanaged && n.assumesEmptyState():
+		return "", errors.New("the kubelet's checkpoints were not read")
 	case !a.FitKnown:
 		return "", errors.New("the node's allocatable or the requests of its pods are not known")
 	case !h.Unmanaged && n.DependsOnUnlocatedDevices(h.ReplayInput, pod, gone...):

@@ -55,9 +55,15 @@ func (n *Node) knowsAssignments() bool {
 	return read || n.Planned
 }
 
+// assumesEmptyState reports whether an empty state stands in for the unread checkpoints of a real node.
+func (n *Node) assumesEmptyState() bool {
+	_, isEmpty := n.emptyState()
+	return isEmpty && !n.Planned
+}
+
 // Assumptions lists what a simulation on this node takes for granted.
 func (n *Node) Assumptions() (assumed []string) {
-	if _, isEmpty := n.emptyState(); isEmpty && !n.Planned {
+	if n.assumesEmptyState() {
 		assumed = append(assumed, "empty checkpoints, because no pod qualifies for an entry")
 	}
 	if n.Planned {
