@@ -37,11 +37,11 @@ func (c *collector) readRevisions(ctx context.Context, ref workload.Ref) error {
 
 func (c *collector) readRevisionsOfKilledPod(ctx context.Context, pod *metav1.ObjectMeta, status *corev1.PodStatus) {
 	if hasKilledContainer(status) {
-		c.readEarlierSizes(ctx, pod)
+		c.work.Go(func() { c.readEarlierSizes(ctx, pod) })
 	}
 }
 
-// readEarlierSizes reads, in the background, the revisions of a pod's workload. They show whether its limit or heap was raised
+// readEarlierSizes reads the revisions of a pod's workload. They show whether its limit or heap was raised
 // before. Without them the answer says nothing of an earlier raise, so a failed read is not recorded.
 func (c *collector) readEarlierSizes(ctx context.Context, pod *metav1.ObjectMeta) {
 	ref, owned := workload.Of(pod)
@@ -49,12 +49,10 @@ func (c *collector) readEarlierSizes(ctx context.Context, pod *metav1.ObjectMeta
 	if !hasRevisions || !c.firstTime(revisionsKey(ref)) {
 		return
 	}
-	c.work.Go(func() {
-		var owner metav1.PartialObjectMetadata
-		if json.Unmarshal(c.owner(ctx, ref), &owner) == nil && owner.Generation > 1 {
-			_ = c.readRevisions(ctx, ref)
-		}
-	})
+	var owner metav1.PartialObjectMetadata
+	if json.Unmarshal(c.owner(ctx, ref), &owner) == nil && owner.Generation > 1 {
+		_ = c.readRevisions(ctx, ref)
+	}
 }
 
 // revisionsKey is the key under which a run notes that it reads a workload's revisions.
