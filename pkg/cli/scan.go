@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -344,6 +345,8 @@ func (o *ScanOptions) Run(ctx context.Context) (err error) {
 func (o *ScanOptions) scanOnce(s *snapshot.Snapshot) (report.Report, error) {
 	if s != o.lastScanned {
 		o.lastScanned = s
+		mayNameJob := slices.ContainsFunc(o.filter.Names, func(name scan.Name) bool { return !strings.EqualFold(name.Kind, workload.CronJob.Kind) })
+		o.scope.JoinJobs = !o.forPrograms() && !mayNameJob
 		o.lastReport, o.lastErr = diagnose.Scan(s, o.scope, diagnose.Options{At: o.at, Shrink: o.karpenter.options()})
 	}
 	return o.lastReport, o.lastErr

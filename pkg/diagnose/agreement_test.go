@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"k8s.io/utils/ptr"
 
@@ -61,7 +62,7 @@ func checkAgreement(t *testing.T, recordings []recorded) {
 		}
 	}
 	t.Log(compared)
-	for _, kind := range []string{"kills", "kill times", "kills in top", "pod on node", "cpu", "memory", "node in scan", "blockers"} {
+	for _, kind := range []string{"kills", "kill times", "kills in top", "pod on node", "triage", "cpu", "memory", "node in scan", "blockers"} {
 		if compared[kind] == 0 && *onlyBundles == "" {
 			t.Errorf("%s: nothing was compared", kind)
 		}
@@ -102,11 +103,16 @@ func (a agreement) podOnNode(pod report.Report) {
 	object := facts.FindNamed(a.s.Pods, pod.Metadata.Namespace, pod.Metadata.Name)
 	if asked && warns(pod) && lead.Subject.Kind == "Pod" && !lead.OfWorkload && !debugpod.Is(object) {
 		a.check("pod on node", pod, node.Answer.Role != report.RoleHealthy, lead.Code, node.Answer.Code)
+		podFacts := facts.NewPod(facts.NewNode(a.s, pod.Metadata.Node, time.Time{}), object)
+		showsInCounters := lead.Occurred != nil || lead.Code == report.CPUQuotaThrottled
+		if showsInCounters && podFacts.GroupsErr == nil && statusLooksHealthy(object, podFacts.At) {
+			a.check("triage", pod, hasNotableCounters(podFacts), lead.Code)
+		}
 	}
 }
 
 func warns(r report.Report) bool {
-	return r.Answer.Role == report.RoleCause && r.Findings[r.LeadIndex()].Severity != report.Info
+	return r.Answer.Role == report.RoleCause && r.Answer.Action != report.ActionOK && r.Findings[r.LeadIndex()].Severity != report.Info
 }
 
 func (a agreement) nodeInScan(node report.Report) {

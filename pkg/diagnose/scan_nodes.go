@@ -120,19 +120,33 @@ func (s *scanner) scanUngroupedNodes(pools []string) {
 			listed[r.Metadata.Name] = true
 		}
 	}
-	nodes, _ := s.snap.Nodes()
-	for i := range nodes {
-		name := nodes[i].Name
-		inScope := s.scope.NodePool == "" || s.poolOf(name) == s.scope.NodePool
-		if !inScope || listed[name] || slices.Contains(pools, scaledown.PoolOf(s.options.Removal.Cluster, name)) {
+	const maxNodes = 100 // the rules of one node visit all others
+	cluster := s.options.Removal.Cluster
+	checked := 0
+	for _, state := range cluster.Nodes {
+		name := state.Name()
+		pool, _ := state.NodePool()
+		inScope := s.scope.NodePool == "" || pool == s.scope.NodePool
+		if state.Node == nil || !inScope || listed[name] || slices.Contains(pools, pool) {
 			continue
+		}
+		membership := cluster.NodeOf(state).Considered()
+		inGroup := membership != nil && membership.Group != nil
+		mayBeRemoved := pool != "" || membership != nil || state.Node.Spec.Unschedulable || state.Node.DeletionTimestamp != nil
+		if inGroup || (!mayBeRemoved && len(cluster.Nodes) > maxNodes) {
+			continue
+		}
+		checked++
+		if checked > maxNodes {
+			s.gaps.AddText("nodes of no known pool or group", "only "+check.Plural(maxNodes, "node")+" were checked", "what blocks the removal of the others", "explain node")
+			return
 		}
 		question := s.options.Removal.explainer.AskNode(name, nil)
 		found := question.Findings()
 		for j := range found {
 			found[j].Remedies = []check.Remedy{{Summary: "Explain the node to get a fix that covers all its blockers.", Steps: change.ExplainNode(name)}}
 		}
-		s.noteNode(&nodes[i], question.Combine(found))
+		s.noteNode(state.Node, question.Combine(found))
 	}
 }
 

@@ -28,6 +28,7 @@ var largeNodeViews = []struct {
 	{"placement pod/pinned-20", 24, []string{"84-87", "NUMA 2", "12 free", "NUMA 3", "32 free"}},
 	{"explain pod pinned-20", 24, []string{"84-87", "NUMA 2"}},
 	{"whatif pod/pinned-20 --node large", 24, []string{"164-167", "NUMA 5", "28 free"}},
+	{"explain node large", 24, []string{"shop/web-249"}},
 	{"placement large", 24, []string{"NUMA 7"}},
 	{"placement large --set reservedSystemCPUs=0-3", 24, []string{"7 pods", "2-5", "4-7"}},
 	{"placement large --set topologyManagerPolicy=none", 24, []string{"33 pods", "30-33"}},
