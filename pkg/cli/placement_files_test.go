@@ -87,9 +87,12 @@ func TestPlacementOfFiles(t *testing.T) {
 	if alone := simulated(t, "whatif", pods(small), lscpu, config); *alone.WhatIf[0].Containers[0].CPUs != "1,17" {
 		t.Errorf("whatif: %+v", alone.WhatIf)
 	}
-	if node := simulated(t, "explain", "node", lscpu, config); node.NodeResources[0].Allocatable != 30000 {
+	if node := simulated(t, "explain", "node", lscpu, config); node.Assumptions == nil || node.NodeResources[0].Allocatable != 30000 {
 		t.Errorf("explain node: %+v, %+v", node.Assumptions, node.NodeResources)
 	}
 	run(t, ExitReport, "placement", pods(replicas(15, small)), lscpu, config, "--fail-on=warning")
+	tooSmall := textFile(t, "apiVersion: v1\nkind: Pod\nmetadata: {name: a}\n"+spec("a", "memory: 1Mi"))
+	run(t, ExitFinding, "scan", "--from", tooSmall, config, "--fail-on=warning") // manifests beside a machine are still checked
+	run(t, ExitError, "scan", lscpu, config)
 	run(t, ExitFinding, "placement", pods(replicas(16, small)), lscpu, config, "--fail-on=warning")
 }

@@ -317,6 +317,9 @@ func (o *ScanOptions) Run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	if o.summary.OnlyMachine {
+		return errors.New("the input describes a machine, and has no pods to scan: use explain, or placement -f with manifests")
+	}
 	o.data = s
 	o.live = o.from == ""
 	o.asked = o.argsToReproduce()

@@ -215,3 +215,51 @@ func TestPreviewsAgreeAndHaveNoDrain(t *testing.T) {
 		}
 	}
 }
+
+func TestCauseNamesTheOptionThatDecided(t *testing.T) {
+	const option = "distribute-cpus-across-numa"
+	for cpus, tc := range map[string]struct{ own, shared string }{"6": {"1-6", "0,7"}, "4": {"4-7", "0-3"}} {
+		on := bundletest.OnMachine(bundletest.AdjacentThreads(8, 1, 4, 4), bundletest.WithOptions(option), tc.shared,
+			bundletest.CPUAssignments("a app "+tc.own), bundletest.GuaranteedPod("a", 1, cpus))
+		shown := fmt.Sprint(rowsWith(placementOf(t, on(t)).Answer.Brief.Facts, screen.Cause))
+		if isSpread := cpus == "6"; strings.Contains(shown, option) != isSpread {
+			t.Errorf("%s CPUs have the cause %s", cpus, shown)
+		}
+	}
+}
+
+func TestSharedPodGetsAllThatItLacks(t *testing.T) {
+	pod := bundletest.GuaranteedPod("a", 1, "1500m")
+	delete(pod.Spec.Containers[0].Resources.Limits, corev1.ResourceMemory)
+	pod.Status.QOSClass = corev1.PodQOSBurstable
+	b := bundletest.OnMachine(bundletest.DistantThreads(8), map[string]any{"cpuManagerPolicy": "none"}, "", nil, pod)(t)
+	b.Forget(b.Root("var/lib/kubelet"))
+	r, err := Pod(b.Open(), "ns", "a", Options{Placement: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, lack := range []string{"static", "memory", "whole"} {
+		if !strings.Contains(r.Answer.Brief.Instead, lack) {
+			t.Errorf("%q lacks %s", r.Answer.Brief.Instead, lack)
+		}
+	}
+}
+
+func TestPreviewShowsWhatChangesAndWhatItLacks(t *testing.T) {
+	b := bundletest.OnMachine(bundletest.AdjacentThreads(8, 2, 4, 4), nil, "0-3", bundletest.CPUAssignments("a app 4-7"), bundletest.GuaranteedPod("a", 1, "4"))(t)
+	preview := func(setting string) report.Report {
+		set, setErr := ParseSettings([]string{setting})
+		r, err := Placement(b.Open(), "n1", Options{Set: set})
+		if err := errors.Join(setErr, err); err != nil {
+			t.Fatal(err)
+		}
+		return r
+	}
+	if r := preview("reservedSystemCPUs=0,4"); r.Restart.Pods[0].After.SplitOver != "0-1" || !strings.Contains(fmt.Sprint(r.Answer.Brief.Facts), "7 → 6") {
+		t.Errorf("pods %+v, facts %+v", r.Restart.Pods, r.Answer.Brief.Facts)
+	}
+	b.Files["nodes/n1/lscpu.txt"] += "8,x\n"
+	if note := preview("cpuManagerPolicy=none").Answer.Brief.Note; note.Label != screen.Missing || !strings.Contains(note.Text, "line 10") {
+		t.Errorf("with a damaged lscpu.txt: %+v", note)
+	}
+}

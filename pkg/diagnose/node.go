@@ -39,7 +39,7 @@ func Node(s *snapshot.Snapshot, name string, o Options) (report.Report, error) {
 	n := facts.NewNode(s, name, o.At)
 	q := nodeQuestion(n)
 	found, versions, supposed := q.Run(), n.Versions(), len(o.Set) > 0
-	preview := &admission.Preview{}
+	preview := &admission.Preview{Node: n}
 	if supposed {
 		var err error
 		if preview, err = simulator.Restart(n, o.Set, found); err != nil {
@@ -88,7 +88,8 @@ func Node(s *snapshot.Snapshot, name string, o Options) (report.Report, error) {
 		preview.Describe(findings, d)
 		describeVersion(n, d)
 	}
-	findings, answer := withFinalizedFixes(s, q).Answer()
+	assumed := diagnosis.AssumedFor(preview.Node)
+	findings, answer := withFinalizedFixes(s, assumed.Apply(q)).Answer()
 	return withFailedReads(s, withoutPlaceholderNames(report.Report{
 		APIVersion:    report.APIVersion,
 		Kind:          report.NodeReport,
@@ -101,7 +102,8 @@ func Node(s *snapshot.Snapshot, name string, o Options) (report.Report, error) {
 		Restart:       preview.Restart,
 		Consolidation: scaleDown.Verdict(findings),
 		NodeResources: resources,
-		Gaps:          gaps,
+		Gaps:          assumed.Gaps(gaps),
+		Assumptions:   assumed.Report,
 	})), nil
 }
 

@@ -34,11 +34,18 @@ func describeCapacity(n *facts.Node, resources []report.NodeResource, draft *che
 			figure.Wide = true // the table has the usage
 		}
 	}
+	var hugePages int64
 	for _, resource := range resources {
+		if strings.HasPrefix(resource.Name, corev1.ResourceHugePagesPrefix) && resource.Capacity != nil {
+			hugePages += *resource.Capacity
+		}
 		isFull := resource.Requested != nil && *resource.Requested >= resource.Allocatable
 		if isFull && resource.Name == string(corev1.ResourcePods) {
 			text := fmt.Sprintf("%d of %d allowed (maxPods), so the node takes no more", *resource.Requested, resource.Allocatable)
 			draft.PrependFigure(report.Figure{Name: "pods", ShownAs: screen.Pods, Text: text})
 		}
+	}
+	if hugePages > 0 {
+		draft.Figures = append(draft.Figures, report.Figure{Name: "memory", Text: "RESERVED includes " + compose.RoundedBytes(uint64(hugePages)) + " of huge pages"})
 	}
 }

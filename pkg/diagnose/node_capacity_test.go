@@ -1,6 +1,8 @@
 package diagnose
 
 import (
+	"maps"
+	"reflect"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -54,5 +56,19 @@ func TestNodeCapacityBesidePodProblems(t *testing.T) {
 	}
 	if r.Answer.Reason != report.PodsInTrouble || r.Answer.Brief.Table == nil {
 		t.Errorf("%s %s has %+v", r.Answer.Code, r.Answer.Reason, r.Answer.Brief)
+	}
+}
+
+func TestNodeCapacityHasHugePagesAndDevices(t *testing.T) {
+	b := bundletest.OnMachine(bundletest.AdjacentThreads(8, 2, 8, 8), nil, "0-7", nil, bundletest.GuaranteedPod("a", 1, "500m"))(t)
+	maps.Copy(b.Object().Status.Allocatable, bundletest.Amounts("hugepages-1Gi", "2Gi", "hugepages-2Mi", "0", "example.com/gpu", "4"))
+	maps.Copy(b.Pod().Spec.Containers[0].Resources.Requests, bundletest.Amounts("example.com/gpu", "1"))
+	r, err := Node(b.Open(), "n1", Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := []report.NodeResource{{Name: "example.com/gpu", Allocatable: 4, Requested: new(int64(1))}, {Name: "hugepages-1Gi", Allocatable: 2 << 30, Requested: new(int64(0))}}
+	if got := r.NodeResources[2:]; !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
 	}
 }

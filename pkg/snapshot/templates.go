@@ -53,7 +53,8 @@ func (s *Snapshot) mayHoldManifests() bool {
 		return true
 	}
 	_, nodesErr := s.Nodes()
-	return s.manifest.CapturedAt.IsZero() && Reason(nodesErr) == ReasonNotCollected && len(s.ReadNodes()) == 0
+	named := slices.DeleteFunc(s.ReadNodes(), fragment.IsUnknown) // the files of a machine are no sign of a cluster
+	return s.manifest.CapturedAt.IsZero() && Reason(nodesErr) == ReasonNotCollected && len(named) == 0
 }
 
 // Templates returns a pod built from the template of each workload, if the input consists of manifests, such as the output of helm

@@ -13,7 +13,8 @@ import (
 // NodeResources returns the table of where a node's capacity went. Requests are a share of what is allocatable, and usage is a share of
 // the capacity, because it includes the system's.
 func NodeResources(resources []report.NodeResource) *screen.Table {
-	table := &screen.Table{Columns: screen.Columns("RESOURCE"), Noun: "resource"}
+	const maxLines = 8
+	table := &screen.Table{Columns: screen.Columns("RESOURCE"), Noun: "resource", MaxLines: maxLines}
 	for _, head := range []string{"CAPACITY", "RESERVED", "ALLOCATABLE", "REQUESTED", "USED"} {
 		table.Columns = append(table.Columns, screen.Column{Head: head, Right: true})
 	}

@@ -2,7 +2,10 @@
 package capacity
 
 import (
+	"maps"
 	"math"
+	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -19,7 +22,7 @@ func Of(n *facts.Node) []report.NodeResource {
 	}
 	requested := requestsOn(n)
 	var resources []report.NodeResource
-	for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory, corev1.ResourcePods} {
+	for _, name := range resourceNames(n.Object) {
 		resource := report.NodeResource{Name: string(name), Allocatable: podfit.Amount(name, n.Object.Status.Allocatable[name])}
 		if resource.Allocatable <= 0 {
 			continue
@@ -42,12 +45,23 @@ func Of(n *facts.Node) []report.NodeResource {
 				resource.Used = new(int64(min(*memory.WorkingSet, math.MaxInt64)))
 				resource.UsedSource = memory.Source
 			}
-		case requested != nil:
+		case name == corev1.ResourcePods && requested != nil:
 			resource.Used = new(runningPods(n))
 		}
 		resources = append(resources, resource)
 	}
 	return resources
+}
+
+// resourceNames returns CPU, memory and pods, and then the node's huge pages and devices.
+func resourceNames(object *corev1.Node) []corev1.ResourceName {
+	names := []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory, corev1.ResourcePods}
+	for _, name := range slices.Sorted(maps.Keys(object.Status.Allocatable)) {
+		if strings.HasPrefix(string(name), corev1.ResourceHugePagesPrefix) || podfit.IsExtendedResource(name) {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // requestsOn returns the requests and the number of a node's pods as the scheduler counts them, or nil if pods may be missing.

@@ -73,7 +73,7 @@ func (p *Preview) Describe(findings []check.Finding, d *check.Draft) {
 	}
 	if p.notSimulated != nil && !d.Code.Has(report.Coverage) {
 		d.Cap(report.Likely)
-		d.Unread = "the pods were not simulated: " + check.Clip(facts.ShortReadError(p.notSimulated))
+		d.Unread = "the pods were not simulated: " + facts.ShortReadError(p.notSimulated)
 	}
 	for _, setting := range p.Node.Supposed.Texts() {
 		if len(d.RerunCommand) > 0 {

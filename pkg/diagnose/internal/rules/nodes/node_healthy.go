@@ -69,6 +69,12 @@ func validConfiguration(n *facts.Node) check.Finding {
 	f.State = report.EvidenceMissing.State()
 	f.Title = check.TitlePartlyChecked
 	f.Headline = "no fault found in the kubelet's configuration"
+	if n.ConfigFile == "" {
+		f.Headline = "the input has a machine, but no kubelet configuration"
+	}
+	if _, watchesDisk := n.Config.EvictionHard["nodefs.available"]; !watchesDisk {
+		f.Figures = []report.Figure{report.FigureNote.Row("evictionHard replaces all defaults, so nodefs.available has no hard threshold")}
+	}
 	f.Remedies = []check.Remedy{check.Next("To see what pods would get, pass their manifests to placement -f.", nil)}
 	return f
 }
