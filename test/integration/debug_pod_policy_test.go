@@ -74,7 +74,8 @@ func TestDebugPodPolicy(t *testing.T) {
 			_, err := client.CoreV1().Pods(policyNamespace).Create(ctx, usual, metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}})
 			return err
 		})
-		out, errs, err := live.noderes(t, user, "explain", "pod", "oom", "-n", "shop", "--node-pod-namespace", policyNamespace, "-o", "jsonpath={.answer.code} {.answer.confidence}")
+		out, errs, err := live.noderes(t, user, "explain", "pod", "oom", "-n", "shop", "--access=node", "--node-pod-namespace", policyNamespace,
+			"-o", "jsonpath={.answer.code} {.answer.confidence}")
 		if want := "container-memory-limit-oom proven"; err != nil || strings.TrimSpace(string(out)) != want {
 			t.Errorf("got %q, want %q: %v\n%s", out, want, err, errs)
 		}
