@@ -274,6 +274,8 @@ type Remedy struct {
 	Release   string    `json:"-"`
 	ReleaseID ReleaseID `json:"-"`
 	Routed    bool      `json:"-"`
+	// RolloutChecked is set once the steps allow for the obstacles to their rollouts.
+	RolloutChecked bool `json:"-"`
 	// Steps are the fix as data. Command, Patch and Edits are derived from them.
 	Steps   change.Steps  `json:"-"`
 	Command string        `json:"command,omitempty"`

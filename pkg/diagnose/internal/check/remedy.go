@@ -24,9 +24,8 @@ type Remedy struct {
 	Week                           []report.WeekChange
 	Verify, VerifyWhen             string
 	// Intent is the change that a rule requested from package fix. The check consumes it.
-	Intent any
-	Check  *report.Check
-	// RolloutChecked is set once the steps allow for the obstacles to their rollouts.
+	Intent         any
+	Check          *report.Check
 	RolloutChecked bool
 
 	// The route of the fix derives these.
@@ -67,7 +66,7 @@ func (r Remedy) Output() report.Remedy {
 	return report.Remedy{
 		Summary: r.Summary, Short: r.Short, Effect: r.Effect, Alternative: r.Alternative, NoChange: r.NoChange, Guessed: r.Guessed,
 		Cut: r.Cut, Steps: r.Steps, Settings: r.Settings, Cautions: r.Cautions, Risk: r.Risk, Budgets: r.Budgets, Week: r.Week, Verify: r.Verify,
-		Action: r.Does(), OldBudgets: r.OldBudgets, VerifyWhen: r.VerifyWhen,
+		Action: r.Does(), OldBudgets: r.OldBudgets, VerifyWhen: r.VerifyWhen, RolloutChecked: r.RolloutChecked,
 		Check: r.Check, Changes: r.Changes, Undo: r.Undo, Values: r.Values, Release: r.Release.Name, ReleaseID: r.Release, Routed: r.Routed,
 		Command: r.Steps.String(), Patch: r.Steps.PatchText(), Edits: r.Steps.Edits(), Procedure: manualProcedure(r), Caution: r.Cautions.String(),
 	}
@@ -78,7 +77,7 @@ func RemedyFromReport(r report.Remedy) Remedy {
 	return Remedy{
 		Summary: r.Summary, Short: r.Short, Effect: r.Effect, Alternative: r.Alternative, NoChange: r.NoChange, Guessed: r.Guessed,
 		Cut: r.Cut, Steps: r.Steps, Settings: r.Settings, Cautions: r.Cautions, Risk: r.Risk, Budgets: r.Budgets, Week: r.Week, Verify: r.Verify,
-		Action: r.Action, OldBudgets: r.OldBudgets, VerifyWhen: r.VerifyWhen,
+		Action: r.Action, OldBudgets: r.OldBudgets, VerifyWhen: r.VerifyWhen, RolloutChecked: r.RolloutChecked,
 		Check: r.Check, Changes: r.Changes, Undo: r.Undo, Values: r.Values, Release: r.ReleaseID, Routed: r.Routed,
 	}
 }

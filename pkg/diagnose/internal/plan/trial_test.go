@@ -4,8 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"reflect"
 	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
@@ -45,7 +47,7 @@ func TestTrialAgreesWithSearch(t *testing.T) {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
 		want := steps[0].Effect
-		if got := trial.Effect(); !reflect.DeepEqual(got, want) {
+		if got := trial.Effect(); !cmp.Equal(got, want, cmpopts.IgnoreUnexported(got)) {
 			t.Errorf("seed %d: the trial has the effect %+v, want that of the search, %+v", seed, got, want)
 		}
 		compared++

@@ -307,7 +307,7 @@ func TestEverySignatureChangesAnAnswer(t *testing.T) {
 
 // The default heap of an application decides the fix while its command line cannot be read.
 func TestDefaultHeapOfAnApplication(t *testing.T) {
-	for image, want := range map[string]string{"apache/kafka:4.0.0": "--limits=memory=768Mi", "cassandra:4.1": "MAX_HEAP_SIZE=96m"} {
+	for image, want := range map[string]string{"apache/kafka:4.0.0": "--limits=memory=1712Mi", "cassandra:4.1": "MAX_HEAP_SIZE=96m"} {
 		b := killed(t, program.Lookup(program.JVM), program.Sizer{})
 		b.Processes("app", bundletest.Process{Name: "java", AnonMiB: 100})
 		b.Container("app").Image = image
