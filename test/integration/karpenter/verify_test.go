@@ -162,6 +162,9 @@ func (c *cluster) sampleUntilRest(ctx context.Context, t *testing.T, pool string
 			changed = time.Now()
 			inMotion = len(samples)
 		}
+		if !verified.Load() { // the pool may wait for a long timer
+			changed = time.Now()
+		}
 		samples = append(samples, c.reports(ctx, t, fmt.Sprint(pool, "-", len(samples)), "explain", "nodepool", pool)[0])
 	}
 	return samples[:inMotion], final
