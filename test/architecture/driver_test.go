@@ -42,14 +42,16 @@ func TestOneFunctionBuildsAnAnswer(t *testing.T) {
 				}
 			}
 			// The rows of a scan show findings that do not lead.
-			allowed := []string{"check.Answer", "scan.answerForRow", "scan.unreadyPodRows"}
+			allowed := []string{"check.Answer", "scan.answerForRow", "scan.unreadyPodRows", "scan.rowOfCause"}
 			if name, ok := n.(*ast.Ident); ok && uses(p, name, "NewAnswer") && !slices.Contains(allowed, function) {
 				report(n, "calls NewAnswer; ask a check.Question")
 			}
 		})
 		eachWrite(p, func(n ast.Node, field string, literal bool) {
 			withdraws := strings.HasSuffix(p.Fset.Position(n.Pos()).Filename, "check/incomplete.go") || (p.Name == "brief" && (field == "Answer.Brief" || field == "Answer.Table"))
-			if inDiagnose(p) && !literal && !withdraws && ((strings.HasPrefix(field, "Answer.") && field != "Answer.More") || (strings.HasPrefix(field, "Fix.") && p.Name != "check")) {
+			// A pool's answer counts all its blockers, and a row of a scan shows it for one of them.
+			narrows := p.Name == "scan" && field == "Answer.Headline"
+			if inDiagnose(p) && !literal && !withdraws && !narrows && ((strings.HasPrefix(field, "Answer.") && field != "Answer.More") || (strings.HasPrefix(field, "Fix.") && p.Name != "check")) {
 				report(n, "changes "+field+"; reword the check.Draft")
 			}
 		})
@@ -91,8 +93,8 @@ var codeLimits = map[string]int{
 	module:                           20, // the driver, the commands and the renderers
 	internal + "facts":               0,
 	internal + "fix":                 7,
-	internal + "diagnosis":           9, // most say which codes are one cause, which no trait can
-	internal + "scaledown":           26,
+	internal + "diagnosis":           11, // most say which codes are one cause, which no trait can
+	internal + "scaledown":           28,
 	internal + "scaledown/nodewatch": 4, // the findings of its own verdicts
 	internal + "watch":               15,
 }
