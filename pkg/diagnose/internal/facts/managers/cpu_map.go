@@ -116,7 +116,7 @@ func (m CPUMap) MachineRows() (rows []report.Figure) {
 	var ids []int
 	for i, row := range all[:len(nodes)] {
 		ids = append(ids, nodes[i].ID)
-		if i+1 < len(nodes) && all[i+1].Marks == row.Marks && all[i+1].Text == row.Text {
+		if i+1 < len(nodes) && all[i+1].Marks == row.Marks && m.hasSameCounts(nodes[i], nodes[i+1]) {
 			continue
 		}
 		if len(ids) > 1 {
@@ -127,6 +127,10 @@ func (m CPUMap) MachineRows() (rows []report.Figure) {
 		ids = nil
 	}
 	return append(rows, all[len(nodes):]...)
+}
+
+func (m CPUMap) hasSameCounts(left, right topology.NUMANode) bool {
+	return left.CPUs.Size() == right.CPUs.Size() && m.FreeCPUCount(left) == m.FreeCPUCount(right)
 }
 
 // FreeCPUCount returns the number of CPUs of a NUMA node that are neither reserved nor exclusive.
