@@ -31,14 +31,14 @@ func (n *nodeCase) markTransient(found []check.Finding) []check.Finding {
 		case report.ConsolidateAfterRunning:
 			// The rule suggests a change only for a timer that keeps being reset.
 			f.Passing = len(f.Remedies) == 0 || f.Reason == "DebugPod"
-			if f.Passing && hasShortTimer(n.pool.Object) {
+			if f.Passing && n.pool.timerOnlyPauses() {
 				f.Title = scaledown.TitleWaiting
 			}
 			if len(f.Remedies) == 0 {
 				f.Remedies = []check.Remedy{check.Wait("The timer elapses at " + n.Clock(n.timer().Ends) + ", unless a pod is added or removed first.")}
 			}
 		case report.DestinationConsolidateAfter:
-			hasLongTimer := func(to *disruption.Node) bool { return !hasShortTimer(n.nodeOf(to).pool.Object) }
+			hasLongTimer := func(to *disruption.Node) bool { return !n.nodeOf(to).pool.timerOnlyPauses() }
 			if !slices.ContainsFunc(n.need().delayedDestinations, hasLongTimer) {
 				f.Title = scaledown.TitleWaiting
 				passing.Wait(f, "Those nodes accept pods once their consolidateAfter has elapsed.")
@@ -54,6 +54,9 @@ func (n *nodeCase) markTransient(found []check.Finding) []check.Finding {
 	}
 	return found
 }
+
+// timerOnlyPauses reports whether consolidateAfter is a pause to wait for: it is short, or one rollout has started it.
+func (p *Pool) timerOnlyPauses() bool { return hasShortTimer(p.Object) || p.rolloutResetTimers() }
 
 func hasShortTimer(pool *karpenter.NodePool) bool {
 	return pool.Disruption().ConsolidateAfter.Duration <= passing.Timer
