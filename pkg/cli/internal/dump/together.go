@@ -41,7 +41,7 @@ func OpenAll(paths []string, stdin io.Reader, at time.Time) (*snapshot.Snapshot,
 	}
 	set := &fileSet{reading: newReading(), texts: &paste{name: togetherLayout}, at: at}
 	set.summary.Layout = togetherLayout
-	var errs []error
+	var errs, skipped []error
 	for _, in := range inputs {
 		switch err := set.add(in); {
 		case errors.Is(err, errStandalone):
@@ -50,9 +50,13 @@ func OpenAll(paths []string, stdin io.Reader, at time.Time) (*snapshot.Snapshot,
 			return s, summary, err
 		case errors.Is(err, ErrUnknown):
 			set.warnSkipped(in.path, err)
+			skipped = append(skipped, fmt.Errorf("%q: %w", in.path, err))
 		case err != nil:
 			errs = append(errs, fmt.Errorf("%q: %w", in.path, err))
 		}
+	}
+	if set.machine.Found() { // an assumed default would take the place of the skipped file
+		errs = append(errs, skipped...)
 	}
 	if len(errs) > 0 {
 		return nil, Summary{}, errors.Join(errs...)

@@ -8,15 +8,18 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 // SpecChecks names what the rules for a manifest look for, and SpecUnchecked what they cannot see.
 const (
-	SpecChecks    = "heap sizes, minimum limits, QoS for exclusive CPUs, units"
-	SpecUnchecked = "usage, throttling, node fit, injected containers, and settings in images, ConfigMaps and Secrets"
+	SpecChecks    = "heap sizes, " + checksOfResources
+	SpecUnchecked = "usage, throttling, node fit, PodDisruptionBudgets, injected containers, and settings in images, ConfigMaps and Secrets"
 )
+
+const checksOfResources = "minimum limits, QoS for exclusive CPUs, units"
 
 // What the answer says about an input in which nothing was understood, and what it asks for instead.
 const (
@@ -41,6 +44,12 @@ func SpecOnly(pod *facts.Pod) check.Finding {
 	f.Title = check.TitlePartlyChecked
 	f.Headline = "no problem in the spec; nothing that runs was checked"
 	f.Figures = []report.Figure{{Name: "checked", Text: SpecChecks}}
+	hasUnreadOptions := func(container facts.Container) bool { return profile.Of(pod, container).HasUnreadOptions() }
+	if slices.ContainsFunc(pod.Containers(), hasUnreadOptions) {
+		f.Summary = "Only the spec was checked. Its variables from ConfigMaps or Secrets were not read, and may set a heap size."
+		f.Headline = "a ConfigMap or Secret may set its heap size, and was not read"
+		f.Figures = []report.Figure{{Name: "checked", Text: checksOfResources}}
+	}
 	if IsExcerpt(pod.Object) {
 		f.Summary = "The input shows only a part of the pod's spec."
 		f.Reason = check.ReasonNotChecked
