@@ -308,7 +308,8 @@ func (j *Judged) timesOf(f report.Finding) (since, last time.Time) {
 
 // isReading reports whether evidence has the time at which it was read, and not that of what it shows.
 func isReading(e report.Evidence) bool {
-	return strings.HasPrefix(e.Source, "node:") || strings.HasPrefix(e.Source, "kubelet:")
+	isFrom := func(source string) bool { return strings.HasPrefix(e.Source, source) }
+	return slices.ContainsFunc([]string{"node:", "kubelet:", "prometheus:container_memory_"}, isFrom)
 }
 
 // lastSeen returns the newest time in the pods' status and in the evidence.

@@ -107,7 +107,8 @@ func (t *together) addPods(sim Simulator, n *nodeView, templates []Template, set
 }
 
 func (t *together) start() (err error) {
-	if t.world, err = t.first.world(t.first.changed); err == nil {
+	t.world, err = t.first.world(t.first.changed)
+	if err == nil {
 		t.sequence, err = t.first.startSequence(t.world)
 	}
 	return err

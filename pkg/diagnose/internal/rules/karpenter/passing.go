@@ -31,14 +31,14 @@ func (n *nodeCase) markTransient(found []check.Finding) []check.Finding {
 		case report.ConsolidateAfterRunning:
 			// The rule suggests a change only for a timer that keeps being reset.
 			f.Passing = len(f.Remedies) == 0 || f.Reason == "DebugPod"
-			if f.Passing && n.pool.timerOnlyPauses() {
+			if f.Passing && n.timerOnlyPauses() {
 				f.Title = scaledown.TitleWaiting
 			}
 			if len(f.Remedies) == 0 {
 				f.Remedies = []check.Remedy{check.Wait("The timer elapses at " + n.Clock(n.timer().Ends) + ", unless a pod is added or removed first.")}
 			}
 		case report.DestinationConsolidateAfter:
-			hasLongTimer := func(to *disruption.Node) bool { return !n.nodeOf(to).pool.timerOnlyPauses() }
+			hasLongTimer := func(to *disruption.Node) bool { return !n.nodeOf(to).timerOnlyPauses() }
 			if !slices.ContainsFunc(n.need().delayedDestinations, hasLongTimer) {
 				f.Title = scaledown.TitleWaiting
 				passing.Wait(f, "Those nodes accept pods once their consolidateAfter has elapsed.")
@@ -55,8 +55,10 @@ func (n *nodeCase) markTransient(found []check.Finding) []check.Finding {
 	return found
 }
 
-// timerOnlyPauses reports whether consolidateAfter is a pause to wait for: it is short, or one rollout has started it.
-func (p *Pool) timerOnlyPauses() bool { return hasShortTimer(p.Object) || p.rolloutResetTimers() }
+// timerOnlyPauses reports whether the node's consolidateAfter is a pause to wait for: it ends soon, or one rollout has started it.
+func (n *nodeCase) timerOnlyPauses() bool {
+	return hasShortTimer(n.pool.Object) || n.timer().Remaining(n.At) <= passing.Timer || n.pool.rolloutResetTimers()
+}
 
 func hasShortTimer(pool *karpenter.NodePool) bool {
 	return pool.Disruption().ConsolidateAfter.Duration <= passing.Timer

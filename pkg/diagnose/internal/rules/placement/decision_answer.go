@@ -210,6 +210,9 @@ func (v View) containerFigures() []report.Figure {
 	rows := v.containerRows()
 	if main := v.placed.Main(); main.Exclusive {
 		rows[0].Text = v.details(main)
+		if len(rows) > 1 && v.placed.ByImportance()[1].Exclusive { // the screen may have room for only one
+			rows[0], rows[1] = rows[1], rows[0]
+		}
 	}
 	return slices.DeleteFunc(rows, func(row report.Figure) bool { return row.Text == "" })
 }

@@ -26,7 +26,8 @@ func (v Verdict) Question() (check.Question, error) {
 	}
 	if v.Reason == StillKept {
 		var err error
-		if q, err = v.blockerQuestion(); err != nil {
+		q, err = v.blockerQuestion()
+		if err != nil {
 			return q, err
 		}
 		q.Tiers = answers.LastingFirst(q.Tiers)
