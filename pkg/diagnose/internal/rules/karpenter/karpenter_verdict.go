@@ -130,14 +130,14 @@ func (events nodeEvents) verdictEvidence(e corev1.Event) report.Evidence {
 }
 
 // Objection returns what the real Karpenter shows against a step of the forecast that removes the node, or "".
-func (c *Cluster) Objection(node *scaledown.Node, method placement.Step) string {
+func (c *Cluster) Objection(node *scaledown.Node, method placement.Step, waits bool) string {
 	n := c.nodeOf(node.State)
 	switch {
 	case !n.inService():
 		return ""
 	case len(n.hangingClaims()) > 0:
 		return "Karpenter waits for a NodeClaim to launch"
-	case n.isNominated():
+	case n.isNominated() && !waits: // a nomination lasts only seconds
 		return n.State.Name() + " is nominated for a pending pod"
 	case n.lastReportedResult() == nil:
 		return ""

@@ -46,7 +46,7 @@ func (c *Cluster) completeSteps(steps []report.ForecastStep) []report.ForecastSt
 				continue
 			}
 			if method != placement.ScaleDown {
-				step.Doubt = cmp.Or(step.Doubt, c.karpenter.Objection(node, method))
+				step.Doubt = cmp.Or(step.Doubt, c.karpenter.Objection(node, method, step.From.After(c.At)))
 			} else if at := earliestRemoval()(node); at.After(c.At) && at.After(step.From.Time) {
 				step.From = metav1.NewTime(at)
 			}
