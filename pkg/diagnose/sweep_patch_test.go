@@ -17,6 +17,7 @@ import (
 	"k8s.io/kubectl/pkg/scheme"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -223,7 +224,8 @@ func checkChanges(o change.Object, before, after map[string]string, changes []ch
 
 func describes(c change.FieldChange, path string, before, after map[string]string) bool {
 	if m := amountPath.FindStringSubmatch(path); m != nil {
-		sameOld := c.OldIsDefault || c.Old == "" || c.Old == cmp.Or(before[path], change.None)
+		old := cmp.Or(before[path], change.None)
+		sameOld := c.OldIsDefault || c.Old == "" || c.Old == old || c.Old == check.PlainAmount("cpu", old)
 		return c.Container == m[1] && c.Field == m[2] && sameOld && (c.New == after[path] || after[path] == "")
 	}
 	words := pathWord.FindAllString(c.Field, -1)

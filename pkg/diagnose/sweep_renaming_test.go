@@ -15,6 +15,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
+	"github.com/noderes/kubectl-noderes/pkg/internal/debugpod"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -50,7 +51,7 @@ func newRenaming(s *snapshot.Snapshot, files map[string]string) renaming {
 		// The name of a StatefulSet's pod is its identity, and an operator may name a PDB after the pod that it guards.
 		owner := metav1.GetControllerOf(&p)
 		namesPDB := slices.ContainsFunc(pdbs, func(pdb policyv1.PodDisruptionBudget) bool { return pdb.Name == p.Name })
-		if !system && !namesPDB && (owner == nil || owner.Kind != "StatefulSet") {
+		if !system && !debugpod.Is(&p) && !namesPDB && (owner == nil || owner.Kind != "StatefulSet") {
 			objects = append(objects, p.Name)
 		}
 		all := slices.Concat(p.Spec.InitContainers, p.Spec.Containers)
