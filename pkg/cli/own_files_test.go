@@ -21,6 +21,16 @@ func amongOwnFiles(t *testing.T) {
 	t.Chdir(ownFiles)
 }
 
+func TestNothingIsAssumedInPlaceOfAnUnreadInput(t *testing.T) {
+	amongOwnFiles(t)
+	if _, errOut := run(t, ExitError, "placement", "--from", "cpu.stat", "--from", "lscpu.txt"); !strings.Contains(errOut, "cpu.stat") {
+		t.Errorf("the error does not name the unread file: %s", errOut)
+	}
+	if out, _ := run(t, ExitReport, "explain", "-f", "env-from.yaml"); strings.Contains(out, "no problem") || strings.Contains(out, "heap sizes") {
+		t.Errorf("the heap counts as checked without its ConfigMap:\n%s", out)
+	}
+}
+
 func TestOwnFileGetsItsAnswer(t *testing.T) {
 	amongOwnFiles(t)
 	for command, want := range map[string][]report.Code{
