@@ -18,7 +18,8 @@ import (
 	"github.com/noderes/kubectl-noderes/test/tlstest"
 )
 
-var dependsOnScope = regexp.MustCompile(`was not replayed: [^"]*|Its field is not known, because [^"]*|at least \d+ more pods?|The HelmRelease was not read: [^.]*\. `)
+var dependsOnScope = regexp.MustCompile(`was not replayed: [^"]*|Its field is not known, because [^"]*|at least \d+ more pods?|The HelmRelease was not read: [^.]*\. |` +
+	`\{"command":"kubectl noderes collect nodepools [^}]*\}`) // a list that a bundle lacks is forbidden in the live run
 
 // What a live run collects has to do for every answer that the API server's objects and the kubelet's endpoints can give.
 func TestLiveRunsFindWhatBundlesTell(t *testing.T) {
@@ -36,6 +37,9 @@ func TestLiveRunsFindWhatBundlesTell(t *testing.T) {
 			dir := t.TempDir()
 			for path, data := range cluster.files {
 				if strings.HasPrefix(path, "nodes/") && !slices.Contains(told, filepath.Base(path)) {
+					continue
+				}
+				if path == "cluster/dry-runs.json" { // --access=api sends none
 					continue
 				}
 				if path == "cluster/managers.json" { // outlines, from which the server cannot serve the objects

@@ -28,29 +28,28 @@ func (c *collector) readFailedPodEvents(ctx context.Context, nodes []string) {
 	c.storeFoundEvents("", events, ofNode, err)
 }
 
-// readProbeEvents reads the events that show whether a probe killed the crashed containers on the given nodes, if there are any.
-func (c *collector) readProbeEvents(ctx context.Context, nodes []string) {
-	crashed := map[types.UID]bool{}
+// diagnosisReasons are those of the events that show why a container was restarted, or since when it has its limits.
+var diagnosisReasons = []string{"Unhealthy", "Killing", "SandboxChanged", "ResizeStarted", "ResizeCompleted"}
+
+// readDiagnosisEvents reads those events for the crashed or edited pods on the given nodes, if there are any.
+func (c *collector) readDiagnosisEvents(ctx context.Context, nodes []string) {
+	pods := map[types.NamespacedName]bool{}
 	for _, node := range nodes {
 		for _, pod := range storedPodsOn(c.store, node) {
-			if len(crashedContainers(pod)) > 0 && slices.ContainsFunc(pod.Spec.Containers, hasKillingProbe) {
-				crashed[pod.UID] = true
+			if len(crashedContainers(pod)) > 0 || pod.Generation > 1 {
+				pods[types.NamespacedName{Namespace: pod.Namespace, Name: pod.Name}] = true
 			}
 		}
 	}
-	if len(crashed) == 0 {
+	if len(pods) == 0 {
 		return
 	}
 	events, err := c.events.matching(ctx, "", func(event *corev1.Event) bool {
-		return crashed[event.InvolvedObject.UID] && (event.Reason == "Unhealthy" || event.Reason == "Killing")
+		return pods[types.NamespacedName{Namespace: event.Namespace, Name: event.InvolvedObject.Name}] && slices.Contains(diagnosisReasons, event.Reason)
 	})
 	if !apiclient.Refuses(err) {
 		c.storeFoundEvents("", events, ofNode, err)
 	}
-}
-
-func hasKillingProbe(container corev1.Container) bool {
-	return container.LivenessProbe != nil || container.StartupProbe != nil
 }
 
 // failureReasons returns the status reasons of the failed pods on the nodes, plus Evicted if a node met an eviction threshold.

@@ -168,7 +168,7 @@ func (c *collector) readNodesAndWait(ctx context.Context, want Request, nodes ma
 
 	c.work.Go(func() { c.readFailedPodEvents(ctx, want.Nodes) })
 	if !want.Placement {
-		c.work.Go(func() { c.readProbeEvents(ctx, want.Nodes) })
+		c.work.Go(func() { c.readDiagnosisEvents(ctx, want.Nodes) })
 		c.startNodeUsageReads(ctx, want.Nodes)
 	}
 	c.startKarpenterReads(ctx)
