@@ -76,7 +76,7 @@ func StartStill(ctx context.Context, programs Programs, options ...Option) (p *P
 	if p.nodes, err = newNodes(p.path("nodes"), p.ca); err != nil {
 		return p, err
 	}
-	for _, name := range []string{"etcd", "peer", "api", "scheduler", "controllers", "kwok", "karpenter", "karpenter-probes"} {
+	for _, name := range []string{"etcd", "peer", "api", "kwok", "karpenter", "karpenter-probes"} {
 		if p.ports[name], err = FreePort(); err != nil {
 			return p, err
 		}
@@ -294,20 +294,21 @@ func (p *Plane) startControllers() error {
 		return err
 	}
 	flags := []string{"--service-account-private-key-file=" + p.path("sa.key"), "--root-ca-file=" + p.path("ca.crt"), "--use-service-account-credentials"}
-	return p.startComponent("kube-controller-manager", "controllers", append(flags, p.controllerFlags...)...)
+	return p.startComponent("kube-controller-manager", append(flags, p.controllerFlags...)...)
 }
 
 // StartScheduler adds kube-scheduler to a plane from [StartStill].
-func (p *Plane) StartScheduler() error { return p.startComponent("kube-scheduler", "scheduler") }
+func (p *Plane) StartScheduler() error { return p.startComponent("kube-scheduler") }
 
-func (p *Plane) startComponent(program, port string, flags ...string) error {
+// startComponent opens no port, because another process can take one between its choice and the start.
+func (p *Plane) startComponent(program string, flags ...string) error {
 	config, err := p.Kubeconfig("system:" + program)
 	if err != nil {
 		return err
 	}
 	return p.launchClient(program, append([]string{
 		"--kubeconfig=" + config, "--authentication-kubeconfig=" + config, "--authorization-kubeconfig=" + config,
-		"--bind-address=127.0.0.1", "--secure-port=" + p.ports[port], "--leader-elect=false",
+		"--secure-port=0", "--leader-elect=false",
 	}, flags...)...)
 }
 
