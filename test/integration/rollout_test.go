@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 )
@@ -63,7 +64,7 @@ func (h *hungry) rollOut(t *testing.T, scene rolloutScene, namespace string) (ou
 		}
 	} else {
 		admin.must(t, fix.Command)
-		h.awaitNewPods(t, scene, namespace)
+		h.awaitNewPods(t, admin, scene, namespace)
 		if !strings.Contains(fix.Command, "maxSurge") {
 			return finishedPlainly
 		}
@@ -77,14 +78,21 @@ func (h *hungry) rollOut(t *testing.T, scene rolloutScene, namespace string) (ou
 	return outcome
 }
 
-func (h *hungry) awaitNewPods(t *testing.T, scene rolloutScene, namespace string) {
+func (h *hungry) awaitNewPods(t *testing.T, admin terminal, scene rolloutScene, namespace string) {
 	t.Helper()
 	isUnfinished := func(pod corev1.Pod) bool {
 		limits := pod.Spec.Containers[0].Resources.Limits
 		isOld := limits.Cpu().MilliValue() == 500 && limits.Memory().Value() == 256<<20
 		return isOld || !isReady(&pod)
 	}
+	lastRetry := time.Now()
 	h.until(t, namespace, "the rollout has finished", func(pods []corev1.Pod) bool {
+		// After a quota has rejected its pods, a ReplicaSet backs off for up to 17 minutes. Any edit makes it retry at once.
+		if scene.has(withQuota) && scene.kind == "Deployment" && time.Since(lastRetry) > 20*time.Second {
+			lastRetry = time.Now()
+			t.Log("ending the back-off of the ReplicaSets")
+			admin.must(t, fmt.Sprint("kubectl annotate replicasets --all --overwrite retry=", lastRetry.Unix()))
+		}
 		return len(pods) == scene.replicas && !slices.ContainsFunc(pods, isUnfinished)
 	})
 }
