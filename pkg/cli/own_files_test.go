@@ -72,8 +72,8 @@ func TestOwnFileThatIsNotUnderstoodGetsNoAllClear(t *testing.T) {
 
 func TestOwnMachineIsNoScannedCluster(t *testing.T) {
 	for _, file := range []string{"lscpu.txt", "kubelet.yaml"} {
-		if out, _ := run(t, ExitReport, "scan", "-f", ownFiles+file, "-o", "jsonpath={.scan.notChecked.what}"); out == "" {
-			t.Errorf("%s gets an all-clear", file)
+		if _, errOut := run(t, ExitError, "scan", "-f", ownFiles+file); !strings.Contains(errOut, "placement -f") {
+			t.Errorf("%s: the error names no command for it: %s", file, errOut)
 		}
 	}
 }

@@ -279,13 +279,22 @@ func TestKubeletsReadingIsRefused(t *testing.T) {
 
 // Usage and throttling need two readings, but the findings of these nodes need only one.
 func TestNodeFindingsNeedOneReading(t *testing.T) {
+	findingsOf := func(b *bundletest.Bundle) []report.Finding {
+		findings := explainNode(b, Options{}).Findings
+		for i := range findings {
+			if findings[i].Code == report.NodeHealthy {
+				findings[i].Headline = "" // it says whether growth was measured
+			}
+		}
+		return findings
+	}
 	for _, archive := range []string{"smt2-k612/bundle", "numa4-k61/bundle"} {
 		two := sampled(t, archive)
 		one := two.Clone()
 		one.T = t
 		one.OneReading()
-		want, errWant := json.Marshal(explainNode(two, Options{}).Findings)
-		got, errGot := json.Marshal(explainNode(one, Options{}).Findings)
+		want, errWant := json.Marshal(findingsOf(two))
+		got, errGot := json.Marshal(findingsOf(one))
 		if errWant != nil || errGot != nil || string(want) != string(got) {
 			t.Errorf("%s: another report: %s", archive, cmp.Diff(string(want), string(got)))
 		}

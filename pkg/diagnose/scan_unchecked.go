@@ -7,7 +7,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/coverage"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown/answers"
@@ -86,18 +85,13 @@ func (s *scanner) unsavedReads(lists []string) []report.FailedRead {
 	return []report.FailedRead{{Request: "list all " + check.Join(lists), Reason: report.FailureNotCollected, Error: "not in the input"}}
 }
 
-// noteExcerpt says what to give instead of a machine's files, a log, or parts of pods.
+// noteExcerpt says what to give instead of a log, or of parts of pods.
 func (s *scanner) noteExcerpt() {
 	_, isLog := s.snap.OnlyLog()
 	pods, _ := s.snap.Pods()
 	switch {
 	case s.out.NotChecked != nil:
 		return
-	case slices.ContainsFunc(s.snap.ReadNodes(), func(name string) bool { return facts.IsPlanned(s.snap, name) }):
-		s.out.NotChecked = &report.ScanGap{
-			What:   "running pods and nodes, because the input only describes a machine",
-			Advice: "Give the output of kubectl get pods -o yaml, or pass manifests to placement -f.",
-		}
 	case isLog && len(s.out.Rows) == 0:
 		s.out.NotChecked = &report.ScanGap{What: coverage.UnknownLog, Advice: coverage.InsteadOfLog}
 	case s.scope.Pods != nil && slices.ContainsFunc(pods, func(pod corev1.Pod) bool { return coverage.IsExcerpt(&pod) }):
