@@ -166,6 +166,7 @@ func cannotRunHere(steps change.Steps) bool {
 // TestRemediesRun: a real shell, kubectl and API server take the commands that the plugin prints about all recorded situations.
 func TestRemediesRun(t *testing.T) {
 	s := startStill(t)
+	s.define(t.Context(), t, filepath.Join("testdata", "ec2nodeclasses.yaml"), "v1", "ec2nodeclasses")
 	kubeconfig, err := s.Kubeconfig("admin", "system:masters")
 	if err != nil {
 		t.Fatal(err)
@@ -203,6 +204,7 @@ func TestRemediesRun(t *testing.T) {
 			}
 			s.loadWhole(t, recorded)
 			s.loadPatched(t, recorded, commands)
+			s.addUnsavedPool(t, recorded, commands)
 			var running sync.WaitGroup
 			for _, command := range commands {
 				running.Go(func() {
@@ -309,7 +311,7 @@ func (s *still) loadWhole(t *testing.T, recorded *snapshot.Snapshot) {
 	}
 }
 
-// loadPatched loads the policies that a command patches. They come after the pods, which they could reject.
+// loadPatched loads the policies and node classes that a command patches. They come after the pods, which they could reject.
 func (s *still) loadPatched(t *testing.T, recorded *snapshot.Snapshot, commands map[string]string) {
 	t.Helper()
 	script := strings.Join(slices.Collect(maps.Values(commands)), "\n")
@@ -317,11 +319,16 @@ func (s *still) loadPatched(t *testing.T, recorded *snapshot.Snapshot, commands 
 		"LimitRange":              {Version: "v1", Resource: "limitranges"},
 		"ResourceQuota":           {Version: "v1", Resource: "resourcequotas"},
 		"HorizontalPodAutoscaler": {Group: "autoscaling", Version: "v2", Resource: "horizontalpodautoscalers"},
+		"EC2NodeClass":            {Group: "karpenter.k8s.aws", Version: "v1", Resource: "ec2nodeclasses"},
 	} {
-		if !strings.Contains(script, " patch "+gvr.Resource+" ") {
+		list := gvr.Resource
+		if isCustom := strings.Contains(gvr.Group, "."); isCustom {
+			list = gvr.GroupResource().String()
+		}
+		if !strings.Contains(script, " patch "+list+" ") {
 			continue
 		}
-		data, err := recorded.File("cluster/" + gvr.Resource + ".json")
+		data, err := recorded.File("cluster/" + list + ".json")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -339,6 +346,16 @@ func (s *still) loadPatched(t *testing.T, recorded *snapshot.Snapshot, commands 
 			}
 			t.Cleanup(func() { _ = client.Delete(context.WithoutCancel(t.Context()), name, metav1.DeleteOptions{}) })
 		}
+	}
+}
+
+// addUnsavedPool creates a NodePool if a command saves those that the recording lacks. The cleanup of loadWhole deletes it.
+func (s *still) addUnsavedPool(t *testing.T, recorded *snapshot.Snapshot, commands map[string]string) {
+	t.Helper()
+	script := strings.Join(slices.Collect(maps.Values(commands)), "\n")
+	_, err := recorded.File("cluster/nodepools.karpenter.sh.json")
+	if err != nil && strings.Contains(script, " collect nodepools ") {
+		s.post(t, "/apis/karpenter.sh/v1/nodepools", fmt.Sprintf(poolOfClass, "karpenter.k8s.aws", "EC2NodeClass", "default"))
 	}
 }
 
