@@ -36,7 +36,9 @@ func (c *collector) readDiagnosisEvents(ctx context.Context, nodes []string) {
 	pods := map[types.NamespacedName]bool{}
 	for _, node := range nodes {
 		for _, pod := range storedPodsOn(c.store, node) {
-			if len(crashedContainers(pod)) > 0 || pod.Generation > 1 {
+			// A pod that was restored with its status has generation 1 again.
+			wasEdited := max(pod.Generation, pod.Status.ObservedGeneration) > 1
+			if len(crashedContainers(pod)) > 0 || wasEdited {
 				pods[types.NamespacedName{Namespace: pod.Namespace, Name: pod.Name}] = true
 			}
 		}
