@@ -42,8 +42,8 @@ type Manager struct {
 	// left takes over a pod whose deletion failed.
 	left func(*corev1.Pod, error)
 	// capacities has the nodeCapacity of each node that the run has already read.
-	capacities sync.Map
-	reads      sync.WaitGroup
+	capacities *sync.Map
+	reads      *sync.WaitGroup
 }
 
 func NewManager(ctx context.Context, client *apiclient.Client, o Config) *Manager {
@@ -51,6 +51,9 @@ func NewManager(ctx context.Context, client *apiclient.Client, o Config) *Manage
 		return deniedRights(ctx, client, o.Namespace, nodepod.Rights)
 	})}
 	p.left = p.warnNotDeleted
+	// A stream copies the manager, and shares these with it.
+	p.capacities = &sync.Map{}
+	p.reads = &sync.WaitGroup{}
 	return p
 }
 
