@@ -102,9 +102,18 @@ func (p *Planner) AfterTimers(n *disruption.Node) (destinations []*disruption.No
 	if h == nil {
 		return nil, nil
 	}
-	t := s.runTrial(trialRequest{leaving: []*host{h}, pods: s.candidateStateOf(h).pods, explain: true})
+	request := trialRequest{leaving: []*host{h}, pods: s.candidateStateOf(h).pods, explain: true}
+	t := s.runTrial(request)
 	if !t.fitsOnExistingNodes() || len(t.doubts) > 0 {
 		return nil, t.need
+	}
+	// Karpenter tries as soon as the node's own timer elapses, so the hosts that are open by then come first.
+	if own := p.timerRemaining(n); own > 0 {
+		request.protect = true
+		request.waited = own
+		if sooner := s.runTrial(request); sooner.fitsOnExistingNodes() && len(sooner.doubts) == 0 {
+			t = sooner
+		}
 	}
 	for _, m := range t.moves() {
 		if s.hostOf[m.To].protected && !slices.Contains(destinations, m.To) {

@@ -3,6 +3,7 @@ package placement
 import (
 	"maps"
 	"slices"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -110,12 +111,17 @@ func (t *target) readLabels() {
 // isProtected: since 1.14 consolidation puts no pods on a node on which consolidateAfter has not passed
 // (pkg/controllers/provisioning/scheduling/scheduler.go:addToExistingNode).
 func (p *Planner) isProtected(n *disruption.Node) bool {
-	if !p.cluster.Rules.DestinationsProtected || n.NodeClaim == nil {
-		return false
-	}
+	return p.cluster.Rules.DestinationsProtected && p.timerRemaining(n) > 0
+}
+
+// timerRemaining is the time until the node's consolidateAfter elapses, or 0 if it is not running.
+func (p *Planner) timerRemaining(n *disruption.Node) time.Duration {
 	name, _ := n.NodePool()
 	pool := p.cluster.Pools[name]
-	return pool != nil && disruption.TimerOf(pool, n.NodeClaim, p.known.Now).State == disruption.TimerRunning
+	if pool == nil || n.NodeClaim == nil {
+		return 0
+	}
+	return disruption.TimerOf(pool, n.NodeClaim, p.known.Now).Remaining(p.known.Now)
 }
 
 func isTerminal(pod *corev1.Pod) bool {

@@ -3,6 +3,7 @@ package placement
 import (
 	"math"
 	"slices"
+	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/internal/requirement"
@@ -21,6 +22,8 @@ type trialRequest struct {
 	scored bool
 	// protect keeps the pods off hosts inside their consolidateAfter.
 	protect bool
+	// waited is how much more of those timers counts as elapsed.
+	waited time.Duration
 	// maxNewNodes bounds the new nodes: the trial stops at one more.
 	maxNewNodes int
 	// explain asks for trial.need.
@@ -302,7 +305,7 @@ func (t *trial) checkFit(h *host, r *resident, attempt *schedulingAttempt, rules
 			return rejection{kind: rule.kind, group: rule.group}
 		}
 	}
-	if h.protected && t.protect && !r.waiting {
+	if t.protects(h) && !r.waiting {
 		return rejection{kind: ByConsolidateAfter}
 	}
 	return rejection{}
@@ -364,4 +367,9 @@ func (t *trial) moves() []Move {
 		}
 	}
 	return out
+}
+
+// protects reports whether the host's consolidateAfter keeps the pods of this trial off it.
+func (t *trial) protects(h *host) bool {
+	return h.protected && t.protect && (t.waited == 0 || t.timerRemaining(h.node) > t.waited)
 }
