@@ -5,37 +5,45 @@ import (
 	"net/http"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 )
 
 func TestVerifyAfterALateLastReading(t *testing.T) {
-	for _, c := range []struct {
-		late, want string
-		killed     bool
-	}{
-		{"/proxy/", "fixed", false},
-		{"/log", "fixed", false},
-		{"/", "fixed", false},
-		{"/proxy/", "failing", true},
-	} {
-		t.Run(c.late, func(t *testing.T) {
-			t.Parallel()
+	const endOfWatch = 130 * time.Second
+	var runs sync.WaitGroup // they only wait, so -parallel need not limit them
+	expect := func(want, latePath string) {
+		runs.Go(func() {
 			s := &scene{before: "128Mi", after: "512Mi", oldRun: time.Minute, usage: steady}
-			isLast := false
+			killed := want == "failing"
+			samplesLeft := 2 // the last poll ends with two requests to the kubelet
+			wasLate := false
 			s.hangs = func(r *http.Request) bool {
-				isLast = isLast || r.URL.Path == "/version" // a poll does not ask for it
-				if isLast && c.killed {
+				if samplesLeft > 0 {
+					if s.elapsed == endOfWatch && strings.Contains(r.URL.Path, "/proxy/") {
+						samplesLeft--
+					}
+					return false
+				}
+				if killed {
 					s.newRun = s.elapsed
 				}
-				return isLast && strings.Contains(r.URL.Path, c.late)
+				isLate := strings.Contains(r.URL.Path, latePath)
+				wasLate = wasLate || isLate
+				return isLate
 			}
-			out, _, err := s.verify(t.Context(), t, "deploy/web", "--timeout=3s", "-o", "jsonpath={.answer.state}")
-			if strings.TrimSpace(out) != c.want || (err != nil) != c.killed || !isLast {
-				t.Errorf("%s, %v", out, err)
+			out, _, err := s.verify(t.Context(), t, "deploy/web", "--timeout=6s", "-o", "jsonpath={.answer.state}")
+			if strings.TrimSpace(out) != want || (err != nil) != killed || !wasLate {
+				t.Errorf("%s is late (%t): %s, %v; want %s", latePath, wasLate, out, err, want)
 			}
 		})
 	}
+	for _, path := range []string{"/", "/deployments", "/replicasets", "/pods", "/pods/", "/events", "/nodes", "/limitranges", "/proxy/", "/log"} {
+		expect("fixed", path)
+	}
+	expect("failing", "/proxy/")
+	runs.Wait()
 }
 
 func TestVerifyKnowsPodLevelLimits(t *testing.T) {

@@ -291,7 +291,7 @@ func ReasonOf(err error, right string) (reason, detail string) {
 		return snapshot.ReasonUnreadable, ErrInterrupted.Error()
 	case errors.Is(err, snapshot.ErrFileTooLarge):
 		return snapshot.ReasonTooLarge, err.Error()
-	case errors.Is(err, context.DeadlineExceeded), errors.As(err, &network) && network.Timeout():
+	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, errTimedOut), errors.As(err, &network) && network.Timeout():
 		return snapshot.ReasonTimeout, "timed out"
 	}
 	return snapshot.ReasonUnreadable, err.Error()

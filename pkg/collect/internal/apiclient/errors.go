@@ -27,7 +27,7 @@ func WrapError(err error, notFound, permission string) error {
 	case HasStatus(err, http.StatusForbidden):
 		return fmt.Errorf("%w (needed: %s)", err, permission)
 	case errors.Is(err, context.DeadlineExceeded):
-		return fmt.Errorf("timed out (request: %s; %s)", permission, seeTimeout)
+		return fmt.Errorf("%w (request: %s; %s)", errTimedOut, permission, seeTimeout)
 	case IsStatusError(err) && !Refuses(err):
 		return fmt.Errorf("%w (request: %s); try again", err, permission)
 	}
@@ -39,6 +39,9 @@ func IsStatusError(err error) bool {
 	var status *StatusError
 	return errors.As(err, &status)
 }
+
+// errTimedOut replaces the wording of context.DeadlineExceeded in a message.
+var errTimedOut = errors.New("timed out")
 
 // ErrInterrupted is the error of a request whose context was canceled.
 var ErrInterrupted = errors.New("interrupted")
