@@ -67,7 +67,7 @@ func (c *collector) readContainers(ctx context.Context, node string, configz []b
 	var all sync.WaitGroup
 	for i, t := range targets {
 		all.Go(func() {
-			if errs[i] = c.nodes.mayExec(ctx, c.client, t.pod.Namespace); errs[i] != nil {
+			if errs[i] = cmp.Or(c.nodes.mayExec(ctx, c.client, t.pod.Namespace), ctx.Err()); errs[i] != nil {
 				return
 			}
 			if announce := c.nodes.options.Executing; announce != nil {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -120,6 +121,21 @@ func TestExecInAContainerIsAnnounced(t *testing.T) {
 		if !slices.Equal(announced, want) {
 			t.Errorf("--access=%s: announced %v, want %v", access, announced, want)
 		}
+	}
+}
+
+func TestNoExecFollowsAnInterruptedDebugPod(t *testing.T) {
+	s := newPodServer(t)
+	s.withContainers("app")
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	request := Request{Pods: web.Pods, Access: AccessNode}
+	request.NodePods.Namespace = "default"
+	request.NodePods.RunID = func() string { return "run" }
+	request.NodePods.Making = func(*corev1.Pod) { interrupt() }
+	request.NodePods.Executing = func(pod types.NamespacedName, _ string) { t.Errorf("an exec in %s is announced", pod) }
+	if _, _, err := Collect(ctx, s.client, request); err == nil {
+		t.Error("the run was not interrupted")
 	}
 }
 
