@@ -134,7 +134,7 @@ func (o *PlacementOptions) Validate(cmd *cobra.Command) error {
 		return err
 	}
 	if len(o.names) == 0 && o.from == "" && len(o.manifests.files) > 0 {
-		return usageErrorf(cmd, "specify a node, or the output of lscpu with --from")
+		return usageErrorf(cmd, "specify a node, or the output of lscpu with --from. Without either, explain -f checks a manifest")
 	}
 	if len(o.names) == 0 && o.from == "" {
 		return usageErrorf(cmd, "specify a node, pod/NAME or a workload")
