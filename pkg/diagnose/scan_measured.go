@@ -36,9 +36,10 @@ func (s *scanner) scanHealthyLookingPods(pods map[string]*corev1.Pod) {
 	candidates, measured := s.podsWithEvidence(pods)
 	for _, pod := range candidates {
 		node := pod.Spec.NodeName
-		found := podQuestion(facts.NewPod(s.cachedHost(node).Node, pod), s.options).Findings()
-		if measured[pod.Namespace+"/"+pod.Name] && slices.ContainsFunc(found, coverage.Unchecked) {
-			s.out.Pods.Measured-- // the pod has usage data, but too little for the rules
+		podFacts := facts.NewPod(s.cachedHost(node).Node, pod)
+		found := podQuestion(podFacts, s.options).Findings()
+		if measured[pod.Namespace+"/"+pod.Name] {
+			s.countLimitsOfMeasurement(podFacts, found)
 		}
 		warnings := slices.DeleteFunc(found, func(f check.Finding) bool {
 			return f.Severity == report.Info || f.Plays() == report.RoleUnknown
@@ -59,6 +60,16 @@ func (s *scanner) scanHealthyLookingPods(pods map[string]*corev1.Pod) {
 	}
 	for _, g := range order {
 		s.explainGroup(g.look, g.pods)
+	}
+}
+
+// countLimitsOfMeasurement corrects the scan's counts for a pod that has usage data, but too little for some rules.
+func (s *scanner) countLimitsOfMeasurement(pod *facts.Pod, found []check.Finding) {
+	switch {
+	case slices.ContainsFunc(found, coverage.Unchecked):
+		s.out.Pods.Measured--
+	case !coverage.GrowthMeasured(pod):
+		s.out.Pods.SampledOnce++
 	}
 }
 

@@ -57,3 +57,13 @@ func TestOneSampleProvesNoHealth(t *testing.T) {
 		t.Errorf("two samples give %s (%s), and one gives %s (%s)", twice.State, twice.Confidence, once.State, once.Confidence)
 	}
 }
+
+func TestScanCountsPodsWithOneSample(t *testing.T) {
+	bundle := bundletest.ExclusivePod(t)
+	twice := scanOfShop(t, bundle.Open()).Scan.Pods
+	bundle.OneReading()
+	once := scanOfShop(t, bundle.Open()).Scan.Pods
+	if twice.Measured != 1 || twice.SampledOnce != 0 || once.SampledOnce != 1 {
+		t.Errorf("two samples give %+v, and one gives %+v", twice, once)
+	}
+}

@@ -175,10 +175,15 @@ func emptyScanSummary(s report.Scan) string {
 		return fmt.Sprintf("Not checked: CPU throttling and memory of %s. No other problem found", countOf(unmeasuredPods, "pod"))
 	case s.Incomplete:
 		return partlyChecked
-	case len(s.Interrupted) > 0:
-		return "No other problem found"
 	}
-	return "No problems found"
+	summary := "No problems found"
+	if len(s.Interrupted) > 0 {
+		summary = "No other problem found"
+	}
+	if s.Pods.SampledOnce > 0 {
+		summary += "; memory growth was not measured"
+	}
+	return summary
 }
 
 // affectedCount counts the affected pods, or the nodes if no pod is affected.

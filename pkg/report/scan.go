@@ -52,6 +52,8 @@ type ScanCount struct {
 	Uncreated int `json:"uncreated,omitempty"`
 	// Measured counts those whose CPU and memory usage was checked, and not only their status.
 	Measured int `json:"measured"`
+	// SampledOnce counts the measured pods that were diagnosed from one sample, which cannot show memory growth.
+	SampledOnce int `json:"sampledOnce,omitempty"`
 	// UsageOnly counts further pods whose usage is from the Metrics API, which does not report throttling.
 	UsageOnly int `json:"usageOnly,omitempty"`
 	// NotChecked counts the nodes without a known blocker whose scale-down depends on objects that the input lacks.

@@ -10,7 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 )
 
-// diskObstacle returns a ReadWriteOnce disk that is attached to one node while a new pod may go to another, or nil. The scheduler does not
+// diskObstacle returns a ReadWriteOnce disk that is attached to one node while a new pod can be scheduled to another, or nil. The scheduler does not
 // prefer the node that has the disk, so room there does not help.
 func (r Rollout) diskObstacle() (found *Obstacle) {
 	if r.Pinned || r.Bound {

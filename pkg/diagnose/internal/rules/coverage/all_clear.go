@@ -61,7 +61,7 @@ func DescribeHealthy(pod *facts.Pod, findings []check.Finding, d *check.Draft) {
 	if check.Has(findings, report.CPUThrottleHistoryOnly) {
 		d.Headline += " now"
 	}
-	if !growthMeasured(pod) {
+	if !GrowthMeasured(pod) {
 		d.Headline = "no OOM kill or throttling now; memory growth was not measured"
 		d.Cap(report.Likely)
 	}
@@ -80,8 +80,8 @@ func DescribeHealthy(pod *facts.Pod, findings []check.Finding, d *check.Draft) {
 	}
 }
 
-// growthMeasured reports whether the memory of each running container in question was sampled twice.
-func growthMeasured(pod *facts.Pod) bool {
+// GrowthMeasured reports whether the memory of each running container in question was sampled twice.
+func GrowthMeasured(pod *facts.Pod) bool {
 	return !slices.ContainsFunc(pod.Containers(), func(container facts.Container) bool {
 		inQuestion := pod.Only == "" || pod.Only == container.Name
 		_, sampled := memcg.TrendOf(pod, container)
@@ -122,7 +122,7 @@ func WithdrawUncheckedVerdict(pod *facts.Pod, findings []check.Finding, d *check
 		return
 	case oneChecked:
 		markNotChecked(d, "no memory problem; CPU throttling was not checked")
-		if !growthMeasured(pod) {
+		if !GrowthMeasured(pod) {
 			d.Headline = "no OOM kill; memory growth and CPU throttling were not checked"
 		}
 		d.Title = check.TitlePartlyChecked

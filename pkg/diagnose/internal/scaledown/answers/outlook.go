@@ -135,7 +135,7 @@ func needsAFix(cause scaledown.Cause) bool {
 	return !endsByItself(cause) && cause.Code != report.NodeNominated
 }
 
-// weighNode records whether a lasting blocker holds a node, or whether it may go although the forecast cannot show that.
+// weighNode records whether a lasting blocker holds a node, or whether it might be removed although the forecast cannot show that.
 func (c *Cluster) weighNode(out *Outlook, verdict report.NodeVerdict, blockers []scaledown.Cause) {
 	if scaledown.HasDrifted(c.Cluster, verdict.Name) {
 		blockers = blockersOfDrift(blockers)
