@@ -66,6 +66,7 @@ func FindProbeFailure(pod *facts.Pod, container facts.Container, end *corev1.Con
 	p.Reason = failedProbeReason(container, p.KillingEvent, p.UnhealthyEvent)
 	failedInRun := p.UnhealthyEvent != nil && DuringRun(end, facts.LastSeen(*p.UnhealthyEvent))
 	if p.KillingEvent != nil {
+		// Kubernetes does not record every repetition of an event, so the last Killing event can be from an earlier run.
 		p.InRun = failedInRun || DuringRun(end, facts.LastSeen(*p.KillingEvent))
 	}
 	p.Probe = container.LivenessProbe

@@ -164,6 +164,7 @@ func (p Pressure) NearThreshold() bool {
 	if p.Name == SignalMemory || p.Name == SignalAllocatable {
 		return p.margin() < p.Capacity/20
 	}
+	// Disk space, inodes and PIDs run out more slowly than memory, so a smaller margin is enough.
 	return p.margin() < p.Capacity/50
 }
 

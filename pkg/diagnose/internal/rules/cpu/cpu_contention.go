@@ -181,6 +181,7 @@ func (c *Pod) readPressure(w *Contention) bool {
 			c.FileEvidence(file, "some avg300", fmt.Sprintf("%.2f", now.Some.Avg300), "percent of the last 300 s")}
 		return w.waited >= WaitingShare
 	}
+	// The kubelet reads each cgroup at a different time, so its values for two cgroups are not exactly comparable.
 	w.sampled, w.together = true, some.Between.Kubelet == nil
 	w.waited, w.window = some.Share(), check.Usec(float64(some.Between.Usec))
 	w.pressure = some.Evidence(c, "time in which at least one thread waited for a CPU")

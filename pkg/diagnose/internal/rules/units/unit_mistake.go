@@ -136,6 +136,7 @@ func mistakes(c *facts.Pod, r corev1.ResourceRequirements, field string, k *fact
 
 // tinyMistake takes an amount of bytes that is too small to be meant.
 func tinyMistake(q resource.Quantity, field string, below int64) (mistake, bool) {
+	// The suffix m alone is not a mistake, because the API server itself converts a value such as 1.1Gi to m.
 	if q.Sign() <= 0 || q.Value() >= below {
 		return mistake{}, false
 	}
