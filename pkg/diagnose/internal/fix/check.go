@@ -47,7 +47,7 @@ type evaluation struct {
 	fitUnknown string
 	// oldPodSurvives is set if the old pod is not lost when the new one never starts.
 	oldPodSurvives bool
-	// obstacle is what keeps the rollout from finishing, if it is worth a warning. noFit repeats it, unless it is about a disk.
+	// obstacle is what keeps the rollout from finishing, if it is worth a warning. noFit repeats it, if it is about room.
 	obstacle *rollout.Obstacle
 	// avoided is the obstacle for which the fix changes the strategy, so that old pods go first.
 	avoided *rollout.Obstacle
@@ -68,6 +68,11 @@ type evaluation struct {
 func (in intent) evaluate() evaluation {
 	e := in.evaluateAvoiding(nil)
 	if e.obstacle == nil || !e.obstacle.Known || !e.obstacle.OfSurge {
+		return e
+	}
+	if failing := rollout.FailingTemplate(in.pod); failing != nil {
+		e.obstacle = failing
+		e.noFit = nil
 		return e
 	}
 	withoutSurge := in.evaluateAvoiding(e.obstacle)

@@ -40,6 +40,9 @@ func TestEveryFixAsksWhetherItsRolloutFinishes(t *testing.T) {
 		disk      = `accessModes: [ReadWriteOnce], csi: {driver: ebs.csi.aws.com}`
 	)
 	extra := `{metadata: {` + ofDeployment + ` namespace: shop, name: web-1}, spec: {` + mounts + ` nodeName: "n", containers: [{name: app, resources: ` + burstable + `}]}}`
+	unpulled := `{metadata: {` + ofDeployment + ` namespace: shop, name: web-2},
+		spec: {nodeName: "n", containers: [{name: app, resources: ` + burstable + `}]},
+		status: {phase: Pending, containerStatuses: [{name: app, state: {waiting: {reason: ImagePullBackOff}}}]}}`
 	for name, test := range map[string]struct{ strategy, volume, nodes, pods, memory, labels, want string }{
 		"room for the surge":               {want: plain},
 		"a full node":                      {memory: "200Mi", want: oldPodsFirst},
@@ -54,6 +57,8 @@ func TestEveryFixAsksWhetherItsRolloutFinishes(t *testing.T) {
 		"a disk that another pod holds":    {volume: disk, nodes: spareNode, pods: sharer, want: withheld},
 		"the room of an unready extra pod": {memory: "300Mi", pods: extra, want: plain},
 		"a disk in an unfinished rollout":  {volume: disk, nodes: spareNode, pods: extra, want: oldPodsFirst},
+		"a disk and a wrong image":         {volume: disk, nodes: spareNode, pods: unpulled, want: withheld},
+		"room and a wrong image":           {pods: unpulled, want: plain},
 		"a file system":                    {volume: `accessModes: [ReadWriteOnce], csi: {driver: efs.csi.aws.com}`, nodes: spareNode, want: plain},
 		"a disk for many nodes":            {volume: `accessModes: [ReadWriteMany], csi: {driver: ebs.csi.aws.com}`, nodes: spareNode, want: plain},
 	} {

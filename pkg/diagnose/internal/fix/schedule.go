@@ -72,6 +72,9 @@ func (e *evaluation) checkRollout() {
 		e.passedChecks = append(e.passedChecks, report.CheckScheduler)
 	case !isKnown && !e.needsMoreRoom():
 		e.needsAllNodes = e.needsAllNodes && !question.Grows
+		if outcome.Disk != nil {
+			e.recordUnchecked(notChecked(FitUnknown, "The rollout can hang, because %s.", outcome.Disk))
+		}
 	case obstacle != nil:
 		e.recordObstacle(obstacle)
 	case outcome.NodesUnread:
@@ -115,7 +118,7 @@ func (e *evaluation) withRolloutOutcome(r check.Remedy) check.Remedy {
 		}
 	case e.obstacle != nil:
 		r.Warn(report.CautionAvailability, hangWarning(workloadName(pod), e.obstacle))
-		e.unchecked = notChecked(FitUnknown, "A new pod cannot start on another node while %s.", e.obstacle)
+		e.unchecked = notChecked(FitUnknown, "The rollout can hang, because %s.", e.obstacle)
 	case e.fitUnknown != "":
 		e.unchecked = notChecked(FitUnknown, "The fit of the new pods was not checked: %s.", e.fitUnknown)
 	}

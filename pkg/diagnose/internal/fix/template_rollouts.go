@@ -90,7 +90,15 @@ func obstacleAfter(pod *facts.Pod, o change.Object, edits []change.Edit) *rollou
 			Pinned: podfit.IsDaemon(next), Grows: grows,
 		}.Check().Obstacle())
 	}
-	return cmp.Or(slices.DeleteFunc(obstacles, func(obstacle *rollout.Obstacle) bool { return obstacle == nil || !obstacle.Known })...)
+	known := slices.DeleteFunc(obstacles, func(obstacle *rollout.Obstacle) bool { return obstacle == nil || !obstacle.Known })
+	if len(known) == 0 {
+		return nil
+	}
+	// Deleting old pods first is safe only if nothing else stops their successors.
+	if i := slices.IndexFunc(known, func(obstacle *rollout.Obstacle) bool { return !obstacle.OfSurge }); i >= 0 {
+		return known[i]
+	}
+	return cmp.Or(rollout.FailingTemplate(pod), known[0])
 }
 
 // editedPod returns a pod of workload o with the edits of its template. It returns false if one does not apply to a pod.
