@@ -156,3 +156,44 @@ func TestVerdictsOnNodes(t *testing.T) {
 		}
 	}
 }
+
+func TestNodesThatWentAreNoFixWhilePodsAreMissing(t *testing.T) {
+	for existing, want := range map[int32]report.Reason{2: nodewatch.PodsMissing, 3: nodewatch.NodesWent} {
+		w := threeThinNodes(ofDeployment).withTemplate(nil)
+		w.Deployments[0].Spec.Replicas = new(int32(3))
+		w.Deployments[0].Status.Replicas = existing
+		o := diagnose.NodeWatchOptions{Of: watchedSubject("node/n0")}
+		if got := verdictAfter(t, o, w.read(t).Cluster, w.withoutNodes("n0").read(t).Cluster).Reason; got != want {
+			t.Errorf("%d of 3 pods exist: %s, want %s", existing, got, want)
+		}
+	}
+}
+
+func TestUnidentifiedNodesDoNotCountAsGone(t *testing.T) {
+	w := newWorld().autoscaler("v1.36.1", "./cluster-autoscaler")
+	for i := range 4 {
+		w.node("", fmt.Sprint("n", i))
+	}
+	w.status(group("blue", 2, 0), group("green", 2, 0))
+	o := diagnose.NodeWatchOptions{Of: watchedSubject("nodepool/blue"), Target: "nodes=1"}
+	if got := verdictAfter(t, o, w.read(t).Cluster).Reason; got != nodewatch.NotForecast {
+		t.Errorf("got %s, want %s", got, nodewatch.NotForecast)
+	}
+}
+
+func TestNodeClaimDoesNotCountAsAGoneNode(t *testing.T) {
+	w := threeThinNodes()
+	o := diagnose.NodeWatchOptions{Of: watchedSubject("node/" + w.Claims[0].Name), Target: "gone"}
+	if r, err := diagnose.WatchedNodes(w.open(t), o); err == nil {
+		t.Errorf("got %s, want an error", r.Answer.State)
+	}
+}
+
+func TestUnreadPDBsDoNotMakeAPoolFixed(t *testing.T) {
+	w := threeThinNodes().lived(50, "", 20, "Underutilized")
+	w.PDBs = nil
+	v := verdictAfter(t, diagnose.NodeWatchOptions{Of: watchedSubject("nodepool/a")}, w.read(t).Cluster)
+	if left := v.Verification().Nodes.Left; v.Reason != nodewatch.NotForecast || left != 1 {
+		t.Errorf("got %s after %d nodes left, want %s after 1", v.Reason, left, nodewatch.NotForecast)
+	}
+}

@@ -110,6 +110,8 @@ func (v Verdict) headline() string {
 		return check.Plural(pods, "pod") + " that moved " + check.Verb(pods, "stays", "stay") + " Pending"
 	case PodsNotReady:
 		return check.Plural(pods, "pod") + " that moved " + check.Verb(pods, "is", "are") + " not Ready"
+	case PodsMissing:
+		return check.SubjectText(v.shortWorkloads[0]) + " has not recreated all of its pods"
 	case PodsChanging:
 		return "pods or nodes are still starting or stopping"
 	}
@@ -124,6 +126,8 @@ func (v Verdict) headline() string {
 
 func (v Verdict) fixedHeadline() string {
 	switch {
+	case len(v.nodes)+v.left == 0:
+		return "no such node exists, but no removal was seen"
 	case v.isNode():
 		return "the node is gone"
 	case v.leftDuringWatch() == v.left && v.left > 0:
@@ -186,6 +190,9 @@ func (v Verdict) nextStep() check.Remedy {
 	case PodsPending, PodsNotReady:
 		pod := v.waitingPods[0]
 		return check.Next("See why the pod does not start:", change.ExplainPod(pod.Namespace, pod.Name))
+	case PodsMissing:
+		short := v.shortWorkloads[0]
+		return check.Next("See why the pods are not created:", change.Plugin("explain", strings.ToLower(short.Kind)+"/"+short.Name).Flags("-n", short.Namespace))
 	case NotDueYet:
 		return check.Next("A timer or a budget window outlasts the watch. Run this after "+v.cluster.Clock(v.due)+":", again)
 	}

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/removals"
@@ -106,9 +108,8 @@ func (w *Watch) isFromSubject(eviction removals.Record, departures []report.Depa
 }
 
 // movedPods counts the Ready replacements of the pods that moved, and returns the others, the oldest first.
-func (w *Watch) movedPods(departures []report.Departure) (ready int, unready []*corev1.Pod) {
+func (w *Watch) movedPods(since map[report.Subject]time.Time) (ready int, unready []*corev1.Pod) {
 	const eventDelay = 5 * time.Second // a replacement can be older than the event of the eviction
-	since := w.movedSince(departures)
 	for i := range w.cluster.Pods {
 		pod := &w.cluster.Pods[i]
 		from, moved := since[w.removals.WorkloadOf(pod)]
@@ -123,6 +124,27 @@ func (w *Watch) movedPods(departures []report.Departure) (ready int, unready []*
 	}
 	slices.SortStableFunc(unready, func(left, right *corev1.Pod) int { return left.CreationTimestamp.Compare(right.CreationTimestamp.Time) })
 	return ready, unready
+}
+
+// shortWorkloads returns those of the moved workloads whose controller counts fewer pods than it wants, as when admission rejects them.
+func (w *Watch) shortWorkloads(moved map[report.Subject]time.Time) (short []report.Subject) {
+	add := func(kind workload.Kind, meta *metav1.ObjectMeta, wanted *int32, existing int32) {
+		subject := report.Subject{Kind: kind.Kind, Namespace: meta.Namespace, Name: meta.Name}
+		if _, hasMoved := moved[subject]; hasMoved && existing < ptr.Deref(wanted, 0) {
+			short = append(short, subject)
+		}
+	}
+	deployments, _ := w.cluster.Snap.Deployments()
+	for i := range deployments {
+		deployment := &deployments[i]
+		add(workload.Deployment, &deployment.ObjectMeta, deployment.Spec.Replicas, deployment.Status.Replicas)
+	}
+	sets, _ := w.cluster.Snap.StatefulSets()
+	for i := range sets {
+		set := &sets[i]
+		add(workload.StatefulSet, &set.ObjectMeta, set.Spec.Replicas, set.Status.Replicas)
+	}
+	return short
 }
 
 // overduePods returns the pods that have been Pending for longer than it takes to get a node, or to start on it.

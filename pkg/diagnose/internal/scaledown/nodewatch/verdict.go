@@ -26,6 +26,7 @@ const (
 	InProgress   report.Reason = "InProgress"
 	PodsChanging report.Reason = "PodsChanging"
 	PodsNotReady report.Reason = "PodsNotReady"
+	PodsMissing  report.Reason = "PodsMissing"
 	NotForecast  report.Reason = "NotForecast"
 )
 
@@ -39,6 +40,8 @@ type Verdict struct {
 	left, readyPods int
 	// waitingPods moved, and are not Ready.
 	waitingPods []*corev1.Pod
+	// shortWorkloads had pods that moved, and have not created all replacements.
+	shortWorkloads []report.Subject
 }
 
 // State returns the state of the answer.
@@ -58,7 +61,9 @@ func (v Verdict) State() string {
 func (w *Watch) Judge() Verdict {
 	v := Verdict{Watch: w}
 	departures := w.departures()
-	v.readyPods, v.waitingPods = w.movedPods(departures)
+	moved := w.movedSince(departures)
+	v.readyPods, v.waitingPods = w.movedPods(moved)
+	v.shortWorkloads = w.shortWorkloads(moved)
 	gone := slices.DeleteFunc(departures, func(departure report.Departure) bool { return departure.Stage != report.StageLeft })
 	v.left = max(w.leftDuringWatch(), len(gone))
 	if overdue := w.overduePods(v.waitingPods); len(overdue) > 0 {
@@ -73,6 +78,9 @@ func (w *Watch) Judge() Verdict {
 	if v.State() == report.StateFixed && len(v.waitingPods) > 0 {
 		v.Reason = PodsNotReady
 	}
+	if v.State() == report.StateFixed && len(v.shortWorkloads) > 0 {
+		v.Reason = PodsMissing
+	}
 	return v
 }
 
@@ -81,7 +89,7 @@ func (w *Watch) isWithin(limit int) bool {
 	if w.isNode() {
 		return len(w.nodes) == 0
 	}
-	return w.Target != "" && w.target.Measure.IsWithin(w.pool, limit)
+	return w.Target != "" && !w.hasUnidentifiedNodes() && w.target.Measure.IsWithin(w.pool, limit)
 }
 
 // judgeOutlook returns the reason for a subject that has not reached the expected target, and when the autoscaler can go on.
@@ -105,9 +113,9 @@ func (v Verdict) judgeOutlook(outlook answers.Outlook) (report.Reason, time.Time
 		return PodsChanging, now
 	case untargeted && outlook.Held:
 		return StillKept, now
-	case untargeted && v.left > 0:
+	case untargeted && v.left > 0 && !outlook.Undecided:
 		return NodesWent, now
-	case open, !measured:
+	case open, !measured, v.hasUnidentifiedNodes():
 		return NotForecast, outlook.Due
 	case untargeted:
 		return NothingToRemove, now

@@ -149,6 +149,11 @@ func (w *Watch) findPools(c *answers.Cluster) ([]string, error) {
 
 func (w *Watch) findPoolOfNode(c *answers.Cluster) ([]string, error) {
 	name := w.about.Name
+	for _, node := range c.Nodes {
+		if node.Managed() && node.NodeClaim.Name == name && node.Name() != name {
+			return nil, fmt.Errorf("%q is a NodeClaim; its node is %q", name, node.Name())
+		}
+	}
 	removal, traced := removals.Read(c.Snap, c.At).DeletedNodeRemoval(name)
 	switch pool := cmp.Or(scaledown.PoolOf(c.Cluster, name), removal.Pool); {
 	case !w.Started.IsZero():
@@ -159,6 +164,21 @@ func (w *Watch) findPoolOfNode(c *answers.Cluster) ([]string, error) {
 		return nil, fmt.Errorf("nodes %q not found, and no event shows its removal; if the name is right, add --target gone", name)
 	}
 	return nil, nil
+}
+
+// hasUnidentifiedNodes reports whether the watched node groups count more nodes than were matched, while some node has no known group.
+func (w *Watch) hasUnidentifiedNodes() bool {
+	var counted int64
+	for _, name := range w.Pools {
+		if group, found := w.cluster.GroupNamed(name); found {
+			counted += group.Health.Total
+		}
+	}
+	hasNoGroup := func(node *disruption.Node) bool {
+		pool := scaledown.PoolOf(w.cluster.Cluster, node.Name())
+		return pool == "" || pool == scaledown.Unmatched
+	}
+	return !w.isNode() && counted > int64(w.pool.Nodes) && slices.ContainsFunc(w.cluster.Nodes, hasNoGroup)
 }
 
 func (w *Watch) addToPool(node *disruption.Node) {
