@@ -13,9 +13,13 @@ import (
 func TestVerifyAfterALateLastReading(t *testing.T) {
 	const endOfWatch = 130 * time.Second
 	var runs sync.WaitGroup // they only wait, so -parallel need not limit them
+	var polling sync.Mutex  // one watch polls at a time, so that load times out no request
 	expect := func(want, latePath string) {
 		runs.Go(func() {
 			s := &scene{before: "128Mi", after: "512Mi", oldRun: time.Minute, usage: steady}
+			polling.Lock()
+			endPolling := sync.OnceFunc(polling.Unlock)
+			defer endPolling()
 			killed := want == "failing"
 			samplesLeft := 2 // the last poll ends with two requests to the kubelet
 			wasLate := false
@@ -26,6 +30,7 @@ func TestVerifyAfterALateLastReading(t *testing.T) {
 					}
 					return false
 				}
+				endPolling()
 				if killed {
 					s.newRun = s.elapsed
 				}
@@ -33,7 +38,7 @@ func TestVerifyAfterALateLastReading(t *testing.T) {
 				wasLate = wasLate || isLate
 				return isLate
 			}
-			out, _, err := s.verify(t.Context(), t, "deploy/web", "--timeout=6s", "-o", "jsonpath={.answer.state}")
+			out, _, err := s.verify(t.Context(), t, "deploy/web", "--timeout=12s", "-o", "jsonpath={.answer.state}")
 			if strings.TrimSpace(out) != want || (err != nil) != killed || !wasLate {
 				t.Errorf("%s is late (%t): %s, %v; want %s", latePath, wasLate, out, err, want)
 			}
