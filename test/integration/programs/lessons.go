@@ -142,8 +142,30 @@ func (t *trial) runLesson(ctx context.Context) error {
 			errs[i] = err
 		})
 	}
+	startErr := t.startWatchedRun(ctx)
 	watches.Wait()
-	return errors.Join(errs...)
+	return errors.Join(append(errs, startErr)...)
+}
+
+// startWatchedRun starts the Job that verify waits for, once its debug pod has had time to start. The lab's CronJobs are suspended.
+func (t *trial) startWatchedRun(ctx context.Context) error {
+	if t.kind != cronJob {
+		return nil
+	}
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(time.Minute):
+		return t.lab.startRun(ctx, t.incident)
+	}
+}
+
+// awaitSettledNode waits until the node is too old to be expecting a device plugin, which changes the answer for a Pending pod.
+func (l *lab) awaitSettledNode(ctx context.Context) error {
+	return until(ctx, func(ctx context.Context) (bool, error) {
+		node, err := l.client.CoreV1().Nodes().Get(ctx, nodeName, metav1.GetOptions{})
+		return err == nil && time.Since(node.CreationTimestamp.Time) > 5*time.Minute, err
+	})
 }
 
 func (l *lesson) checkFirst(r report) error {
@@ -174,6 +196,11 @@ func (t *trial) stageLesson(ctx context.Context) error {
 	kubectl := func(args string) error {
 		_, err := t.lab.shell(ctx, nil, "kubectl -n "+namespace+" "+args)
 		return err
+	}
+	if t.lesson.code == unschedulable {
+		if err := t.lab.awaitSettledNode(ctx); err != nil {
+			return err
+		}
 	}
 	if t.lesson.quota != "" {
 		return errors.Join(kubectl("create quota lesson --hard="+t.lesson.quota), kubectl("wait --for=jsonpath={.status.used} quota/lesson"),
