@@ -26,6 +26,7 @@ PROGRAMS_FLAGS ?=
 # Where `make programs-test` keeps the programs that it starts.
 PROGRAMS_DIR ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/kubectl-noderes/programs
 SWEEPS := ^Test(AnswersFitOneScreen|Growth.*|KubeletsReadingStandsIn|LessEvidenceNeverFlipsTheVerdict|LiveRunsFindWhatBundlesTell|RecordedCasesValidate|ScanOfKills|Sweep.*|WhatIfOnEveryNode)$$
+SWEEP_PACKAGES := ./pkg/cli ./pkg/diagnose ./pkg/diagnose/internal/scaledowntest ./pkg/diagnose/internal/watchtest ./test/growth ./test/past/worlds ./test/schema
 RACE_PACKAGES := ./pkg/collect/... ./pkg/cli/internal/dump ./pkg/snapshot
 STATICCHECK ?= honnef.co/go/tools/cmd/staticcheck@v0.8.1
 # .ci/run takes this version from conda-forge.
@@ -125,7 +126,7 @@ help:
 
 ## sweeps: check properties on every recorded case
 sweeps:
-	$(GO) test -timeout 20m -run '$(SWEEPS)' ./pkg/cli ./pkg/diagnose ./pkg/diagnose/internal/watchtest ./test/growth ./test/schema
+	$(GO) test -timeout 20m -run '$(SWEEPS)' $(SWEEP_PACKAGES)
 
 ## recordings: run the debug pod's script on every recorded node, and compare the answers
 .PHONY: recordings

@@ -123,7 +123,7 @@ func countTables(t *testing.T, histories uint64, staysListed bool) (counts table
 	return counts
 }
 
-func TestPastIsAFactOnlyIfItIsTrue(t *testing.T) {
+func TestSweepPastIsAFactOnlyIfItIsTrue(t *testing.T) {
 	if counts := countTables(t, 200, false); counts.facts == 0 || counts.falseReplays == 0 {
 		t.Errorf("the histories do not test the difference between a fact and a replay: %+v", counts)
 	}

@@ -51,7 +51,7 @@ func TestSweepAnswerOfAPoolHasOneCause(t *testing.T) {
 	})
 }
 
-func TestBudgetsLeadWithTheVerdict(t *testing.T) {
+func TestSweepBudgetsLeadWithTheVerdict(t *testing.T) {
 	eachSmallCluster(t, func(at string, s *snapshot.Snapshot, pools []string) {
 		for _, pool := range pools {
 			r, err := Budgets(s, pool, Options{})
@@ -82,7 +82,7 @@ func planText(t *testing.T, r report.Report, wide bool) string {
 	return text.String()
 }
 
-func TestPlanScreens(t *testing.T) {
+func TestSweepPlanScreens(t *testing.T) {
 	eachSmallCluster(t, func(at string, s *snapshot.Snapshot, _ []string) {
 		r, err := Plan(s, PlanOptions{}, Options{})
 		if err != nil {
@@ -119,7 +119,7 @@ func checkWidePlan(t *testing.T, at string, r report.Report) {
 	}
 }
 
-func TestScanLeadsOnlyToAPlanWithSteps(t *testing.T) {
+func TestSweepScanLeadsOnlyToAPlanWithSteps(t *testing.T) {
 	eachSmallCluster(t, func(at string, s *snapshot.Snapshot, _ []string) {
 		scanned, err := Scan(s, Scope{Nodes: true}, Options{})
 		if err != nil {

@@ -41,7 +41,7 @@ func duration(text string) time.Duration {
 var worlds = flag.Uint64("worlds", 100, "how many random worlds are checked")
 
 // What is said of random pods is true: no kill, end or throttling that was not there, and none left out that was stored.
-func TestRandomWorlds(t *testing.T) {
+func TestSweepRandomWorlds(t *testing.T) {
 	for seed := range *worlds {
 		c := Random(seed, morning)
 		r, err := Explain(t.Context(), c.World, c.Since, c.Until, morning)

@@ -66,7 +66,7 @@ func effective(c report.Check) time.Time {
 }
 
 // Every node that the pool's fix frees has a fix of its own. A node's fix removes it in the forecast, or says that it may stay.
-func TestNodeFixesAgreeWithThePool(t *testing.T) {
+func TestSweepNodeFixesAgreeWithThePool(t *testing.T) {
 	cordoned := 0
 	mayStay := 0
 	for seed := range uint64(150) {
@@ -125,7 +125,7 @@ func TestCordonLeadsUnlessAFixFreesTheNode(t *testing.T) {
 }
 
 // The saving in a pool's answer is the difference between the forecasts with and without its fix.
-func TestPoolFixSavesWhatItSays(t *testing.T) {
+func TestSweepPoolFixSavesWhatItSays(t *testing.T) {
 	cost := func(c *scaledown.Cluster) (sum float64) {
 		for _, pool := range c.Settlement().Pools {
 			sum += pool.Settled.Cost

@@ -64,7 +64,7 @@ func fixCheck(r report.Report) report.Check {
 }
 
 // explain node, explain nodepool and plan know the same ways to free a node, for both autoscalers and at every size.
-func TestCommandsAgree(t *testing.T) {
+func TestSweepCommandsAgree(t *testing.T) {
 	for _, byKarpenter := range []bool{true, false} {
 		for _, size := range []struct{ nodes, clusters int }{{3, 12}, {9, 8}, {120, 2}} {
 			t.Run(fmt.Sprintf("karpenter=%v/%d nodes", byKarpenter, size.nodes), func(t *testing.T) {
