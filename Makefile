@@ -25,8 +25,10 @@ BUNDLES ?=
 PROGRAMS_FLAGS ?=
 # Where `make programs-test` keeps the programs that it starts.
 PROGRAMS_DIR ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/kubectl-noderes/programs
-SWEEPS := ^Test(AnswersFitOneScreen|Growth.*|KubeletsReadingStandsIn|LessEvidenceNeverFlipsTheVerdict|LiveRunsFindWhatBundlesTell|RecordedCasesValidate|ScanOfKills|Sweep.*|WhatIfOnEveryNode)$$
-SWEEP_PACKAGES := ./pkg/cli ./pkg/diagnose ./pkg/diagnose/internal/scaledowntest ./pkg/diagnose/internal/watchtest ./test/growth ./test/past/worlds ./test/schema
+SWEEP_NAMES := Test(AnswersFitOneScreen|Growth.*|KubeletsReadingStandsIn|LessEvidenceNeverFlipsTheVerdict|LiveRunsFindWhatBundlesTell|RecordedCasesValidate|ScanOfKills|Sweep.*|WhatIfOnEveryNode)
+SWEEPS := ^$(SWEEP_NAMES)$$
+# Found by name, so that `make sweeps` runs every test that `make test` skips.
+SWEEP_PACKAGES = $(sort $(dir $(shell grep -rlE --include='*_test.go' '^func $(SWEEP_NAMES)' ./cmd ./hack ./pkg ./test)))
 RACE_PACKAGES := ./pkg/collect/... ./pkg/cli/internal/dump ./pkg/snapshot
 STATICCHECK ?= honnef.co/go/tools/cmd/staticcheck@v0.8.1
 # .ci/run takes this version from conda-forge.
