@@ -73,12 +73,13 @@ clock() {
 	frame "clock $now $uptime"
 }
 
-# since gives the seconds from a moment on, as it gives them from 0; 0 if not known.
+# since gives the hundredths of a second from a moment on, as it gives them from 0; 0 if not known.
 since() { # MOMENT
 	clock >/dev/null
 	case $uptime in
 	'' | .* | *[!0-9.]*) echo 0 ;;
-	*) echo $((${uptime%%.*} - $1)) ;;
+	*.[0-9][0-9]) echo $((${uptime%%.*} * 100 + 1${uptime##*.} - 100 - $1)) ;; # 08 alone would be octal
+	*) echo 0 ;;
 	esac
 }
 
@@ -258,9 +259,10 @@ main() {
 	first=$(since 0)
 	sample 0
 	if [ "$last" = 1 ]; then
-		pause=$((pause - $(since "$first")))
+		# Rounded so that the samples are never too close: proof of throttling needs all periods of the default.
+		pause=$((pause - $(since "$first") / 100))
 		# The rest takes as long as what is done.
-		left=$((within - 2 * $(since "$begun")))
+		left=$((within - 2 * $(since "$begun") / 100))
 		[ "$within" = 0 ] || [ "$pause" -le "$left" ] || pause=$left
 		[ "$pause" -le 0 ] || sleep "$pause"
 		sample 1
