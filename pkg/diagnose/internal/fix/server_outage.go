@@ -119,7 +119,10 @@ func (e evaluation) userDenialAdvice() check.Remedy {
 // uncheckedDeletionWarning returns a warning if the fix deletes a Ready pod although the API server has not fully checked its
 // replacement. Otherwise it returns "".
 func (e evaluation) uncheckedDeletionWarning() string {
-	const risk = "A Ready pod is deleted before its replacement exists, and admission policies were not checked."
+	risk := "A Ready pod is deleted before its replacement exists, and admission policies were not checked."
+	if e.avoided != nil { // the warning about the strategy already names the downtime
+		risk = "The admission policies were not checked."
+	}
 	switch server := e.server; {
 	case !e.deletesReadyPodFirst():
 		return ""

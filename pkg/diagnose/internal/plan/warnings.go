@@ -2,6 +2,7 @@ package plan
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -25,11 +26,25 @@ func mergedWarnings(fixes []*candidateFix) (out report.Cautions) {
 			return slices.Equal(later.targets, group.targets) && len(later.cautions.Harmful()) > 0
 		}
 		if len(group.cautions.Harmful()) > 0 && !slices.ContainsFunc(groups[i+1:], isHarmfulForSameTargets) {
-			caution.Text += " Similar warnings apply to " + scaledown.JoinFirstFew(group.targets[1:]) + "."
+			caution.Text += " Similar warnings apply to " + joinTargets(group.targets[1:]) + "."
 		}
 		out = append(out, caution)
 	}
 	return out
+}
+
+// joinTargets lists objects such as "Deployment shop/web", and names their kind only once if they share it.
+func joinTargets(targets []string) string {
+	kind, _, _ := strings.Cut(targets[0], " ")
+	var names []string
+	for _, target := range targets {
+		name, sameKind := strings.CutPrefix(target, kind+" ")
+		if !sameKind {
+			return scaledown.JoinFirstFew(targets)
+		}
+		names = append(names, name)
+	}
+	return kind + "s " + scaledown.JoinFirstFew(names)
 }
 
 // similarWarnings holds the corresponding warnings of several fixes, and the object that each fix edits.
