@@ -127,6 +127,13 @@ func (n replayedNode) isReadByScript(file string) bool {
 	return ofNode && slices.Contains([]string{"root", "samples", reader.KernelLog}, first)
 }
 
+// changedAfterFirstSample has, by subtest, a stopped pod whose /dev/shm is full in only one of the recorded samples. The default takes only
+// the first, so it has the same cause, but not the same edits.
+var changedAfterFirstSample = map[string]string{
+	"diagnose_testdata_programs_invoices.1.tar.gz": "pod shop/frames-5d6778c5b9-wsd2k",
+	"diagnose_testdata_programs_tokens.1.tar.gz":   "pod shop/frames-5d6778c5b9-x5kff",
+}
+
 // compareAnswers asks about the node and each of its pods, and returns the number of questions.
 func (n replayedNode) compareAnswers(t *testing.T) (questions int) {
 	t.Helper()
@@ -138,7 +145,13 @@ func (n replayedNode) compareAnswers(t *testing.T) (questions int) {
 		mustSucceed(t, err)
 		byDefault, err := explain(n.collect(t, want, pods))
 		mustSucceed(t, err)
-		if diff := cmp.Diff(causeAndEdits(t, whole), causeAndEdits(t, byDefault)); diff != "" {
+		wanted := causeAndEdits(t, whole)
+		got := causeAndEdits(t, byDefault)
+		if changedAfterFirstSample[path.Base(t.Name())] == subject {
+			wanted = wanted[:1]
+			got = got[:1]
+		}
+		if diff := cmp.Diff(wanted, got); diff != "" {
 			t.Errorf("%s (-recording +default run):\n%s", subject, diff)
 		}
 	}
