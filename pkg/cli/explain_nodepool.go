@@ -107,6 +107,7 @@ func (o *ExplainNodePoolOptions) Run(ctx context.Context) (err error) {
 	}
 	options := diagnose.Options{At: o.at, Shrink: o.karpenter.options()}
 	options.Shrink.Since, options.Shrink.Until = o.history.since, o.history.until
+	o.describePoolFiles(s, &options.Shrink)
 	options.Removal = diagnose.ReadRemoval(s, options)
 	if len(o.names) == 0 {
 		if o.names, err = allNodePools(s, options); err != nil {

@@ -122,7 +122,9 @@ func (o *karpenterOptions) validateAutoscalerArgs() error {
 }
 
 func (o *karpenterOptions) options() diagnose.RemovalOptions {
-	return diagnose.RemovalOptions{KarpenterVersion: o.version, AutoscalerArgs: o.autoscalerWords(), Prices: o.prices.Types, Rates: o.prices.Rates, Sizes: o.prices.Sizes, Zone: o.zone}
+	options := diagnose.RemovalOptions{KarpenterVersion: o.version, AutoscalerArgs: o.autoscalerWords(), Prices: o.prices.Types, Rates: o.prices.Rates, Sizes: o.prices.Sizes, Zone: o.zone}
+	options.Budgets.Now = time.Now().UTC().Truncate(time.Minute)
+	return options
 }
 
 // readFile reads a regular file of at most so many bytes.

@@ -8,6 +8,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
@@ -18,6 +19,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/revision"
 	"github.com/noderes/kubectl-noderes/pkg/manifest"
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
 // poolSet is a set of NodePools that can coexist in one cluster. Overlays and directories that have a NodePool of the same name are
@@ -100,8 +102,7 @@ func (o *BudgetsOptions) addNodePool(sets []poolSet, object fileset.Object) ([]p
 		}
 		source.Invalid = err.Error()
 	}
-	// Unknown fields of a budget have a finding of their own.
-	ignored = slices.DeleteFunc(ignored, func(field string) bool { return strings.HasPrefix(field, "spec.disruption.budgets[") })
+	ignored = outsideBudgets(ignored)
 	if object.ValuesKey == "" {
 		source.UnknownFields = strings.Join(ignored, ", ")
 	} else { // in Helm values, the chart may use the unknown fields
@@ -170,4 +171,30 @@ func defaultNodePool(version string) (karpenter.NodePool, error) {
 	const object = `{"apiVersion":"karpenter.sh/v1","kind":"NodePool","metadata":{"name":"` + manifest.Unnamed + `"},"spec":{"template":{"spec":{}}}}`
 	pool, _, err := parseNodePool(manifest.Object{JSON: []byte(object)}, version)
 	return pool, err
+}
+
+// describePoolFiles adds to the options what budgets -f would know about the NodePools of an input without nodes.
+func (o *ExplainNodePoolOptions) describePoolFiles(s *snapshot.Snapshot, options *diagnose.RemovalOptions) {
+	if _, recorded := s.Now(); recorded || len(s.NodeNames()) > 0 {
+		return
+	}
+	question := &options.Budgets
+	question.Files = o.inputs()
+	question.LoadZone = time.LoadLocation
+	question.Sources = map[string]diagnose.BudgetSource{}
+	list, _ := s.CustomList("nodepools.karpenter.sh") // the question reports a list that cannot be read
+	objects, _ := manifest.Parse(list, "NodePools")
+	for _, object := range objects {
+		_, unknown, err := parseNodePool(object, o.karpenter.version)
+		source := diagnose.BudgetSource{UnknownFields: strings.Join(outsideBudgets(unknown), ", ")}
+		if _, validBudgets := parseBudgetsOnly(object, o.karpenter.version); err != nil && validBudgets && object.APIVersion != nodepoolfile.Beta {
+			source.Invalid = err.Error()
+		}
+		question.Sources[object.Name] = source
+	}
+}
+
+// outsideBudgets removes the unknown fields of budgets, which have a finding of their own.
+func outsideBudgets(unknown []string) []string {
+	return slices.DeleteFunc(unknown, func(field string) bool { return strings.HasPrefix(field, "spec.disruption.budgets[") })
 }

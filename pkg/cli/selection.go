@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -157,11 +158,10 @@ func (o *ExplainPodOptions) runSelection(ctx context.Context) (err error) {
 		}
 		reports = append(reports, r)
 	}
+	var beyondLimit []report.Report
 	if len(reports) == 0 || len(sel.Workloads) == 0 {
 		reports = append(reports, manifests[:min(len(manifests), sel.Most)]...)
-		if more := len(manifests) - sel.Most; more > 0 {
-			printMessage(o.ErrOut, hinted+formatCount(more, "more manifest")+" not shown; scan checks them all")
-		}
+		beyondLimit = manifests[min(len(manifests), sel.Most):]
 	}
 	gone := diagnose.GonePods(s, options)
 	reports = append(reports, gone[:min(len(gone), sel.Most)]...)
@@ -185,6 +185,9 @@ func (o *ExplainPodOptions) runSelection(ctx context.Context) (err error) {
 	if len(list.Selection.NotExplained) > 0 {
 		list.Selection.JudgedBy = found.JudgedBy()
 	}
+	if list, err = o.withAllManifests(list, beyondLimit, pods[min(len(pods), sel.Most):], options); err != nil {
+		return err
+	}
 	if err := o.document(o.Out, list, func(w io.Writer) error {
 		switch o.output {
 		case formatText:
@@ -205,7 +208,7 @@ func (o *ExplainPodOptions) runSelection(ctx context.Context) (err error) {
 	if err := errors.Join(errs...); err != nil {
 		return err
 	}
-	return o.checkFailOn(reports)
+	return o.checkFailOn(slices.Concat(reports, list.Items))
 }
 
 // answerWithoutReports answers a selection that has neither pods nor a rejection that lasts. A failed read may hide such a rejection.

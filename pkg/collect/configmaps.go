@@ -48,18 +48,18 @@ func (c *collector) readConfigMap(ctx context.Context, name types.NamespacedName
 		return
 	}
 	// All containers that use the ConfigMap share one request.
-	shared, _ := c.asked.LoadOrStore(path, onceValue(func() configMap { return c.fetchAndStoreConfigMap(ctx, name, path) }))
+	shared, _ := c.asked.LoadOrStore(path, onceValue(func() program.ConfigMap { return c.fetchAndStoreConfigMap(ctx, name, path) }))
 	c.work.Go(func() {
-		fetchOnce := shared.(func() configMap)
-		settings := fetchOnce().settingsFor(container)
+		fetchOnce := shared.(func() program.ConfigMap)
+		settings := fetchOnce().SettingsFor(container)
 		c.store.update(program.ConfigMaps, name, func(stored *item) { stored.object = withConfigMapData(stored.object, settings) })
 	})
 }
 
 // fetchAndStoreConfigMap fetches the ConfigMap at an API path, stores a redacted copy, and returns the unredacted one. Any failure other
 // than a 404 is recorded as a gap.
-func (c *collector) fetchAndStoreConfigMap(ctx context.Context, name types.NamespacedName, path string) configMap {
-	var full configMap
+func (c *collector) fetchAndStoreConfigMap(ctx context.Context, name types.NamespacedName, path string) program.ConfigMap {
+	var full program.ConfigMap
 	data, err := c.client.api.Get(ctx, path, nil)
 	if err == nil {
 		err = errors.Join(c.store.putRequested(program.ConfigMaps, name, data), json.Unmarshal(data, &full))
@@ -68,32 +68,6 @@ func (c *collector) fetchAndStoreConfigMap(ctx context.Context, name types.Names
 		c.recordGap(program.ConfigMapsFile, err, "get "+program.ConfigMaps+" in namespace "+name.Namespace)
 	}
 	return full
-}
-
-type configMap struct {
-	Metadata types.NamespacedName
-	Data     map[string]string
-}
-
-// settingsFor returns the ConfigMap entries that a container uses as program settings, through environment variables or $(VAR)
-// references. The key names alone do not reveal that use. The values are redacted or validated like those of the variables.
-func (m configMap) settingsFor(container *corev1.Container) map[string]string {
-	read := func(key program.DataKey) (string, bool) {
-		value, has := m.Data[key.Key]
-		return value, has && key.ConfigMap == m.Metadata.Name
-	}
-	kept := map[string]string{}
-	for _, e := range program.IndirectVariables(container) {
-		if value, key := program.FromConfigMap(container, e.Name, read); key.Key != "" && sizesProgram(e.Name) {
-			kept[key.Key] = redactedValue(e.Name, value)
-		}
-	}
-	for _, r := range program.ReferencesOf(container) {
-		if value, key := program.FromConfigMap(container, r.Variable, read); key.Key != "" && r.Accepts(value) {
-			kept[key.Key] = value
-		}
-	}
-	return kept
 }
 
 // withConfigMapData returns the JSON of a redacted ConfigMap with the given values added to its data. Non-empty entries are kept.
@@ -116,7 +90,7 @@ func withConfigMapData(object json.RawMessage, values map[string]string) json.Ra
 // inScope reports whether a namespace was selected.
 func redactConfigMaps(data []byte, pods []corev1.Pod, inScope func(string) bool) []byte {
 	return mapListItems(data, func(item json.RawMessage) json.RawMessage {
-		var full configMap
+		var full program.ConfigMap
 		kept := redactItem(item, program.ConfigMaps, inScope)
 		if kept == nil || json.Unmarshal(item, &full) != nil || !inScope(full.Metadata.Namespace) {
 			return kept
@@ -124,7 +98,7 @@ func redactConfigMaps(data []byte, pods []corev1.Pod, inScope func(string) bool)
 		for i := range pods {
 			if pod := &pods[i]; pod.Namespace == full.Metadata.Namespace {
 				for _, container := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
-					kept = withConfigMapData(kept, full.settingsFor(&container))
+					kept = withConfigMapData(kept, full.SettingsFor(&container))
 				}
 			}
 		}
@@ -132,25 +106,14 @@ func redactConfigMaps(data []byte, pods []corev1.Pod, inScope func(string) bool)
 	})
 }
 
-// redactedValue returns what remains of an environment variable's value after redaction.
-func redactedValue(name, value string) string {
-	variable := map[string]any{"name": name, "value": value}
-	redactVariable(variable)
-	kept, _ := variable["value"].(string)
-	return kept
-}
-
-// redactConfigMapData reduces a ConfigMap's data to program settings. It keeps keys that are named like known sizing variables, such as
-// GOMAXPROCS. Other keys are treated as config files, of which only the lines with a known setting are kept.
+// redactConfigMapData reduces a ConfigMap's data to program settings.
 func redactConfigMapData(value any) any {
 	data, _ := value.(map[string]any)
 	kept := map[string]any{}
 	for key, field := range data {
 		text, _ := field.(string)
-		if sizesProgram(key) {
-			kept[key] = redactedValue(key, text)
-		} else if lines := program.ReduceFile(key, text); lines != "" {
-			kept[key] = lines
+		if settings, ok := program.ReduceEntry(key, text); ok {
+			kept[key] = settings
 		}
 	}
 	return kept

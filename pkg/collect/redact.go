@@ -15,8 +15,6 @@ import (
 )
 
 var (
-	sizeValue = lazyregexp.New(`^[0-9]{1,20}([.,][0-9]{1,9})*[A-Za-z%]{0,3}$|^off$`)
-	jvmOption = lazyregexp.New(`^(-XX:[+-][A-Za-z0-9]{1,60}|-XX:[A-Za-z0-9]{1,60}=[0-9]{1,18}(\.[0-9]{1,9})?[kKmMgGtT]?)$`)
 	// workerOption is kept without its program, which may be in another field or in the image.
 	workerOption = lazyregexp.New(`(?:^|\s)-w\s*([0-9]{1,3})(?:\s|$)`)
 )
@@ -74,49 +72,28 @@ func textAt(o map[string]any, outer, inner string) string {
 
 // redactEnv keeps the values of variables that size a runtime or are settings of the program. Of the others it keeps the names and
 // sources if names is set.
-func redactEnv(variables []any, program *settings, names bool) []any {
+func redactEnv(variables []any, controller *settings, names bool) []any {
 	return slices.DeleteFunc(variables, func(item any) bool {
 		v, ok := item.(map[string]any)
 		if !ok {
 			return true
 		}
 		maps.DeleteFunc(v, func(key string, _ any) bool { return key != "name" && key != "value" && key != "valueFrom" })
-		if !program.variable(v) {
+		if !controller.variable(v) {
 			redactVariable(v)
 		}
 		name, _ := v["name"].(string)
-		return !names && !sizesProgram(name) && (program == nil || !slices.Contains(program.variables, name))
+		return !names && !program.IsSizing(name) && (controller == nil || !slices.Contains(controller.variables, name))
 	})
-}
-
-func sizesProgram(variable string) bool {
-	return holdsSize(variable) || program.HoldsOptions(variable)
-}
-
-// holdsSize is true for a setting, and for the variables in which Spark states a heap, which are not the user's to set.
-func holdsSize(variable string) bool {
-	return program.IsVariable(variable) || variable == "SPARK_EXECUTOR_MEMORY" || variable == "SPARK_DRIVER_MEMORY"
 }
 
 func redactVariable(v map[string]any) {
 	name, _ := v["name"].(string)
 	value, _ := v["value"].(string)
-	if _, parsed := program.ParseVariable(name, value); parsed || (holdsSize(name) && sizeValue().MatchString(value)) {
-		return
-	}
 	delete(v, "value")
-	if !program.HoldsOptions(name) {
-		return
+	if kept := program.ReduceVariable(name, value); kept != "" {
+		v["value"] = kept
 	}
-	kept := append(program.Command{Flags: program.ParseOptions(name, value), References: program.ReferencesIn(name, value)}.Words(), otherJVMOptions(value)...)
-	if len(kept) == 0 {
-		return
-	}
-	// A fix must not overwrite options that it cannot see.
-	if len(kept) != len(strings.Fields(value)) {
-		kept = append(kept, program.Omitted)
-	}
-	v["value"] = strings.Join(kept, " ")
 }
 
 // sizing keeps the known programs and the sizing flags among a container's command or args, their locations, and the place of a
@@ -125,7 +102,7 @@ func sizing(arguments []any, of string) []any {
 	texts := toStrings(arguments)
 	all := strings.Join(texts, " ")
 	command, words := program.ReduceFor(of, texts...)
-	words = append(words, otherJVMOptions(all)...)
+	words = append(words, program.OtherJVMOptions(all)...)
 	if m := workerOption().FindStringSubmatch(all); m != nil && len(command.Programs) == 0 && !slices.ContainsFunc(command.Flags, isWorkers) {
 		words = append(words, "-w"+m[1])
 	}
@@ -140,13 +117,6 @@ func sizing(arguments []any, of string) []any {
 }
 
 func isWorkers(f program.Flag) bool { return f.Role == program.Workers }
-
-// otherJVMOptions are switches and numbers that the runtime table does not list, such as the choice of a collector.
-func otherJVMOptions(text string) []string {
-	return slices.DeleteFunc(strings.Fields(text), func(word string) bool {
-		return !strings.HasPrefix(word, "-XX:") || !jvmOption().MatchString(word) || len(program.Parse(word).Flags) > 0
-	})
-}
 
 // redactKubelet takes out of the kubelet's configuration the URL and the header with which it fetches manifests, which may authenticate.
 func redactKubelet(data []byte) ([]byte, error) {

@@ -43,7 +43,8 @@ func WriteRedactedFor(w io.Writer, s *snapshot.Snapshot, inScope func(namespace 
 		switch {
 		case name == program.ConfigMapsFile:
 			pods, _ := s.Pods() // without them, fewer keys are kept
-			return redactConfigMaps(data, pods, inScope)
+			templates, _ := s.Templates()
+			return redactConfigMaps(data, slices.Concat(pods, templates), inScope)
 		case top == "cluster":
 			return redactClusterFile(name, data, inScope)
 		case top == "nodes":

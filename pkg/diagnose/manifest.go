@@ -9,9 +9,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/brief"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/coverage"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/memory"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/placement"
@@ -60,43 +57,6 @@ func manifestSubject(pod *corev1.Pod) report.Subject {
 	return subject
 }
 
-// manifestReport builds the report for a pod or template that exists only as a manifest, with the rules that need only its spec.
-func manifestReport(s *snapshot.Snapshot, pod *corev1.Pod, o Options) report.Report {
-	podFacts := facts.NewPod(facts.NewNode(s, "", o.At), pod)
-	subject := manifestSubject(pod)
-	found := check.Apply(specRules, podFacts)
-	if o.Container != "" {
-		found = check.FilterByContainer(found, o.Container)
-	}
-	if !slices.ContainsFunc(found, func(f check.Finding) bool { return f.Severity != report.Info }) {
-		found = append(found, coverage.SpecOnly(podFacts))
-	}
-	for i := range found {
-		found[i].Subject.Kind = subject.Kind
-	}
-	q := questionOf(s, found)
-	q.Tiers = func(r check.Ranking) []check.Tier { return podTiers(r, false) }
-	q.Describe = func(_ []check.Finding, _ int, d *check.Draft) {
-		d.SubjectText = fragmentSubjectText(podFacts, d.Subject, d.SubjectText)
-		d.Unread = coverage.SpecUnchecked
-	}
-	findings, answer := q.Answer()
-	for i := range findings {
-		for j := range findings[i].Because {
-			findings[i].Because[j].Source = "file:" + subject.Kind + "/" + subject.Name
-		}
-	}
-	return brief.Add(withoutPlaceholderNames(report.Report{
-		APIVersion: report.APIVersion,
-		Kind:       report.PodReport,
-		Metadata:   report.Metadata{Namespace: pod.Namespace, Name: pod.Name},
-		ObservedAt: metav1.NewTime(podFacts.At),
-		Answer:     answer,
-		Findings:   check.Output(findings),
-		Gaps:       []report.Gap{specGap},
-	}))
-}
-
 var specGap = report.Gap{Wanted: podsFile, Reason: "the input has only manifests", Costs: coverage.SpecUnchecked, Fix: "run the command against the cluster"}
 
 // scanManifests adds to the scan a result for each selected pod or workload that exists only as a manifest.
@@ -118,7 +78,7 @@ func (s *scanner) scanManifests() bool {
 		if selectsManifest(*s.scope.Pods, pod) {
 			s.out.Manifests++
 			subject := manifestSubject(pod)
-			s.results = append(s.results, scan.Judged{Report: manifestReport(s.snap, pod, s.options), Of: subject, Owner: s.ownerOf(pod.Labels, pod.Namespace)})
+			s.results = append(s.results, scan.Judged{Report: judgeManifest(s.snap, pod, s.options, false), Of: subject, Owner: s.ownerOf(pod.Labels, pod.Namespace)})
 		}
 	}
 	if len(templates) > 0 {

@@ -87,15 +87,28 @@ func parse(data []byte, file string, complete completion) ([]Object, error) {
 	if _, err := Text(data); err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
+	besideBudgets := complete != nil && budgetsKey().Match(data)
+	var excerpts []Object
 	blocks, err := unwrap.Parse(data, func(text []byte) ([]Object, error) {
 		objects, err := parseText(text, file, complete)
 		if err != nil && !objectKey().Match(text) {
 			err = unwrap.Unrelated(err)
+		} else if besideBudgets && errors.Is(err, errNoKind) && !budgetsKey().Match(text) && !bytes.Contains(text, []byte("NodePool")) {
+			excerpts = append(excerpts, Object{Kind: "other block", JSON: []byte("{}"), File: file, Place: file})
+			err = unwrap.Unrelated(err)
 		}
 		return objects, err
 	})
+	if err == nil { // callers list these among the kinds that they skip
+		blocks = append(blocks, excerpts)
+	}
 	return slices.Concat(blocks...), err
 }
+
+var (
+	errNoKind  = errors.New("it has no kind")
+	budgetsKey = lazyregexp.New(`\bbudgets"?:`)
+)
 
 // objectKey is in every text that is meant to hold an object.
 var objectKey = lazyregexp.New(`(?m)(?:^|[\s{,])"?(?:kind|apiVersion|metadata|spec)"?:`)
@@ -179,7 +192,7 @@ func (o Object) flatten(nested bool) ([]Object, error) {
 	}
 	switch {
 	case o.Kind == "":
-		return nil, o.Wrap(errors.New("it has no kind"))
+		return nil, o.Wrap(errNoKind)
 	case len(o.Kind) > maxKind:
 		return nil, o.Wrap(errors.New("its kind is not a string"))
 	case !strings.HasSuffix(o.Kind, "List"), head.Items == nil && o.Name != "": // a custom kind can end in List

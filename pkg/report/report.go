@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 )
 
 // APIVersion of every report.
@@ -75,6 +76,8 @@ type Report struct {
 	Verification *Verification `json:"verification,omitempty"`
 	// Workload is the top-level workload of the pod that a [PodReport] is about, or else that pod.
 	Workload Subject `json:"-"`
+	// Spec is set in a [PodReport] about a manifest.
+	Spec *screen.Spec `json:"-"`
 	// Connection is for the commands that a renderer adds, see [Report.Connect].
 	Connection change.Connection `json:"-"`
 }

@@ -94,6 +94,7 @@ type savedObjects struct {
 	managers []values.Source
 	// autoscalerStatus is Cluster Autoscaler's status ConfigMap, or nil.
 	autoscalerStatus []byte
+	configMaps       savedConfigMaps
 }
 
 // Added summarizes the objects that one call of [Builder.AddObjects] read.
@@ -173,6 +174,7 @@ func (o *savedObjects) classifyItem(item objectstream.Item, added *Added) (listK
 		added.Kept[item.Kind]++
 		return item.Kind, true
 	}
+	o.configMaps.add(item)
 	isManager := o.addManagingResource(item)
 	switch {
 	case isWorkloadManifest(item):
@@ -301,6 +303,9 @@ func (b *Builder) NodeNames() []string {
 // addObjectLists adds a file for each kind that AddObjects collected, and records what is missing from it. It returns, by resource, the
 // items that are already decoded, or the error of a list without any readable item.
 func (b *Builder) addObjectLists() (map[string]any, error) {
+	if err := b.addConfigMaps(); err != nil {
+		return nil, err
+	}
 	decoded := map[string]any{}
 	for _, kind := range slices.Sorted(maps.Keys(b.objects.lists)) {
 		l := b.objects.lists[kind]

@@ -22,6 +22,9 @@ const PastedText = "pasted text"
 // otherWorkloads is the kind under which the manifests of all other kinds with a pod template are kept, such as an Argo Rollout.
 const otherWorkloads = "PodTemplate"
 
+// templateKinds are the lists whose objects have a pod template.
+var templateKinds = []string{"Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "ReplicationController", "Job", "CronJob", otherWorkloads}
+
 // isWorkloadManifest reports whether an item of any kind has a pod template but no UID, as in a manifest that was never applied.
 func isWorkloadManifest(item objectstream.Item) bool {
 	hasTemplate := bytes.Contains(item.JSON, []byte(`"template":{`)) && bytes.Contains(item.JSON, []byte(`"containers":[`))
@@ -65,7 +68,7 @@ func (s *Snapshot) Templates() (templates []corev1.Pod, errs []error) {
 	if (hasRunning && s.manifest.Tool != PastedText) || !s.mayHoldManifests() {
 		return nil, nil
 	}
-	for _, kind := range []string{"Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "ReplicationController", "Job", "CronJob", otherWorkloads} {
+	for _, kind := range templateKinds {
 		var list struct{ Items []json.RawMessage }
 		if data, err := s.CustomList(savedKinds[kind].resource); err != nil || json.Unmarshal(data, &list) != nil {
 			continue // Snapshot.Unreadable reports lists that exist but cannot be parsed

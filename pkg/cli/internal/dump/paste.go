@@ -153,6 +153,10 @@ func (p *paste) addYAMLBlock(b unwrap.Block) bool {
 	if describe.Recognizes(b.Text) {
 		return false
 	}
+	if pools := pastedNodePools(b.Text, len(p.objects)); pools != nil {
+		p.objects = append(p.objects, pools...)
+		return true
+	}
 	if fragment.IsYAML(string(b.Text)) && !manyObjects().Match(b.Text) { // try it as a fragment of one object
 		err := p.fragments.AddYAML(string(b.Text), snapshot.CheckQuantities)
 		if err == nil {

@@ -79,6 +79,9 @@ func notesOf(r report.Report) (caveats, others []screen.Row) {
 	if r.Assumptions != nil {
 		caveats = append(caveats, assumptionsNote(*r.Assumptions))
 	}
+	if r.Spec != nil {
+		caveats = append(caveats, specNote(r.Spec))
+	}
 	offer := waitSuggestionRow(answer)
 	if answer.Record != nil && answer.Record.Decides { // the fix depends on a run that was not recorded
 		caveats = append(caveats, offer)
@@ -99,6 +102,17 @@ func notesOf(r report.Report) (caveats, others []screen.Row) {
 		others = append(others, contextNotes(r)...)
 	}
 	return slices.DeleteFunc(caveats, screen.Row.IsEmpty), slices.DeleteFunc(others, screen.Row.IsEmpty)
+}
+
+// specNote joins the notes of a manifest. Beside a mistake, it has only what keeps the pods from being evicted.
+func specNote(spec *screen.Spec) screen.Row {
+	var texts []string
+	for _, note := range spec.Notes {
+		if note.Long != "" && (spec.Sound || note.Kind == screen.NoteBlocksEviction) {
+			texts = append(texts, note.Long)
+		}
+	}
+	return screen.Note.Row(strings.Join(texts, "; "))
 }
 
 func assumptionsNote(assumptions report.Assumptions) screen.Row {

@@ -122,3 +122,17 @@ func headlineWithSubject(finding report.Finding, r report.Report) string {
 func headlineOf(finding report.Finding) string {
 	return check.HeadlineOf(check.Finding{Finding: finding})
 }
+
+// WithSameMistake returns a manifest's report with a row that names the other workloads that have its mistake.
+func WithSameMistake(r report.Report, workloads []string) report.Report {
+	if len(workloads) == 0 {
+		return r
+	}
+	brief := *r.Answer.Brief
+	kept := min(len(brief.Also), screen.MaxAlso-1)
+	brief.MoreFindings += len(brief.Also) - kept
+	brief.Also = append([]screen.Row{screen.Also.Row("the same mistake is in " + screen.FirstNames(workloads))}, brief.Also[:kept]...)
+	r.Answer = new(*r.Answer)
+	r.Answer.Brief = &brief
+	return r
+}

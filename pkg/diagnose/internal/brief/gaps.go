@@ -15,6 +15,8 @@ func adviceOf(r report.Report) screen.Row {
 	switch {
 	case answer.Fix != nil, answer.Action == report.ActionOK:
 		return screen.Row{}
+	case r.Spec != nil && r.Spec.Sound:
+		return r.Spec.Next
 	case answer.Action == report.ActionWait:
 		return screen.Wait.Row("This usually ends by itself. Run this again in a few minutes.")
 	case r.HasReadError():
@@ -52,7 +54,7 @@ func missingDataRow(r report.Report) screen.Row {
 	if answer.Unread == "" || shownAsNextStep || r.HasReadError() { // a failed read has its own line
 		return screen.Row{}
 	}
-	if checksOnlyBudgets(r) {
+	if mistakeInSpec := r.Spec != nil && !foundNoProblem(answer); mistakeInSpec || checksOnlyBudgets(r) {
 		return screen.Row{}
 	}
 	isProven := answer.Confidence == report.Proven && answer.CauseConfidence != report.Possible
@@ -66,7 +68,7 @@ func missingDataRow(r report.Report) screen.Row {
 // checksOnlyBudgets reports whether a report found no problem in the budgets of a NodePool without known nodes. No other data could change
 // that result.
 func checksOnlyBudgets(r report.Report) bool {
-	return r.Kind == report.BudgetReport && r.Answer.Role == report.RoleHealthy && len(r.Budgets) > 0 && r.Budgets[0].Nodes == nil
+	return r.Answer.Role == report.RoleHealthy && len(r.Budgets) > 0 && r.Budgets[0].Week != nil && r.Budgets[0].Nodes == nil
 }
 
 func foundNoProblem(answer *report.Answer) bool {

@@ -2,6 +2,7 @@ package diagnosis
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/typos"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -16,10 +18,10 @@ import (
 // enoughToStart is a memory limit in which any runtime can start a container.
 const enoughToStart = "64Mi"
 
-// LimitTooSmall reports whether the runtime's message shows that the memory limit is too small to start the container, and if so rewrites f
-// with that cause and its fix. container is "" for the pod sandbox.
+// LimitTooSmall reports whether the spec or the runtime's message shows that the memory limit is too small to start the container, and if
+// so rewrites f with that cause and its fix. container is "" for the pod sandbox.
 func LimitTooSmall(pod *facts.Pod, container, message string, f *check.Finding) bool {
-	if !facts.KilledAtStart(message) {
+	if !facts.KilledAtStart(message) && !cannotStart(pod, container) {
 		return false
 	}
 	smallest, limit := smallestMemoryLimit(pod, container)
@@ -36,25 +38,33 @@ func LimitTooSmall(pod *facts.Pod, container, message string, f *check.Finding) 
 	}
 	f.Headline = fmt.Sprintf("limits.memory: %s is too small for the runtime to start the container", limitText)
 	f.Because = append(f.Because, pod.PodField(smallest.Field("spec")+".resources.limits.memory", limit.String(), "the runtime's init process and hooks run within this limit"))
-	f.Remedies = []check.Remedy{fix.Change(pod, smallest.Name, "Raise limits.memory to "+enoughToStart+" or more. The runtime starts the container within this limit.", nil, corev1.ResourceList{corev1.ResourceMemory: resource.MustParse(enoughToStart)})}
-	if intended, ok := intendedMebibytes(limit); ok {
-		f.Remedies = []check.Remedy{fix.Change(pod, smallest.Name, fmt.Sprintf("Set the limit to %s. The suffix m means thousandths of a byte.", &intended), nil, corev1.ResourceList{corev1.ResourceMemory: intended})}
-	}
+	f.Remedies = []check.Remedy{startableLimitFix(pod, smallest)}
 	return true
 }
 
-// intendedMebibytes returns the quantity that was probably meant by a memory limit with the suffix m, such as 512Mi for "512m". It returns
-// false if the limit has another suffix, or if that many MiB would be too small to start a container or implausibly large.
-func intendedMebibytes(limit resource.Quantity) (resource.Quantity, bool) {
-	const (
-		minPlausibleMi = facts.NeededToStart >> 20
-		maxPlausibleMi = 1 << 17
-	)
-	number := limit.MilliValue() // 512 for "512m"
-	if number < minPlausibleMi || number > maxPlausibleMi || !strings.HasSuffix(limit.String(), "m") {
-		return resource.Quantity{}, false
+// cannotStart reports whether no process fits in the memory limit of a container, or in that of the whole pod if container is "".
+func cannotStart(pod *facts.Pod, container string) bool {
+	return !slices.ContainsFunc(pod.Containers(), func(other facts.Container) bool {
+		limit := other.Resources.Limits.Memory()
+		hasRoom := limit.IsZero() || limit.Value() >= typos.TinyLimit
+		return hasRoom && (container == "" || other.Name == container)
+	})
+}
+
+// startableLimitFix returns the fix that gives a container the memory limit that was meant, or else one in which it can start.
+func startableLimitFix(pod *facts.Pod, container facts.Container) check.Remedy {
+	written := container.Resources.Limits.Memory()
+	meant := correctionOf(pod, container.Name)
+	limit, mistyped := meant.Own.Limits[corev1.ResourceMemory]
+	if !mistyped || written.Value() >= typos.TinyLimit {
+		return fix.Change(pod, container.Name, "Raise limits.memory to "+enoughToStart+" or more. The runtime starts the container within this limit.",
+			nil, corev1.ResourceList{corev1.ResourceMemory: resource.MustParse(enoughToStart)})
 	}
-	return *resource.NewQuantity(number<<20, resource.BinarySI), true
+	why := fmt.Sprintf("%s is only %s.", written, check.Plural(int(written.Value()), "byte"))
+	if written.MilliValue()%1000 != 0 {
+		why = "The suffix m means thousandths of a byte."
+	}
+	return correctAll(pod, fmt.Sprintf("Set the limit to %s. %s", &limit, why), meant)
 }
 
 // smallestMemoryLimit returns the named container and its memory limit. If container is "", it returns the container with the smallest

@@ -1,5 +1,9 @@
 package facts
 
+import (
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+)
+
 // memo holds the facts that were computed for one subject.
 type memo map[*int]any
 
@@ -27,4 +31,13 @@ func MemoizePerNode[T any](compute func(*Node) T) func(*Node) T {
 func MemoizePerPod[T any](compute func(*Pod) T) func(*Pod) T {
 	key := new(int)
 	return func(p *Pod) T { return memoize(&p.memo, key, func() T { return compute(p) }) }
+}
+
+// MemoizePerSnapshot returns a function that calls compute at most once for each snapshot, on first use.
+func MemoizePerSnapshot[T any](compute func(*snapshot.Snapshot) T) func(*snapshot.Snapshot) T {
+	key := new(int)
+	return func(s *snapshot.Snapshot) T {
+		value, _ := s.Derived(key, func() any { return compute(s) }).(T)
+		return value
+	}
 }

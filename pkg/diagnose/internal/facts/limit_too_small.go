@@ -14,3 +14,6 @@ func KilledAtStart(message string) bool {
 
 // StartKills are the errors of a runtime whose first process died during the start. Most of them do not name memory.
 var StartKills = signatures.Load("start-kills")
+
+// LeastStartable is the smallest memory limit that Docker accepts. runc alone takes about as much to start a container.
+const LeastStartable = 6 << 20

@@ -123,6 +123,9 @@ func (in intent) withRequestsPreserved(template *corev1.PodSpec) intent {
 		request := before.Requests[name]
 		_, setByFix := in.want.Own.Requests[name]
 		limit, limited := after.Limits[name]
+		if name == corev1.ResourceMemory && request.Value() < facts.LeastStartable && request.Equal(before.Limits[name]) {
+			continue // it is only a copy of a limit in which nothing can run
+		}
 		if aboveLimit := limited && request.Cmp(limit) > 0; setByFix || aboveLimit || request.Equal(after.Requests[name]) {
 			continue
 		}

@@ -134,6 +134,8 @@ type intent struct {
 	// needsNewPod rules out an in-place resize. noCopy rules out creating a second pod beside a bare pod.
 	needsNewPod, noCopy  bool
 	allReplicas, shrinks bool
+	// corrects is set if the values replace mistyped ones.
+	corrects bool
 	// program is the part that changes the program's settings.
 	program Program
 	// restoresRevision is set if the values are those of an earlier revision, so that a request that defaulted to its limit does so again.
@@ -205,7 +207,7 @@ func (in intent) buildFix() check.Remedy {
 	r.Short = in.shortFix(p)
 	// A fix without steps has no edits from which to list the changed fields, so they are listed here.
 	describedInWords := len(p.steps) == 0 && !p.avoidsRollout && (p.delivery == unknownDelivery || !p.overrides.Empty())
-	if describedInWords && !in.want.Empty() && in.pod.VirtualMachine() == "" { // KubeVirt derives the pod's values from the VM.
+	if (describedInWords || in.pod.IsManifest()) && !in.want.Empty() && in.pod.VirtualMachine() == "" { // KubeVirt derives the pod's values from the VM.
 		r.Changes = in.changesOfPod()
 	}
 	return r
@@ -236,7 +238,7 @@ func (in intent) buildPlan() plan {
 	if p, ok := in.planAddon(); ok {
 		return p
 	}
-	in.summary = check.Sentences(in.summary, otherContainersText(in.want))
+	in.summary = check.Sentences(in.summary, in.otherContainersText())
 	p, ok := in.planWithoutEdit()
 	if !ok {
 		p = in.planAtSource()
@@ -260,7 +262,7 @@ func (in intent) planAtSource() plan {
 	case pod.IsManifest() && in.want.Empty() && in.program.Restart:
 		return plan{summary: in.summary}
 	case pod.IsManifest():
-		return plan{summary: in.withRequestsPreserved(in.templateSpec()).summaryWithPlaceAndValues("the manifest"), unchecked: notChecked(report.NotSimulated, "The input has no cluster to check the change against.")}
+		return in.planManifest()
 	case missing != "":
 		return plan{summary: in.summary, unchecked: notChecked(report.NotSimulated, "The input does not show %s.", missing),
 			cautions: report.Warn(report.CautionPrecondition, "There is no command, because the input does not show "+missing+".")}

@@ -12,6 +12,17 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+// Correct returns one fix that replaces mistyped amounts. The first part may change anything in the pod, and the others a container each.
+func Correct(pod *facts.Pod, summary string, parts []change.Resources) check.Remedy {
+	in := intent{pod: pod, want: parts[0], summary: summary, corrects: true}
+	for _, other := range parts[1:] {
+		if pod.IsManifest() || (in.isPlainContainerChange() && in.forContainer(other).isPlainContainerChange()) {
+			in.want.Others = append(in.want.Others, other)
+		}
+	}
+	return in.buildFix()
+}
+
 // RaiseTogether extends the fix of each OOMKilled container of a pod with the new limits of the other OOMKilled containers, and with a
 // higher CPU limit if it is throttled too, so that one rollout fixes them all. It updates findings in place, before their fixes are checked.
 func RaiseTogether(findings []check.Finding) {
@@ -115,7 +126,7 @@ func (in intent) isPlainContainerChange() bool {
 // safe under a higher limit.
 func withOtherIncreases(r check.Remedy, increases []intent) check.Remedy {
 	original, ok := r.Intent.(*intent)
-	if !ok || r.Alternative || !original.isPlainContainerChange() {
+	if !ok || r.Alternative || original.corrects || !original.isPlainContainerChange() {
 		return r
 	}
 	in := *original
@@ -145,12 +156,12 @@ func replanned(r check.Remedy, original, in intent) check.Remedy {
 }
 
 // otherContainersText returns a sentence that names the additional containers whose limits a change raises, or "" if there are none.
-func otherContainersText(want change.Resources) string {
+func (in intent) otherContainersText() string {
 	var names []string
-	for _, other := range want.Others {
+	for _, other := range in.want.Others {
 		names = append(names, other.Container)
 	}
-	if len(names) == 0 {
+	if len(names) == 0 || in.corrects {
 		return ""
 	}
 	return fmt.Sprintf("This also raises %s, which %s killed too.", check.Join(names), check.Verb(len(names), "was", "were"))

@@ -1,9 +1,13 @@
 package scaledown
 
 import (
+	"slices"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/noderes/kubectl-noderes/pkg/internal/week"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
 // BudgetQuestion is what the user asks about the budgets of NodePools.
@@ -18,6 +22,8 @@ type BudgetQuestion struct {
 	ExpectsDrift bool
 	// SingleFixes keeps each fix to the edit of its own finding.
 	SingleFixes bool
+	// Now is the time at which schedules are evaluated if the input has no time of its own, as with a manifest.
+	Now time.Time
 	// LoadZone resolves a time zone that a budget names. Without it, such a budget is not converted to UTC.
 	LoadZone func(name string) (*time.Location, error)
 }
@@ -38,3 +44,23 @@ type PoolSource struct {
 
 // BudgetQuestionOf returns the user's options for checking NodePool disruption budgets, with which the cluster was read.
 func BudgetQuestionOf(c *Cluster) BudgetQuestion { return c.options.Budgets }
+
+// HasOnlyPools reports whether the input shows NodePools, but nothing of what happens in them.
+func HasOnlyPools(c *Cluster) bool {
+	_, recorded := c.Snap.Now()
+	hasLivePod := func(pod corev1.Pod) bool { return !snapshot.HasOnlySpec(&pod) }
+	return !recorded && c.NodesErr != nil && len(c.Nodes)+len(c.Unlaunched)+len(c.Events) == 0 && !slices.ContainsFunc(c.Pods, hasLivePod)
+}
+
+// adoptPoolManifests treats the NodePools of an input without nodes as those of the user's files, and gives an input without a time one.
+func (c *Cluster) adoptPoolManifests() {
+	if c.At.IsZero() && len(c.Karpenter.Pools) > 0 {
+		c.At = c.options.Budgets.Now
+	}
+	if len(c.options.NodePools) > 0 || !HasOnlyPools(c) {
+		return
+	}
+	for _, name := range c.NodePools() {
+		c.options.NodePools = append(c.options.NodePools, *c.Karpenter.Pools[name])
+	}
+}

@@ -136,6 +136,7 @@ func (c *Cluster) buildModel() {
 	c.readPrices()
 	c.Release = readVersion(c, o.KarpenterVersion)
 	c.readPools(o.NodePools)
+	c.adoptPoolManifests()
 	c.hostedKarpenter = c.findProvider(support.Karpenter)
 	c.applyKarpenterSettings()
 }

@@ -18,17 +18,14 @@ import (
 )
 
 // configMaps has the data of the ConfigMaps that were read. A bundle keeps only their program settings.
-var configMaps = facts.MemoizePerNode(func(n *facts.Node) map[types.NamespacedName]map[string]string {
-	if n.Snap == nil {
-		return nil
-	}
+var configMaps = facts.MemoizePerSnapshot(func(s *snapshot.Snapshot) map[types.NamespacedName]map[string]string {
 	var list struct {
 		Items []struct {
 			Metadata types.NamespacedName
 			Data     map[string]string
 		}
 	}
-	if data, err := n.Snap.CustomList(program.ConfigMaps); err != nil || json.Unmarshal(data, &list) != nil {
+	if data, err := s.CustomList(program.ConfigMaps); err != nil || json.Unmarshal(data, &list) != nil {
 		return nil
 	}
 	index := map[types.NamespacedName]map[string]string{}
@@ -50,7 +47,10 @@ func (p *Profile) environment() environment {
 
 // configMap returns the data of the named ConfigMap in the pod's namespace. read is false if the snapshot does not have it.
 func (env environment) configMap(name string) (data map[string]string, read bool) {
-	data, read = configMaps(env.pod.Node)[types.NamespacedName{Namespace: env.pod.Object.Namespace, Name: name}]
+	if env.pod.Snap == nil {
+		return nil, false
+	}
+	data, read = configMaps(env.pod.Snap)[types.NamespacedName{Namespace: env.pod.Object.Namespace, Name: name}]
 	return data, read
 }
 

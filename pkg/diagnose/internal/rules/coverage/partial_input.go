@@ -16,8 +16,10 @@ import (
 // SpecChecks names what the rules for a manifest look for, and SpecUnchecked what they cannot see.
 const (
 	SpecChecks    = "heap sizes, " + checksOfResources
-	SpecUnchecked = "usage, throttling, node fit, PodDisruptionBudgets, injected containers, and settings in images, ConfigMaps and Secrets"
+	SpecUnchecked = "usage, throttling, node fit, injected containers, settings in images, and objects outside the input"
 )
+
+const reasonSpecOnly report.Reason = "SpecOnly"
 
 const checksOfResources = "minimum limits, QoS for exclusive CPUs, units"
 
@@ -40,7 +42,7 @@ func SpecOnly(pod *facts.Pod) check.Finding {
 	for _, container := range pod.Containers() {
 		f.Because = append(f.Because, pod.PodField(container.Field("spec")+".resources", "read", "the input has no status"))
 	}
-	f.Reason = "SpecOnly"
+	f.Reason = reasonSpecOnly
 	f.Title = check.TitlePartlyChecked
 	f.Headline = "no problem in the spec; nothing that runs was checked"
 	f.Figures = []report.Figure{{Name: "checked", Text: SpecChecks}}

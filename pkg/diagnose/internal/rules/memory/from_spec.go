@@ -15,18 +15,15 @@ import (
 // SpecRules are the rules that need only a pod's spec. Nothing was observed, so they report only what cannot work.
 var SpecRules = []check.Rule[*facts.Pod]{{Codes: []report.Code{report.ContainerStartOOM, report.MemoryNearLimit}, Find: checkLimitsInSpec}}
 
-// minStartableLimit is the smallest limit that Docker accepts. runc alone takes about as much to start a container.
-const minStartableLimit = 6 << 20
-
 func checkLimitsInSpec(pod *facts.Pod) []check.Finding {
 	var out []check.Finding
 	for _, container := range pod.Containers() {
 		switch limit := memsize.Bytes(container.Resources.Limits); {
 		case container.Resources.Limits.Memory().IsZero():
 			continue
-		case limit < minStartableLimit:
+		case limit < facts.LeastStartable:
 			f := check.NewFinding(report.ContainerStartOOM, report.Likely, pod.Subject(container.Name),
-				fmt.Sprintf("Container %s will not start: its memory limit of %s is below the %s that a runtime needs.", container.Name, container.Resources.Limits.Memory(), memsize.FormatSize(minStartableLimit)))
+				fmt.Sprintf("Container %s will not start: its memory limit of %s is below the %s that a runtime needs.", container.Name, container.Resources.Limits.Memory(), memsize.FormatSize(facts.LeastStartable)))
 			if diagnosis.LimitTooSmall(pod, container.Name, "OOM-killed", &f) {
 				out = append(out, f)
 			}

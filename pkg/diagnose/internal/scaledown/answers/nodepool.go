@@ -63,6 +63,10 @@ func (c *Cluster) AskPool(kind report.Kind, name string) (*PoolQuestion, error) 
 			return nil, c.poolNotFoundError(name)
 		}
 	}
+	if kind == report.NodePoolReport && c.Stated(name) && scaledown.HasOnlyPools(c.Cluster) {
+		kind = report.BudgetReport
+		q.pool = c.asBudgetsOfFile(name, q.pool)
+	}
 	q.Question = c.poolQuestion(kind, name, q.pool)
 	return q, nil
 }

@@ -1,0 +1,52 @@
+package cli
+
+import (
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// withAllManifests returns what to print of a list of manifests, which --max-pods has cut before the reports in rest and before restPods.
+// People get a summary of all of them, and a patch has all edits. Any other list or format stays as it is.
+func (o *ExplainPodOptions) withAllManifests(list report.List, rest []report.Report, restPods []corev1.Pod, options diagnose.Options) (report.List, error) {
+	isPatch := o.output == formatPatch || o.output == formatKustomize
+	hasLivePod := slices.ContainsFunc(list.Items, func(r report.Report) bool { return r.Spec == nil })
+	if hasLivePod || (o.forPrograms() && !isPatch) {
+		o.noteOmittedManifests(len(rest))
+		return list, nil
+	}
+	list.Items = slices.Concat(list.Items, rest)
+	for i := range restPods {
+		r, err := diagnose.Pod(o.data, restPods[i].Namespace, restPods[i].Name, options)
+		if err != nil {
+			return list, err
+		}
+		list.Items = append(list.Items, r)
+	}
+	if isPatch {
+		return list, nil
+	}
+	selection := *list.Selection
+	selection.Pods = len(list.Items)
+	selection.Explained = len(list.Items)
+	selection.NotExplained = nil
+	selection.Verdicts = nil
+	summary, omitted := diagnose.SummarizeManifests(list.Items, o.maxPods)
+	o.noteOmittedManifests(omitted)
+	for i := range summary {
+		selection.Verdicts = append(selection.Verdicts, diagnose.Verdicts(summary[i:i+1])...)
+	}
+	list.Items = summary
+	list.Selection = &selection
+	o.scanned = o.selection // the summary does not name the namespaces that a page is about
+	return list, nil
+}
+
+func (o *ExplainPodOptions) noteOmittedManifests(count int) {
+	if count > 0 {
+		printMessage(o.ErrOut, hinted+formatCount(count, "more manifest")+" not shown; scan checks them all")
+	}
+}

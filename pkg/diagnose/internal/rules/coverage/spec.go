@@ -1,0 +1,139 @@
+package coverage
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
+	"k8s.io/apimachinery/pkg/api/resource"
+	helper "k8s.io/component-helpers/resource"
+
+	"github.com/noderes/kubectl-noderes/pkg/alloc"
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/policy"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+const specProof = "pod spec; assumes the kubelet's defaults"
+
+// ExplainSpec returns what a manifest alone shows. If no rule found a mistake, it also makes the draft say what the spec becomes.
+func ExplainSpec(manifest *facts.Pod, d *check.Draft) *screen.Spec {
+	pod, defaulted := withLimitRanges(manifest)
+	qos := alloc.QOSClass(pod.Object, pod.Rules)
+	spec := &screen.Spec{
+		Argument: argumentOf(d.Subject), QOSClass: string(qos), RequestsNothing: qos == corev1.PodQOSBestEffort,
+		CPU: requestAndLimit(pod, corev1.ResourceCPU), Memory: requestAndLimit(pod, corev1.ResourceMemory),
+		Notes: specNotes(pod, qos, defaulted),
+	}
+	if d.Reason != reasonSpecOnly || pod.Unseen(fragment.OtherContainers) {
+		return spec
+	}
+	d.Figures = slices.Clone(d.Figures)
+	for i := range d.Figures {
+		d.Figures[i].Wide = true
+	}
+	if violation := policy.Validate(pod.Object); violation != nil {
+		d.Headline = violation.RejectedBy + " " + violation.Detail
+		d.Remedies = []check.Remedy{{Summary: "Lower the request, or raise the limit."}}
+		return spec
+	}
+	d.Headline = spec.QOSClass + "; no mistake in the spec"
+	d.Table = specTable(pod)
+	d.Proof = specProof
+	spec.Sound = true
+	spec.Next = screen.Row{Label: screen.Next, Text: "Only a running pod shows whether these sizes are enough.", Command: explainCommand(d.Subject)}
+	if spec.RequestsNothing {
+		spec.Next.Text = "Only a running pod shows what it should request."
+	}
+	return spec
+}
+
+// withLimitRanges returns the pod with the defaults of the input's LimitRanges, and reports whether they change it.
+func withLimitRanges(pod *facts.Pod) (*facts.Pod, bool) {
+	all, _ := pod.Snap.LimitRanges()
+	var ranges []corev1.LimitRange
+	for i := range all {
+		if all[i].Namespace == pod.Object.Namespace {
+			ranges = append(ranges, storedLimitRange(&all[i]))
+		}
+	}
+	if len(ranges) == 0 {
+		return pod, false
+	}
+	admitted := pod.Object.DeepCopy()
+	policy.ApplyDefaults(admitted, ranges)
+	defaulted := facts.NewPod(pod.Node, admitted)
+	defaulted.Only = pod.Only
+	return defaulted, !equality.Semantic.DeepEqual(admitted.Spec, pod.Object.Spec)
+}
+
+// storedLimitRange returns a LimitRange with the defaults that the API server derives from its other fields.
+func storedLimitRange(written *corev1.LimitRange) corev1.LimitRange {
+	stored := *written.DeepCopy()
+	for i := range stored.Spec.Limits {
+		item := &stored.Spec.Limits[i]
+		item.Default = facts.MergeResourceLists(item.Max, item.Default)
+		item.DefaultRequest = facts.MergeResourceLists(facts.MergeResourceLists(item.Min, item.Default), item.DefaultRequest)
+	}
+	return stored
+}
+
+func argumentOf(subject report.Subject) string {
+	if kind, builtIn := workload.Selectable(subject.Kind); builtIn {
+		return workload.Ref{Kind: kind, Name: subject.Name}.Argument()
+	}
+	return strings.ToLower(subject.Kind) + "/" + subject.Name
+}
+
+// explainCommand returns the command that asks the cluster about a manifest's workload, or "" if it has no name.
+func explainCommand(subject report.Subject) string {
+	if fragment.IsUnknown(subject.Name) {
+		return ""
+	}
+	command := change.Plugin("explain", argumentOf(subject))
+	if subject.Namespace != "" && !fragment.IsUnknown(subject.Namespace) {
+		command = command.Flags("-n", subject.Namespace)
+	}
+	return command.String()
+}
+
+// requestAndLimit formats the request that the scheduler counts for a pod, and the limit of its long-running containers.
+func requestAndLimit(pod *facts.Pod, name corev1.ResourceName) string {
+	request := helper.PodRequests(pod.Object, helper.PodResourcesOptions{})[name]
+	var limit resource.Quantity
+	if isLimited(pod, name) {
+		limit = helper.PodLimits(pod.Object, helper.PodResourcesOptions{})[name]
+	}
+	return cmp.Or(formatAmount(name, request), "-") + "/" + cmp.Or(formatAmount(name, limit), "-")
+}
+
+// isLimited reports whether a limit applies to each long-running container.
+func isLimited(pod *facts.Pod, name corev1.ResourceName) bool {
+	ofPod := facts.PodLevelResources(&pod.Object.Spec).Limits[name]
+	return !ofPod.IsZero() || !slices.ContainsFunc(pod.Containers(), func(container facts.Container) bool {
+		own := container.Resources.Limits[name]
+		return keepsRunning(container) && own.IsZero()
+	})
+}
+
+func keepsRunning(container facts.Container) bool { return !container.Init || container.Sidecar }
+
+// formatAmount returns "" for zero. It rounds a size that has no short form, such as a sum of M and Mi.
+func formatAmount(name corev1.ResourceName, amount resource.Quantity) string {
+	switch text := amount.String(); {
+	case amount.IsZero():
+		return ""
+	case name == corev1.ResourceMemory && amount.Sign() > 0 && len(text) > len("10240Mi"):
+		return memsize.FormatSize(uint64(amount.Value()))
+	default:
+		return check.PlainAmount(name, text)
+	}
+}

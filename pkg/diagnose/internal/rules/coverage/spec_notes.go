@@ -1,0 +1,85 @@
+package coverage
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/alloc"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
+)
+
+// specNotes returns the facts about a manifest that its author may not intend, the most important first.
+func specNotes(pod *facts.Pod, qos corev1.PodQOSClass, defaulted bool) []screen.SpecNote {
+	notes := evictionNotes(pod)
+	if qos == corev1.PodQOSBestEffort {
+		notes = append(notes, screen.SpecNote{Kind: screen.NoteNoRequests, Short: "no requests"})
+	} else if !isLimited(pod, corev1.ResourceMemory) {
+		notes = append(notes, screen.SpecNote{Kind: screen.NoteNoMemoryLimit, Short: "no memory limit"})
+	}
+	if defaulted {
+		notes = append(notes, screen.SpecNote{Kind: screen.NoteDefaults, Short: "LimitRange defaults", Long: "includes the defaults of the input's LimitRange"})
+	}
+	for _, container := range pod.Containers() {
+		for _, note := range containerNotes(pod, container) {
+			if !slices.ContainsFunc(notes, func(other screen.SpecNote) bool { return other.Kind == note.Kind }) {
+				notes = append(notes, note)
+			}
+		}
+	}
+	slices.SortStableFunc(notes, func(left, right screen.SpecNote) int { return cmp.Compare(left.Kind, right.Kind) })
+	return notes
+}
+
+// evictionNotes returns what would keep the pod's node from being drained or scaled down.
+func evictionNotes(pod *facts.Pod) (notes []screen.SpecNote) {
+	add := func(short, long string) {
+		notes = append(notes, screen.SpecNote{Kind: screen.NoteBlocksEviction, Short: short, Long: long})
+	}
+	switch names, replicas := scaledown.BlockingPDBsOfManifest(pod); {
+	case len(names) > 1:
+		add("several PDBs block", "PDBs "+screen.FirstNames(names)+" select the same pod, which blocks its eviction")
+	case replicas > 0:
+		add("PDB "+names[0]+" blocks", "PDB "+names[0]+" allows no eviction at "+check.Plural(replicas, "replica")+", which blocks drains")
+	case len(names) == 1:
+		add("PDB "+names[0]+" blocks", "PDB "+names[0]+" allows no eviction, which blocks drains")
+	}
+	if protection := disruption.DoNotDisruptOf(pod.Object, karpenter.DefaultRules()); protection.Forever {
+		add("do-not-disrupt", karpenter.DoNotDisruptAnnotation+": "+protection.Value+" blocks consolidation of its node")
+	}
+	if pod.Object.Annotations[autoscaler.SafeToEvict] == "false" {
+		add("not safe-to-evict", "safe-to-evict: false blocks scale-down of its node")
+	}
+	return notes
+}
+
+func containerNotes(pod *facts.Pod, container facts.Container) (notes []screen.SpecNote) {
+	settings := profile.Of(pod, container)
+	if settings.HasUnreadOptions() {
+		notes = append(notes, screen.SpecNote{Kind: screen.NoteUnread, Short: "env not read", Long: "a ConfigMap or Secret may set its heap size, and was not read"})
+	}
+	if !keepsRunning(container) {
+		return notes
+	}
+	limit := memsize.Bytes(container.Resources.Limits)
+	if heap, known := settings.Heap(limit); known && heap.Flag != nil && limit > 0 {
+		share := check.Percent(float64(heap.Bytes) / float64(limit))
+		notes = append(notes, screen.SpecNote{Kind: screen.NoteHeap, Short: "heap " + share,
+			Long: fmt.Sprintf("%s gives the heap %s of the limit of %s", heap.Flag.Text(), share, container.Name)})
+	}
+	if cpus, _ := alloc.GuaranteedCPUs(pod.Object, container.Name, pod.Rules); cpus > 0 {
+		notes = append(notes, screen.SpecNote{Kind: screen.NoteExclusiveCPUs, Short: "may get exclusive CPUs",
+			Long: fmt.Sprintf("with cpuManagerPolicy: static, %s gets %s", container.Name, check.Plural(int(cpus), "exclusive CPU"))})
+	}
+	return notes
+}
