@@ -20,7 +20,7 @@ func IsSizing(variable string) bool { return holdsSize(variable) || HoldsOptions
 
 // holdsSize is true for a setting, and for the variables in which Spark states a heap, which are not the user's to set.
 func holdsSize(variable string) bool {
-	return program.IsVariable(variable) || variable == "SPARK_EXECUTOR_MEMORY" || variable == "SPARK_DRIVER_MEMORY"
+	return IsVariable(variable) || variable == "SPARK_EXECUTOR_MEMORY" || variable == "SPARK_DRIVER_MEMORY"
 }
 
 // ReduceVariable returns the part of a variable's value that sizes a program, or "". The rest may be confidential.

@@ -150,7 +150,7 @@ func tiny(typo Typo) (Typo, bool) {
 	switch milli := typo.Value.MilliValue(); {
 	case milli%1000 != 0:
 		typo.Unusable = true
-		typo.Is = fmt.Sprintf("%s bytes, because the suffix m means one thousandth", check.TrimZeros(strconv.FormatFloat(float64(milli)/1000, 'f', 3, 64)))
+		typo.Is = fmt.Sprintf("%s bytes, because m means one thousandth", check.TrimZeros(strconv.FormatFloat(float64(milli)/1000, 'f', 3, 64)))
 		number = milli
 	case size < 16: // nobody needs so few Mi, and the API server writes 2000m as 2
 		number = size << 10
@@ -189,7 +189,7 @@ func (s scope) tooManyCPUs(typo Typo) (Typo, bool) {
 		typo.Is = fmt.Sprintf("%d CPUs, but the largest known node has %d", cpus, largest)
 		typo.Beside = []report.Evidence{{Source: "api:nodes/" + node, Field: "status.capacity.cpu", Value: fmt.Sprint(largest), Means: "the largest of all known nodes"}}
 	case largest == 0 && (unscheduled || s.pod.IsManifest()) && !s.suitsLargeMachine(cpus):
-		typo.Is = fmt.Sprintf("%d whole CPUs", cpus)
+		typo.Is = fmt.Sprintf("%d whole CPUs, not millicores", cpus)
 	default:
 		return typo, false
 	}

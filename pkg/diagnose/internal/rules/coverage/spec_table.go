@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memcg"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 )
 
@@ -107,7 +108,8 @@ func (s specScope) explainLimit(name corev1.ResourceName) []string {
 	if name == corev1.ResourceEphemeralStorage {
 		return []string{"-", "evicted if it writes more"}
 	}
-	files := cgroup.Derive(s.pod.Object, s.container, s.pod.Settings(s.pod.UID))
+	defaults := cgroup.Settings{Minor: s.pod.Rules.Minor, CFSQuota: true, CFSPeriodUsec: cgroup.DefaultPeriodUsec, PodLevelResources: true, PageSize: memcg.PageSize}
+	files := cgroup.Derive(s.pod.Object, s.container, defaults)
 	i := slices.IndexFunc(files, func(file cgroup.Derivation) bool {
 		return file.Field == "limits."+string(name) && strings.HasSuffix(file.File, ".max")
 	})
