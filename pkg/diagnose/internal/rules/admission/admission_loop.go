@@ -266,12 +266,26 @@ func (n *nodeView) stopLoop(g refusedGroup) []check.Remedy {
 	if !known || g.namespace == metav1.NamespaceSystem || !slices.Contains([]string{workload.Deployment.Kind, workload.ReplicaSet.Kind, workload.StatefulSet.Kind}, ref.Kind.Kind) {
 		return look.WithInstead("Lower the pods' requests.")
 	}
-	if manager := facts.ManagerOfPod(last, facts.ReadWorkloads(n.Snap).Of(last)); manager.Generates() {
+	owner := facts.ReadWorkloads(n.Snap).Of(last)
+	if manager := facts.ManagerOfPod(last, owner); manager.Generates() {
 		return look.WithInstead("Lower the pods' requests in " + manager.EditedIn(facts.KindAndName(ref.Kind.Kind, ref.Name)) + ".")
 	}
+	if n.mayServe(last, owner) {
+		return look.WithInstead("Lower the pods' requests.")
+	}
 	stop.Steps = change.Scale(objectOf(ref), 0)
-	stop.Warn(report.CautionAvailability, "Scaling down also stops the running replicas.")
+	stop.Warn(report.CautionAvailability, "No replica starts until you scale it up again.")
 	return stop.WithInstead("Correct its requests. To see which one is too large, explain a rejected pod.")
+}
+
+// mayServe reports whether the workload of a rejected pod has a running or Ready pod, or may have one that was not read.
+func (n *nodeView) mayServe(rejected *corev1.Pod, owner *facts.Workload) bool {
+	runs := func(pod *corev1.Pod) bool { return pod.Status.Phase == corev1.PodRunning }
+	if owner == nil || slices.ContainsFunc(n.Snap.Replicas(workload.SubjectOf(&rejected.ObjectMeta)), runs) {
+		return true
+	}
+	ready, known := owner.ReadyPods()
+	return ready > 0 || (!known && n.Snap.Partial("cluster/pods.json") != nil)
 }
 
 // bySums shows why the scheduler chooses the node: by sums the pod fits.
