@@ -35,6 +35,8 @@ type Verification struct {
 	Unchanged bool             `json:"unchanged,omitempty"`
 	// Containers are those of the latest revision, each over all of its pods.
 	Containers []WatchedContainer `json:"containers,omitempty"`
+	// Target is the value of --target for a pod or a workload.
+	Target string `json:"target,omitempty"`
 	// Nodes is set for a NodePool, a node group or a node.
 	Nodes *WatchedNodes `json:"nodes,omitempty"`
 	// Undo is set for the state worse.

@@ -32,6 +32,7 @@ const (
 	notReady
 	running
 	succeeded
+	leftOver
 )
 
 // HealthOf tells how a pod looks.

@@ -23,7 +23,7 @@ const minSlowedShare = 0.25
 // in the pod's status takes precedence.
 func (p PodHealth) With(s Slowness) PodHealth {
 	hasNoWorseProblem := p.grave > slowed // a lower rank is more severe
-	if s.Share >= minSlowedShare && hasNoWorseProblem && p.grave != succeeded {
+	if s.Share >= minSlowedShare && hasNoWorseProblem && p.grave < succeeded {
 		p.grave = slowed
 		p.State = s.State
 		p.share = s.Share

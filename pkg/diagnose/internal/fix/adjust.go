@@ -179,6 +179,8 @@ func (e evaluation) checkResult(byRule *report.Check) *report.Check {
 	if out.Outcome != report.NotChecked {
 		out.Detail = check.Sentences(e.server.describeChecks(out.Passed), out.Detail)
 	}
+	out.OtherNodesUnread = e.otherKubeletsUnread
+	out.Detail = check.Sentences(out.Detail, e.unreadKubeletsText())
 	return &out
 }
 
@@ -254,7 +256,12 @@ func findPlacedVariant(e evaluation) (evaluation, bool) {
 	if e.noFit == nil || mayFitElsewhere {
 		minShare = half
 	}
-	withOwnStrategy := func(e evaluation) *policy.Violation { return cmp.Or(e.rejection, e.lackOfRoom()) }
+	withOwnStrategy := func(e evaluation) *policy.Violation {
+		if e.avoided != nil && e.avoided.Reason == KubeletRejects {
+			return &e.avoided.Violation
+		}
+		return cmp.Or(e.rejection, e.lackOfRoom())
+	}
 	if placed, ok := findLargestAccepted(e, e.lackOfRoom(), minShare, withOwnStrategy); ok || e.noFit == nil {
 		return placed, ok
 	}

@@ -11,7 +11,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/policy"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/rollout"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -31,7 +30,7 @@ const (
 	NeedsAnotherNode        report.Reason = "NeedsAnotherNode"
 	FitUnknown              report.Reason = "FitUnknown"
 	RolloutUnschedulable    report.Reason = "RolloutUnschedulable"
-	KubeletRejects          report.Reason = "KubeletRejects"
+	KubeletRejects          report.Reason = rollout.KubeletRejects
 )
 
 // evaluation is the predicted result for the pod that a fix produces.
@@ -57,6 +56,9 @@ type evaluation struct {
 	tooLarge bool
 	// kubeletUnchecked is set if the kubelet's resource managers were not simulated, and so may still reject the pod.
 	kubeletUnchecked bool
+	// admission is their answer. otherKubeletsUnread is set if they admit the pod, but it may get a node that was not read.
+	admission           rollout.Admission
+	otherKubeletsUnread bool
 	// passedChecks are the checks that ran on data that was read, and accepted the pod.
 	passedChecks []report.CheckName
 	unchecked    *report.Check
@@ -76,7 +78,7 @@ func (in intent) evaluate() evaluation {
 		return e
 	}
 	withoutSurge := in.evaluateAvoiding(e.obstacle)
-	withoutSurge.needsAllNodes = e.needsAllNodes
+	withoutSurge.needsAllNodes = withoutSurge.needsAllNodes || e.needsAllNodes
 	return withoutSurge
 }
 
@@ -123,19 +125,13 @@ func (in intent) evaluateAvoiding(obstacle *rollout.Obstacle) evaluation {
 
 // checkSchedulerAndKubelet records in e whether the scheduler would place the predicted pod, and the kubelet would admit it.
 func checkSchedulerAndKubelet(e *evaluation) {
-	isCopy := e.plan.delivery == deliverAsCopy
 	if e.placementChanges() {
 		e.checkNewPlacement()
 	} else if e.needsMoreRoom() || e.replacesScheduledPods() {
 		e.checkRollout()
 	}
-	if e.rejection != nil || e.noFit != nil {
-		return
-	}
-	// The kubelet's resource managers have a new decision to make only for an additional pod, or for a replacement with other values.
-	replacesWithChangedPod := e.plan.delivery != deliverInPlace && !e.intent.want.Empty()
-	if isCopy || replacesWithChangedPod {
-		e.checkKubeletAdmission()
+	if e.rejection == nil && e.noFit == nil {
+		e.checkKubelets()
 	}
 }
 
@@ -216,53 +212,6 @@ func (e evaluation) quotaReplacement() policy.Replacement {
 		r.Removed = 1
 	}
 	return r
-}
-
-// checkKubeletAdmission records in e whether the kubelet's CPU, memory and topology managers on the pod's current node would admit the
-// new pod. The scheduler does not know about NUMA nodes or cores, so it may choose that node again.
-func (e *evaluation) checkKubeletAdmission() {
-	pod := e.intent.pod
-	managersOff := pod.ConfigErr == nil && !hasStaticManager(pod)
-	if e.predictedPod.Status.QOSClass != corev1.PodQOSGuaranteed || pod.Node.Name == "" || managersOff {
-		return // The kubelet's resource managers allocate nothing to this pod.
-	}
-	deleted := pod.Object
-	if e.plan.delivery == deliverAsCopy {
-		deleted = nil
-	}
-	fit, known := pod.FitOn(pod.Node.Object, pod.Object)
-	doesNotFit := known && len(fit.CheckAlone(e.predictedPod).Misfits) > 0
-	unboundCopy := e.plan.delivery == deliverAsCopy && e.plan.node == ""
-	if doesNotFit || unboundCopy {
-		e.kubeletUnchecked = true
-		e.recordUnchecked(notChecked(KubeletStateUnreadable, "The new pod goes to another node, whose kubelet was not replayed."))
-		return
-	}
-	rejection := ""
-	err := pod.ConfigErr
-	if err == nil {
-		rejection, err = managers.Of(pod.Node).RejectionAsReplacement(e.predictedPod, deleted)
-	}
-	if err != nil {
-		e.kubeletUnchecked = true
-		e.recordUnchecked(notChecked(KubeletStateUnreadable, "The kubelet of %s cannot be replayed without its configuration, topology, checkpoints and devices.", pod.Node.Name))
-		return
-	}
-	if rejection != "" {
-		e.rejection = &policy.Violation{Reason: KubeletRejects, Resource: resourceRejectedByKubelet(e.intent.want),
-			RejectedBy: "the kubelet of " + pod.Node.Name, Detail: "would reject the pod with " + rejection}
-		return
-	}
-	e.passedChecks = append(e.passedChecks, report.CheckKubeletManagers)
-}
-
-// resourceRejectedByKubelet returns the resource to blame if the kubelet rejects a change: CPU if the change sets a CPU request, and
-// otherwise memory.
-func resourceRejectedByKubelet(want change.Resources) corev1.ResourceName {
-	if _, setsCPU := facts.MergeResourceLists(want.Own.Requests, want.Pod.Requests)[corev1.ResourceCPU]; setsCPU {
-		return corev1.ResourceCPU
-	}
-	return corev1.ResourceMemory
 }
 
 // qosChangeText returns a sentence on how the fix changes the pod's QoS class, or "" if it does not.

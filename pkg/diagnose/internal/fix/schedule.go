@@ -48,8 +48,8 @@ func (e evaluation) asRollout() rollout.Rollout {
 	r := rollout.Rollout{
 		Cluster: facts.TrialCluster(pod), Strategy: e.strategy(), Old: []*corev1.Pod{pod.Object}, New: e.predictedPod,
 		NewRevision: e.plan.delivery == deliverByRollout, KeepsOld: e.plan.delivery == deliverAsCopy,
-		Bound: e.plan.delivery == deliverInPlace || e.plan.node != "" || pod.NamedNode() != "",
-		Grows: canProvisionNode(pod, e.predictedPod) || mayBeAutoscaled(pod),
+		Bound:  e.plan.delivery == deliverInPlace || e.plan.node != "" || pod.NamedNode() != "",
+		Growth: rollout.GrowthFor(pod),
 	}
 	isDaemon := podfit.IsDaemon(pod.Object)
 	oneNodeOnly := r.Bound || isDaemon || e.predictedPod.Spec.NodeSelector[corev1.LabelHostname] != ""
@@ -71,7 +71,10 @@ func (e *evaluation) checkRollout() {
 	case outcome == rollout.Outcome{}:
 		e.passedChecks = append(e.passedChecks, report.CheckScheduler)
 	case !isKnown && !e.needsMoreRoom():
-		e.needsAllNodes = e.needsAllNodes && !question.Grows
+		e.needsAllNodes = e.needsAllNodes && !question.Growth.MayAdd(e.predictedPod)
+		if obstacle != nil && obstacle.NeedsNewZone {
+			e.obstacle = obstacle
+		}
 		if outcome.Disk != nil {
 			e.recordUnchecked(notChecked(FitUnknown, "The rollout can hang, because %s.", outcome.Disk))
 		}
@@ -125,9 +128,10 @@ func (e *evaluation) withRolloutOutcome(r check.Remedy) check.Remedy {
 	if withheld {
 		r.Steps = r.Steps.Manual()
 	}
-	if owner := facts.WorkloadOf(pod); e.avoided != nil && len(r.Steps) > 0 {
-		r.Steps = strategyStep(owner, manualPlace(r.Steps, owner)).Then(r.Steps)
-		r.Cautions = r.Cautions.And(downtimeWarning(owner, e.avoided))
+	if e.avoided != nil && len(r.Steps) > 0 {
+		r = withOldPodsFirst(r, 0, r.Steps, facts.WorkloadOf(pod), e.avoided)
+	} else if e.admission.RejectsMeanwhile && len(r.Steps) > 0 {
+		r.Warn(report.CautionSideEffect, rejectedMeanwhile)
 	}
 	r.RolloutChecked = true
 	return r

@@ -4,9 +4,11 @@ import (
 	"fmt"
 	"slices"
 
+	appsv1 "k8s.io/api/apps/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/rollout"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -30,8 +32,38 @@ func rollingUpdatePatch(o change.Object, maxSurge, maxUnavailable intstr.IntOrSt
 	return change.MergePatch(o, change.Field(map[string]any{"maxSurge": maxSurge, "maxUnavailable": maxUnavailable}, "spec", field, "rollingUpdate"))
 }
 
-// strategyStep returns the step that goes before the change of the template. It has no edit, so that no script applies its downtime with
-// the patch of a fix. place is where the user makes it by hand, or "" for a command.
+const rejectedMeanwhile = "New pods are rejected until an old one has terminated."
+
+// withOldPodsFirst inserts the change of the strategy as step number index, before the steps that edit the template. It has no edit, so
+// that no script applies its downtime with the patch of a fix.
+func withOldPodsFirst(r check.Remedy, index int, editing change.Steps, w *facts.Workload, obstacle *rollout.Obstacle) check.Remedy {
+	place := manualPlace(editing, w)
+	step := strategyStep(w, place)
+	setting := "maxSurge 0"
+	remark := ""
+	// A terminating pod keeps its CPUs, and only Recreate waits for it. Helm and server-side apply often fail to switch to that type.
+	if byKubelet := obstacle.Reason == KubeletRejects && w.Deployment != nil; byKubelet && rollout.StrategyOf(w).Desired == 1 && place == "" {
+		step = recreateStep(w)
+		setting = "strategy Recreate"
+	} else if byKubelet {
+		remark = rejectedMeanwhile
+	}
+	r.Steps = slices.Insert(slices.Clone(r.Steps), index, step...)
+	r.Warn(report.CautionAvailability, check.Sentences(fmt.Sprintf("The rollout needs %s, because %s.", setting, obstacle), downtimeText(w), remark))
+	return r
+}
+
+func recreateStep(w *facts.Workload) change.Steps {
+	patch := func(kind appsv1.DeploymentStrategyType, rolling *appsv1.RollingUpdateDeployment) change.Steps {
+		return change.MergePatch(w.Object, change.Field(map[string]any{"type": kind, "rollingUpdate": rolling}, "spec", "strategy")).Making(change.Modifies)
+	}
+	restore := patch(appsv1.RollingUpdateDeploymentStrategyType, w.Deployment.Spec.Strategy.RollingUpdate)
+	steps := patch(appsv1.RecreateDeploymentStrategyType, nil).UndoneBy(change.AwaitRollout(w.Object).Then(restore))
+	steps[0].Sets = &change.FieldChange{Object: w.Object, Field: "strategy", Old: "RollingUpdate", New: "Recreate"}
+	return steps
+}
+
+// strategyStep sets maxSurge to 0. place is where the user does that by hand, or "" for a command.
 func strategyStep(w *facts.Workload, place string) change.Steps {
 	old := rollout.StrategyOf(w)
 	steps := change.ByHand("Set the rolling update to maxSurge: 0 and maxUnavailable: 1 in " + place + ".")
@@ -55,13 +87,12 @@ func manualPlace(steps change.Steps, w *facts.Workload) string {
 	return "the manifest of " + w.Title()
 }
 
-// downtimeWarning says why the strategy changes, and what that costs.
-func downtimeWarning(w *facts.Workload, obstacle *rollout.Obstacle) report.Cautions {
-	cost := "then has one pod down at a time"
+// downtimeText says what it costs if old pods go first.
+func downtimeText(w *facts.Workload) string {
 	if rollout.StrategyOf(w).Desired == 1 {
-		cost = "is then down until its new pod is Ready"
+		return w.Title() + " is then down until its new pod is Ready."
 	}
-	return report.Warn(report.CautionAvailability, fmt.Sprintf("The rollout needs maxSurge 0, because %s. %s %s.", obstacle, w.Title(), cost))
+	return w.Title() + " then has one pod down at a time."
 }
 
 // hangWarning names an obstacle that no step of the fix removes.
@@ -71,6 +102,8 @@ func hangWarning(workload string, obstacle *rollout.Obstacle) string {
 		advice = "If it does, set maxSurge to 0 and maxUnavailable to 1, which takes a pod down."
 	} else if obstacle.Reason == rollout.VolumeInUse {
 		advice = "First keep all pods that use it on one node, with a pod affinity."
+	} else if obstacle.Elsewhere {
+		advice = "First keep the pod off that node, with a cordon or a node affinity."
 	}
 	return fmt.Sprintf("The rollout of %s can hang, because %s. %s", workload, obstacle, advice)
 }

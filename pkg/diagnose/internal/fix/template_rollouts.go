@@ -48,8 +48,7 @@ func checkRollback(pod *facts.Pod, w *facts.Workload, edits []change.Edit, r che
 	}
 	obstacle := obstacleAfter(pod, w.Object, edits)
 	if obstacle != nil && obstacle.OfSurge {
-		r.Steps = strategyStep(w, manualPlace(r.Steps, w)).Then(r.Steps)
-		r.Cautions = r.Cautions.And(downtimeWarning(w, obstacle))
+		r = withOldPodsFirst(r, 0, r.Steps, w, obstacle)
 	} else if obstacle != nil {
 		r.Steps = r.Steps.Manual()
 		r.Warn(report.CautionAvailability, hangWarning(w.Title(), obstacle))
@@ -69,11 +68,11 @@ func scheduledReplica(s *snapshot.Snapshot, o change.Object) *facts.Pod {
 
 // obstacleAfter returns the known obstacle of the rollout that the edits of workload o start, or nil.
 func obstacleAfter(pod *facts.Pod, o change.Object, edits []change.Edit) *rollout.Obstacle {
-	grows := growsOnDemand(pod, nil) || mayBeAutoscaled(pod)
-	needsPlacement := !grows || len(podfit.ClaimNames(pod.Object)) > 0 // a new node has room, but not the disk
+	needsPlacement := !rollout.GrowthFor(pod).TakesAny(pod.Object)
+	isManaged := rollout.MayBePinned(pod.Object) && rollout.ReadKubelets(pod.Snap).Manages(pod.Object)
 	quotas, _ := pod.Snap.ResourceQuotas()
 	quotas = inNamespace(quotas, o.Namespace)
-	if !needsPlacement && len(quotas) == 0 {
+	if !needsPlacement && !isManaged && len(quotas) == 0 {
 		return nil
 	}
 	owner := facts.WorkloadOf(pod)
@@ -84,21 +83,21 @@ func obstacleAfter(pod *facts.Pod, o change.Object, edits []change.Edit) *rollou
 	next.Status.QOSClass = alloc.QOSClass(next, pod.Rules)
 	strategy := rollout.StrategyOf(owner)
 	obstacles := []*rollout.Obstacle{strategy.QuotaObstacle(pod.Object, next, quotas)}
+	question := rollout.Rollout{
+		Cluster: facts.SchedulerView(pod.Snap), Strategy: strategy, Old: facts.ReplicasOf(pod), New: next, NewRevision: true,
+		Pinned: podfit.IsDaemon(next), Growth: rollout.GrowthFor(pod),
+	}
 	if needsPlacement {
-		obstacles = append(obstacles, rollout.Rollout{
-			Cluster: facts.SchedulerView(pod.Snap), Strategy: strategy, Old: facts.ReplicasOf(pod), New: next, NewRevision: true,
-			Pinned: podfit.IsDaemon(next), Grows: grows,
-		}.Check().Obstacle())
+		obstacles = append(obstacles, question.Check().Obstacle())
 	}
-	known := slices.DeleteFunc(obstacles, func(obstacle *rollout.Obstacle) bool { return obstacle == nil || !obstacle.Known })
-	if len(known) == 0 {
-		return nil
+	if isManaged {
+		obstacles = append(obstacles, question.AskKubelets(rollout.ReadKubelets(pod.Snap)).Obstacle)
 	}
-	// Deleting old pods first is safe only if nothing else stops their successors.
-	if i := slices.IndexFunc(known, func(obstacle *rollout.Obstacle) bool { return !obstacle.OfSurge }); i >= 0 {
-		return known[i]
+	obstacle := rollout.FirstKnown(obstacles...)
+	if obstacle == nil || !obstacle.OfSurge {
+		return obstacle
 	}
-	return cmp.Or(rollout.FailingTemplate(pod), known[0])
+	return cmp.Or(rollout.FailingTemplate(pod), obstacle)
 }
 
 // editedPod returns a pod of workload o with the edits of its template. It returns false if one does not apply to a pod.
@@ -129,8 +128,7 @@ func withObstacleHandled(r check.Remedy, o change.Object, pod *facts.Pod, obstac
 	r.Steps = slices.Clone(r.Steps)
 	if obstacle.OfSurge {
 		first := slices.IndexFunc(r.Steps, startsRollout)
-		r.Steps = slices.Insert(r.Steps, first, strategyStep(owner, manualPlace(r.Steps[first:first+1], owner))...)
-		r.Cautions = r.Cautions.And(downtimeWarning(owner, obstacle))
+		r = withOldPodsFirst(r, first, r.Steps[first:first+1], owner, obstacle)
 		if rollout.StrategyOf(owner).Desired == 1 {
 			r.Risk = report.Downtime
 		}

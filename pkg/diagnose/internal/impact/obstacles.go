@@ -3,6 +3,7 @@ package impact
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -12,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/policy"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/rollout"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/internal/revision"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -23,19 +25,10 @@ import (
 func (r *Rollout) strategies() (before, after rollout.Strategy) {
 	before = rollout.Strategy{Desired: len(r.pods), Current: len(r.pods)}
 	after = rollout.Strategy{Desired: r.replicas, Current: len(r.pods)}
-	if r.Kind != "Deployment" || r.replicas == 0 || len(r.pods) == 0 || deepEqual(r.Before, r.After) {
+	if r.Kind != "Deployment" || r.replicas == 0 || len(r.pods) == 0 || (deepEqual(r.Before, r.After) && !r.editsStrategy) {
 		return before, after
 	}
 	return before.OfDeployment(r.oldStrategy), after.OfDeployment(r.nextStrategy)
-}
-
-// strategyIn returns the strategy of a Deployment. One that cannot be decoded counts as the default.
-func strategyIn(object map[string]any) appsv1.DeploymentStrategy {
-	strategy, err := decodeAs[appsv1.DeploymentStrategy](revision.At(object, "spec", "strategy"))
-	if err != nil {
-		return appsv1.DeploymentStrategy{}
-	}
-	return *strategy
 }
 
 // isNew reports whether after is a known obstacle that is worse than before. Either may be nil.
@@ -46,23 +39,127 @@ func isNew(before, after *rollout.Obstacle) bool {
 	return before == nil || (before.OfSurge && !after.OfSurge)
 }
 
-// checkSurge reports a Deployment whose new pod cannot start beside the old ones. The forecast reports those that have no room afterwards.
-func (a *assessment) checkSurge(cluster *podfit.Cluster, changed *Rollout) {
-	before, after := changed.strategies()
-	if !after.Surges || (before.Surges && !needsMore(changed.Before, changed.After)) {
+// rolloutCheck asks package rollout about the changed workloads.
+type rolloutCheck struct {
+	*assessment
+	cluster  *podfit.Cluster
+	kubelets rollout.Kubelets
+	// nextPools are the NodePools with the change.
+	nextPools map[string]*karpenter.NodePool
+}
+
+func (a *assessment) newRolloutCheck(cluster *podfit.Cluster, edits []edit[karpenter.NodePool]) rolloutCheck {
+	pools := map[string]*karpenter.NodePool{}
+	maps.Copy(pools, a.before.Cluster.Pools)
+	for _, edited := range edits {
+		if edited.next == nil {
+			delete(pools, edited.Name)
+			continue
+		}
+		pool := *cmp.Or(pools[edited.Name], edited.next)
+		pool.Spec = edited.next.Spec
+		pools[edited.Name] = &pool
+	}
+	return rolloutCheck{assessment: a, cluster: cluster, kubelets: rollout.ReadKubelets(a.Cluster.Snap), nextPools: pools}
+}
+
+// report adds a workload whose new pods cannot start beside the old ones, or are rejected by a kubelet. The forecast reports those that have
+// no room afterwards.
+func (c rolloutCheck) report(changed *Rollout) {
+	if changed.After == nil || changed.replicas == 0 {
 		return
 	}
-	grows := len(a.before.Cluster.Pools)+len(a.Cluster.NodeGroups()) > 0
-	if grows && len(podfit.ClaimNames(changed.After)) == 0 {
-		return
+	before := c.question(changed, changed.Before, changed.oldStrategy, c.before.Cluster.Pools)
+	after := c.question(changed, changed.After, changed.nextStrategy, c.nextPools)
+	after.Strategy.Desired = changed.replicas
+	if changed.Kind == "Deployment" {
+		after.Strategy = after.Strategy.OfDeployment(changed.nextStrategy)
 	}
-	outcome := func(strategy rollout.Strategy, pod *corev1.Pod) rollout.Outcome {
-		return rollout.Rollout{Cluster: cluster, Strategy: strategy, Old: changed.keptPods(), New: pod, NewRevision: true, Grows: grows}.Check()
+	if obstacle := rollout.FirstKnown(c.ofReplacedPods(changed, before, after), c.ofAddedPods(changed, before, after)); obstacle != nil {
+		c.addObstacle(changed, obstacle, obstacleAdvice(obstacle))
 	}
-	next := outcome(after, changed.After).Obstacle()
-	if next != nil && next.OfSurge && isNew(outcome(before, changed.Before).Obstacle(), next) {
-		a.addObstacle(changed, next, "Set maxSurge to 0 and maxUnavailable to 1, which takes one pod down at a time")
+}
+
+func (c rolloutCheck) question(changed *Rollout, pod *corev1.Pod, settings appsv1.DeploymentStrategy, pools map[string]*karpenter.NodePool) rollout.Rollout {
+	question := rollout.Rollout{
+		Cluster: c.cluster, Old: changed.keptPods(), New: pod, NewRevision: true, Pinned: changed.Kind == "DaemonSet",
+		Strategy: rollout.Strategy{Desired: len(changed.pods), Current: len(changed.pods)},
+		Growth:   rollout.Growth{Snap: c.Cluster.Snap, Pools: pools, Groups: c.Cluster.Autoscaler().Status.Groups},
 	}
+	if changed.Kind == "Deployment" {
+		question.Strategy = question.Strategy.OfDeployment(settings)
+	}
+	// A pod that selects other nodes may leave the pool of its predecessor.
+	if host := c.cluster.Host(changed.After.Spec.NodeName); host != nil && podfit.MatchesNodeAffinity(orEmpty(pod), host.Node) {
+		question.Growth.Host = *host
+	}
+	return question
+}
+
+// ofReplacedPods returns the obstacle that the change adds to the replacement of the present pods, or nil.
+func (c rolloutCheck) ofReplacedPods(changed *Rollout, before, after rollout.Rollout) *rollout.Obstacle {
+	if len(after.Old) == 0 {
+		return nil
+	}
+	podChanges := !deepEqual(changed.Before, changed.After)
+	startsToSurge := after.Strategy.Surges && !before.Strategy.Surges && (podChanges || changed.editsStrategy)
+	var found []*rollout.Obstacle
+	needsRoom := startsToSurge || (after.Strategy.Surges && needsMore(changed.Before, changed.After))
+	if needsRoom && !after.Growth.TakesAny(after.New) {
+		if next := after.Check().Obstacle(); next != nil && next.OfSurge && isNew(before.Check().Obstacle(), next) {
+			found = append(found, next)
+		}
+	}
+	if podChanges || startsToSurge {
+		if next := c.askKubelets(changed, after); next != nil && isNew(before.AskKubelets(c.kubelets).Obstacle, next) {
+			found = append(found, next)
+		}
+	}
+	return rollout.FirstKnown(found...)
+}
+
+// ofAddedPods returns what keeps an added replica from starting on a node that has room, or nil.
+func (c rolloutCheck) ofAddedPods(changed *Rollout, before, after rollout.Rollout) *rollout.Obstacle {
+	if !changed.hasReplicas() || changed.replicas <= len(changed.pods) {
+		return nil
+	}
+	after.KeepsOld = true
+	after.Strategy.Surges = false
+	after.New = changed.newReplica(changed.After, len(changed.pods), c.now())
+	if len(podfit.ClaimNames(after.New)) > 0 {
+		if disk := after.Check().Disk; disk != nil && (len(before.Old) == 0 || isNew(before.Check().Disk, disk)) {
+			return disk
+		}
+	}
+	if changed.isResized() { // the old pods do not show what their successors leave
+		return nil
+	}
+	return c.askKubelets(changed, after)
+}
+
+func (c rolloutCheck) askKubelets(changed *Rollout, question rollout.Rollout) *rollout.Obstacle {
+	if !c.kubelets.Manages(question.New) {
+		cpus := alloc.RequestsOf(question.New, alloc.Rules{}).CPUs
+		if cpus > 0 && changed.isResized() && c.kubelets[question.New.Spec.NodeName] == nil {
+			c.addNote("No kubelet was read; one that assigns exclusive CPUs may reject the pods of %s.", changed)
+		}
+		return nil
+	}
+	admission := question.AskKubelets(c.kubelets)
+	if len(admission.Unread) > 0 {
+		c.addNote("The kubelet of %s was not read, and may reject the pods of %s.", c.list(admission.Unread), changed)
+	}
+	return admission.Obstacle
+}
+
+func obstacleAdvice(obstacle *rollout.Obstacle) string {
+	switch {
+	case obstacle.OfSurge:
+		return "Set maxSurge to 0 and maxUnavailable to 1, which takes one pod down at a time"
+	case obstacle.Reason == rollout.VolumeInUse:
+		return "Give each replica its own claim, as a StatefulSet does, or use a ReadWriteMany volume"
+	}
+	return "Request a size that the kubelet admits, or keep the pods off that node"
 }
 
 // checkQuotas reports the workloads whose new pods a ResourceQuota rejects. Those of one namespace share its room.

@@ -37,6 +37,7 @@ type Rollout struct {
 	replicas int
 	// oldStrategy and nextStrategy are those of an edited Deployment.
 	oldStrategy, nextStrategy appsv1.DeploymentStrategy
+	editsStrategy             bool
 }
 
 // Subject is the workload, or one of its containers, as the subject of a finding.
@@ -103,8 +104,9 @@ func (a *assessment) editedRollout(all *workloads, change edit[workloadSpec]) *R
 		rollout.replicas = 0
 		return rollout
 	}
-	rollout.oldStrategy = strategyIn(change.Before)
-	rollout.nextStrategy = strategyIn(change.After)
+	rollout.oldStrategy = diff.StrategyIn(change.Before)
+	rollout.nextStrategy = diff.StrategyIn(change.After)
+	rollout.editsStrategy = slices.ContainsFunc(change.Keys, diff.IsStrategy)
 	isScaled := change.Before == nil || slices.ContainsFunc(change.Keys, isReplicas)
 	if isScaled && change.next.replicas != nil {
 		rollout.replicas = int(*change.next.replicas)

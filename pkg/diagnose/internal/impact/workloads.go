@@ -79,6 +79,7 @@ func (a *assessment) applyWorkloads(objects *changes) (*workloads, error) {
 	for _, rollout := range all.rollouts {
 		a.checkUnsimulated(schedule, rollout)
 	}
+	obstacles := a.newRolloutCheck(schedule.cluster, objects.pools)
 	added := 0
 	for _, rollout := range all.rollouts {
 		if rollout.After != nil && rollout.replicas > 0 && slices.ContainsFunc(rollout.pods, isRunning) {
@@ -91,11 +92,12 @@ func (a *assessment) applyWorkloads(objects *changes) (*workloads, error) {
 		if added > maxAddedPods {
 			return nil, fmt.Errorf("the files add more than %d pods", maxAddedPods)
 		}
-		a.rollOut(schedule, rollout)
+		a.rollOut(schedule, obstacles, rollout)
 	}
 	// DaemonSets and Jobs follow, so that they see the nodes as the rollouts above leave them.
 	for _, rollout := range slices.SortedStableFunc(slices.Values(all.rollouts), deletedFirstAndNewLast) {
 		if rollout.Kind == "DaemonSet" {
+			obstacles.report(rollout)
 			all.rejections[rollout] = a.rollOutDaemonSet(schedule, rollout)
 		} else if !rollout.hasReplicas() {
 			a.addJobProbes(schedule, all, rollout)
@@ -112,13 +114,13 @@ func isRunning(pod *corev1.Pod) bool {
 
 // rollOut replaces the pods of a Deployment or StatefulSet. A new pod stays on its predecessor's node if it fits there. The other pods, and
 // added replicas, are left to the forecast's scheduler.
-func (a *assessment) rollOut(schedule *schedule, rollout *Rollout) {
+func (a *assessment) rollOut(schedule *schedule, obstacles rolloutCheck, rollout *Rollout) {
 	kept := rollout.keptPods()
 	for _, surplus := range rollout.pods[len(kept):] {
 		schedule.remove(surplus)
 	}
+	obstacles.report(rollout)
 	if len(kept) > 0 && !deepEqual(rollout.Before, rollout.After) {
-		a.checkSurge(schedule.cluster, rollout)
 		schedule.replace(rollout, kept)
 	}
 	if rollout.After == nil {

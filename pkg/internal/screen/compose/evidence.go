@@ -45,6 +45,13 @@ func Code(answer report.Answer) string {
 
 // checkedText says in a few words how far a fix was checked.
 func checkedText(check *report.Check) string {
+	if check != nil && check.OtherNodesUnread {
+		return outcomeText(check) + "; other nodes not read"
+	}
+	return outcomeText(check)
+}
+
+func outcomeText(check *report.Check) string {
 	switch {
 	case check == nil:
 		return ""

@@ -2,7 +2,6 @@ package managers
 
 import (
 	"cmp"
-	"errors"
 	"maps"
 	"slices"
 
@@ -11,7 +10,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc/node"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/trace"
-	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 )
@@ -170,36 +168,4 @@ func MisfitReason(m podfit.Misfit) string {
 		return "OutOf" + string(m.Resource)
 	}
 	return string(m.Predicate)
-}
-
-// RejectionAsReplacement returns the reason for which the kubelet would reject pod after old has terminated, or "" if it would admit it.
-// old may be nil. The error names the data that the simulation lacks.
-func (n *Node) RejectionAsReplacement(pod, old *corev1.Pod) (string, error) {
-	h, err := n.ManagerState(true)
-	if err == nil && !h.Unmanaged {
-		_, err = h.Start() // only to check that the simulated kubelet starts
-	}
-	if err != nil {
-		return "", err
-	}
-	var gone []types.UID
-	if old != nil {
-		uid := cgroup.PodUID(old)
-		h.ReplayInput = h.WithoutPod(uid)
-		gone = []types.UID{types.UID(uid)}
-	}
-	pod = n.AsNewlyCreatedPod(pod)
-	switch a, err := n.Admit(h, pod, gone...); {
-	case err != nil:
-		return "", err
-	case a.RejectionReason() != "":
-		return a.RejectionReason(), nil
-	case !h.Unmanaged && n.assumesEmptyState():
-		return "", errors.New("the kubelet's checkpoints were not read")
-	case !a.FitKnown:
-		return "", errors.New("the node's allocatable or the requests of its pods are not known")
-	case !h.Unmanaged && n.DependsOnUnlocatedDevices(h.ReplayInput, pod, gone...):
-		return "", errors.New("the NUMA nodes of the pod's devices are not known")
-	}
-	return "", nil
 }

@@ -22,7 +22,14 @@ func TestRejectionInPlaceOf(t *testing.T) {
 		want bool
 	}{{"6", b.Pod(), true}, {"6", nil, false}, {"7", b.Pod(), false}} {
 		pod := bundletest.GuaranteedPod("b", 2, c.cpus)
-		if reason, err := managers.Of(n).RejectionAsReplacement(&pod, c.old); err != nil || (reason == "") != c.want {
+		replacement, err := managers.Of(n).StartReplacement()
+		if err == nil && c.old != nil {
+			err = replacement.Remove(c.old)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		if reason, err := replacement.Admit(&pod); err != nil || (reason == "") != c.want {
 			t.Errorf("%s CPUs, replacing %v: %q, %v", c.cpus, c.old != nil, reason, err)
 		}
 	}

@@ -84,7 +84,7 @@ func (r Rollout) mayLeave(node string) bool {
 	for i := range r.Cluster.Hosts {
 		host := &r.Cluster.Hosts[i]
 		fits := len(filter.Check(host).Misfits) == 0
-		getsNewNode := host.Node.Name == node && !fits && r.Grows
+		getsNewNode := host.Node.Name == node && !fits && r.newNodeFor(r.New, filter) == inOpenZone
 		if getsNewNode || (host.Node.Name != node && fits) {
 			return true
 		}
@@ -93,7 +93,7 @@ func (r Rollout) mayLeave(node string) bool {
 }
 
 // fileDrivers are parts of the names of CSI drivers that attach nothing, so that Kubernetes does not enforce ReadWriteOnce for them.
-var fileDrivers = []string{"nfs", "efs", "fsx", "file", "smb", "cephfs", "lustre", "fuse", "blob", "s3", "hostpath"}
+var fileDrivers = []string{"nfs", "efs", "fsx", "file", "smb", "lustre", "fuse", "blob", "s3", "hostpath"}
 
 // mayAttachToOneNode follows the attach controller, which goes by the access modes of the volume. volume is nil if it was not read.
 func mayAttachToOneNode(claim *corev1.PersistentVolumeClaim, volume *corev1.PersistentVolume) bool {

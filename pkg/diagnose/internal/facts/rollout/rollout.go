@@ -1,5 +1,6 @@
 // Package rollout answers whether the pods of a workload can be replaced to the end. Every fix that replaces pods asks it, and so does
-// plan -f. It knows the update strategy, ResourceQuotas, the scheduler's filters, and disks that only one node can attach.
+// plan -f. It knows the update strategy, ResourceQuotas, the scheduler's filters, autoscalers, disks that only one node can attach, and
+// the kubelet's resource managers.
 package rollout
 
 import (
@@ -23,8 +24,7 @@ type Rollout struct {
 	KeepsOld bool
 	// A Bound pod bypasses the scheduler. A Pinned pod can run only on the node of its predecessor.
 	Bound, Pinned bool
-	// Grows is set if an autoscaler may add a node for the new pod.
-	Grows bool
+	Growth        Growth
 }
 
 // Obstacle is a reason for which a rollout does not finish.
@@ -36,6 +36,21 @@ type Obstacle struct {
 	OfSurge bool
 	// OnOneNode is set if no other node can run the pod. TooLarge is set if the pod would not fit even beside DaemonSet pods alone.
 	OnOneNode, TooLarge bool
+	// Elsewhere is set if the rejecting kubelet runs no pod of the workload.
+	Elsewhere bool
+	// NeedsNewZone is set if a new node helps only in a zone that is not known to exist.
+	NeedsNewZone bool
+}
+
+// FirstKnown returns a known obstacle, or nil. One that outlasts a change of the strategy comes first, because deleting old pods is safe only
+// if nothing else stops their successors.
+func FirstKnown(obstacles ...*Obstacle) (first *Obstacle) {
+	for _, obstacle := range obstacles {
+		if obstacle != nil && obstacle.Known && (first == nil || (first.OfSurge && !obstacle.OfSurge)) {
+			first = obstacle
+		}
+	}
+	return first
 }
 
 // Outcome says whether the new pods can start. The zero value means that they can.
@@ -50,7 +65,8 @@ type Outcome struct {
 	NeedsAllNodes bool
 }
 
-// Check places the new pods. See [Strategy.QuotaObstacle] for whether they are created.
+// Check places the new pods. See [Strategy.QuotaObstacle] for whether they are created, and [Rollout.AskKubelets] for
+// whether they are admitted.
 func (r Rollout) Check() Outcome {
 	outcome := r.checkRoom()
 	outcome.Disk = r.diskObstacle()

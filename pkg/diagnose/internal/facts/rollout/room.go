@@ -85,12 +85,16 @@ func (t *trial) outcomeOf(failed *replica, ofSurge bool) Outcome {
 	case noEligibleNode:
 		return Outcome{NodesUnread: true, NeedsAllNodes: needsAllNodes}
 	}
-	onEveryNode := onOneNode || misfit.Predicate == podfit.VolumeInUse || (nodesKnown && !t.Grows)
+	added := t.newNodeFor(failed.pod, t.filter.ForReplica(failed.pod))
+	// Unread nodes are taken to be in the zones of the pools.
+	zonesTaken := added == inExcludedZones && misfit.Predicate == podfit.PodAntiAffinity && misfit.Key != corev1.LabelHostname
+	mayGrow := added == inOpenZone || added == inUnknownZone
+	onEveryNode := onOneNode || misfit.Predicate == podfit.VolumeInUse || zonesTaken || (nodesKnown && !mayGrow)
 	preempts := len(failed.closest.Victims(failed.pod)) > 0
 	assumesSurge := ofSurge && t.Strategy.Assumed
-	return Outcome{NeedsAllNodes: needsAllNodes, Room: &Obstacle{
+	return Outcome{NeedsAllNodes: needsAllNodes && !zonesTaken, Room: &Obstacle{
 		Violation: failed.violation(), Known: onEveryNode && !preempts && !assumesSurge, OfSurge: ofSurge,
-		OnOneNode: onOneNode, TooLarge: t.exceedsEmptyNodes(failed.pod),
+		OnOneNode: onOneNode, TooLarge: t.exceedsEmptyNodes(failed.pod), NeedsNewZone: added == inUnknownZone,
 	}}
 }
 

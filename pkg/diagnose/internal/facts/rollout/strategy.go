@@ -18,6 +18,8 @@ type Strategy struct {
 	Desired, Current int
 	// Surges is set if no old pod is deleted until a new one is ready.
 	Surges bool
+	// Overlaps is set if a new pod can be created while an old one still terminates.
+	Overlaps bool
 	// Assumed is set if the workload was not read.
 	Assumed bool
 	// MaxSurge and MaxUnavailable are the fields of a rolling update, with their defaults.
@@ -58,7 +60,8 @@ func (s Strategy) OfDeployment(settings appsv1.DeploymentStrategy) Strategy {
 	s.MaxUnavailable = ptr.Deref(rolling.MaxUnavailable, intstr.FromString("25%"))
 	// As in the Deployment controller, maxUnavailable is rounded down and maxSurge is rounded up.
 	unavailable, _ := intstr.GetScaledValueFromIntOrPercent(&s.MaxUnavailable, s.Desired, false)
-	s.Surges = settings.Type != appsv1.RecreateDeploymentStrategyType && unavailable == 0 && s.allowsExtraPod()
+	s.Overlaps = settings.Type != appsv1.RecreateDeploymentStrategyType
+	s.Surges = s.Overlaps && unavailable == 0 && s.allowsExtraPod()
 	return s
 }
 

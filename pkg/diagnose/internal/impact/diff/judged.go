@@ -77,7 +77,7 @@ func TemplateOf(kind string, object map[string]any) map[string]any {
 
 // relevantChanges returns the differences between two versions of an object, in the fields that the simulation and the rules read.
 func relevantChanges(kind string, old, next map[string]any) []revision.Key {
-	return revision.Compare(relevantFields(kind, old), relevantFields(kind, next))
+	return append(revision.Compare(relevantFields(kind, old), relevantFields(kind, next)), surgeChanges(kind, old, next)...)
 }
 
 // changesFromStored returns the relevant differences between the cluster's object and next. It skips the fields that a snapshot does not
@@ -87,7 +87,8 @@ func changesFromStored(object objectref.Object, stored, next map[string]any) []r
 		return nodeClassChanges(provider, stored, next)
 	}
 	return slices.DeleteFunc(relevantChanges(object.Kind, stored, next), func(key revision.Key) bool {
-		return key.Path.Last() != heapField && !isCollected(object, key.Path)
+		staysOnApply := IsStrategy(key) && key.New == nil
+		return staysOnApply || (key.Path.Last() != heapField && !isCollected(object, key.Path))
 	})
 }
 

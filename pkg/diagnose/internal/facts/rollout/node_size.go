@@ -1,66 +1,26 @@
-package fix
+package rollout
 
 import (
-	"cmp"
 	"math"
 	"slices"
 	"strconv"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 )
 
-// canProvisionNode reports whether Fargate, Autopilot or the NodePool of the pod's current node can launch a node that fits newPod.
-// There is no catalog of instance types, so node sizes are estimated as multiples of the current node.
-func canProvisionNode(pod *facts.Pod, newPod *corev1.Pod) bool {
-	if sizedByRequests(pod) {
-		return true
-	}
-	if pod.Node.Object == nil {
-		return false
-	}
-	pool := nodePoolOf(pod)
-	need := neededNodeShare(pod, newPod)
-	if !growsOnDemand(pod, pool) || (pool != nil && !hasRoomForNode(pool, pod.Node.Object, need)) {
-		return false
-	}
-	return allowsLargeEnoughNode(pod, newPod, pool, need)
-}
-
-// hostedPoolLabels mark the nodes of services that run Cluster Autoscaler outside the cluster.
-var hostedPoolLabels = []string{"cloud.google.com/gke-nodepool", "kubernetes.azure.com/agentpool", "doks.digitalocean.com/node-pool"}
-
-type runsAutoscalerKey struct{}
-
-// mayBeAutoscaled reports whether Cluster Autoscaler, or a NodePool other than the pod's own, may add a node for the pod.
-func mayBeAutoscaled(pod *facts.Pod) bool {
-	own := cmp.Or(pod.Node.Object, &corev1.Node{}).Labels
-	if slices.ContainsFunc(hostedPoolLabels, func(key string) bool { return own[key] != "" }) {
-		return true
-	}
-	nodes, _ := pod.Snap.Nodes()
-	for i := range nodes {
-		pool := nodes[i].Labels[karpenter.NodePoolLabel]
-		if pool != "" && pool != own[karpenter.NodePoolLabel] && podfit.IsNodeEligible(pod.Object, &nodes[i]) {
-			return true
-		}
-	}
-	return pod.Snap.Derived(runsAutoscalerKey{}, func() any {
-		pods, _ := pod.Snap.Pods()
-		_, err := pod.Snap.File("cluster/cluster-autoscaler-status.yaml")
-		return err == nil || slices.ContainsFunc(pods, func(other corev1.Pod) bool { return strings.Contains(other.Name, "cluster-autoscaler") })
-	}).(bool)
-}
+// There is no catalog of instance types, so node sizes are estimated as multiples of the present node.
 
 // allowsLargeEnoughNode reports whether the NodePool's requirements, and the node selector and required node affinity of newPod, all allow
 // a node of the needed size. pool may be nil.
-func allowsLargeEnoughNode(pod *facts.Pod, newPod *corev1.Pod, pool *karpenter.NodePool, need nodeShare) bool {
+func (g Growth) allowsLargeEnoughNode(newPod *corev1.Pod, pool *karpenter.NodePool, need nodeShare) bool {
 	allows := func(requirements []corev1.NodeSelectorRequirement) bool {
-		return !slices.ContainsFunc(requirements, func(r corev1.NodeSelectorRequirement) bool { return allowsOnlySmallerNodes(pod, r, need) })
+		return !slices.ContainsFunc(requirements, func(r corev1.NodeSelectorRequirement) bool { return g.allowsOnlySmallerNodes(r, need) })
 	}
 	var required []corev1.NodeSelectorRequirement
 	if pool != nil {
@@ -85,14 +45,11 @@ type nodeShare struct{ cpu, memory float64 }
 func (s nodeShare) largest() float64 { return max(s.cpu, s.memory) }
 
 // neededNodeShare returns the requests of newPod plus the daemon pods of the current node, as multiples of that node's allocatable.
-func neededNodeShare(podFacts *facts.Pod, newPod *corev1.Pod) nodeShare {
-	pods := []*corev1.Pod{newPod}
-	if fit, known := podFacts.FitOn(podFacts.Node.Object, podFacts.Object); known {
-		pods = append(pods, fit.Emptied().Pods...) // Only the daemon pods remain on an emptied node.
-	}
+func (g Growth) neededNodeShare(newPod *corev1.Pod) nodeShare {
+	pods := append(g.Host.Emptied().Pods, newPod)
 	var sum nodeShare
 	for _, pod := range pods {
-		s := shareOf(podfit.Requests(pod), podFacts.Node.Object)
+		s := shareOf(podfit.Requests(pod), g.Host.Node)
 		sum = nodeShare{sum.cpu + s.cpu, sum.memory + s.memory}
 	}
 	return sum
@@ -125,12 +82,21 @@ func roundUpToPowerOfTwo(multiple float64) float64 { return math.Exp2(math.Ceil(
 // hasRoomForNode reports whether a pool's limits leave room for one more node of the needed size.
 func hasRoomForNode(pool *karpenter.NodePool, current *corev1.Node, need nodeShare) bool {
 	capacity := facts.MergeResourceLists(current.Status.Allocatable, current.Status.Capacity)
-	for name, added := range map[corev1.ResourceName]float64{
-		corev1.ResourceCPU:    roundUpToPowerOfTwo(need.largest()) * amountOf(capacity, corev1.ResourceCPU),
-		corev1.ResourceMemory: roundUpToPowerOfTwo(need.largest()) * amountOf(capacity, corev1.ResourceMemory),
-		"nodes":               1,
-	} {
-		if _, limited := pool.Spec.Limits[name]; limited && amountOf(pool.Status.Resources, name)+added > amountOf(pool.Spec.Limits, name) {
+	added := corev1.ResourceList{}
+	for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
+		const largest = 1 << 62
+		millis := 1000 * roundUpToPowerOfTwo(need.largest()) * amountOf(capacity, name)
+		added[name] = *resource.NewMilliQuantity(int64(min(millis, largest)), resource.DecimalSI)
+	}
+	return hasRoomFor(pool, added)
+}
+
+// hasRoomFor reports whether a pool's limits leave room for one more node that has at least these amounts.
+func hasRoomFor(pool *karpenter.NodePool, added corev1.ResourceList) bool {
+	for name := range pool.Spec.Limits {
+		left := amountOf(pool.Spec.Limits, name) - amountOf(pool.Status.Resources, name)
+		everyNodeCounts := name == corev1.ResourceCPU || name == corev1.ResourceMemory || name == "nodes"
+		if amountOf(added, name) > left || (everyNodeCounts && left <= 0) {
 			return false
 		}
 	}
@@ -145,8 +111,8 @@ var (
 
 // allowsOnlySmallerNodes reports whether a node selector requirement restricts the instance size, and allows no size that is known to
 // be large enough. need is the required size as a multiple of the pod's current node.
-func allowsOnlySmallerNodes(pod *facts.Pod, r corev1.NodeSelectorRequirement, need nodeShare) bool {
-	node := pod.Node.Object
+func (g Growth) allowsOnlySmallerNodes(r corev1.NodeSelectorRequirement, need nodeShare) bool {
+	node := g.Host.Node
 	if slices.Contains(memoryLabels, r.Key) {
 		return exceedsRequirement(r, node, amountOf(node.Status.Allocatable, corev1.ResourceMemory)/(1<<20), need.memory)
 	}
@@ -157,7 +123,7 @@ func allowsOnlySmallerNodes(pod *facts.Pod, r corev1.NodeSelectorRequirement, ne
 	if r.Operator != corev1.NodeSelectorOpIn || (!isSizeLabel && !slices.Contains(typeLabels, r.Key)) {
 		return false
 	}
-	nodes, _ := pod.Snap.Nodes()
+	nodes, _ := g.Snap.Nodes()
 	family, size, _ := strings.Cut(node.Labels[corev1.LabelInstanceTypeStable], ".")
 	isLargeEnough := func(value string) bool {
 		if value == node.Labels[r.Key] { // the size of the current node
@@ -202,4 +168,58 @@ func xlargeMultiple(size string) float64 {
 		return math.Exp2(float64(i + 1 - len(doubling)))
 	}
 	return float64(largestNumber([]string{strings.TrimSuffix(size, "xlarge")}))
+}
+
+// memoryLabels hold an instance's memory in MiB.
+var memoryLabels = []string{"karpenter.k8s.aws/instance-memory", "eks.amazonaws.com/instance-memory", "karpenter.azure.com/sku-memory"}
+
+// MaxNodeMemory estimates the allocatable memory, in bytes, of the largest node that a NodePool's requirements and limits allow.
+// It returns 0 if they set no known bound.
+func (g Growth) MaxNodeMemory(pool *karpenter.NodePool) int64 {
+	if pool == nil {
+		return 0
+	}
+	// A larger instance is taken to reserve the same share of its memory as the present one.
+	status := g.Host.Node.Status
+	usable := 1.0
+	if capacity := status.Capacity.Memory().AsApproximateFloat64(); capacity > 0 {
+		usable = min(status.Allocatable.Memory().AsApproximateFloat64()/capacity, 1)
+	}
+	bounds := []int64{int64(pool.Spec.Limits.Memory().AsApproximateFloat64() * usable)}
+	for _, r := range pool.Spec.Template.Spec.Requirements {
+		boundsAbove := slices.Contains([]corev1.NodeSelectorOperator{corev1.NodeSelectorOpIn, corev1.NodeSelectorOpLt, "Lte"}, r.Operator)
+		if slices.Contains(memoryLabels, r.Key) && boundsAbove {
+			bounds = append(bounds, int64(float64(largestNumber(r.Values)<<20)*usable))
+		} else if r.Key == corev1.LabelInstanceTypeStable && r.Operator == corev1.NodeSelectorOpIn {
+			bounds = append(bounds, g.maxMemoryOfInstanceTypes(r.Values))
+		}
+	}
+	bounds = slices.DeleteFunc(bounds, func(bytes int64) bool { return bytes <= 0 })
+	if len(bounds) == 0 {
+		return 0
+	}
+	return slices.Min(bounds)
+}
+
+// largestNumber returns the largest of the values that parse as integers, or 0 if none is positive.
+func largestNumber(values []string) (largest int64) {
+	for _, value := range values {
+		if n, err := strconv.ParseInt(value, 10, 32); err == nil {
+			largest = max(largest, n)
+		}
+	}
+	return largest
+}
+
+// maxMemoryOfInstanceTypes returns the largest allocatable memory among the instance types, or 0 unless a node of each type was read.
+func (g Growth) maxMemoryOfInstanceTypes(types []string) (largest int64) {
+	nodes, _ := g.Snap.Nodes()
+	for _, name := range types {
+		i := slices.IndexFunc(nodes, func(n corev1.Node) bool { return n.Labels[corev1.LabelInstanceTypeStable] == name })
+		if i < 0 {
+			return 0
+		}
+		largest = max(largest, nodes[i].Status.Allocatable.Memory().Value())
+	}
+	return largest
 }

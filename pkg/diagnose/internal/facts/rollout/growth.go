@@ -1,0 +1,165 @@
+package rollout
+
+import (
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/platform"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+)
+
+// Growth decides whether an autoscaler adds room for a new pod. The zero value adds none.
+type Growth struct {
+	Snap *snapshot.Snapshot
+	// Host runs a present pod of the workload, and is the model of a new node. Its Node may be nil.
+	Host podfit.Host
+	// Pools are Karpenter's NodePools, and Groups are Cluster Autoscaler's node groups.
+	Pools  map[string]*karpenter.NodePool
+	Groups []autoscaler.Group
+
+	// serverless is set if the platform provides a machine for any pod.
+	serverless bool
+	// groupsUnread is set if Cluster Autoscaler may run although there are no Groups. poolsUnread lets the label of a node stand for
+	// its NodePool.
+	groupsUnread, poolsUnread bool
+}
+
+// hostedPoolLabels mark the nodes of services that run Cluster Autoscaler outside the cluster.
+var hostedPoolLabels = []string{"cloud.google.com/gke-nodepool", "kubernetes.azure.com/agentpool", "doks.digitalocean.com/node-pool"}
+
+type growthKey struct{}
+
+// GrowthFor returns the autoscalers that the snapshot of a pod shows or suggests.
+var GrowthFor = facts.MemoizePerPod(func(pod *facts.Pod) Growth {
+	var growth Growth
+	if pod.Snap != nil {
+		growth = pod.Snap.Derived(growthKey{}, func() any { return readGrowth(pod.Snap) }).(Growth)
+	}
+	growth.Host, _ = pod.FitOn(pod.Node.Object, pod.Object)
+	growth.poolsUnread = true
+	growth.Host.Node = pod.Node.Object
+	growth.serverless = pod.OnFargate() || platform.Of(pod.Node.Object).Name == platform.Autopilot
+	growth.groupsUnread = growth.groupsUnread || slices.ContainsFunc(hostedPoolLabels, func(key string) bool { return growth.label(key) != "" })
+	return growth
+})
+
+// readGrowth treats a pool or a status that cannot be decoded as not read.
+func readGrowth(s *snapshot.Snapshot) Growth {
+	growth := Growth{Snap: s, Pools: map[string]*karpenter.NodePool{}}
+	data, _ := s.CustomList("nodepools.karpenter.sh")
+	pools, _ := karpenter.DecodeNodePools(data)
+	for i := range pools {
+		growth.Pools[pools[i].Name] = &pools[i]
+	}
+	data, err := s.File("cluster/cluster-autoscaler-status.yaml")
+	if err == nil {
+		status, _ := autoscaler.ParseStatus(data)
+		growth.Groups = status.Groups
+	}
+	pods, _ := s.Pods()
+	growth.groupsUnread = err == nil || slices.ContainsFunc(pods, func(pod corev1.Pod) bool { return strings.Contains(pod.Name, "cluster-autoscaler") })
+	return growth
+}
+
+func (g Growth) label(key string) string {
+	if g.Host.Node == nil {
+		return ""
+	}
+	return g.Host.Node.Labels[key]
+}
+
+// OwnPool returns the NodePool of the present node, or nil if it was not read. grows is set if it launches nodes for pending pods.
+func (g Growth) OwnPool() (pool *karpenter.NodePool, grows bool) {
+	name := g.label(karpenter.NodePoolLabel)
+	pool = g.Pools[name]
+	if pool == nil {
+		return nil, name != "" && g.poolsUnread
+	}
+	return pool, !pool.IsStatic()
+}
+
+// Launches reports whether Fargate, Autopilot or the NodePool of the present node can launch a node that is large enough for a pod.
+func (g Growth) Launches(pod *corev1.Pod) bool {
+	pool, grows := g.OwnPool()
+	if g.serverless || !grows {
+		return g.serverless
+	}
+	need := g.neededNodeShare(pod)
+	return (pool == nil || hasRoomForNode(pool, g.Host.Node, need)) && g.allowsLargeEnoughNode(pod, pool, need)
+}
+
+// MayAdd reports whether any autoscaler may add a node for a pod, in some zone.
+func (g Growth) MayAdd(pod *corev1.Pod) bool { return g.Launches(pod) || len(g.poolsFor(pod)) > 0 }
+
+// TakesAny reports whether a new node may take a pod, wherever the other pods run. The rollout then has no known lack of room.
+func (g Growth) TakesAny(pod *corev1.Pod) bool {
+	repelsBeyondNode := slices.ContainsFunc(podfit.AntiAffinityTerms(pod), func(term podfit.Term) bool { return term.TopologyKey != corev1.LabelHostname })
+	return !repelsBeyondNode && len(podfit.ClaimNames(pod)) == 0 && g.MayAdd(pod)
+}
+
+// poolsFor returns the pools that are below their limits and may take a pod. nil stands for a pool or node group whose settings are unknown.
+func (g Growth) poolsFor(pod *corev1.Pod) (pools []*karpenter.NodePool) {
+	own, _ := g.OwnPool()
+	if g.Launches(pod) {
+		pools = append(pools, own)
+	}
+	for _, pool := range g.Pools {
+		if pool != own && !pool.IsStatic() && hasRoomFor(pool, podfit.Requests(pod)) && mayTake(pool, pod) {
+			pools = append(pools, pool)
+		}
+	}
+	belowMaximum := slices.ContainsFunc(g.Groups, func(group autoscaler.Group) bool { return group.Max == 0 || group.Size() < group.Max })
+	if belowMaximum || (len(g.Groups) == 0 && g.groupsUnread) || g.hasUnreadPoolFor(pod) {
+		pools = append(pools, nil)
+	}
+	return pools
+}
+
+func (g Growth) hasUnreadPoolFor(pod *corev1.Pod) bool {
+	if !g.poolsUnread || g.Snap == nil || len(g.Pools) > 0 {
+		return false
+	}
+	nodes, _ := g.Snap.Nodes()
+	for i := range nodes {
+		name := nodes[i].Labels[karpenter.NodePoolLabel]
+		if name != "" && name != g.label(karpenter.NodePoolLabel) && podfit.IsNodeEligible(pod, &nodes[i]) {
+			return true
+		}
+	}
+	return false
+}
+
+// providerDomains are parts of the labels that a node can get without its NodePool naming them.
+var providerDomains = []string{"kubernetes.io/", "karpenter.", "k8s.aws/", "amazonaws.com/", "azure.com/"}
+
+// mayTake reports whether neither the taints nor the labels of a NodePool exclude a pod.
+func mayTake(pool *karpenter.NodePool, pod *corev1.Pod) bool {
+	template := pool.Spec.Template
+	node := &corev1.Node{Spec: corev1.NodeSpec{Taints: template.Spec.Taints}}
+	node.Labels = labels.Merge(template.Metadata.Labels, labels.Set{karpenter.NodePoolLabel: pool.Name})
+	if _, untolerated := podfit.UntoleratedTaint(pod, node); untolerated {
+		return false
+	}
+	return !slices.ContainsFunc(podfit.RequiredLabels(pod), func(required podfit.RequiredLabel) bool {
+		key := required.Requirement.Key
+		isOpen := slices.ContainsFunc(providerDomains, func(domain string) bool { return strings.Contains(key, domain) }) ||
+			slices.ContainsFunc(template.Spec.Requirements, func(r karpenter.Requirement) bool { return r.Key == key })
+		if !isOpen || node.Labels[key] != "" {
+			return !required.MetBy(node)
+		}
+		isAllowed := func(value string) bool { return allowsLabel(pool, key, value) }
+		return required.Requirement.Operator == corev1.NodeSelectorOpIn && !slices.ContainsFunc(required.Requirement.Values, isAllowed)
+	})
+}
+
+func allowsLabel(pool *karpenter.NodePool, key, value string) bool {
+	return pool == nil || !slices.Contains(disruption.Unsatisfied(map[string]string{key: value}, pool.Spec.Template.Spec.Requirements), key)
+}
