@@ -64,6 +64,7 @@ func (o *explainOptions) explainLog(ctx context.Context, s *snapshot.Snapshot, n
 // failed to give.
 func (o *explainOptions) explainIn(ctx context.Context, s *snapshot.Snapshot, kind report.Kind, names []string, want collect.Request, failed map[string]error, one func(*snapshot.Snapshot, string) (report.Report, error)) error {
 	o.data, o.live = s, o.from == ""
+	o.karpenter.noteOverriddenPrices(o.ErrOut, s)
 	var reports []report.Report
 	var errs []error
 	for i, name := range names {

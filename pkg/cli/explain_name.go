@@ -31,6 +31,10 @@ func (o *ExplainPodOptions) explainBareName(cmd *cobra.Command, arg string) erro
 			return errors.Join(unsupported, hint)
 		}
 	}
+	isNoPod := collect.IsGone(err) || errors.As(err, new(*diagnose.NotFoundError)) || (err != nil && o.allNamespaces && len(o.names) > 0)
+	if hint := o.hintForOverview(arg, "", o.namespaceFlag); hint != nil && isNoPod {
+		return errors.Join(&unsupportedTypeError{resource: arg}, hint)
+	}
 	return err
 }
 
@@ -143,7 +147,36 @@ func (o *ExplainPodOptions) hintForUnsupportedType(ctx context.Context, object *
 	if object.isService() && o.from == "" && namespace != "" {
 		return o.hintForService(ctx, namespace, object.name)
 	}
-	return o.hintForWorkloads(ctx, namespace, object.name)
+	return errors.Join(o.hintForOverview(object.resource, object.name, object.namespace), o.hintForWorkloads(ctx, namespace, object.name))
+}
+
+func isNamespaceType(word string) bool {
+	return slices.Contains([]string{"ns", "namespace", "namespaces"}, strings.ToLower(word))
+}
+
+func isPDBType(word string) bool {
+	word, _, _ = strings.Cut(strings.ToLower(word), ".")
+	return slices.Contains([]string{"pdb", "poddisruptionbudget"}, strings.TrimSuffix(word, "s"))
+}
+
+// hintForOverview suggests the commands that answer for namespaces or PodDisruptionBudgets. It returns nil for any other type.
+func (o *ExplainPodOptions) hintForOverview(kind, name, namespace string) error {
+	hint := func(purpose string, words ...string) error {
+		return fmt.Errorf("%s, run: %s", purpose, o.commandOnSameSource(words...))
+	}
+	switch {
+	case isNamespaceType(kind) && name == "":
+		return hint("to compare the namespaces", "top", "namespaces")
+	case isNamespaceType(kind):
+		return errors.Join(hint("to see what it requests and uses", "top", "namespaces", name), hint("to list its problems", "scan", "-n", name))
+	case isPDBType(kind):
+		scope := nonEmptyFlags("-n", namespace)
+		if o.allNamespaces {
+			scope = []string{"-A"}
+		}
+		return hint("to see the nodes that PDBs block", append([]string{"top", "workloads", "--sort-by", "blocks"}, scope...)...)
+	}
+	return nil
 }
 
 // hintForWorkloads suggests an explain command for each workload of this name. It returns nil if there is none.

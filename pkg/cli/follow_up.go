@@ -68,6 +68,10 @@ func (o *sourceOptions) withFrom(command string, r *report.Report) string {
 	if !ok || !question.isAnsweredBy(o.opened, r) {
 		return command
 	}
+	return o.withInputs(command)
+}
+
+func (o *sourceOptions) withInputs(command string) string {
 	for _, path := range o.inputs() {
 		command += " --from " + change.Quote(path)
 	}

@@ -29,6 +29,9 @@ func formatSubcommands(cmd *cobra.Command, width int) string {
 		groups = commandGroups
 	}
 	rows, headings := subcommandRows(cmd, groups)
+	if width > 0 { // people get helm-diff from a fix, but scripts find the promised commands in this list
+		rows = slices.DeleteFunc(rows, func(row [2]string) bool { return strings.TrimSpace(row[0]) == "helm-diff" })
+	}
 	all := "Available Commands:\n" + formatTwoColumns(rows, width)
 	switch {
 	case len(groups) == 0:

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"io"
 	"os"
 	"strings"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/price"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/internal/week"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
 // karpenterOptions are what a question supposes of Karpenter and of Cluster Autoscaler.
@@ -25,8 +27,9 @@ type karpenterOptions struct {
 	timezone       string
 	zone           *time.Location
 	// pricesFile states prices, for commands that weigh them.
-	pricesFile string
-	prices     price.Metrics
+	pricesFile  string
+	prices      price.Metrics
+	pricesNoted bool
 }
 
 func (o *karpenterOptions) addFlags(cmd *cobra.Command) {
@@ -47,6 +50,17 @@ func (o *karpenterOptions) addZoneFlag(cmd *cobra.Command) {
 // addPriceFlags is for commands that weigh prices.
 func (o *karpenterOptions) addPriceFlags(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&o.pricesFile, "prices", "", "Hourly prices in USD: a file as plan -o prices prints it, a file with the metrics of the Karpenter controller, or per-cpu=PRICE,per-gib=PRICE")
+}
+
+// noteOverriddenPrices says once for how many nodes --prices has no effect.
+func (o *karpenterOptions) noteOverriddenPrices(w io.Writer, s *snapshot.Snapshot) {
+	if o.pricesFile == "" || o.pricesNoted {
+		return
+	}
+	o.pricesNoted = true
+	if nodes := diagnose.OverriddenPrices(s, o.options()); nodes > 0 {
+		printMessage(w, fmt.Sprintf("%s--prices is ignored for %d of the nodes, because Karpenter's metrics or a node label has their price", hinted, nodes))
+	}
 }
 
 const maxPriceFile = 64 << 20

@@ -147,6 +147,7 @@ func (o *planOptions) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	o.karpenter.noteOverriddenPrices(o.ErrOut, s)
 	o.addressCommands(&r, o.output)
 	o.printed = true
 	if err := o.document(o.Out, r, func(w io.Writer) error { return o.printPlan(w, r) }); err != nil {

@@ -43,10 +43,12 @@ type ScanOptions struct {
 	filter        scan.Filter
 	severity      string
 	codes         []string
+	accept        []string
 	sortBy        string
 	karpenter     karpenterOptions
 
-	scope diagnose.Scope
+	scope    diagnose.Scope
+	accepted []report.Code
 	// namespaceInferred is true if the namespace comes from NAMESPACE/NAME, which could also be an unknown TYPE/NAME.
 	namespaceInferred bool
 
@@ -115,6 +117,8 @@ func NewCmdScan(streams genericiooptions.IOStreams) *cobra.Command {
 	flags.StringVar(&o.ownerLabel, "owner-label", "", "Label that names the owner, such as team, instead of the namespace")
 	flags.StringVar(&o.filter.Owner, "owner", "", "Show only rows with this owner")
 	flags.StringSliceVar(&o.codes, "code", nil, "Show only rows with these finding codes")
+	flags.StringSliceVar(&o.accept, "accept", nil, "Let rows with these finding codes pass --fail-on")
+	mustRegisterCompletion(cmd, "accept", cobra.FixedCompletions(findingCodes(), cobra.ShellCompDirectiveNoFileComp))
 	flags.StringVar(&o.severity, "severity", "", "Show only rows with at least this severity: critical, warning or info")
 	flags.StringVar(&o.sortBy, "sort-by", scanOrders[0], "Sort the rows by one of: "+strings.Join(scanOrders, ", "))
 	mustRegisterCompletion(cmd, "sort-by", cobra.FixedCompletions(scanOrders, cobra.ShellCompDirectiveNoFileComp))
@@ -150,11 +154,11 @@ func (o *ScanOptions) Complete(_ *cobra.Command, args []string) error {
 			return err
 		}
 	}
-	for _, code := range o.codes {
-		if _, ok := report.Lookup(report.Code(code)); !ok {
-			return fmt.Errorf("--code=%q is not a known code; to list the codes, run: %s explain finding", code, commandName)
-		}
-		o.filter.Codes = append(o.filter.Codes, report.Code(code))
+	if o.filter.Codes, err = parseCodes("--code", o.codes); err != nil {
+		return err
+	}
+	if o.accepted, err = parseCodes("--accept", o.accept); err != nil {
+		return err
 	}
 	o.filter.Severity = report.Severity(o.severity)
 	o.scope.OwnerLabel = o.ownerLabel
@@ -274,7 +278,7 @@ func (o *ScanOptions) argsToReproduce() []string {
 		namespace = o.scope.Pods.Namespace
 	}
 	return append(words, nonEmptyFlags("-n", namespace, "-l", o.selector, "--owner-label", o.ownerLabel, "--owner", o.filter.Owner, "--severity", o.severity,
-		"--code", strings.Join(o.codes, ","), "--at", o.atFlag)...)
+		"--code", strings.Join(o.codes, ","), "--accept", strings.Join(o.accept, ","), "--at", o.atFlag)...)
 }
 
 // printText prints the table, or each row in full with -o wide or if rows are named.
@@ -333,15 +337,16 @@ func (o *ScanOptions) Run(ctx context.Context) (err error) {
 		return fmt.Errorf("%q is neither a type that scan supports nor a namespace with pods", o.namespaceFlag)
 	}
 	scan.Keep(&r, o.filter)
+	scan.Accept(r.Scan, o.accepted)
 	sortScan(&r, o.sortBy)
 	o.addressCommands(&r, o.output)
 	if err := o.document(o.Out, r, func(w io.Writer) error { return o.printScan(w, r) }); err != nil {
 		return err
 	}
-	if !o.forPrograms() && len(r.Scan.Rows) == 0 {
+	if !o.forPrograms() && len(r.Scan.Rows)+len(r.Scan.Protected) == 0 {
 		o.printWhyNoRows(r, foundObjects)
 	}
-	return o.checkFailOn([]report.Report{r})
+	return o.exitFor([]report.Report{r}, o.hasFailingRow(r))
 }
 
 // scanOnce returns the report of a snapshot, and reuses the last one if the snapshot is the same.
@@ -420,6 +425,7 @@ func (o *ScanOptions) completeScope() (err error) {
 		o.scope.Pods = sel
 	}
 	o.scope.Nodes = o.includesNodes()
+	o.scope.Protected = !o.scope.Nodes || o.filter.Owner != "" || len(o.filter.Names) > 0 // otherwise the blockers have rows
 	return nil
 }
 

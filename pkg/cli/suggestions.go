@@ -71,6 +71,25 @@ func demoQuestion(command string) string {
 	return "scan --from demo/" + demo.Shop
 }
 
+// suggestForTopic suggests the commands for a command line that starts with a topic, such as cost. It returns nil for any other.
+func suggestForTopic(args []string) error {
+	if len(args) == 0 {
+		return nil
+	}
+	var flags []string
+	if i := slices.IndexFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "-") }); i >= 0 {
+		flags = slices.DeleteFunc(slices.Clone(args[i:]), func(arg string) bool { return arg == "-A" || arg == "--all-namespaces" })
+	}
+	pools := append([]string{"top", "nodepools"}, flags...)
+	switch args[0] {
+	case "cost", "costs", "price", "prices", "savings":
+		return errors.Join(suggest("to see what each pool costs", pools...), suggest("to find savings", append([]string{"plan"}, flags...)...))
+	case "capacity", "usage", "utilization", "requests", "overview", "summary":
+		return suggest("to see where the capacity goes", pools...)
+	}
+	return nil
+}
+
 // suggestExplain suggests explain for a command line that starts with a file, an object, or a verb that the plugin does not have.
 func suggestExplain(args []string) error {
 	words := args

@@ -38,11 +38,11 @@ func NewCmdTop(streams genericiooptions.IOStreams) *cobra.Command {
 	o := &topOptions{IOStreams: streams}
 	o.cluster = &clusterOptions{}
 	cmd := &cobra.Command{
-		Use:   "top (pods | nodes | cgroups)",
-		Short: "Compare pods, nodes or cgroups by throttling and memory",
+		Use:   "top (nodepools | workloads | namespaces | nodes | pods | cgroups)",
+		Short: "Show where the capacity goes, and who uses it",
 		Long: templates.LongDesc(`
-			Usage comes from the kubelets (get nodes/proxy), or else from metrics.k8s.io, which has no
-			throttling. Rates need two samples, and so --watch.
+			For pods and nodes, usage comes from the kubelets (get nodes/proxy), or else from
+			metrics.k8s.io, which has no throttling. Rates need two samples, and so --watch.
 
 			With --access=node, debug pods on up to 8 nodes read the cgroups, which adds OOM kills and
 			non-reclaimable memory. On a Karpenter node, each one restarts consolidateAfter.`),
@@ -50,8 +50,8 @@ func NewCmdTop(streams genericiooptions.IOStreams) *cobra.Command {
 			# Watch throttling in the current namespace
 			kubectl noderes top pods --watch
 
-			# Take two samples and print the rates as JSON
-			kubectl noderes top nodes --watch --count 2 -o json
+			# Why is the cluster full?
+			kubectl noderes top nodepools
 
 			# Read one node's cgroups every second
 			kubectl noderes top pods --node worker-1 --access node -w --interval 1s
@@ -61,7 +61,7 @@ func NewCmdTop(streams genericiooptions.IOStreams) *cobra.Command {
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return usageErrorf(cmd, "%q is not a known type: use top pods, top nodes or top cgroups", args[0])
+				return usageErrorf(cmd, "%q is not a known type: use nodepools, workloads, namespaces, nodes, pods or cgroups", args[0])
 			}
 			return cmd.Help()
 		},
@@ -74,6 +74,7 @@ func NewCmdTop(streams genericiooptions.IOStreams) *cobra.Command {
 	cmd.PersistentFlags().StringVarP(&o.selector, "selector", "l", "", "Label selector for pods or nodes")
 	mustRegisterCompletion(cmd, "selector", cobra.NoFileCompletions)
 	cmd.AddCommand(newCmdTopPods(NewTopPodsOptions(o)), newCmdTopNodes(NewTopNodesOptions(o)), newCmdTopCgroups(streams))
+	cmd.AddCommand(newCmdTopNodePools(o), newCmdTopWorkloads(o), newCmdTopNamespaces(o))
 	return cmd
 }
 
@@ -150,12 +151,12 @@ func (o *topOptions) table(q topQuery) render.TopOptions {
 // being shown.
 func (o *topOptions) show(s *snapshot.Snapshot, q topQuery) error {
 	top, err := q.table(s, q.of)
-	rows := len(top.Pods) + len(top.Nodes) + len(top.Cgroups)
+	rows := countRows(top)
 	if err != nil && rows == 0 {
 		return err
 	}
 	if q.unread && !o.forPrograms() && isRunning(top) && !hasUsage(top) {
-		return errors.Join(o.errNoUsage(q), err)
+		err = errors.Join(o.errNoUsage(q), err)
 	}
 	errWrite := o.document(o.Out, top, func(w io.Writer) error {
 		if rows == 0 {
@@ -181,7 +182,7 @@ func (o *topOptions) show(s *snapshot.Snapshot, q topQuery) error {
 // hinted begins what is said beside a table and is no warning.
 const hinted = "note: "
 
-// errNoUsage stands for a table that would hold only question marks. The warnings before it give the reasons.
+// errNoUsage follows a table that has only requests. The warnings before it give the reasons.
 func (o *topOptions) errNoUsage(q topQuery) error {
 	errs := []error{errors.New("no usage could be read from the kubelets or the Metrics API")}
 	if !q.want.OfNodes && q.want.Access == collect.AccessAPI {
@@ -193,6 +194,13 @@ func (o *topOptions) errNoUsage(q topQuery) error {
 	}
 	return errors.Join(append(errs, fmt.Errorf("to find problems by their status, run: %s", o.cluster.formatCommand(change.Plugin("scan").Flags(scope...))))...)
 }
+
+func countRows(t report.Top) int {
+	return len(t.Pods) + len(t.Nodes) + len(t.Cgroups) + len(t.NodePools) + len(t.Workloads) + len(t.Namespaces)
+}
+
+// isAccount reports whether the table groups pods. Its usage is one sample of the Metrics API.
+func (q *topQuery) isAccount() bool { return q.want.OfPools || q.want.OfOwners }
 
 func isRunning(t report.Top) bool {
 	return len(t.Nodes) > 0 || slices.ContainsFunc(t.Pods, func(r report.TopPod) bool { return r.Phase == string(corev1.PodRunning) })

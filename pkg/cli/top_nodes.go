@@ -27,7 +27,7 @@ func newCmdTopNodes(o *TopNodesOptions) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "nodes [NAME... | node/NAME...]",
 		Aliases: []string{"node", "no"},
-		Short:   "Compare nodes by CPU, pressure, memory and OOM kills",
+		Short:   "Compare nodes by usage, requests, pressure and OOM kills",
 		Long: templates.LongDesc(`
 			CPU is the average usage during the sample, then the number of online CPUs. PSI is the
 			share of time in which some task waited for CPU, memory or I/O, during the sample or
@@ -38,7 +38,8 @@ func newCmdTopNodes(o *TopNodesOptions) *cobra.Command {
 			exceed the kills that explain finds in the kernel log. CPUS are the exclusive CPUs, and
 			SHARED-CPUS is the shared pool.
 
-			An unknown value is shown as ?, and -o json lists what could not be read.`),
+			CPU-REQ and MEM-REQ are the requested share of allocatable. ? is unknown, and a column
+			without any value is left out.`),
 		Example: templates.Examples(`
 			# Sort the nodes by working set
 			kubectl noderes top nodes --sort-by memory

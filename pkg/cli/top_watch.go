@@ -39,7 +39,7 @@ func (o *watchOptions) addFlags(cmd *cobra.Command) {
 	flags.BoolVarP(&o.on, "watch", "w", false, "Refresh the table until you press Ctrl-C")
 	flags.DurationVar(&o.interval, "interval", defaultInterval, "Time between samples of --watch; kubelets update every 10 to 15 seconds")
 	flags.IntVar(&o.count, "count", 0, "Stop --watch after this many samples")
-	flags.IntVar(&o.maxNodes, "max-nodes", defaultMaxNodes, "Most nodes to read usage from")
+	flags.IntVar(&o.maxNodes, "max-nodes", defaultMaxNodes, "Most kubelets to read usage from")
 	for _, name := range []string{"interval", "count", "max-nodes"} {
 		mustRegisterCompletion(cmd, name, cobra.NoFileCompletions)
 	}
@@ -93,6 +93,7 @@ func (o *topOptions) live(ctx context.Context, q topQuery) error {
 	// A large cluster has tens of thousands of rows, and what they are made from is
 	// soon garbage.
 	defer collectGarbageSooner()()
+	q.want.FoldReplicas = true
 	top := collect.NewTop(client, q.want)
 	defer top.Close()
 	if dry, server := o.cluster.access.dry(); dry {
@@ -104,7 +105,7 @@ func (o *topOptions) live(ctx context.Context, q topQuery) error {
 		}
 		return dryRunOutput{plan, o.cluster.output}
 	}
-	if !q.want.OfCgroups {
+	if !q.want.OfCgroups && !q.isAccount() {
 		q.of.Node, q.of.Labels = "", nil // no others are read
 	}
 	line.say("reading nodes")
@@ -155,15 +156,11 @@ func (q *topQuery) without(reading collect.TopReading) (notes []string, err erro
 	if gaps := reading.ExecGaps(); gaps != "" && q.want.Access == collect.AccessExec {
 		notes = append(notes, "not all containers were read: "+gaps)
 	}
-	if reading.UsesMetricsAPI() {
+	if !q.isAccount() && reading.UsesMetricsAPI() {
 		notes = append(notes, "without a kubelet, CPU and memory (the working set) come from metrics.k8s.io, which does not report throttling")
 	}
 	if reading.NodesLeft > 0 {
-		what := "%d more nodes were not read and are not shown (--max-nodes)"
-		if !q.want.OfNodes {
-			what = "pod usage on %d more nodes was not read (--max-nodes)"
-		}
-		notes = append(notes, fmt.Sprintf(what, reading.NodesLeft))
+		notes = append(notes, fmt.Sprintf("the kubelets of %d more nodes were not read (--max-nodes)", reading.NodesLeft))
 	}
 	return notes, errors.Join(errs...)
 }
@@ -225,7 +222,7 @@ func (o *topOptions) tick(d *display, q topQuery, reading collect.TopReading, us
 	if hint := o.unseenKills(top, q); hint != "" {
 		notes = append(notes, hint)
 	}
-	rows := len(top.Pods) + len(top.Nodes) + len(top.Cgroups)
+	rows := countRows(top)
 	if err != nil && rows == 0 {
 		return err
 	}
@@ -233,7 +230,7 @@ func (o *topOptions) tick(d *display, q topQuery, reading collect.TopReading, us
 		notes = append(notes, err.Error())
 	}
 	heading := top.ObservedAt.UTC().Format(time.RFC3339)
-	if first && !sampled(top) {
+	if first && !q.isAccount() && !sampled(top) {
 		heading += fmt.Sprintf("  first sample: rates need a second one, due in %s", o.watch.interval)
 	}
 	if rows == 0 {

@@ -121,7 +121,9 @@ func withCommandHint(err error, args []string) error {
 		return err
 	}
 	lines := []error{errors.New(text)}
-	if _, names, ok := strings.Cut(suggestions, "this?"); ok {
+	if hint := suggestForTopic(args); hint != nil {
+		lines = append(lines, hint)
+	} else if _, names, ok := strings.Cut(suggestions, "this?"); ok {
 		lines = append(lines, didYouMean(strings.Join(strings.Fields(names), " or ")))
 	} else if strings.HasSuffix(text, strconv.Quote(commandName)) {
 		lines = append(lines, suggestExplain(args))

@@ -122,6 +122,8 @@ type collector struct {
 	counting *censusState
 	// kubeletFailed says that one did not report usage to a table.
 	kubeletFailed atomic.Bool
+	// shapes is only set for a table.
+	shapes *podShapes
 
 	mu sync.Mutex
 	// managers are the custom resources that the subjects are generated from.
@@ -135,6 +137,8 @@ type collector struct {
 	readsReleases bool
 	// readsRemoval is set if the request reads what decides whether nodes go.
 	readsRemoval bool
+	// readsProtections is set if the report says which nodes the selected pods keep.
+	readsProtections bool
 }
 
 func newCollector(ctx context.Context, client *Client, want Request) *collector {
@@ -150,6 +154,7 @@ func newCollector(ctx context.Context, client *Client, want Request) *collector 
 		pending:  &pendingPods{volumeNamespaces: map[string]bool{}},
 
 		objectsOnly: want.ObjectsOnly, readsReleases: want.Releases, readsRemoval: want.Removal != NoRemoval,
+		readsProtections: !want.ObjectsOnly && !want.Placement && want.Watched == nil,
 	}
 	if want.Census != nil {
 		c.counting = newCensusState(*want.Census)

@@ -117,6 +117,7 @@ func (c *collector) node(ctx context.Context, name string, object nodeObject) {
 		} else {
 			c.poolsFor(ctx, object.data)
 		}
+		c.readProtections(ctx, name, object)
 	})
 	c.readConfigMaps(ctx, name)
 	// Without files to read first, nothing on the node depends on another read.

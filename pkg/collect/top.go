@@ -8,18 +8,15 @@ import (
 	"maps"
 	"net/url"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/debugpods"
-	"github.com/noderes/kubectl-noderes/pkg/collect/nodepod"
 	"github.com/noderes/kubectl-noderes/pkg/internal/runs"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -28,6 +25,10 @@ import (
 type TopRequest struct {
 	// OfNodes asks for nodes, those of Names or all.
 	OfNodes bool
+	// OfPools asks for all nodes and pods with their prices. OfOwners asks for the selected pods with what protects them. Both only read.
+	OfPools, OfOwners bool
+	// FoldReplicas saves time and memory with [snapshot.Snapshot.WithReplicas].
+	FoldReplicas bool
 	// OfCgroups asks for the cgroup tree of Node, or for that of the one pod in Names.
 	OfCgroups bool
 	// Namespace and Node keep a table of pods to those of one; "" is all.
@@ -38,7 +39,7 @@ type TopRequest struct {
 	Containers bool
 	// Labels keep the table to pods or nodes that match; nil is all.
 	Labels labels.Selector
-	// MostNodes bounds the nodes whose use is read.
+	// MostNodes bounds the nodes whose kubelets or files are read.
 	MostNodes int
 	// Access is AccessNode to read their use in their own files, by NodePods; else
 	// their kubelets are asked. AccessExec also reads the pods' containers.
@@ -64,6 +65,9 @@ type Top struct {
 
 // NewTop reads through a client. Close it in the end.
 func NewTop(client *Client, want TopRequest) *Top {
+	if want.OfPools || want.OfOwners {
+		want.Access = AccessAPI
+	}
 	t := &Top{client: client, want: want, once: map[string][]byte{}}
 	if want.Access == AccessNode {
 		t.streams = debugpods.NewStreams(client.api, want.NodePods.config(), want.Runs, want.Inspect)
@@ -98,7 +102,7 @@ func (t *Top) Read(ctx context.Context, now time.Time) (TopReading, error) {
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return TopReading{}, apiclient.ErrInterrupted
 	}
-	if err == nil && len(asked) == 0 && t.want.Namespace != "" && !t.begun {
+	if err == nil && len(asked) == 0 && t.want.Namespace != "" && !t.begun && !t.want.OfOwners {
 		err = t.client.checkNamespaceExists(ctx, t.want.Namespace)
 	}
 	if err != nil {
@@ -130,15 +134,18 @@ func (t *Top) Read(ctx context.Context, now time.Time) (TopReading, error) {
 		})
 	}
 	c.work.Wait()
-	if c.kubeletFailed.Load() {
-		t.readMetricsAPI(ctx, c)
+	if len(asked) > 0 && (c.kubeletFailed.Load() || left > 0) {
+		_ = t.readMetricsAPI(ctx, c) // a failure leaves a gap
 	}
 	t.once, t.begun = used, true // of nodes that are gone nothing is kept
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return TopReading{}, apiclient.ErrInterrupted
 	}
 	s, err := c.buildSnapshot(snapshot.Manifest{Tool: t.want.Tool}, now)
-	return TopReading{s, c.failed.all(), left, noPods}, err
+	if err != nil {
+		return TopReading{}, err
+	}
+	return TopReading{s.WithReplicas(c.shapes.replicas), c.failed.all(), left, noPods}, nil
 }
 
 // DryRun is what a reading would make on the nodes, as [DryRun] tells it.
@@ -156,7 +163,7 @@ func (t *Top) DryRun(ctx context.Context, server bool) (Plan, error) {
 
 // labelled is the query for what the table is of.
 func (t *Top) labelled() url.Values {
-	if t.want.Labels == nil {
+	if t.want.Labels == nil || t.want.OfPools { // node groups are matched against all nodes
 		return url.Values{}
 	}
 	return url.Values{"labelSelector": {t.want.Labels.String()}}
@@ -189,23 +196,13 @@ func (c *Client) one(ctx context.Context, resource, name string, object metav1.O
 func (t *Top) nodes(ctx context.Context, c *collector) ([]topNode, error) {
 	var nodes []topNode
 	if len(t.want.Names) == 0 {
-		err := c.client.api.Each(ctx, "/api/v1/nodes", t.labelled(), apiclient.Protobuf, func(l apiclient.ListItem) error {
-			var node corev1.Node
-			if err := l.Decode(&node); err != nil {
-				return errors.New("a list item is not a node")
-			}
-			if err := apiclient.ValidatePathSegments(node.Name); err != nil {
-				return err
-			}
-			if nodes = append(nodes, topNode{name: node.Name}); len(nodes) > max(t.want.MostNodes, 1) {
-				return nil
-			}
-			return keepNode(c.store, &node)
-		})
+		listed, err := listTopNodes(ctx, c, t.labelled())
 		if err != nil {
 			return nil, apiclient.WrapError(err, "", "list nodes")
 		}
-		c.store.markRead("nodes")
+		for _, node := range listed {
+			nodes = append(nodes, topNode{name: node.Name})
+		}
 	}
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(t.want.Names))) {
 		err := apiclient.ValidatePathSegments(name)
@@ -222,40 +219,29 @@ func (t *Top) nodes(ctx context.Context, c *collector) ([]topNode, error) {
 		}
 		nodes = append(nodes, topNode{name: name})
 	}
-	// The first of the list are those that are kept.
-	slices.SortFunc(nodes, func(a, b topNode) int { return strings.Compare(a.name, b.name) })
-	for _, n := range nodes[:min(len(nodes), max(t.want.MostNodes, 1))] {
-		c.work.Go(func() {
-			query := url.Values{"fieldSelector": {fields.OneTermEqualSelector("spec.nodeName", n.name).String()}, "resourceVersion": {"0"}}
-			err := eachPod(ctx, c.client, "/api/v1/pods", query, func(pod *corev1.Pod) error {
-				if nodepod.Ours(pod) {
-					return nil
-				}
-				slim, err := json.Marshal(slimPod(pod))
-				if err != nil {
-					return err
-				}
-				return c.store.redactAndPut("pods", slim)
-			})
-			if err == nil {
-				c.store.markRead("pods")
-			}
-			if err != nil {
-				c.recordGap("nodes/"+n.name+"/pods.json", err, "list pods of all namespaces")
-			}
-		})
-	}
-	c.work.Wait()
+	t.listPodsOfNodes(ctx, c, nodes)
 	return nodes, nil
 }
 
-// keepNode keeps what a table needs of a node.
+// keepNode keeps what a table needs of a node: a subset of nodes in allowlist.txt.
 func keepNode(store *objectStore, node *corev1.Node) error {
-	slim := corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: node.Name, UID: node.UID}}
-	slim.Status.Capacity, slim.Status.Allocatable, slim.Status.NodeInfo = node.Status.Capacity, node.Status.Allocatable, node.Status.NodeInfo
-	data, err := json.Marshal(slim)
-	if err != nil {
-		return err
+	info := node.Status.NodeInfo
+	info.MachineID = ""
+	info.SystemUUID = ""
+	slim := corev1.Node{
+		TypeMeta:   kinds["nodes"],
+		ObjectMeta: metav1.ObjectMeta{Name: node.Name, UID: node.UID, Labels: node.Labels, Annotations: keptAnnotations(node.Annotations)},
+		Spec:       corev1.NodeSpec{ProviderID: node.Spec.ProviderID, Unschedulable: node.Spec.Unschedulable, Taints: node.Spec.Taints},
+		Status:     corev1.NodeStatus{Capacity: node.Status.Capacity, Allocatable: node.Status.Allocatable, NodeInfo: info},
 	}
-	return store.redactAndPut("nodes", data)
+	for _, condition := range node.Status.Conditions {
+		if condition.Type == corev1.NodeReady {
+			slim.Status.Conditions = []corev1.NodeCondition{{Type: condition.Type, Status: condition.Status}}
+		}
+	}
+	data, err := json.Marshal(&slim)
+	if err == nil {
+		store.putRedacted("nodes", "/"+node.Name, data)
+	}
+	return err
 }

@@ -69,7 +69,7 @@ func (t *Top) cgroupsPod(ctx context.Context, c *collector) (*corev1.Pod, error)
 		return nil, err
 	}
 	var pod corev1.Pod
-	if err := t.getNamedPods(ctx, c, path, func(_ podHead, item apiclient.ListItem) error { return item.Decode(&pod) }); err != nil {
+	if err := t.getNamedPods(ctx, c, path, func(item apiclient.ListItem) error { return item.Decode(&pod) }); err != nil {
 		return nil, err
 	}
 	return &pod, c.failed.all()[t.want.Names[0]]
@@ -106,7 +106,6 @@ func keepCgroupsPod(store *objectStore, pod *corev1.Pod) error {
 	slim.Spec.Priority = pod.Spec.Priority
 	slim.Spec.PriorityClassName = pod.Spec.PriorityClassName
 	slim.Spec.RuntimeClassName = pod.Spec.RuntimeClassName
-	slim.Spec.Overhead = pod.Spec.Overhead
 	slim.Spec.ResourceClaims = pod.Spec.ResourceClaims
 	slim.Status = pod.Status
 	data, err := json.Marshal(slim)

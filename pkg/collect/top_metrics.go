@@ -1,15 +1,22 @@
 package collect
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
+	"errors"
 	"net/url"
 
+	"google.golang.org/protobuf/encoding/protowire"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// readMetricsAPI lists pod or node usage from the Metrics API, as a fallback for kubelets that did not answer.
-// The built-in view role allows this for pods.
-func (t *Top) readMetricsAPI(ctx context.Context, c *collector) {
+// readMetricsAPI lists pod or node usage from the Metrics API. The built-in view role allows this for pods.
+func (t *Top) readMetricsAPI(ctx context.Context, c *collector) error {
 	resource := kubeletstats.PodMetrics
 	path := "/pods"
 	where := " of all namespaces"
@@ -22,7 +29,86 @@ func (t *Top) readMetricsAPI(ctx context.Context, c *collector) {
 		path = "/namespaces/" + url.PathEscape(t.want.Namespace) + "/pods"
 		where = " in namespace " + t.want.Namespace
 	}
-	recordMetricsGap(c.builder, resource, c.list(ctx, resource, metricsAPI+path, t.labelled(), own), where)
+	ctx, cancel := withKubeletTimeout(ctx) // metrics-server may be down
+	defer cancel()
+	var err error
+	if t.want.OfNodes {
+		err = c.list(ctx, resource, metricsAPI+path, t.labelled(), own)
+	} else {
+		err = listPodUsage(ctx, c, metricsAPI+path, t.labelled())
+	}
+	recordMetricsGap(c.builder, resource, err, where)
+	return err
+}
+
+// podUsage has the fields of a PodMetrics that allowlist.txt keeps.
+type podUsage struct {
+	Metadata struct {
+		Name      string `json:"name"`
+		Namespace string `json:"namespace"`
+	} `json:"metadata"`
+	Containers []containerUsage `json:"containers"`
+}
+
+type containerUsage struct {
+	Name  string `json:"name"`
+	Usage struct {
+		CPU    string `json:"cpu,omitempty"`
+		Memory string `json:"memory,omitempty"`
+	} `json:"usage"`
+}
+
+// Unmarshal decodes the protobuf of k8s.io/metrics, which is not imported for the size of the binary.
+func (p *podUsage) Unmarshal(message []byte) error {
+	const fieldContainers = 4
+	metadata := fieldAt(message, fieldMetadata)
+	p.Metadata.Name = string(fieldAt(metadata, 1))
+	p.Metadata.Namespace = string(fieldAt(metadata, 3))
+	return apiclient.EachField(message, func(number protowire.Number, container []byte) error {
+		if number != fieldContainers {
+			return nil
+		}
+		p.Containers = append(p.Containers, containerUsage{})
+		return apiclient.EachField(container, p.Containers[len(p.Containers)-1].setField)
+	})
+}
+
+func (c *containerUsage) setField(number protowire.Number, field []byte) error {
+	if number == 1 {
+		c.Name = string(field)
+		return nil
+	}
+	switch quantity := fieldAt(fieldAt(field, 2), 1); corev1.ResourceName(fieldAt(field, 1)) { // an entry of the map usage
+	case corev1.ResourceCPU:
+		c.Usage.CPU = string(quantity)
+	case corev1.ResourceMemory:
+		c.Usage.Memory = string(quantity)
+	}
+	return nil
+}
+
+// listPodUsage adds a list of PodMetrics to the snapshot. The general redaction would take longer than listing the pods.
+func listPodUsage(ctx context.Context, c *collector, path string, query url.Values) error {
+	list := bytes.NewBufferString(`{"apiVersion":"v1","kind":"List","items":[`)
+	encoder := json.NewEncoder(list)
+	separator := ""
+	err := c.client.api.Each(ctx, path, query, apiclient.Protobuf, func(item apiclient.ListItem) error {
+		var usage podUsage
+		if err := item.Decode(&usage); err != nil {
+			return errors.New("a list item is not the usage of a pod")
+		}
+		if list.Len() > snapshot.MaxFileBytes {
+			return snapshot.ErrFileTooLarge
+		}
+		list.WriteString(separator)
+		separator = ","
+		return encoder.Encode(&usage)
+	})
+	if err != nil {
+		return err
+	}
+	list.WriteString("]}")
+	return c.builder.Add("cluster/"+kubeletstats.PodMetrics+".json", list.Bytes())
 }
 
 // UsesMetricsAPI reports whether figures come from the Metrics API.

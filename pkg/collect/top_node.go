@@ -27,10 +27,11 @@ type kubeletFile struct {
 
 var (
 	// topConfig does not change while a kubelet runs.
-	topConfig = kubeletFile{"configz.json", "configz", nil}
+	topConfig  = kubeletFile{"configz.json", "configz", nil}
+	topSummary = kubeletFile{"stats-summary.json", "stats/summary", url.Values{"only_cpu_and_memory": {"true"}}}
 	// topUse stands in for a node's files.
 	topUse = []kubeletFile{
-		{"stats-summary.json", "stats/summary", url.Values{"only_cpu_and_memory": {"true"}}},
+		topSummary,
 		{metricsFile, "metrics/cadvisor", nil},
 	}
 )

@@ -4,18 +4,14 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
-	"strings"
 
-	"google.golang.org/protobuf/encoding/protowire"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
-	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
@@ -30,17 +26,14 @@ type topNode struct {
 	listed  []listedPod
 }
 
-// listedPod is a pod in the top table. received is the full API object, kept while the pod's node may still be queried. headJSON is the
-// JSON of its podHead, which is enough for the pods on other nodes: most of a large cluster.
-type listedPod struct {
-	key      string
-	received apiclient.ListItem
-	headJSON json.RawMessage
-}
-
 // chooseNodes lists and stores the pods or nodes of the top table. It returns the nodes to read usage from, at most maxNodes and those with
 // the most pods first, and the number of nodes that were skipped.
 func (t *Top) chooseNodes(ctx context.Context, c *collector) (chosen []topNode, skipped int, err error) {
+	c.shapes = newPodShapes(t.want)
+	if t.want.OfPools || t.want.OfOwners {
+		skipped, err = t.readAccount(ctx, c)
+		return nil, skipped, err
+	}
 	if t.want.OfCgroups {
 		chosen, err = t.cgroupsNodes(ctx, c)
 		return chosen, 0, err
@@ -51,16 +44,18 @@ func (t *Top) chooseNodes(ctx context.Context, c *collector) (chosen []topNode, 
 	})
 	nodeLimit := min(len(nodes), t.maxNodes())
 	for i := range nodes {
-		for _, pod := range nodes[i].listed {
-			if i >= nodeLimit || pod.received.Data == nil { // the node is skipped, or the full pod was dropped to save memory
-				c.store.putRedacted("pods", pod.key, pod.headJSON)
-			} else if err := nodes[i].addListedPod(c, pod.received); err != nil {
+		// A chosen node needs its full pods, so list them again if they were dropped.
+		if wereDropped := len(nodes[i].listed) > 0 && nodes[i].listed[0].received.Data == nil; wereDropped && i < nodeLimit {
+			nodes[i].listed = nil
+			if err := t.relistPods(ctx, c, &nodes[i]); err != nil {
 				return nil, 0, err
 			}
 		}
-		// A chosen node needs its full pods, so list them again if they were dropped.
-		if i < nodeLimit && len(nodes[i].podUIDs) == 0 && !t.want.OfNodes {
-			if err := t.relistPods(ctx, c, &nodes[i]); err != nil {
+		for _, pod := range nodes[i].listed {
+			if i >= nodeLimit {
+				pod.received = apiclient.ListItem{}
+			}
+			if err := nodes[i].addListedPod(c, pod); err != nil {
 				return nil, 0, err
 			}
 		}
@@ -71,10 +66,13 @@ func (t *Top) chooseNodes(ctx context.Context, c *collector) (chosen []topNode, 
 
 func (t *Top) maxNodes() int { return max(t.want.MostNodes, 1) }
 
-// addListedPod decodes a pod from a list response and passes it to addPod.
-func (n *topNode) addListedPod(c *collector, received apiclient.ListItem) error {
+// addListedPod decodes a pod from a list response and passes it to addPod. If the full pod was dropped, it stores its shape.
+func (n *topNode) addListedPod(c *collector, listed listedPod) error {
+	if listed.received.Data == nil {
+		return c.shapes.store(c.store, listed)
+	}
 	var pod corev1.Pod
-	if err := received.Decode(&pod); err != nil {
+	if err := listed.received.Decode(&pod); err != nil {
 		return errNoPod
 	}
 	return n.addPod(c, &pod)
@@ -129,7 +127,7 @@ func (t *Top) listByNode(ctx context.Context, c *collector) ([]topNode, error) {
 	if err != nil {
 		return nil, err
 	}
-	table := podTable{nodeLimit: t.maxNodes(), containers: t.want.Containers, nodes: map[string]*topNode{}}
+	table := podTable{nodeLimit: t.maxNodes(), shapes: c.shapes, named: len(t.want.Names) > 0, nodes: map[string]*topNode{}}
 	if len(t.want.Names) > 0 {
 		table.nodeLimit = len(t.want.Names)
 		err = t.getNamedPods(ctx, c, path, table.add)
@@ -138,13 +136,7 @@ func (t *Top) listByNode(ctx context.Context, c *collector) ([]topNode, error) {
 		if t.want.Node != "" {
 			query.Set("fieldSelector", fields.OneTermEqualSelector("spec.nodeName", t.want.Node).String())
 		}
-		err = apiclient.WrapError(c.client.api.Each(ctx, path, query, apiclient.Protobuf, func(l apiclient.ListItem) error {
-			head, err := decodePodHead(l)
-			if err != nil || head.Spec.NodeName == "" || isTerminalPhase(head.Status.Phase) {
-				return err
-			}
-			return table.add(head, l)
-		}), "", "list pods "+where)
+		err = apiclient.WrapError(c.client.api.Each(ctx, path, query, apiclient.Protobuf, table.add), "", "list pods "+where)
 	}
 	if err != nil {
 		return nil, err
@@ -168,9 +160,7 @@ func (t *podTable) readableNodes(c *collector) ([]topNode, error) {
 			continue
 		}
 		for _, pod := range n.listed {
-			if pod.received.Data == nil {
-				c.store.putRedacted("pods", pod.key, pod.headJSON)
-			} else if err := n.addListedPod(c, pod.received); err != nil {
+			if err := n.addListedPod(c, pod); err != nil {
 				return nil, err
 			}
 		}
@@ -193,7 +183,7 @@ func checkTopNodeExists(ctx context.Context, client *Client, node string) error 
 }
 
 // getNamedPods fetches each pod that the request names and passes it to add. A failed request is recorded, not returned.
-func (t *Top) getNamedPods(ctx context.Context, c *collector, path string, add func(podHead, apiclient.ListItem) error) error {
+func (t *Top) getNamedPods(ctx context.Context, c *collector, path string, add func(apiclient.ListItem) error) error {
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(t.want.Names))) {
 		err := apiclient.ValidatePathSegments(name)
 		var data []byte
@@ -208,12 +198,7 @@ func (t *Top) getNamedPods(ctx context.Context, c *collector, path string, add f
 			c.failed.record(name, err)
 			continue
 		}
-		received := apiclient.ListItem{Data: data}
-		head, err := decodePodHead(received)
-		if err != nil {
-			return err
-		}
-		if err := add(head, received); err != nil {
+		if err := add(apiclient.ListItem{Data: data}); err != nil {
 			return err
 		}
 	}
@@ -222,140 +207,52 @@ func (t *Top) getNamedPods(ctx context.Context, c *collector, path string, add f
 
 // podTable groups pods by node. It keeps whole pods only until there are more nodes than will be read, to save memory.
 type podTable struct {
-	nodeLimit  int
-	containers bool
+	nodeLimit int
+	shapes    *podShapes
+	// named keeps unscheduled and finished pods too.
+	named      bool
 	nodes      map[string]*topNode
-	headsOnly  bool
+	shapesOnly bool
 	size       int
 }
 
 // add appends a pod to its node's group, unless it is a debug pod. Once there are more than nodeLimit nodes, it drops all full pod objects
 // to save memory. It fails if the table exceeds the size limit.
-func (t *podTable) add(head podHead, received apiclient.ListItem) error {
-	// The whole pod is decoded only to get its container names, or to check whether it is a debug pod.
-	if t.containers || strings.HasPrefix(head.Metadata.Name, nodepod.NamePrefix) {
-		var pod corev1.Pod
-		if err := received.Decode(&pod); err != nil {
-			return errNoPod
-		}
-		if nodepod.Ours(&pod) {
-			return nil
-		}
-		if t.containers {
-			head.setContainerNames(&pod)
-		}
+func (t *podTable) add(received apiclient.ListItem) error {
+	pod, err := t.shapes.read(received)
+	if err != nil || pod.shape == nil {
+		return err
 	}
-	n := t.nodes[head.Spec.NodeName]
+	if !t.named && (pod.Node == "" || pod.shape.finished) {
+		return nil
+	}
+	n := t.nodes[pod.Node]
 	if n == nil {
-		n = &topNode{name: head.Spec.NodeName}
+		n = &topNode{name: pod.Node}
 		t.nodes[n.name] = n
-		if !t.headsOnly && len(t.nodes) > t.nodeLimit {
+		if !t.shapesOnly && len(t.nodes) > t.nodeLimit {
 			t.dropFullPods()
 		}
 	}
-	headJSON, err := json.Marshal(head)
-	if err != nil {
-		return err
-	}
-	pod := listedPod{key: head.Metadata.Namespace + "/" + head.Metadata.Name, headJSON: headJSON}
-	if !t.headsOnly {
+	if !t.shapesOnly {
 		pod.received = apiclient.ListItem{Data: slices.Clone(received.Data), Protobuf: received.Protobuf}
 	}
-	t.size += len(headJSON) + len(pod.received.Data)
+	t.size += len(pod.received.Data)
 	if t.size > snapshot.MaxFileBytes {
-		return errors.New("too many pods to compare: specify a namespace or a node")
+		return errTooManyPods
 	}
 	n.listed = append(n.listed, pod)
 	return nil
 }
 
-// dropFullPods discards the full objects of all pods in the table, and makes it keep only the heads of later pods.
+// dropFullPods discards the full objects of all pods in the table, and makes it keep only the shapes of later pods.
 func (t *podTable) dropFullPods() {
-	t.headsOnly = true
+	t.shapesOnly = true
 	t.size = 0
 	for _, n := range t.nodes {
 		for i := range n.listed {
 			n.listed[i].received = apiclient.ListItem{}
 		}
-	}
-}
-
-// podHead is what the table shows of a pod whose usage is not read.
-type podHead struct {
-	Metadata struct {
-		Namespace string    `json:"namespace"`
-		Name      string    `json:"name"`
-		UID       types.UID `json:"uid"`
-	} `json:"metadata"`
-	Spec struct {
-		NodeName       string          `json:"nodeName"`
-		InitContainers []containerName `json:"initContainers,omitempty"`
-		Containers     []containerName `json:"containers,omitempty"`
-	} `json:"spec"`
-	Status struct {
-		Phase corev1.PodPhase `json:"phase"`
-	} `json:"status"`
-}
-
-type containerName struct {
-	Name string `json:"name"`
-}
-
-var errNoPod = errors.New("a list item is not a pod")
-
-// decodePodHead decodes only a pod's namespace, name, UID, node and phase, which is much faster than decoding the whole pod.
-func decodePodHead(l apiclient.ListItem) (podHead, error) {
-	var head podHead
-	if !l.Protobuf {
-		if json.Unmarshal(l.Data, &head) != nil {
-			return podHead{}, errNoPod
-		}
-		head.Spec.InitContainers = nil
-		head.Spec.Containers = nil
-		return head, nil
-	}
-	// The numbers are those of k8s.io/api/core/v1 and meta/v1, generated.proto.
-	readStrings := func(message []byte, fields map[protowire.Number]*string) error {
-		return apiclient.EachField(message, func(number protowire.Number, field []byte) error {
-			if text := fields[number]; text != nil {
-				*text = string(field)
-			}
-			return nil
-		})
-	}
-	var uid, phase string
-	err := apiclient.EachField(l.Data, func(number protowire.Number, field []byte) error {
-		switch number {
-		case fieldMetadata:
-			return readStrings(field, map[protowire.Number]*string{1: &head.Metadata.Name, 3: &head.Metadata.Namespace, 5: &uid})
-		case fieldSpec:
-			return readStrings(field, map[protowire.Number]*string{fieldNodeName: &head.Spec.NodeName})
-		case fieldStatus:
-			return readStrings(field, map[protowire.Number]*string{1: &phase})
-		}
-		return nil
-	})
-	if err != nil {
-		return podHead{}, errNoPod
-	}
-	head.Metadata.UID = types.UID(uid)
-	head.Status.Phase = corev1.PodPhase(phase)
-	return head, nil
-}
-
-// setContainerNames copies the names of a pod's containers into h, except for init containers that have completed.
-func (h *podHead) setContainerNames(pod *corev1.Pod) {
-	completed := map[string]bool{}
-	for _, s := range pod.Status.InitContainerStatuses {
-		completed[s.Name] = s.State.Terminated != nil && s.State.Terminated.ExitCode == 0
-	}
-	for _, container := range pod.Spec.InitContainers {
-		if sidecar := container.RestartPolicy != nil && *container.RestartPolicy == corev1.ContainerRestartPolicyAlways; sidecar || !completed[container.Name] {
-			h.Spec.InitContainers = append(h.Spec.InitContainers, containerName{container.Name})
-		}
-	}
-	for _, container := range pod.Spec.Containers {
-		h.Spec.Containers = append(h.Spec.Containers, containerName{container.Name})
 	}
 }
 
@@ -377,6 +274,12 @@ func slimPod(pod *corev1.Pod) *corev1.Pod {
 	}
 	slim.Spec.InitContainers = slimContainers(pod.Spec.InitContainers)
 	slim.Spec.Containers = slimContainers(pod.Spec.Containers)
+	slim.Spec.Overhead = pod.Spec.Overhead
+	for _, condition := range pod.Status.Conditions {
+		if condition.Type == corev1.PodResizePending { // a refused resize does not count as a request
+			slim.Status.Conditions = []corev1.PodCondition{{Type: condition.Type, Status: condition.Status, Reason: condition.Reason}}
+		}
+	}
 	slim.Status.Phase = pod.Status.Phase
 	slim.Status.QOSClass = pod.Status.QOSClass
 	slim.Status.Reason = pod.Status.Reason

@@ -83,7 +83,7 @@ func TestTopSubjects(t *testing.T) {
 		{"by name", TopRequest{Namespace: "shop", Names: []string{"far"}, MostNodes: 9}, []string{"far"}, []string{"n2"}, 0},
 		{"one kubelet, that of most pods", TopRequest{MostNodes: 1}, []string{"far", "other", "web-0"}, []string{"n1"}, 1},
 		{"nodes", TopRequest{OfNodes: true, MostNodes: 9}, []string{"far", "other", "web-0"}, []string{"n1", "n2"}, 0},
-		{"some nodes", TopRequest{OfNodes: true, MostNodes: 1}, []string{"other", "web-0"}, []string{"n1"}, 1},
+		{"some nodes", TopRequest{OfNodes: true, MostNodes: 1}, []string{"far", "other", "web-0"}, []string{"n1"}, 1},
 		{"nodes by label", TopRequest{OfNodes: true, Labels: labels.SelectorFromSet(labels.Set{"pool": "x"}), MostNodes: 9}, []string{"far"}, []string{"n2"}, 0},
 		{"pods by a label that none has", TopRequest{Labels: labels.SelectorFromSet(labels.Set{"pool": "x"}), MostNodes: 9}, nil, nil, 0},
 		{"nodes by name", TopRequest{OfNodes: true, Names: []string{"n2", "n2"}, MostNodes: 9}, []string{"far"}, []string{"n2"}, 0},

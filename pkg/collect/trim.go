@@ -47,20 +47,25 @@ func podBeside(pod *corev1.Pod) (json.RawMessage, error) {
 		}
 		return raw, err
 	}
-	maps.DeleteFunc(pod.Annotations, func(key, _ string) bool { return !allowlist.KeepsAnnotation(key) })
-	for key, value := range pod.Annotations {
-		pod.Annotations[key] = mask.Text(value)
-	}
 	m := &pod.ObjectMeta
 	return json.Marshal(&corev1.Pod{
 		TypeMeta: kinds["pods"],
 		ObjectMeta: metav1.ObjectMeta{
 			Name: m.Name, Namespace: m.Namespace, UID: m.UID, Generation: m.Generation, CreationTimestamp: m.CreationTimestamp,
 			DeletionTimestamp: m.DeletionTimestamp, DeletionGracePeriodSeconds: m.DeletionGracePeriodSeconds,
-			Labels: m.Labels, Annotations: m.Annotations, OwnerReferences: m.OwnerReferences, Finalizers: m.Finalizers,
+			Labels: m.Labels, Annotations: keptAnnotations(m.Annotations), OwnerReferences: m.OwnerReferences, Finalizers: m.Finalizers,
 		},
 		Spec: trimSpec(&pod.Spec), Status: trimStatus(&pod.Status),
 	})
+}
+
+// keptAnnotations removes the annotations that no rule reads, and masks the others.
+func keptAnnotations(annotations map[string]string) map[string]string {
+	maps.DeleteFunc(annotations, func(key, _ string) bool { return !allowlist.KeepsAnnotation(key) })
+	for key, value := range annotations {
+		annotations[key] = mask.Text(value)
+	}
+	return annotations
 }
 
 func trimSpec(s *corev1.PodSpec) corev1.PodSpec {

@@ -48,6 +48,7 @@ func checkAgreement(t *testing.T, recordings []recorded) {
 			continue // a recording of denied reads
 		}
 		a := agreement{recording, t, scanned, compared}
+		a.capacity()
 		for key, r := range recording.reports {
 			switch kind, _, _ := strings.Cut(key, "/"); kind {
 			case "pod":
@@ -62,7 +63,8 @@ func checkAgreement(t *testing.T, recordings []recorded) {
 		}
 	}
 	t.Log(compared)
-	for _, kind := range []string{"kills", "kill times", "kills in top", "pod on node", "triage", "cpu", "memory", "node in scan", "blockers"} {
+	for _, kind := range []string{"kills", "kill times", "kills in top", "pod on node", "triage", "cpu", "memory", "node in scan", "blockers",
+		"node requests", "pool requests", "pool cost", "owner requests", "kept nodes", "kept nodes of a pod"} {
 		if compared[kind] == 0 && *onlyBundles == "" {
 			t.Errorf("%s: nothing was compared", kind)
 		}

@@ -77,6 +77,7 @@ func explainPod(s *snapshot.Snapshot, pod *corev1.Pod, o Options) (report.Report
 		Resources:  resources,
 		Gaps:       n.Gaps.List(),
 		Workload:   workloadSubject(c),
+		Protected:  protectionOf(s, pod, n.At),
 	}
 	r.Run = reportedRun(c, findings[r.LeadIndex()])
 	if c.IsFragment() {

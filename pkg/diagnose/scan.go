@@ -33,6 +33,8 @@ type Scope struct {
 	OwnerLabel string
 	// JoinJobs puts the Jobs of a CronJob into one row.
 	JoinJobs bool
+	// Protected adds the workloads that keep nodes.
+	Protected bool
 }
 
 // scanner is one scan.
@@ -240,6 +242,9 @@ func (s *scanner) scanPods() error {
 		s.gaps.AddText(podsFile, check.Plural(census.Left, "pod")+" have too many different statuses to be grouped", "what is wrong with them", "a narrower selection: -n or -l")
 	}
 	s.scanHealthyLookingPods(byName)
+	if s.scope.Protected {
+		s.out.Protected = s.protectedWorkloads(byName)
+	}
 	s.out.Missing = s.missingAccess()
 	return nil
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/scan"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -212,7 +211,6 @@ func (s *scanner) scanPools() (names []string) {
 	if s.options.Removal == nil {
 		s.options.Removal = ReadRemoval(s.snap, s.options)
 	}
-	scaledown.SharePodMetrics(s.options.Removal.Cluster, s.metrics)
 	names = s.options.Removal.NodePools()
 	names = append(names, s.options.Removal.NodeGroups()...)
 	for _, name := range names {

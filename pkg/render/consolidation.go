@@ -1,7 +1,6 @@
 package render
 
 import (
-	"fmt"
 	"strconv"
 	"strings"
 
@@ -64,11 +63,11 @@ func nodeShares(use report.NodeUse) string {
 	if use.Allocatable <= 0 {
 		return absent
 	}
-	percent := func(amount int64) float64 { return 100 * float64(amount) / float64(use.Allocatable) }
+	requested := compose.Percent(use.Requested, use.Allocatable)
 	if use.Used == nil {
-		return fmt.Sprintf("%.0f%%", percent(use.Requested))
+		return requested
 	}
-	return fmt.Sprintf("%.0f/%.0f%%", percent(*use.Used), percent(use.Requested))
+	return strings.TrimSuffix(compose.Percent(*use.Used, use.Allocatable), "%") + "/" + requested
 }
 
 // verdictDetail lists a node's blockers, followed by its replacement or by what needs the node.

@@ -123,6 +123,9 @@ func problemTests(r report.Report) []testCase {
 			subject = rowSubject(r.Scan.Rows[i])
 		}
 		t := testCase{name: string(f.Code) + " " + subject, kind: string(f.Severity), failure: f.Heading() + ": " + headlineOf(f), text: f.Summary + fixText(r, i)}
+		if r.Scan != nil && r.Scan.Rows[i].Accepted {
+			t = testCase{name: t.name, skipped: "accepted: " + t.failure}
+		}
 		out = append(out, t)
 	}
 	return out

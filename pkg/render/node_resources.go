@@ -12,9 +12,13 @@ func writeNodeResources(p *page, r report.Report) {
 	if len(r.NodeResources) == 0 {
 		return
 	}
-	p.section("CAPACITY", "from the Node and its pods")
 	resources := compose.NodeResources(r.NodeResources)
-	if isShown := r.Answer != nil && r.Answer.Table != nil && slices.Equal(r.Answer.Table.Columns, resources.Columns); !isShown {
+	isShown := r.Answer != nil && r.Answer.Table != nil && slices.Equal(r.Answer.Table.Columns, resources.Columns)
+	if isShown && !slices.ContainsFunc(r.NodeResources, func(own report.NodeResource) bool { return own.UsedSource != "" }) {
+		return
+	}
+	p.section("CAPACITY", "from the Node and its pods")
+	if !isShown {
 		writeTableAt(p, resources, rowIndent)
 	}
 	for _, resource := range r.NodeResources {

@@ -4,6 +4,7 @@ import (
 	"github.com/charmbracelet/lipgloss"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
+	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 // On the default screen, color shows importance: the title, the cause and the action stand out, and yellow means harm.
@@ -39,6 +40,19 @@ func (p palette) diff(sign screen.DiffSign) lipgloss.Style {
 		return p.added
 	case screen.Removed:
 		return p.removed
+	}
+	return p.plain
+}
+
+// ofScanRow returns the style of a problem's reason.
+func (p palette) ofScanRow(row report.ScanRow) lipgloss.Style {
+	switch {
+	case row.Accepted || row.Over:
+		return p.faint
+	case row.Severity == report.Critical || row.Down > 0:
+		return p.removed
+	case row.Severity == report.Warning:
+		return p.doubtful
 	}
 	return p.plain
 }

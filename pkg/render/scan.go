@@ -32,7 +32,24 @@ func Scan(w io.Writer, r report.Report, open bool, s Style) error {
 // scanSummary counts what was scanned, and says what was not.
 func (p *page) scanSummary(s report.Scan) {
 	p.prose(0, p.palette.strong, Scanned(s))
-	writeRows(p, scanGaps(s)...)
+	rows := scanProtections(s, len(s.Protected))
+	if len(rows) > 0 && len(s.Rows) == 0 { // no row has a command
+		rows = append(rows, scanNext(s)...)
+	}
+	writeRows(p, append(rows, scanGaps(s)...)...)
+}
+
+// scanProtections returns a row for each of the first workloads that keep nodes.
+func scanProtections(s report.Scan, limit int) (rows []screen.Row) {
+	label := screen.Also
+	for i, protected := range s.Protected {
+		if i == limit {
+			return append(rows, label.Row(fmt.Sprintf("and %d more in -o wide", len(s.Protected)-i)))
+		}
+		rows = append(rows, label.Row(compose.Protection(protected)))
+		label = screen.NoLabel
+	}
+	return rows
 }
 
 func scanNext(s report.Scan) []screen.Row {
@@ -104,6 +121,9 @@ func Scanned(s report.Scan) string {
 		summary = emptyScanSummary(s)
 		if len(s.Interrupted) > 0 && s.Filtered == 0 {
 			summary = countOf(len(s.Interrupted), "workload") + " lost pods recently. " + summary
+		}
+		if len(s.Protected) > 0 {
+			summary = countOf(len(s.Protected), "workload") + " protected from scale-down. " + summary
 		}
 	}
 	if s.Of != "" {
@@ -222,6 +242,9 @@ func (p *page) scanRow(r report.Report, i int) {
 	row := r.Scan.Rows[i]
 	s := compose.ScanRow(row)
 	s.Subject = cmp.Or(s.Subject, rowSubject(row))
+	if row.Accepted {
+		s.Title += acceptedMark
+	}
 	s.Facts = append(s.Facts, screen.Detail.Row("affects "+affectedText(row, r.ObservedAt.Time)))
 	if row.Owner != "" && row.Owner != row.Subject.Namespace {
 		s.Facts = append(s.Facts, screen.NoLabel.Row("owner: "+row.Owner))

@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
@@ -19,6 +20,8 @@ const (
 	maxKeptLines = 10
 	minKeptLines = 3
 )
+
+const acceptedMark = " (accepted)"
 
 // ScanOptions are how the table of a scan looks.
 type ScanOptions struct {
@@ -43,15 +46,16 @@ func ScanTable(w io.Writer, r report.Report, o ScanOptions, s Style) error {
 	if o.Unfolded || len(folded) < 2 {
 		folded = nil
 	}
-	problems := problemsTable(r, o.Namespaces, countedReasons(r), func(row report.ScanRow) bool {
+	shownElsewhere := func(row report.ScanRow) bool {
 		return (hasBlockerTable && len(row.KeptBy) > 0) || (folded != nil && isResolvedRestart(row))
-	})
+	}
+	problems := problemsTable(r, o.Namespaces, countedReasons(r), shownElsewhere)
 	hasMore := folded != nil // whether rows or columns were omitted
 	if len(problems.Rows) > 0 {
 		if s.Width > 0 { // only a terminal limits the rows
 			problems = *problems.First(maxScanLines)
 		}
-		hasMore = writeProblemRows(&p, problems, cmp.Or(s.Width, o.Columns)) || hasMore
+		hasMore = writeProblemRows(&p, problems, slices.DeleteFunc(slices.Clone(r.Scan.Rows), shownElsewhere), cmp.Or(s.Width, o.Columns)) || hasMore
 	}
 	if folded != nil {
 		p.prose(0, p.palette.faint, resolvedRestartsText(folded, r.ObservedAt.Time))
@@ -71,7 +75,7 @@ func ScanTable(w io.Writer, r report.Report, o ScanOptions, s Style) error {
 		summary += "; more in -o wide"
 	}
 	p.prose(0, p.palette.strong, summary)
-	if rows := append(scanNext(*r.Scan), scanGaps(*r.Scan)...); len(rows) > 0 {
+	if rows := slices.Concat(scanProtections(*r.Scan, maxKeptLines), scanNext(*r.Scan), scanGaps(*r.Scan)); len(rows) > 0 {
 		p.blank()
 		writeRows(&p, rows...)
 	}
@@ -80,13 +84,19 @@ func ScanTable(w io.Writer, r report.Report, o ScanOptions, s Style) error {
 }
 
 // writeProblemRows writes each problem on one line. A width of 0 is unlimited. It reports whether rows or columns are left out.
-func writeProblemRows(p *page, problems screen.Table, width int) (hasMore bool) {
+func writeProblemRows(p *page, problems screen.Table, rows []report.ScanRow, width int) (hasMore bool) {
 	dropEmptyColumns(&problems, "PODS", "LAST", "AGE", "FIX")
 	dropped := width > 0 && dropColumnsToFit(&problems, Style{Width: width, Unicode: p.style.Unicode}, "AGE", "PODS", "OWNER", "RESTARTS", "FIX", "LAST")
-	style := p.style
-	p.style.Width = 0 // no cell wraps
-	writeTableAt(p, &problems, 0)
-	p.style = style
+	t := tableOf(problems)
+	reason := problems.Index("REASON")
+	for i, cells := range t.rows {
+		for j := range cells {
+			cells[j] = p.style.printable(problems.Rows[i][j])
+		}
+		cells[reason] = p.palette.ofScanRow(rows[i]).Render(cells[reason])
+	}
+	p.block(0, t, 0)
+	p.plainLine(0, problems.Rest())
 	return dropped || problems.Omitted > 0
 }
 
@@ -111,7 +121,8 @@ func countedReasons(r report.Report) []string {
 	reasons := scanReasons(r)
 	for i := range reasons {
 		if kills := killsOfRow(r, i); kills > 0 {
-			reasons[i] += fmt.Sprintf(" x%d", kills)
+			reason := strings.TrimSuffix(reasons[i], acceptedMark)
+			reasons[i] = fmt.Sprintf("%s x%d%s", reason, kills, reasons[i][len(reason):])
 		}
 	}
 	return reasons
@@ -250,6 +261,9 @@ func scanReasons(r report.Report) []string {
 		hasContainer := i < len(r.Findings) && r.Findings[i].Subject.Container != ""
 		if hasContainer && rows[key{row.Subject, reasons[i]}] > 1 {
 			reasons[i] += " (" + r.Findings[i].Subject.Container + ")"
+		}
+		if row.Accepted {
+			reasons[i] += acceptedMark
 		}
 	}
 	return reasons

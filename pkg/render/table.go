@@ -1,6 +1,8 @@
 package render
 
 import (
+	"bytes"
+	"cmp"
 	"io"
 	"slices"
 	"strings"
@@ -43,6 +45,10 @@ type column struct {
 	figure bool
 	// wide is what the column is sorted by if it stands in wide tables only, or in those that are sorted by it; "" for all others.
 	wide string
+	// short replaces head outside wide tables.
+	short string
+	// sparse marks a column for which none is no value. An extra column is the first to go in a narrow terminal.
+	sparse, extra bool
 }
 
 // table is a borderless table. Its first keys columns name a row.
@@ -76,14 +82,14 @@ func (t *table) drop(i int) {
 
 // fit drops columns in the given order until the table fits a terminal. If that is not enough, or the width is 0, it keeps them all.
 func (t *table) fit(width int, heads ...string) {
-	widths := t.widths()
-	cells := -t.gap
-	for _, w := range widths {
-		cells += w + t.gap
+	if width <= 0 {
+		return
 	}
+	widths := t.widths()
+	cells := t.width()
 	var drop []int
 	for _, head := range heads {
-		if i := slices.IndexFunc(t.columns, func(c column) bool { return c.head == head }); i >= 0 && cells > width {
+		if i := slices.IndexFunc(t.columns, func(c column) bool { return c.head == head }); i >= 0 && cells > width && !slices.Contains(drop, i) {
 			cells, drop = cells-widths[i]-t.gap, append(drop, i)
 		}
 	}
@@ -155,12 +161,41 @@ func (t *table) pick(places []int) table {
 func (t *table) widths() []int {
 	widths := make([]int, len(t.columns))
 	for i, c := range t.columns {
-		widths[i] = lipgloss.Width(c.head)
+		widths[i] = lipgloss.Width(cmp.Or(c.short, c.head))
 		for _, row := range t.rows {
-			widths[i] = max(widths[i], lipgloss.Width(cell(row, i)))
+			widths[i] = max(widths[i], displayWidth(cell(row, i)))
 		}
 	}
 	return widths
+}
+
+// width returns the width of the whole table.
+func (t *table) width() int {
+	cells := -t.gap
+	for _, width := range t.widths() {
+		cells += width + t.gap
+	}
+	return cells
+}
+
+// dropEmpty drops the columns without any value, except for the first.
+func (t *table) dropEmpty() {
+	for i := len(t.columns) - 1; i > 0; i-- {
+		hasValue := func(row []string) bool { return row[i] != absent && (row[i] != none || !t.columns[i].sparse) }
+		if !slices.ContainsFunc(t.rows, hasValue) {
+			t.drop(i)
+		}
+	}
+}
+
+// displayWidth is lipgloss.Width, but much faster for the plain ASCII of which a large table consists.
+func displayWidth(text string) int {
+	for i := range len(text) {
+		if text[i] < ' ' || text[i] > '~' {
+			return lipgloss.Width(text)
+		}
+	}
+	return len(text)
 }
 
 func (p *page) tables(all []table) {
@@ -211,8 +246,9 @@ func (p *page) facts(t table) {
 // block writes a table as it is.
 func (p *page) block(indent int, t table, keys int) {
 	widths := t.widths()
+	var b bytes.Buffer
 	line := func(cellAt func(int) string) string {
-		var b strings.Builder
+		b.Reset()
 		for i, c := range t.columns {
 			if i > 0 {
 				b.WriteString(strings.Repeat(" ", t.gap))
@@ -221,9 +257,18 @@ func (p *page) block(indent int, t table, keys int) {
 		}
 		return b.String()
 	}
-	p.line(indent, p.palette.strong, line(func(i int) string { return t.columns[i].head }))
+	p.line(indent, p.palette.strong, line(func(i int) string { return cmp.Or(t.columns[i].short, t.columns[i].head) }))
 	for index, row := range t.rows {
-		p.line(indent, p.palette.plain, t.above[index])
-		p.line(indent, p.palette.plain, line(func(i int) string { return cell(row, i) }))
+		p.plainLine(indent, t.above[index])
+		p.plainLine(indent, line(func(i int) string { return cell(row, i) }))
+	}
+}
+
+// plainLine is line without a style, whose rendering would take most of the time of a large table.
+func (p *page) plainLine(indent int, text string) {
+	if trimmed := trimRight(text); trimmed != "" {
+		p.out.WriteString(strings.Repeat(" ", indent))
+		p.out.WriteString(trimmed)
+		p.blank()
 	}
 }

@@ -30,7 +30,7 @@ func Columns(w io.Writer, document any, printer printers.ResourcePrinter) error 
 	case report.List:
 		rows = toAnySlice(d.Items)
 	case report.Top:
-		rows = slices.Concat(toAnySlice(d.Pods), toAnySlice(d.Nodes), toAnySlice(d.Cgroups))
+		rows = slices.Concat(toAnySlice(d.Pods), toAnySlice(d.Nodes), toAnySlice(d.Cgroups), toAnySlice(d.NodePools), toAnySlice(d.Workloads), toAnySlice(d.Namespaces))
 	case report.Report:
 		rows = []any{d}
 		if d.Scan != nil {

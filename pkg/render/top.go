@@ -1,11 +1,15 @@
 package render
 
 import (
+	"cmp"
 	"io"
+	"maps"
 	"math"
 	"slices"
 	"strconv"
 	"strings"
+
+	"k8s.io/utils/ptr"
 
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -27,61 +31,105 @@ type TopOptions struct {
 // the column is about: the level of a quota or limit that is not the container's
 // own, or a time other than the sample. A share with ">=" may be larger.
 func Top(w io.Writer, top report.Top, o TopOptions, s Style) error {
+	p := &page{style: s, palette: newPalette(s.Color)}
 	var t table
 	switch {
+	case len(top.NodePools)+len(top.Workloads)+len(top.Namespaces) > 0:
+		return writeGroups(w, top, o, s)
 	case top.Tree != nil:
 		return writeCgroups(w, top, o, s)
 	case len(top.Pods) > 0 && !top.Since.IsZero():
 		t = pastPods(top.Pods)
 	case len(top.Pods) > 0:
-		t = topPods(top.Pods)
+		t = topPods(top.Pods, &p.palette)
+		shortenPodHeads(&t, s.Width)
 	case len(top.Nodes) > 0:
-		t = topNodes(top.Nodes)
+		t = topNodes(top.Nodes, &p.palette)
 	default:
 		return nil
 	}
-	dropped := false
-	t.gap = 3
-	if !o.Wide {
-		t.gap = 2
-		if o.Namespaces && len(top.Pods) > 0 {
-			t.columns[0].wide = ""
-		}
-		t.narrow(o.SortedBy)
-		columns := len(t.columns)
-		t.fit(s.Width, slices.DeleteFunc([]string{"WAIT", "RESTARTS", "PODS", "MEMORY", "CPU"}, func(head string) bool { return strings.EqualFold(head, o.SortedBy) })...)
-		dropped = len(t.columns) < columns
+	if o.Namespaces && len(top.Pods) > 0 {
+		t.columns[0].wide = ""
 	}
-	if !o.Headers {
-		for i := range t.columns {
-			t.columns[i].head = ""
-		}
+	leastImportant := []string{"WAIT", "RESTARTS", "MEM-REQ", "CPU-REQ", "MEMORY", "CPU"}
+	if len(top.Nodes) > 0 {
+		leastImportant = []string{"AVAILABLE", "PSI-CPU", "PODS", "MEMORY", "CPU"}
 	}
-	p := page{style: s, palette: newPalette(s.Color)}
-	p.block(0, t, 0)
-	if o.Legend && o.Headers && top.Since.IsZero() {
+	dropped := writeTopTable(p, &t, o, leastImportant...)
+	if legend := topLegend(top, t); legend != "" && o.Legend && o.Headers && top.Since.IsZero() {
 		p.blank()
-		p.prose(0, p.palette.faint, topLegend(top, t))
+		p.prose(0, p.palette.faint, legend)
 	}
 	if o.Legend && o.Headers && dropped {
-		p.prose(0, p.palette.faint, "Columns that do not fit are in -o wide.")
+		p.prose(0, p.palette.faint, droppedColumnsText)
 	}
 	return p.flush(w)
 }
 
-func topLegend(top report.Top, shown table) string {
-	if len(top.Pods) > 0 {
-		wait := ""
-		if slices.ContainsFunc(shown.columns, func(c column) bool { return c.head == "WAIT" }) {
-			wait = "WAIT: share of the time spent waiting for a CPU. "
-		}
-		return "THROTTLED: share of CFS periods. " + wait + "MEMORY%: of the limit, now. OOM-KILLS: processes killed."
+// shortenPodHeads makes room for the requests in a narrow terminal.
+func shortenPodHeads(t *table, width int) {
+	if width == 0 || width >= maxProse {
+		return
 	}
-	return "CPU: used" + overSample(top.Nodes[0].SampleSeconds) + ", of the CPUs online. MEMORY: working set. " +
-		"PSI-CPU: share of the time in which a task waited for a CPU. OOM-KILLS: processes killed in pods since the node started."
+	short := map[string]string{"CPU-REQ": "REQ", "MEM-REQ": "REQ", "MEMORY%": "MEM%", "OOM-KILLS": "OOMS"}
+	for i, c := range t.columns {
+		if needsUsageBefore := short[c.head] == "REQ"; !needsUsageBefore || t.known(i-1) {
+			t.columns[i].short = short[c.head]
+		}
+	}
 }
 
-func topPods(rows []report.TopPod) table {
+const droppedColumnsText = "Columns that do not fit are in -o wide."
+
+// writeTopTable leaves the columns in t that the options and the terminal allow, and writes it. It reports whether any did not fit.
+func writeTopTable(p *page, t *table, o TopOptions, leastImportant ...string) (dropped bool) {
+	t.gap = 3
+	if o.Headers { // otherwise a script counts the columns
+		t.dropEmpty()
+	}
+	if !o.Wide {
+		t.gap = 2
+		t.narrow(o.SortedBy)
+		for _, c := range t.columns {
+			if c.extra {
+				leastImportant = slices.Insert(leastImportant, 0, c.head)
+			}
+		}
+		columns := len(t.columns)
+		t.fit(p.style.Width, slices.DeleteFunc(leastImportant, func(head string) bool { return strings.EqualFold(head, o.SortedBy) })...)
+		dropped = len(t.columns) < columns
+	}
+	for i := range t.columns {
+		if o.Wide || !o.Headers {
+			t.columns[i].short = ""
+		}
+		if !o.Headers {
+			t.columns[i].head = ""
+		}
+	}
+	p.block(0, *t, 0)
+	return dropped
+}
+
+// topLegend explains the columns that are shown.
+func topLegend(top report.Top, shown table) string {
+	meanings := map[string]string{"THROTTLED": "share of CFS periods", "WAIT": "share of the time spent waiting for a CPU", "MEMORY%": "of the limit, now", "OOM-KILLS": "processes killed"}
+	if len(top.Nodes) > 0 {
+		meanings = map[string]string{
+			"CPU": "used" + overSample(top.Nodes[0].SampleSeconds) + ", of the CPUs online", "CPU-REQ": "requested, of allocatable", "MEMORY": "working set",
+			"PSI-CPU": "share of the time in which a task waited for a CPU", "OOM-KILLS": "processes killed in pods since the node started",
+		}
+	}
+	var sentences []string
+	for _, c := range shown.columns {
+		if meaning := meanings[c.head]; meaning != "" {
+			sentences = append(sentences, cmp.Or(c.short, c.head)+": "+meaning+".")
+		}
+	}
+	return strings.Join(sentences, " ")
+}
+
+func topPods(rows []report.TopPod, colors *palette) table {
 	containers := slices.ContainsFunc(rows, func(r report.TopPod) bool { return r.Container != "" })
 	t := table{columns: []column{{head: "NAMESPACE"}, {head: "NAME"}}}
 	if !slices.ContainsFunc(rows, func(r report.TopPod) bool { return r.Namespace != rows[0].Namespace }) {
@@ -90,18 +138,21 @@ func topPods(rows []report.TopPod) table {
 	if containers {
 		t.columns = append(t.columns, column{head: "CONTAINER"})
 	}
-	t.columns = append(t.columns, column{head: "NODE", wide: "node"}, column{head: "CPU", figure: true}, column{head: "LIMIT", figure: true, wide: "limit"},
-		column{head: "THROTTLED", figure: true}, column{head: "WAIT", figure: true}, column{head: "MEMORY", figure: true},
+	t.columns = append(t.columns, column{head: "NODE", wide: "node"}, column{head: "CPU", figure: true}, column{head: "CPU-REQ", figure: true}, column{head: "LIMIT", figure: true, wide: "limit"},
+		column{head: "THROTTLED", figure: true}, column{head: "WAIT", figure: true}, column{head: "MEMORY", figure: true}, column{head: "MEM-REQ", figure: true},
 		column{head: "MEMORY%", figure: true}, column{head: "NONRECLAIMABLE", figure: true, wide: "nonreclaimable"}, column{head: "OOM-KILLS", figure: true}, column{head: "CPUS", wide: "cpus"},
 		column{head: "RESTARTS", figure: true})
+	t.rows = make([][]string, 0, len(rows))
 	for _, r := range rows {
-		cells := []string{topName(r.Namespace), topName(r.Name)}
+		cells := append(make([]string, 0, len(t.columns)), topName(r.Namespace), topName(r.Name))
 		if containers {
 			cells = append(cells, topName(r.Container))
 		}
-		t.add(append(cells, orNone(strings.TrimSpace(Escape(r.Node))), cpusOver(r.CPU.Used, windowOf(r.CPU.Over, r.CPU.Source)), cpuLimit(r.CPU.Quota, r.CPU.Period),
-			throttled(r.CPU.Throttled), waiting(r.CPU.Waiting), mebibytes(r.Memory.Current), memoryShare(r.Memory),
-			nonReclaimable(r.Memory.NonReclaimable), oomKills(r), optional(r.CPUs, ownCPUs), count(r.Restarts))...)
+		cpuRequest := optional(r.Requests, func(requests report.TopRequests) string { return strconv.FormatInt(requests.CPU, 10) + "m" })
+		memoryRequest := optional(r.Requests, func(requests report.TopRequests) string { return mebibytes(new(uint64(requests.Memory))) })
+		t.add(append(cells, orNone(strings.TrimSpace(Escape(r.Node))), cpusOver(r.CPU.Used, windowOf(r.CPU.Over, r.CPU.Source)), cpuRequest, cpuLimit(r.CPU.Quota, r.CPU.Period),
+			colors.throttledCell(r.CPU.Throttled), colors.waitingCell(r.CPU.Waiting), mebibytes(r.Memory.Current), memoryRequest, colors.memoryShareCell(r.Memory),
+			nonReclaimable(r.Memory.NonReclaimable), colors.harm(oomKills(r), ptr.Deref(r.OOMKills, 0) > 0), optional(r.CPUs, ownCPUs), count(r.Restarts))...)
 	}
 	return t
 }
@@ -144,15 +195,29 @@ func pastPods(rows []report.TopPod) table {
 	return t
 }
 
-func topNodes(rows []report.TopNode) table {
-	t := table{columns: []column{{head: "NAME"}, {head: "CPU", figure: true}, {head: "PSI-CPU", figure: true}, {head: "PSI-MEMORY", figure: true, wide: "psi-memory"},
-		{head: "PSI-IO", figure: true, wide: "psi-io"}, {head: "MEMORY", figure: true}, {head: "AVAILABLE", figure: true}, {head: "OOM-KILLS", figure: true},
+func topNodes(rows []report.TopNode, colors *palette) table {
+	t := table{columns: []column{{head: "NAME"}, {head: "CPU", figure: true}, {head: "CPU-REQ", figure: true}, {head: "PSI-CPU", figure: true},
+		{head: "PSI-MEMORY", figure: true, wide: "psi-memory"}, {head: "PSI-IO", figure: true, wide: "psi-io"},
+		{head: "MEMORY", figure: true}, {head: "MEM-REQ", figure: true}, {head: "AVAILABLE", figure: true}, {head: "OOM-KILLS", figure: true},
 		{head: "PODS", figure: true}, {head: "CPUS", wide: "cpus"}, {head: "SHARED-CPUS", wide: "shared-cpus"}}}
+	resources := map[string]report.ResourceAccount{}
 	for _, r := range rows {
-		t.add(topName(r.Name), pair(cpusOver(r.CPU.Used, windowOf(r.CPU.Over, r.CPU.Source)), count(r.CPU.Online)), waiting(r.Pressure.CPU), waiting(r.Pressure.Memory), waiting(r.Pressure.IO),
-			mebibytes(r.Memory.WorkingSet), mebibytes(r.Memory.Available), count(r.OOMKills), count(r.Pods), cpuList(r.Exclusive), cpuList(r.Shared))
+		pods := count(r.Pods)
+		if r.Account != nil && r.Account.Resources[resourcePods].Allocatable > 0 {
+			pods = colors.requestedCell(r.Account, resourcePods)
+		}
+		maps.Copy(resources, ptr.Deref(r.Account, report.Account{}).Resources)
+		t.add(topName(r.Name), pair(cpusOver(r.CPU.Used, windowOf(r.CPU.Over, r.CPU.Source)), count(r.CPU.Online)), colors.requestedCell(r.Account, resourceCPU),
+			colors.waitingCell(r.Pressure.CPU), colors.waitingCell(r.Pressure.Memory), colors.waitingCell(r.Pressure.IO),
+			mebibytes(r.Memory.WorkingSet), colors.requestedCell(r.Account, resourceMemory), mebibytes(r.Memory.Available),
+			colors.harm(count(r.OOMKills), ptr.Deref(r.OOMKills, 0) > 0), pods, cpuList(r.Exclusive), cpuList(r.Shared))
 	}
-	return t
+	b := tableBuilder[report.TopNode]{table: t, of: rows}
+	extended := extendedResources(resources)
+	for _, name := range extended {
+		b.addColumn(column{head: resourceHead(name, extended), figure: true, extra: true}, func(row *report.TopNode) string { return colors.requestedCell(row.Account, name) })
+	}
+	return b.table
 }
 
 func topName(name string) string { return orAbsent(strings.TrimSpace(name)) }

@@ -91,7 +91,7 @@ func trimRight(s string) string { return strings.TrimRightFunc(s, unicode.IsSpac
 
 // pad fills s with blanks up to width cells, before it or behind it.
 func pad(s string, width int, right bool) string {
-	blanks := strings.Repeat(" ", max(0, width-lipgloss.Width(s)))
+	blanks := strings.Repeat(" ", max(0, width-displayWidth(s)))
 	if right {
 		return blanks + s
 	}

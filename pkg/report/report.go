@@ -68,6 +68,8 @@ type Report struct {
 	Incomplete []FailedRead `json:"incomplete,omitempty"`
 	// NodeResources says where the CPU, memory and pods of a node went.
 	NodeResources []NodeResource `json:"nodeResources,omitempty"`
+	// Protected is set if the workload of a pod keeps nodes.
+	Protected *ProtectedWorkload `json:"protected,omitempty"`
 	// PriceFile is a file for --prices to fill in. It is set for a plan or a pool with a node that has no price.
 	PriceFile string `json:"priceFile,omitempty"`
 	// Run is the recorded run of the container that the answer is about.

@@ -15,6 +15,8 @@ type Scan struct {
 	Rows  []ScanRow `json:"rows"`
 	// KeptBy joins the entries of the rows to one for each object to edit, with the largest saving first.
 	KeptBy []ScanBlocker `json:"keptBy,omitempty"`
+	// Protected lists the selected workloads that keep nodes. They are no rows.
+	Protected []ProtectedWorkload `json:"protected,omitempty"`
 	// Next is the command that leads to the fix of the worst problem.
 	Next string `json:"next,omitempty"`
 	// Interrupted lists the workloads that a removal has harmed, such as a preemption. Only removals that repeat get a row.
@@ -83,6 +85,8 @@ type ScanRow struct {
 	Restarts int `json:"restarts,omitempty"`
 	// Over marks a problem that has ended and keeps no pod from serving. Such a row is an info, and ranks last.
 	Over bool `json:"over,omitempty"`
+	// Accepted marks a row whose code --accept names, and that therefore passes --fail-on.
+	Accepted bool `json:"accepted,omitempty"`
 	// Fix is a short form of the fix; Answer has the command.
 	Fix    string  `json:"fix,omitempty"`
 	Answer *Answer `json:"answer"`
@@ -100,4 +104,5 @@ type ScanRow struct {
 type ScanBlocker struct {
 	Pool string `json:"pool"`
 	PoolCause
+	Accepted bool `json:"accepted,omitempty"`
 }

@@ -22,7 +22,15 @@ type Top struct {
 	// Tree and Cgroups are set instead for the cgroups of one node.
 	Tree    *CgroupTree `json:"tree,omitempty"`
 	Cgroups []TopCgroup `json:"cgroups,omitzero"`
-	Gaps    []Gap       `json:"gaps,omitempty"`
+	// Account and NodePools are set instead for pools. Next is the command for the next question.
+	Account   *Account      `json:"account,omitempty"`
+	NodePools []TopNodePool `json:"nodePools,omitzero"`
+	Next      string        `json:"next,omitempty"`
+	// Workloads or Namespaces are set instead for the owners of pods. With OwnerLabel, the namespaces are the values of that label.
+	Workloads  []TopOwner `json:"workloads,omitzero"`
+	Namespaces []TopOwner `json:"namespaces,omitzero"`
+	OwnerLabel string     `json:"ownerLabel,omitempty"`
+	Gaps       []Gap      `json:"gaps,omitempty"`
 }
 
 // TopPod is a pod, or a container where Container is set. What is not known is
@@ -49,6 +57,8 @@ type TopPod struct {
 	Restarts *uint64 `json:"restarts,omitempty"`
 	// CPUs are those that the CPU Manager has given away to the row.
 	CPUs *TopCPUSet `json:"cpus,omitempty"`
+	// Requests are as the scheduler counts them.
+	Requests *TopRequests `json:"requests,omitempty"`
 }
 
 // TopCPU is the CPU time of a pod's or a container's cgroup. Quota and Period
@@ -162,6 +172,8 @@ type TopNode struct {
 	// empty set is none.
 	Exclusive *string `json:"exclusiveCPUs,omitempty"`
 	Shared    *string `json:"sharedCPUs,omitempty"`
+	// Account has the node's capacity and the requests of its pods, without their usage.
+	Account *Account `json:"account,omitempty"`
 }
 
 // TopNodeCPU is the CPU time of a node: CPUs used on average of the sample, of

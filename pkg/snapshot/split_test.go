@@ -4,26 +4,26 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"testing"
 )
 
 // collectedPods returns a snapshot whose pods take turns on the nodes.
 func collectedPods(t *testing.T, pods, nodes int) *Snapshot {
 	t.Helper()
-	items := make([]string, pods)
-	for i := range items {
-		items[i] = fmt.Sprintf(`{"metadata":{"namespace":"shop","name":"pod-%d"},"spec":{"nodeName":"node-%d"}}`, i, i%nodes)
+	const stored = `{"metadata":{"namespace":"shop","name":"pod-0"},"spec":{"nodeName":"node-0"}}`
+	var replicas []Replica
+	for i := 1; i < pods; i++ {
+		replicas = append(replicas, Replica{Of: "shop/pod-0", Name: fmt.Sprint("pod-", i), Node: fmt.Sprint("node-", i%nodes)})
 	}
 	builder := NewBuilder()
-	if err := builder.Add("cluster/pods.json", []byte(listHead+strings.Join(items, ",")+listEnd)); err != nil {
+	if err := builder.Add("cluster/pods.json", []byte(listHead+stored+listEnd)); err != nil {
 		t.Fatal(err)
 	}
 	s, err := builder.Build(Manifest{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return s
+	return s.WithReplicas(replicas)
 }
 
 func podNamesByNode(t *testing.T, s *Snapshot) map[string][]string {
@@ -40,7 +40,7 @@ func podNamesByNode(t *testing.T, s *Snapshot) map[string][]string {
 }
 
 func TestSplitByNodeKeepsEachNodeWhole(t *testing.T) {
-	for _, test := range []struct{ pods, nodes, wantParts int }{{0, 1, 1}, {partPods, 10, 1}, {partPods + 1, 1, 1}, {5 * partPods / 2, 25, 3}, {3 * partPods, 3, 3}} {
+	for _, test := range []struct{ pods, nodes, wantParts int }{{1, 1, 1}, {partPods, 10, 1}, {partPods + 1, 1, 1}, {5 * partPods / 2, 25, 3}, {3 * partPods, 3, 3}} {
 		s := collectedPods(t, test.pods, test.nodes)
 		parts := slices.Collect(s.SplitByNode())
 		if len(parts) != test.wantParts {

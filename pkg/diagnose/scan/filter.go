@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
 // Filter keeps some rows of a scan. What is not set keeps all.
@@ -31,6 +32,7 @@ func Keep(r *report.Report, f Filter) {
 			findings = append(findings, r.Findings[i])
 		}
 	}
+	r.Scan.Protected = slices.DeleteFunc(slices.Clone(r.Scan.Protected), f.dropsProtected)
 	r.Scan.Filtered += len(r.Scan.Rows) - len(rows)
 	r.Scan.Rows = append([]report.ScanRow{}, rows...)
 	r.Findings = append([]report.Finding{}, findings...)
@@ -70,6 +72,29 @@ func (f *Filter) keeps(row *report.ScanRow) bool {
 		return false
 	}
 	return len(f.Names) == 0 || slices.ContainsFunc(f.Names, func(n Name) bool { return n.matchesRow(row) })
+}
+
+// dropsProtected reports whether the filter leaves out a workload that keeps nodes. It is filtered as an informational row would be.
+func (f *Filter) dropsProtected(protected report.ProtectedWorkload) bool {
+	row := report.ScanRow{Severity: report.Info, Subject: protected.Subject, Owner: protected.Owner}
+	if name, scheduled := workload.CronJobOf(row.Subject.Name); scheduled && row.Subject.Kind == workload.Job.Kind {
+		row.TopWorkloads = []report.Subject{{Kind: workload.CronJob.Kind, Name: name}}
+	}
+	return !slices.ContainsFunc(protected.Codes, func(code report.Code) bool {
+		row.Code = code
+		return f.keeps(&row)
+	})
+}
+
+// Accept marks the rows with one of the codes as accepted. They keep their place and their severity.
+func Accept(s *report.Scan, codes []report.Code) {
+	if len(codes) == 0 {
+		return
+	}
+	for i := range s.Rows {
+		s.Rows[i].Accepted = slices.Contains(codes, s.Rows[i].Code)
+	}
+	summarize(s)
 }
 
 func (f *Filter) empty() bool {

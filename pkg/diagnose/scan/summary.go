@@ -34,6 +34,7 @@ func blockersByObject(rows []report.ScanRow) (kept []report.ScanBlocker) {
 			}
 			kept[i].Nodes = max(kept[i].Nodes, blocker.Nodes)
 			kept[i].Saves = cmp.Or(kept[i].Saves, blocker.Saves)
+			kept[i].Accepted = row.Accepted && (!known || kept[i].Accepted)
 			causes[i]++
 		}
 	}
@@ -69,7 +70,8 @@ func compareSavings(left, right *report.PlanSize) int {
 
 // nextCommand returns the command that shows the fix for the scan's worst problem, or nil. It suggests plan only if a saving is known.
 func nextCommand(s *report.Scan) change.Steps {
-	isOpenProblem := func(row report.ScanRow) bool { return len(row.KeptBy) == 0 && !row.Over }
+	isOpenProblem := func(row report.ScanRow) bool { return len(row.KeptBy) == 0 && !row.Over && !row.Accepted }
+	blocker := slices.IndexFunc(s.KeptBy, func(kept report.ScanBlocker) bool { return !kept.Accepted })
 	onlyManifests := s.Manifests > 0 && s.Pods.Total == 0
 	switch i := slices.IndexFunc(s.Rows, isOpenProblem); {
 	case onlyManifests: // explain would need a cluster
@@ -78,12 +80,14 @@ func nextCommand(s *report.Scan) change.Steps {
 		return explainRow(s.Rows[i])
 	case len(s.Rows)+s.Filtered == 0 && len(s.Interrupted) > 0:
 		return explainRow(report.ScanRow{Subject: s.Interrupted[0]})
-	case len(s.KeptBy) == 0:
+	case len(s.Rows) == 0 && len(s.Protected) > 0 && s.Protected[0].Confirmed:
+		return change.ExplainNode(s.Protected[0].Example)
+	case blocker < 0:
 		return nil
-	case s.KeptBy[0].Saves != nil:
-		return change.Plugin("plan", s.KeptBy[0].Pool)
+	case s.KeptBy[blocker].Saves != nil:
+		return change.Plugin("plan", s.KeptBy[blocker].Pool)
 	}
-	return change.Plugin("explain", "nodepool", s.KeptBy[0].Pool)
+	return change.Plugin("explain", "nodepool", s.KeptBy[blocker].Pool)
 }
 
 // explainRow returns the explain command for a row's subject, or nil if its name or namespace is unknown.

@@ -1,4 +1,4 @@
-// Package top makes the tables of pods and nodes: what uses most, is throttled or waits.
+// Package top makes the tables of pods, nodes, pools and owners: what requests and uses most, is throttled or waits.
 package top
 
 import (
@@ -20,10 +20,16 @@ func read(s *snapshot.Snapshot, name string, at time.Time) *tableNode {
 // tablePod is a pod that is a row.
 type tablePod struct {
 	*facts.Pod
-	Host *tableNode
+	Host       *tableNode
+	containers []facts.Container
 }
 
-func (n *tableNode) pod(pod *corev1.Pod) *tablePod { return &tablePod{facts.NewPod(n.Node, pod), n} }
+func (n *tableNode) pod(pod *corev1.Pod) *tablePod {
+	return &tablePod{facts.NewPod(n.Node, pod), n, facts.ContainersOf(pod)}
+}
+
+// Containers returns the pod's containers, which many cells need. The caller must not change them.
+func (p *tablePod) Containers() []facts.Container { return p.containers }
 
 // Node and Pod were exported by earlier releases, though no function takes or returns them.
 //

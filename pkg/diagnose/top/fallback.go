@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"io/fs"
+	"math"
 	"slices"
 	"sync"
 
@@ -11,6 +12,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/capacity"
 	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -55,11 +57,14 @@ func (n *topNode) completeFromKubelet(pod *report.TopPod, tablePod *tablePod) {
 }
 
 // metricsAPI is the usage that metrics.k8s.io served, read when a row first needs it.
-type metricsAPI func() map[kubeletstats.Cgroup]corev1.ResourceList
+type metricsAPI func() capacity.Usage
 
 func readMetricsAPI(s *snapshot.Snapshot, gaps *gap.Log) metricsAPI {
-	return sync.OnceValue(func() map[kubeletstats.Cgroup]corev1.ResourceList {
-		usage, err := facts.ReadPodMetrics(s)()
+	return sync.OnceValue(func() capacity.Usage {
+		usage, err := capacity.ReadMetricsAPI(s)
+		if facts.IsAbsent(err) { // only a read that was tried is a gap
+			err = s.Partial(facts.PodMetricsFile)
+		}
 		gaps.AddError(facts.PodMetricsFile, err, "CPU and memory usage", "list "+kubeletstats.PodMetrics)
 		return usage
 	})
@@ -71,15 +76,13 @@ func (m metricsAPI) fill(row *report.TopPod, pod *corev1.Pod) {
 	if complete || pod.Status.Phase != corev1.PodRunning {
 		return
 	}
-	usage := m()[kubeletstats.Cgroup{Namespace: row.Namespace, Pod: row.Name, Container: row.Container}]
-	if cpu, ok := usage[corev1.ResourceCPU]; ok && cpu.Sign() >= 0 && row.CPU.Used == nil {
-		cpus := cpu.AsApproximateFloat64()
-		row.CPU.Used = &cpus
+	if cpus, ok := m().Of(pod, row.Container, corev1.ResourceCPU); ok && row.CPU.Used == nil {
+		row.CPU.Used = new(cpus)
 		row.CPU.Over = report.OverKubelet
 		row.CPU.Source = "api:" + kubeletstats.PodMetrics
 	}
-	if memory, ok := usage[corev1.ResourceMemory]; ok && memory.Value() >= 0 && row.Memory.Current == nil {
-		setMemory(row, pod, uint64(memory.Value()))
+	if memory, ok := m().Of(pod, row.Container, corev1.ResourceMemory); ok && row.Memory.Current == nil {
+		setMemory(row, pod, uint64(min(memory, math.MaxInt64)))
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/capacity"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -13,6 +14,7 @@ type podTable struct {
 	options Options
 	wanted  wantedNames
 	metrics metricsAPI
+	demands capacity.Demands
 
 	rows []report.TopPod
 	gaps gap.Log
@@ -76,6 +78,7 @@ func (t *podTable) addPod(node *topNode, pod *tablePod) {
 		if node.onlyContainerCgroups {
 			node.completeFromKubelet(row, pod)
 		}
+		row.Requests = t.requestsOf(pod.Object, row.Container)
 		pod.fillKillsFromStatus(row)
 		if !t.options.NoMetricsAPI {
 			t.metrics.fill(row, pod.Object)
@@ -85,6 +88,18 @@ func (t *podTable) addPod(node *topNode, pod *tablePod) {
 		}
 	}
 	t.rows = append(t.rows, rows...)
+}
+
+// requestsOf returns the requests of a container, or of the whole pod if container is empty. It returns nil if they are unknown.
+func (t *podTable) requestsOf(pod *corev1.Pod, container string) *report.TopRequests {
+	if capacity.HasUnseenRequests(pod) {
+		return nil
+	}
+	demand := t.demands.Of(pod)
+	if container != "" {
+		demand = capacity.OfContainer(pod, container)
+	}
+	return &report.TopRequests{CPU: demand.Request(corev1.ResourceCPU), Memory: demand.Request(corev1.ResourceMemory)}
 }
 
 // reorder moves rows[order[i]] to index i, without a second copy of the rows. It overwrites order.

@@ -5,9 +5,10 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"slices"
-	"strings"
 	"testing"
-	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -24,30 +25,22 @@ func TestReorder(t *testing.T) {
 	}
 }
 
-// A live snapshot of a large cluster is read in parts, and its bundle as a whole.
+// A live snapshot of a large cluster has replicas, and is read in parts.
 func TestTableOfPartsEqualsThatOfTheWhole(t *testing.T) {
-	items := make([]string, 2500)
-	for i := range items {
-		items[i] = fmt.Sprintf(`{"metadata":{"namespace":"team-%d","name":"pod-%d"},"spec":{"nodeName":"node-%d"},"status":{"phase":"Running"}}`, i%7, i, i%90)
+	const teams = 7
+	var pods []corev1.Pod
+	var replicas []snapshot.Replica
+	for i := range 2500 {
+		pod := corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: fmt.Sprint("team-", i%teams), Name: fmt.Sprint("pod-", i)}}
+		pod.Spec = corev1.PodSpec{NodeName: fmt.Sprint("node-", i%90), Containers: []corev1.Container{requesting("app", int64(i%teams), 1)}}
+		pod.Status.Phase = corev1.PodRunning
+		pods = append(pods, pod)
+		replicas = append(replicas, snapshot.Replica{Of: fmt.Sprintf("team-%d/pod-%[1]d", i%teams), Name: pod.Name, Node: pod.Spec.NodeName})
 	}
-	builder := snapshot.NewBuilder()
-	if err := builder.Add("cluster/pods.json", []byte(`{"kind":"List","items":[`+strings.Join(items, ",")+`]}`)); err != nil {
-		t.Fatal(err)
-	}
-	live, err := builder.Build(snapshot.Manifest{CapturedAt: time.Date(2026, 7, 14, 12, 0, 0, 0, time.UTC)})
-	if err != nil {
-		t.Fatal(err)
-	}
+	whole := snapshotOfLists(t, map[string]any{"pods": pods})
+	live := snapshotOfLists(t, map[string]any{"pods": pods[:teams]}).WithReplicas(replicas[teams:])
 	if parts := slices.Collect(live.SplitByNode()); len(parts) < 2 {
 		t.Fatalf("got %d parts, want several", len(parts))
-	}
-	var packed strings.Builder
-	if err := live.WritePacked(&packed); err != nil {
-		t.Fatal(err)
-	}
-	whole, err := snapshot.ReadPacked([]byte(packed.String()))
-	if err != nil {
-		t.Fatal(err)
 	}
 	for _, options := range []Options{{}, {Namespace: "team-3", SortBy: "name"}, {Names: []string{"pod-2499", "pod-3"}}} {
 		got, gotErr := Pods(live, options)

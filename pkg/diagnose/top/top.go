@@ -12,6 +12,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -33,6 +34,12 @@ type Options struct {
 	NoMetricsAPI bool
 	// SortBy is one of PodColumns or NodeColumns; "" is the first.
 	SortBy string
+	// Kind keeps a table of workloads to one kind, such as Deployment.
+	Kind string
+	// OwnerLabel is the label of pods that replaces their namespace in a table of namespaces.
+	OwnerLabel string
+	// Shrink has the prices and the autoscalers' settings that the user states.
+	Shrink scaledown.Options
 }
 
 // column is what rows can be sorted by.
@@ -61,7 +68,7 @@ func (a sortValue) compare(b sortValue) int {
 	return cmp.Or(cmp.Compare(a.order, b.order), cmp.Compare(b.number, a.number), cmp.Compare(b.tieBreak, a.tieBreak))
 }
 
-func sortKey[N int | uint64 | float64](v *N) sortValue {
+func sortKey[N int | int64 | uint64 | float64](v *N) sortValue {
 	if v == nil {
 		return sortValue{order: isUnknown}
 	}
@@ -96,16 +103,18 @@ func sortRows[R any](rows []R, columns []column[R], by string, byName func(a, b 
 	value := columns[i].value
 	// Rows are large, and there may be tens of thousands.
 	order := make([]int, len(rows))
+	values := make([]sortValue, len(rows))
 	for i := range rows {
 		order[i] = i
-	}
-	slices.SortStableFunc(order, func(left, right int) int {
-		a := &rows[left]
-		b := &rows[right]
-		if value == nil {
-			return byName(a, b)
+		if value != nil {
+			values[i] = value(&rows[i])
 		}
-		return cmp.Or(value(a).compare(value(b)), byName(a, b))
+	}
+	slices.SortFunc(order, func(left, right int) int {
+		if byValue := values[left].compare(values[right]); byValue != 0 {
+			return byValue
+		}
+		return cmp.Or(byName(&rows[left], &rows[right]), left-right)
 	})
 	reorder(rows, order)
 	return by, nil

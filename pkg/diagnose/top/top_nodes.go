@@ -9,6 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/capacity"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/inuse"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memcg"
 	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
@@ -31,6 +32,8 @@ var topNodeColumns = []column[report.TopNode]{
 		set, _ := cpuset.Parse(*r.Exclusive)
 		return sortValue{number: float64(set.Size())}
 	}},
+	{"cpu-req", func(row *report.TopNode) sortValue { return sortRequested(row.Account, "cpu") }},
+	{"mem-req", func(row *report.TopNode) sortValue { return sortRequested(row.Account, "memory") }},
 	{"name", nil},
 }
 
@@ -81,13 +84,11 @@ func (n *topNode) row() report.TopNode {
 		r.OOMKills = memcg.ReadEvents(n.Node, g).OOMKilledProcesses()
 	}
 	if _, err := n.Snap.Pods(); err == nil {
-		running := 0
-		for i := range n.Pods {
-			if facts.IsActivePod(&n.Pods[i]) {
-				running++
-			}
+		pods := capacity.SumOf(capacity.Pointers(n.Pods))
+		r.Pods = new(pods.Pods)
+		if capacity.IsReported(n.Object) {
+			r.Account = new(capacity.OfNode(n.Object, pods, facts.HasAllPods(n.Node)))
 		}
-		r.Pods = &running
 	}
 	r.Exclusive, r.Shared = n.topCPUSets()
 	return r

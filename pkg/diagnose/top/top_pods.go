@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/alloc/cpuset"
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/capacity"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memcg"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -57,6 +58,10 @@ var topPodColumns = []column[report.TopPod]{
 		return sortValue{number: float64(set.Size())}
 	}},
 	{"restarts", func(row *report.TopPod) sortValue { return sortKey(row.Restarts) }},
+	{"cpu-req", func(row *report.TopPod) sortValue { return sortKey(&cmp.Or(row.Requests, &report.TopRequests{}).CPU) }},
+	{"mem-req", func(row *report.TopPod) sortValue {
+		return sortKey(&cmp.Or(row.Requests, &report.TopRequests{}).Memory)
+	}},
 	{"name", nil},
 }
 
@@ -73,7 +78,7 @@ func PodColumns() []string { return columnNames(topPodColumns) }
 // Pods returns the table of the selected pods, or of their containers. If some requested names are not found, it returns the other rows
 // together with the joined *NotFoundErrors. Any other error comes with an empty report.
 func Pods(s *snapshot.Snapshot, o Options) (report.Top, error) {
-	table := podTable{options: o, wanted: newWantedNames(o.Names), rows: []report.TopPod{}}
+	table := podTable{options: o, wanted: newWantedNames(o.Names), rows: []report.TopPod{}, demands: capacity.Demands{}}
 	table.metrics = readMetricsAPI(s, &table.gaps)
 	parts := s.SplitByNode()
 	if o.Node != "" || o.Usage != nil { // the caller has already decoded all pods, so splitting saves nothing
@@ -175,10 +180,13 @@ func (p *tablePod) fillKillsFromStatus(row *report.TopPod) {
 // closestToMemoryLimit returns the container that uses the largest share of its memory limit, if that share is above the whole pod's.
 // Otherwise it returns nil.
 func (n *topNode) closestToMemoryLimit(tablePod *tablePod, podMemory report.TopMemory, metrics metricsAPI, o Options) *report.TopClosest {
-	running := slices.DeleteFunc(tablePod.Containers(), func(container facts.Container) bool { return !container.Running() })
 	share := podMemory.Share
 	unlimited := podMemory.Max != nil && podMemory.Max.Unlimited
-	if podShareUnknown := share == nil && !unlimited; len(running) < 2 || podShareUnknown {
+	if podShareUnknown := share == nil && !unlimited; podShareUnknown {
+		return nil
+	}
+	running := slices.DeleteFunc(slices.Clone(tablePod.Containers()), func(container facts.Container) bool { return !container.Running() })
+	if len(running) < 2 {
 		return nil
 	}
 	var out *report.TopClosest

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/platform"
 )
 
 // Tie is by what a node is taken for one of a node group. The API has no object that says so; cloud providers give nodes a provider ID
@@ -45,13 +47,6 @@ type attempt struct {
 	names        func(group string) bool
 }
 
-// poolLabels are those by which providers tell the node pool that a node is of.
-var poolLabels = []string{
-	"eks.amazonaws.com/nodegroup", "alpha.eksctl.io/nodegroup-name", "cloud.google.com/gke-nodepool", "kubernetes.azure.com/agentpool",
-	"agentpool", "kops.k8s.io/instancegroup", "doks.digitalocean.com/node-pool", "lke.linode.com/pool-id", "k8s.scaleway.com/pool-name",
-	"hcloud/node-group", "yandex.cloud/node-group-id", "kwok-nodegroup",
-}
-
 const ownerAnnotation = "cluster.x-k8s.io/owner-name" // of the Cluster API: the MachineSet
 
 // ties are the ways to name a group, the surest first.
@@ -71,7 +66,7 @@ func ties(node *corev1.Node) []attempt {
 			return managed && strings.HasSuffix(base, "-") && ok && isWord(rest)
 		}})
 	}
-	for _, label := range poolLabels {
+	for _, label := range platform.PoolLabels {
 		if value := node.Labels[label]; value != "" {
 			field := "metadata.labels[" + label + "]"
 			out = append(out, attempt{field, value, false, func(group string) bool { return group == value }},
@@ -137,7 +132,7 @@ func isUUID(s string) bool {
 func InPool(node *corev1.Node, name string) bool {
 	for label, value := range node.Labels {
 		key := label[strings.LastIndex(label, "/")+1:]
-		if name != "" && value == name && (slices.Contains(poolLabels, label) || slices.Contains(poolKeys, key)) {
+		if name != "" && value == name && (slices.Contains(platform.PoolLabels, label) || slices.Contains(poolKeys, key)) {
 			return true
 		}
 	}

@@ -340,6 +340,13 @@ func (e *podEvaluation) deferToCandidateTaint(g *NodeGroup) {
 	e.aboveThreshold = false
 }
 
+// HoldsOf returns each rule of Cluster Autoscaler, and then of the Eviction API, that blocks a pod's eviction.
+func HoldsOf(pod *corev1.Pod, settings autoscaler.Settings, objects autoscaler.Objects, now time.Time) []Hold {
+	v := GroupVerdict{Group: &NodeGroup{Settings: settings}}
+	v.addHolds(pod, objects, now)
+	return v.Holds
+}
+
 // addHolds records in v each rule of Cluster Autoscaler, and then of the Eviction API, that blocks the pod's eviction.
 func (v *GroupVerdict) addHolds(pod *corev1.Pod, objects autoscaler.Objects, now time.Time) {
 	blockedByPDB := false

@@ -8,10 +8,12 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// chooseFurtherProblems fills in the Also rows: other containers with the same problem, other problems, and routine removals.
+// chooseFurtherProblems fills in the Also rows: other containers with the same problem, other problems, routine removals, and the
+// nodes that the workload keeps.
 func chooseFurtherProblems(brief *screen.Brief, r report.Report) {
 	var texts []string
 	if containers := otherAffectedContainers(r); len(containers) > 0 {
@@ -35,6 +37,9 @@ func chooseFurtherProblems(brief *screen.Brief, r report.Report) {
 	shown := min(len(texts), screen.MaxAlso)
 	for _, text := range texts[:shown] {
 		brief.Also = append(brief.Also, screen.Also.Row(text))
+	}
+	if r.Protected != nil && shown < screen.MaxAlso {
+		brief.Also = append(brief.Also, screen.Also.Row(compose.Protection(*r.Protected)))
 	}
 	brief.MoreFindings = len(texts) - shown
 }

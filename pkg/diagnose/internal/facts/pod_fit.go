@@ -137,11 +137,14 @@ func HasAllPodsOfNode(s *snapshot.Snapshot, node string) bool {
 	return s.Partial("cluster/pods.json") == nil || podscope.Decode(record).Has(podscope.OfNode(node))
 }
 
-// HasAllPods is [HasAllPodsOfNode], and also holds for a node whose files were read without a gap for its pods. Older bundles do not
-// record that those pods were listed.
-func HasAllPods(n *Node) bool {
-	if _, err := n.Snap.Pods(); err != nil || n.PodsErr != nil {
+// HasAllPodsOfReadNode is [HasAllPodsOfNode], and also holds for a node whose files were read without a gap for its pods. Older bundles do
+// not record that those pods were listed.
+func HasAllPodsOfReadNode(s *snapshot.Snapshot, node string) bool {
+	if _, err := s.Pods(); err != nil || s.Partial("nodes/"+node+"/pods.json") != nil {
 		return false
 	}
-	return HasAllPodsOfNode(n.Snap, n.Name) || slices.Contains(n.Snap.ReadNodes(), n.Name)
+	return HasAllPodsOfNode(s, node) || slices.Contains(s.ReadNodes(), node)
 }
+
+// HasAllPods is [HasAllPodsOfReadNode] for a node's facts.
+func HasAllPods(n *Node) bool { return n.PodsErr == nil && HasAllPodsOfReadNode(n.Snap, n.Name) }

@@ -306,7 +306,7 @@ func (s *search) highestUsage(pods []*corev1.Pod, container string, resourceName
 	now, _ := s.cluster.Snap.Now()
 	latestStart := now.Add(-warmedUp)
 	for _, pod := range pods {
-		used, measured := s.usage.sampledUsage(pod, container, resourceName)
+		used, measured := s.usage.sample.Of(pod, container, resourceName)
 		status := facts.StatusOf(pod.Status.ContainerStatuses, container)
 		restarted := status != nil && status.State.Running != nil && status.State.Running.StartedAt.After(latestStart)
 		most = max(most, used)

@@ -9,11 +9,11 @@ import (
 	"strconv"
 
 	corev1 "k8s.io/api/core/v1"
-	podresource "k8s.io/component-helpers/resource"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/capacity"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -62,7 +62,7 @@ type demand struct {
 // if that is higher.
 func (d *demand) highestUsageFunc(u *usage) func(*corev1.Pod, string, corev1.ResourceName) (float64, bool) {
 	return func(pod *corev1.Pod, container string, r corev1.ResourceName) (float64, bool) {
-		used, measured := u.sampledUsage(pod, container, r)
+		used, measured := u.sample.Of(pod, container, r)
 		p, known := d.peaks[peakKey{container, r}]
 		return max(used, p.Peak), measured || known
 	}
@@ -82,10 +82,8 @@ func (u *usage) demands(nodes []*disruption.Node) (out demands) {
 	var allocatable amounts
 	for _, n := range nodes {
 		allocatable.add(amountsOf(n.Node.Status.Allocatable))
-		for _, pod := range n.Pods {
-			if !facts.IsActivePod(pod) {
-				continue
-			}
+		for _, weighed := range capacity.Weigh(n.Pods, nil) {
+			pod := weighed.Pod
 			object := change.Pod(pod.Namespace, pod.Name)
 			if ref, owned := workload.Of(&pod.ObjectMeta); owned {
 				object = facts.ObjectRefOf(ref)
@@ -95,7 +93,7 @@ func (u *usage) demands(nodes []*disruption.Node) (out demands) {
 				d = &demand{object: object, peaks: u.peaks(pod)}
 				byObject[object] = d
 			}
-			requested := amountsOf(podresource.PodRequests(pod, podresource.PodResourcesOptions{}))
+			requested := amounts{float64(weighed.Request(corev1.ResourceCPU)) / 1000, float64(weighed.Request(corev1.ResourceMemory))}
 			out.requested.add(requested)
 			d.nodes = append(d.nodes, n)
 			if !d.addMeasuredPod(u, pod, requested) {
@@ -233,14 +231,14 @@ func IdleCPU(c *scaledown.Cluster, pods []*corev1.Pod) (used string, idle bool) 
 		idleShare = 0.02
 	)
 	u := readUsage(c, Options{})
-	var sum, requested float64
+	requested := float64(capacity.SumOf(pods).Of(corev1.ResourceCPU).Requested) / 1000
+	var sum float64
 	for _, pod := range pods {
-		own, measured := sumUsage(longRunningContainers(pod), func(name string) (float64, bool) { return u.sampledUsage(pod, name, corev1.ResourceCPU) })
+		own, measured := sumUsage(longRunningContainers(pod), func(name string) (float64, bool) { return u.sample.Of(pod, name, corev1.ResourceCPU) })
 		if !measured {
 			return "", false
 		}
 		sum += own
-		requested += amountsOf(podresource.PodRequests(pod, podresource.PodResourcesOptions{}))[0]
 	}
 	return new(roundUp(corev1.ResourceCPU, sum, false)).String(), sum <= max(idleCores*float64(len(pods)), idleShare*requested)
 }

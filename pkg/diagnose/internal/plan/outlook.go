@@ -62,7 +62,7 @@ func (u *Usage) Highest(pods []*corev1.Pod) func(container string, name corev1.R
 		past, measured := peaks[peakKey{container, name}]
 		highest := past.Peak
 		for _, pod := range pods {
-			used, sampled := u.usage.sampledUsage(pod, container, name)
+			used, sampled := u.usage.sample.Of(pod, container, name)
 			highest = max(highest, used)
 			measured = measured || sampled
 		}
@@ -71,4 +71,4 @@ func (u *Usage) Highest(pods []*corev1.Pod) func(container string, name corev1.R
 }
 
 // Load returns the average usage of a workload's pods, as an HPA computes it.
-func (u *Usage) Load(pods []*corev1.Pod) facts.Load { return averageLoad(pods, u.usage.sampledUsage) }
+func (u *Usage) Load(pods []*corev1.Pod) facts.Load { return averageLoad(pods, u.usage.sample.Of) }

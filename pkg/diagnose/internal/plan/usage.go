@@ -1,30 +1,25 @@
 package plan
 
 import (
-	"cmp"
-	"maps"
-	"math"
 	"regexp"
 	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/capacity"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
-	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
-	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
 // usage is one sample of what containers use, and their history if there is one.
 type usage struct {
 	source  string // of the sample
-	sample  map[kubeletstats.Cgroup]corev1.ResourceList
+	sample  capacity.Usage
 	history *prometheus.History
 	// historyPods are the pods that the history has data for, by namespace.
 	historyPods map[string][]types.NamespacedName
@@ -39,15 +34,11 @@ func readUsage(c *scaledown.Cluster, o Options) usage {
 	now, _ := s.Now()
 	at := check.UTC(now)
 	u := usage{source: "one sample of the Metrics API at " + at, historyPods: map[string][]types.NamespacedName{}}
-	u.sample, u.err = scaledown.PodMetricsOf(c)()
-	if u.sample == nil {
-		_, unread := s.CustomList(kubeletstats.PodMetrics)
-		u.err = cmp.Or(u.err, unread)
+	sample := scaledown.UsageOf(c)
+	u.sample = sample.Usage
+	u.err = sample.Err
+	if sample.FromKubelets {
 		u.source = "one sample of the kubelets' stats at " + at
-		u.sample = map[kubeletstats.Cgroup]corev1.ResourceList{}
-		for _, name := range s.NodeNames() {
-			maps.Copy(u.sample, usageFromSummary(s.Node(name)))
-		}
 	}
 	u.history, u.historyErr = prometheus.ReadPeaks(s.File, o.Since, o.Until)
 	if u.history != nil {
@@ -59,36 +50,6 @@ func readUsage(c *scaledown.Cluster, o Options) usage {
 		u.err = nil
 	}
 	return u
-}
-
-// usageFromSummary returns each container's CPU and memory usage from the kubelet's stats summary. Without a summary it is empty, and the
-// node's pods count as not measured.
-func usageFromSummary(n *snapshot.Node) map[kubeletstats.Cgroup]corev1.ResourceList {
-	data, err := n.File("stats-summary.json")
-	if err != nil {
-		return nil
-	}
-	summary, _ := kubeletstats.ParseSummary(data)
-	out := map[kubeletstats.Cgroup]corev1.ResourceList{}
-	for _, pod := range summary.Pods {
-		for _, c := range pod.Containers {
-			used := corev1.ResourceList{}
-			if c.CPU != nil && c.CPU.NanoCores != nil {
-				used[corev1.ResourceCPU] = *resource.NewScaledQuantity(int64(min(*c.CPU.NanoCores, math.MaxInt64)), resource.Nano)
-			}
-			if c.Memory != nil && c.Memory.WorkingSet != nil {
-				used[corev1.ResourceMemory] = *resource.NewQuantity(int64(min(*c.Memory.WorkingSet, math.MaxInt64)), resource.BinarySI)
-			}
-			out[kubeletstats.Cgroup{Namespace: pod.PodRef.Namespace, Pod: pod.PodRef.Name, Container: c.Name}] = used
-		}
-	}
-	return out
-}
-
-// sampledUsage returns a container's usage of a resource in the current sample, in cores or bytes.
-func (u *usage) sampledUsage(pod *corev1.Pod, container string, r corev1.ResourceName) (used float64, measured bool) {
-	q, measured := u.sample[kubeletstats.Cgroup{Namespace: pod.Namespace, Pod: pod.Name, Container: container}][r]
-	return max(q.AsApproximateFloat64(), 0), measured
 }
 
 // peak is the most that any replica of a workload used, those that are gone included.

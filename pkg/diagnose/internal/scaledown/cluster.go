@@ -11,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/capacity"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/floor"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
@@ -69,7 +70,6 @@ type Cluster struct {
 	topology                 *floor.Topology
 	constraintChecks         int // pairs of a pod and a node that Constrained tried
 	settlement               *Settlement
-	podMetrics               facts.PodMetrics
 	effort                   *Effort                                // shared with the variants
 	volumes                  map[[2]string]*corev1.PersistentVolume // by the namespace and name of the claim
 	overlay                  *Overlay
@@ -196,13 +196,10 @@ func (c *Cluster) EventsOn(kind, name string) []corev1.Event {
 	return out
 }
 
-// PodMetricsOf returns the cluster's pod usage sample from the Metrics API, which is parsed at most once.
-func PodMetricsOf(c *Cluster) facts.PodMetrics {
-	if c.podMetrics == nil {
-		c.podMetrics = facts.ReadPodMetrics(c.Snap)
+// UsageOf returns the cluster's sample of pod usage, which its variants share.
+func UsageOf(c *Cluster) *capacity.Sample {
+	for c.base != nil {
+		c = c.base
 	}
-	return c.podMetrics
+	return capacity.SampleOf(c.Snap)
 }
-
-// SharePodMetrics makes the cluster reuse the caller's Metrics API sample, because a second copy can take as much memory as all the pods.
-func SharePodMetrics(c *Cluster, metrics facts.PodMetrics) { c.podMetrics = metrics }

@@ -3,15 +3,14 @@ package scaledown
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	podresource "k8s.io/component-helpers/resource"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/capacity"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -126,21 +125,15 @@ func UnmovablePodEvidence(n *Node, need *placement.Need) (evidence []report.Evid
 
 // LargestRequests returns a report row with the three workloads whose pods request the most of a resource, or nil if none requests it.
 func LargestRequests(pods []*corev1.Pod, name corev1.ResourceName) []report.Figure {
-	sums := map[string]int64{}
-	for _, pod := range pods {
-		if q := podresource.PodRequests(pod, podresource.PodResourcesOptions{UseStatusResources: true})[name]; q.Sign() > 0 {
-			sums[OwnerName(pod)] += min(q.MilliValue(), math.MaxInt64/int64(len(pods))) // the cap keeps the sum from overflowing
-		}
-	}
 	const maxWorkloads = 3
 	var parts []string
-	largestFirst := slices.SortedFunc(maps.Keys(sums), func(a, b string) int { return cmp.Or(cmp.Compare(sums[b], sums[a]), cmp.Compare(a, b)) })
-	for _, owner := range largestFirst[:min(len(sums), maxWorkloads)] {
-		amount := FormatMilliRounded(name, sums[owner])
+	holders := capacity.Largest(pods, name, OwnerName)
+	for _, holder := range holders[:min(len(holders), maxWorkloads)] {
+		amount := FormatMilliRounded(name, 1000*min(holder.Requested, math.MaxInt64/1000))
 		if name == corev1.ResourceCPU {
-			amount = check.Cores(float64(sums[owner]) / 1000)
+			amount = check.Cores(float64(holder.Requested) / 1000)
 		}
-		parts = append(parts, check.Truncate(owner, 100)+" requests "+amount)
+		parts = append(parts, check.Truncate(holder.Name, 100)+" requests "+amount)
 	}
 	if len(parts) == 0 {
 		return nil

@@ -26,6 +26,7 @@ import (
 const (
 	MetricsFile   = "cluster/karpenter-metrics.txt"
 	MetricsSource = "karpenter:metrics"
+	pricesFlag    = "flag:--prices"
 	// OwnPriceLabel holds the price of the launched offering, where the provider
 	// writes it (the KWOK provider does).
 	OwnPriceLabel = "eks-node-viewer/instance-price"
@@ -76,14 +77,14 @@ func (s priceSources) findPrice(n *disruption.Node) (_ float64, source report.Ev
 		return value, report.Evidence{Source: MetricsSource, Field: price.OfferingPrice, Means: means}
 	}
 	if value, ok := s.prices.Price(name, offering); ok {
-		return value, report.Evidence{Source: "flag:--prices", Field: "usd_per_hour", Means: means}
+		return value, report.Evidence{Source: pricesFlag, Field: "usd_per_hour", Means: means}
 	}
 	if value, err := strconv.ParseFloat(n.Labels()[OwnPriceLabel], 64); err == nil && value >= 0 && !math.IsInf(value, 0) {
 		return value, report.Evidence{Source: "api:nodes/" + n.Name(), Field: "metadata.labels[" + OwnPriceLabel + "]", Means: "hourly price of the launched offering"}
 	}
 	if size := s.instanceSize(n); len(s.rates) > 0 && !hasGPUs(n) { // a GPU costs more than the rest of its node
 		if value, ok := s.rates.Of(size, offering); ok {
-			return Rounded(value), report.Evidence{Source: "flag:--prices", Field: price.PerCPU + ", " + price.PerGiB, Means: "hourly price of " + sizeText(size)}
+			return Rounded(value), report.Evidence{Source: pricesFlag, Field: price.PerCPU + ", " + price.PerGiB, Means: "hourly price of " + sizeText(size)}
 		}
 	}
 	return 0, report.Evidence{}

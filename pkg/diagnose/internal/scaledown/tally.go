@@ -4,11 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	corev1 "k8s.io/api/core/v1"
-	podresource "k8s.io/component-helpers/resource"
-
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/capacity"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -160,26 +157,7 @@ func severityRank(code report.Code) int {
 	return entry.Severity.Rank()
 }
 
-// NodeUsage returns the node's allocatable, requested and measured CPU and memory. The measurement is from the Metrics API.
+// NodeUsage returns the node's allocatable, requested and measured CPU and memory.
 func NodeUsage(n *Node) (cpu, memory report.NodeUse) {
-	if n.State.Node == nil {
-		return cpu, memory
-	}
-	usage, _ := facts.NodeMetricsOf(n.cluster.Snap, n.State.Node.Name)
-	uses := map[corev1.ResourceName]*report.NodeUse{corev1.ResourceCPU: &cpu, corev1.ResourceMemory: &memory}
-	for name, use := range uses {
-		use.Allocatable = check.CountedAmount(name, n.State.Node.Status.Allocatable[name])
-		if used, measured := usage[name]; measured {
-			use.Used = new(check.CountedAmount(name, used))
-		}
-	}
-	for _, pod := range n.State.Pods {
-		if facts.IsActivePod(pod) {
-			requests := podresource.PodRequests(pod, podresource.PodResourcesOptions{UseStatusResources: true})
-			for name, use := range uses {
-				use.Requested += check.CountedAmount(name, requests[name])
-			}
-		}
-	}
-	return cpu, memory
+	return capacity.Use(n.cluster.Snap, n.State.Node, n.State.Pods)
 }

@@ -41,12 +41,16 @@ func nodeAmount(resource string, value *int64) string {
 	return strconv.FormatInt(*value, 10)
 }
 
-// shareSuffix rounds down, as kubectl describe node does.
+// Percent formats a share of a positive whole. It rounds down, as kubectl describe node does.
+func Percent(part, whole int64) string {
+	return fmt.Sprintf("%.0f%%", math.Floor(100*float64(part)/float64(whole)))
+}
+
 func shareSuffix(part, whole *int64) string {
 	if part == nil || whole == nil || *whole <= 0 {
 		return ""
 	}
-	return fmt.Sprintf(" (%.0f%%)", math.Floor(100*float64(*part)/float64(*whole)))
+	return " (" + Percent(*part, *whole) + ")"
 }
 
 func isBytes(resource string) bool {

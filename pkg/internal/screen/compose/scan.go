@@ -16,6 +16,9 @@ func ScanKept(kept []report.ScanBlocker) screen.Table {
 		if blocker.Saves != nil {
 			saves = strings.Replace(CostPerMonth(*blocker.Saves), "/month", "/mo", 1)
 		}
+		if blocker.Accepted {
+			blocker.Summary += " (accepted)"
+		}
 		t.Add(blocker.Pool, strconv.Itoa(blocker.Nodes), saves, blocker.Summary)
 	}
 	return t

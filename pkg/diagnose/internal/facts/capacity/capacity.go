@@ -1,11 +1,9 @@
-// Package capacity says where a node's CPU, memory and pods went.
+// Package capacity is the account of where the CPU, memory, pod slots and extended resources of nodes go. It divides each pod's requests
+// and each node's remainder, and only then adds them up.
 package capacity
 
 import (
-	"maps"
 	"math"
-	"slices"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -20,9 +18,10 @@ func Of(n *facts.Node) []report.NodeResource {
 	if n.Object == nil {
 		return nil
 	}
-	requested := requestsOn(n)
+	hasAllPods := facts.HasAllPods(n)
+	pods := SumOf(Pointers(n.Pods))
 	var resources []report.NodeResource
-	for _, name := range resourceNames(n.Object) {
+	for _, name := range resourceNames(n.Object.Status.Allocatable) {
 		resource := report.NodeResource{Name: string(name), Allocatable: podfit.Amount(name, n.Object.Status.Allocatable[name])}
 		if resource.Allocatable <= 0 {
 			continue
@@ -31,8 +30,8 @@ func Of(n *facts.Node) []report.NodeResource {
 			resource.Capacity = &capacity
 			resource.Reserved = new(capacity - resource.Allocatable)
 		}
-		if requested != nil {
-			resource.Requested = new(requested[name])
+		if hasAllPods {
+			resource.Requested = new(pods.Of(name).Requested)
 		}
 		switch {
 		case name == corev1.ResourceCPU:
@@ -45,39 +44,12 @@ func Of(n *facts.Node) []report.NodeResource {
 				resource.Used = new(int64(min(*memory.WorkingSet, math.MaxInt64)))
 				resource.UsedSource = memory.Source
 			}
-		case name == corev1.ResourcePods && requested != nil:
+		case name == corev1.ResourcePods && hasAllPods:
 			resource.Used = new(runningPods(n))
 		}
 		resources = append(resources, resource)
 	}
 	return resources
-}
-
-// resourceNames returns CPU, memory and pods, and then the node's huge pages and devices.
-func resourceNames(object *corev1.Node) []corev1.ResourceName {
-	names := []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory, corev1.ResourcePods}
-	for _, name := range slices.Sorted(maps.Keys(object.Status.Allocatable)) {
-		if strings.HasPrefix(string(name), corev1.ResourceHugePagesPrefix) || podfit.IsExtendedResource(name) {
-			names = append(names, name)
-		}
-	}
-	return names
-}
-
-// requestsOn returns the requests and the number of a node's pods as the scheduler counts them, or nil if pods may be missing.
-func requestsOn(n *facts.Node) map[corev1.ResourceName]int64 {
-	if !facts.HasAllPods(n) {
-		return nil
-	}
-	var active []*corev1.Pod
-	for i := range n.Pods {
-		if facts.IsActivePod(&n.Pods[i]) {
-			active = append(active, &n.Pods[i])
-		}
-	}
-	requested := podfit.SchedulerHost(n.Object, active).Used
-	requested[corev1.ResourcePods] = int64(len(active))
-	return requested
 }
 
 func runningPods(n *facts.Node) (count int64) {

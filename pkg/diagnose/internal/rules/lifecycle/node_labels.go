@@ -12,6 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/platform"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -161,7 +162,7 @@ func missingLabelFix(pod *facts.Pod, nodes []corev1.Node, label podfit.RequiredL
 }
 
 // poolLabels mark nodes that a cloud or Karpenter creates. A label added by hand is lost when such a node is replaced.
-var poolLabels = []string{"karpenter.sh/nodepool", "eks.amazonaws.com/nodegroup", "cloud.google.com/gke-nodepool", "kubernetes.azure.com/agentpool", "agentpool", "doks.digitalocean.com/node-pool"}
+var poolLabels = append([]string{karpenter.NodePoolLabel}, platform.PoolLabels...)
 
 // commonPoolLabel returns the node pool label if every worker has one.
 func commonPoolLabel(nodes []corev1.Node) string {

@@ -1,9 +1,7 @@
 package lifecycle
 
 import (
-	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -11,6 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/capacity"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -46,24 +45,14 @@ func requestBreakdown(pod *facts.Pod, name corev1.ResourceName, total int64) str
 
 // largestRequests shows the total that a node's pods request of a resource, and the largest requests.
 func largestRequests(fit podfit.Host, name corev1.ResourceName) (f report.Figure, ok bool) {
-	type holder struct {
-		name string
-		asks int64
-	}
-	var holders []holder
-	for _, pod := range fit.Pods {
-		if asks := check.CountedAmount(name, requestsOf(pod)[name]); asks > 0 {
-			holders = append(holders, holder{pod.Namespace + "/" + pod.Name, asks})
-		}
-	}
+	holders := capacity.Largest(fit.Pods, name, func(pod *corev1.Pod) string { return pod.Namespace + "/" + pod.Name })
 	if len(holders) == 0 {
 		return f, false
 	}
-	slices.SortStableFunc(holders, func(left, right holder) int { return cmp.Compare(right.asks, left.asks) })
 	const maxNamed = 2
 	var parts []string
 	for _, h := range holders[:min(maxNamed, len(holders))] {
-		parts = append(parts, fmt.Sprintf("%s %s", h.name, formatRounded(name, h.asks)))
+		parts = append(parts, fmt.Sprintf("%s %s", h.Name, formatRounded(name, h.Requested)))
 	}
 	text := fmt.Sprintf("its pods request %s of %s, used or not: %s", formatRounded(name, fit.Used[name]), formatRounded(name, check.CountedAmount(name, fit.Node.Status.Allocatable[name])), strings.Join(parts, ", "))
 	if more := len(holders) - maxNamed; more > 0 {

@@ -1,0 +1,75 @@
+package diagnose
+
+import (
+	"math"
+	"slices"
+
+	"k8s.io/utils/ptr"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/top"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// capacity compares the tables of nodes, pools, workloads and namespaces with explain and scan.
+func (a agreement) capacity() {
+	nodes, _ := top.Nodes(a.s, top.Options{})
+	for _, row := range nodes.Nodes {
+		node := a.reports["node/"+row.Name]
+		for _, own := range node.NodeResources {
+			if own.Requested != nil && row.Account != nil {
+				inTop := row.Account.Resources[own.Name]
+				a.check("node requests", node, inTop.Requested == *own.Requested && inTop.Allocatable == own.Allocatable, own, inTop)
+			}
+		}
+	}
+	pools, _ := top.NodePools(a.s, top.Options{})
+	workloads, _ := top.Workloads(a.s, top.Options{})
+	namespaces, _ := top.Namespaces(a.s, top.Options{})
+	a.check("owner requests", a.scan, requestedCPU(workloads.Workloads) == requestedCPU(namespaces.Namespaces))
+	kept := map[string]int{}
+	for _, row := range workloads.Workloads {
+		kept[row.Kind+" "+row.Namespace+"/"+row.Name] = ptr.Deref(row.Blocks, report.KeptNodes{}).Nodes
+	}
+	for _, r := range a.reports {
+		if protected := r.Protected; protected != nil {
+			inTop := kept[protected.Subject.Kind+" "+protected.Subject.Namespace+"/"+protected.Subject.Name]
+			a.check("kept nodes of a pod", r, inTop == protected.Nodes, inTop, protected)
+		}
+		if r.Pool != nil {
+			a.poolInTop(r, pools.NodePools)
+		}
+	}
+	for _, blocker := range a.scan.Scan.KeptBy {
+		isOfPod := slices.Contains([]report.Code{report.PodDoNotDisrupt, report.CAPodNotSafeToEvict, report.CALocalStorage}, blocker.Code)
+		if inTop, isWorkload := kept[blocker.Object]; isWorkload && isOfPod {
+			a.check("kept nodes", a.scan, inTop >= blocker.Nodes, inTop, blocker) // top counts all pools and protections
+		}
+	}
+}
+
+func requestedCPU(rows []report.TopOwner) (sum int64) {
+	for _, row := range rows {
+		sum += row.Resources["cpu"].Requested
+	}
+	return sum
+}
+
+// poolInTop compares a pool whose nodes have all registered, and of which none is leaving.
+func (a agreement) poolInTop(pool report.Report, rows []report.TopNodePool) {
+	i := slices.IndexFunc(rows, func(row report.TopNodePool) bool {
+		return row.Name == pool.Metadata.Name && row.Nodes == len(pool.Pool.Nodes)
+	})
+	if i < 0 {
+		return
+	}
+	var requested int64
+	var cost float64
+	for _, node := range pool.Pool.Nodes {
+		requested += node.CPU.Requested
+		cost += ptr.Deref(node.HourlyCost, 0)
+	}
+	a.check("pool requests", pool, requested == rows[i].Resources["cpu"].Requested, requested, rows[i].Resources["cpu"])
+	if inTop := rows[i].HourlyCost; inTop != nil && rows[i].UnpricedNodes == 0 {
+		a.check("pool cost", pool, math.Abs(cost-*inTop) < 1e-4, cost, *inTop)
+	}
+}

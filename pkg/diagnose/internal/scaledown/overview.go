@@ -1,0 +1,177 @@
+package scaledown
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/platform"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+)
+
+// Overview has the facts about scale-down that need no simulation: the pool and price of a node, and the nodes that pods keep. It needs
+// no NodeClaims, and works with as little as the pods of one namespace.
+type Overview struct {
+	cluster    *Cluster
+	nodes      map[string]*Node
+	groupNames map[*autoscaler.Group]string
+}
+
+// NewOverview reads a snapshot at the given time.
+func NewOverview(s *snapshot.Snapshot, at time.Time, o Options) *Overview {
+	c := Read(s, at, &gap.Log{}, o)
+	overview := &Overview{cluster: c, nodes: map[string]*Node{}, groupNames: map[*autoscaler.Group]string{}}
+	nodes, _ := s.Nodes()
+	for i := range nodes {
+		overview.nodes[nodes[i].Name] = c.NodeOf(&disruption.Node{Node: &nodes[i]})
+	}
+	groups := c.Autoscaler().Status.Groups
+	for i, name := range shortGroupNames(groups) {
+		overview.groupNames[&groups[i]] = name
+	}
+	return overview
+}
+
+// AutoscaledPools returns the names of the NodePools and node groups.
+func (o *Overview) AutoscaledPools() []string {
+	return append(slices.Sorted(maps.Keys(o.cluster.Karpenter.Pools)), o.cluster.NodeGroups()...)
+}
+
+// PoolOf returns the NodePool, the node group or else the provider's pool of one of the snapshot's nodes, or "".
+func (o *Overview) PoolOf(node *corev1.Node) string {
+	if membership := o.nodes[node.Name].Autoscaled(); membership.inKnownGroup() {
+		return o.groupNames[membership.Group]
+	}
+	return cmp.Or(node.Labels[karpenter.NodePoolLabel], platform.PoolOf(node.Labels))
+}
+
+// PriceOf returns the hourly price of one of the snapshot's nodes.
+func (o *Overview) PriceOf(node *corev1.Node) (hourly float64, known bool) {
+	hourly, source := priceSourcesOf(o.cluster).findPrice(o.nodes[node.Name].State)
+	return hourly, source.Source != ""
+}
+
+// OverriddenPrices counts the nodes for which the user has given a price, but another source takes precedence.
+func (o *Overview) OverriddenPrices() (nodes int) {
+	sources := priceSourcesOf(o.cluster)
+	for _, node := range o.nodes {
+		instanceType, offering := offeringOf(node.State)
+		_, isListed := sources.prices.Price(instanceType, offering)
+		_, source := sources.findPrice(node.State)
+		isGiven := isListed || len(sources.rates) > 0
+		if isGiven && source.Source != "" && source.Source != pricesFlag {
+			nodes++
+		}
+	}
+	return nodes
+}
+
+// protectionNames has a short name for each blocker that a pod can cause.
+var protectionNames = map[report.Code]string{
+	report.PodDoNotDisrupt:        "do-not-disrupt",
+	report.PDBBlocks:              "PDB",
+	report.SeveralPDBs:            "several PDBs",
+	report.CAPodNotSafeToEvict:    "safe-to-evict",
+	report.CAPodWithoutController: "no controller",
+	report.CASystemPodWithoutPDB:  "kube-system",
+	report.CALocalStorage:         "local storage",
+}
+
+// KeptBy returns the nodes that the pods keep, or nil. hasAllPods is false if their owner may have more pods.
+func (o *Overview) KeptBy(pods []*corev1.Pod, hasAllPods bool) *report.KeptNodes {
+	kept := report.KeptNodes{Confirmed: true, AtLeast: !hasAllPods}
+	var nodes []string
+	for _, pod := range pods {
+		if pod.Spec.NodeName == "" || !facts.IsActivePod(pod) {
+			continue
+		}
+		codes, confirmed := o.protectionsOf(pod)
+		if len(codes) > 0 {
+			nodes = append(nodes, pod.Spec.NodeName)
+			kept.Codes = append(kept.Codes, codes...)
+			kept.Confirmed = kept.Confirmed && confirmed
+		}
+	}
+	if len(nodes) == 0 {
+		return nil
+	}
+	kept.Example = slices.Min(nodes)
+	kept.Nodes = len(sortedUnique(nodes))
+	slices.Sort(kept.Codes)
+	kept.Codes = slices.Compact(kept.Codes)
+	for _, code := range kept.Codes {
+		kept.By = append(kept.By, protectionNames[code])
+	}
+	return &kept
+}
+
+// MayBeAutoscaled reports whether a node has an autoscaler, or too little was read to exclude one.
+func (o *Overview) MayBeAutoscaled(name string) bool {
+	node := o.nodes[name]
+	if node == nil || node.State.Node.Labels[karpenter.NodePoolLabel] != "" || node.Considered() != nil {
+		return true
+	}
+	var unread *snapshot.GapError
+	return platform.PoolOf(node.State.Node.Labels) != "" && errors.As(o.cluster.Autoscaler().StatusErr, &unread) && unread.Reason != snapshot.ReasonNotCollected
+}
+
+// protectionsOf returns what keeps a pod on its node. confirmed is false if the node's autoscaler is not known.
+func (o *Overview) protectionsOf(pod *corev1.Pod) (codes []report.Code, confirmed bool) {
+	if !o.MayBeAutoscaled(pod.Spec.NodeName) {
+		return nil, false
+	}
+	node := o.nodes[pod.Spec.NodeName]
+	if node == nil {
+		return append(o.karpenterProtections(pod), o.declaredProtections(pod)...), false
+	}
+	if pool := node.State.Node.Labels[karpenter.NodePoolLabel]; pool != "" {
+		return o.karpenterProtections(pod), o.cluster.Karpenter.Pools[pool] != nil
+	}
+	if node.Considered() == nil {
+		return o.declaredProtections(pod), false
+	}
+	// The default of a flag is not assumed if the autoscaler's pod may just be unread, or if it has marked the node for removal.
+	_, _, isCandidate := autoscaler.TaintOf(node.State.Node, autoscaler.DeletionCandidateTaint)
+	assumesDefaults := o.cluster.PodsErr == nil && !isCandidate
+	return o.autoscalerProtections(pod, func(hold placement.Hold) bool {
+		return assumesDefaults || o.cluster.Autoscaler().FlagConfidence(hold.Flag) == report.Proven
+	}), true
+}
+
+func (o *Overview) karpenterProtections(pod *corev1.Pod) (codes []report.Code) {
+	for _, blocker := range o.cluster.Karpenter.PodBlockers(&disruption.Node{Pods: []*corev1.Pod{pod}}, o.cluster.At) {
+		codes = append(codes, BlockerOf(blocker.Check).Code)
+	}
+	return codes
+}
+
+// declaredProtections returns those of Cluster Autoscaler that a pod's owner has asked for, with an annotation or a PodDisruptionBudget.
+func (o *Overview) declaredProtections(pod *corev1.Pod) []report.Code {
+	return o.autoscalerProtections(pod, func(hold placement.Hold) bool { return hold.Flag == "" && hold.Reason != autoscaler.NotReplicated })
+}
+
+func (o *Overview) autoscalerProtections(pod *corev1.Pod, counts func(placement.Hold) bool) (codes []report.Code) {
+	c := o.cluster
+	var objects autoscaler.Objects
+	// A partial list proves that a pod has a budget, but not that it has none.
+	if c.PDBsErr == nil || len(c.Matching.Matching(pod)) > 0 {
+		objects.PDBs = c.Matching.Matching
+	}
+	for _, hold := range placement.HoldsOf(pod, c.Autoscaler().Settings, objects, c.At) {
+		if code := BlockerOf(hold.Reason).Code; code != "" && counts(hold) {
+			codes = append(codes, code)
+		}
+	}
+	return codes
+}

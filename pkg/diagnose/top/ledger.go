@@ -1,0 +1,93 @@
+package top
+
+import (
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/capacity"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+)
+
+const podsFile = "cluster/pods.json"
+
+// ledger has the pods of a snapshot with their requests and usage. The tables of pools, workloads and namespaces group them.
+type ledger struct {
+	snap     *snapshot.Snapshot
+	overview *scaledown.Overview
+	// pods have a node, and unscheduled pods wait for one.
+	pods, unscheduled []capacity.Pod
+	gaps              gap.Log
+}
+
+func readLedger(s *snapshot.Snapshot, o Options, selects func(*corev1.Pod) bool) (*ledger, error) {
+	sample := capacity.SampleOf(s) // first, so that its JSON is gone before the pods take their memory
+	objects, err := s.Pods()
+	if err != nil {
+		return nil, facts.NoPodsError{Err: err}
+	}
+	now, _ := s.Now()
+	l := &ledger{snap: s, overview: scaledown.NewOverview(s, now, o.Shrink)}
+	for _, pod := range capacity.Weigh(capacity.Pointers(objects), sample.Usage) {
+		if !selects(pod.Pod) {
+			continue
+		}
+		if pod.Spec.NodeName != "" {
+			l.pods = append(l.pods, pod)
+		} else if pod.DeletionTimestamp == nil && !s.IsManifest(pod.Pod) {
+			l.unscheduled = append(l.unscheduled, pod)
+		}
+	}
+	if len(sample.Usage) == 0 {
+		const costs = "usage is unknown"
+		l.gaps.AddError(facts.PodMetricsFile, sample.Err, costs, "list "+kubeletstats.PodMetrics)
+		l.gaps.AddText(facts.PodMetricsFile, "no sample from the Metrics API or a kubelet", costs, "install metrics-server")
+	}
+	return l, nil
+}
+
+// notePartialPods records that pods or their requests may be missing.
+func (l *ledger) notePartialPods() {
+	const costs = "pods may be missing, so requests are lower bounds"
+	l.gaps.AddError(podsFile, l.snap.Partial(podsFile), costs, "list pods of all namespaces")
+	l.gaps.AddText(podsFile, "the input lacks some pods or containers", costs, "")
+}
+
+// noteFailedRead records a gap if the read of a file was tried and failed.
+func (l *ledger) noteFailedRead(file, costs string) {
+	for _, read := range l.snap.FailedReads() {
+		if read.Path == file {
+			l.gaps.AddError(file, &snapshot.GapError{Gap: read.Gap}, costs, read.Request)
+		}
+	}
+}
+
+// sumFor returns the sum of a key, and adds an empty one if there is none.
+func sumFor[K comparable](sums map[K]*capacity.Sum, key K) *capacity.Sum {
+	sum := sums[key]
+	if sum == nil {
+		sum = &capacity.Sum{}
+		sums[key] = sum
+	}
+	return sum
+}
+
+// sortFraction orders by a part of a whole. Either may be unknown.
+func sortFraction(part *int64, whole int64) sortValue {
+	if part == nil || whole <= 0 {
+		return sortValue{order: isUnknown}
+	}
+	return sortValue{number: float64(*part) / float64(whole)}
+}
+
+// sortRequested orders by the requested share of a resource. account may be nil.
+func sortRequested(account *report.Account, name string) sortValue {
+	if account == nil {
+		return sortValue{order: isUnknown}
+	}
+	own := account.Resources[name]
+	return sortFraction(&own.Requested, own.Allocatable)
+}
