@@ -27,6 +27,14 @@ func TestTopGolden(t *testing.T) {
 	}
 }
 
+func TestTopCapacityGolden(t *testing.T) {
+	for _, view := range []string{"nodepools", "namespaces", "statefulsets"} {
+		for _, format := range []string{formatText, formatWide} {
+			compareGolden(t, filepath.Join("testdata/golden/capacity", view+"-"+format+".txt"), "top", view, "-o", format, "--from", "demo/fleet")
+		}
+	}
+}
+
 // topOf is the JSON document of a table.
 func topOf(t *testing.T, args ...string) report.Top {
 	t.Helper()

@@ -8,6 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
+	"github.com/noderes/kubectl-noderes/pkg/collect/nodepod"
 )
 
 // FuzzPodOutline: no input panics, and both partial decoders agree with the generated one on whatever an API server can send.
@@ -23,10 +24,10 @@ func FuzzPodOutline(f *testing.F) {
 	f.Add(seed)
 	f.Fuzz(func(t *testing.T, data []byte) {
 		_, _, _ = decodePartialPod(apiclient.ListItem{Data: data, Protobuf: true})
-		_, _ = decodePodHead(apiclient.ListItem{Data: data, Protobuf: true})
+		_, _ = newPodShapes(TopRequest{OfOwners: true}).read(apiclient.ListItem{Data: data, Protobuf: true})
 
 		var pod corev1.Pod
-		if pod.Unmarshal(data) != nil {
+		if pod.Unmarshal(data) != nil || nodepod.Ours(&pod) {
 			return
 		}
 		sent, err := pod.Marshal()
@@ -39,9 +40,9 @@ func FuzzPodOutline(f *testing.F) {
 		if got, _, err := decodePartialPod(apiclient.ListItem{Data: sent, Protobuf: true}); err != nil || !equality.Semantic.DeepEqual(got, &want) {
 			t.Errorf("outline %v, %v; want %v", got, err, &want)
 		}
-		head, err := decodePodHead(apiclient.ListItem{Data: sent, Protobuf: true})
-		if err != nil || head.Metadata.Name != want.Name || head.Metadata.Namespace != want.Namespace || head.Metadata.UID != want.UID ||
-			head.Spec.NodeName != want.Spec.NodeName || head.Status.Phase != want.Status.Phase {
+		head, err := newPodShapes(TopRequest{OfOwners: true}).read(apiclient.ListItem{Data: sent, Protobuf: true})
+		if err != nil || head.Name != want.Name || head.shape.namespace != want.Namespace || head.UID != want.UID ||
+			head.Node != want.Spec.NodeName || head.shape.finished != isTerminalPhase(want.Status.Phase) {
 			t.Errorf("head %+v, %v; want that of %v", head, err, &want)
 		}
 	})

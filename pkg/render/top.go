@@ -9,8 +9,6 @@ import (
 	"strconv"
 	"strings"
 
-	"k8s.io/utils/ptr"
-
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -84,9 +82,7 @@ const droppedColumnsText = "Columns that do not fit are in -o wide."
 // writeTopTable leaves the columns in t that the options and the terminal allow, and writes it. It reports whether any did not fit.
 func writeTopTable(p *page, t *table, o TopOptions, leastImportant ...string) (dropped bool) {
 	t.gap = 3
-	if o.Headers { // otherwise a script counts the columns
-		t.dropEmpty()
-	}
+	t.dropEmpty()
 	if !o.Wide {
 		t.gap = 2
 		t.narrow(o.SortedBy)
@@ -152,7 +148,7 @@ func topPods(rows []report.TopPod, colors *palette) table {
 		memoryRequest := optional(r.Requests, func(requests report.TopRequests) string { return mebibytes(new(uint64(requests.Memory))) })
 		t.add(append(cells, orNone(strings.TrimSpace(Escape(r.Node))), cpusOver(r.CPU.Used, windowOf(r.CPU.Over, r.CPU.Source)), cpuRequest, cpuLimit(r.CPU.Quota, r.CPU.Period),
 			colors.throttledCell(r.CPU.Throttled), colors.waitingCell(r.CPU.Waiting), mebibytes(r.Memory.Current), memoryRequest, colors.memoryShareCell(r.Memory),
-			nonReclaimable(r.Memory.NonReclaimable), colors.harm(oomKills(r), ptr.Deref(r.OOMKills, 0) > 0), optional(r.CPUs, ownCPUs), count(r.Restarts))...)
+			nonReclaimable(r.Memory.NonReclaimable), colors.harm(oomKills(r), valueOrZero(r.OOMKills) > 0), optional(r.CPUs, ownCPUs), count(r.Restarts))...)
 	}
 	return t
 }
@@ -206,11 +202,11 @@ func topNodes(rows []report.TopNode, colors *palette) table {
 		if r.Account != nil && r.Account.Resources[resourcePods].Allocatable > 0 {
 			pods = colors.requestedCell(r.Account, resourcePods)
 		}
-		maps.Copy(resources, ptr.Deref(r.Account, report.Account{}).Resources)
+		maps.Copy(resources, valueOrZero(r.Account).Resources)
 		t.add(topName(r.Name), pair(cpusOver(r.CPU.Used, windowOf(r.CPU.Over, r.CPU.Source)), count(r.CPU.Online)), colors.requestedCell(r.Account, resourceCPU),
 			colors.waitingCell(r.Pressure.CPU), colors.waitingCell(r.Pressure.Memory), colors.waitingCell(r.Pressure.IO),
 			mebibytes(r.Memory.WorkingSet), colors.requestedCell(r.Account, resourceMemory), mebibytes(r.Memory.Available),
-			colors.harm(count(r.OOMKills), ptr.Deref(r.OOMKills, 0) > 0), pods, cpuList(r.Exclusive), cpuList(r.Shared))
+			colors.harm(count(r.OOMKills), valueOrZero(r.OOMKills) > 0), pods, cpuList(r.Exclusive), cpuList(r.Shared))
 	}
 	b := tableBuilder[report.TopNode]{table: t, of: rows}
 	extended := extendedResources(resources)

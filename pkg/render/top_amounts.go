@@ -1,14 +1,13 @@
 package render
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math"
 	"slices"
 	"strconv"
 	"strings"
-
-	"k8s.io/utils/ptr"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -159,13 +158,15 @@ func (p *palette) waitingCell(w *report.TopWaiting) string {
 }
 
 func (p *palette) throttledCell(t *report.TopThrottled) string {
-	return p.attention(throttled(t), t != nil && ptr.Deref(t.Share, 0) >= delayedShare)
+	return p.attention(throttled(t), t != nil && valueOrZero(t.Share) >= delayedShare)
 }
 
 func (p *palette) memoryShareCell(m report.TopMemory) string {
-	share := ptr.Deref(m.Share, 0)
+	share := valueOrZero(m.Share)
 	if m.Closest != nil {
 		share = m.Closest.Share
 	}
 	return p.attention(memoryShare(m), share >= report.FullShare)
 }
+
+func valueOrZero[T any](value *T) T { return *cmp.Or(value, new(T)) }

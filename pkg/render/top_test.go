@@ -155,7 +155,7 @@ func (d draw) waiting() report.TopWaiting {
 }
 
 func TestTopLegendSaysWhatKillsCount(t *testing.T) {
-	top := report.Top{Nodes: []report.TopNode{{Name: "n1"}}}
+	top := report.Top{Nodes: []report.TopNode{{Name: "n1", OOMKills: new(uint64)}}}
 	for o, want := range map[TopOptions]bool{{Headers: true, Legend: true}: true, {Headers: true}: false, {Legend: true}: false} {
 		var out strings.Builder
 		if err := Top(&out, top, o, Style{Width: 200}); err != nil {
@@ -164,5 +164,19 @@ func TestTopLegendSaysWhatKillsCount(t *testing.T) {
 		if strings.Contains(out.String(), "OOM-KILLS: processes") != want {
 			t.Errorf("%+v:\n%s", o, &out)
 		}
+	}
+}
+
+func TestTopColorsOnlyWhatNeedsAttention(t *testing.T) {
+	node := func(name string, requested int64) report.TopNode {
+		cpu := report.ResourceAccount{Allocatable: 1000, PodTotals: report.PodTotals{Requested: requested}}
+		return report.TopNode{Name: name, Account: &report.Account{Resources: map[string]report.ResourceAccount{"cpu": cpu}}}
+	}
+	var out strings.Builder
+	if err := Top(&out, report.Top{Nodes: []report.TopNode{node("full", 900), node("roomy", 899)}}, TopOptions{}, Style{Color: true}); err != nil {
+		t.Fatal(err)
+	}
+	if want := "full   \x1b[33m90%\x1b[0m  -\nroomy  89%  -\n"; out.String() != want {
+		t.Errorf("got %q, want %q", out.String(), want)
 	}
 }

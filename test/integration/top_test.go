@@ -74,12 +74,12 @@ func TestTop(t *testing.T) {
 	}
 }
 
-// TestTopRights: without the kubelets or without the pods there is no table, and a line names the permission.
+// TestTopRights: without the kubelets the table has only requests, and without the pods there is none. A line names the permission.
 func TestTopRights(t *testing.T) {
 	all := rightsOf(apiOnly(t))
 	user := live.userWith(t, slices.DeleteFunc(slices.Clone(all), func(r right) bool { return r.resource == "nodes/proxy" }))
 	out, errs, err := live.noderes(t, user, "top", "pods", "-n", live.pods[0].Namespace, "--node", recording)
-	if err == nil || len(out) > 0 || !strings.HasPrefix(string(errs), "warning: node "+recording+": Forbidden: needs get nodes/proxy\n") {
+	if err == nil || !strings.Contains(string(out), "CPU-REQ") || !strings.HasPrefix(string(errs), "warning: node "+recording+": Forbidden: needs get nodes/proxy\n") {
 		t.Errorf("%v\n%s%s", err, out, errs)
 	}
 	t.Run("none", func(t *testing.T) {

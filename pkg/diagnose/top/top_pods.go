@@ -58,9 +58,17 @@ var topPodColumns = []column[report.TopPod]{
 		return sortValue{number: float64(set.Size())}
 	}},
 	{"restarts", func(row *report.TopPod) sortValue { return sortKey(row.Restarts) }},
-	{"cpu-req", func(row *report.TopPod) sortValue { return sortKey(&cmp.Or(row.Requests, &report.TopRequests{}).CPU) }},
+	{"cpu-req", func(row *report.TopPod) sortValue {
+		if row.Requests == nil {
+			return sortValue{order: isUnknown}
+		}
+		return sortKey(&row.Requests.CPU)
+	}},
 	{"mem-req", func(row *report.TopPod) sortValue {
-		return sortKey(&cmp.Or(row.Requests, &report.TopRequests{}).Memory)
+		if row.Requests == nil {
+			return sortValue{order: isUnknown}
+		}
+		return sortKey(&row.Requests.Memory)
 	}},
 	{"name", nil},
 }

@@ -138,12 +138,14 @@ func TestTopOrder(t *testing.T) {
 			r.Memory = report.TopMemory{Current: count(0), Share: share(0), NonReclaimable: &report.TopNonReclaimable{Share: share(0)}}
 			r.OOMKills, r.Restarts = count(0), count(0)
 			r.CPUs = &report.TopCPUSet{Exclusive: "7"}
+			r.Requests = &report.TopRequests{}
 		}),
 		row("most", func(r *report.TopPod) {
 			r.CPU = report.TopCPU{Used: share(9), Throttled: &report.TopThrottled{Share: share(1)}, Waiting: &report.TopWaiting{Share: 1}}
 			r.Memory = report.TopMemory{Current: count(math.MaxUint64), Share: share(1), NonReclaimable: &report.TopNonReclaimable{Share: share(1)}}
 			r.OOMKills, r.Restarts = count(math.MaxUint64), count(9)
 			r.CPUs = &report.TopCPUSet{Exclusive: "0-3"}
+			r.Requests = &report.TopRequests{CPU: 1, Memory: 1}
 		}),
 		row("a", nil),
 		{Namespace: "a", Name: "z", Container: "y"},
@@ -155,7 +157,7 @@ func TestTopOrder(t *testing.T) {
 		switch column {
 		case "name":
 			want = []string{"a/z/x", "a/z/y", "b/a/", "b/most/", "b/none/", "b/unknown/", "b/zero/"}
-		case "wait", "cpu", "memory", "oom", "restarts": // none is not a thing there
+		case "wait", "cpu", "memory", "oom", "restarts", "cpu-req", "mem-req": // none is not a thing there
 			want = append([]string{"b/most/", "b/zero/"}, "a/z/x", "a/z/y", "b/a/", "b/none/", "b/unknown/")
 		}
 		got := slices.Clone(rows)
@@ -233,7 +235,7 @@ func TestTopOfOnePod(t *testing.T) {
 	b.Nodes, b.Events = nil, nil
 	for _, containers := range []bool{false, true} {
 		got := topRow(b, Options{Containers: containers})
-		want := report.TopPod{Namespace: "shop", Name: "throttled", Node: "smt2", Phase: "Running", Restarts: new(uint64)}
+		want := report.TopPod{Namespace: "shop", Name: "throttled", Node: "smt2", Phase: "Running", Restarts: new(uint64), Requests: &report.TopRequests{CPU: 10, Memory: 32 << 20}}
 		if containers {
 			want.Container = "app"
 		}

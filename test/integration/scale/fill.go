@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -29,44 +30,52 @@ var (
 	podManifest []byte
 )
 
+// cluster has copies of one node with its pods.
+type cluster struct {
+	plane *plane.Plane
+	admin kubernetes.Interface
+	nodes int
+	node  *corev1.Node
+	pods  []*corev1.Pod
+}
+
 // fill makes the nodes with their pods. The first node goes through the API server, which adds defaults and managed fields; the others are
 // written into its store as copies of that.
-func fill(ctx context.Context, p *plane.Plane, admin kubernetes.Interface, nodes, pods int) error {
-	node, err := first(ctx, admin)
-	if err != nil {
+func (c *cluster) fill(ctx context.Context, pods int) (err error) {
+	if c.node, err = first(ctx, c.admin); err != nil {
 		return err
 	}
-	on := make([]*corev1.Pod, pods)
-	for i := range on {
-		on[i], err = firstPod(ctx, admin, node.Name, i)
-		if err != nil {
+	c.pods = make([]*corev1.Pod, pods)
+	for i := range c.pods {
+		if c.pods[i], err = firstPod(ctx, c.admin, c.node.Name, i); err != nil {
 			return err
 		}
 	}
-	for n := 1; n < nodes; n++ {
-		node.Name = nodeName(n)
-		node.UID = uid(n, pods)
-		records := make([]plane.Record, 1, 1+pods)
-		records[0], err = record("minions", node)
-		if err != nil {
+	for n := 1; n < c.nodes && err == nil; n++ {
+		err = c.storeCopy(ctx, n)
+	}
+	return err
+}
+
+// storeCopy writes the node with a number, and its pods.
+func (c *cluster) storeCopy(ctx context.Context, n int) (err error) {
+	c.node.Name = nodeName(n)
+	c.node.UID = uid(n, len(c.pods))
+	records := make([]plane.Record, 1+len(c.pods))
+	if records[0], err = record("minions", c.node); err != nil {
+		return err
+	}
+	for i, pod := range c.pods {
+		pod.Spec.NodeName = c.node.Name
+		pod.Name = podName(n)
+		pod.UID = uid(n, i)
+		if records[1+i], err = record("pods", pod); err != nil {
 			return err
 		}
-		for i, pod := range on {
-			pod.Spec.NodeName = node.Name
-			pod.Name = podName(n)
-			pod.UID = uid(n, i)
-			r, err := record("pods", pod)
-			if err != nil {
-				return err
-			}
-			records = append(records, r)
-		}
-		for len(records) > 0 {
-			some := min(len(records), 100)
-			if err := p.Store(ctx, records[:some]); err != nil {
-				return err
-			}
-			records = records[some:]
+	}
+	for some := range slices.Chunk(records, 100) {
+		if err := c.plane.Store(ctx, some); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -5,6 +5,7 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -46,11 +47,12 @@ func main() {
 	pods := flag.Int("pods", 30, "pods of each node")
 	runs := flag.Int("runs", 5, "runs of each command, of which the median counts")
 	list := flag.String("list", "", "only list all pods, with this kubeconfig")
+	withMetrics := flag.Bool("metrics", false, "with -list, also list the usage of the pods")
 	flag.Parse()
 	var err error
 	switch {
 	case *list != "":
-		err = listPods(*list)
+		err = listPods(*list, *withMetrics)
 	case *nodes < 1 || *pods < 1 || *runs < 1 || flag.NArg() > 0:
 		err = errors.New("-nodes, -pods and -runs are numbers above 0, and there are no arguments")
 	default:
@@ -76,7 +78,7 @@ func connect(kubeconfig string) (kubernetes.Interface, error) {
 }
 
 // listPods is the least that a client can do to know all pods: client-go reads them in protobuf.
-func listPods(kubeconfig string) error {
+func listPods(kubeconfig string, withMetrics bool) error {
 	client, err := connect(kubeconfig)
 	if err != nil {
 		return err
@@ -94,6 +96,9 @@ func listPods(kubeconfig string) error {
 		}
 	}
 	fmt.Println(count)
+	if withMetrics {
+		return listMetrics(client)
+	}
 	return nil
 }
 
@@ -119,7 +124,8 @@ func measure(nodes, pods, runs int) error {
 	if err != nil {
 		return err
 	}
-	if err := fill(ctx, p, admin, nodes, pods); err != nil {
+	filled := &cluster{plane: p, admin: admin, nodes: nodes}
+	if err := filled.fill(ctx, pods); err != nil {
 		return fmt.Errorf("%w\n%s", err, p.Logs())
 	}
 	if err := serveKubelets(p); err != nil {
@@ -147,14 +153,15 @@ func measure(nodes, pods, runs int) error {
 			}
 		}
 	}
-	return compare(commands, nodes)
+	return errors.Join(compare(commands, nodes), filled.measureAccount(ctx, self, plugin, kubeconfig, runs))
 }
 
 // A command is run again and again.
 type command struct {
 	name  string
 	argv  []string
-	lines int // at least, of its output
+	lines int    // at least, of its output
+	shows string // a part of its output
 	// mostMemory is how many times the memory of the client that only lists; 0 is as much as all may take.
 	mostMemory float64
 	// maxMB replaces the general bound on memory for each 1,000 nodes, unless it is 0.
@@ -168,7 +175,7 @@ func (c *command) run(ctx context.Context, home, kubeconfig string) error {
 	cmd := exec.CommandContext(ctx, c.argv[0], c.argv[1:]...)
 	cmd.Dir = home
 	cmd.Env = []string{"HOME=" + home, "KUBECONFIG=" + kubeconfig}
-	var out lineCounter
+	var out output
 	cmd.Stdout = &out
 	cmd.Stderr = os.Stderr
 	begin := time.Now()
@@ -176,8 +183,8 @@ func (c *command) run(ctx context.Context, home, kubeconfig string) error {
 		return fmt.Errorf("%s: %w", c.name, err)
 	}
 	c.wall = append(c.wall, time.Since(begin))
-	if int(out) < c.lines {
-		return fmt.Errorf("%s: %d lines, not %d", c.name, out, c.lines)
+	if out.lines < c.lines || !bytes.Contains(out.start, []byte(c.shows)) {
+		return fmt.Errorf("%s: %d lines, want %d with %q:\n%.2000s", c.name, out.lines, c.lines, c.shows, out.start)
 	}
 	c.cpu = append(c.cpu, cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime())
 	peak := int64(cmd.ProcessState.SysUsage().(*syscall.Rusage).Maxrss)
@@ -188,13 +195,17 @@ func (c *command) run(ctx context.Context, home, kubeconfig string) error {
 	return nil
 }
 
-type lineCounter int
+// output counts the lines of a command, and keeps their start.
+type output struct {
+	lines int
+	start []byte
+}
 
-func (l *lineCounter) Write(data []byte) (int, error) {
-	for _, b := range data {
-		if b == '\n' {
-			*l++
-		}
+func (o *output) Write(data []byte) (int, error) {
+	const kept = 1 << 16
+	o.lines += bytes.Count(data, []byte("\n"))
+	if len(o.start) < kept {
+		o.start = append(o.start, data...)
 	}
 	return len(data), nil
 }

@@ -19,10 +19,11 @@ import (
 
 // cluster is an API server and a scheduler, without controllers.
 type cluster struct {
-	t       *testing.T
-	api     typedcorev1.CoreV1Interface
-	claims  []*corev1.PersistentVolumeClaim
-	volumes []*corev1.PersistentVolume
+	t          *testing.T
+	api        typedcorev1.CoreV1Interface
+	kubeconfig string
+	claims     []*corev1.PersistentVolumeClaim
+	volumes    []*corev1.PersistentVolume
 }
 
 // scene has the objects as the API server stored them.
@@ -72,7 +73,7 @@ func startCluster(t *testing.T) *cluster {
 	require(t, err)
 	config.QPS = -1
 	config.WarningHandler = rest.NoWarnings{}
-	c := &cluster{t: t, api: typedcorev1.NewForConfigOrDie(config)}
+	c := &cluster{t: t, kubeconfig: file, api: typedcorev1.NewForConfigOrDie(config)}
 	for _, name := range []string{"shop", "other"} {
 		create(t, c.api.Namespaces().Create, fmt.Sprintf("{metadata: {name: %s, labels: {team: %[1]s}}}", name))
 		create(t, c.api.ServiceAccounts(name).Create, "{metadata: {name: default}}")
