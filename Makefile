@@ -37,7 +37,7 @@ GOLANGCI_LINT ?= $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lin
 LINTED_SINCE ?= c5af32a
 APIDIFF ?= golang.org/x/exp/cmd/apidiff@v0.0.0-20261121134650-e1094eeca1b5
 # The last commit whose Go API is promised.
-RELEASED ?= 5f38de1b
+RELEASED ?= 7e3c91bc
 DIST ?= dist
 # Where `make install` puts the plugin.
 BINDIR ?= $(HOME)/.local/bin
@@ -54,7 +54,7 @@ LDFLAGS := -s -w -X $(CLI).version=$(VERSION) -X $(CLI).commit=$(COMMIT) -X $(CL
 # `make help` prints the lines that start with ##@, which name a group, and with ##, which describe a target.
 
 ##@ Every day
-.PHONY: demo build install install-krew test lint fmt vet plaingo staticcheck golangci-lint update-golden clean help
+.PHONY: demo build install install-krew test cases lint fmt vet plaingo staticcheck golangci-lint update-golden clean help
 
 ## demo: build the plugin and show answers from recordings
 demo:
@@ -85,6 +85,10 @@ lint: export GOMEMLIMIT ?= 6GiB
 ## test: run the unit tests and recorded cases
 test:
 	$(GO) test -timeout 20m -skip '$(SWEEPS)' ./...
+
+## cases: run the cases that name the finding CODE, or whose path matches CASE
+cases:
+	$(GO) test ./pkg/cli -v -run '^TestCases$$/$(CASE)' -code '$(CODE)'
 
 ## lint: run gofmt, go vet, the checks for plain Go, staticcheck and golangci-lint
 lint: fmt vet plaingo staticcheck golangci-lint
@@ -124,7 +128,7 @@ help:
 	@printf '\ndocs/development/testing.md describes the slower targets, their variables and what they need.\n'
 
 ##@ Slower checks
-.PHONY: sweeps race race-build fuzz check-api update-api check-workflows readme-test krew-install-test page-test page-test-build scheduled
+.PHONY: sweeps race race-build fuzz check-api update-api check-workflows readme-test krew-install-test page-test page-test-build scheduled weekly
 
 ## sweeps: check properties on every recorded case
 sweeps:
@@ -186,6 +190,10 @@ page-test-build:
 scheduled:
 	.ci/scheduled
 
+## weekly: run what CI runs once a week, or only its PART
+weekly:
+	.ci/weekly $(PART)
+
 ##@ Comparisons with the real components
 .PHONY: conformance conformance-build conformance-all conformance-karpenter conformance-karpenter-build conformance-plan integration integration-build integration-scheduler integration-flux integration-karpenter integration-karpenter-build integration-history integration-history-build integration-victoria
 
@@ -244,6 +252,11 @@ integration-scheduler: integration-build
 .PHONY: integration-rollouts
 integration-rollouts: integration-build
 	cd test/integration && $(GO) test -count=1 -timeout 19m -parallel 6 -v -run '^TestRolloutsFinish$$' -rollouts 72
+
+## integration-removals: ask who removed each pod during 30 random actions of real controllers
+.PHONY: integration-removals
+integration-removals: integration-build
+	cd test/integration && $(GO) test -count=1 -timeout 19m -v -run '^TestBusyHour$$' -seed 2 -busy-actions 30
 
 ## integration-terminals: close 20 terminals while the plugin has a debug pod
 .PHONY: integration-terminals

@@ -1,4 +1,4 @@
-# What .ci/run and .ci/scheduled share. The script that sources this sets total_minutes, the time limit of all its sections together.
+# What .ci/run, .ci/scheduled and .ci/weekly share. The script that sources this sets total_minutes, the time limit of all its sections together.
 # Nothing is ever skipped: a section that fails, exceeds its limit or has no time left fails the run.
 
 failed=()

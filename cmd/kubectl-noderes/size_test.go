@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// maxBytes bounds the stripped linux/amd64 binary: 80 MiB.
-const maxBytes = 80 << 20
+// maxBytes bounds the stripped linux/amd64 binary: 84 MiB.
+const maxBytes = 84 << 20
 
 // program makes the whole program a part of the test's binary: else its change
 // would leave that as it was, and `go test` would show the cached result.

@@ -3,8 +3,6 @@ package cli
 import (
 	"encoding/json"
 	"fmt"
-	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -13,81 +11,32 @@ import (
 	"github.com/charmbracelet/lipgloss"
 
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/test/cases"
 )
 
 // mostLines is what an answer takes on a screen of 80 columns, by how many causes it tells.
 func mostLines(causes int) int { return []int{3, 15, 24, 30}[min(causes, 3)] }
 
-// asked is a question that a case puts to its bundle.
-type asked struct {
-	Args       []string
-	Bundle, At string
-
-	dir string // the case's folder
-}
-
-// archive is the case's input: a packed folder, or a single file such as a log.
-func (a asked) archive() string {
-	path := filepath.Join(a.dir, a.Bundle)
-	if _, err := os.Stat(path); err != nil {
-		path += ".tar.gz"
-	}
-	return path
-}
-
-// questions are those of all cases whose files match.
-func questions(t *testing.T, pattern string) []asked {
-	t.Helper()
-	files, err := filepath.Glob(pattern)
-	if err != nil || len(files) == 0 {
-		t.Fatalf("no cases: %v", err)
-	}
-	var out []asked
-	for _, file := range files {
-		data, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		var expect struct{ Runs []asked }
-		if err := json.Unmarshal(data, &expect); err != nil {
-			t.Fatal(err)
-		}
-		for _, question := range expect.Runs {
-			question.dir = filepath.Dir(file)
-			out = append(out, question)
-		}
-	}
-	return out
-}
-
 // TestAnswersFitOneScreen asks every question of the recorded cases, and about every pod of the
 // recorded nodes, and holds what is printed against one screen.
 func TestAnswersFitOneScreen(t *testing.T) {
 	t.Setenv("LC_ALL", "C.UTF-8")
-	for i, question := range questions(t, filepath.Join(recordedNodes, "*", "expect*.json")) {
-		args := slices.Clone(question.Args)
-		for j, arg := range args {
-			if j > 0 && (args[j-1] == "-f" || args[j-1] == "--prices") {
-				args[j] = filepath.Join(question.dir, arg)
-			}
+	eachRun(t, cases.All(), func(t *testing.T, question cases.Run) {
+		text := runCommand(t, question.Args)
+		if text.Status == ExitError || slices.Contains(question.Args, "-o") {
+			return // no screen; TestCases checks that this is expected
 		}
-		args = append(args, "--from", question.archive())
-		if question.At != "" {
-			args = append(args, "--at", question.At)
+		var r report.Report
+		if err := json.Unmarshal([]byte(runCommand(t, slices.Concat(question.Args, []string{"-o", "json"})).Stdout), &r); err != nil {
+			t.Fatal(err)
 		}
-		t.Run(fmt.Sprintf("%s-%d", filepath.Base(question.dir), i+1), func(t *testing.T) {
-			t.Parallel()
-			out, _ := asJSON(t, args)
-			var r report.Report
-			if err := json.Unmarshal([]byte(out), &r); err != nil {
-				t.Skip("a list") // of several subjects, each an answer of its own
-			}
-			text, _ := run(t, ExitReport, args...)
-			for _, wrong := range oneScreen(r, text) {
-				t.Errorf("%s\n%s", wrong, text)
-			}
-		})
-	}
+		if isListOrTable := len(r.Findings) == 0 && r.Plan == nil; isListOrTable {
+			return
+		}
+		for _, wrong := range oneScreen(r, text.Stdout) {
+			t.Errorf("%s\n%s", wrong, text.Stdout)
+		}
+	})
 }
 
 func asJSON(t *testing.T, args []string) (string, string) {

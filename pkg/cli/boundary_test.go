@@ -9,7 +9,6 @@ import (
 	"io"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -19,6 +18,7 @@ import (
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+	"github.com/noderes/kubectl-noderes/test/cases"
 )
 
 var plantEvery = flag.Int("plant-every", 12, "plant secrets and flags in one of so many cases")
@@ -40,36 +40,27 @@ func filesOf(t *testing.T, s *snapshot.Snapshot) map[string][]byte {
 }
 
 // plantedCases are the first questions of a sample of the cases. Recordings of whole nodes would take most of the time.
-func plantedCases(t *testing.T) (cases []plantedCase) {
-	all, _ := filepath.Glob(filepath.Join(recordedNodes, "*", "expect.json"))
-	for _, file := range all {
-		dir := filepath.Dir(file)
-		if crc32.ChecksumIEEE([]byte(filepath.Base(dir)))%uint32(*plantEvery) != 0 { // a new case leaves the others in the sample
+func plantedCases(t *testing.T) (planted []plantedCase) {
+	for _, c := range cases.All() {
+		if crc32.ChecksumIEEE([]byte(c.Name))%uint32(*plantEvery) != 0 { // a new case leaves the others in the sample
 			continue
 		}
-		var expect struct {
-			Runs []struct {
-				Args   []string
-				Bundle string
-			}
-		}
-		data, _ := os.ReadFile(file)
-		if json.Unmarshal(data, &expect) != nil || len(expect.Runs) == 0 {
+		bundle, args := c.Runs[0].Bundle()
+		if bundle == "" || slices.Contains(args, "-f") {
 			continue
 		}
-		first := expect.Runs[0]
-		s, err := snapshot.Open(filepath.Join(dir, strings.TrimSuffix(first.Bundle, ".tar.gz")+".tar.gz"))
-		if err != nil || slices.Contains(first.Args, "-f") {
-			continue
+		s, err := snapshot.Open(cases.Path(t, bundle))
+		if err != nil {
+			t.Fatal(err)
 		}
 		if files := filesOf(t, s); len(files) < 400 {
-			cases = append(cases, plantedCase{filepath.Base(dir), first.Args, files})
+			planted = append(planted, plantedCase{c.Name, slices.Clip(args), files})
 		}
 	}
-	if len(cases) < 10 {
-		t.Fatalf("only %d cases", len(cases))
+	if len(planted) < 10 {
+		t.Fatalf("only %d cases", len(planted))
 	}
-	return cases
+	return planted
 }
 
 // with returns the archive of the bundle after edit has seen each string of its lists and gaps, and logLine each line of its logs.

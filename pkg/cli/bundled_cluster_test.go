@@ -1,13 +1,9 @@
 package cli
 
 import (
-	"archive/tar"
-	"compress/gzip"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -16,6 +12,8 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/noderes/kubectl-noderes/test/cases"
 )
 
 // ofKubelet are the files of a bundle that a kubelet's endpoints give.
@@ -31,42 +29,16 @@ type bundledCluster struct {
 
 func bundled(t *testing.T, archive string) *bundledCluster {
 	t.Helper()
-	f, err := os.Open(archive)
+	files, err := cases.Unpack(archive)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer f.Close()
-	packed, err := gzip.NewReader(f)
-	if err != nil {
-		t.Fatal(err)
-	}
-	c := &bundledCluster{files: map[string][]byte{}}
-	for r := tar.NewReader(packed); ; {
-		h, err := r.Next()
-		if err == io.EOF {
-			break
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		if h.Typeflag != tar.TypeReg {
-			continue
-		}
-		c.files[strings.TrimPrefix(h.Name, "./")], err = io.ReadAll(r)
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	for name := range c.files { // a folder may be around the bundle
-		if folder, ok := strings.CutSuffix(name, "/bundle.json"); ok && !strings.Contains(folder, "/") {
-			inner := map[string][]byte{}
-			for name, data := range c.files {
-				inner[strings.TrimPrefix(name, folder+"/")] = data
-			}
-			c.files = inner
-			break
-		}
-	}
+	return clusterOfFiles(t, files)
+}
+
+func clusterOfFiles(t *testing.T, files map[string][]byte) *bundledCluster {
+	t.Helper()
+	c := &bundledCluster{files: files}
 	var manifest struct {
 		CapturedAt time.Time
 		Server     string

@@ -1,9 +1,13 @@
 package cli
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/noderes/kubectl-noderes/test/cases"
+)
 
 func TestNodeGroupOfClusterAPI(t *testing.T) {
-	a := answerTo(t, "explain", "nodepool", "MachineDeployment/default/md-storage", "--from", "../diagnose/testdata/cases/559-unneeded-for-five-hours/bundle.tar.gz")
+	a := answerTo(t, "explain", "nodepool", "MachineDeployment/default/md-storage", "--from", cases.Path(t, "scale-down/unneeded-for-five-hours/bundle"))
 	if a.Reason != "RemovalOverdue" {
 		t.Errorf("%+v", a)
 	}

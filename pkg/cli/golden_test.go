@@ -8,11 +8,9 @@ import (
 	"testing"
 
 	"k8s.io/cli-runtime/pkg/genericiooptions"
-)
 
-// recordedNodes are bundles of real kubelets, whole: what a pod's report must
-// say is in the cases beside them, what it looks like is golden here.
-const recordedNodes = "../diagnose/testdata/cases"
+	"github.com/noderes/kubectl-noderes/test/cases"
+)
 
 // TestGolden explains the pods of recorded nodes, from the archive to the bytes
 // on standard output.
@@ -22,17 +20,17 @@ func TestGolden(t *testing.T) {
 		dir, bundle, namespace, name string
 		pods, json                   []string
 	}{
-		{dir: "smt2-k612", bundle: "bundle", namespace: "shop", name: "smt2",
+		{dir: "recordings/smt2-k612", bundle: "bundle", namespace: "shop", name: "smt2",
 			pods: []string{"oom", "oom-group", "oom-init", "oom-pod", "oom-tmpfs", "sigkill", "throttled", "frac", "podlevel", "resized",
 				"excl-a", "excl-b", "sidecar", "cache", "burst", "besteffort", "reject-smt", "reject-topology"},
 			json: []string{"oom", "throttled", "excl-a", "oom-tmpfs"}},
-		{dir: "numa4-k61", bundle: "bundle", namespace: "mill", name: "numa4",
+		{dir: "recordings/numa4-k61", bundle: "bundle", namespace: "mill", name: "numa4",
 			pods: []string{"wide", "one", "huge", "two-app", "child-oom", "oom", "throttled", "starved", "nolimit", "four", "reject-topology"},
 			json: []string{"wide", "child-oom"}},
-		{dir: "numa4-k61", bundle: "bundle-evicting", namespace: "mill", name: "numa4", pods: []string{"oom", "hog"}},
+		{dir: "recordings/numa4-k61", bundle: "bundle-evicting", namespace: "mill", name: "numa4", pods: []string{"oom", "hog"}},
 	} {
-		from := filepath.Join(recordedNodes, node.dir, node.bundle+".tar.gz")
-		golden := filepath.Join("testdata/golden", node.dir+"-"+node.bundle)
+		from := cases.Path(t, node.dir+"/"+node.bundle)
+		golden := filepath.Join("testdata/golden", filepath.Base(node.dir)+"-"+node.bundle)
 		for _, pod := range node.pods {
 			compareGolden(t, filepath.Join(golden, pod+".txt"), "explain", "pod", pod, "-n", node.namespace, "--from", from, "-o", "wide")
 			compareGolden(t, filepath.Join(golden, pod+".answer.txt"), "explain", "pod", pod, "-n", node.namespace, "--from", from)

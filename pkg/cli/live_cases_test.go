@@ -24,14 +24,14 @@ var dependsOnScope = regexp.MustCompile(`was not replayed: [^"]*|Its field is no
 // What a live run collects has to do for every answer that the API server's objects and the kubelet's endpoints can give.
 func TestLiveRunsFindWhatBundlesTell(t *testing.T) {
 	told := slices.Collect(maps.Values(ofKubelet))
-	for _, question := range questions(t, "../diagnose/testdata/cases/*/expect.json") {
-		if question.Args[0] != "explain" || question.At != "" || slices.Contains(question.Args, "--set") || !strings.HasSuffix(question.archive(), ".tar.gz") {
+	for _, question := range questions() {
+		isSupposed := slices.Contains(question.args, "--at") || slices.Contains(question.args, "--set")
+		if question.args[0] != "explain" || len(question.args) == 1 || isSupposed || question.isRemoval() {
 			continue
 		}
-		name := filepath.Base(question.dir) + "/" + strings.Join(question.Args[1:3], "-")
-		t.Run(name, func(t *testing.T) {
+		t.Run(question.Name(), func(t *testing.T) {
 			t.Parallel()
-			cluster := bundled(t, question.archive())
+			cluster := clusterOfFiles(t, question.files(t))
 			server := tlstest.NewServer(t, cluster)
 			config := configOf(t, server.URL, server.Certificate())
 			dir := t.TempDir()
@@ -64,8 +64,8 @@ func TestLiveRunsFindWhatBundlesTell(t *testing.T) {
 				}
 				write(t, filepath.Join(dir, path), string(data))
 			}
-			args := append(slices.Clone(question.Args), "-o", "jsonpath={.answer.code} {.answer.headline}; {.answer.figures}; {.answer.fix}")
-			if question.Args[1] != "pod" {
+			args := append(slices.Clone(question.args), "-o", "jsonpath={.answer.code} {.answer.headline}; {.answer.figures}; {.answer.fix}")
+			if question.args[1] != "pod" {
 				args = append(args, pricesAsFile(t, dir)...)
 			}
 			from, why := answered(t, append(args, asLive(dir, config, "--access=api")...)...)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/render/page"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+	"github.com/noderes/kubectl-noderes/test/cases"
 )
 
 func outputOf(t *testing.T, args ...string) string {
@@ -23,7 +24,7 @@ func TestPageOpensAgain(t *testing.T) {
 	for _, question := range [][]string{
 		{"explain", "pod", "oom", "-n", "shop", "--from", "demo"},
 		{"explain", "pods", "-A", "--max-pods", "3", "--from", "demo/numa4"},
-		{"placement", "--from", filepath.Join(recordedNodes, "smt2-k612", "bundle.tar.gz")},
+		{"placement", "--from", cases.Path(t, "recordings/smt2-k612/bundle")},
 		{"budgets", "np-ceil", "--from", "demo/karpenter", "--timezone", "Asia/Seoul"},
 		{"whatif", "pod/frac", "-n", "shop", "--node", "smt2", "--from", "demo"},
 	} {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/test/cases"
 )
 
 const pullRequestCluster = "testdata/pull-request/cluster"
@@ -143,7 +144,7 @@ func TestAMemoryLimitNeedsATenthOfRoom(t *testing.T) {
 
 func TestANewWorkloadUnderClusterAutoscaler(t *testing.T) {
 	t.Parallel()
-	const bundle = "../diagnose/testdata/cases/951-ca-at-the-threshold-goes/bundle.tar.gz"
+	bundle := cases.Path(t, "scale-down/ca-removes-a-node-at-the-threshold/bundle")
 	const (
 		evictable = `cluster-autoscaler.kubernetes.io/safe-to-evict: "true"`
 		protected = `cluster-autoscaler.kubernetes.io/safe-to-evict: "false"`

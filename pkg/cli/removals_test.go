@@ -14,46 +14,10 @@ import (
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/test/cases"
 	"github.com/noderes/kubectl-noderes/test/past"
 	"github.com/noderes/kubectl-noderes/test/tlstest"
 )
-
-const removalScenes = "../diagnose/testdata/removals/*/expect.json"
-
-// Each scene lists what its screens must have, as alternatives, and what they must not.
-func TestScreensOfRemovals(t *testing.T) {
-	for _, question := range questions(t, removalScenes) {
-		var expect struct {
-			Runs []struct {
-				asked
-				Screen    []json.RawMessage
-				NotScreen []string
-			}
-		}
-		data, err := os.ReadFile(filepath.Join(question.dir, "expect.json"))
-		if err != nil || json.Unmarshal(data, &expect) != nil {
-			t.Fatalf("%s: %v", question.dir, err)
-		}
-		out, _ := run(t, ExitReport, append(slices.Clone(question.Args), "--from", question.archive())...)
-		if lines := strings.Count(out, "\n"); lines > 24 {
-			t.Errorf("%v has %d lines:\n%s", question.Args, lines, out)
-		}
-		shows := func(text string) bool { return strings.Contains(strings.Join(strings.Fields(out), " "), text) }
-		for _, want := range expect.Runs {
-			if !slices.Equal(want.Args, question.Args) || want.Bundle != question.Bundle {
-				continue
-			}
-			lacks := slices.ContainsFunc(want.Screen, func(raw json.RawMessage) bool {
-				alternatives := []string{strings.Trim(string(raw), `"`)}
-				_ = json.Unmarshal(raw, &alternatives) // a single text is not a list
-				return !slices.ContainsFunc(alternatives, shows)
-			})
-			if lacks || slices.ContainsFunc(want.NotScreen, shows) {
-				t.Errorf("%s, %v:\n%s", question.dir, question.Args, out)
-			}
-		}
-	}
-}
 
 func TestPastedEventsGetAnAnswer(t *testing.T) {
 	for want, paste := range map[string]string{
@@ -83,7 +47,7 @@ func TestPastedEventsGetAnAnswer(t *testing.T) {
 
 func TestEachReportOfAListHasAllRemovals(t *testing.T) {
 	out, _ := run(t, ExitReport, "explain", "deploy/web", "-n", "big", "--max-pods=3", "-o", "json",
-		"--from", "../diagnose/testdata/removals/1502-scale-in-after-spam-filter/bundle.tar.gz")
+		"--from", cases.Path(t, "removals/scale-in-after-spam-filter/bundle"))
 	var got []int
 	for _, finding := range removalFindings(t, out) {
 		got = append(got, len(finding.Removals))
@@ -139,10 +103,13 @@ func removalFindings(t *testing.T, out string) (findings []report.Finding) {
 
 // The collector reads every trace that a whole dump of the cluster has, and no events of nodes that the answer does not need.
 func TestLiveRunsFindTheSameRemovals(t *testing.T) {
-	for _, question := range questions(t, removalScenes) {
-		t.Run(filepath.Base(question.dir)+"/"+strings.Join(question.Args[1:3], "-"), func(t *testing.T) {
+	for _, question := range questions() {
+		if !question.isRemoval() {
+			continue
+		}
+		t.Run(question.Name(), func(t *testing.T) {
 			t.Parallel()
-			cluster := bundled(t, question.archive())
+			cluster := clusterOfFiles(t, question.files(t))
 			var readsAllNodes atomic.Bool
 			server := tlstest.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				if strings.HasPrefix(r.URL.Query().Get("fieldSelector"), "involvedObject.kind=Node,reason!=") {
@@ -150,8 +117,8 @@ func TestLiveRunsFindTheSameRemovals(t *testing.T) {
 				}
 				cluster.ServeHTTP(w, r)
 			}))
-			args := append([]string{"-o", "json"}, question.Args...)
-			from, _ := answered(t, append(args, "--from", question.archive())...)
+			args := append([]string{"-o", "json"}, question.args...)
+			from, _ := answered(t, append(args, "--from", cases.Path(t, question.bundle))...)
 			live, errOut := answered(t, append(args, "--access=api", "--kubeconfig", configOf(t, server.URL, server.Certificate()))...)
 			want := removalsIn(t, from)
 			if got := removalsIn(t, live); got != want || want == "map[]" {

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/noderes/kubectl-noderes/test/cases"
 )
 
 const ownFiles = "testdata/own-files/"
@@ -73,7 +75,7 @@ func TestSeveralInputsWithABundleGiveTheLast(t *testing.T) {
 	page := filepath.Join(t.TempDir(), "page.html")
 	html, _ := run(t, ExitReport, "explain", "-f", ownFiles+"describe.txt", "-o", "html")
 	write(t, page, html)
-	for _, standalone := range []string{"demo/shop", page, recordedNodes + "/smt2-k612/bundle.tar.gz"} {
+	for _, standalone := range []string{"demo/shop", page, cases.Path(t, "recordings/smt2-k612/bundle")} {
 		for _, inputs := range [][2]string{{standalone, pod}, {pod, standalone}, {"missing.yaml", standalone}} {
 			want, _ := run(t, ExitReport, "scan", "--from", inputs[1])
 			got, errOut := run(t, ExitReport, "scan", "--from", inputs[0], "--from", inputs[1])

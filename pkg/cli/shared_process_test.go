@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"crypto/sha256"
+	"os"
 	"path/filepath"
 	"sync"
 	"time"
@@ -24,10 +26,12 @@ func shareProcess() {
 		read dump.Summary
 	}
 	pathOpener = func(path string, at time.Time) (*snapshot.Snapshot, dump.Summary, error) {
-		if recorded, _ := filepath.Match(filepath.Join(recordedNodes, "*", "*.tar.gz"), path); !recorded || !at.IsZero() {
+		if recorded, _ := filepath.Match("bundle*.tar.gz", filepath.Base(path)); !recorded || !at.IsZero() {
 			return dump.Open(path, at)
 		}
-		open, _ := paths.LoadOrStore(path, sync.OnceValues(func() (in input, err error) {
+		// Every case has its own directory, so a path alone identifies no archive.
+		data, _ := os.ReadFile(path)
+		open, _ := paths.LoadOrStore(sha256.Sum256(append(data, path...)), sync.OnceValues(func() (in input, err error) {
 			in.s, in.read, err = dump.Open(path, at)
 			return in, err
 		}))

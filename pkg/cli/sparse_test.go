@@ -49,9 +49,8 @@ func (h fieldHolders) add(at string, value any) {
 }
 
 // writeWithout writes a case's bundle without the fields of its API objects that choose picks, and returns its directory.
-func writeWithout(t *testing.T, archive string, choose func(fields []string) []string) (dir string, removed []string) {
+func writeWithout(t *testing.T, files map[string][]byte, choose func(fields []string) []string) (dir string, removed []string) {
 	t.Helper()
-	files := bundled(t, archive).files
 	documents := map[string]any{}
 	holders := fieldHolders{}
 	for name, data := range files {
@@ -83,19 +82,16 @@ func writeWithout(t *testing.T, archive string, choose func(fields []string) []s
 // askWithout asks a question about its case without some fields, and reports whether it gave a report.
 func askWithout(t *testing.T, question asked, choose func(fields []string) []string) bool {
 	t.Helper()
-	dir, removed := writeWithout(t, question.archive(), choose)
-	args := append(slices.Clone(question.Args), "--from", dir)
-	for i, arg := range question.Args {
+	dir, removed := writeWithout(t, question.files(t), choose)
+	args := append(slices.Clone(question.args), "--from", dir)
+	for i, arg := range question.args {
 		if i > 0 && (args[i-1] == "-f" || args[i-1] == "--prices") {
-			args[i] = filepath.Join(question.dir, arg)
+			args[i] = filepath.Join(question.Case.TempDir(t), arg)
 		}
-	}
-	if question.At != "" {
-		args = append(args, "--at", question.At)
 	}
 	defer func() {
 		if r := recover(); r != nil {
-			t.Errorf("%s without %q: %v\n%s", question.Args, removed, r, debug.Stack())
+			t.Errorf("%s without %q: %v\n%s", question.args, removed, r, debug.Stack())
 		}
 	}()
 	var out bytes.Buffer
@@ -105,14 +101,8 @@ func askWithout(t *testing.T, question asked, choose func(fields []string) []str
 // People trim what they paste, and collectors redact. An object that lacks any field gives a report or an error.
 func TestMissingFieldsCauseNoPanic(t *testing.T) {
 	t.Parallel()
-	const (
-		fieldsPerRun    = 8
-		maxArchiveBytes = 20 << 10
-	)
-	all := slices.DeleteFunc(questions(t, filepath.Join(recordedNodes, "*", "expect.json")), func(question asked) bool {
-		info, err := os.Stat(question.archive())
-		return err != nil || !strings.HasSuffix(question.archive(), ".tar.gz") || info.Size() > maxArchiveBytes
-	})
+	const fieldsPerRun = 8
+	all := slices.DeleteFunc(questions(), func(question asked) bool { return len(question.Case.Archives()) > 0 })
 	var reports atomic.Int64
 	t.Cleanup(func() {
 		if int(reports.Load()) < *sparseRuns/3 {
@@ -122,7 +112,7 @@ func TestMissingFieldsCauseNoPanic(t *testing.T) {
 	for i := range *sparseRuns {
 		random := rand.New(rand.NewPCG(*sparseSeed, uint64(i)))
 		question := all[random.IntN(len(all))]
-		t.Run(fmt.Sprintf("%d-%s", i, filepath.Base(question.dir)), func(t *testing.T) {
+		t.Run(fmt.Sprintf("%d-%s", i, question.Name()), func(t *testing.T) {
 			t.Parallel()
 			if askWithout(t, question, func(fields []string) []string {
 				random.Shuffle(len(fields), func(a, b int) { fields[a], fields[b] = fields[b], fields[a] })
@@ -148,7 +138,7 @@ func TestPodWithoutContainersKeepsItsKill(t *testing.T) {
 }
 
 func TestBudgetWithoutDuration(t *testing.T) {
-	question := asked{Args: []string{"budgets", "default"}, Bundle: "bundle", dir: filepath.Join(recordedNodes, "50-budget-reason-gap")}
+	question := asked{args: []string{"budgets", "default"}, bundle: "budgets/budget-reason-gap/bundle"}
 	if !askWithout(t, question, func(fields []string) []string {
 		return slices.DeleteFunc(fields, func(field string) bool { return !strings.HasSuffix(field, "budgets > duration") })
 	}) {

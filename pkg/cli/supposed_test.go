@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/test/cases"
 )
 
 func answerTo(t *testing.T, args ...string) *report.Answer {
@@ -35,7 +36,6 @@ func podFile(t *testing.T, limits string) string {
 func TestSupposedFaultsGetNoCommand(t *testing.T) {
 	pod := podFile(t, `cpu: "1", memory: 100Mi`)
 	pool := fileWith(t, `{apiVersion: karpenter.sh/v1, kind: NodePool, metadata: {name: general}, spec: {disruption: {consolidateAfter: 0s, budgets: [{nodes: "0"}]}}}`)
-	cases := filepath.Join("..", "diagnose", "testdata", "cases")
 	for _, c := range []struct {
 		code report.Code
 		args []string
@@ -44,7 +44,7 @@ func TestSupposedFaultsGetNoCommand(t *testing.T) {
 		{report.KubeletConfigInvalid, []string{"whatif", "-f", pod, "--node", "worker-1", "--set", "cpuManagerPolicyOptions.full-pcpus-only=true",
 			"--from", filepath.Join("..", "diagnose", "testdata", "programs", "edge.healthy.tar.gz")}},
 		{report.KubeletConfigInvalid, []string{"explain", "node", "node-a", "--set", "kubeletVersion=1.38",
-			"--from", filepath.Join(cases, "27-exclusive-cpu-still-quota-throttled", "bundle-v1.tar.gz")}},
+			"--from", cases.Path(t, "cpu/exclusive-cpu-still-quota-throttled/bundle-v1")}},
 		{report.BudgetZeroAlways, []string{"budgets", "general", "-f", pool, "--from", "demo/fleet"}},
 	} {
 		if a := answerTo(t, c.args...); a.Code != c.code || a.Fix == nil || a.Fix.Command != "" {
@@ -54,12 +54,12 @@ func TestSupposedFaultsGetNoCommand(t *testing.T) {
 }
 
 func TestCgroupV1StopsOnlyLaterKubelets(t *testing.T) {
-	const cases = "../diagnose/testdata/cases/27-exclusive-cpu-still-quota-throttled/"
+	const dir = "cpu/exclusive-cpu-still-quota-throttled/"
 	for _, c := range []struct {
 		bundle, version string
 		stops           bool
 	}{{"bundle-v1", "1.35", true}, {"bundle-v1", "1.34", false}, {"bundle", "1.35", false}} {
-		a := answerTo(t, "explain", "node", "node-a", "--set", "kubeletVersion="+c.version, "--from", cases+c.bundle+".tar.gz")
+		a := answerTo(t, "explain", "node", "node-a", "--set", "kubeletVersion="+c.version, "--from", cases.Path(t, dir+c.bundle))
 		if (a.Reason == "CgroupV1") != c.stops {
 			t.Errorf("%+v: %s, %s", c, a.Code, a.Reason)
 		}

@@ -13,12 +13,13 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/demo"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/top"
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/test/cases"
 )
 
 func TestTopGolden(t *testing.T) {
-	for _, dir := range []string{"smt2-k612", "numa4-k61"} {
-		from := filepath.Join(recordedNodes, dir, "bundle.tar.gz")
-		golden := filepath.Join("testdata/golden", dir+"-bundle")
+	for _, dir := range []string{"recordings/smt2-k612", "recordings/numa4-k61"} {
+		from := cases.Path(t, dir+"/bundle")
+		golden := filepath.Join("testdata/golden", filepath.Base(dir)+"-bundle")
 		compareGolden(t, filepath.Join(golden, "top-pods.txt"), "top", "pods", "-o", "wide", "--from", from)
 		compareGolden(t, filepath.Join(golden, "top-containers.txt"), "top", "pods", "--containers", "-o", "wide", "--from", from)
 		compareGolden(t, filepath.Join(golden, "top-nodes.txt"), "top", "nodes", "-o", "wide", "--from", from)

@@ -2,21 +2,20 @@ package cli
 
 import (
 	"encoding/json"
-	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/noderes/kubectl-noderes/test/cases"
 )
 
 // A pod that is larger than any node is never admitted, whatever the node's policies are and whatever was read of it.
 func TestWhatIfOnEveryNode(t *testing.T) {
 	limits := []string{`cpu: "900", memory: 100Mi`, `cpu: 100m, memory: 900Ti`}
 	files := []string{podFile(t, limits[0]), podFile(t, limits[1])}
-	bundles, err := filepath.Glob("../diagnose/testdata/*/*/*.tar.gz")
-	if err != nil {
-		t.Fatal(err)
-	}
+	bundles := cases.Bundles()
 	rejected := 0
-	for _, bundle := range bundles {
+	for _, name := range bundles {
+		bundle := cases.Path(t, name)
 		s, _, err := pathOpener(bundle, time.Time{})
 		if err != nil {
 			continue // some cases are of broken input
@@ -30,11 +29,11 @@ func TestWhatIfOnEveryNode(t *testing.T) {
 			var r struct{ WhatIf []struct{ Admitted *bool } }
 			switch err := json.Unmarshal([]byte(out), &r); {
 			case err != nil || len(r.WhatIf) != 1:
-				t.Errorf("%s, %s: %v\n%s", bundle, limits[i], err, errOut)
+				t.Errorf("%s, %s: %v\n%s", name, limits[i], err, errOut)
 			case r.WhatIf[0].Admitted == nil:
 				continue
 			case *r.WhatIf[0].Admitted:
-				t.Errorf("%s: a pod with %s is admitted", bundle, limits[i])
+				t.Errorf("%s: a pod with %s is admitted", name, limits[i])
 			default:
 				rejected++
 			}

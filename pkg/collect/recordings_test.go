@@ -26,6 +26,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/deviceplugin"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+	"github.com/noderes/kubectl-noderes/test/cases"
 )
 
 var allRecordings = flag.Bool("all-recordings", false, "replay every recorded node, and not only a few")
@@ -35,7 +36,7 @@ func TestDefaultRunAnswersAsTheRecording(t *testing.T) {
 	t.Parallel()
 	var nodes, questions int
 	replay := func(name string, open func(string) (*snapshot.Snapshot, error)) {
-		t.Run(strings.ReplaceAll(strings.TrimPrefix(name, "../"), "/", "_"), func(t *testing.T) {
+		t.Run(strings.ReplaceAll(strings.TrimPrefix(name, cases.Root+"/"), "/", "_"), func(t *testing.T) {
 			recorded, err := open(name)
 			if err != nil { // an archive of another format
 				return
@@ -48,7 +49,7 @@ func TestDefaultRunAnswersAsTheRecording(t *testing.T) {
 			}
 		})
 	}
-	for _, file := range recordingFiles(t) {
+	for _, file := range recordingFiles() {
 		replay(file, snapshot.Open)
 	}
 	if *allRecordings {
@@ -62,17 +63,17 @@ func TestDefaultRunAnswersAsTheRecording(t *testing.T) {
 	}
 }
 
-func recordingFiles(t *testing.T) (files []string) {
-	t.Helper()
+func recordingFiles() (files []string) {
 	// A leak, a starved pod, and a container that runs before its status says so.
-	examples := []string{"705-python-leak", "scheduler.1", "compile.1"}
-	mustSucceed(t, filepath.WalkDir("..", func(file string, _ fs.DirEntry, err error) error {
-		isExample := slices.ContainsFunc(examples, func(name string) bool { return strings.Contains(file, name) })
-		if strings.HasSuffix(file, ".tar.gz") && (*allRecordings || isExample) {
-			files = append(files, file)
+	examples := []string{"memory/python-leak", "scheduler.1", "compile.1"}
+	for _, c := range cases.All() {
+		for _, file := range c.Archives() {
+			isExample := slices.ContainsFunc(examples, func(name string) bool { return strings.Contains(file, name) })
+			if strings.HasSuffix(file, ".tar.gz") && (*allRecordings || isExample) {
+				files = append(files, file)
+			}
 		}
-		return err
-	}))
+	}
 	return files
 }
 
@@ -130,8 +131,8 @@ func (n replayedNode) isReadByScript(file string) bool {
 // changedAfterFirstSample has, by subtest, a stopped pod whose /dev/shm is full in only one of the recorded samples. The default takes only
 // the first, so it has the same cause, but not the same edits.
 var changedAfterFirstSample = map[string]string{
-	"diagnose_testdata_programs_invoices.1.tar.gz": "pod shop/frames-5d6778c5b9-wsd2k",
-	"diagnose_testdata_programs_tokens.1.tar.gz":   "pod shop/frames-5d6778c5b9-x5kff",
+	"pkg_diagnose_testdata_programs_invoices.1.tar.gz": "pod shop/frames-5d6778c5b9-wsd2k",
+	"pkg_diagnose_testdata_programs_tokens.1.tar.gz":   "pod shop/frames-5d6778c5b9-x5kff",
 }
 
 // compareAnswers asks about the node and each of its pods, and returns the number of questions.

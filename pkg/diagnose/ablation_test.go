@@ -82,9 +82,9 @@ func TestLessEvidenceNeverFlipsTheVerdict(t *testing.T) {
 	for _, recording := range allRecorded() {
 		rounds := 2
 		switch {
-		case recording.name == "smt2-k612/bundle" || recording.name == "numa4-k61/bundle":
+		case recording.name == "recordings/smt2-k612/bundle" || recording.name == "recordings/numa4-k61/bundle":
 			rounds = 6
-		case !strings.HasPrefix(recording.name, "karpenter"):
+		case !strings.HasPrefix(recording.name, "recordings/karpenter-"):
 			continue // only recordings are complete
 		}
 		files, err := bundletest.ArchiveFiles(recording.name)

@@ -33,10 +33,10 @@ func explainNode(b *bundletest.Bundle, o Options) report.Report {
 // The cut down recording answers as the whole one does.
 func TestRecordedIsWhole(t *testing.T) {
 	for archive, pods := range map[string][]string{
-		"smt2-k612/bundle": {"shop/oom", "shop/throttled", "shop/excl-a", "shop/oom-pod", "shop/sigkill"},
-		"numa4-k61/bundle": {"mill/child-oom", "mill/two-app"},
+		"recordings/smt2-k612/bundle": {"shop/oom", "shop/throttled", "shop/excl-a", "shop/oom-pod", "shop/sigkill"},
+		"recordings/numa4-k61/bundle": {"mill/child-oom", "mill/two-app"},
 	} {
-		whole := bundletest.OpenTestBundle(t, "testdata/cases/"+archive+".tar.gz")
+		whole := bundletest.OpenCase(t, archive)
 		for _, pod := range pods {
 			namespace, name, _ := strings.Cut(pod, "/")
 			want, err := Pod(whole, namespace, name, Options{})

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/render"
 	"github.com/noderes/kubectl-noderes/pkg/report"
-	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
 func TestCalendarFollowsTheAnswerAndMergesEqualDays(t *testing.T) {
@@ -15,11 +15,11 @@ func TestCalendarFollowsTheAnswerAndMergesEqualDays(t *testing.T) {
 		bundle, pool string
 		runs         int
 	}{
-		{"karpenter-02-reasons-ceil/bundle", "np-ceil", 1},
+		{"recordings/karpenter-percent-rounds-up-and-reasons-stay-blocked/bundle", "np-ceil", 1},
 		// The window is on weekdays, and the calendar starts on a Wednesday.
-		{"58-expire-ignores-budgets/bundle-a", "default", 3},
+		{"budgets/expire-ignores-budgets/bundle-a", "default", 3},
 	} {
-		s, err := snapshot.Open("testdata/cases/" + c.bundle + ".tar.gz")
+		s, err := bundletest.CaseSnapshot(c.bundle)
 		if err != nil {
 			t.Fatal(err)
 		}

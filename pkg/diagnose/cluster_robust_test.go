@@ -18,8 +18,8 @@ import (
 )
 
 // recordedClusters are bundles of clusters with Karpenter.
-var recordedClusters = []string{"karpenter-16-healthy/bundle-candidates", "karpenter-20-no-room-or-two/bundle", "karpenter-04-do-not-disrupt/bundle", "karpenter-12-expire-ignores-budget/bundle",
-	"karpenter-22-late-consolidatable/bundle-waiting", "71-kst-three-windows/bundle", "56-percent-ceil-notready/bundle-c", "63-two-pdbs-on-one-pod/bundle", "69-cluster-autoscaler-system-and-local-storage/bundle"}
+var recordedClusters = []string{"recordings/karpenter-consolidates-without-blockers/bundle-candidates", "recordings/karpenter-pool-limit-or-two-replacements/bundle", "recordings/karpenter-do-not-disrupt-values/bundle", "recordings/karpenter-expiration-ignores-a-zero-budget/bundle",
+	"recordings/karpenter-consolidation-recheck-delay/bundle-waiting", "budgets/two-daily-freezes-also-block-empty-nodes/bundle", "budgets/percentages-round-up-minus-unavailable-nodes/bundle-c", "scale-down/two-pdbs-on-one-pod/bundle", "scale-down/cluster-autoscaler-system-and-local-storage/bundle"}
 
 // clusterReports answers every question about the nodes and pools of a cluster.
 // The names are those of the whole bundle: what has lost a list is asked the same.
@@ -195,7 +195,7 @@ var ofTheUnknown = []report.Code{report.EvidenceMissing, report.ShrinkBlockerUnk
 // proven.
 func TestSweepDamagedCluster(t *testing.T) {
 	t.Parallel()
-	for b, archive := range []string{"karpenter-20-no-room-or-two/bundle", "karpenter-04-do-not-disrupt/bundle", "71-kst-three-windows/bundle", "63-two-pdbs-on-one-pod/bundle"} {
+	for b, archive := range []string{"recordings/karpenter-pool-limit-or-two-replacements/bundle", "recordings/karpenter-do-not-disrupt-values/bundle", "budgets/two-daily-freezes-also-block-empty-nodes/bundle", "scale-down/two-pdbs-on-one-pod/bundle"} {
 		t.Run(archive, func(t *testing.T) {
 			t.Parallel()
 			files, err := bundletest.ArchiveFiles(archive)

@@ -21,7 +21,7 @@ func TestSweepDamagedNodeFiles(t *testing.T) {
 		"emptied": func(files map[string]string, name string, _ *rand.Rand) { files[name] = "" },
 		"removed": func(files map[string]string, name string, _ *rand.Rand) { delete(files, name) },
 	}
-	for _, recording := range []string{"smt2-k612/bundle", "numa4-k61/bundle"} {
+	for _, recording := range []string{"recordings/smt2-k612/bundle", "recordings/numa4-k61/bundle"} {
 		files, err := bundletest.ArchiveFiles(recording)
 		if err != nil {
 			t.Fatal(err)

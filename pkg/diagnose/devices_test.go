@@ -151,7 +151,7 @@ func TestUnreadRequestIsNotHealthy(t *testing.T) {
 			p.Spec.ResourceClaims = []corev1.PodResourceClaim{{Name: "c", ResourceClaimName: new("mine")}}
 		},
 	} {
-		b := bundletest.Recorded("smt2-k612/bundle", "shop", "excl-a")(t)
+		b := bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "excl-a")(t)
 		edit(b.Pod())
 		r, err := Pod(b.Open(), "shop", "excl-a", Options{})
 		if err != nil {

@@ -3,7 +3,6 @@ package diagnose
 import (
 	"flag"
 	"maps"
-	"path/filepath"
 	"regexp"
 	"runtime"
 	"slices"
@@ -19,9 +18,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
+	"github.com/noderes/kubectl-noderes/test/cases"
 )
 
-// recorded is a bundle of testdata/cases with every question that can be asked of it.
+// recorded is a bundle of test/cases with every question that can be asked of it.
 type recorded struct {
 	name    string // as bundletest.ArchiveFiles takes it
 	s       *snapshot.Snapshot
@@ -30,20 +30,17 @@ type recorded struct {
 
 var onlyBundles = flag.String("bundles", "", "regexp of the recorded bundles to check, to repeat a failure of a sweep quickly")
 
-var allRecorded = sync.OnceValue(func() []recorded { return openRecorded("testdata/cases/*/*.tar.gz") })
+var allRecorded = sync.OnceValue(func() []recorded { return openRecorded(cases.Bundles()) })
 
-func openRecorded(pattern string) (out []recorded) {
-	paths, _ := filepath.Glob(pattern)
+func openRecorded(names []string) (out []recorded) {
 	selected := regexp.MustCompile(*onlyBundles)
-	out = make([]recorded, len(paths))
-	inParallel(len(paths), func(i int) {
-		name, _ := filepath.Rel("testdata/cases", strings.TrimSuffix(paths[i], ".tar.gz"))
-		name = filepath.ToSlash(name)
-		if !selected.MatchString(name) {
+	out = make([]recorded, len(names))
+	inParallel(len(names), func(i int) {
+		if !selected.MatchString(names[i]) {
 			return
 		}
-		if s, err := bundletest.OpenShared(paths[i]); err == nil {
-			out[i] = recorded{name, s, askAll(s)}
+		if s, err := bundletest.CaseSnapshot(names[i]); err == nil {
+			out[i] = recorded{names[i], s, askAll(s)}
 		}
 	})
 	return slices.DeleteFunc(out, func(recording recorded) bool { return recording.s == nil })
@@ -93,9 +90,7 @@ func askAll(s *snapshot.Snapshot) map[string]report.Report {
 
 func eachReport(t *testing.T, visit func(at string, r report.Report)) {
 	t.Helper()
-	if len(allRecorded()) < 400 {
-		t.Fatalf("only %d bundles", len(allRecorded()))
-	}
+	atLeast(t, len(allRecorded()), 400, "bundles")
 	for _, recording := range allRecorded() {
 		for _, key := range slices.Sorted(maps.Keys(recording.reports)) {
 			visit(recording.name+" "+key, recording.reports[key])

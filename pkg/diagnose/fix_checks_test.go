@@ -12,10 +12,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// leadingFinding is the finding that answers for a pod of a bundle below testdata/cases.
+// leadingFinding is the finding that answers for a pod of a bundle of test/cases.
 func leadingFinding(t *testing.T, bundle, namespace, pod string) report.Finding {
 	t.Helper()
-	r, err := Pod(bundletest.OpenTestBundle(t, "testdata/cases/"+bundle+".tar.gz"), namespace, pod, Options{})
+	r, err := Pod(bundletest.OpenCase(t, bundle), namespace, pod, Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -23,11 +23,11 @@ func leadingFinding(t *testing.T, bundle, namespace, pod string) report.Finding 
 }
 
 func TestFixChecksNameNoKubeletThatWasNotRead(t *testing.T) {
-	got := leadingFinding(t, "fix-quota/bundle-no-kubelet-data", "quota", "q-694cc5fcc4-wgxts").Remedies[0].Check.Passed
+	got := leadingFinding(t, "fixes/limit-increase-within-a-quota/bundle-no-kubelet-data", "quota", "q-694cc5fcc4-wgxts").Remedies[0].Check.Passed
 	if want := []report.CheckName{report.CheckLimitRanges, report.CheckResourceQuotas, report.CheckScheduler}; !slices.Equal(got, want) {
 		t.Errorf("passed %v, want %v", got, want)
 	}
-	for _, r := range leadingFinding(t, "refused-by-an-empty-node-too/bundle", "apps", "consumer").Remedies {
+	for _, r := range leadingFinding(t, "placement/memory-request-rejected-on-an-empty-node/bundle", "apps", "consumer").Remedies {
 		if r.Check != nil && (r.Check.Outcome == report.Clears || slices.Contains(r.Check.Passed, report.CheckKubeletManagers)) {
 			t.Errorf("without checkpoints: %+v", r.Check)
 		}
@@ -35,7 +35,7 @@ func TestFixChecksNameNoKubeletThatWasNotRead(t *testing.T) {
 }
 
 func TestFixChecksOfferToRaiseALimitRange(t *testing.T) {
-	first := leadingFinding(t, "921-prometheus-under-a-limitrange/bundle", "platform", "prometheus-monitoring-0").Remedies[0]
+	first := leadingFinding(t, "fixes/prometheus-under-a-limitrange/bundle", "platform", "prometheus-monitoring-0").Remedies[0]
 	if len(first.Edits) != 2 || first.Edits[0].Kind != "LimitRange" || first.Edits[1].Kind != "StatefulSet" || first.Check.Outcome != report.Admissible {
 		t.Errorf("want an admissible edit of the LimitRange and the StatefulSet, got %+v", first)
 	}
@@ -43,7 +43,7 @@ func TestFixChecksOfferToRaiseALimitRange(t *testing.T) {
 
 func TestFixChecksKeepTheRemediesOfLessEvidence(t *testing.T) {
 	const (
-		dir = "930-vm-emulator-thread-makes-nine/"
+		dir = "placement/vm-emulator-thread-breaks-smt-alignment/"
 		pod = "virt-launcher-dpdk-vm-r6c2x"
 	)
 	same := func(left, right report.Remedy) bool {
@@ -60,7 +60,7 @@ func TestFixChecksKeepTheRemediesOfLessEvidence(t *testing.T) {
 }
 
 func TestFixChecksFailAPolicyThatRejectsThePod(t *testing.T) {
-	f := leadingFinding(t, "932-nic-pulls-cpus-across-numa/bundle", "net", "dataplane-1")
+	f := leadingFinding(t, "placement/nic-pulls-cpus-across-numa/bundle", "net", "dataplane-1")
 	first := f.Remedies[0]
 	last := f.Remedies[len(f.Remedies)-1]
 	if len(first.Edits) > 0 || check.Failed(check.RemedyFromReport(first)) || !check.Failed(check.RemedyFromReport(last)) || last.Check.Reason != nodefix.PodWouldBeRejected {
@@ -70,7 +70,7 @@ func TestFixChecksFailAPolicyThatRejectsThePod(t *testing.T) {
 
 // That the smaller pod is admitted does not show that its application survives.
 func TestFixChecksDoNotPromoteALowerLimit(t *testing.T) {
-	f := leadingFinding(t, "202-memory-booked-on-a-far-node/bundle", "bank", "cache")
+	f := leadingFinding(t, "placement/memory-allocated-on-a-remote-numa-node/bundle", "bank", "cache")
 	if first := f.Remedies[0]; f.Reason != facts.ExceedsNUMANode || len(first.Edits) > 0 {
 		t.Errorf("reason %s, first remedy %+v", f.Reason, first)
 	}
@@ -81,8 +81,8 @@ func TestFixChecksTellNeverFromNotNow(t *testing.T) {
 		bundle, namespace, pod string
 		want                   report.Reason
 	}{
-		{"refused-by-an-empty-node-too/bundle", "apps", "consumer", facts.ExceedsNUMANode},
-		{"12-restricted-fragmented/bundle", "shop", "b", "TopologyAffinityError"},
+		{"placement/memory-request-rejected-on-an-empty-node/bundle", "apps", "consumer", facts.ExceedsNUMANode},
+		{"placement/restricted-policy-with-fragmented-cpus/bundle", "shop", "b", "TopologyAffinityError"},
 	} {
 		if got := leadingFinding(t, c.bundle, c.namespace, c.pod).Reason; got != c.want {
 			t.Errorf("%s: reason %s, want %s", c.bundle, got, c.want)
@@ -91,7 +91,7 @@ func TestFixChecksTellNeverFromNotNow(t *testing.T) {
 }
 
 func TestFixChecksWarnOfHelmInAPlan(t *testing.T) {
-	r, err := Plan(bundletest.OpenTestBundle(t, "testdata/cases/fix-helm-label/bundle.tar.gz"), PlanOptions{}, Options{})
+	r, err := Plan(bundletest.OpenCase(t, "fixes/do-not-disrupt-in-a-helm-deployment/bundle"), PlanOptions{}, Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -109,7 +109,7 @@ func TestFixChecksWarnOfHelmInAPlan(t *testing.T) {
 }
 
 func TestFixChecksMoveTheBoundsOfAnHPA(t *testing.T) {
-	r, err := Node(bundletest.OpenTestBundle(t, "testdata/cases/fix-pdb-under-hpa/bundle.tar.gz"), "k1", Options{})
+	r, err := Node(bundletest.OpenCase(t, "fixes/pdb-under-an-hpa/bundle"), "k1", Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

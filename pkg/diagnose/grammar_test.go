@@ -128,7 +128,7 @@ func TestScreenOfAStarvedPod(t *testing.T) {
 		"waits longer than the sample": func(b *bundletest.Bundle) { b.SetCPUPressure("app", 40_200_000) },
 		"requests more than it needs":  func(b *bundletest.Bundle) { b.Container("app").Resources.Requests = bundletest.Amounts("cpu", "2") },
 	} {
-		b := bundletest.Recorded("numa4-k61/bundle", "mill", "starved")(t)
+		b := bundletest.Recorded("recordings/numa4-k61/bundle", "mill", "starved")(t)
 		edit(b)
 		r, err := Pod(b.Open(), "mill", "starved", Options{})
 		if err != nil || r.Answer.Code != report.CPUStarvedByWeight {

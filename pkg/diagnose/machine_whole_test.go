@@ -15,7 +15,7 @@ import (
 // A machine that was read in part, or whose files contradict each other, is no
 // basis for what the kubelet does at its start.
 func TestMachineReadInPart(t *testing.T) {
-	one := bundletest.Recorded("numa4-k61/bundle", "mill", "one")
+	one := bundletest.Recorded("recordings/numa4-k61/bundle", "mill", "one")
 	sys := func(b *bundletest.Bundle, file string) string { return b.Root("sys/devices/system/" + file) }
 	for _, file := range []string{
 		"node/node3",
@@ -61,7 +61,7 @@ func TestMachineReadInPart(t *testing.T) {
 
 // lscpu and sysfs contradict each other; a CPU that both leave out is offline.
 func TestMachineContradicted(t *testing.T) {
-	b := bundletest.Recorded("numa4-k61/bundle", "mill", "one")(t)
+	b := bundletest.Recorded("recordings/numa4-k61/bundle", "mill", "one")(t)
 	b.Files["gaps.json"] = "[]"
 	offline := func(b *bundletest.Bundle) {
 		b.Files[b.Root("sys/devices/system/cpu/online")] = "0-6\n"

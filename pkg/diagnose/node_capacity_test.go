@@ -49,7 +49,7 @@ func TestNodeCapacityFromAPIObjects(t *testing.T) {
 }
 
 func TestNodeCapacityBesidePodProblems(t *testing.T) {
-	b := bundletest.Recorded("smt2-k612/bundle", "shop", "oom")(t)
+	b := bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "oom")(t)
 	r, err := Node(b.Open(), b.Node, Options{})
 	if err != nil {
 		t.Fatal(err)

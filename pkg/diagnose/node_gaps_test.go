@@ -33,7 +33,7 @@ func TestFixes(t *testing.T) {
 		{[]string{"root", "samples"}, `{"path": "nodes/smt2/root", "reason": "Refused", "detail": "exec"}, {"path": "` + scope + `", "reason": "Forbidden", "detail": "needs create pods/exec in namespace shop"}`,
 			map[string]string{scope: "create pods/exec, or the debug pod"}},
 	} {
-		b := bundletest.Recorded("smt2-k612/bundle", "shop", "oom-pod")(t)
+		b := bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "oom-pod")(t)
 		for _, gone := range c.gone {
 			b.Forget("nodes/smt2/" + gone)
 		}
@@ -59,7 +59,7 @@ func TestFixes(t *testing.T) {
 // What follows from a file that was not read does not repeat a long reason, which
 // is in the file's own gap.
 func TestLongReasonIsTheFiles(t *testing.T) {
-	b := bundletest.Recorded("smt2-k612/bundle", "shop", "oom-pod")(t)
+	b := bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "oom-pod")(t)
 	b.Forget("nodes/smt2/root")
 	b.Forget("nodes/smt2/samples")
 	long := strings.Repeat("violates PodSecurity ", 20)

@@ -78,7 +78,7 @@ func nodesFamily() bundletest.Family {
 // evidence are pods of which little is known, or which never ran.
 func evidenceFamily() bundletest.Family {
 	missing := "evidence-missing@ proven"
-	reject := bundletest.Recorded("smt2-k612/bundle", "shop", "reject-smt")
+	reject := bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "reject-smt")
 	return bundletest.Family{Name: "evidence", Codes: []report.Code{report.EvidenceMissing, report.RefusalUnexplained, report.CrashLoopBackOff, report.MemoryHealthy, report.CPUNotThrottled}, Cases: []bundletest.RuleCase{
 		{Name: "the API alone", On: bundletest.ThrottledPod, Edit: bundletest.OnlyAPI, Want: []string{missing}, Text: []string{"NotChecked", "node smt2"}},
 		{Name: "its place known, its cgroups not", On: bundletest.ThrottledPod, Edit: (*bundletest.Bundle).ForgetTree, Want: []string{missing}},

@@ -18,13 +18,13 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-var recordings = []string{"smt2-k612/bundle", "numa4-k61/bundle"}
+var recordings = []string{"recordings/smt2-k612/bundle", "recordings/numa4-k61/bundle"}
 
 // eachRecordedPod reports on every pod of the recordings.
 func eachRecordedPod(t *testing.T, f func(t *testing.T, explain func(Options) report.Report, containers []string)) {
 	t.Helper()
 	for _, name := range recordings {
-		s := bundletest.OpenTestBundle(t, "testdata/cases/"+name+".tar.gz")
+		s := bundletest.OpenCase(t, name)
 		pods, err := s.Pods()
 		if err != nil {
 			t.Fatal(err)

@@ -36,7 +36,7 @@ func caseWithout(t *testing.T, name, file string) *snapshot.Snapshot {
 
 func TestNodeIsNotHealthyWithoutItsPodsOrClaims(t *testing.T) {
 	for _, file := range []string{"pods.json", "resourceclaims.json"} {
-		r, err := Node(caseWithout(t, "514-two-owners-of-one-cpuset", file), "worker-1", Options{})
+		r, err := Node(caseWithout(t, "placement/static-policy-overwrites-a-dra-cpuset", file), "worker-1", Options{})
 		if err != nil || r.Answer.Role != report.RoleUnknown {
 			t.Errorf("without %s: %+v, %v", file, r.Answer, err)
 		}
@@ -44,7 +44,7 @@ func TestNodeIsNotHealthyWithoutItsPodsOrClaims(t *testing.T) {
 }
 
 func TestStallIsCurrentWithoutMemoryHigh(t *testing.T) {
-	r, err := Pod(caseWithout(t, "42-memory-high-livelock", "memory.high"), "shop", "edge", Options{})
+	r, err := Pod(caseWithout(t, "memory/memory-high-livelock", "memory.high"), "shop", "edge", Options{})
 	if err != nil || r.Answer.Code != report.MemoryHighThrottled || r.Answer.Confidence == report.Proven {
 		t.Errorf("%+v, %v", r.Answer, err)
 	}

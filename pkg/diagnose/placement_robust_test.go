@@ -15,7 +15,7 @@ import (
 // Whatever one file of a node says, its placement is told without a panic, and
 // a replay is not claimed from a checkpoint that was spoilt.
 func TestPlacementOfDamage(t *testing.T) {
-	wide := bundletest.Recorded("numa4-k61/bundle", "mill", "wide")
+	wide := bundletest.Recorded("recordings/numa4-k61/bundle", "mill", "wide")
 	whole := wide(t)
 	kinds := slices.Sorted(maps.Keys(damages))
 	for i, file := range slices.Sorted(maps.Keys(whole.Files)) {
@@ -79,7 +79,7 @@ func TestPlacementByPodResources(t *testing.T) {
 // tell whose CPUs are whose.
 func TestKubeletWithAnotherRootDirectory(t *testing.T) {
 	const state = "var/lib/kubelet/cpu_manager_state"
-	b := bundletest.Recorded("smt2-k612/bundle", "shop", "excl-a")(t)
+	b := bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "excl-a")(t)
 	text := b.Files[b.Root(state)]
 	delete(b.Files, b.Root(state))
 	b.Files["gaps.json"] = `[{"path":"` + b.Root(state) + `","reason":"NotFound"}]`

@@ -3,13 +3,13 @@ package diagnose
 import (
 	"encoding/json"
 	"os"
-	"path/filepath"
 	"testing"
 
 	appsv1 "k8s.io/api/apps/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
+	"github.com/noderes/kubectl-noderes/test/cases"
 )
 
 func deploymentFile(t *testing.T, path string) *PlanFiles {
@@ -27,8 +27,8 @@ func deploymentFile(t *testing.T, path string) *PlanFiles {
 
 // 12 replicas use 200m each, and their HPA targets 70%. It keeps them at a request of 600m, and wants 35 at 100m.
 func TestPlanWithAnHPA(t *testing.T) {
-	const dir = "testdata/cases/958-the-largest-waste-has-an-hpa"
-	s := bundletest.OpenTestBundle(t, filepath.Join(dir, "bundle.tar.gz"))
+	const dir = "scale-down/the-largest-waste-has-an-hpa"
+	s := bundletest.OpenCase(t, dir+"/bundle")
 	r, err := Plan(s, PlanOptions{}, Options{})
 	if err != nil {
 		t.Fatal(err)
@@ -36,7 +36,7 @@ func TestPlanWithAnHPA(t *testing.T) {
 	if steps := r.Plan.Steps; len(steps) != 1 || len(steps[0].Requests) != 1 || steps[0].Requests[0].To != "600m" || steps[0].After.Nodes != 2 {
 		t.Errorf("%+v", steps)
 	}
-	r, err = Plan(s, PlanOptions{Files: deploymentFile(t, filepath.Join(dir, "api-100m.json"))}, Options{})
+	r, err = Plan(s, PlanOptions{Files: deploymentFile(t, cases.Path(t, dir+"/api-100m.json"))}, Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

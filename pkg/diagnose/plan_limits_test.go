@@ -10,7 +10,7 @@ import (
 
 // A pending pod takes the CPUs that a drifted node would free of the limit, so none of the 12 is replaced.
 func TestPendingPodStallsDriftAtTheLimit(t *testing.T) {
-	r, err := Plan(bundletest.OpenTestBundle(t, "testdata/cases/556-drift-stalls-at-the-cpu-limit/bundle.tar.gz"), PlanOptions{}, Options{})
+	r, err := Plan(bundletest.OpenCase(t, "scale-down/drift-stalls-at-the-cpu-limit/bundle"), PlanOptions{}, Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

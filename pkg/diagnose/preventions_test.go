@@ -105,30 +105,30 @@ func TestPreventionsAreEdits(t *testing.T) {
 		patches scenePatches
 		want    []string
 	}{
-		"consolidation":         {"1264", scenePatches{pdbs: ""}, []string{newPDB, "run" + pin}},
-		"PDBs not read":         {"1264", nil, onlyPin},
-		"has a PDB":             {"1264", scenePatches{pdbs: pdb("other", `"app":"web"`)}, onlyPin},
-		"a canary has a PDB":    {"1264", scenePatches{pdbs: pdb("canary", `"app":"web","track":"canary"`)}, onlyPin},
-		"the name is taken":     {"1264", scenePatches{pdbs: pdb("web", `"app":"other"`)}, onlyPin},
-		"one replica":           {"1264", scenePatches{pdbs: "", hpas: "", deployments: `{"spec":{"replicas":1}}`}, []string{"run Deployment spec:replicas:2", newPDB, "run" + pin}},
-		"HPAs not read":         {"1264", scenePatches{pdbs: "", deployments: `{"spec":{"replicas":1}}`}, onlyPin},
-		"an unready replica":    {"1264", scenePatches{pdbs: "", deployments: `{"status":{"readyReplicas":3,"availableReplicas":3}}`}, onlyPin},
-		"Recreate":              {"1264", scenePatches{deployments: `{"spec":{"strategy":{"type":"Recreate","rollingUpdate":null}}}`}, []string{"manual" + pin}},
-		"one replica, no surge": {"1264", scenePatches{deployments: `{"spec":{"replicas":1,"strategy":{"rollingUpdate":{"maxSurge":0}}}}`}, []string{"manual" + pin}},
-		"Argo CD":               {"1264", scenePatches{deployments: `{"metadata":{"annotations":{"argocd.argoproj.io/tracking-id":"shop:apps/Deployment:default/web"}}}`}, []string{"manual" + pin}},
-		"paused":                {"1264", scenePatches{deployments: `{"spec":{"paused":true}}`}, nil},
-		"annotated since":       {"1264", scenePatches{deployments: `{"spec":{"template":{"metadata":{"annotations":{"karpenter.sh/do-not-disrupt":"true"}}}}}`}, nil},
-		"scale-down": {"1264", scenePatches{"events": `{"reason":"ScaleDown","message":"deleting pod for node scale down","source":{"component":"cluster-autoscaler"},"reportingComponent":null}`},
+		"consolidation":         {"karpenter-consolidation", scenePatches{pdbs: ""}, []string{newPDB, "run" + pin}},
+		"PDBs not read":         {"karpenter-consolidation", nil, onlyPin},
+		"has a PDB":             {"karpenter-consolidation", scenePatches{pdbs: pdb("other", `"app":"web"`)}, onlyPin},
+		"a canary has a PDB":    {"karpenter-consolidation", scenePatches{pdbs: pdb("canary", `"app":"web","track":"canary"`)}, onlyPin},
+		"the name is taken":     {"karpenter-consolidation", scenePatches{pdbs: pdb("web", `"app":"other"`)}, onlyPin},
+		"one replica":           {"karpenter-consolidation", scenePatches{pdbs: "", hpas: "", deployments: `{"spec":{"replicas":1}}`}, []string{"run Deployment spec:replicas:2", newPDB, "run" + pin}},
+		"HPAs not read":         {"karpenter-consolidation", scenePatches{pdbs: "", deployments: `{"spec":{"replicas":1}}`}, onlyPin},
+		"an unready replica":    {"karpenter-consolidation", scenePatches{pdbs: "", deployments: `{"status":{"readyReplicas":3,"availableReplicas":3}}`}, onlyPin},
+		"Recreate":              {"karpenter-consolidation", scenePatches{deployments: `{"spec":{"strategy":{"type":"Recreate","rollingUpdate":null}}}`}, []string{"manual" + pin}},
+		"one replica, no surge": {"karpenter-consolidation", scenePatches{deployments: `{"spec":{"replicas":1,"strategy":{"rollingUpdate":{"maxSurge":0}}}}`}, []string{"manual" + pin}},
+		"Argo CD":               {"karpenter-consolidation", scenePatches{deployments: `{"metadata":{"annotations":{"argocd.argoproj.io/tracking-id":"shop:apps/Deployment:default/web"}}}`}, []string{"manual" + pin}},
+		"paused":                {"karpenter-consolidation", scenePatches{deployments: `{"spec":{"paused":true}}`}, nil},
+		"annotated since":       {"karpenter-consolidation", scenePatches{deployments: `{"spec":{"template":{"metadata":{"annotations":{"karpenter.sh/do-not-disrupt":"true"}}}}}`}, nil},
+		"scale-down": {"karpenter-consolidation", scenePatches{"events": `{"reason":"ScaleDown","message":"deleting pod for node scale down","source":{"component":"cluster-autoscaler"},"reportingComponent":null}`},
 			[]string{"run" + annotate + "cluster-autoscaler.kubernetes.io/safe-to-evict:false"}},
-		"VPA":               {"1264", scenePatches{"events": byVPA, "verticalpodautoscalers": vpa("Recreate")}, []string{"run VerticalPodAutoscaler spec:updatePolicy:updateMode:Initial"}},
-		"VPA changed since": {"1264", scenePatches{"events": byVPA, "verticalpodautoscalers": vpa("Initial")}, nil},
-		"VPA not read":      {"1264", scenePatches{"events": byVPA}, nil},
-		"expiration":        {"1266", nil, []string{"run NodePool spec:template:spec:expireAfter:168h"}},
-		"spot":              {"1267", scenePatches{pdbs: "", pools: capacity(`"spot","on-demand"`)}, []string{"run Deployment spec:template:spec:nodeSelector:karpenter.sh/capacity-type:on-demand"}},
-		"a spot pool":       {"1267", scenePatches{pools: capacity(`"spot"`)}, nil},
-		"selects spot":      {"1267", scenePatches{pools: capacity(`"spot","on-demand"`), deployments: `{"spec":{"template":{"spec":{"nodeSelector":{"karpenter.sh/capacity-type":"spot"}}}}}`}, nil},
-		"node repair":       {"1268", scenePatches{pdbs: ""}, nil},
-		"rollout":           {"1257", scenePatches{pdbs: ""}, nil},
+		"VPA":               {"karpenter-consolidation", scenePatches{"events": byVPA, "verticalpodautoscalers": vpa("Recreate")}, []string{"run VerticalPodAutoscaler spec:updatePolicy:updateMode:Initial"}},
+		"VPA changed since": {"karpenter-consolidation", scenePatches{"events": byVPA, "verticalpodautoscalers": vpa("Initial")}, nil},
+		"VPA not read":      {"karpenter-consolidation", scenePatches{"events": byVPA}, nil},
+		"expiration":        {"karpenter-expiry", nil, []string{"run NodePool spec:template:spec:expireAfter:168h"}},
+		"spot":              {"karpenter-spot-interruption", scenePatches{pdbs: "", pools: capacity(`"spot","on-demand"`)}, []string{"run Deployment spec:template:spec:nodeSelector:karpenter.sh/capacity-type:on-demand"}},
+		"a spot pool":       {"karpenter-spot-interruption", scenePatches{pools: capacity(`"spot"`)}, nil},
+		"selects spot":      {"karpenter-spot-interruption", scenePatches{pools: capacity(`"spot","on-demand"`), deployments: `{"spec":{"template":{"spec":{"nodeSelector":{"karpenter.sh/capacity-type":"spot"}}}}}`}, nil},
+		"node repair":       {"karpenter-node-repair", scenePatches{pdbs: ""}, nil},
+		"rollout":           {"replaced-by-a-rollout", scenePatches{pdbs: ""}, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := c.patches.applyTo(t, openScene(t, c.scene))
@@ -143,7 +143,7 @@ func TestPreventionsAreEdits(t *testing.T) {
 					t.Errorf("%s: %q, want %q", f.Code, got, c.want)
 				}
 				// In these scenes, the workload lost all of its replicas at once.
-				harmful := c.scene == "1266" || c.scene == "1267" || strings.Contains(c.patches[deployments], `"replicas":1`)
+				harmful := c.scene == "karpenter-expiry" || c.scene == "karpenter-spot-interruption" || strings.Contains(c.patches[deployments], `"replicas":1`)
 				if !harmful && slices.ContainsFunc(f.Remedies, func(r report.Remedy) bool { return len(r.Edits) > 0 && !r.Alternative }) {
 					t.Errorf("%s: a tolerated removal leads with an edit", f.Code)
 				}
@@ -166,7 +166,7 @@ func workloadEvictedIn(t *testing.T, s *snapshot.Snapshot) report.Finding {
 }
 
 func TestRequestIsSizedFromAnEvictedReplica(t *testing.T) {
-	s := openScene(t, "1262")
+	s := openScene(t, "evicted-for-node-pressure")
 	// It used 1800Mi, and its limit caps the headroom.
 	if got := workloadEvictedIn(t, s).Remedies[0].Changes; len(got) != 1 || got[0].Object.Kind != "Deployment" || got[0].Field != "requests.memory" || got[0].New != "2Gi" {
 		t.Errorf("%+v", got)

@@ -269,7 +269,7 @@ func TestSelectionOfABundleFindsThrottledPods(t *testing.T) {
 }
 
 func TestScanShowsCompletedJobWithKilledChild(t *testing.T) {
-	s := bundletest.OpenTestBundle(t, filepath.Join("testdata", "cases", "916-child-killed-job-completes", "bundle.tar.gz"))
+	s := bundletest.OpenCase(t, "memory/child-killed-job-completes/bundle")
 	r, err := Scan(s, Scope{Pods: &workload.Selection{}}, Options{})
 	if err != nil || len(r.Scan.Rows) != 1 || r.Findings[0].Code != report.ContainerMemoryLimitOOM {
 		t.Errorf("%q, %v", lines(r), err)

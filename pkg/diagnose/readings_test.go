@@ -146,12 +146,12 @@ func TestKubeletsReadingStandsIn(t *testing.T) {
 		// lost is a verdict that one sample does not give, by pod.
 		lost map[string]string
 	}{
-		{"smt2", "smt2-k612/bundle", told, 0, nil},
+		{"smt2", "recordings/smt2-k612/bundle", told, 0, nil},
 		// The root of that node counts half of what its groups do, so that nothing tells
 		// which CPUs were idle.
-		{"numa4", "numa4-k61/bundle", told, 0, map[string]string{"starved": "cpu-shared-pool-crowded@app likely"}},
-		{"smt2, told after the first sample", "smt2-k612/bundle", scrape, 1, again},
-		{"smt2, told after the second sample", "smt2-k612/bundle", scrape, 0, again},
+		{"numa4", "recordings/numa4-k61/bundle", told, 0, map[string]string{"starved": "cpu-shared-pool-crowded@app likely"}},
+		{"smt2, told after the first sample", "recordings/smt2-k612/bundle", scrape, 1, again},
+		{"smt2, told after the second sample", "recordings/smt2-k612/bundle", scrape, 0, again},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			both := sampled(t, c.archive)
@@ -288,7 +288,7 @@ func TestNodeFindingsNeedOneReading(t *testing.T) {
 		}
 		return findings
 	}
-	for _, archive := range []string{"smt2-k612/bundle", "numa4-k61/bundle"} {
+	for _, archive := range []string{"recordings/smt2-k612/bundle", "recordings/numa4-k61/bundle"} {
 		two := sampled(t, archive)
 		one := two.Clone()
 		one.T = t

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -21,34 +20,30 @@ import (
 
 // removalScenes have what removed the pods of each recorded scene's workload, and its node if that is gone, as "actor cause".
 var removalScenes = []struct{ id, workload, pods, node, ofNode string }{
-	{"1251", "orders", "Scheduler Preempted", "", ""},
-	{"1252", "catalog", "TaintManager Tainted", "", ""},
-	{"1254", "gateway", " NodeDeleted", "worker-54a", " NodeDeleted"},
-	{"1255", "profile", "Deployment ScaledIn", "", ""},
-	{"1257", "basket", "Deployment Rollout", "", ""},
-	{"1258", "invoice", " Unknown", "", ""},
-	{"1259", "ledger", "Scheduler Preempted", "", ""},
-	{"1262", "render", "Kubelet NodePressure", "", ""},
-	{"1263", "tracker", "Kubelet Shutdown", "ip-10-0-63-11.ec2.internal", "Kubelet Shutdown"},
-	{"1264", "web", "Karpenter Underutilized", "node-64b", "Karpenter Underutilized"},
-	{"1266", "web", "Karpenter Expired", "node-66a", "Karpenter Expired"},
-	{"1267", "pricing", "Karpenter Interrupted", "ip-10-0-67-11.ec2.internal", "Karpenter Interrupted"},
-	{"1268", "reviews", "Karpenter Unhealthy", "ip-10-0-68-11.ec2.internal", "Karpenter Unhealthy"},
-	{"1270", "coupons", "Descheduler Descheduled", "", ""},
-	{"1272", "tiles", "TerminationHandler Interrupted", "ip-10-0-72-11.ec2.internal", "TerminationHandler Interrupted"},
-	{"1273", "router", "Kured Rebooted", "", ""},
-	{"1274", "portal", "EKS Upgraded", "ip-10-0-74-11.ec2.internal", "EKS Upgraded"},
-	{"1276", "booking", "Deployment Rollout", "ip-10-0-86-12.ec2.internal", "Karpenter Interrupted"},
-	{"1277", "quotes", "Deployment Rollout", "", ""},
+	{"preempted", "orders", "Scheduler Preempted", "", ""},
+	{"node-unreachable", "catalog", "TaintManager Tainted", "", ""},
+	{"node-deleted", "gateway", " NodeDeleted", "worker-54a", " NodeDeleted"},
+	{"scaled-in", "profile", "Deployment ScaledIn", "", ""},
+	{"replaced-by-a-rollout", "basket", "Deployment Rollout", "", ""},
+	{"deleted-by-hand", "invoice", " Unknown", "", ""},
+	{"statefulset-pod-returns-under-its-name", "ledger", "Scheduler Preempted", "", ""},
+	{"evicted-for-node-pressure", "render", "Kubelet NodePressure", "", ""},
+	{"node-shutdown", "tracker", "Kubelet Shutdown", "ip-10-0-63-11.ec2.internal", "Kubelet Shutdown"},
+	{"karpenter-consolidation", "web", "Karpenter Underutilized", "node-64b", "Karpenter Underutilized"},
+	{"karpenter-expiry", "web", "Karpenter Expired", "node-66a", "Karpenter Expired"},
+	{"karpenter-spot-interruption", "pricing", "Karpenter Interrupted", "ip-10-0-67-11.ec2.internal", "Karpenter Interrupted"},
+	{"karpenter-node-repair", "reviews", "Karpenter Unhealthy", "ip-10-0-68-11.ec2.internal", "Karpenter Unhealthy"},
+	{"descheduled", "coupons", "Descheduler Descheduled", "", ""},
+	{"termination-handler-spot-interruption", "tiles", "TerminationHandler Interrupted", "ip-10-0-72-11.ec2.internal", "TerminationHandler Interrupted"},
+	{"kured-reboot", "router", "Kured Rebooted", "", ""},
+	{"eks-node-group-upgrade", "portal", "EKS Upgraded", "ip-10-0-74-11.ec2.internal", "EKS Upgraded"},
+	{"rollout-beside-a-spot-interruption", "booking", "Deployment Rollout", "ip-10-0-86-12.ec2.internal", "Karpenter Interrupted"},
+	{"rollout-after-a-rejected-eviction", "quotes", "Deployment Rollout", "", ""},
 }
 
 func openScene(t *testing.T, id string) *snapshot.Snapshot {
 	t.Helper()
-	paths, _ := filepath.Glob("testdata/removals/" + id + "-*/bundle.tar.gz")
-	if len(paths) != 1 {
-		t.Fatalf("scene %s: %q", id, paths)
-	}
-	return bundletest.OpenTestBundle(t, paths[0])
+	return bundletest.OpenCase(t, "removals/"+id+"/bundle")
 }
 
 // removalsOf asks by a present pod of the workload, by each pod that this names, and by the node. The keys say which question it was.
@@ -220,7 +215,7 @@ func TestUnrelatedEventsAddNoActor(t *testing.T) {
 }
 
 func TestOrdinaryRemovalsAreInfo(t *testing.T) {
-	r, err := Pod(openScene(t, "1264"), "default", "web-696bbfc7bf-29gmc", Options{})
+	r, err := Pod(openScene(t, "karpenter-consolidation"), "default", "web-696bbfc7bf-29gmc", Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -228,14 +223,14 @@ func TestOrdinaryRemovalsAreInfo(t *testing.T) {
 		t.Errorf("%+v", f)
 	}
 	// A rollout does not hide that nothing was measured.
-	r, err = Pod(openScene(t, "1257"), "shop-57", "basket-6f5d559f4d-frmb6", Options{})
+	r, err = Pod(openScene(t, "replaced-by-a-rollout"), "shop-57", "basket-6f5d559f4d-frmb6", Options{})
 	if err != nil || r.Answer.Role != report.RoleUnknown || !has(r.Findings, report.WorkloadEvicted) {
 		t.Errorf("%v, %+v", err, r.Answer)
 	}
 }
 
 func TestGoneNodeClaim(t *testing.T) {
-	s := openScene(t, "1267")
+	s := openScene(t, "karpenter-spot-interruption")
 	r, ok := GoneNodeClaim(s, "general-n8299", Options{})
 	if !ok || r.Answer.Reason != "Interrupted" || !slices.ContainsFunc(r.Findings[0].Removals, func(r report.Removal) bool { return r.Subject.Name == "pricing-5bf95dcd66-qwsng" }) {
 		t.Errorf("%t, %+v", ok, r.Findings)

@@ -11,7 +11,7 @@ import (
 
 // The answer on a node that is not ready says what Karpenter does with it, and is no alarm while the node restarts.
 func TestAnswerOnRepair(t *testing.T) {
-	s := bundletest.OpenTestBundle(t, "testdata/cases/karpenter-115-repair/bundle.tar.gz")
+	s := bundletest.OpenCase(t, "recordings/karpenter-node-repair/bundle")
 	for _, c := range []struct {
 		node   string
 		code   report.Code

@@ -9,7 +9,7 @@ import (
 
 // The JVM is in back-off, and only its command line says whether its heap is a size or a percentage.
 func TestDecidingRunIsOfferedBesideTheFix(t *testing.T) {
-	s := bundletest.OpenTestBundle(t, "testdata/cases/701-jvm-xmx-in-entrypoint/bundle.tar.gz")
+	s := bundletest.OpenCase(t, "memory/jvm-xmx-in-entrypoint/bundle")
 	r, err := Pod(s, "shop", "orders-5f96b984fc-b69rx", Options{})
 	if err != nil {
 		t.Fatal(err)

@@ -73,7 +73,7 @@ func lines(r report.Report) []string {
 // killed or does not start, then what is slow, then what keeps nodes. No pod that is well has a row.
 func TestScanOfRecordings(t *testing.T) {
 	t.Parallel()
-	s := joined(t, "smt2-k612/bundle", "numa4-k61/bundle", "karpenter-04-do-not-disrupt/bundle", "karpenter-02-reasons-ceil/bundle")
+	s := joined(t, "recordings/smt2-k612/bundle", "recordings/numa4-k61/bundle", "recordings/karpenter-do-not-disrupt-values/bundle", "recordings/karpenter-percent-rounds-up-and-reasons-stay-blocked/bundle")
 	r, err := Scan(s, Scope{Pods: &workload.Selection{}, Nodes: true}, Options{})
 	if err != nil {
 		t.Fatal(err)

@@ -16,7 +16,7 @@ func TestSharedPoolOfUncountable(t *testing.T) {
 		{"1E", "shared-pool-fractional-cpu", "1E CPUs, which overflows int64"},
 		{"200m", "shared-pool-fractional-cpu", "200m, which is not a whole number of CPUs"},
 	} {
-		b := bundletest.Recorded("smt2-k612/bundle", "shop", "frac")(t)
+		b := bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "frac")(t)
 		b.Pod().Spec.Containers[0].Resources = corev1.ResourceRequirements{Requests: bundletest.Amounts("cpu", c.cpu, "memory", "64Mi"), Limits: bundletest.Amounts("cpu", c.cpu, "memory", "64Mi")}
 		b.Pod().Status.ContainerStatuses[0].AllocatedResources = nil
 		b.Pod().Status.ContainerStatuses[0].Resources = nil

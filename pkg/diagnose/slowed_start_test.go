@@ -40,7 +40,7 @@ func TestSlowStartGetsTime(t *testing.T) {
 		"a timeout":                       {says(refused, "context deadline exceeded"), `"limits":{"cpu":"1"}`},
 	} {
 		t.Run(name, func(t *testing.T) {
-			b := bundletest.Recorded("717-slow-start-liveness/bundle-a", "shop", "account-6f87db5cdf-qdfll")(t)
+			b := bundletest.Recorded("pods/slow-start-liveness/bundle-a", "shop", "account-6f87db5cdf-qdfll")(t)
 			tc.edit(b)
 			r, err := explainPod(b.Open(), b.Pod(), Options{})
 			if err != nil {

@@ -22,7 +22,7 @@ func withReady(status corev1.ConditionStatus) func(*bundletest.Bundle) {
 func startCheckedFamily() bundletest.Family {
 	one, strict := bundletest.AdjacentThreads(8, 2, 8, 8), bundletest.WithOptions("strict-cpu-reservation")
 	full := bundletest.OnMachine(one, strict, "", bundletest.CPUAssignments("a app 1-3", "b app 4-7"), bundletest.GuaranteedPod("a", 1, "3"), bundletest.GuaranteedPod("b", 2, "4"))
-	numa4 := bundletest.Recorded("numa4-k61/bundle", "mill", "one")
+	numa4 := bundletest.Recorded("recordings/numa4-k61/bundle", "mill", "one")
 	state := func(b *bundletest.Bundle) string { return b.Root("var/lib/kubelet/memory_manager_state") }
 	const invalid, healthy, missing = "kubelet-checkpoint-invalid@ proven", "node-healthy@ proven", "evidence-missing@ proven"
 	unread := func(b *bundletest.Bundle) {

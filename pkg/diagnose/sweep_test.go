@@ -3,6 +3,7 @@ package diagnose
 import (
 	"cmp"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -10,13 +11,23 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+	"github.com/noderes/kubectl-noderes/test/cases"
 )
 
 // The tests named TestSweep… check one property on every recorded bundle. They share the bundles and their reports.
 
 // swept are the cases, and the recordings of real programs and devices.
 var swept = sync.OnceValue(func() []recorded {
-	return slices.Concat(allRecorded(), openRecorded("testdata/programs/*.tar.gz"), openRecorded("testdata/devices/*.tar.gz"))
+	var names []string
+	for _, c := range cases.All() {
+		if c.Name != "recordings/programs" && c.Name != "recordings/devices" {
+			continue
+		}
+		for _, archive := range c.Archives() {
+			names = append(names, c.Name+"/"+strings.TrimSuffix(filepath.Base(archive), ".tar.gz"))
+		}
+	}
+	return slices.Concat(allRecorded(), openRecorded(names))
 })
 
 // keys are in the order in which askAll asks: a Removal simulates only the fixes of its first questions.

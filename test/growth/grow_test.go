@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -13,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+	"github.com/noderes/kubectl-noderes/test/cases"
 )
 
 // lists are those of a situation. What moves with the nodes comes first.
@@ -39,16 +39,18 @@ type object struct {
 func situations(t *testing.T) []*snapshot.Snapshot {
 	t.Helper()
 	var out []*snapshot.Snapshot
-	err := filepath.WalkDir("../../pkg", func(path string, _ fs.DirEntry, err error) error {
-		if err != nil || filepath.Base(path) != "bundle.tar.gz" || !strings.HasPrefix(filepath.Base(filepath.Dir(path)), "karpenter-") {
-			return err
+	for _, c := range cases.All() {
+		if !strings.HasPrefix(c.Name, "recordings/karpenter-") {
+			continue
 		}
-		s, err := snapshot.Open(path)
+		s, err := snapshot.Open(cases.Path(t, c.Name+"/bundle"))
+		if err != nil {
+			t.Fatal(err)
+		}
 		out = append(out, s)
-		return err
-	})
-	if err != nil || len(out) < 5 {
-		t.Fatalf("%d situations of Karpenter, %v", len(out), err)
+	}
+	if len(out) < 5 {
+		t.Fatalf("%d situations of Karpenter", len(out))
 	}
 	return out
 }

@@ -233,7 +233,7 @@ func TestEachRequestFails(t *testing.T) {
 	// More busy runs would slow each other down until reads time out. Those that wait for a hanging request do not count.
 	const maxBusy = 4
 	karpenter := startStill(t)
-	recorded, _ := karpenter.situation(t, "karpenter-04-do-not-disrupt")
+	recorded, _ := karpenter.situation(t, "recordings/karpenter-do-not-disrupt-values")
 	karpenter.addRejectedDeployment(t, recorded.Manifest().CapturedAt.Add(-time.Minute))
 	karpenterAt := "--at=" + recorded.Manifest().CapturedAt.Format(time.RFC3339)
 	podsAt := "--at=" + live.recorded.Manifest().CapturedAt.Format(time.RFC3339)

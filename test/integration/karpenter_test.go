@@ -27,18 +27,19 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+	"github.com/noderes/kubectl-noderes/test/cases"
 	"github.com/noderes/kubectl-noderes/test/integration/plane"
 	"github.com/noderes/kubectl-noderes/test/integration/prerequisite"
 	"github.com/noderes/kubectl-noderes/test/integration/standin"
 	"github.com/noderes/kubectl-noderes/test/printed"
 )
 
-// situations are those of pkg/diagnose/testdata/cases that are loaded, one after the other, and a code of each that must be found.
+// situations are those of test/cases that are loaded, one after the other, and a code of each that must be found.
 var situations = map[string]string{
-	"karpenter-02-reasons-ceil":   "budget-zero-always",
-	"karpenter-04-do-not-disrupt": "pod-do-not-disrupt",
-	"karpenter-10-no-cheaper":     "no-cheaper-replacement",
-	"karpenter-20-no-room-or-two": "pods-fit-nowhere",
+	"recordings/karpenter-percent-rounds-up-and-reasons-stay-blocked": "budget-zero-always",
+	"recordings/karpenter-do-not-disrupt-values":                      "pod-do-not-disrupt",
+	"recordings/karpenter-no-cheaper-replacement":                     "no-cheaper-replacement",
+	"recordings/karpenter-pool-limit-or-two-replacements":             "pods-fit-nowhere",
 }
 
 // controllerAddress is where the stand-in for Karpenter's controller has its metrics.
@@ -198,7 +199,7 @@ func (s *still) controllerPods(ctx context.Context, t *testing.T) []any {
 func (s *still) situation(t *testing.T, name string) (recorded *snapshot.Snapshot, bundle string) {
 	t.Helper()
 	ctx := t.Context()
-	recorded, err := snapshot.Open(filepath.Join("..", "..", "pkg", "diagnose", "testdata", "cases", name, "bundle.tar.gz"))
+	recorded, err := snapshot.Open(cases.Path(t, name+"/bundle"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -312,7 +313,7 @@ func TestKarpenterLive(t *testing.T) {
 // TestKarpenterRightsAreNeeded: to leave out a right that says why nodes stay costs what the documentation says and nothing else.
 func TestKarpenterRightsAreNeeded(t *testing.T) {
 	s := startStill(t)
-	recorded, _ := s.situation(t, "karpenter-20-no-room-or-two")
+	recorded, _ := s.situation(t, "recordings/karpenter-pool-limit-or-two-replacements")
 	node := names(t, recorded, "cluster/nodes.json")[0]
 	all := rightsOf(apiOnly(t))
 	first, removal := documented(t)

@@ -1,28 +1,28 @@
 package main
 
 import (
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+	"github.com/noderes/kubectl-noderes/test/cases"
 )
 
 // held are pools that do not shrink, each with a code that its advice mends; "" where the rest is for time, for Karpenter, which does
 // not run here, or for people.
 var held = map[string]string{
-	"52-invalid-cron-day-7/bundle":                      "budget-invalid",
-	"55-frozen-night-and-full-limit/bundle":             "nodepool-limit-reached",
-	"58-expire-ignores-budgets/bundle-a":                "budget-default-replaced",
-	"64-cronjobs-reset-consolidate-after/bundle":        "",
-	"65-startup-taint-never-removed/bundle":             "",
-	"71-kst-three-windows/bundle":                       "budget-one-bars-multi-node",
-	"karpenter-04-do-not-disrupt/bundle":                "node-do-not-disrupt",
-	"karpenter-06-when-empty-policy/bundle":             "policy-when-empty",
-	"karpenter-08-pod-without-controller/bundle-before": "",
-	"karpenter-12-expire-ignores-budget/bundle":         "budget-zero-always",
+	"budgets/invalid-cron-day-7/bundle":                            "budget-invalid",
+	"budgets/nightly-freeze-and-pool-at-its-limit/bundle":          "nodepool-limit-reached",
+	"budgets/expire-ignores-budgets/bundle-a":                      "budget-default-replaced",
+	"scale-down/cronjobs-reset-consolidate-after/bundle":           "",
+	"scale-down/startup-taint-never-removed/bundle":                "",
+	"budgets/two-daily-freezes-also-block-empty-nodes/bundle":      "budget-one-bars-multi-node",
+	"recordings/karpenter-do-not-disrupt-values/bundle":            "node-do-not-disrupt",
+	"recordings/karpenter-when-empty-policy/bundle":                "policy-when-empty",
+	"recordings/karpenter-pod-without-controller/bundle-before":    "",
+	"recordings/karpenter-expiration-ignores-a-zero-budget/bundle": "budget-zero-always",
 }
 
 // TestPoolsAreMended: what the plugin advises about pools that do not shrink is really done, one command after the other. None is advised
@@ -36,7 +36,7 @@ func TestPoolsAreMended(t *testing.T) {
 	shell := newTerminal(t, s.plugin, kubeconfig, "")
 	for bundle, code := range held {
 		t.Run(strings.ReplaceAll(bundle, "/", "-"), func(t *testing.T) {
-			recorded, err := snapshot.Open(filepath.Join("..", "..", "pkg", "diagnose", "testdata", "cases", bundle+".tar.gz"))
+			recorded, err := snapshot.Open(cases.Path(t, bundle))
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -16,6 +16,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/wait"
+
+	"github.com/noderes/kubectl-noderes/test/cases"
 )
 
 // answered is what the plugin says first about a subject, by the API alone.
@@ -36,7 +38,7 @@ func (c *cluster) answered(t *testing.T, kubeconfig string, args ...string) reme
 func ofDeployment(t *testing.T) (bundle string) {
 	t.Helper()
 	bundle = t.TempDir()
-	archive := filepath.Join("..", "..", "pkg", "diagnose", "testdata", "cases", "smt2-k612", "bundle.tar.gz")
+	archive := cases.Path(t, "recordings/smt2-k612/bundle")
 	if out, err := exec.CommandContext(t.Context(), "tar", "-xzf", archive, "-C", bundle).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}

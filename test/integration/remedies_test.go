@@ -30,6 +30,7 @@ import (
 	noderes "github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
+	"github.com/noderes/kubectl-noderes/test/cases"
 	"github.com/noderes/kubectl-noderes/test/integration/prerequisite"
 	"github.com/noderes/kubectl-noderes/test/integration/standin"
 )
@@ -148,8 +149,8 @@ func needsMachine(steps change.Steps) bool {
 
 // unloadable are the cases whose objects this API server rejects: a v1beta1 NodePool, a pod that already has an ephemeral container, a
 // volume that was recorded without its ConfigMap's name, and a pod whose PriorityClass was not recorded.
-var unloadable = []string{"724-machine-that-does-not-join", "804-made-anew-after-kubectl-debug", "1005-cronjob-killed-while-it-is-read",
-	"1049-node-is-smaller-than-karpenter-thinks"}
+var unloadable = []string{"pods/machine-that-does-not-join", "fixes/recreating-a-pod-with-ephemeral-containers", "memory/cronjob-oomkilled-during-collection",
+	"scale-down/node-is-smaller-than-karpenter-thinks"}
 
 // otherAPIs are the resources of products that are not installed on this API server.
 var otherAPIs = []string{"provisioners.karpenter.sh", "machineconfigpools", "machines.machine.openshift.io", "machines.cluster.x-k8s.io"}
@@ -176,30 +177,21 @@ func TestRemediesRun(t *testing.T) {
 	for _, r := range append(demo.List(), demo.Clusters()[0]) { // the others are constructed, not recorded
 		from["demo/"+r.Name] = func() (*snapshot.Snapshot, error) { return demo.Open(r.Name) }
 	}
-	cases, err := filepath.Abs(filepath.Join("..", "..", "pkg", "diagnose", "testdata", "cases"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	bundles, err := filepath.Glob(filepath.Join(cases, "*", "bundle*"))
-	if err != nil || len(bundles) == 0 {
-		t.Fatalf("%d situations: %v", len(bundles), err)
-	}
-	for i, bundle := range bundles {
-		if i+1 < len(bundles) && filepath.Dir(bundles[i+1]) == filepath.Dir(bundle) {
-			continue // the variants of a situation come before it
+	for _, c := range cases.All() {
+		if bundles := c.Bundles(); len(bundles) > 0 { // the others are variants of the first
+			from[bundles[0]] = func() (*snapshot.Snapshot, error) { return snapshot.Open(cases.Path(t, bundles[0])) }
 		}
-		from[bundle] = func() (*snapshot.Snapshot, error) { return snapshot.Open(bundle) }
 	}
 	tried := map[string]string{}
 	for _, bundle := range slices.Sorted(maps.Keys(from)) {
-		t.Run(strings.TrimPrefix(bundle, cases+"/"), func(t *testing.T) {
+		t.Run(bundle, func(t *testing.T) {
 			recorded, err := from[bundle]()
 			if err != nil {
 				t.Fatal(err)
 			}
 			commands := commandsPrintedFor(t, recorded)
 			maps.DeleteFunc(commands, func(remedy, _ string) bool { return tried[remedy] != "" })
-			if len(commands) == 0 || slices.Contains(unloadable, filepath.Base(filepath.Dir(bundle))) {
+			if len(commands) == 0 || slices.Contains(unloadable, filepath.Dir(bundle)) {
 				return
 			}
 			s.loadWhole(t, recorded)

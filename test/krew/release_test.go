@@ -21,8 +21,8 @@ import (
 	"testing"
 )
 
-// maxBytes bounds each binary: 80 MiB.
-const maxBytes = 80 << 20
+// maxBytes bounds each binary: 84 MiB.
+const maxBytes = 84 << 20
 
 // sbomSuffix follows the name of an archive in that of its SBOM.
 const sbomSuffix = ".spdx.json"

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"flag"
 	"os"
-	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
@@ -19,6 +18,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/cli"
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/test/cases"
 )
 
 var update = flag.Bool("update", false, "rewrite the schema")
@@ -126,36 +126,15 @@ func TestEveryCommand(t *testing.T) {
 
 func TestRecordedCasesValidate(t *testing.T) {
 	s := strict(t)
-	files, err := filepath.Glob("../../pkg/diagnose/testdata/cases/*/expect*.json")
-	if err != nil || len(files) == 0 {
-		t.Fatalf("no cases: %v", err)
-	}
-	for _, file := range files {
-		t.Run(filepath.Base(filepath.Dir(file)), func(t *testing.T) {
-			var expect struct {
-				Runs []struct {
-					Args       []string
-					Bundle, At string
+	for _, c := range cases.All() {
+		t.Run(c.Name, func(t *testing.T) {
+			t.Chdir(c.TempDir(t))
+			for _, run := range c.Runs {
+				if run.MayFail() {
+					continue
 				}
-			}
-			data, err := os.ReadFile(file)
-			if err == nil {
-				err = json.Unmarshal(data, &expect)
-			}
-			if err != nil {
-				t.Fatal(err)
-			}
-			t.Chdir(filepath.Dir(file))
-			for _, run := range expect.Runs {
-				if _, err := os.Stat(run.Bundle); err != nil {
-					run.Bundle += ".tar.gz"
-				}
-				args := append(slices.Clone(run.Args), "--from", run.Bundle)
-				if run.At != "" {
-					args = append(args, "--at", run.At)
-				}
-				if err := s.Validate(output(t, args...)); err != nil {
-					t.Errorf("%v: %v", args, err)
+				if err := s.Validate(output(t, run.Args...)); err != nil {
+					t.Errorf("%v: %v", run.Args, err)
 				}
 			}
 		})

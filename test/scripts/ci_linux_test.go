@@ -78,3 +78,25 @@ func TestCIFailsWhenNoTimeIsLeft(t *testing.T) {
 		}
 	}
 }
+
+func TestSomethingRunsEveryCheck(t *testing.T) {
+	out, status, weekly := runCI(t, ".ci/weekly")
+	if status != 0 {
+		t.Fatalf("the weekly script exited with %d:\n%s", status, out)
+	}
+	if _, status, _ := runCI(t, ".ci/weekly", "FAIL=soak"); status != 1 {
+		t.Errorf("with a failed section, it exited with %d", status)
+	}
+	notChecks := []string{"update-api", "scheduled", "weekly"}
+	covered := slices.Concat(ciTargets[".ci/run"], ciTargets[".ci/scheduled"], weekly, notChecks)
+	_, checks, _ := strings.Cut(read(t, filepath.Join(root, "Makefile")), "\n##@ Slower checks")
+	checks, _, found := strings.Cut(checks, "\n##@ Recordings")
+	if !found {
+		t.Fatal("the Makefile has other groups of targets")
+	}
+	for _, description := range strings.Split(checks, "\n## ")[1:] {
+		if target, _, _ := strings.Cut(description, ":"); !slices.Contains(covered, target) {
+			t.Errorf("no script in .ci runs make %s", target)
+		}
+	}
+}

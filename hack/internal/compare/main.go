@@ -32,7 +32,7 @@ type options struct {
 
 func main() {
 	userCache, _ := os.UserCacheDir()
-	o := options{sets: []string{"cases", "programs", "demo", "rules"}, formats: allFormats}
+	o := options{sets: []string{"cases", "programs", "inputs", "demo", "rules"}, formats: allFormats}
 	list := func(to *[]string) func(string) error {
 		allowed := *to
 		return func(value string) error {
@@ -45,9 +45,9 @@ func main() {
 	}
 	flag.StringVar(&o.root, "root", ".", "the repository")
 	flag.StringVar(&o.cache, "cache", filepath.Join(userCache, "kubectl-noderes-compare"), "directory for builds, RuleCase bundles and output")
-	flag.Func("sets", "`list` of inputs (default cases,programs,demo,rules); rules compiles the tests of the rule packages", list(&o.sets))
+	flag.Func("sets", "`list` of inputs (default cases,programs,inputs,demo,rules); rules compiles the tests of the rule packages", list(&o.sets))
 	flag.Func("o", "`list` of output formats, such as json,text (default all)", list(&o.formats))
-	flag.Func("cases", "a further `directory` with an expect.json, or one of such directories; can be repeated", func(dir string) error {
+	flag.Func("cases", "a further `directory` of cases; can be repeated", func(dir string) error {
 		o.caseDirs = append(o.caseDirs, dir)
 		return nil
 	})

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -10,6 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/noderes/kubectl-noderes/test/cases"
 )
 
 var (
@@ -40,7 +41,8 @@ func (r run) inputHash() (string, error) {
 	var parts []string
 	for i, arg := range r.args[:len(r.args)-1] {
 		path := r.args[i+1]
-		if (arg != "--from" && arg != "-f") || strings.HasPrefix(path, "demo/") {
+		namesInput := slices.Contains([]string{"--from", "-f", "-k", "--base", "--prices", "--values"}, arg)
+		if _, err := os.Stat(filepath.Join(r.dir, path)); !namesInput || err != nil { // a built-in recording is no file
 			continue
 		}
 		err := filepath.WalkDir(filepath.Join(r.dir, path), func(file string, entry fs.DirEntry, err error) error {
@@ -70,9 +72,11 @@ func (o options) runs(work string) ([]run, error) {
 	for _, set := range o.sets {
 		switch set {
 		case "cases":
-			add(caseRuns("", filepath.Join(testdata, "cases")))
+			add(caseRuns("", cases.DirOf(o.root), work))
 		case "programs":
 			add(programRuns(filepath.Join(testdata, "programs")))
+		case "inputs":
+			add(inputRuns(filepath.Join(work, "inputs")))
 		case "demo":
 			add(demoRuns(work), nil)
 		case "rules":
@@ -80,7 +84,7 @@ func (o options) runs(work string) ([]run, error) {
 		}
 	}
 	for _, dir := range o.caseDirs {
-		add(caseRuns("extra/", dir))
+		add(caseRuns("extra/", dir, work))
 	}
 	all = slices.DeleteFunc(all, func(r run) bool { return o.only != nil && !o.only.MatchString(r.name) })
 	if len(all) == 0 {
@@ -89,41 +93,22 @@ func (o options) runs(work string) ([]run, error) {
 	return all, errors.Join(errs...)
 }
 
-// caseRuns reads the expect*.json files of a case, or of the cases in a directory.
-func caseRuns(prefix, dir string) (runs []run, err error) {
-	files, _ := filepath.Glob(filepath.Join(dir, "expect*.json"))
-	if len(files) == 0 {
-		files, _ = filepath.Glob(filepath.Join(dir, "*", "expect*.json"))
+// caseRuns extracts the cases of a directory below work, and returns their runs.
+func caseRuns(prefix, dir, work string) (runs []run, err error) {
+	all, err := cases.Load(dir)
+	if err != nil {
+		return nil, err
 	}
-	if len(files) == 0 {
-		return nil, fmt.Errorf("no cases in %s", dir)
-	}
-	numbers := map[string]int{}
-	for _, file := range files {
-		var expect struct {
-			Runs []struct {
-				Args       []string
-				Bundle, At string
-			}
-		}
-		data, err := os.ReadFile(file)
-		if err == nil {
-			err = json.Unmarshal(data, &expect)
-		}
+	for _, c := range all {
+		input, err := os.MkdirTemp(work, "case")
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", file, err)
+			return nil, err
 		}
-		dir := filepath.Dir(file)
-		for _, r := range expect.Runs {
-			if _, err := os.Stat(filepath.Join(dir, r.Bundle)); err != nil {
-				r.Bundle += ".tar.gz"
-			}
-			args := append(r.Args, "--from", r.Bundle)
-			if r.At != "" {
-				args = append(args, "--at", r.At)
-			}
-			numbers[dir]++
-			runs = append(runs, run{fmt.Sprintf("%s%s#%d", prefix, filepath.Base(dir), numbers[dir]), dir, args})
+		if err := c.Extract(input); err != nil {
+			return nil, err
+		}
+		for _, r := range c.Runs {
+			runs = append(runs, run{prefix + r.Name(), input, r.Args})
 		}
 	}
 	return runs, nil
@@ -178,7 +163,7 @@ func (o options) ruleRuns(work string) (runs []run, err error) {
 			}
 			_ = os.Rename(fresh, dir) // fails if a concurrent comparison was faster; caseRuns reports any other failure
 		}
-		more, err := caseRuns("rules/"+filepath.Base(pkg)+"/", dir)
+		more, err := caseRuns("rules/"+filepath.Base(pkg)+"/", dir, work)
 		if err != nil {
 			return nil, err
 		}

@@ -22,7 +22,7 @@ import (
 // wholeNode opens a recording without the files whose paths contain one of the parts.
 func wholeNode(t *testing.T, without ...string) *snapshot.Snapshot {
 	t.Helper()
-	files, err := bundletest.ArchiveFiles("smt2-k612/bundle")
+	files, err := bundletest.ArchiveFiles("recordings/smt2-k612/bundle")
 	if err != nil {
 		t.Fatal(err)
 	}

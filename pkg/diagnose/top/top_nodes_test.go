@@ -37,7 +37,7 @@ func TestTopNodes(t *testing.T) {
 			return b
 		}
 	}
-	recording := whole("smt2-k612/bundle")
+	recording := whole("recordings/smt2-k612/bundle")
 	samples := func(b *bundletest.Bundle, file string) (out []string) {
 		for _, k := range b.Samples() {
 			out = append(out, fmt.Sprintf("nodes/%s/samples/%d/root/%s", b.Node, k, file))

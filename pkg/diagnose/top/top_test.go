@@ -182,7 +182,7 @@ func TestTopOrder(t *testing.T) {
 }
 
 func TestTopPodsChosen(t *testing.T) {
-	s := bundletest.OpenTestBundle(t, "../testdata/cases/smt2-k612/bundle.tar.gz")
+	s := bundletest.OpenCase(t, "recordings/smt2-k612/bundle")
 	names := func(o Options) []string {
 		t.Helper()
 		top, err := Pods(s, o)

@@ -20,7 +20,7 @@ import (
 // its kubelet says then.
 func apiOnly(t *testing.T, metrics func(string) string) (only, whole *snapshot.Snapshot) {
 	t.Helper()
-	whole = bundletest.OpenTestBundle(t, "../testdata/cases/smt2-k612/bundle.tar.gz")
+	whole = bundletest.OpenCase(t, "recordings/smt2-k612/bundle")
 	tree := fstest.MapFS{}
 	for _, name := range []string{"bundle.json", "cluster/pods.json", "cluster/nodes.json", "nodes/smt2/configz.json", "nodes/smt2/stats-summary.json", "nodes/smt2/metrics-cadvisor.txt"} {
 		data, err := whole.File(name)

@@ -2,13 +2,10 @@
 package bundletest
 
 import (
-	"archive/tar"
 	"cmp"
-	"compress/gzip"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"os"
 	"path"
@@ -27,6 +24,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+	"github.com/noderes/kubectl-noderes/test/cases"
 )
 
 // Bundle is an editable test bundle: its files as text by path, and the API objects that are written to cluster/ when it is opened. The
@@ -48,7 +46,7 @@ const (
 	KubepodsGroup = "/kubepods"
 )
 
-// Recorded returns a function that builds a fresh test bundle for one pod of a recording in testdata/cases. The bundle has the node's
+// Recorded returns a function that builds a fresh test bundle for one pod of a recording in test/cases. The bundle has the node's
 // checkpoints, configuration, topology and kernel log, and the cgroups of the pod and its ancestors.
 func Recorded(archive, namespace, name string) func(testing.TB) *Bundle {
 	extract := sync.OnceValues(func() (*Bundle, error) { return extractPodBundle(archive, namespace, name) })
@@ -137,70 +135,17 @@ func (b *Bundle) isRelevantFile(file string, podDir func() string) bool {
 // archives are the recordings that were unpacked, each once.
 var archives sync.Map
 
-// ArchiveFiles returns the files of a recording in testdata/cases, by path. Each archive is unpacked only once.
+// ArchiveFiles returns the files of a bundle of test/cases, by path. Each bundle is read only once.
 func ArchiveFiles(archive string) (map[string]string, error) {
 	load, _ := archives.LoadOrStore(archive, sync.OnceValues(func() (map[string]string, error) {
-		return unpack(filepath.Join(casesFolder(), filepath.FromSlash(archive)+".tar.gz"))
+		files, err := cases.Files(archive)
+		texts := make(map[string]string, len(files))
+		for name, data := range files {
+			texts[name] = string(data)
+		}
+		return texts, err
 	}))
 	return load.(func() (map[string]string, error))()
-}
-
-// casesFolder returns the relative path of pkg/diagnose/testdata/cases, which it searches for upward from the test's directory.
-func casesFolder() string {
-	folder := filepath.Join("testdata", "cases")
-	const maxLevelsUp = 5
-	for range maxLevelsUp {
-		if _, err := os.Stat(folder); err == nil {
-			break
-		}
-		folder = filepath.Join("..", folder)
-	}
-	return folder
-}
-
-// unpack returns the regular files of a tar.gz archive, by path.
-func unpack(name string) (map[string]string, error) {
-	f, err := os.Open(name)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	unzipped, err := gzip.NewReader(f)
-	if err != nil {
-		return nil, err
-	}
-	files := map[string]string{}
-	for r := tar.NewReader(unzipped); ; {
-		h, err := r.Next()
-		if errors.Is(err, io.EOF) {
-			return withoutTopFolder(files), nil
-		}
-		if err != nil {
-			return nil, err
-		}
-		if h.Typeflag != tar.TypeReg {
-			continue
-		}
-		data, err := io.ReadAll(r)
-		if err != nil {
-			return nil, err
-		}
-		files[path.Clean(h.Name)] = string(data)
-	}
-}
-
-// withoutTopFolder removes the leading folder from all paths if the bundle was packed inside a folder.
-func withoutTopFolder(files map[string]string) map[string]string {
-	for name := range files {
-		if folder, ok := strings.CutSuffix(name, "/bundle.json"); ok && !strings.Contains(folder, "/") {
-			out := map[string]string{}
-			for name, text := range files {
-				out[strings.TrimPrefix(name, folder+"/")] = text
-			}
-			return out
-		}
-	}
-	return files
 }
 
 // ItemsOf decodes the items of a Kubernetes list in JSON.
@@ -355,7 +300,7 @@ func (b *Bundle) KernelLog(blocks ...string) {
 // the container with the given ID.
 func (b *Bundle) OOMReport(name, id string) string {
 	b.T.Helper()
-	data, err := os.ReadFile(filepath.Join(casesFolder(), "..", "rules", name+".log"))
+	data, err := os.ReadFile(filepath.Join(cases.Root, "pkg", "diagnose", "testdata", "rules", name+".log"))
 	if err != nil {
 		b.T.Fatal(err)
 	}

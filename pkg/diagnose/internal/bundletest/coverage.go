@@ -1,15 +1,13 @@
 package bundletest
 
 import (
-	"encoding/json"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/test/cases"
 )
 
 // Codes returns the finding codes that the given pod and node rules can report.
@@ -25,7 +23,7 @@ func Codes[P, N any](pod []check.Rule[P], node []check.Rule[N]) []report.Code {
 }
 
 // Cover fails the test for each code that lacks either a case that reports it or a case that must not report it. It counts the cases of the
-// families and the recorded cases in testdata/cases.
+// families and the recorded cases in test/cases.
 func Cover(t *testing.T, codes []report.Code, families []Family) {
 	expected := map[report.Code]bool{}
 	forbidden := map[report.Code]bool{}
@@ -41,7 +39,7 @@ func Cover(t *testing.T, codes []report.Code, families []Family) {
 			}
 		}
 	}
-	markRecordedCodes(t, expected, forbidden)
+	markRecordedCodes(expected, forbidden)
 	for _, code := range codes {
 		if !expected[code] {
 			t.Errorf("%s: no data set gives it", code)
@@ -53,33 +51,16 @@ func Cover(t *testing.T, codes []report.Code, families []Family) {
 }
 
 // markRecordedCodes adds the codes that the recorded cases expect to expected, and those that they forbid to forbidden.
-func markRecordedCodes(t *testing.T, expected, forbidden map[report.Code]bool) {
-	t.Helper()
-	files, err := filepath.Glob(filepath.Join(casesFolder(), "*", "expect*.json"))
-	if err != nil || len(files) == 0 {
-		t.Fatalf("no cases: %v", err)
-	}
-	for _, file := range files {
-		data, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		var expect struct {
-			Runs []struct{ Codes, NotCodes []any }
-		}
-		if err := json.Unmarshal(data, &expect); err != nil {
-			t.Fatal(err)
-		}
-		for _, run := range expect.Runs {
-			for _, entry := range run.Codes {
-				if text, ok := entry.(string); ok { // a list of alternatives covers none of its codes
-					code, _, _ := strings.Cut(text, "@")
-					expected[report.Code(code)] = true
-				}
+func markRecordedCodes(expected, forbidden map[report.Code]bool) {
+	for _, run := range cases.Runs() {
+		for _, assertion := range run.Assertions {
+			codes := assertion.Codes()
+			if !assertion.Not && len(codes) == 1 { // a list of alternatives covers none of its codes
+				expected[report.Code(codes[0])] = true
 			}
-			for _, entry := range run.NotCodes {
-				if text, ok := entry.(string); ok && !strings.Contains(text, "@") {
-					forbidden[report.Code(text)] = true
+			if assertion.Not && assertion.Kind == "code" {
+				for _, value := range assertion.Values {
+					forbidden[report.Code(value)] = true // CODE@NAME forbids no code as a whole
 				}
 			}
 		}

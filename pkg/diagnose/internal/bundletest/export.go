@@ -4,9 +4,9 @@ import (
 	"archive/tar"
 	"bytes"
 	"compress/gzip"
-	"encoding/json"
 	"errors"
 	"flag"
+	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
@@ -14,13 +14,15 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/noderes/kubectl-noderes/test/cases"
 )
 
 var exportTo = flag.String("export-cases", "", "write the bundle of each RuleCase below this directory instead of testing it, for hack/compare")
 
 var notInFileName = regexp.MustCompile(`[^A-Za-z0-9]+`)
 
-// export writes the bundle and its explain command to a new directory below root, in the layout of testdata/cases. If node is true, the
+// export writes the bundle and its explain command to a new directory below root, as a case of package cases. If node is true, the
 // command explains the node instead of the pod.
 func (b *Bundle) export(t *testing.T, root string, node bool) {
 	t.Helper()
@@ -28,20 +30,13 @@ func (b *Bundle) export(t *testing.T, root string, node bool) {
 	if !node {
 		args = []string{"explain", "pod", b.Pod().Name, "-n", b.Pod().Namespace}
 	}
-	expect, err := json.Marshal(map[string]any{"runs": []any{map[string]any{"args": args, "bundle": "bundle"}}})
-	if err != nil {
-		t.Fatal(err)
-	}
 	name := notInFileName.ReplaceAllString(strings.TrimPrefix(t.Name(), "TestRules/"), "-")
 	dir := filepath.Join(root, name)
 	for _, err := os.Stat(dir); err == nil; _, err = os.Stat(dir) { // names that differ only in punctuation
 		dir += "_"
 	}
-	if err := errors.Join(
-		os.MkdirAll(dir, 0o755),
-		os.WriteFile(filepath.Join(dir, "expect.json"), expect, 0o644),
-		os.WriteFile(filepath.Join(dir, "bundle.tar.gz"), b.archive(t), 0o644),
-	); err != nil {
+	text := fmt.Appendf(nil, "# %s\narchive bundle.tar.gz\nnoderes %s --from bundle.tar.gz\nexit 0\n", t.Name(), strings.Join(args, " "))
+	if err := cases.WriteFiles(dir, map[string][]byte{"case" + cases.Extension: text, "bundle.tar.gz": b.archive(t)}); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+	"github.com/noderes/kubectl-noderes/test/cases"
 )
 
 // snapshots are the archives that were opened, by path.
@@ -32,6 +33,35 @@ func OpenShared(path string) (*snapshot.Snapshot, error) {
 func OpenTestBundle(t testing.TB, path string) *snapshot.Snapshot {
 	t.Helper()
 	s, err := OpenShared(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+// caseSnapshots are the bundles of test/cases that were opened, by name.
+var caseSnapshots sync.Map
+
+// CaseSnapshot opens a bundle of test/cases, such as "memory/python-leak/bundle". Tests share it, as with [OpenShared].
+func CaseSnapshot(bundle string) (*snapshot.Snapshot, error) {
+	open, _ := caseSnapshots.LoadOrStore(bundle, sync.OnceValues(func() (*snapshot.Snapshot, error) {
+		files, err := cases.Files(bundle)
+		if err != nil {
+			return nil, err
+		}
+		tree := newTree(len(files))
+		for name, data := range files {
+			tree.Add(name, data)
+		}
+		return snapshot.FromFS(tree)
+	}))
+	return open.(func() (*snapshot.Snapshot, error))()
+}
+
+// OpenCase calls [CaseSnapshot], and fails the test on an error.
+func OpenCase(t testing.TB, bundle string) *snapshot.Snapshot {
+	t.Helper()
+	s, err := CaseSnapshot(bundle)
 	if err != nil {
 		t.Fatal(err)
 	}

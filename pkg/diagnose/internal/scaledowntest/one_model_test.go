@@ -15,6 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+	"github.com/noderes/kubectl-noderes/test/cases"
 )
 
 func must[T any](t *testing.T) func(T, error) T {
@@ -76,8 +77,8 @@ func TestExplainAndPlanAgree(t *testing.T) {
 
 func TestPoolFixIsTheFirstStep(t *testing.T) {
 	for bundle, pools := range map[string][]string{
-		"testdata/pdb-min-available.tar.gz":                                    {"general", "batch", "data"},
-		"../../testdata/cases/941-two-spot-nodes-are-not-merged/bundle.tar.gz": {"default"},
+		"testdata/pdb-min-available.tar.gz":                              {"general", "batch", "data"},
+		cases.Path(t, "scale-down/two-spot-nodes-are-not-merged/bundle"): {"default"},
 	} {
 		s := must[*snapshot.Snapshot](t)(snapshot.Open(bundle))
 		for _, pool := range pools {
@@ -187,7 +188,7 @@ func TestDriftedNodeThatIsAboutToGo(t *testing.T) {
 
 // The screen of explain has a step for the Helm values. That of plan has no steps, so it names them in a warning.
 func TestFixInHelmValuesIsNotSaidToBeReverted(t *testing.T) {
-	s := must[*snapshot.Snapshot](t)(snapshot.Open("../../testdata/cases/1044-konnectivity-agent-on-every-node/bundle.tar.gz"))
+	s := must[*snapshot.Snapshot](t)(snapshot.Open(cases.Path(t, "scale-down/konnectivity-agent-on-every-node/bundle")))
 	if fix := must[report.Report](t)(diagnose.NodePool(s, "default", diagnose.Options{})).Answer.Fix; len(fix.Steps) == 0 || fix.Cautions.Has(report.CautionReverted) {
 		t.Errorf("explain has %+v", fix)
 	}

@@ -17,7 +17,7 @@ import (
 
 type process = bundletest.Process
 
-var running = bundletest.Recorded("smt2-k612/bundle", "shop", "throttled")
+var running = bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "throttled")
 
 func profileOf(b *bundletest.Bundle) *Profile {
 	return ForContainerName(facts.NewPod(facts.NewNode(b.Open(), b.Node, time.Time{}), b.Pod()), "app")
@@ -156,7 +156,7 @@ func TestHeapFromTheImageEnvironment(t *testing.T) {
 }
 
 func TestLastKill(t *testing.T) {
-	kill, ok := profileOf(bundletest.Recorded("smt2-k612/bundle", "shop", "oom")(t)).LastOOMKill()
+	kill, ok := profileOf(bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "oom")(t)).LastOOMKill()
 	if !ok || !kill.Complete || kill.Processes[0].RSS < 100<<20 || kill.Processes[0].RSS > 140<<20 || len(WorkerPool(kill.Processes)) != 1 {
 		t.Errorf("under a limit of 128Mi: %+v", kill.Processes)
 	}

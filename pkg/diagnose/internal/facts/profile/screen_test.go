@@ -22,7 +22,7 @@ import (
 type scene = func(testing.TB) *bundletest.Bundle
 
 // restarted was OOM-killed at 192Mi, and runs again.
-var restarted = bundletest.Recorded("705-python-leak/bundle-b", "shop", "feed-5bb49657d6-lpcqr")
+var restarted = bundletest.Recorded("memory/python-leak/bundle-b", "shop", "feed-5bb49657d6-lpcqr")
 
 // explain returns the answer, and the default screen as one line.
 func explain(t *testing.T, b *bundletest.Bundle) (*report.Answer, string) {
@@ -212,7 +212,7 @@ func with(on scene, edits ...func(*bundletest.Bundle)) scene {
 // A signature that changes no answer should not be collected. Each case has a line of the log, and what only that line puts on the screen.
 func TestEverySignatureChangesAnAnswer(t *testing.T) {
 	anonymous := func(b *bundletest.Bundle) { b.Container("app").Image = "registry.example/app:1" }
-	crashed := with(bundletest.Recorded("702-jvm-default-heap/bundle-a", "shop", "billing-6644d68d9-z4r42"), anonymous)
+	crashed := with(bundletest.Recorded("memory/jvm-default-heap/bundle-a", "shop", "billing-6644d68d9-z4r42"), anonymous)
 	// With the view role, the log is all that shows the program.
 	oom := with(bundletest.OOMPod, anonymous, bundletest.OnlyAPI)
 	running := with(bundletest.CachePod, anonymous, bundletest.OnlyAPI)

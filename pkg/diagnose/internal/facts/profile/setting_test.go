@@ -118,7 +118,7 @@ func TestSettingIsEditedWhereItWasSeen(t *testing.T) {
 }
 
 func TestCompanionsFollowACount(t *testing.T) {
-	b := bundletest.Recorded("901-php-fpm-max-children/bundle", "shop", "storefront-66cdf85b47-nshng")(t)
+	b := bundletest.Recorded("memory/php-fpm-max-children/bundle", "shop", "storefront-66cdf85b47-nshng")(t)
 	mounts("www.conf", "pm.max_children = 16\npm.max_spare_servers = 12")(b)
 	const want = "configMap: pm.max_children = 16 > pm.max_children = 6; configMap: pm.max_spare_servers = 12 > pm.max_spare_servers = 6; rollout restart"
 	if answer, screen := explain(t, b); action(answer.Fix) != want {

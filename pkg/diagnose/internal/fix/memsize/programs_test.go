@@ -43,7 +43,7 @@ type started struct {
 }
 
 func (s started) profile(t *testing.T) *profile.Profile {
-	b := bundletest.Recorded("smt2-k612/bundle", "shop", "throttled")(t)
+	b := bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "throttled")(t)
 	container := b.Container("app")
 	container.Command = nil
 	container.Args = nil

@@ -14,7 +14,7 @@ import (
 // unknown; it is not counted wrapped around.
 func TestWhatIfAmongUncountable(t *testing.T) {
 	for _, c := range []struct{ cpu, memory string }{{"-2", "64Mi"}, {"1e30", "64Mi"}, {"100m", "16Ei"}, {"100m", "-1Gi"}} {
-		b := bundletest.Recorded("smt2-k612/bundle", "shop", "frac")(t)
+		b := bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "frac")(t)
 		b.Pod().Spec.Containers[0].Resources = corev1.ResourceRequirements{Requests: cpuAndMemory(c.cpu, c.memory), Limits: cpuAndMemory(c.cpu, c.memory)}
 		b.Pod().Status.ContainerStatuses[0].AllocatedResources = nil
 		b.Pod().Status.ContainerStatuses[0].Resources = nil

@@ -50,7 +50,7 @@ func TestRecreationChanges(t *testing.T) {
 }
 
 func TestRecreatedOtherwise(t *testing.T) {
-	n := read(bundletest.Recorded("smt2-k612/bundle", "shop", "frac")(t).Open(), "smt2", time.Time{})
+	n := read(bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "frac")(t).Open(), "smt2", time.Time{})
 	change := func(name string, before, after recreation) recreationChange {
 		p := &corev1.Pod{}
 		p.Namespace = "ns"

@@ -14,7 +14,7 @@ import (
 
 // roomy is the recorded node of two NUMA nodes with CPUs 2-3 and 4-7 free.
 func roomy(t *testing.T) *bundletest.Bundle {
-	b := bundletest.Recorded("smt2-k612/bundle", "shop", "excl-a")(t)
+	b := bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "excl-a")(t)
 	for i := range b.Pods {
 		b.Pods[i].Status.Phase = corev1.PodFailed
 	}
@@ -78,7 +78,7 @@ func TestEmptyPoolBehindHints(t *testing.T) {
 // one serves a container alone: the rule of the groups bars it, though the
 // policy would too.
 func TestGroupRuleBeforePolicy(t *testing.T) {
-	b := bundletest.Recorded("smt2-k612/bundle", "shop", "excl-a")(t)
+	b := bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "excl-a")(t)
 	b.Object().Status.Allocatable[corev1.ResourceMemory] = resource.MustParse("100Gi")
 	b.SetKubeletConfig(map[string]any{"topologyManagerPolicy": "restricted"})
 	mem, err := facts.NewNode(b.Open(), "smt2", b.Object().CreationTimestamp.Time).MemoryState()

@@ -14,6 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/test/cases"
 )
 
 var (
@@ -48,17 +49,16 @@ func templateFile(t *testing.T, path string) Template {
 func TestRefusalRemediesAdmit(t *testing.T) {
 	seen := map[string]int{}
 	for _, c := range [][3]string{
-		{"25-topology-error-runaway-replicaset", "rs-5.yaml", "node-a"},
-		{"11-reserved-ignored-in-min-affinity", "cpu-104.yaml", "node-a"},
-		{"21-numa-group-blocks-second-pod", "db-85.yaml", "node-a"},
-		{"02-smt-odd-and-half-reserved-core", "p1.yaml", "node-a"},
-		{"numa4-k61", "whatif-too-much-memory.yaml", "numa4"},
-		{"smt2-k612", "whatif-odd.yaml", "smt2"},
-		{"smt2-k612", "whatif-four.yaml", "smt2"},
+		{"placement/topology-error-runaway-replicaset", "rs-5.yaml", "node-a"},
+		{"placement/reserved-cpus-leave-no-preferred-hint", "cpu-104.yaml", "node-a"},
+		{"placement/numa-group-blocks-second-pod", "db-85.yaml", "node-a"},
+		{"placement/smt-odd-and-half-reserved-core", "p1.yaml", "node-a"},
+		{"recordings/numa4-k61", "whatif-too-much-memory.yaml", "numa4"},
+		{"recordings/smt2-k612", "whatif-odd.yaml", "smt2"},
+		{"recordings/smt2-k612", "whatif-four.yaml", "smt2"},
 	} {
-		dir := "../../../testdata/cases/" + c[0]
-		s := bundletest.OpenTestBundle(t, dir+"/bundle.tar.gz")
-		pod := templateFile(t, dir+"/"+c[1])
+		s := bundletest.OpenCase(t, c[0]+"/bundle")
+		pod := templateFile(t, cases.Path(t, c[0]+"/"+c[1]))
 		for _, f := range ask(t, s, pod, c[2]).Findings {
 			for _, r := range f.Remedies {
 				again, set, kind := pod, []string(nil), ""
@@ -87,7 +87,7 @@ func TestRefusalRemediesAdmit(t *testing.T) {
 
 // A change's CPUs are those of the container that it is about.
 func TestNearestIsOfItsContainer(t *testing.T) {
-	b := bundletest.Recorded("smt2-k612/bundle", "shop", "excl-a")(t)
+	b := bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "excl-a")(t)
 	b.Object().Status.Allocatable[corev1.ResourceCPU] = resource.MustParse("100")
 	pod := newPod(cpuAndMemory("4", "64Mi"))
 	pod.Spec.InitContainers = []corev1.Container{{Name: "init", Resources: corev1.ResourceRequirements{Limits: cpuAndMemory("2", "64Mi")}}}
@@ -118,9 +118,9 @@ func TestNearestIsOfItsContainer(t *testing.T) {
 
 // Shared CPUs are on their own NUMA nodes, wherever the memory is.
 func TestSharedCPUsHaveTheirNUMANodes(t *testing.T) {
-	dir := "../../../testdata/cases/numa4-k61/"
-	s := bundletest.OpenTestBundle(t, dir+"bundle.tar.gz")
-	pod := templateFile(t, dir+"whatif-one.yaml")
+	dir := "recordings/numa4-k61/"
+	s := bundletest.OpenCase(t, dir+"bundle")
+	pod := templateFile(t, cases.Path(t, dir+"whatif-one.yaml"))
 	checked := 0
 	w := ask(t, s, pod, "numa4").WhatIf[0]
 	for _, near := range w.Nearest {

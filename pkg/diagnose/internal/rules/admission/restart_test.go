@@ -48,7 +48,7 @@ func restartsFamily() bundletest.Family {
 
 // hangsFamily are kubelets that would stop or never end at their next start.
 func hangsFamily() bundletest.Family {
-	numa4 := bundletest.Recorded("numa4-k61/bundle", "mill", "one")
+	numa4 := bundletest.Recorded("recordings/numa4-k61/bundle", "mill", "one")
 	spread := func(options map[string]string) func(*bundletest.Bundle) {
 		return bundletest.InOrder(bundletest.KubeletDown, bundletest.WithLscpu(bundletest.UnevenNodes()...), func(b *bundletest.Bundle) {
 			b.SetKubeletConfig(map[string]any{"memoryManagerPolicy": "None", "reservedSystemCPUs": nil, "kubeReserved": map[string]any{"cpu": "14"}, "systemReserved": nil,

@@ -13,7 +13,7 @@ import (
 
 // A supposed value that no kubelet takes is not blamed on the node.
 func TestSupposedIsNotTheNodes(t *testing.T) {
-	s := bundletest.Recorded("smt2-k612/bundle", "shop", "frac")(t).Open()
+	s := bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "frac")(t).Open()
 	pod := newPod(cpuAndMemory("100m", "64Mi"))
 	for _, set := range []string{"topologyManagerPolicy=restrictd", "cpuManagerPolicy=statik", "cpuManagerPolicyOptions.full-pcpus=true", "reservedSystemCPUs=64"} {
 		found := false
@@ -40,7 +40,7 @@ func TestSupposedIsNotTheNodes(t *testing.T) {
 // What is supposed is named as it was asked for, also where it has no effect or
 // is not known here.
 func TestSupposedIsNamed(t *testing.T) {
-	s := bundletest.Recorded("smt2-k612/bundle", "shop", "frac")(t).Open()
+	s := bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "frac")(t).Open()
 	pod := newPod(cpuAndMemory("100m", "64Mi"))
 	r := ask(t, s, pod, "smt2", "kubeletVersion=1.20")
 	if got := r.Versions.Replay; got != "kubelet 1.30 rules (the nearest to 1.20)" {
@@ -82,7 +82,7 @@ func TestSupposedIsNamed(t *testing.T) {
 // Nothing of the settings that the kubelet has shows through, whatever was asked of
 // the node before.
 func TestSupposedNodeIsMadeAnew(t *testing.T) {
-	n := read(bundletest.Recorded("smt2-k612/bundle", "shop", "frac")(t).Open(), "smt2", time.Time{})
+	n := read(bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "frac")(t).Open(), "smt2", time.Time{})
 	if was, _ := n.managers.ReservedCPUs(); was.String() != "0-1" {
 		t.Fatalf("the recorded node reserves %s", was)
 	}
@@ -123,7 +123,7 @@ func TestSupposedNodeDoubtsItsMachineAnew(t *testing.T) {
 			has, supposed string
 			known         bool
 		}{{c.needs, c.needsNot, true}, {c.needsNot, c.needs, false}} {
-			b := bundletest.Recorded("smt2-k612/bundle", "shop", "frac")(t)
+			b := bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "frac")(t)
 			b.Forget(b.Root("sys/devices/system/node/node1/" + c.forgotten))
 			n := read(b.Open(), "smt2", time.Time{})
 			for _, text := range []string{ask.has, ask.supposed} {

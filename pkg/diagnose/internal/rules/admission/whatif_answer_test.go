@@ -14,7 +14,7 @@ import (
 // A pod that was refused is made where it would get in, unless something else makes it or the
 // node is only supposed to be so.
 func TestRefusedPodIsMadeWhereItGetsIn(t *testing.T) {
-	refused := bundletest.Recorded("smt2-k612/bundle", "shop", "reject-topology")
+	refused := bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "reject-topology")
 	yes := true
 	for name, c := range map[string]struct {
 		edit func(*corev1.Pod)
@@ -61,7 +61,7 @@ func TestRefusedPodIsMadeWhereItGetsIn(t *testing.T) {
 // Where the API server alone was asked, its sums suffice to refuse a pod, and never to admit one.
 func TestFitCheckNeedsNoManagers(t *testing.T) {
 	for cpus, want := range map[string]string{"99": "would be refused", "1": "not known"} {
-		b := bundletest.Recorded("smt2-k612/bundle", "shop", "excl-a")(t)
+		b := bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "excl-a")(t)
 		bundletest.OnlyAPI(b)
 		r, err := answerWhatIf(b.Open(), newPod(cpuAndMemory(cpus, "64Mi")), []string{"smt2"}, WhatIfOptions{})
 		if err != nil {

@@ -12,7 +12,7 @@ import (
 
 // The free capacity of a node that the selector excludes is no advice, in whichever order the nodes come.
 func TestWhatIfAdvisesForASelectedNode(t *testing.T) {
-	b := bundletest.Recorded("smt2-k612/bundle", "shop", "excl-a")(t)
+	b := bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "excl-a")(t)
 	bundletest.OnlyAPI(b)
 	for name, cpu := range map[string]string{"large": "6800m", "small": "3"} {
 		n := *b.Object().DeepCopy()

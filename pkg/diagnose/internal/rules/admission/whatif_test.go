@@ -19,6 +19,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+	"github.com/noderes/kubectl-noderes/test/cases"
 )
 
 // newPod is a pod of one container "app" with these limits.
@@ -52,7 +53,7 @@ func ask(t *testing.T, s *snapshot.Snapshot, pod Template, node string, set ...s
 // A pod that is gone, finished or refused counts neither for the managers nor
 // for the fit check.
 func TestWhatIfCollects(t *testing.T) {
-	b := bundletest.Recorded("smt2-k612/bundle", "shop", "excl-a")(t)
+	b := bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "excl-a")(t)
 	pod := newPod(cpuAndMemory("2", "64Mi"))
 	b.Nodes[0].Status.Allocatable[corev1.ResourceCPU] = resource.MustParse("100")
 	if got := *ask(t, b.Open(), pod, "smt2").WhatIf[0].Containers[0].CPUs; got != "4-5" {
@@ -108,7 +109,7 @@ func TestWhatIfFitCheck(t *testing.T) {
 		{name: "port", node: func(*corev1.Node) {}, pod: func(p *corev1.Pod) { p.Spec.Containers[0].Ports = []corev1.ContainerPort{{HostPort: 80}} }, reason: ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			b := bundletest.Recorded("smt2-k612/bundle", "shop", "frac")(t)
+			b := bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "frac")(t)
 			pod := newPod(cpuAndMemory("100m", "64Mi"))
 			if c.node != nil {
 				c.node(b.Object())
@@ -122,7 +123,7 @@ func TestWhatIfFitCheck(t *testing.T) {
 			}
 		})
 	}
-	b := bundletest.Recorded("smt2-k612/bundle", "shop", "frac")(t)
+	b := bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "frac")(t)
 	port := []corev1.ContainerPort{{HostPort: 80}}
 	b.Pod().Spec.Containers[0].Ports = port
 	pod := newPod(cpuAndMemory("100m", "64Mi"))
@@ -147,7 +148,7 @@ func condition(n *corev1.Node, name corev1.NodeConditionType) {
 // A state that the next start refuses does not stop the kubelet that runs; one
 // that does not run cannot be asked.
 func TestWhatIfOnABadState(t *testing.T) {
-	b := bundletest.Recorded("smt2-k612/bundle", "shop", "excl-a")(t)
+	b := bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "excl-a")(t)
 	b.SetKubeletConfig(map[string]any{"reservedSystemCPUs": "0,7", "cpuManagerPolicyOptions": map[string]any{"strict-cpu-reservation": "true"}})
 	r := ask(t, b.Open(), newPod(cpuAndMemory("1", "64Mi")), "smt2")
 	if f := finding(r, report.WouldBeAdmittedNow); f.Confidence != report.Likely {
@@ -164,7 +165,7 @@ func TestWhatIfOnABadState(t *testing.T) {
 
 // Without a list of pods nothing is taken as gone.
 func TestWhatIfWithoutPods(t *testing.T) {
-	b := bundletest.Recorded("smt2-k612/bundle", "shop", "excl-a")(t)
+	b := bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "excl-a")(t)
 	b.Pods = nil
 	r := ask(t, b.Open(), newPod(cpuAndMemory("2", "64Mi")), "smt2")
 	if got, f := *r.WhatIf[0].Containers[0].CPUs, r.Findings[0]; got != "6-7" || f.Confidence != report.Likely {
@@ -175,7 +176,7 @@ func TestWhatIfWithoutPods(t *testing.T) {
 // On unlike cores the kubelet's average hands out what is not free: cores 0-1 and
 // 2-3 of two threads, 4 to 7 of one; 0 is reserved, and 0-1 is what it gives.
 func TestWhatIfOnUnlikeCores(t *testing.T) {
-	b := bundletest.Recorded("smt2-k612/bundle", "shop", "excl-a")(t)
+	b := bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "excl-a")(t)
 	b.Forget("nodes/smt2/root/sys/devices/system/cpu")
 	b.Forget("nodes/smt2/root/sys/devices/system/node")
 	b.Files["nodes/smt2/lscpu.txt"] = "# CPU,Core,Socket,Node\n0,0,0,0\n1,0,0,0\n2,1,0,0\n3,1,0,0\n4,2,0,0\n5,3,0,0\n6,4,0,0\n7,5,0,0\n"
@@ -197,14 +198,14 @@ func TestWhatIfOnUnlikeCores(t *testing.T) {
 // What is not known narrows the answer and is named.
 func TestWhatIfGaps(t *testing.T) {
 	pod := newPod(cpuAndMemory("2", "64Mi"))
-	b := bundletest.Recorded("smt2-k612/bundle", "shop", "excl-a")(t)
+	b := bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "excl-a")(t)
 	b.Nodes = nil
 	r := ask(t, b.Open(), pod, "smt2")
 	if r.Findings[0].Confidence == report.Proven || len(r.Gaps) == 0 {
 		t.Errorf("no node object: %s", r.Findings[0].Confidence)
 	}
 	for _, file := range []string{"nodes/smt2/configz.json", "nodes/smt2/root/var/lib/kubelet/cpu_manager_state", "nodes/smt2/root/sys/devices/system/cpu/cpu0/topology/core_id"} {
-		b := bundletest.Recorded("smt2-k612/bundle", "shop", "excl-a")(t)
+		b := bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "excl-a")(t)
 		delete(b.Files, "gaps.json")
 		if strings.HasSuffix(file, "core_id") {
 			b.Forget("nodes/smt2/root/sys/devices/system/cpu")
@@ -219,7 +220,7 @@ func TestWhatIfGaps(t *testing.T) {
 	}
 	unknown := newPod(cpuAndMemory("2", "64Mi"))
 	limitTo(unknown.Pod, "example.com/nic", "1")
-	b = bundletest.Recorded("smt2-k612/bundle", "shop", "excl-a")(t)
+	b = bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "excl-a")(t)
 	r = ask(t, b.Open(), unknown, "smt2")
 	if f := r.Findings[0]; f.Confidence != report.Likely {
 		t.Errorf("devices without NUMA nodes: %s %s", f.Code, f.Confidence)
@@ -228,7 +229,7 @@ func TestWhatIfGaps(t *testing.T) {
 
 // Settings are taken as a start of the kubelet would take them.
 func TestWhatIfSettings(t *testing.T) {
-	s := bundletest.OpenTestBundle(t, "../../../testdata/cases/smt2-k612/bundle.tar.gz")
+	s := bundletest.OpenCase(t, "recordings/smt2-k612/bundle")
 	pod := newPod(cpuAndMemory("1", "64Mi"))
 	for _, c := range []struct {
 		set      []string
@@ -261,7 +262,7 @@ func TestWhatIfSettings(t *testing.T) {
 
 // Several nodes are one report, and their names are checked.
 func TestWhatIfNodes(t *testing.T) {
-	b := bundletest.Recorded("smt2-k612/bundle", "shop", "excl-a")(t)
+	b := bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "excl-a")(t)
 	other := *b.Object().DeepCopy()
 	other.Name, other.Labels = "bare", map[string]string{"pool": "x"}
 	b.Nodes = append(b.Nodes, other)
@@ -285,13 +286,13 @@ func TestWhatIfNearest(t *testing.T) {
 		dir, file, node string
 		want            []string
 	}{
-		{"25-topology-error-runaway-replicaset", "rs-5.yaml", "node-a", []string{"cpu 4 instead of 5 for container app", "the removal of pod shop/x-1", "the removal of pod shop/x-2", "setting topologyManagerPolicy=best-effort and a kubelet restart"}},
-		{"11-reserved-ignored-in-min-affinity", "cpu-104.yaml", "node-a", []string{"cpu 113 instead of 104 for container trainer", "setting topologyManagerPolicy=best-effort and a kubelet restart"}},
-		{"21-numa-group-blocks-second-pod", "db-85.yaml", "node-a", []string{"memory 85404Mi instead of 85Gi for container db", "the removal of pod shop/db-1"}},
-		{"02-smt-odd-and-half-reserved-core", "p1.yaml", "node-a", []string{"cpu 999m instead of 1 for container app, a fractional request that runs in the shared pool", "setting cpuManagerPolicyOptions.full-pcpus-only=false and a kubelet restart"}},
+		{"placement/topology-error-runaway-replicaset", "rs-5.yaml", "node-a", []string{"cpu 4 instead of 5 for container app", "the removal of pod shop/x-1", "the removal of pod shop/x-2", "setting topologyManagerPolicy=best-effort and a kubelet restart"}},
+		{"placement/reserved-cpus-leave-no-preferred-hint", "cpu-104.yaml", "node-a", []string{"cpu 113 instead of 104 for container trainer", "setting topologyManagerPolicy=best-effort and a kubelet restart"}},
+		{"placement/numa-group-blocks-second-pod", "db-85.yaml", "node-a", []string{"memory 85404Mi instead of 85Gi for container db", "the removal of pod shop/db-1"}},
+		{"placement/smt-odd-and-half-reserved-core", "p1.yaml", "node-a", []string{"cpu 999m instead of 1 for container app, a fractional request that runs in the shared pool", "setting cpuManagerPolicyOptions.full-pcpus-only=false and a kubelet restart"}},
 	} {
-		s := bundletest.OpenTestBundle(t, "../../../testdata/cases/"+c.dir+"/bundle.tar.gz")
-		data, err := os.ReadFile("../../../testdata/cases/" + c.dir + "/" + c.file)
+		s := bundletest.OpenCase(t, c.dir+"/bundle")
+		data, err := os.ReadFile(cases.Path(t, c.dir+"/"+c.file))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -315,11 +316,11 @@ func TestWhatIfOfAnything(t *testing.T) {
 		s    *snapshot.Snapshot
 		node string
 	}{}
-	for dir, node := range map[string]string{"smt2-k612": "smt2", "numa4-k61": "numa4", "12-restricted-fragmented": "node-a"} {
+	for dir, node := range map[string]string{"recordings/smt2-k612": "smt2", "recordings/numa4-k61": "numa4", "placement/restricted-policy-with-fragmented-cpus": "node-a"} {
 		bundles = append(bundles, struct {
 			s    *snapshot.Snapshot
 			node string
-		}{bundletest.OpenTestBundle(t, "../../../testdata/cases/"+dir+"/bundle.tar.gz"), node})
+		}{bundletest.OpenCase(t, dir+"/bundle"), node})
 	}
 	slices.SortFunc(bundles, func(a, b struct {
 		s    *snapshot.Snapshot
@@ -381,7 +382,7 @@ func TestWhatIfOfAnything(t *testing.T) {
 
 // What explain pod would warn of once the pod is there is said before.
 func TestWhatIfJudgesThePlace(t *testing.T) {
-	s := bundletest.Recorded("smt2-k612/bundle", "shop", "excl-a")(t).Open()
+	s := bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "excl-a")(t).Open()
 	r := ask(t, s, newPod(cpuAndMemory("1", "64Mi")), "smt2", "cpuManagerPolicyOptions.full-pcpus-only=false")
 	f := finding(r, report.SMTSiblingShared)
 	if f.Subject.Container != "app" || !strings.HasPrefix(f.Summary, "With the predicted placement: container app has exclusive CPU") {
@@ -402,7 +403,7 @@ func TestWhatIfJudgesThePlace(t *testing.T) {
 
 // Of several nodes each finding says which one it is about.
 func TestWhatIfNamesNodes(t *testing.T) {
-	s := bundletest.Recorded("smt2-k612/bundle", "shop", "excl-a")(t).Open()
+	s := bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "excl-a")(t).Open()
 	for _, cpu := range []string{"1", "2", "4", "100m"} { // core, fit check, NUMA node, admitted
 		r, err := answerWhatIf(s, newPod(cpuAndMemory(cpu, "64Mi")), []string{"smt2", "smt2"}, WhatIfOptions{})
 		if err != nil || len(r.Findings) < 2 {
@@ -434,7 +435,7 @@ func TestWhatIfReplicas(t *testing.T) {
 			p.Spec.Containers[0].Ports = []corev1.ContainerPort{{HostPort: 8080}}
 		}, 2, 1, "NodePorts"},
 	} {
-		b := bundletest.Recorded("smt2-k612/bundle", "shop", "excl-a")(t)
+		b := bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "excl-a")(t)
 		pod := newPod(c.limits)
 		pod.Replicas = c.wanted
 		if c.change != nil {

@@ -122,9 +122,9 @@ func idle(b *bundletest.Bundle, percent int, cpus ...int) {
 }
 
 var (
-	starvedPod = wholeNode("numa4-k61/bundle", "mill", "starved") // BestEffort, two busy threads on 0,4-5
-	noLimitPod = wholeNode("numa4-k61/bundle", "mill", "nolimit") // Burstable 100m, one busy thread
-	widePod    = wholeNode("numa4-k61/bundle", "mill", "wide")    // owns 2-3,6-7
+	starvedPod = wholeNode("recordings/numa4-k61/bundle", "mill", "starved") // BestEffort, two busy threads on 0,4-5
+	noLimitPod = wholeNode("recordings/numa4-k61/bundle", "mill", "nolimit") // Burstable 100m, one busy thread
+	widePod    = wholeNode("recordings/numa4-k61/bundle", "mill", "wide")    // owns 2-3,6-7
 )
 
 // alone takes away what competes with the starved pod.
@@ -181,7 +181,7 @@ func contentionFamily() bundletest.Family {
 			b.SetCPUPressure("app", 13_000_000)
 		}, Want: nil},
 
-		{Name: "throttled by its own quota", On: wholeNode("numa4-k61/bundle", "mill", "throttled"), Want: nil},
+		{Name: "throttled by its own quota", On: wholeNode("recordings/numa4-k61/bundle", "mill", "throttled"), Want: nil},
 		{Name: "throttled by the pod's quota", On: starvedPod, Edit: func(b *bundletest.Bundle) {
 			b.Put(bundletest.PodGroup, "cpu.max", "60000 100000")
 			b.CPU(bundletest.PodGroup, bundletest.CPUCounts{}, bundletest.Counts(380, 300, 20_000_000, 25_000_000))
@@ -307,7 +307,7 @@ func contentionFamily() bundletest.Family {
 			b.Put("app", "cpu.pressure", "some avg10=70.00 avg60=65.00 avg300=6.00 total=100\nfull avg10=0.00 avg60=0.00 avg300=0.00 total=0")
 			b.OneReading()
 		}, Want: nil},
-		{Name: "one reading of a throttled life", On: wholeNode("numa4-k61/bundle", "mill", "throttled"), Edit: func(b *bundletest.Bundle) {
+		{Name: "one reading of a throttled life", On: wholeNode("recordings/numa4-k61/bundle", "mill", "throttled"), Edit: func(b *bundletest.Bundle) {
 			b.Put("app", "cpu.pressure", "some avg10=70.00 avg60=65.00 avg300=60.00 total=100\nfull avg10=0.00 avg60=0.00 avg300=0.00 total=0")
 			b.OneReading()
 		}, Want: nil},
@@ -345,7 +345,7 @@ func contentionFamily() bundletest.Family {
 			delete(b.Files, "gaps.json")
 			maps.DeleteFunc(b.Files, func(file, _ string) bool { return strings.Contains(file, "/sys/fs/cgroup/") })
 		}, Want: []string{crowded + "likely"}},
-		{Name: "requests beyond the pool, throttled", On: wholeNode("numa4-k61/bundle", "mill", "throttled"), Edit: func(b *bundletest.Bundle) {
+		{Name: "requests beyond the pool, throttled", On: wholeNode("recordings/numa4-k61/bundle", "mill", "throttled"), Edit: func(b *bundletest.Bundle) {
 			overbooked(b)
 			b.Drop("app", "cpu.pressure")
 		}, Want: nil},

@@ -182,7 +182,7 @@ func TestNoWarningOnceItKeepsUp(t *testing.T) {
 		"a weight below what it requests": {"560m", "8", 1500, 1700, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			b := wholeNode("718-noisy-neighbour/bundle", "shop", "checkout-58fd855d6c-7z4k8")(t)
+			b := wholeNode("cpu/noisy-neighbor/bundle", "shop", "checkout-58fd855d6c-7z4k8")(t)
 			b.Container("app").Resources.Requests = bundletest.Amounts("cpu", tc.request)
 			b.Put(bundletest.PodGroup, "cpu.weight", tc.weight)
 			both(bundletest.CPUCounts{}, bundletest.CPUCounts{UsageUsec: tc.usedMs * 1000})(b)

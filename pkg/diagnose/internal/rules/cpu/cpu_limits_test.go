@@ -113,7 +113,7 @@ func initFamily() bundletest.Family {
 			gone(b)
 			b.Drop("app", "cpu.stat")
 		}, Want: nil},
-		{Name: "an init container that dies again and again", On: bundletest.Recorded("smt2-k612/bundle", "shop", "oom-init"), Want: []string{"cpu-init-throttled@migrate proven"},
+		{Name: "an init container that dies again and again", On: bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "oom-init"), Want: []string{"cpu-init-throttled@migrate proven"},
 			Has: details{Values: []string{"554"}}},
 		{Name: "an init container that runs", On: bundletest.SidecarPod, Edit: func(b *bundletest.Bundle) {
 			b.CopyCgroup("setup", "app")

@@ -70,12 +70,12 @@ func cpuFilesFamily() bundletest.Family {
 			period("2500 50000")(b)
 			b.Forget("nodes/smt2/configz.json")
 		}, Loose: true, Not: []string{app, pod}},
-		{Name: "the runtime's period where the container has no limit", On: bundletest.Recorded("numa4-k61/bundle", "mill", "nolimit"), Edit: func(b *bundletest.Bundle) {
+		{Name: "the runtime's period where the container has no limit", On: bundletest.Recorded("recordings/numa4-k61/bundle", "mill", "nolimit"), Edit: func(b *bundletest.Bundle) {
 			b.SetKubeletConfig(map[string]any{"cpuCFSQuotaPeriod": "50ms"})
 			b.Put("app", "cpu.max", "max 50000")
 		}, Want: nil},
-		{Name: "a quota where the container has no limit", On: bundletest.Recorded("numa4-k61/bundle", "mill", "nolimit"), Edit: func(b *bundletest.Bundle) { b.Put("app", "cpu.max", "100000 100000") }, Want: []string{app}},
-		{Name: "a quota where the pod has no limit", On: bundletest.Recorded("numa4-k61/bundle", "mill", "nolimit"), Edit: func(b *bundletest.Bundle) { b.Put(bundletest.PodGroup, "cpu.max", "100000 100000") }, Want: []string{pod}},
+		{Name: "a quota where the container has no limit", On: bundletest.Recorded("recordings/numa4-k61/bundle", "mill", "nolimit"), Edit: func(b *bundletest.Bundle) { b.Put("app", "cpu.max", "100000 100000") }, Want: []string{app}},
+		{Name: "a quota where the pod has no limit", On: bundletest.Recorded("recordings/numa4-k61/bundle", "mill", "nolimit"), Edit: func(b *bundletest.Bundle) { b.Put(bundletest.PodGroup, "cpu.max", "100000 100000") }, Want: []string{pod}},
 		{Name: "a resize that has come through", On: bundletest.ResizedPod, Want: nil},
 		{Name: "a resize that the runtime has not seen", On: bundletest.ResizedPod, Edit: func(b *bundletest.Bundle) {
 			b.Container("app").Resources.Limits[corev1.ResourceCPU] = bundletest.Amounts("cpu", "300m")[corev1.ResourceCPU]

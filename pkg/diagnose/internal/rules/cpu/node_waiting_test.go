@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	starvedCase = "starved-until-the-probe-kills-it/"
+	starvedCase = "cpu/starved-until-the-liveness-probe-fails/"
 	starvedName = "linstor-controller-6c8d7f9b54-k4w9d"
 )
 

@@ -168,7 +168,7 @@ func evictionsFamily() bundletest.Family {
 			HasNot: details{Edits: []string{"requests.memory=128Mi"}}, Wording: bundletest.InFigures},
 		{Name: "evicted for inodes", On: bundletest.OOMPod, Edit: bundletest.WithStatus("The node was low on resource: inodes. "), Want: []string{pressure}, Reason: "Evicted",
 			Has: details{Values: []string{"inodes"}}},
-		{Name: "refused for a condition", On: bundletest.Recorded("smt2-k612/bundle", "shop", "reject-smt"), Edit: bundletest.WithStatus("Pod was rejected: The node had condition: [MemoryPressure DiskPressure]. "),
+		{Name: "refused for a condition", On: bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "reject-smt"), Edit: bundletest.WithStatus("Pod was rejected: The node had condition: [MemoryPressure DiskPressure]. "),
 			Want: []string{pressure}, Reason: "Evicted", Has: details{Values: []string{"MemoryPressure DiskPressure"}}, Wording: bundletest.InSummary},
 		{Name: "evicted for a reason of its own", On: bundletest.OOMPod, Edit: bundletest.WithStatus("somebody said so\x1b[2J"), Want: []string{"evicted-node-pressure@ likely"}},
 		{Name: "failed for another reason", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithStatus(bundletest.LowOnMemory), func(b *bundletest.Bundle) { b.Pod().Status.Reason = "Terminated" }), Want: none},

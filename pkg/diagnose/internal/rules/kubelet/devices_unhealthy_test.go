@@ -19,7 +19,7 @@ func devicesFamily() bundletest.Family {
 			b.Pods = append(b.Pods, plugin)
 		}
 	}
-	recorded := bundletest.Recorded("numa4-k61/bundle", "mill", "one")
+	recorded := bundletest.Recorded("recordings/numa4-k61/bundle", "mill", "one")
 	return bundletest.Family{Name: "devices", Codes: []report.Code{report.DevicesUnhealthy}, Cases: []bundletest.RuleCase{
 		{Name: "no devices", On: recorded, Node: true},
 		{Name: "all are healthy", On: recorded, Node: true, Edit: gpus("3", "3")},

@@ -20,7 +20,7 @@ func startsFamily() bundletest.Family {
 	set := func(fields map[string]any) func(*bundletest.Bundle) {
 		return func(b *bundletest.Bundle) { b.SetKubeletConfig(fields) }
 	}
-	numa4 := bundletest.Recorded("numa4-k61/bundle", "mill", "one")
+	numa4 := bundletest.Recorded("recordings/numa4-k61/bundle", "mill", "one")
 	f := bundletest.Family{Name: "kubelet start", Codes: []report.Code{
 		report.ReservedMemoryMismatch, report.TooManyNUMANodes, report.KubeletCheckpointInvalid, report.KubeletConfigInvalid,
 	}}

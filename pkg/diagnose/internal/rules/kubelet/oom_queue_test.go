@@ -18,10 +18,10 @@ func reservedFamily() bundletest.Family {
 	return bundletest.Family{Name: "reserved CPUs", Codes: []report.Code{report.ReservedInSharedPool}, Cases: []bundletest.RuleCase{
 		{Name: "on the node's report", On: bundletest.ThrottledPod, Node: true, Want: []string{here}, Text: []string{"The reserved CPUs 0-1 are part of the shared pool 0-1,6-7", `"value":"not set"`}},
 		{Name: "half of the pool is not most of it", On: bundletest.ThrottledPod, Want: nil},
-		{Name: "most of the pool", On: bundletest.Recorded("numa4-k61/bundle", "mill", "throttled"), Want: []string{inApp}, Text: []string{"of which 0,4 are reserved", "only 1 CPU (5)"}},
-		{Name: "a container with CPUs of its own", On: bundletest.Recorded("numa4-k61/bundle", "mill", "one"), Want: nil},
+		{Name: "most of the pool", On: bundletest.Recorded("recordings/numa4-k61/bundle", "mill", "throttled"), Want: []string{inApp}, Text: []string{"of which 0,4 are reserved", "only 1 CPU (5)"}},
+		{Name: "a container with CPUs of its own", On: bundletest.Recorded("recordings/numa4-k61/bundle", "mill", "one"), Want: nil},
 		{Name: "several containers that share", On: bundletest.TwoAppPod, Want: []string{here}, Text: []string{"Containers a and b run"}},
-		{Name: "a pod that was refused", On: bundletest.Recorded("numa4-k61/bundle", "mill", "four"), Want: nil},
+		{Name: "a pod that was refused", On: bundletest.Recorded("recordings/numa4-k61/bundle", "mill", "four"), Want: nil},
 		{Name: "strict reservation", On: bundletest.ThrottledPod, Node: true, Edit: noChecksum("6-7", "true", `{"x":{"c":"2-5"}}`), Want: nil},
 		{Name: "strict reservation, and the pool has them all the same", On: bundletest.ThrottledPod, Node: true, Edit: noChecksum("0-1,6-7", "true", `{"x":{"c":"2-5"}}`), Want: nil},
 		{Name: "CPUs that the machine does not have", On: bundletest.ThrottledPod, Node: true, Edit: noChecksum("0-1,6-15", "false", `{"x":{"c":"2-5"}}`), Want: nil},

@@ -24,19 +24,19 @@ type edit = func(*bundletest.Bundle)
 
 // Recordings of real programs, which have no command lines.
 var (
-	jvmInBackOff   = bundletest.Recorded("701-jvm-xmx-in-entrypoint/bundle", "shop", "orders-5f96b984fc-b69rx")                          // 192Mi
-	leakBeforeKill = bundletest.Recorded("705-python-leak/bundle-a", "shop", "feed-67b5cb76ff-4qw2f")                                    // 96Mi
-	leakAfterKill  = bundletest.Recorded("705-python-leak/bundle-b", "shop", "feed-5bb49657d6-lpcqr")                                    // 192Mi
-	gunicorn       = bundletest.Recorded("706-gunicorn-workers-by-node-cpus/bundle", "shop", "portal-bff48db55-j8jhv")                   // 128Mi
-	redis          = bundletest.Recorded("707-redis-without-maxmemory/bundle", "shop", "carts-0")                                        // 128Mi
-	postgres       = bundletest.Recorded("709-postgres-shared-buffers/bundle", "shop", "ledger-0")                                       // 128Mi
-	largeStart     = bundletest.Recorded("712-start-needs-five-times/bundle-a", "shop", "ranker-b6dd99d65-dfwl7")                        // 64Mi
-	fullJVM        = bundletest.Recorded("724-healthy-pretouched-jvm/bundle-b", "shop", "catalog-6988b759cc-wfkj8")                      // 364Mi
-	phpWorkers     = bundletest.Recorded("901-php-fpm-max-children/bundle", "shop", "storefront-66cdf85b47-nshng")                       // 128Mi
-	mariaDB        = bundletest.Recorded("902-mariadb-pool-thrashes/bundle", "shop", "members-0")                                        // 256Mi
-	execProbe      = bundletest.Recorded("908-exec-probe-doubles-memory/bundle", "shop", "payroll-8f686fd8b-vz94h")                      // 128Mi
-	mappedFile     = bundletest.Recorded("911-mapped-database-thrashes/bundle", "shop", "lookup-7c55f6bf4d-rslqg")                       // 64Mi
-	haproxy        = bundletest.Recorded("933-haproxy-sized-by-open-files/bundle", "argocd", "argocd-redis-ha-haproxy-7d4b8c9f65-x3l8p") // 512Mi
+	jvmInBackOff   = bundletest.Recorded("memory/jvm-xmx-in-entrypoint/bundle", "shop", "orders-5f96b984fc-b69rx")                          // 192Mi
+	leakBeforeKill = bundletest.Recorded("memory/python-leak/bundle-a", "shop", "feed-67b5cb76ff-4qw2f")                                    // 96Mi
+	leakAfterKill  = bundletest.Recorded("memory/python-leak/bundle-b", "shop", "feed-5bb49657d6-lpcqr")                                    // 192Mi
+	gunicorn       = bundletest.Recorded("memory/gunicorn-workers-by-node-cpus/bundle", "shop", "portal-bff48db55-j8jhv")                   // 128Mi
+	redis          = bundletest.Recorded("memory/redis-without-maxmemory/bundle", "shop", "carts-0")                                        // 128Mi
+	postgres       = bundletest.Recorded("memory/postgres-shared-buffers/bundle", "shop", "ledger-0")                                       // 128Mi
+	largeStart     = bundletest.Recorded("memory/startup-needs-five-times-the-limit/bundle-a", "shop", "ranker-b6dd99d65-dfwl7")            // 64Mi
+	fullJVM        = bundletest.Recorded("memory/healthy-pretouched-jvm/bundle-b", "shop", "catalog-6988b759cc-wfkj8")                      // 364Mi
+	phpWorkers     = bundletest.Recorded("memory/php-fpm-max-children/bundle", "shop", "storefront-66cdf85b47-nshng")                       // 128Mi
+	mariaDB        = bundletest.Recorded("memory/mariadb-pool-thrashes/bundle", "shop", "members-0")                                        // 256Mi
+	execProbe      = bundletest.Recorded("memory/exec-probe-causes-the-oom-kill/bundle", "shop", "payroll-8f686fd8b-vz94h")                 // 128Mi
+	mappedFile     = bundletest.Recorded("memory/mapped-database-thrashes/bundle", "shop", "lookup-7c55f6bf4d-rslqg")                       // 64Mi
+	haproxy        = bundletest.Recorded("memory/haproxy-sized-by-open-files/bundle", "argocd", "argocd-redis-ha-haproxy-7d4b8c9f65-x3l8p") // 512Mi
 )
 
 func env(name, value string) edit {
@@ -331,7 +331,7 @@ func TestHolder(t *testing.T) {
 }
 
 func TestKillOfReplacedPod(t *testing.T) {
-	replaced := bundletest.Recorded("925-vm-overhead-too-small/bundle-restarted", "vms", "virt-launcher-build-1-k4r7s")
+	replaced := bundletest.Recorded("memory/vm-overhead-too-small/bundle-restarted", "vms", "virt-launcher-build-1-k4r7s")
 	for name, c := range map[string]struct {
 		edit edit
 		want bool

@@ -73,7 +73,7 @@ func memoryFilesFamily() bundletest.Family {
 			b.Put(bundletest.PodGroup, "memory.low", "33554432")
 		}, Want: nil},
 		{Name: "memory.oom.group off by hand", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.Put("app", "memory.oom.group", "0") }, Want: []string{app}},
-		{Name: "memory.oom.group off by singleProcessOOMKill", On: bundletest.Recorded("numa4-k61/bundle", "mill", "child-oom"), Want: nil},
+		{Name: "memory.oom.group off by singleProcessOOMKill", On: bundletest.Recorded("recordings/numa4-k61/bundle", "mill", "child-oom"), Want: nil},
 		{Name: "text of no meaning", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.Put("app", "memory.max", strings.Repeat("9", 40)) }, Want: nil},
 		{Name: "a pod that has ended", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
 			b.Pod().Status.Phase = corev1.PodSucceeded

@@ -203,7 +203,7 @@ func memoryPressureFamily() bundletest.Family {
 			b.OneReading()
 			b.Drop("app", "memory.pressure")
 		}), Want: []string{"memory-healthy@ likely"}},
-		{Name: "no limit", On: bundletest.Recorded("smt2-k612/bundle", "shop", "besteffort"), Want: []string{well}},
+		{Name: "no limit", On: bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "besteffort"), Want: []string{well}},
 		{Name: "a Java machine whose heap is too large", On: bundletest.CachePod, Edit: after(heap(120<<20), func(b *bundletest.Bundle) {
 			b.Container("app").Env = []corev1.EnvVar{{Name: "JAVA_TOOL_OPTIONS", Value: "-Dpassword=hunter2 -Xmx100m"}}
 			b.Processes("app", bundletest.Process{Name: "java", Command: "java", AnonMiB: 120})

@@ -16,10 +16,10 @@ import (
 
 // Recorded pods with OOM kills.
 var (
-	initPod    = bundletest.Recorded("smt2-k612/bundle", "shop", "oom-init")  // init container migrate, 64Mi; app, 64Mi
-	tmpfsPod   = bundletest.Recorded("smt2-k612/bundle", "shop", "oom-tmpfs") // cannot start: 59 of 64Mi are tmpfs
-	childPod   = bundletest.Recorded("numa4-k61/bundle", "mill", "child-oom") // two children killed, the container lives on
-	sigkillPod = bundletest.Recorded("smt2-k612/bundle", "shop", "sigkill")   // exit 137 after a liveness probe, no OOM
+	initPod    = bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "oom-init")  // init container migrate, 64Mi; app, 64Mi
+	tmpfsPod   = bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "oom-tmpfs") // cannot start: 59 of 64Mi are tmpfs
+	childPod   = bundletest.Recorded("recordings/numa4-k61/bundle", "mill", "child-oom") // two children killed, the container lives on
+	sigkillPod = bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "sigkill")   // exit 137 after a liveness probe, no OOM
 )
 
 // nodeID is that of a container which is a node.

@@ -24,8 +24,8 @@ func TestSiblingsTellWhatIsNeeded(t *testing.T) {
 		"up to its own limit": {"314572800", "7", "is a guess", "memory=512Mi"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			b := bundletest.Recorded("smt2-k612/bundle", "shop", "oom")(t)
-			well := bundletest.Recorded("smt2-k612/bundle", "shop", "burst")(t)
+			b := bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "oom")(t)
+			well := bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "burst")(t)
 			well.Put("app", "memory.peak", c.peak+"\n")
 			well.Put("app", "memory.events", "low 0\nhigh 0\nmax "+c.met+"\noom 0\noom_kill 0\noom_group_kill 0\n")
 			maps.Copy(b.Files, well.Files)

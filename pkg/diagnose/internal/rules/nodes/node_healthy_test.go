@@ -9,7 +9,7 @@ import (
 )
 
 func TestUnreadSources(t *testing.T) {
-	b := bundletest.Recorded("numa4-k61/bundle", "mill", "one")(t)
+	b := bundletest.Recorded("recordings/numa4-k61/bundle", "mill", "one")(t)
 	b.Forget(b.Root("var/lib/kubelet"))
 	b.Forget(b.Root("sys/devices/system"))
 	b.ForgetTree()

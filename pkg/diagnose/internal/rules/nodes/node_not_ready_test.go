@@ -13,7 +13,7 @@ import (
 )
 
 func notReadyFamily() bundletest.Family {
-	recorded := bundletest.Recorded("numa4-k61/bundle", "mill", "one")
+	recorded := bundletest.Recorded("recordings/numa4-k61/bundle", "mill", "one")
 	// Without its configuration, which a kubelet that is down does not serve.
 	down := func(lines ...string) func(*bundletest.Bundle) {
 		return bundletest.InOrder(bundletest.KubeletDown, func(b *bundletest.Bundle) {
@@ -158,7 +158,7 @@ func notReadyFamily() bundletest.Family {
 }
 
 func impairedFamily() bundletest.Family {
-	recorded := bundletest.Recorded("numa4-k61/bundle", "mill", "one")
+	recorded := bundletest.Recorded("recordings/numa4-k61/bundle", "mill", "one")
 	const impaired = "node-impaired@ proven"
 	condition := func(name corev1.NodeConditionType, reason, message string, before time.Duration) func(*bundletest.Bundle) {
 		return func(b *bundletest.Bundle) {
@@ -210,7 +210,7 @@ func cordonedFamily() bundletest.Family {
 	cordoned := func(edit func(*corev1.Node)) func(*bundletest.Bundle) {
 		return func(b *bundletest.Bundle) { b.Object().Spec.Unschedulable = true; edit(b.Object()) }
 	}
-	recorded := bundletest.Recorded("numa4-k61/bundle", "mill", "one")
+	recorded := bundletest.Recorded("recordings/numa4-k61/bundle", "mill", "one")
 	want := []string{"node-cordoned@ proven"}
 	return bundletest.Family{Name: "cordoned", Codes: []report.Code{report.NodeCordoned}, Cases: []bundletest.RuleCase{
 		{Name: "it is not", On: recorded, Node: true},

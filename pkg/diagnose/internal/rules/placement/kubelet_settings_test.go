@@ -47,7 +47,7 @@ func TestSettingsAreCheckedByReplay(t *testing.T) {
 }
 
 func TestSplitBeyondOneNUMANode(t *testing.T) {
-	b := bundletest.Recorded("numa4-k61/bundle", "mill", "wide")(t)
+	b := bundletest.Recorded("recordings/numa4-k61/bundle", "mill", "wide")(t)
 	f := found(t, b, report.NUMASplit)
 	if first := f.Remedies[0].Steps; f.Reason != exceedsNUMANode || f.Confidence != report.Proven || !first.Runnable() || first.Effect() != change.Reads {
 		t.Errorf("the first fix must change nothing: %+v", f)

@@ -27,10 +27,10 @@ func poolsFamily() bundletest.Family {
 		report.ExclusiveCPUs, report.SharedNotGuaranteed, report.SharedFractionalCPU, report.SharedNoLimit, report.SharedPodLevel, report.SharedPolicyNone, report.SidecarBreaksGuaranteed,
 	}, Cases: []bundletest.RuleCase{
 		{Name: "2 whole CPUs of a Guaranteed pod", On: bundletest.ExclusivePod, Want: []string{"exclusive-cpus@app proven"}, Text: []string{"CPUs 2-3 on NUMA node 0, 1 of 1 core whole", "268435456"}},
-		{Name: "one CPU", On: bundletest.Recorded("numa4-k61/bundle", "mill", "one"), Want: []string{"exclusive-cpus@app proven"}, Text: []string{"exclusive CPU 1 on NUMA node 0"}},
-		{Name: "CPUs of two NUMA nodes", On: bundletest.Recorded("numa4-k61/bundle", "mill", "wide"), Want: []string{"exclusive-cpus@app proven"}, Text: []string{"NUMA nodes 1,3", "4 of 4 cores whole"}},
+		{Name: "one CPU", On: bundletest.Recorded("recordings/numa4-k61/bundle", "mill", "one"), Want: []string{"exclusive-cpus@app proven"}, Text: []string{"exclusive CPU 1 on NUMA node 0"}},
+		{Name: "CPUs of two NUMA nodes", On: bundletest.Recorded("recordings/numa4-k61/bundle", "mill", "wide"), Want: []string{"exclusive-cpus@app proven"}, Text: []string{"NUMA nodes 1,3", "4 of 4 cores whole"}},
 		{Name: "not Guaranteed", On: bundletest.ThrottledPod, Want: []string{"shared-pool-not-guaranteed@app proven"}, Text: []string{"Burstable", "cpu: request 10m, limit 50m"}},
-		{Name: "BestEffort", On: bundletest.Recorded("smt2-k612/bundle", "shop", "besteffort"), Want: []string{"shared-pool-not-guaranteed@app proven"}},
+		{Name: "BestEffort", On: bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "besteffort"), Want: []string{"shared-pool-not-guaranteed@app proven"}},
 		{Name: "200m of a Guaranteed pod", On: bundletest.FractionPod, Want: []string{"shared-pool-fractional-cpu@app proven"}, Text: []string{"0-1,6-7"}},
 		{Name: "1500m of a Guaranteed pod", On: bundletest.FractionPod, Edit: func(b *bundletest.Bundle) {
 			b.Status("app").AllocatedResources = bundletest.Amounts("cpu", "1500m", "memory", "128Mi")

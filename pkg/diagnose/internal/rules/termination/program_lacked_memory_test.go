@@ -21,9 +21,9 @@ func TestLogNamesWhatRanOut(t *testing.T) {
 		segment  = `ERROR:  could not resize shared memory segment "/PostgreSQL.38" to 134483968 bytes: No space left on device`
 	)
 	// Recordings of real programs: the first two have a limit of 512Mi, the third of 768Mi.
-	java := bundletest.Recorded("702-jvm-default-heap/bundle-a", "shop", "billing-6644d68d9-z4r42")
-	node := bundletest.Recorded("704-node-heap-abort-as-pid-1/bundle-a", "shop", "render-6f9f98bbb7-pgnlw")
-	postgres := bundletest.Recorded("710-postgres-dev-shm/bundle", "shop", "reports-0")
+	java := bundletest.Recorded("memory/jvm-default-heap/bundle-a", "shop", "billing-6644d68d9-z4r42")
+	node := bundletest.Recorded("memory/nodejs-heap-abort-as-pid-1/bundle-a", "shop", "render-6f9f98bbb7-pgnlw")
+	postgres := bundletest.Recorded("memory/postgres-dev-shm/bundle", "shop", "reports-0")
 	env := func(name, value string) func(*bundletest.Bundle) {
 		return func(b *bundletest.Bundle) { b.Container("app").Env = []corev1.EnvVar{{Name: name, Value: value}} }
 	}
@@ -102,7 +102,7 @@ func TestEveryFailureInALogIsUsed(t *testing.T) {
 		program.WorkerBooted, program.WorkerTimeout, program.NginxWorkerStarted, program.RedisStarted, program.RedisSaveStarted, program.RedisSaveFinished,
 		program.RedisCopyOnWrite, program.RedisDatasetLoaded, program.PostgresStarted, program.BusError,
 	}
-	exited := bundletest.Recorded("702-jvm-default-heap/bundle-a", "shop", "billing-6644d68d9-z4r42")(t)
+	exited := bundletest.Recorded("memory/jvm-default-heap/bundle-a", "shop", "billing-6644d68d9-z4r42")(t)
 	for _, s := range program.Signatures {
 		if slices.Contains(others, s.Reason) {
 			continue

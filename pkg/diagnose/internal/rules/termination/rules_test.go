@@ -17,9 +17,9 @@ import (
 
 // Recorded pods.
 var (
-	initPod    = bundletest.Recorded("smt2-k612/bundle", "shop", "oom-init")  // init container migrate, 64Mi; app, 64Mi
-	tmpfsPod   = bundletest.Recorded("smt2-k612/bundle", "shop", "oom-tmpfs") // cannot start: 59 of 64Mi are tmpfs
-	sigkillPod = bundletest.Recorded("smt2-k612/bundle", "shop", "sigkill")   // exit 137 after a liveness probe, no OOM
+	initPod    = bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "oom-init")  // init container migrate, 64Mi; app, 64Mi
+	tmpfsPod   = bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "oom-tmpfs") // cannot start: 59 of 64Mi are tmpfs
+	sigkillPod = bundletest.Recorded("recordings/smt2-k612/bundle", "shop", "sigkill")   // exit 137 after a liveness probe, no OOM
 )
 
 type details = bundletest.Details
