@@ -89,21 +89,41 @@ func (o *verifyOptions) watchNodes(ctx context.Context) (*snapshot.Snapshot, err
 
 func (w *nodeWatcher) progress() diagnose.WatchProgress { return w.latest }
 
+// poll reads the cluster. The first reading waits for an autoscaler that a fix has restarted.
 func (w *nodeWatcher) poll(ctx context.Context) (retry bool, err error) {
+	const pause = 5 * time.Second
+	for waited := time.Duration(0); ; waited += pause {
+		err = w.observe(ctx)
+		var restart interface{ AutoscalerMayRestart() }
+		if w.objects != nil || !errors.As(err, &restart) || waited >= min(w.cluster.timeout, time.Minute) {
+			return err != nil, err
+		}
+		if waited == 0 {
+			w.printStatus("No pool was found. Waiting up to a minute, because Cluster Autoscaler may be restarting.")
+		}
+		select {
+		case <-ctx.Done():
+			return false, err
+		case <-w.after(pause):
+		}
+	}
+}
+
+func (w *nodeWatcher) observe(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, w.cluster.timeout)
 	defer cancel()
 	want := collect.Request{Removal: collect.WholeCluster, NodeUsage: true, Plan: true, Context: w.cluster.contextName(),
 		Tool: collect.ToolName + " " + versionInfo().Version, Now: time.Now()}
 	s, _, err := collect.Collect(ctx, w.client, want)
 	if err != nil {
-		return true, err
+		return err
 	}
 	progress, err := w.observer.Observe(s)
 	if err != nil {
-		return true, err
+		return err
 	}
 	w.latest = progress
 	w.objects = s
 	w.minInterval = min(4*time.Since(want.Now), mostInterval) // spares the API server of a large cluster
-	return false, nil
+	return nil
 }

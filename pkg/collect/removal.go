@@ -169,6 +169,9 @@ func (c *collector) removal(ctx context.Context, want Request) {
 	if served && c.store.anyContains("events", amiDrift) { // the drifted NodeClaims may be gone
 		c.listNodeClasses(ctx, nodeclass.EC2)
 	}
+	if served {
+		c.readCronRuns(ctx)
+	}
 	c.readEmptiedNodeEvents(ctx, want.NodeUsage)
 }
 

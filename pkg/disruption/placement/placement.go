@@ -41,6 +41,9 @@ type Known struct {
 	Groups []NodeGroup
 
 	Passing Passing
+	// LongestTimers has the nodes on which pods keep starting and ending, each with the longest consolidateAfter that lets Karpenter act
+	// in between. A longer timer never elapses there, and any other counts as elapsed.
+	LongestTimers map[string]time.Duration
 
 	// Record makes a settlement keep a [Record] of each command.
 	Record bool

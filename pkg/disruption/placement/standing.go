@@ -75,7 +75,10 @@ func (s *simulator) methodBlockers(h *host, state *candidateState) []disruption.
 	method := methods[slices.IndexFunc(methods, func(m disruption.Method) bool { return m.Reason == state.reason() })]
 	out := slices.DeleteFunc(s.cluster.Filter(method, &disruption.Candidate{Node: h.node, Pool: h.pool.NodePool, Empty: state.empty}),
 		func(b disruption.Blocker) bool { return b.Check == disruption.CheckNotConsolidatable })
-	timer := disruption.TimerOf(h.pool.NodePool, h.node.NodeClaim, s.known.Now)
+	timer, restarts := s.timerOf(h.pool.NodePool, h.node)
+	if restarts {
+		return append(out, disruption.Blocker{Check: disruption.CheckNotConsolidatable})
+	}
 	if !h.launched && (timer.State == disruption.TimerRunning || timer.State == disruption.TimerNotInitialized) {
 		out = append(out, disruption.Blocker{Check: disruption.CheckNotConsolidatable, Until: timer.Ends})
 	}

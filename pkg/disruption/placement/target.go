@@ -9,6 +9,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/internal/requirement"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 )
 
 // target is a node that stays, as a place for pods.
@@ -121,7 +122,26 @@ func (p *Planner) timerRemaining(n *disruption.Node) time.Duration {
 	if pool == nil || n.NodeClaim == nil {
 		return 0
 	}
-	return disruption.TimerOf(pool, n.NodeClaim, p.known.Now).Remaining(p.known.Now)
+	timer, _ := p.timerOf(pool, n)
+	return timer.Remaining(p.known.Now)
+}
+
+// timerOf returns the node's consolidateAfter timer, and whether it keeps restarting. Such a timer has always just begun.
+func (p *Planner) timerOf(pool *karpenter.NodePool, n *disruption.Node) (timer disruption.Timer, restarts bool) {
+	now := p.known.Now
+	timer = disruption.TimerOf(pool, n.NodeClaim, now)
+	if len(p.known.LongestTimers) == 0 || timer.Start.IsZero() {
+		return timer, false
+	}
+	longest, busy := p.known.LongestTimers[n.Name()]
+	after := timer.Ends.Sub(timer.Start)
+	if busy && after > longest {
+		return disruption.Timer{State: disruption.TimerRunning, Start: now, Ends: now.Add(after)}, true
+	}
+	if busy {
+		timer.State = disruption.TimerElapsed
+	}
+	return timer, false
 }
 
 func isTerminal(pod *corev1.Pod) bool {

@@ -51,7 +51,7 @@ func TestVerify(t *testing.T) {
 	if _, err := exec.LookPath("kubectl"); err != nil {
 		prerequisite.Missing(t, "there is no kubectl to run the printed commands with")
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 3*limit)
+	ctx, cancel := context.WithTimeout(t.Context(), 5*limit)
 	defer cancel()
 	c := start(ctx, t)
 	var score sampleScore
@@ -69,6 +69,11 @@ func TestVerify(t *testing.T) {
 		})
 	}
 	all.Go(func() { t.Run("window", func(t *testing.T) { verifyClosedWindow(ctx, t, c) }) })
+	all.Wait()
+	// These keep Karpenter busy, which would delay the tutorials.
+	all.Go(func() { t.Run("cronjob", func(t *testing.T) { verifyBesideCronJob(ctx, t, c) }) })
+	all.Go(func() { t.Run("neighbor", func(t *testing.T) { verifyBesideStatefulSet(ctx, t, c) }) })
+	all.Go(func() { t.Run("churn", func(t *testing.T) { verifyChurnFix(ctx, t, c) }) })
 	all.Wait()
 	t.Logf("%d of %d samples have the true final size, and %d call a working pool blocked", score.rightSize.Load(), score.all.Load(), score.blocked.Load())
 	if 100*score.rightSize.Load() < 95*score.all.Load() || score.blocked.Load() > 0 {
@@ -121,15 +126,7 @@ func (scenario tutorial) follow(ctx context.Context, t *testing.T, c *cluster, s
 	if scenario.ofNode {
 		subject = "node/" + before[0]
 	}
-	answer := c.reports(ctx, t, scenario.name, "explain", subject, "--access=api")[0].Answer
-	if answer.Code != scenario.code || answer.Fix == nil || answer.Fix.Verify == "" {
-		t.Fatalf("want %s with a verify command, got %s: %+v", scenario.code, answer.Code, answer.Fix)
-	}
-	fix := answer.Fix
-	t.Logf("%s\n%s\n%s", fix.Summary, fix.Command, fix.Verify)
-	if control := c.expectVerdict(ctx, t, fix.Verify, noderes.StateFailing); control.Answer.Code != scenario.code {
-		t.Errorf("the control fails with %s", control.Answer.Code)
-	}
+	fix := c.failingFix(ctx, t, scenario.name, subject, scenario.code)
 	c.paste(ctx, t, fix.Command)
 
 	var verified atomic.Bool
@@ -237,4 +234,19 @@ func (c *cluster) paste(ctx context.Context, t *testing.T, command string) {
 	if out, err := shell.CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v\n%s", command, err, out)
 	}
+}
+
+// failingFix returns the fix that explain prints, and checks that its verify fails as long as it is not applied.
+func (c *cluster) failingFix(ctx context.Context, t *testing.T, name, subject string, code noderes.Code) *noderes.Fix {
+	t.Helper()
+	answer := c.reports(ctx, t, name, "explain", subject, "--access=api")[0].Answer
+	if answer.Code != code || answer.Fix == nil || answer.Fix.Verify == "" {
+		t.Fatalf("want %s with a verify command, got %s: %+v", code, answer.Code, answer.Fix)
+	}
+	fix := answer.Fix
+	t.Logf("%s\n%s\n%s", fix.Summary, fix.Command, fix.Verify)
+	if control := c.expectVerdict(ctx, t, fix.Verify, noderes.StateFailing); control.Answer.Code != code {
+		t.Errorf("the control fails with %s", control.Answer.Code)
+	}
+	return fix
 }

@@ -1,7 +1,7 @@
 # What kwok does: nodes become and stay Ready, but for those with the label shaken; pods run at once and are deleted at once. Objects
 # that were recorded keep what a kubelet wrote: their nodes are Ready already, and their pods have a start time. No node can pull the
 # image missing:1, and pods with the image pending:1 do not start. Nodes lack room for pods whose image is called so, OutOfcpu and
-# OutOfmemory, if they request any CPU, and OutOfpods.
+# OutOfmemory, if they request any CPU, and OutOfpods. Pods with the image finishes:1 succeed after 5 seconds.
 apiVersion: kwok.x-k8s.io/v1alpha1
 kind: Stage
 metadata:
@@ -111,3 +111,25 @@ spec:
       - {key: .metadata.deletionTimestamp, operator: Exists}
   next:
     delete: true
+---
+apiVersion: kwok.x-k8s.io/v1alpha1
+kind: Stage
+metadata:
+  name: pod-finished
+spec:
+  resourceRef: {apiGroup: v1, kind: Pod}
+  selector:
+    matchExpressions:
+      - {key: .metadata.deletionTimestamp, operator: DoesNotExist}
+      - {key: .status.phase, operator: In, values: [Running]}
+      - {key: '.spec.containers.[0].image', operator: In, values: ["finishes:1"]}
+  delay: {durationMilliseconds: 5000}
+  next:
+    statusTemplate: |
+      phase: Succeeded
+      containerStatuses:
+        - name: app
+          image: finishes:1
+          ready: false
+          restartCount: 0
+          state: {terminated: {reason: Completed, exitCode: 0, finishedAt: {{ Now | Quote }}}}

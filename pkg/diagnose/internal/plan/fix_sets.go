@@ -70,6 +70,10 @@ func (s *fixSet) removesProtection() bool {
 	return s.level.needsOwner && (s.level.tier > routine || s.level.risk.Rank() > report.LowerRequests.Rank())
 }
 
+func (s *fixSet) changesWholeCluster() bool {
+	return slices.ContainsFunc(s.fixes, func(candidate *candidateFix) bool { return candidate.risk == report.ClusterSetting })
+}
+
 // changeCount returns the number of fixes in the fix set, which is used to rank fix sets by saving per change. A fix set that can be
 // applied in part, such as lowering the requests of many workloads, counts as one change.
 func (s *fixSet) changeCount() float64 {

@@ -86,7 +86,7 @@ func (s *search) reachesGoal(before *forecast, set *fixSet, after *forecast) boo
 	// A saving on other nodes than the target nodes can depend on the order in which the autoscaler acts. It does not justify
 	// removing a protection, and if it is small and removes no node, it may only be a different bin packing.
 	mustFreeTargetNode := set.removesProtection() || (effect.Saving < s.minStepSaving && effect.Saves.Nodes == 0)
-	return effect.Saving >= s.goal.minSaving && (!mustFreeTargetNode || after.removesAny(set.targetNodes))
+	return effect.Saving >= s.goal.minSaving && s.helpsAskedPools(effect) && (!mustFreeTargetNode || after.removesAny(set.targetNodes))
 }
 
 // freesTargetNode reports whether a fix set reaches the goal of a search for one node. effect is the difference between the forecasts
@@ -104,7 +104,12 @@ func (s *search) freesTargetNode(before *forecast, set *fixSet, after *forecast,
 // savesEnough reports whether the forecast after saves at least the goal's minimum, compared with before. after may be nil.
 func (s *search) savesEnough(before, after *forecast) bool {
 	e := s.effect(before, after)
-	return e.Worthwhile && e.Saving >= s.goal.minSaving
+	return e.Worthwhile && e.Saving >= s.goal.minSaving && s.helpsAskedPools(e)
+}
+
+// helpsAskedPools reports whether one of the pools that the search is limited to gains. A setting of the cluster may help only others.
+func (s *search) helpsAskedPools(effect scaledown.Effect) bool {
+	return len(s.pools) == 0 || effect.Helps(s.cluster, s.pools)
 }
 
 // removableAlone reports whether the autoscaler would remove the target node in f if that were its only candidate. The full forecast may

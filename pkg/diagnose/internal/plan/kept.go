@@ -61,6 +61,9 @@ func karpenterCauses(fixer *scaledown.Fixer, v *placement.Verdict) (causes []rep
 		if len(b.Pods)+len(b.PDBs) > 0 {
 			cause.Key = b.Object()
 		}
+		if b.Check == scaledown.CheckTimerRestarts {
+			cause.Key = b.Key
+		}
 		if !slices.Contains(causes, cause) {
 			causes = append(causes, cause)
 		}

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -142,9 +143,36 @@ func (s *search) nextFixSet(current *forecast, stepsTaken int) (*fixSet, *foreca
 			continue
 		}
 		s.markTriedBefore(current, tried)
+		if best != nil && s.node == "" && best.changesWholeCluster() {
+			return s.preferLiftedBlocker(current, best, after)
+		}
 		return best, after
 	}
 	return nil, nil
+}
+
+// preferLiftedBlocker returns a fix set that only lifts blockers, if it saves as much in the same pools as a setting for the whole cluster.
+// Otherwise it returns the setting.
+func (s *search) preferLiftedBlocker(current *forecast, setting *fixSet, withSetting *forecast) (*fixSet, *forecast) {
+	effect := s.effect(current, withSetting)
+	pools := map[string]bool{}
+	for _, node := range effect.Frees {
+		pools[scaledown.PoolOf(s.cluster, node)] = true
+	}
+	isInPools := func(node string) bool { return pools[scaledown.PoolOf(s.cluster, node)] }
+	enough := effect.Saving - s.minDifference
+	tries := s.limits.followUps
+	for _, set := range s.candidateFixSets(current).fixSets {
+		isRival := set.onlyUnblocks && set.level.tier < lastResort && !set.changesWholeCluster() && set.nodeCost >= enough
+		if !isRival || tries == 0 || !slices.ContainsFunc(slices.Collect(maps.Keys(set.targetNodes)), isInPools) {
+			continue
+		}
+		tries--
+		if rival, after := s.tryFixSet(current, set); rival != nil && s.saving(current, after) >= enough {
+			return rival, after
+		}
+	}
+	return setting, withSetting
 }
 
 // markTriedBefore records which of the fix sets that were tried from a forecast can be postponed in later steps: those that failed, and

@@ -156,6 +156,11 @@ func (s summary) notes() []screen.Row {
 	if doubt := scaledown.DoubtText(s.plan.Forecast); doubt != "" && s.leadsWithForecast() {
 		remarks = append(remarks, screen.Note.Row(doubt))
 	}
+	restarts := slices.IndexFunc(s.plan.Kept, func(cause report.PlanKept) bool { return cause.Reason == scaledown.ReasonTimerRestarts })
+	if hasOtherTable := len(s.plan.Steps) > 0 || s.leadsWithForecast(); hasOtherTable && restarts >= 0 {
+		cause := s.plan.Kept[restarts]
+		remarks = append(remarks, screen.Note.Row(cause.Key+" keeps restarting consolidateAfter on "+check.Plural(cause.Nodes, "node")+": see explain nodepool."))
+	}
 	if s.plan.Bounded {
 		remarks = append(remarks, screen.Note.Row(compose.SearchStopped))
 	}

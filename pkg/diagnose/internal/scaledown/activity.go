@@ -3,6 +3,7 @@ package scaledown
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -17,12 +18,14 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Activity is the account of what Karpenter does to a NodePool, as far as its objects and events record it. [StepsOfPools] has what the
-// forecast adds.
+// Activity is the account of what an autoscaler does to a NodePool or node group, as far as objects and events record it. [StepsOfPools]
+// has what the forecast adds.
 type Activity struct {
 	// Departures begin with the nodes that are gone, the oldest first.
 	Departures []Departure
 
+	// Removals are those that began within the time range of the events, the oldest first.
+	Removals []turnover.Disruption
 	// staying are the nodes that are not being removed.
 	staying []*disruption.Node
 }
@@ -39,9 +42,13 @@ type activities struct {
 	byClaim map[string]Departure
 }
 
-// ActivityOf returns the account of a NodePool, which is empty for any other name. It simulates nothing.
+// ActivityOf returns the account of a NodePool or node group, which is empty for any other name. It needs no forecast.
 func ActivityOf(c *Cluster, pool string) *Activity {
-	return cmp.Or(activitiesOf(c).byPool[pool], &Activity{})
+	accounts := activitiesOf(c).byPool
+	if accounts[pool] == nil {
+		accounts[pool] = groupActivity(c, pool)
+	}
+	return accounts[pool]
 }
 
 // DepartureOf returns a node's entry in the account of its pool. It has no stage if the node is not marked to leave.
@@ -97,7 +104,7 @@ type activityReader struct {
 }
 
 func (r activityReader) read(past *turnover.Pool, members []*disruption.Node) *Activity {
-	activity := &Activity{}
+	activity := &Activity{Removals: past.Recent}
 	recorded := map[string]turnover.Disruption{}
 	for _, removal := range past.Recent {
 		recorded[removal.NodeClaim] = removal
@@ -232,6 +239,8 @@ func (d Departure) CauseText() string {
 		return "Drifted: the NodePool, its node class or the image changed"
 	case d.Reason == turnover.Underutilized:
 		return "Underutilized: consolidation found a cheaper place for the pods"
+	case d.Reason == turnover.ScaleDown:
+		return "Cluster Autoscaler found " + d.Node + " unneeded"
 	case turnover.Forceful(d.Reason) && d.Reason != turnover.Unhealthy:
 		return string(d.Reason) + ", which disruption budgets do not limit"
 	}
@@ -241,4 +250,24 @@ func (d Departure) CauseText() string {
 // InStage returns the departures in one stage.
 func InStage(departures []Departure, stage report.DepartureStage) []Departure {
 	return slices.DeleteFunc(slices.Clone(departures), func(d Departure) bool { return d.Stage != stage })
+}
+
+// QuietSince returns the time since which no node has left. Events cover an hour. Beyond that, a replacement would show as a newer node.
+func (a *Activity) QuietSince(now time.Time) (since time.Time) {
+	const eventTTL = time.Hour
+	if len(InStage(a.Departures, report.StageLeaving)) > 0 {
+		return now
+	}
+	if len(a.Removals) > 0 {
+		return a.Removals[len(a.Removals)-1].At
+	}
+	for _, node := range a.staying {
+		if node.Node != nil && node.Node.CreationTimestamp.After(since) {
+			since = node.Node.CreationTimestamp.Time
+		}
+	}
+	if since.IsZero() || now.Sub(since) < eventTTL {
+		return now.Add(-eventTTL)
+	}
+	return since
 }

@@ -20,7 +20,7 @@ type Wave struct {
 // A scale-down is no replacement.
 func (a *Activity) Wave() (wave Wave, found bool) {
 	wave.Departures = MostCommonReason(slices.DeleteFunc(slices.Clone(a.Departures), func(d Departure) bool {
-		return d.Reason == turnover.Empty || d.IsAnnounced()
+		return d.Reason == turnover.Empty || d.Reason == turnover.ScaleDown || d.IsAnnounced()
 	}))
 	if len(wave.Departures) == 0 {
 		return wave, false

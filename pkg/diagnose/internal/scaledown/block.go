@@ -27,7 +27,8 @@ type Block struct {
 	Pods  []*corev1.Pod
 	Holds []placement.Hold
 	PDBs  []*policyv1.PodDisruptionBudget
-	// Key is the disruption reason of a budget, the resource of a limit, or the key of a scheduling constraint.
+	// Key is the disruption reason of a budget, the resource of a limit, the key of a scheduling constraint, or the workload that
+	// restarts a timer.
 	Key string
 	// Until is when it ends by itself; zero if it does not.
 	Until time.Time
@@ -81,6 +82,9 @@ func (b Block) Cause() Cause {
 func (f *Fixer) BlocksOf(n *disruption.Node, failed []disruption.Blocker) (blocks []Block) {
 	for _, blocker := range failed {
 		b := Block{Check: Check(blocker.Check), Node: n, Until: blocker.Until}
+		if blocker.Check == disruption.CheckNotConsolidatable && f.ChurnOn(n) != nil {
+			b = f.RestartBlock(n)
+		}
 		if i := slices.IndexFunc(n.Pods, func(p *corev1.Pod) bool { return p.Name == blocker.Pod.Name && p.Namespace == blocker.Pod.Namespace }); i >= 0 {
 			b.Pods = []*corev1.Pod{n.Pods[i]}
 		}

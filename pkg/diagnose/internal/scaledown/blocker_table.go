@@ -12,12 +12,13 @@ type Check string
 
 // The checks that pkg/disruption reports in other ways than by name.
 const (
-	CheckBudget       Check = "DisruptionBudget"
-	CheckBudgetOfOne  Check = "BudgetOfOne"
-	CheckPreference   Check = "Preference"
-	CheckDeadNode     Check = "DeadNode"
-	CheckNotSimulated Check = "NotSimulated"
-	CheckNotReplaced  Check = "DriftNotReplaced"
+	CheckBudget        Check = "DisruptionBudget"
+	CheckBudgetOfOne   Check = "BudgetOfOne"
+	CheckTimerRestarts Check = "TimerKeepsRestarting"
+	CheckPreference    Check = "Preference"
+	CheckDeadNode      Check = "DeadNode"
+	CheckNotSimulated  Check = "NotSimulated"
+	CheckNotReplaced   Check = "DriftNotReplaced"
 )
 
 // Blocker is a row of the table of blockers, which the rules, plan and scan read.
@@ -74,6 +75,8 @@ var blockers = map[Check]Blocker{
 		Headline: "karpenter.sh/do-not-disrupt is set on %s", Fixes: (*Fixer).unprotectNode},
 	Check(disruption.CheckNotConsolidatable): {Code: report.ConsolidateAfterRunning, Name: "consolidateAfter has not elapsed", Ends: "the timer elapses",
 		Headline: "consolidateAfter has not elapsed on %s"},
+	CheckTimerRestarts: {Code: report.ConsolidateAfterRunning, Name: "consolidateAfter keeps restarting", NameOf: "%s restarts consolidateAfter",
+		Ends: "the timer is shortened", Fixes: (*Fixer).shortenRestartingTimer},
 	Check(disruption.CheckNoNodePoolLabel): {Code: report.NodePoolNotFound, Name: "no NodePool label", Ends: "the label is restored",
 		Fixes: (*Fixer).restorePoolLabel},
 	Check(disruption.CheckNotInitialized):       {Code: report.NodeClaimNotInitialized, Name: "the NodeClaim is not initialized", Ends: "the node initializes"},

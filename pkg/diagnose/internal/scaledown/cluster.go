@@ -77,6 +77,7 @@ type Cluster struct {
 	turnovers                *turnovers
 	spreads                  map[spreadID][]int
 	activities               *activities
+	churn                    map[string]*PodChurn // by node
 	recovering               map[*policyv1.PodDisruptionBudget]bool
 
 	// Of a variant: the cluster that it is made from, and whether its edits change scheduling.

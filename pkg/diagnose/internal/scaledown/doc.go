@@ -10,7 +10,9 @@
 //   - Where a managed object is edited: [RedirectToSource].
 //   - The advice for an operator's PodDisruptionBudget, and the injector of a volume: operators.go and [InjectorOf].
 //   - Every fix of disruption budgets, and the week that it shows: [BudgetPatch] and [WithBudgets].
-//   - The nodes that left a NodePool, are leaving or are marked to leave: [ActivityOf].
+//   - The nodes that left a pool, are leaving or are marked to leave: [ActivityOf].
+//   - The pods that could run in a pool: [ScopeOf].
+//   - The pods that keep restarting consolidateAfter: [Overlay.ChurnOn].
 //   - Whether a NodePool's limits keep pods Pending: [LimitHoldOf].
 //   - Whether turnover is so high that no fix may add evictions: package turnover, asked through HasDisruptiveTurnover.
 package scaledown

@@ -70,3 +70,16 @@ func (e Effect) HourlySaving() *float64 {
 // EndsSmaller reports whether the edits save something, or the cluster shrinks even without them. If neither holds, a node that the edits
 // free is only replaced by a new one.
 func (e Effect) EndsSmaller() bool { return e.Worthwhile || e.Shrinks }
+
+// Helps reports whether the edits make one of the pools smaller or cheaper, or replace its drifted nodes.
+func (e Effect) Helps(c *Cluster, pools []string) bool {
+	if !e.Known {
+		return false
+	}
+	without := SettledStates(c, e.without)
+	with := SettledStates(c, e.with)
+	return slices.ContainsFunc(pools, func(pool string) bool {
+		_, gains := TargetBetween(without[pool], with[pool])
+		return gains
+	})
+}

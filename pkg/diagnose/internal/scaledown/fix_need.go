@@ -74,8 +74,8 @@ func (f *Fixer) placementFix(pod *corev1.Pod, action string, podSpecPatch any, r
 	return []FixOption{{Remedy: f.origin.PatchTemplate(pod, podSpecPatch, r), Target: WorkloadName(pod), Action: action}}
 }
 
-// hasLongConsolidateAfterWait reports whether any node is still waiting for a consolidateAfter longer than passing.Timer.
-// The result is cached.
+// hasLongConsolidateAfterWait reports whether any node is still waiting for a consolidateAfter longer than passing.Timer, or for
+// one that keeps restarting. The result is cached.
 func (f *Fixer) hasLongConsolidateAfterWait() bool {
 	if f.longWaitCache == nil {
 		f.longWaitCache = new(slices.ContainsFunc(f.Cluster.Nodes, func(n *disruption.Node) bool {
@@ -84,6 +84,9 @@ func (f *Fixer) hasLongConsolidateAfterWait() bool {
 				return false
 			}
 			after := pool.Disruption().ConsolidateAfter.Duration
+			if f.ChurnOn(n) != nil {
+				return true
+			}
 			return after > passing.Timer && f.Known.Now.Sub(disruption.TimerOf(pool, n.NodeClaim, f.Known.Now).Start) < after
 		}))
 	}
@@ -96,6 +99,11 @@ func (f *Fixer) shortenConsolidateAfter(b Block) []FixOption {
 	destinations, _ := f.simulator().AfterTimers(b.Node)
 	if len(destinations) == 0 {
 		return nil
+	}
+	for _, destination := range destinations {
+		if f.ChurnOn(destination) != nil {
+			return f.shortenRestartingTimer(f.RestartBlock(destination))
+		}
 	}
 	pool := f.poolOf(destinations[0])
 	if pool == nil || pool.Disruption().ConsolidateAfter.Duration <= passing.Timer || slices.ContainsFunc(destinations, func(n *disruption.Node) bool { return f.poolOf(n) != pool }) {

@@ -44,11 +44,12 @@ func (*Fixer) consolidateUnderutilized(b Block) []FixOption {
 	return []FixOption{newPoolFix(pool.Name, string(karpenter.WhenEmptyOrUnderutilized), r)}
 }
 
-// enableConsolidation returns the fix that changes consolidateAfter from Never to 5m.
-func (*Fixer) enableConsolidation(b Block) []FixOption {
-	return []FixOption{newPoolFix(b.Pool.Name, "consolidateAfter 5m, not Never", check.Remedy{
-		Summary:  "Set consolidateAfter to a duration, such as 5m.",
-		Steps:    patchPoolSpec(b.Pool.Name, "5m", "disruption", "consolidateAfter"),
+// enableConsolidation returns the fix that changes consolidateAfter from Never to a duration.
+func (f *Fixer) enableConsolidation(b Block) []FixOption {
+	timer := FormatDuration(cmp.Or(f.timerBetweenPods(b.Pool), usualTimer))
+	return []FixOption{newPoolFix(b.Pool.Name, "consolidateAfter "+timer+", not Never", check.Remedy{
+		Summary:  "Set consolidateAfter to a duration, such as " + timer + ".",
+		Steps:    patchPoolSpec(b.Pool.Name, timer, "disruption", "consolidateAfter"),
 		Effect:   "each node's timer then starts at its last pod event; drift, expiration and repair are not affected",
 		Cautions: report.Warn(report.CautionRestart, "Every node without a pod event for that long becomes a candidate immediately, subject to disruption budgets and other blockers."),
 	})}

@@ -131,7 +131,7 @@ func (f *Fixer) ID(b Block) BlockID {
 				id.detail += pod.Name + " "
 			}
 		}
-	case b.Check == Check(placement.ByConsolidateAfter): // the new value depends on where the pods of this node would go
+	case b.Check == Check(placement.ByConsolidateAfter), b.Check == CheckTimerRestarts: // the new value depends on where the pods of this node would go
 		id.detail = b.Node.Name()
 	case len(b.Pods) > 0:
 		id.detail = b.Node.Name() + " " + b.Pods[0].Name

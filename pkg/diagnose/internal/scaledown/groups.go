@@ -87,11 +87,25 @@ func (g *Groups) assignNodes() {
 			unmatched.Nodes = append(unmatched.Nodes, n.Node.Name)
 		}
 	}
+	for i := range status {
+		g.discountLeavingNodes(&g.All[i], status[i])
+	}
 	if len(unmatched.Nodes) == 0 {
 		return
 	}
 	unmatched.Removable += g.removableUnmatchedNodes(status)
 	g.All = append(g.All, unmatched)
+}
+
+// discountLeavingNodes lowers what a group may lose while nodes are drained, because its target size falls only afterwards.
+func (g *Groups) discountLeavingNodes(group *placement.NodeGroup, status autoscaler.Group) {
+	staying := max(status.Health.Total, int64(len(group.Nodes)))
+	for _, name := range group.Nodes {
+		if _, leaving := g.cluster.scaleDownStart(g.cluster.NodeNamed(name).State); leaving {
+			staying--
+			group.Removable = int(min(int64(group.Removable), max(staying-status.Min, 0)))
+		}
+	}
 }
 
 // removableUnmatchedNodes returns how many of the nodes without a known group may be removed. Each group contributes the nodes that its

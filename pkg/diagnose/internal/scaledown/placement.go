@@ -73,6 +73,7 @@ func (c *Cluster) PlacementInputs() placement.Known {
 	known := placement.Known{Now: c.At, NodesUnknown: c.NodesErr != nil, NodeClaimsUnknown: c.ClaimsErr != nil, PodsUnknown: c.PodsErr != nil, PoolsUnknown: c.PoolsErr != nil}
 	c.readKarpenterSettings(&known)
 	known.Passing = c.transientStates()
+	known.LongestTimers = c.longestTimers()
 	known.Sizes = c.Metrics.Sizes
 	known.Available = c.Metrics.Available
 	known.PDBsUnknown = c.PDBsErr != nil

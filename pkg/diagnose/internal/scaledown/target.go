@@ -7,9 +7,11 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
@@ -19,12 +21,13 @@ import (
 // Measure is what a [Target] counts.
 type Measure string
 
-// The measures of a pool, and Gone for a node. ByCost is in dollars a month.
+// The measures of a pool, and Gone for a node. ByCost is in dollars a month, and ByQuiet in minutes without a removal.
 const (
 	ByNodes   Measure = "nodes"
 	ByCPUs    Measure = "cpus"
 	ByCost    Measure = "cost"
 	ByDrifted Measure = "drifted"
+	ByQuiet   Measure = "quiet"
 	Gone      Measure = "gone"
 )
 
@@ -42,6 +45,13 @@ func ParseTarget(text string) (Target, error) {
 	if text == "" || text == string(Gone) {
 		return Target{Measure: Measure(text)}, nil
 	}
+	if value, isQuiet := strings.CutPrefix(text, string(ByQuiet)+"="); isQuiet {
+		quiet, err := time.ParseDuration(value)
+		if err != nil || quiet <= 0 || quiet%time.Minute != 0 {
+			return Target{}, errors.New("use whole minutes or hours, such as quiet=10m")
+		}
+		return QuietTarget(quiet), nil
+	}
 	if match := targetPattern().FindStringSubmatch(text); match != nil {
 		expected, _ := strconv.Atoi(match[2])
 		accepted, _ := strconv.Atoi(cmp.Or(match[3], match[2]))
@@ -49,13 +59,24 @@ func ParseTarget(text string) (Target, error) {
 			return Target{Measure(match[1]), expected, accepted}, nil
 		}
 	}
-	return Target{}, errors.New("use gone for a node, and nodes, cpus, cost or drifted with a number or a range for a pool, such as nodes=3")
+	return Target{}, errors.New("use gone for a node, and nodes, cpus, cost or drifted with a number or a range for a pool, such as nodes=3, or quiet=10m")
 }
+
+// QuietTarget returns the target that no node leaves for some minutes.
+func QuietTarget(quiet time.Duration) Target {
+	minutes := int(quiet / time.Minute)
+	return Target{ByQuiet, minutes, minutes}
+}
+
+// Quiet returns the time of a [QuietTarget].
+func (t Target) Quiet() time.Duration { return time.Duration(t.Expected) * time.Minute }
 
 func (t Target) String() string {
 	switch {
 	case t.Measure == "", t.Measure == Gone:
 		return string(t.Measure)
+	case t.Measure == ByQuiet:
+		return string(ByQuiet) + "=" + FormatDuration(t.Quiet())
 	case t.Accepted > t.Expected:
 		return fmt.Sprintf("%s=%d-%d", t.Measure, t.Expected, t.Accepted)
 	}
@@ -120,6 +141,11 @@ func VerifyCommand(resource, name string, target Target, watch time.Duration) ch
 // VerifyNode returns the command that confirms a fix which frees a node from the time starts, or at once if that is zero.
 func VerifyNode(c *Cluster, node string, starts time.Time) string {
 	return VerifyCommand("node", node, Target{Measure: Gone}, timeToRemove(c, []string{node}, starts)).String()
+}
+
+// VerifyQuiet returns the command that confirms a fix of high turnover. It leaves time for a removal that has already begun.
+func VerifyQuiet(pool string, quiet time.Duration) string {
+	return VerifyCommand("nodepool", pool, QuietTarget(quiet), min(quiet+passing.Join, 30*time.Minute)).String()
 }
 
 // VerifyPool returns the command that confirms the effect of a fix, or "" if no pool gains. It watches the preferred pool, or else the one

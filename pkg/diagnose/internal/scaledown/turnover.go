@@ -67,7 +67,7 @@ func groupTurnover(c *Cluster, name string) *turnover.Pool {
 		names := shortGroupNames(all)
 		var history *prometheus.Autoscaler
 		history, t.groupHistoryErr = prometheus.ReadAutoscaler(c.Snap.File, c.options.Since, c.options.Until)
-		for i, p := range turnover.ReadGroups(c.Snap, all, history, c.At) {
+		for i, p := range turnover.ReadGroups(c.Snap, all, removedNodeGroups(c), history, c.At) {
 			p.NodePool = names[i]
 			t.groups[all[i].Name] = p
 		}

@@ -1,7 +1,6 @@
 package scaledowntest
 
 import (
-	"fmt"
 	"testing"
 	"time"
 
@@ -62,14 +61,6 @@ func TestConsolidateAfterRunning(t *testing.T) {
 	job := func(p *corev1.Pod) {
 		p.OwnerReferences[0].APIVersion, p.OwnerReferences[0].Kind, p.OwnerReferences[0].Name = "batch/v1", "Job", "report-29401234"
 	}
-	// busy has a pod that ends every 20 s, the last of them 15 s ago.
-	busy := func() *world {
-		w := quiet(15 * time.Second)
-		for i := range 5 {
-			w.pod("x", fmt.Sprintf("p%d", i), job, ended(15*time.Second+time.Duration(i)*20*time.Second), bound(time.Hour))
-		}
-		return w
-	}
 	checkRules(t, []ruleCase{
 		{name: "a second left", world: quiet(29 * time.Second), want: []string{running},
 			has: details{Values: []string{"2026-07-14T09:00:01Z 1s", "consolidateAfter 30s", "2026-07-14T08:59:31Z"}, Arithmetic: []string{"2026-07-14T08:59:31Z + 30s = 2026-07-14T09:00:01Z 2026-07-14T09:00:00Z - 2026-07-14T08:59:31Z = 29s 30s"}}},
@@ -100,14 +91,10 @@ func TestConsolidateAfterRunning(t *testing.T) {
 			has: details{Values: []string{"Consolidatable True"}, Evidence: []string{"status.conditions[Consolidatable]=True"}}, wording: bundletest.InEvidence},
 		{name: "a condition of later", world: edited(recorded(10*time.Second), with(karpenter.ConditionConsolidatable, "True", "x", "", -20*time.Second)), want: []string{running},
 			has: details{Evidence: []string{"status.conditions[Consolidatable]=True"}}, wording: bundletest.InEvidence},
-		{name: "a pool that is never quiet", world: busy(), want: []string{running},
-			has: details{Values: []string{"5 2026-07-14T08:58:25Z 2026-07-14T08:59:45Z 20s 30s", "10s"}, Edits: []string{"disruption.consolidateAfter=10s"}}},
 		{name: "no node of the pool is quiet for so long", world: newWorld().pool("a", consolidateAfter(10*time.Minute)).node("a", "x", waiting, recorded(10*time.Second)).node("a", "y", waiting, recorded(9*time.Second)).node("a", "z", waiting, recorded(8*time.Second)), want: []string{running},
 			has: details{Values: []string{"3", "consolidateAfter"}}, wording: bundletest.InFigures},
 		{name: "another node is", world: quiet(10*time.Second).node("a", "y", waiting, recorded(9*time.Second)).node("a", "z", waiting, recorded(time.Hour)), want: []string{running},
 			wording: bundletest.InRemedies},
-		{name: "a pool that was quiet for as long once", world: busy().pod("x", "old", job, ended(3*time.Minute), bound(125*time.Second)), want: []string{running},
-			hasNot: details{Edits: []string{"disruption.consolidateAfter=10s"}}, wording: bundletest.InArithmetic},
 	}, report.ConsolidateAfterRunning)
 	checkRules(t, []ruleCase{
 		{name: "a clock that ran out a minute ago, and no condition", world: quiet(90 * time.Second), gap: "condition Consolidatable"},

@@ -163,7 +163,7 @@ func TestTurnoverBrakes(t *testing.T) {
 		{"consolidation", steady(2).cycling("", "Underutilized"), "Underutilized", `"consolidateAfter":"4h"`},
 		{"consolidation that was slowed", steady(2, func(p *karpenter.NodePool) { p.Spec.Disruption.ConsolidationPolicy = karpenter.WhenEmpty }).cycling("", "Underutilized"), "Underutilized", ""},
 		{"drift", steady(2).cycling("Drifted", "Drifted"), "Drifted", `"reasons":["Drifted"],"schedule":"0 6 * * *"`},
-		{"drift with closed nights", steady(2, budgets("0 0 * * *", 6*time.Hour)).cycling("Drifted", "Drifted"), "Drifted", `"schedule":"0 10 * * *"`},
+		{"drift with closed nights", steady(2, budgets("0 0 * * *", 6*time.Hour)).cycling("Drifted", "Drifted"), "Drifted", ""},
 		{"drift within a window", steady(2, budgets("0 10 * * *", 20*time.Hour)).cycling("Drifted", "Drifted"), "Drifted", ""},
 		{"image drift", image, "Drifted", "al2023@v20260701"},
 		{"expiration", steady(2, expiring(10*time.Hour)), "Expired", `"expireAfter":"168h"`},
@@ -191,8 +191,8 @@ func TestTurnoverBrakes(t *testing.T) {
 }
 
 func TestBrakeCost(t *testing.T) {
-	// Four removals are followed by a launch 4 minutes later: a node of $0.20 an hour is absent for 16 minutes of the hour.
-	if c := steady(2).cycling("", "Underutilized").explainPool(t).Answer.Fix.Check; *c.HourlyCost != 0.053333 {
+	// Four removals are followed by a launch 4 minutes later: a node of $0.20 an hour is absent for 16 of the loop's 52 minutes.
+	if c := steady(2).cycling("", "Underutilized").explainPool(t).Answer.Fix.Check; *c.HourlyCost != 0.061538 {
 		t.Errorf("absent nodes: %v", *c.HourlyCost)
 	}
 	w := steady(2).cycling("", "Underutilized")

@@ -26,8 +26,11 @@ func caMinSize(node *Node) []check.Finding {
 	if node.AllAtMinimum() {
 		g = node.OneOf[0] // every group that the node can be in is at its minimum, so any of them serves as the example
 	}
-	if g == nil || !node.verdict.Barred(placement.MinSizeReached) || !atMinimum(*g) {
+	if g == nil || !node.verdict.Barred(placement.MinSizeReached) {
 		return nil
+	}
+	if !atMinimum(*g) {
+		return node.minimumAfterRemovals(*g)
 	}
 	f := node.groupMinSizeFinding(*g)
 	f.Subject = node.Subject()
@@ -42,6 +45,22 @@ func caMinSize(node *Node) []check.Finding {
 	if node.neededByPods() {
 		f.Remedies = []check.Remedy{check.NoChange("The node's pods keep it with a lower minimum size too.")}
 	}
+	return []check.Finding{f}
+}
+
+// minimumAfterRemovals reports a node whose group reaches its minimum size with the nodes that are leaving.
+func (n *Node) minimumAfterRemovals(g autoscaler.Group) []check.Finding {
+	leaving := len(scaledown.InStage(scaledown.ActivityOf(n.Cluster.Cluster, g.Name).Departures, report.StageLeaving))
+	if leaving == 0 {
+		return nil
+	}
+	f := n.groupMinSizeFinding(g)
+	f.Subject = n.Subject()
+	f.Cap(check.MinConfidence(report.Likely, n.Belongs)) // a removal can fail
+	f.Headline = fmt.Sprintf("with %s leaving, the node group reaches its minimum size of %d", check.Plural(leaving, "node"), g.Min)
+	f.Summary = fmt.Sprintf("%s is not scaled down: %s.", n.qualifiedTitle(), f.Headline)
+	f.Arithmetic = ""
+	f.Remedies = []check.Remedy{check.Wait("Whether a lower minimum would free this node depends on where the evicted pods go.")}
 	return []check.Finding{f}
 }
 

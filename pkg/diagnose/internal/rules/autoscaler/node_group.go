@@ -187,7 +187,9 @@ func (n *Node) findingsForGroupReport(found []check.Finding) (decisive, informat
 // dropUselessMinSizeFixes withdraws the advice to lower the minimum size of a group whose nodes are all needed for their pods.
 func dropUselessMinSizeFixes(findings []check.Finding, members []*Node) {
 	for i, f := range findings {
-		isRemovableMember := func(node *Node) bool { return GroupSubject(*node.Group) == f.Subject && !node.neededByPods() }
+		isRemovableMember := func(node *Node) bool {
+			return GroupSubject(*node.Group) == f.Subject && !node.IsBeingRemoved() && !node.neededByPods()
+		}
 		if isGroupMinSizeFinding(f) && !slices.ContainsFunc(members, isRemovableMember) {
 			findings[i].Severity = report.Info
 			findings[i].Remedies = []check.Remedy{check.NoChange("The pods keep every node with a lower minimum size too.")}

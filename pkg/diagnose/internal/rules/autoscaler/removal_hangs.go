@@ -11,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
@@ -148,6 +149,7 @@ func beingRemovedFinding(node *Node) check.Finding {
 		fmt.Sprintf("%s is being removed by the Cluster Autoscaler%s: it evicts the pods and then deletes the instance, or removes the taint if that fails.", node.Title(), when),
 		node.Field("spec.taints", check.Truncate(taint.ToString(), 200), "set when the Cluster Autoscaler begins to remove the node"))
 	f.Headline = "Cluster Autoscaler is scaling down the node"
+	f.Passing = passing.Within(placement.LateRemoval, since, node.At)
 	if !since.IsZero() && !since.After(node.At) {
 		f.Headline += ", started " + scaledown.FormatDuration(node.At.Sub(since)) + " ago"
 	}

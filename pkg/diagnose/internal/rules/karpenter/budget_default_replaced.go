@@ -49,6 +49,9 @@ func budgetDefaultReplaced(p *Pool) []check.Finding {
 		return []check.Finding{f}
 	}
 	edit, fixable := addLimits(w, unlimited, true)
+	if slices.ContainsFunc(unlimited, func(reason karpenter.Reason) bool { return edit.week.Blocked(reason) != w.Blocked(reason) }) {
+		f.ShortFix = "block all other times"
+	}
 	if isOnlyEmptyReason(unlimited) {
 		f.Severity = report.Info // no pod moves
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/budget"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/week"
+	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 // weekEdit is a changed week, and what the change is for.
@@ -96,6 +97,24 @@ func (p *Pool) sharedWarningFix(own weekEdit) check.Remedy {
 		return p.editor.patchFix(own)
 	}
 	return *p.allFixes
+}
+
+// BudgetCorrection returns the fix that the budgets command gives a NodePool, if the mistakes that it corrects let more nodes leave for
+// a reason at some time. No other advice may write a budget for that reason then.
+func (c *Cluster) BudgetCorrection(pool string, reason report.Reason, at time.Time) []check.Remedy {
+	p := c.poolOf(c.Karpenter.Pools[pool])
+	state, limited := p.budgets.stateOf(karpenter.Reason(reason))
+	if !limited || p.budgets.hasInvalid() || p.Object.Spec.Disruption == nil {
+		return nil
+	}
+	fix := p.sharedWarningFix(p.corrector.applyCorrections(weekEdit{week: p.Week()}))
+	nodes := max(len(p.Members), 1)
+	allowed := p.editor.budgetsAfter(fix).Allowed(state.Reason, nodes, at).Allowed
+	if allowed >= p.Spec.Allowed(state.Reason, nodes, at).Allowed {
+		return nil
+	}
+	fix.Short = "correct the budgets"
+	return []check.Remedy{fix}
 }
 
 // blockerFix returns the fix for budgets that block. The budgets command also includes the other corrections; explain only removes the

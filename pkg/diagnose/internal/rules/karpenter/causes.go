@@ -58,7 +58,9 @@ func (n *nodeCase) causes() []scaledown.Cause {
 			add(n.block(scaledown.Check(r.check)).Cause())
 		}
 	}
-	if n.pool != nil && n.timer().State == disruption.TimerRunning && !n.timer().Start.IsZero() {
+	if n.timerChurn() != nil {
+		add(n.fixer().RestartBlock(n.State).Cause())
+	} else if n.pool != nil && n.timer().State == disruption.TimerRunning && !n.timer().Start.IsZero() {
 		timer := n.block(scaledown.Check(disruption.CheckNotConsolidatable))
 		timer.Until = n.timer().Ends
 		add(timer.Cause())

@@ -34,6 +34,9 @@ func consolidateAfterRunning(n *nodeCase) []check.Finding {
 	if timer.Start.IsZero() {
 		return nil // off, or by a time that nobody wrote down
 	}
+	if churn := n.timerChurn(); churn != nil {
+		return []check.Finding{n.timerKeepsRestarting(churn)}
+	}
 	condition := claim.Condition(karpenter.ConditionConsolidatable)
 	if timer.State != disruption.TimerRunning {
 		n.lateCondition(timer, condition)
@@ -63,7 +66,7 @@ func consolidateAfterRunning(n *nodeCase) []check.Finding {
 		f.Figures = []report.Figure{report.FigureCause.Row("The debug pod of an earlier kubectl noderes run restarted the timer.")}
 		f.Remedies = []check.Remedy{{Summary: "Look at this node with --access=api, which starts no pod and lets the timer elapse.", Steps: change.ExplainNode(n.State.Name()).Flags("--access=api")}}
 	} else {
-		n.explainGaps(&f, after.Duration)
+		n.busyPool(&f)
 		restarts := report.Figure{Name: "timer", ShownAs: screen.Detail, Text: "the timer restarts whenever a pod is added to or removed from the node"}
 		if len(f.Remedies) == 0 {
 			restarts = report.Figure{Name: "next", Text: "wait; adding or removing a pod on the node restarts the timer", Wide: true}
@@ -111,51 +114,12 @@ func (n *nodeCase) timerStart(timer disruption.Timer) (string, []report.Evidence
 		return "the last pod event, of a pod that could not be identified, was", because
 	}
 	by := ""
-	if m := maker(e.pod); m != "" {
+	if m := maker(e.Pod); m != "" {
 		by = " of " + m
 	}
-	seen := scaledown.PodFieldEvidence(e.pod, "status", e.what+" at "+check.UTC(e.at), "the pod event that matches lastPodEventTime")
-	seen.At = metav1.NewTime(e.at)
-	return fmt.Sprintf("pod %s/%s%s %s", e.pod.Namespace, e.pod.Name, by, e.what), append(because, seen)
-}
-
-// explainGaps says how long the node was quiet between the pod events that are
-// still known. Where it was never quiet for long enough, it will not be.
-func (n *nodeCase) explainGaps(f *check.Finding, after time.Duration) {
-	if !n.pool.outlivedTimer(n.State.NodeClaim) {
-		return
-	}
-	events := n.podEvents()
-	if since := n.State.NodeClaim.Status.LastPodEventTime.Add(-4 * after); after < 1<<60 {
-		for len(events) > 0 && events[0].at.Before(since) {
-			events = events[1:]
-		}
-	}
-	if len(events) < 3 || isOneRollout(events) {
-		n.busyPool(f)
-		return
-	}
-	longest := time.Duration(0)
-	for i := 1; i < len(events); i++ {
-		longest = max(longest, events[i].at.Sub(events[i-1].at))
-	}
-	first, last := events[0], events[len(events)-1]
-	f.Arithmetic += fmt.Sprintf("; the longest interval between the %d known pod events from %s to %s was %s", len(events), check.UTC(first.at), check.UTC(last.at), scaledown.FormatDuration(longest))
-	if longest >= after {
-		return
-	}
-	f.Arithmetic += fmt.Sprintf(", less than %s", scaledown.FormatDuration(after))
-	shorter, found := timerWithin(longest)
-	if !found {
-		f.Remedies = []check.Remedy{{Summary: "Move short-lived pods to another NodePool. They come and go too often for any consolidateAfter."}}
-		return
-	}
-	f.Remedies = []check.Remedy{{
-		Summary:  fmt.Sprintf("Lower consolidateAfter to %s. The longest interval between pod events was %s.", scaledown.FormatDuration(shorter), scaledown.FormatDuration(longest)),
-		Steps:    n.pool.editor.patchSpec(scaledown.FormatDuration(shorter), "disruption", "consolidateAfter"),
-		Effect:   fmt.Sprintf("with %s the timer would have elapsed once between the known pod events", scaledown.FormatDuration(shorter)),
-		Cautions: report.Warn(report.CautionSideEffect, "This applies to every node in the NodePool, and may make others consolidation candidates."),
-	}, check.Instead(moveShortLived)}
+	seen := scaledown.PodFieldEvidence(e.Pod, "status", e.What+" at "+check.UTC(e.At), "the pod event that matches lastPodEventTime")
+	seen.At = metav1.NewTime(e.At)
+	return fmt.Sprintf("pod %s/%s%s %s", e.Pod.Namespace, e.Pod.Name, by, e.What), append(because, seen)
 }
 
 // outlivedTimer reports whether a node is so old that its timer would have elapsed without later pod events. The timer of a newer node runs
@@ -169,25 +133,13 @@ func (p *Pool) outlivedTimer(claim *karpenter.NodeClaim) bool {
 	return !claim.Status.LastPodEventTime.IsZero() && p.Cluster.At.Sub(settled) >= p.Object.Disruption().ConsolidateAfter.Duration
 }
 
-// roundTimers are the values that a fix gives consolidateAfter, the longest first.
-var roundTimers = []time.Duration{12 * time.Hour, 8 * time.Hour, 4 * time.Hour, 2 * time.Hour, time.Hour, 30 * time.Minute, 15 * time.Minute, 10 * time.Minute,
-	5 * time.Minute, 2 * time.Minute, time.Minute, 30 * time.Second, 10 * time.Second}
-
-// timerWithin returns the longest round consolidateAfter that leaves a quarter of a quiet interval. The next interval will differ, and
-// Karpenter needs time to act after the timer has elapsed.
-func timerWithin(quiet time.Duration) (timer time.Duration, found bool) {
-	for _, timer := range roundTimers {
-		if timer <= quiet-quiet/4 {
-			return timer, true
-		}
-	}
-	return 0, false
-}
-
 // busyPool says where no node of the pool is quiet for long enough: then it is not this node's
 // pods that came by chance, and waiting does not help.
 func (n *nodeCase) busyPool(f *check.Finding) {
 	const several = 3
+	if !n.pool.outlivedTimer(n.State.NodeClaim) {
+		return
+	}
 	if hasShortTimer(n.pool.Object) { // it runs on every node after any rollout or scale-in
 		return
 	}
@@ -209,7 +161,7 @@ func (n *nodeCase) busyPool(f *check.Finding) {
 	}
 	f.Figures = append(f.Figures, report.FigureNote.Row(fmt.Sprintf("Pod churn has reset the timer on %s of the NodePool.", nodes)))
 	f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("If this continues, shorten consolidateAfter in NodePool %s.", n.pool.Object.Name),
-		Cautions: report.Warn(report.CautionSideEffect, "This applies to every node in the NodePool.")}, check.Instead(moveShortLived)}
+		Cautions: report.Warn(report.CautionSideEffect, "This applies to every node in the NodePool.")}, check.Instead(scaledown.MoveShortLived)}
 }
 
 // lateCondition notes that a clock has run out and Karpenter has not said so:
@@ -223,5 +175,3 @@ func (n *nodeCase) lateCondition(timer disruption.Timer, condition *metav1.Condi
 	n.Gaps.AddText("condition Consolidatable", fmt.Sprintf("absent from NodeClaim %s, although consolidateAfter elapsed at %s", n.State.NodeClaim.Name, check.UTC(timer.Ends)),
 		"Karpenter follows the condition: either the bundle omits it, or the controller has not reconciled the NodeClaim since", "collect complete NodeClaims, and check that Karpenter is running")
 }
-
-const moveShortLived = "To leave consolidateAfter unchanged, move short-lived pods to another NodePool."

@@ -49,15 +49,19 @@ func (n *nodeCase) destinationConsolidateAfter(need *placement.Need, destination
 		f.Arithmetic += "; the first node that fits the pod becomes a destination at " + check.UTC(until)
 	}
 	f.Figures = []report.Figure{report.FigureCause.Row(fmt.Sprintf("Karpenter moves no pod to a node that had a pod added or removed within consolidateAfter. That lasts until at least %s.", n.Clock(until)))}
+	if busy := n.restartingDestination(destinations); busy != nil {
+		f.Headline = "the pods fit only on nodes whose consolidateAfter keeps restarting"
+		f.Figures = []report.Figure{report.FigureCause.Row("On " + busy.Name() + ", " + n.fixer().ChurnOn(busy).Text())}
+	}
 	f.Remedies = n.fixer().Remedies(scaledown.ConstraintBlock(n.State, need))
 	return []check.Finding{f}
 }
 
 // waitsForDestination reports whether a destination's consolidateAfter is still running when this node's own has elapsed.
 func (n *nodeCase) waitsForDestination(destinations []*disruption.Node) bool {
-	return n.priceMatters() && slices.ContainsFunc(destinations, func(to *disruption.Node) bool {
+	return n.priceMatters() && n.timerChurn() == nil && slices.ContainsFunc(destinations, func(to *disruption.Node) bool {
 		own := n.timer()
-		return own.State != disruption.TimerRunning || n.nodeOf(to).timer().Ends.After(own.Ends)
+		return own.State != disruption.TimerRunning || n.nodeOf(to).timer().Ends.After(own.Ends) || n.nodeOf(to).timerChurn() != nil
 	})
 }
 

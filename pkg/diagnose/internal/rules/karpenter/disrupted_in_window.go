@@ -20,10 +20,7 @@ func init() { budgetRule(disruptedInWindow, report.DisruptedInWindow) }
 
 // recentDisruptions returns the pool's disruptions that events and NodeClaims still show, oldest first.
 func (p *Pool) recentDisruptions() []turnover.Disruption {
-	if pool := scaledown.TurnoverOf(p.Cluster.Cluster, p.Object.Name); pool != nil {
-		return pool.Recent
-	}
-	return nil
+	return scaledown.ActivityOf(p.Cluster.Cluster, p.Object.Name).Removals
 }
 
 // limitsReason reports whether budgets limit disruptions for a reason.

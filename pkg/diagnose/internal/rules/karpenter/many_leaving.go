@@ -63,13 +63,21 @@ func fewerAtOnceFixes(p *Pool, reason report.Reason) []check.Remedy {
 		return []check.Remedy{{Summary: "Set expireAfter: Never in the NodePool, and renew its nodes by drift, which budgets do limit.", Short: "replace nodes by drift",
 			Cautions: report.Warn(report.CautionRestart, "That change drifts the present nodes, which keep their expireAfter.")}}
 	}
+	if corrections := p.BudgetCorrection(p.Object.Name, reason, p.At); len(corrections) > 0 {
+		return corrections
+	}
 	state, limited := p.budgets.stateOf(karpenter.Reason(reason))
 	allowsHalf := limited && state.Allowance.Allowed >= max(2, state.Usage.Total/2)
 	if !allowsHalf || reason == turnover.Empty {
 		return nil
 	}
 	summary := fmt.Sprintf("Unless this pace is intended, limit %s to %s of nodes at a time. Drains that have begun continue.", reason, week.Default)
-	fix := p.editor.patchFix(weekEdit{p.Week().Limit(week.Always, week.Default, state.Reason), summary})
+	// A limit at the other times would hide a mistake that has its own fix.
+	times := week.Always.Without(p.Week().Unlimited(state.Reason))
+	if !times.Has(week.MinuteOf(p.At)) {
+		times = week.Always
+	}
+	fix := p.editor.patchFix(weekEdit{p.Week().Limit(times, week.Default, state.Reason), summary})
 	fix.Short = "lower the budget"
 	fix.Effect = allowanceText(p.budgets, p.editor.budgetsAfter(fix), p.At)
 	return []check.Remedy{fix}

@@ -10,18 +10,18 @@ import (
 )
 
 // isOneRollout reports whether pod events are one change of long-running workloads, and so no sign that the timer will be reset again.
-func isOneRollout(events []podEvent) bool {
+func isOneRollout(events []scaledown.PodEvent) bool {
 	usual := passing.Rollout
 	for _, event := range events {
-		if scaledown.RunsToCompletion(event.pod) || metav1.GetControllerOfNoCopy(event.pod) == nil {
+		if scaledown.RunsToCompletion(event.Pod) || metav1.GetControllerOfNoCopy(event.Pod) == nil {
 			return false
 		}
-		if scaledown.WorkloadName(event.pod) != scaledown.WorkloadName(events[0].pod) {
+		if scaledown.WorkloadName(event.Pod) != scaledown.WorkloadName(events[0].Pod) {
 			usual = passing.Timer // several workloads count only if they changed together
 		}
 	}
-	byTime := func(left, right podEvent) int { return left.at.Compare(right.at) }
-	return slices.MaxFunc(events, byTime).at.Sub(slices.MinFunc(events, byTime).at) <= usual
+	byTime := func(left, right scaledown.PodEvent) int { return left.At.Compare(right.At) }
+	return slices.MaxFunc(events, byTime).At.Sub(slices.MinFunc(events, byTime).At) <= usual
 }
 
 // rolloutResetTimers reports whether one rollout has put a new pod on most of the pool's nodes since their timers last could elapse.
@@ -29,11 +29,11 @@ func (p *Pool) rolloutResetTimers() bool {
 	if p.afterRollout != nil {
 		return *p.afterRollout
 	}
-	var recent []podEvent
+	var recent []scaledown.PodEvent
 	nodes := 0
 	since := p.Cluster.At.Add(-p.Object.Disruption().ConsolidateAfter.Duration)
 	for _, node := range p.Members {
-		events := slices.DeleteFunc(p.nodeOf(node).podEvents(), func(event podEvent) bool { return event.at.Before(since) })
+		events := slices.DeleteFunc(p.nodeOf(node).podEvents(), func(event scaledown.PodEvent) bool { return event.At.Before(since) })
 		recent = append(recent, events...)
 		nodes += min(len(events), 1)
 	}

@@ -57,6 +57,9 @@ func (n *nodeCase) markTransient(found []check.Finding) []check.Finding {
 
 // timerOnlyPauses reports whether the node's consolidateAfter is a pause to wait for: it ends soon, or one rollout has started it.
 func (n *nodeCase) timerOnlyPauses() bool {
+	if n.timerChurn() != nil {
+		return false
+	}
 	return hasShortTimer(n.pool.Object) || n.timer().Remaining(n.At) <= passing.Timer || n.pool.rolloutResetTimers()
 }
 

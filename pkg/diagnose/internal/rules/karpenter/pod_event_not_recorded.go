@@ -40,39 +40,39 @@ func podEventNotRecorded(n *nodeCase) []check.Finding {
 		verb = "became"
 	}
 	timer := disruption.TimerOf(n.pool.Object, claim, at)
-	events := slices.DeleteFunc(append(n.podEvents(), stoppedSince(n.Node, n.indexPodEvents(), recorded)...), func(e podEvent) bool { return e.at.After(at) })
-	slices.SortStableFunc(events, func(left, right podEvent) int { return left.at.Compare(right.at) })
+	events := slices.DeleteFunc(append(n.podEvents(), stoppedSince(n.Node, n.indexPodEvents(), recorded)...), func(e scaledown.PodEvent) bool { return e.At.After(at) })
+	slices.SortStableFunc(events, func(left, right scaledown.PodEvent) int { return left.At.Compare(right.At) })
 	if recorded.IsZero() || len(events) == 0 || (timer.State != disruption.TimerRunning && timer.State != disruption.TimerElapsed) {
 		return nil
 	}
 	last := events[len(events)-1]
 	consolidateAfter := n.pool.Object.Disruption().ConsolidateAfter.Duration
-	lag := last.at.Sub(recorded)
+	lag := last.At.Sub(recorded)
 	// Both timestamps are truncated to seconds, so a difference of one second proves nothing.
-	if lag <= time.Second || consolidateAfter <= 0 || at.Sub(last.at) >= consolidateAfter {
+	if lag <= time.Second || consolidateAfter <= 0 || at.Sub(last.At) >= consolidateAfter {
 		return nil
 	}
 	why := "Karpenter records at most one pod event every 10s"
-	if !disruption.Unrecorded(recorded, last.at) {
+	if !disruption.Unrecorded(recorded, last.At) {
 		why = "the gap exceeds Karpenter's 10s deduplication, so the controller was not running or missed the event"
 	}
-	e := scaledown.PodFieldEvidence(last.pod, "status", last.what+" at "+check.UTC(last.at), "did not reset the consolidateAfter timer")
-	e.At = metav1.NewTime(last.at)
+	e := scaledown.PodFieldEvidence(last.Pod, "status", last.What+" at "+check.UTC(last.At), "did not reset the consolidateAfter timer")
+	e.At = metav1.NewTime(last.At)
 	f := check.NewFinding(report.PodEventNotRecorded, report.Likely, n.Subject(),
-		fmt.Sprintf("%s %s consolidatable %s too early: pod %s/%s %s at %s, later than the recorded %s (%s).", n.Title(), verb, scaledown.FormatDuration(lag), last.pod.Namespace, last.pod.Name, last.what, check.UTC(last.at), check.UTC(recorded), why),
+		fmt.Sprintf("%s %s consolidatable %s too early: pod %s/%s %s at %s, later than the recorded %s (%s).", n.Title(), verb, scaledown.FormatDuration(lag), last.Pod.Namespace, last.Pod.Name, last.What, check.UTC(last.At), check.UTC(recorded), why),
 		n.claimField("status.lastPodEventTime", check.UTC(recorded), "what consolidateAfter counts from"), e)
-	f.Arithmetic = fmt.Sprintf("%s - %s = %s; consolidatable from %s instead of %s", check.UTC(last.at), check.UTC(recorded), scaledown.FormatDuration(lag), check.UTC(timer.Ends), check.UTC(last.at.Add(consolidateAfter)))
+	f.Arithmetic = fmt.Sprintf("%s - %s = %s; consolidatable from %s instead of %s", check.UTC(last.At), check.UTC(recorded), scaledown.FormatDuration(lag), check.UTC(timer.Ends), check.UTC(last.At.Add(consolidateAfter)))
 	f.Headline = "Karpenter missed a pod event, so the consolidateAfter timer started " + scaledown.FormatDuration(lag) + " too early"
 	return []check.Finding{f}
 }
 
 // stoppedSince returns an event for each deleted pod that was bound within 2s of the recorded pod event, and that the kubelet then
 // stopped. Karpenter records no events of DaemonSet pods, so only a pod that was bound at that time is certain not to be one.
-func stoppedSince(node *scaledown.Node, index *podEventIndex, recorded time.Time) []podEvent {
+func stoppedSince(node *scaledown.Node, index *podEventIndex, recorded time.Time) []scaledown.PodEvent {
 	if node.State.Node == nil {
 		return nil
 	}
-	var out []podEvent
+	var out []scaledown.PodEvent
 	for _, e := range index.killed[node.State.Node.Name] {
 		name := eventPod(e)
 		boundAtRecorded := slices.ContainsFunc(index.bound[name], func(at time.Time) bool { return at.Sub(recorded).Abs() <= 2*time.Second })
@@ -80,7 +80,7 @@ func stoppedSince(node *scaledown.Node, index *podEventIndex, recorded time.Time
 			continue
 		}
 		pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: name.Namespace, Name: name.Name}}
-		out = append(out, podEvent{at: facts.LastSeen(e), pod: pod, what: "was stopped"})
+		out = append(out, scaledown.PodEvent{At: facts.LastSeen(e), Pod: pod, What: "was stopped"})
 	}
 	return out
 }

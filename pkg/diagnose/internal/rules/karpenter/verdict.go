@@ -149,7 +149,7 @@ func (n *nodeCase) isKept() bool {
 	if slices.ContainsFunc(n.blockers, isCertain) {
 		return true
 	}
-	return n.pool != nil && keptByPoolSettings(n, empty)
+	return n.pool != nil && (n.timerChurn() != nil || keptByPoolSettings(n, empty))
 }
 
 // keptByPoolSettings reports whether the consolidateAfter, policy or budgets of the node's NodePool keep it from consolidation. empty means

@@ -1,12 +1,14 @@
 package turnover
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown/turnover"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
@@ -26,6 +28,58 @@ const (
 
 // turnoverFixes returns the fixes for the pool's main disruption reason, the least invasive first.
 func (p replacedPool) turnoverFixes() []check.Remedy {
+	last := p.lastRemovalForReason()
+	if p.wouldBlock(p.nodePool, last) {
+		return alreadySlowedFixes()
+	}
+	fixes := p.settingFixes()
+	at := cmp.Or(last, p.cluster.At)
+	for _, correction := range p.owner.BudgetCorrection(p.NodePool, p.Reason, at) {
+		// A correction that only limits how many nodes go at once does not lower the rate.
+		corrected, err := scaledown.PatchedNodePool(p.nodePool, correction.Steps.Edits()[0])
+		if err == nil && p.wouldBlock(&corrected, at) && fixes[0].Does() != report.ActionWait {
+			return append([]check.Remedy{scaledown.RedirectToSource(p.cluster, correction)}, fixes...)
+		}
+	}
+	return fixes
+}
+
+// lastRemovalForReason returns when a node last left for the pool's main reason, or zero if no event shows that.
+func (p replacedPool) lastRemovalForReason() time.Time {
+	for _, removal := range slices.Backward(p.activity.Removals) {
+		if removal.Reason == p.Reason {
+			return removal.At
+		}
+	}
+	return time.Time{}
+}
+
+// wouldBlock reports whether the budgets of a NodePool would have prevented a removal. That can be recorded some minutes after Karpenter
+// has checked them.
+func (p replacedPool) wouldBlock(pool *karpenter.NodePool, removal time.Time) bool {
+	budgets := budget.NewPool(pool.Disruption())
+	blocked := func(at time.Time) bool {
+		return budgets.Allowed(karpenter.Reason(p.Reason), max(p.Size, 1), at).Allowed <= 0
+	}
+	return !removal.IsZero() && !turnover.Forceful(p.Reason) && blocked(removal) && blocked(removal.Add(-passing.Join))
+}
+
+// hasWindow reports whether a scheduled budget applies to the reason.
+func (p replacedPool) hasWindow(reason karpenter.Reason) bool {
+	return slices.ContainsFunc(weekly.Of(p.nodePool, p.cluster.Release.Rules).Entries, func(e weekly.Entry) bool {
+		return (e.IsWindow() || e.Dated) && e.AppliesTo(reason)
+	})
+}
+
+func (p replacedPool) budgetCorrections(reason report.Reason, at time.Time) (fixes []check.Remedy) {
+	for _, fix := range p.owner.BudgetCorrection(p.NodePool, reason, at) {
+		fixes = append(fixes, scaledown.RedirectToSource(p.cluster, fix))
+	}
+	return fixes
+}
+
+// settingFixes returns at least one remedy for the pool's main disruption reason.
+func (p replacedPool) settingFixes() []check.Remedy {
 	var out []check.Remedy
 	switch p.Reason {
 	case turnover.Underutilized:
@@ -35,7 +89,7 @@ func (p replacedPool) turnoverFixes() []check.Remedy {
 	case turnover.Drifted:
 		out = slices.Concat(p.pinImageFixes(), p.nightlyWindowFixes(karpenter.Drifted))
 		if len(out) == 0 {
-			return []check.Remedy{{Summary: "The budgets already limit Drifted to a window. Find what keeps changing the NodePool or its node class.", Short: "find the drift's cause"}}
+			return []check.Remedy{{Summary: "The budgets already have a window for Drifted. Find what keeps changing the NodePool or its node class.", Short: "find the drift's cause"}}
 		}
 	case turnover.Expired:
 		out = p.longerExpireAfterFixes()
@@ -98,7 +152,7 @@ func (p replacedPool) longerConsolidateAfterFixes() []check.Remedy {
 	text := scaledown.FormatDuration(after)
 	// Each consolidated node would be kept for the new delay. Spread over the time range, that gives the mean number of idle nodes.
 	consolidated := float64(p.Nodes[turnover.Underutilized] + p.Nodes[turnover.Empty])
-	idle := min(p.MeanNodesSaved, consolidated*float64(after)/float64(p.Window()))
+	idle := min(p.MeanNodesSaved, consolidated*float64(after)/float64(p.ActiveTime()))
 	return p.checkFix(check.Remedy{
 		Summary: fmt.Sprintf("Raise consolidateAfter to %s. A node now lasts about %s.", text, scaledown.FormatDuration(p.nodeLifetime().Round(time.Minute))), Short: "raise consolidateAfter",
 		Steps:    p.patchSpec(text, "disruption", "consolidateAfter"),
@@ -126,42 +180,39 @@ func (p replacedPool) allowedTimePerWeek(d karpenter.Disruption, reason karpente
 	return open
 }
 
-// nightlyWindowFixes returns a fix that adds a budget which allows the reason only in one daily window. It picks the first window from
-// 02:00 on that the existing budgets leave open.
+// nightlyWindowFixes returns a fix that adds a budget which allows the reason only in one daily window. It returns nil if the user has
+// chosen a window, which that budget could close.
 func (p replacedPool) nightlyWindowFixes(reason karpenter.Reason) []check.Remedy {
 	d := p.nodePool.Disruption()
 	allowedBefore := p.allowedTimePerWeek(d, reason)
-	if allowedBefore <= 7*dailyWindow {
+	if allowedBefore == 0 || p.hasWindow(reason) {
 		return nil
 	}
 	now := p.cluster.At.In(p.cluster.ClockZone())
-	for hour := 2; hour < 24; hour += int(dailyWindow / time.Hour) {
-		opens := time.Date(now.Year(), now.Month(), now.Day(), hour, 0, 0, 0, now.Location())
-		closes := opens.Add(dailyWindow)
-		steps, allowedAfter := p.dailyWindowPatch(reason, opens)
-		if allowedAfter == 0 {
-			continue
-		}
-		r := check.Remedy{
-			Summary: fmt.Sprintf("Allow %s only from %s to %s %s, with a budget.", reason, opens.Format("15:04"), closes.Format("15:04"), p.cluster.ZoneName()), Short: "add a budget window",
-			Steps:  steps,
-			Effect: fmt.Sprintf("the budgets allow %s for %s a week instead of %s", reason, scaledown.FormatDuration(allowedAfter), scaledown.FormatDuration(allowedBefore)),
-		}
-		if age, expires := scaledown.ExpireAfterOf(p.nodePool); expires {
-			r.Warn(report.CautionSideEffect, check.Capitalize(scaledown.ExpiryIgnoresFreeze(age))+".")
-		}
-		if reason != karpenter.Drifted {
-			// The saving of consolidation is lost in proportion to the time that is no longer allowed.
-			lostShare := 1 - float64(allowedAfter)/float64(allowedBefore)
-			return p.checkFix(r, p.MeanNodesSaved*lostShare)
-		}
-		if p.High {
-			r.Summary += " Then find what keeps changing the NodePool or its node class."
-		}
-		r.Warn(report.CautionSideEffect, "New images and settings reach existing nodes only in that window.")
-		return p.checkFix(r, 0)
+	opens := time.Date(now.Year(), now.Month(), now.Day(), 2, 0, 0, 0, now.Location())
+	closes := opens.Add(dailyWindow)
+	steps, allowedAfter := p.dailyWindowPatch(reason, opens)
+	if allowedAfter == 0 {
+		return nil
 	}
-	return nil
+	r := check.Remedy{
+		Summary: fmt.Sprintf("Allow %s only from %s to %s %s, with a budget.", reason, opens.Format("15:04"), closes.Format("15:04"), p.cluster.ZoneName()), Short: "add a budget window",
+		Steps:  steps,
+		Effect: fmt.Sprintf("the budgets allow %s for %s a week instead of %s", reason, scaledown.FormatDuration(allowedAfter), scaledown.FormatDuration(allowedBefore)),
+	}
+	if age, expires := scaledown.ExpireAfterOf(p.nodePool); expires {
+		r.Warn(report.CautionSideEffect, check.Capitalize(scaledown.ExpiryIgnoresFreeze(age))+".")
+	}
+	if reason != karpenter.Drifted {
+		// The saving of consolidation is lost in proportion to the time that is no longer allowed.
+		lostShare := 1 - float64(allowedAfter)/float64(allowedBefore)
+		return p.checkFix(r, p.MeanNodesSaved*lostShare)
+	}
+	if p.High {
+		r.Summary += " Then find what keeps changing the NodePool or its node class."
+	}
+	r.Warn(report.CautionSideEffect, "New images and settings reach existing nodes only in that window.")
+	return p.checkFix(r, 0)
 }
 
 // dailyWindowPatch returns the steps that block the reason outside of a daily window, and how much time per week the reason is then
@@ -172,7 +223,11 @@ func (p replacedPool) dailyWindowPatch(reason karpenter.Reason, opens time.Time)
 		blocked = blocked.Without(weekly.Span(weekly.MinuteOf(opens)+day*weekly.Day, int(dailyWindow.Minutes())))
 	}
 	rules := p.cluster.Release.Rules
-	steps, _ = scaledown.BudgetPatch(p.nodePool, rules, weekly.Of(p.nodePool, rules).Limit(blocked, weekly.Zero, reason))
+	budgets := weekly.Of(p.nodePool, rules)
+	if unlimited := budgets.Unlimited(reason); !unlimited.IsEmpty() {
+		budgets = budgets.Limit(unlimited, weekly.Default, reason)
+	}
+	steps, _ = scaledown.BudgetPatch(p.nodePool, rules, budgets.Limit(blocked, weekly.Zero, reason))
 	if len(steps) == 0 {
 		return nil, 0
 	}
@@ -196,7 +251,7 @@ func (p replacedPool) longerExpireAfterFixes() []check.Remedy {
 }
 
 func alreadySlowedFixes() []check.Remedy {
-	return []check.Remedy{{Summary: "Wait: the pool's current settings do not allow this rate, so the count falls as the disruptions age.", Short: "wait: already slowed"}}
+	return []check.Remedy{{Action: report.ActionWait, Summary: "The pool's current settings do not allow this rate, so the count falls as the disruptions age.", Short: "wait: already slowed"}}
 }
 
 // pinImageFixes returns a fix that pins the node image, if the image is the only cause of drift.

@@ -136,7 +136,7 @@ func (p replacedPool) longerDelayFixes() []check.Remedy {
 	disabled := !p.NodeGroup && !p.nodePool.Disruption().ConsolidateAfter.Set
 	switch {
 	case p.delayMayHaveBeenRaised() && !p.autoscalerStartTime().IsZero():
-		return []check.Remedy{{Summary: "Wait: Cluster Autoscaler has restarted since the last of these loops, perhaps with a longer timer. If another follows, run this again.", Short: "wait: autoscaler restarted"}}
+		return []check.Remedy{{Action: report.ActionWait, Summary: "Cluster Autoscaler has restarted since the last of these loops, perhaps with a longer timer. If another follows, run this again.", Short: "wait: autoscaler restarted"}}
 	case p.delayMayHaveBeenRaised(), disabled:
 		return alreadySlowedFixes()
 	case p.cluster.PodsErr != nil:

@@ -12,44 +12,45 @@ import (
 )
 
 // ExplainReplacements adds to the findings about a NodePool why its nodes were replaced, and the settings that control that. With high
-// turnover, the finding of [Combine] has both.
-func ExplainReplacements(c *scaledown.Cluster, pool string) func([]check.Finding) []check.Finding {
+// turnover, the finding of [Cluster.Combine] has both.
+func (c Cluster) ExplainReplacements(pool string) func([]check.Finding) []check.Finding {
 	return func(findings []check.Finding) []check.Finding {
-		if c.Karpenter.Pools[pool] == nil || scaledown.HasDisruptiveTurnover(c, pool) {
+		if c.Karpenter.Pools[pool] == nil || scaledown.HasDisruptiveTurnover(c.Cluster, pool) {
 			return findings
 		}
 		findings = slices.Clone(findings)
-		wave, found := scaledown.ActivityOf(c, pool).Wave()
+		wave, found := scaledown.ActivityOf(c.Cluster, pool).Wave()
 		if i := slices.IndexFunc(findings, isUnhinderedDrift); i >= 0 {
-			findings[i].Remedies = poolOfWave(c, pool, wave).waitingDriftRemedies(findings[i].Key)
+			findings[i].Remedies = c.poolOfWave(pool, wave).waitingDriftRemedies(findings[i].Key)
 		}
 		if found && wave.IsOver() {
-			findings = append(findings, poolOfWave(c, pool, wave).replacedFinding(wave))
+			findings = append(findings, c.poolOfWave(pool, wave).replacedFinding(wave))
 		}
 		return findings
 	}
 }
 
 // WaveAlternatives returns the settings that control the replacement of a large part of a NodePool, if there is one.
-func WaveAlternatives(c *scaledown.Cluster, pool string) []check.Remedy {
-	wave, found := scaledown.ActivityOf(c, pool).Wave()
+func (c Cluster) WaveAlternatives(pool string) []check.Remedy {
+	wave, found := scaledown.ActivityOf(c.Cluster, pool).Wave()
 	if !found || c.Karpenter.Pools[pool] == nil {
 		return nil
 	}
-	return poolOfWave(c, pool, wave).alternatives(wave.Example())
+	return c.poolOfWave(pool, wave).alternatives(wave.Example())
 }
 
 func isUnhinderedDrift(f check.Finding) bool {
 	return f.Code == report.DriftQueued && len(f.Remedies) == 0
 }
 
-func poolOfWave(c *scaledown.Cluster, pool string, wave scaledown.Wave) replacedPool {
-	return replacedPool{&turnover.Pool{Turnover: report.Turnover{NodePool: pool}, Size: wave.Size}, c, c.Karpenter.Pools[pool]}
+func (c Cluster) poolOfWave(pool string, wave scaledown.Wave) replacedPool {
+	return c.poolOf(pool, &turnover.Pool{Turnover: report.Turnover{NodePool: pool}, Size: wave.Size})
 }
 
-// waitingDriftRemedies returns the remedies for a pool whose drifted nodes wait. Only an image that changes by itself needs a fix.
+// waitingDriftRemedies returns the remedies for a pool whose drifted nodes wait. Only a mistake in the budgets, or an image that
+// changes by itself, needs a fix.
 func (p replacedPool) waitingDriftRemedies(drift string) []check.Remedy {
-	remedies := p.pinFixes(drift)
+	remedies := append(p.budgetCorrections(turnover.Drifted, p.cluster.At), p.pinFixes(drift)...)
 	if len(remedies) == 0 {
 		remedies = []check.Remedy{check.Wait("Karpenter replaces the drifted nodes as the budgets allow.")}
 	}
@@ -69,6 +70,9 @@ func (p replacedPool) driftWindowAlternatives() []check.Remedy {
 
 // alternatives returns the settings that control a departure, the least invasive first.
 func (p replacedPool) alternatives(departure scaledown.Departure) []check.Remedy {
+	if corrections := p.budgetCorrections(departure.Reason, departure.At.Time); len(corrections) > 0 {
+		return asAlternatives(corrections, "")
+	}
 	switch departure.Reason {
 	case turnover.Drifted:
 		all := append(asAlternatives(p.pinFixes(departure.Drift), "Security updates then wait for you."), p.driftWindowAlternatives()...)
@@ -117,6 +121,9 @@ func (p replacedPool) replacedFinding(wave scaledown.Wave) check.Finding {
 	f.Key = example.Drift
 	f.Figures = []report.Figure{report.FigureCause.Row(example.CauseText())}
 	f.Remedies = append([]check.Remedy{check.NoChange("Nothing is needed if the workloads tolerate that.")}, p.alternatives(example)...)
+	if corrections := p.budgetCorrections(example.Reason, example.At.Time); len(corrections) > 0 {
+		f.Remedies = append(corrections, asAlternatives(p.pinFixes(example.Drift), "Security updates then wait for you.")...)
+	}
 	if example.Reason == turnover.Deleted {
 		f.Remedies = p.unknownReasonFixes()
 		if age, expires := scaledown.ExpireAfterOf(p.nodePool); expires {

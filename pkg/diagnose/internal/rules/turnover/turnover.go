@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -22,23 +23,36 @@ import (
 // Codes are those that the package reports.
 var Codes = []report.Code{report.HighTurnover, report.NodesReplaced}
 
+// Cluster is a cluster with the owner of the advice on budgets.
+type Cluster struct {
+	*scaledown.Cluster
+	// BudgetCorrection returns the fix for the mistakes in a NodePool's budgets that let nodes leave for a reason at a time, if any.
+	BudgetCorrection func(pool string, reason report.Reason, at time.Time) []check.Remedy
+}
+
+func (c Cluster) poolOf(name string, past *turnover.Pool) replacedPool {
+	return replacedPool{Pool: past, cluster: c.Cluster, nodePool: c.Karpenter.Pools[name], activity: scaledown.ActivityOf(c.Cluster, name), owner: c}
+}
+
 // replacedPool is a pool with high turnover, or with one wave of replacements. nodePool is nil for a Cluster Autoscaler node group.
 type replacedPool struct {
 	*turnover.Pool
 	cluster  *scaledown.Cluster
 	nodePool *karpenter.NodePool
+	activity *scaledown.Activity
+	owner    Cluster
 }
 
 // Combine adds the finding of a NodePool with high turnover to those about the pool or one of its nodes, and withholds their fixes
 // that add evictions.
-func Combine(c *scaledown.Cluster, pool string) func([]check.Finding) []check.Finding {
+func (c Cluster) Combine(pool string) func([]check.Finding) []check.Finding {
 	return func(findings []check.Finding) []check.Finding {
-		poolTurnover := scaledown.TurnoverOf(c, pool)
+		poolTurnover := scaledown.TurnoverOf(c.Cluster, pool)
 		if poolTurnover == nil || !poolTurnover.High {
 			return findings
 		}
-		churning := replacedPool{poolTurnover, c, c.Karpenter.Pools[pool]}
-		if scaledown.HasDisruptiveTurnover(c, pool) {
+		churning := c.poolOf(pool, poolTurnover)
+		if scaledown.HasDisruptiveTurnover(c.Cluster, pool) {
 			findings = churning.withholdEvictingFixes(findings)
 		}
 		return append(findings, churning.finding())
@@ -75,6 +89,7 @@ func (p replacedPool) finding() check.Finding {
 		cause = p.causeText()
 		f.Remedies = p.turnoverFixes()
 	}
+	p.addVerify(f.Remedies)
 	f.Figures = []report.Figure{report.FigureCause.Row(cause), {Name: "rate", Text: fmt.Sprintf("%s (threshold: %s)", rate, formatNumber(p.Threshold))}}
 	for _, figure := range []report.Figure{p.workloadsFigure(), p.recurrenceFigure()} {
 		if figure.Text != "" {

@@ -96,7 +96,7 @@ func (c *Cluster) tryFix(about report.Subject, f check.Finding, edits []change.E
 		c.recordNodeOutcome(trial, about.Name, f, found, out)
 	}
 	if goal == forPool && out.Outcome == report.Clears {
-		c.recordPoolOutcome(trial, out)
+		c.recordPoolOutcome(trial, c.poolsOfSubject(about), out)
 	}
 	c.addAssumptions(out, edits, trial.Starts())
 	return out

@@ -142,9 +142,12 @@ func (c *Cluster) freedNodeText(name string, effect scaledown.Effect, mayStay, s
 }
 
 // recordPoolOutcome records in out how many nodes the fix of a trial frees, and what it saves. All pools count, because pods move
-// between them.
-func (c *Cluster) recordPoolOutcome(trial *plan.Trial, out *report.Check) {
+// between them, but one of the given pools has to gain.
+func (c *Cluster) recordPoolOutcome(trial *plan.Trial, pools []string, out *report.Check) {
 	e := trial.Effect()
+	if !e.Helps(c.Cluster, pools) && e.Worthwhile {
+		e.Frees = nil
+	}
 	switch {
 	case !e.Known:
 		return
@@ -157,6 +160,14 @@ func (c *Cluster) recordPoolOutcome(trial *plan.Trial, out *report.Check) {
 		}
 		out.Effect = cmp.Or(out.Effect, "That alone frees no node now.")
 	}
+}
+
+// poolsOfSubject returns the pool of a node, or those that the name of a pool refers to.
+func (c *Cluster) poolsOfSubject(about report.Subject) []string {
+	if about.Kind == "Node" {
+		return []string{scaledown.PoolOf(c.Cluster, about.Name)}
+	}
+	return c.resolvePoolName(about.Name)
 }
 
 func (c *Cluster) allDrifted(nodes []string) bool {

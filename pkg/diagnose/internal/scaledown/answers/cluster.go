@@ -22,6 +22,7 @@ type Cluster struct {
 	*scaledown.Cluster
 	karpenter  *karpenter.Cluster
 	autoscaler autoscaler.Cluster
+	turnover   turnover.Cluster
 	planner    func() *plan.Planner
 	afterTrial map[*plan.Trial]*Cluster
 	// laterSettlement is the forecast once the next budget windows and timers have ended.
@@ -35,6 +36,7 @@ func NewCluster(shared *scaledown.Cluster) *Cluster {
 	c := &Cluster{Cluster: shared, karpenter: karpenter.Of(shared), autoscaler: autoscaler.Cluster{Cluster: shared},
 		planner: sync.OnceValue(func() *plan.Planner { return plan.NewPlanner(shared) }), afterTrial: map[*plan.Trial]*Cluster{},
 		forecasts: map[bool][]report.ForecastStep{}}
+	c.turnover = turnover.Cluster{Cluster: shared, BudgetCorrection: c.karpenter.BudgetCorrection}
 	c.laterSettlement = sync.OnceValue(func() *placement.Settlement { return c.planner().LaterSettlement() })
 	return c
 }

@@ -51,6 +51,9 @@ func (c *Cluster) describeConstraint(pool *report.PoolSummary, d *check.Draft) {
 	if d.Does() != report.ActionOK || len(d.Remedies) == 0 {
 		return
 	}
+	if needed, all := c.nodesForRequests(pool); all > 0 && needed >= all && !skewed {
+		return // the constraint keeps no node that the requests would not
+	}
 	owner := scaledown.WorkloadName(need.Pod)
 	action := d.Remedies[0]
 	if skewed {
@@ -61,8 +64,17 @@ func (c *Cluster) describeConstraint(pool *report.PoolSummary, d *check.Draft) {
 
 // surplusText says how few of a pool's nodes the requests alone need. It is empty if they need all.
 func (c *Cluster) surplusText(pool *report.PoolSummary) string {
-	if pool == nil {
+	needed, all := c.nodesForRequests(pool)
+	if needed == 0 || needed >= all {
 		return ""
+	}
+	return fmt.Sprintf("the requests alone fill %d of %d nodes", needed, all)
+}
+
+// nodesForRequests returns how many of a pool's nodes the requests alone need, and how many are in service. pool may be nil.
+func (c *Cluster) nodesForRequests(pool *report.PoolSummary) (needed, all int) {
+	if pool == nil {
+		return 0, 0
 	}
 	var nodes []*disruption.Node
 	for _, verdict := range pool.Nodes {
@@ -71,16 +83,12 @@ func (c *Cluster) surplusText(pool *report.PoolSummary) string {
 		}
 	}
 	inService := floor.Of(nodes)
-	needed := 0
 	for _, bound := range inService.Floors() {
 		if bound.By == floor.Requests || bound.By == floor.LargePods {
 			needed = max(needed, bound.Nodes)
 		}
 	}
-	if needed == 0 || needed >= len(inService.Nodes) {
-		return ""
-	}
-	return fmt.Sprintf("the requests alone fill %d of %d nodes", needed, len(inService.Nodes))
+	return needed, len(inService.Nodes)
 }
 
 // waitForUsage replaces the OK of an answer d about needed nodes if a workload looks oversized, but is too new to be measured.

@@ -90,7 +90,7 @@ func (m motion) describe(activity *scaledown.Activity, forecast poolForecast, su
 		d.Headline = "the autoscaler " + scaledown.RemovalsText(forecast.steps, summary.Now.Nodes) + scaledown.StartText(forecast.steps[0])
 		d.Table = compose.ShortForecast(forecast.steps)
 	} else {
-		d.Headline = "Karpenter has selected " + shareOfPool(summary, len(m.begun)) + " for disruption"
+		d.Headline = "the autoscaler has selected " + shareOfPool(summary, len(m.begun)) + " for removal"
 	}
 	if wave, found := activity.Wave(); found && m.drifts() && wave.Example().Reason == turnover.Drifted {
 		d.Headline = waveProgressText(wave)
@@ -112,6 +112,8 @@ func (m motion) title(steps []report.ForecastStep) string {
 		return titleDrifting
 	case len(m.begun) > 0 && turnover.Forceful(cmp.Or(m.begun[0].Reason, turnover.Deleted)):
 		return "Removing nodes"
+	case len(m.begun) > 0 && m.begun[0].Reason == turnover.ScaleDown:
+		return "Scaling down"
 	case len(m.begun) > 0:
 		return "Consolidating"
 	case karpenterWaits(steps):

@@ -9,7 +9,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/turnover"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -48,7 +47,7 @@ func (q *NodeQuestion) Findings() []check.Finding { return q.found }
 func (q *NodeQuestion) Combine(findings []check.Finding) []check.Finding {
 	c := q.cluster
 	name := q.about.Name
-	return titleSetter(c.Managed(name))(turnover.Combine(c.Cluster, scaledown.PoolOf(c.Cluster, name))(findings))
+	return titleSetter(c.Managed(name))(c.turnover.Combine(scaledown.PoolOf(c.Cluster, name))(findings))
 }
 
 // Tiers stores r's findings in q and returns the ranking tier of each. See [NodeTiers], also for whatIfRestart.

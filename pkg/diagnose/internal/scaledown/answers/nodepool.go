@@ -12,7 +12,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/plan"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/autoscaler"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/turnover"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -125,7 +124,7 @@ func (c *Cluster) poolQuestion(kind report.Kind, name string, pool scaledown.Poo
 	}
 	q := check.Question{
 		Run:     func() []check.Finding { return pool.Findings },
-		Combine: []func([]check.Finding) []check.Finding{turnover.Combine(c.Cluster, name), titleSetter(slices.Contains(c.NodePools(), name)), withPlan},
+		Combine: []func([]check.Finding) []check.Finding{c.turnover.Combine(name), titleSetter(slices.Contains(c.NodePools(), name)), withPlan},
 		Try: func(findings []check.Finding, i int) {
 			goal := forSubject
 			if isAnswerAboutSize(findings, kind, pool) {
@@ -139,7 +138,7 @@ func (c *Cluster) poolQuestion(kind report.Kind, name string, pool scaledown.Poo
 		Describe:   c.poolDescriber(kind, name, pool),
 	}
 	if kind == report.NodePoolReport {
-		q.Combine = slices.Insert(q.Combine, 0, turnover.ExplainReplacements(c.Cluster, name))
+		q.Combine = slices.Insert(q.Combine, 0, c.turnover.ExplainReplacements(name))
 	}
 	if c.Stated(name) {
 		q.Combine = append(q.Combine, func(findings []check.Finding) []check.Finding { return c.redirectFixesToFile(findings, name) })
@@ -224,7 +223,7 @@ func (c *Cluster) describePoolNodes(name, title string, pool scaledown.PoolFindi
 // addWaveAlternatives adds the settings that control a wave of replacements to an answer d that only advises waiting for it.
 func (c *Cluster) addWaveAlternatives(pool string, d *check.Draft) {
 	if len(d.Remedies) == 1 && advisesWaiting(d) {
-		d.Remedies = slices.Concat(d.Remedies, turnover.WaveAlternatives(c.Cluster, pool))
+		d.Remedies = slices.Concat(d.Remedies, c.turnover.WaveAlternatives(pool))
 	}
 }
 

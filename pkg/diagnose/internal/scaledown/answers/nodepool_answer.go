@@ -77,6 +77,8 @@ func rewordForPool(result scaledown.PoolFindings, f check.Finding, out *check.Dr
 	pool := result.Summary
 	blocked := countBlockedNodes(pool, f.Code)
 	switch format := scaledown.HeadlineFor(f.Code); {
+	case f.Reason == scaledown.ReasonTimerRestarts:
+		return f.Headline + " on " + shareOfPool(pool, countRestartingNodes(result.Blocking))
 	case format != "" && blocked > 0:
 		out.Figures = nil
 		return fmt.Sprintf(format, shareOfPool(pool, blocked))
@@ -235,4 +237,14 @@ func turnoverNote(t *report.Turnover) string {
 		uncounted = " A removal counts only if a scale-up follows within " + scaledown.FormatDuration(turnover.Soon) + "."
 	}
 	return fmt.Sprintf("Disrupted in %s: %s. Turnover is not high.%s", scaledown.FormatDuration(t.Until.Sub(t.From.Time)), cmp.Or(scaledown.DisruptionsText(t.Nodes), "no nodes"), uncounted)
+}
+
+// countRestartingNodes counts the nodes whose consolidateAfter has no end.
+func countRestartingNodes(blocking []scaledown.Blocking) (nodes int) {
+	for _, b := range blocking {
+		if b.Code == report.ConsolidateAfterRunning && b.Until.IsZero() {
+			nodes += b.Nodes
+		}
+	}
+	return nodes
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/turnover"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -29,6 +30,12 @@ func (c *Cluster) PoolsNamed(name string) ([]string, error) {
 	}
 	return nil, c.poolNotFoundError(name)
 }
+
+// Churn is the state of a pool's high turnover.
+type Churn = turnover.Churn
+
+// ChurnOf returns the state of a pool's high turnover, or nil if it has none.
+func (c *Cluster) ChurnOf(pool string) *Churn { return c.turnover.ChurnOf(pool) }
 
 // NodeOutlook returns the outlook for the removal of a node.
 func (c *Cluster) NodeOutlook(name string) Outlook {
@@ -80,15 +87,11 @@ func (c *Cluster) PoolOutlook(name string, now scaledown.PoolState, target scale
 	return out
 }
 
-// withProblemOfPool adds what explain would still fix, because without a target that may be what the user tried to fix. Nodes that leave a
-// pool with high turnover are no progress.
+// withProblemOfPool adds what explain would still fix, because without a target that may be what the user tried to fix.
 func (c *Cluster) withProblemOfPool(out Outlook, name string, pool scaledown.PoolFindings) Outlook {
 	findings, lead := c.poolQuestion(report.NodePoolReport, name, pool).Ranked()
 	if lead < 0 || actionOf(findings[lead]) != report.ActionFix {
 		return out
-	}
-	if findings[lead].Code.Has(report.Churn) {
-		return Outlook{Held: true, Stuck: true}
 	}
 	out.Held = out.Held || findings[lead].Severity != report.Info || fixFreesNode(findings[lead])
 	return out

@@ -11,7 +11,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/plan"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/turnover"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -53,7 +52,7 @@ func (c *Cluster) Plan(options plan.Options) (report.Report, error) {
 func (c *Cluster) poolActivity(pools []string) (findings []check.Finding) {
 	for _, name := range c.NodePools() {
 		if pools == nil || slices.Contains(pools, name) {
-			findings = append(findings, turnover.ExplainReplacements(c.Cluster, name)(c.karpenter.Activity(name))...)
+			findings = append(findings, c.turnover.ExplainReplacements(name)(c.karpenter.Activity(name))...)
 		}
 	}
 	return findings

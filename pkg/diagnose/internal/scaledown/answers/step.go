@@ -1,9 +1,13 @@
 package answers
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
+	"k8s.io/utils/ptr"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/plan"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
@@ -43,9 +47,28 @@ func (c *Cluster) attachPlanFix(pool string, summary *report.PoolSummary, findin
 	fix.Check = &report.Check{Outcome: report.Clears, Reason: scaledown.ReasonPlanStep}
 	c.recordSaving(fix.Check, first.Effect)
 	c.addAssumptions(fix.Check, first.Steps.Edits(), first.Starts)
-	fix.Verify = scaledown.VerifyPool(c.Cluster, first.Effect, names[0], first.Starts)
+	fix.Check.Effect = check.Sentences(fix.Check.Effect, furtherStepsText(steps[1:]))
+	helped := slices.IndexFunc(names, func(name string) bool { return first.Effect.Helps(c.Cluster, []string{name}) })
+	fix.Verify = scaledown.VerifyPool(c.Cluster, first.Effect, names[max(helped, 0)], first.Starts)
 	prependFixes(&findings[i], fix)
 	return findings
+}
+
+// furtherStepsText says what the steps after a pool's fix would gain, or returns "".
+func furtherStepsText(steps []plan.Step) string {
+	nodes := 0
+	cost := 0.0
+	for _, step := range steps {
+		nodes += step.Effect.Saves.Nodes
+		cost += ptr.Deref(step.Effect.HourlySaving(), 0)
+	}
+	switch command := change.Plugin("plan").String(); {
+	case nodes > 0:
+		return fmt.Sprintf("To free %d more, see %s.", nodes, command)
+	case cost > 0:
+		return fmt.Sprintf("To save %s more, see %s.", scaledown.FormatMonthlyCost(cost), command)
+	}
+	return ""
 }
 
 // savesMore reports whether the first fix of a finding saves more than a step of a plan.

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
@@ -14,6 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown/answers"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/watch"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -46,7 +48,7 @@ func (v Verdict) blockerQuestion() (check.Question, error) {
 	if v.isNode() {
 		node := v.cluster.AskNode(v.about.Name, nil)
 		if len(node.Findings()) == 0 {
-			return check.Question{}, fmt.Errorf("cannot verify %s: no autoscaler manages it", v.Subject)
+			return check.Question{}, notAutoscaledError(v.about.Name)
 		}
 		return check.Question{Run: node.Findings, Combine: []func([]check.Finding) []check.Finding{node.Combine}, Try: node.Try, CheckFixes: node.CheckFixes,
 			Tiers: func(ranking check.Ranking) []check.Tier { return node.Tiers(ranking, false) }, Describe: node.Describe}, nil
@@ -72,7 +74,7 @@ func (v Verdict) subjectText() string {
 	return check.SubjectText(v.about)
 }
 
-// finding returns the finding that states a verdict other than failing.
+// finding returns the finding that states a verdict other than [StillKept].
 func (v Verdict) finding() check.Finding {
 	code := report.EvidenceMissing
 	confidence := report.Likely
@@ -80,12 +82,11 @@ func (v Verdict) finding() check.Finding {
 	case report.StateFixed:
 		code = report.NothingHappened
 	case report.StateWorse:
-		code = report.PodUnschedulable
-		if v.waitingPods[0].Spec.NodeName != "" {
-			code = report.ContainerNotCreated
-		}
+		code = codeOfDownPod(v.waitingPods[0])
+	case report.StateFailing:
+		code = report.HighTurnover
 	}
-	if v.Reason == NodesWent && v.leftDuringWatch() > 0 { // the watch saw which pods had to move
+	if v.Reason == NodesWent && v.leftDuringWatch() > 0 && len(v.untracedPods) == 0 { // the watch saw which pods had to move
 		confidence = report.Proven
 	}
 	evidence := report.Evidence{Source: "api:nodes", Field: "nodes of " + v.Subject, Value: fmt.Sprint(len(v.nodes)), At: metav1.NewTime(v.cluster.At)}
@@ -97,6 +98,36 @@ func (v Verdict) finding() check.Finding {
 	return f
 }
 
+func codeOfDownPod(pod *corev1.Pod) report.Code {
+	switch {
+	case pod.Spec.NodeName == "":
+		return report.PodUnschedulable
+	case keepsCrashing(pod):
+		return report.ContainerRestarted
+	case pod.Status.Phase == corev1.PodPending:
+		return report.ContainerNotCreated
+	}
+	return report.ProbeFailing
+}
+
+// downText describes the first of some pods that are not up, and counts the others.
+func (v Verdict) downText(pods []*corev1.Pod) string {
+	pod := pods[0]
+	text := " has not been Ready for " + check.Duration(v.cluster.At.Sub(unreadySince(pod)))
+	switch {
+	case keepsCrashing(pod):
+		text = " keeps restarting"
+	case isReady(pod):
+		text = " has just restarted"
+	case pod.Status.Phase == corev1.PodPending:
+		text = " has been Pending for " + check.Duration(v.cluster.At.Sub(pod.CreationTimestamp.Time))
+	}
+	if others := len(pods) - 1; others > 0 {
+		text += fmt.Sprintf(", and %d more %s not Ready", others, check.Verb(others, "is", "are"))
+	}
+	return scaledown.PodName(pod) + text
+}
+
 func (v Verdict) headline() string {
 	pods := len(v.waitingPods)
 	switch v.Reason {
@@ -105,9 +136,20 @@ func (v Verdict) headline() string {
 	case NothingToRemove:
 		return "no node is known to have gone, and none is blocked or expected to go"
 	case StillKept:
+		if v.churn != nil {
+			return "the cause of the turnover remains"
+		}
 		return "no removal is expected"
 	case PodsPending:
 		return check.Plural(pods, "pod") + " that moved " + check.Verb(pods, "stays", "stay") + " Pending"
+	case StayedQuiet:
+		return "no node was removed for " + scaledown.FormatDuration(v.quietFor().Truncate(time.Minute))
+	case NotQuietYet:
+		return "the turnover counts as ended if no node leaves until " + v.cluster.Clock(v.due)
+	case StillChurning:
+		return "nodes are still removed and launched again"
+	case PodsFailing:
+		return check.Plural(pods, "pod") + " that moved " + check.Verb(pods, "does", "do") + " not become Ready"
 	case PodsNotReady:
 		return check.Plural(pods, "pod") + " that moved " + check.Verb(pods, "is", "are") + " not Ready"
 	case PodsMissing:
@@ -168,10 +210,14 @@ func (v Verdict) figures() (figures []report.Figure) {
 		figures = append(figures, report.Figure{Name: "nodes", Text: v.nodesText()})
 	}
 	if len(v.waitingPods) > 0 {
-		pod := v.waitingPods[0]
-		figures = append(figures, report.Figure{Name: "pods", Text: scaledown.PodName(pod) + " has waited for " + check.Duration(v.cluster.At.Sub(pod.CreationTimestamp.Time))})
+		figures = append(figures, report.Figure{Name: "pods", Text: v.downText(v.waitingPods)})
 	} else if v.readyPods > 0 {
 		figures = append(figures, report.Figure{Name: "pods", Text: fmt.Sprintf("%d moved, and %s Ready", v.readyPods, check.Verb(v.readyPods, "is", "are"))})
+	}
+	if len(v.untracedPods) > 0 {
+		figures = append(figures, report.Figure{Name: "unready", ShownAs: screen.Detail, Text: v.downText(v.untracedPods)})
+	} else if len(v.failedBefore) > 0 {
+		figures = append(figures, report.Figure{Name: "unready", ShownAs: screen.Detail, Text: "as before the move, " + v.downText(v.failedBefore)})
 	}
 	watched := watch.FormatDuration(v.elapsed())
 	if v.Interrupted {
@@ -182,12 +228,26 @@ func (v Verdict) figures() (figures []report.Figure) {
 
 func (v Verdict) nextStep() check.Remedy {
 	again := scaledown.VerifyCommand(v.resource(), v.about.Name, v.target, max(v.For, passing.Drain))
+	if v.State() == report.StateFixed && len(v.untracedPods) > 0 {
+		pod := v.untracedPods[0]
+		return check.Next("Nothing shows whether that pod moved. See why it is not Ready:", change.ExplainPod(pod.Namespace, pod.Name))
+	}
 	switch v.Reason {
+	case StayedQuiet:
+		return check.NoChange("The turnover has stopped, if the load was as usual in that time.")
+	case StillChurning:
+		return check.Next("See why the nodes leave:", change.Plugin("explain", v.resource(), v.about.Name))
+	case NotQuietYet:
+		again = scaledown.VerifyCommand(v.resource(), v.about.Name, scaledown.QuietTarget(v.quietTarget()), max(v.For, passing.Drain))
+		return check.Next("It takes "+scaledown.FormatDuration(v.quietTarget())+" without a removal to tell. Verify again:", again)
 	case NodesWent:
+		if len(v.failedBefore) > 0 {
+			return check.NoChange("No pod that was Ready before is waiting to start.")
+		}
 		return check.NoChange("Nothing more is needed. No pod that moved is waiting to start.")
 	case NothingToRemove:
 		return check.NoChange("The nodes are needed with the current requests and constraints.")
-	case PodsPending, PodsNotReady:
+	case PodsPending, PodsFailing, PodsNotReady:
 		pod := v.waitingPods[0]
 		return check.Next("See why the pod does not start:", change.ExplainPod(pod.Namespace, pod.Name))
 	case PodsMissing:

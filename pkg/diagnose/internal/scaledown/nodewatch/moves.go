@@ -1,6 +1,7 @@
 package nodewatch
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -31,7 +32,7 @@ func (w *Watch) recordResidents() {
 		residents := w.Residents[node.Name()]
 		for _, pod := range node.Pods {
 			owner := w.removals.WorkloadOf(pod)
-			if isReady(pod) && disruption.IsReschedulable(pod) && !slices.Contains(residents, owner) {
+			if w.isUp(pod) && disruption.IsReschedulable(pod) && !slices.Contains(residents, owner) {
 				residents = append(residents, owner)
 			}
 		}
@@ -51,30 +52,49 @@ func (w *Watch) leftDuringWatch() (count int) {
 
 // departures returns the nodes of the subject that left within the hour of the events, or are leaving.
 func (w *Watch) departures() (all []report.Departure) {
-	for _, pool := range w.Pools {
-		for _, departure := range scaledown.ActivityOf(w.cluster.Cluster, pool).Departures {
-			if !w.isNode() && departure.Stage != report.StageQueued {
-				all = append(all, departure.Departure)
+	if w.isNode() {
+		for _, removal := range w.removals.NodeRemovals() {
+			if removal.Subject.Name == w.about.Name && len(w.nodes) == 0 {
+				all = append(all, report.Departure{Stage: report.StageLeft, Node: w.about.Name, At: removal.At})
 			}
 		}
+		return all
 	}
-	// Cluster Autoscaler's events do not name a group, so they count only for a node or for all groups.
-	hasAllGroups := !w.isNode() && !slices.ContainsFunc(w.cluster.NodeGroups(), func(group string) bool { return !slices.Contains(w.Pools, group) })
-	for _, removal := range w.removals.NodeRemovals() {
-		name := removal.Subject.Name
-		watched := (w.isNode() && name == w.about.Name) || (hasAllGroups && removal.Actor == trace.ClusterAutoscaler)
-		if watched && w.cluster.NodeNamed(name) == nil {
-			all = append(all, report.Departure{Stage: report.StageLeft, Node: name, At: removal.At})
+	for _, departure := range w.activity().Departures {
+		if departure.Stage != report.StageQueued {
+			all = append(all, departure.Departure)
 		}
 	}
 	return all
+}
+
+func (w *Watch) activity() *scaledown.Activity {
+	return scaledown.ActivityOf(w.cluster.Cluster, w.about.Name)
+}
+
+// hasLeft reports whether a node that was seen is gone or leaving.
+func (w *Watch) hasLeft(node string) bool {
+	return w.cluster.NodeNamed(node) == nil || scaledown.IsLeaving(w.cluster.Cluster, node)
+}
+
+// poolsOfRemovedNodes returns the pool of each node that an account lists.
+func poolsOfRemovedNodes(c *scaledown.Cluster) map[string]string {
+	pools := map[string]string{}
+	for _, pool := range slices.Concat(c.NodePools(), c.NodeGroups()) {
+		for _, removal := range scaledown.ActivityOf(c, pool).Removals {
+			if removal.Node != "" {
+				pools[removal.Node] = pool
+			}
+		}
+	}
+	return pools
 }
 
 // movedSince returns the workloads whose pods had to leave a node of the subject, each with the earliest time of that.
 func (w *Watch) movedSince(departures []report.Departure) map[report.Subject]time.Time {
 	since := map[report.Subject]time.Time{}
 	for name, residents := range w.Residents {
-		if w.cluster.NodeNamed(name) != nil && !scaledown.IsLeaving(w.cluster.Cluster, name) {
+		if !w.hasLeft(name) {
 			continue
 		}
 		for _, owner := range residents {
@@ -84,46 +104,65 @@ func (w *Watch) movedSince(departures []report.Departure) map[report.Subject]tim
 	for _, eviction := range w.removals.PodRemovals() {
 		known, seen := since[eviction.Workload]
 		isEarliest := !seen || eviction.At.Time.Before(known)
-		if isEarliest && eviction.Work != trace.Daemon && w.isFromSubject(eviction, departures) {
+		if isEarliest && eviction.Work != trace.Daemon && !w.wasNeverReady(eviction) && w.isFromSubject(eviction, departures) {
 			since[eviction.Workload] = eviction.At.Time
 		}
 	}
 	return since
 }
 
-// isFromSubject reports whether an autoscaler evicted a pod from a node of the subject. If no event names the node, the time decides.
+// wasNeverReady reports whether the watch saw an evicted pod's node for a while, and no Ready pod of its workload on any node.
+func (w *Watch) wasNeverReady(eviction removals.Record) bool {
+	if _, seen := w.Residents[eviction.Node]; !seen || !eviction.At.After(w.Started.Add(eventDelay)) {
+		return false
+	}
+	for _, residents := range w.Residents {
+		if slices.Contains(residents, eviction.Workload) {
+			return false
+		}
+	}
+	return true
+}
+
+// isFromSubject reports whether an autoscaler evicted a pod from the subject. If no event says from where, the pod's workload has to run,
+// or be able to run, in the pool.
 func (w *Watch) isFromSubject(eviction removals.Record, departures []report.Departure) bool {
-	if eviction.Actor != trace.Karpenter && eviction.Actor != trace.ClusterAutoscaler {
+	if !isByAutoscaler(eviction) {
 		return false
 	}
 	if _, seen := w.Residents[eviction.Node]; seen {
 		return true
 	}
-	return slices.ContainsFunc(departures, func(departure report.Departure) bool {
-		if eviction.Node != "" && departure.Node != "" {
-			return eviction.Node == departure.Node
-		}
-		return passing.Within(passing.Drain, departure.At.Time, eviction.At.Time)
-	})
+	if w.isNode() && eviction.Node != "" {
+		return eviction.Node == w.about.Name
+	}
+	if pool := cmp.Or(eviction.Pool, scaledown.PoolOf(w.cluster.Cluster, eviction.Node), w.removedFrom[eviction.Node]); pool != "" {
+		return slices.Contains(w.Pools, pool)
+	}
+	return w.mayHaveDrained(eviction, departures) && w.mayRunInPool(eviction.Workload)
 }
 
-// movedPods counts the Ready replacements of the pods that moved, and returns the others, the oldest first.
-func (w *Watch) movedPods(since map[report.Subject]time.Time) (ready int, unready []*corev1.Pod) {
-	const eventDelay = 5 * time.Second // a replacement can be older than the event of the eviction
-	for i := range w.cluster.Pods {
-		pod := &w.cluster.Pods[i]
-		from, moved := since[w.removals.WorkloadOf(pod)]
-		if !moved || !facts.IsActivePod(pod) || pod.DeletionTimestamp != nil || pod.CreationTimestamp.Add(eventDelay).Before(from) {
-			continue
-		}
-		if isReady(pod) {
-			ready++
-		} else {
-			unready = append(unready, pod)
-		}
+func isByAutoscaler(eviction removals.Record) bool {
+	return eviction.Actor == trace.Karpenter || eviction.Actor == trace.ClusterAutoscaler
+}
+
+// mayRunInPool goes by a workload's pods, or by its template if none was recreated.
+func (w *Watch) mayRunInPool(owner report.Subject) bool {
+	if object := w.removals.WorkloadObject(owner); len(w.pods[owner]) == 0 && object != nil && object.Spec != nil {
+		return w.scope.MayRun(&corev1.Pod{Spec: *object.Spec})
 	}
-	slices.SortStableFunc(unready, func(left, right *corev1.Pod) int { return left.CreationTimestamp.Compare(right.CreationTimestamp.Time) })
-	return ready, unready
+	return slices.ContainsFunc(w.pods[owner], w.scope.MayRun)
+}
+
+// mayHaveDrained reports whether the subject may have been losing a node at the time of an eviction. The account of a node group can lack one.
+func (w *Watch) mayHaveDrained(eviction removals.Record, departures []report.Departure) bool {
+	if !w.isNode() && w.cluster.Karpenter.Pools[w.about.Name] == nil {
+		return eviction.Actor == trace.ClusterAutoscaler || len(w.nodes) == 0
+	}
+	return slices.ContainsFunc(departures, func(departure report.Departure) bool {
+		afterLongDrain := !w.isNode() && eviction.At.After(departure.At.Time)
+		return afterLongDrain || passing.Within(passing.Drain, departure.At.Time, eviction.At.Time)
+	})
 }
 
 // shortWorkloads returns those of the moved workloads whose controller counts fewer pods than it wants, as when admission rejects them.
@@ -145,24 +184,6 @@ func (w *Watch) shortWorkloads(moved map[report.Subject]time.Time) (short []repo
 		add(workload.StatefulSet, &set.ObjectMeta, set.Spec.Replicas, set.Status.Replicas)
 	}
 	return short
-}
-
-// overduePods returns the pods that have been Pending for longer than it takes to get a node, or to start on it.
-func (w *Watch) overduePods(pods []*corev1.Pod) []*corev1.Pod {
-	c := w.cluster
-	launching := len(c.Unlaunched) > 0 || slices.ContainsFunc(c.Nodes, c.Launching)
-	isScaleUp := func(event corev1.Event) bool {
-		return event.Reason == "TriggeredScaleUp" || event.Reason == "Nominated"
-	}
-	return slices.DeleteFunc(slices.Clone(pods), func(pod *corev1.Pod) bool {
-		usual := passing.Scheduling
-		if pod.Spec.NodeName != "" {
-			usual = passing.Rollout
-		} else if launching || slices.ContainsFunc(c.EventsOn("Pod", pod.Name), isScaleUp) {
-			usual = passing.NewNode
-		}
-		return pod.Status.Phase != corev1.PodPending || c.At.Sub(pod.CreationTimestamp.Time) < usual
-	})
 }
 
 // isChanging reports whether a node of the subject is starting, or pods of its workloads are being replaced. A blocker may then

@@ -39,6 +39,7 @@ func digestOf(c *scaledown.Cluster) uint64 {
 	add(c.Karpenter.Pools, c.PDBs, c.Unlaunched, c.MetricsErr == nil, c.PDBsErr == nil)
 	for _, node := range c.Nodes {
 		add(node.Name(), node.Labels(), node.Annotations(), node.ReadyStatus(), node.Deleting(), node.NodeClaim, c.Launching(node))
+		add(scaledown.BaseOverlay(c).ChurnOn(node))
 		if node.Node != nil {
 			add(node.Node.Spec)
 		}

@@ -17,12 +17,16 @@ import (
 const (
 	NodesWent       report.Reason = "NodesWent"
 	NothingToRemove report.Reason = "NothingToRemove"
+	StayedQuiet     report.Reason = "StayedQuiet"
 
-	StillKept report.Reason = "StillKept"
+	StillKept     report.Reason = "StillKept"
+	StillChurning report.Reason = "StillChurning"
 
 	PodsPending report.Reason = "PodsPending"
+	PodsFailing report.Reason = "PodsFailing"
 
 	NotDueYet    report.Reason = "NotDueYet"
+	NotQuietYet  report.Reason = "NotQuietYet"
 	InProgress   report.Reason = "InProgress"
 	PodsChanging report.Reason = "PodsChanging"
 	PodsNotReady report.Reason = "PodsNotReady"
@@ -36,10 +40,9 @@ type Verdict struct {
 	Reason report.Reason
 	// due is when the autoscaler can go on, if that is later.
 	due time.Time
-	// left counts the nodes that are known to have gone, and readyPods the pods that moved and are Ready.
-	left, readyPods int
-	// waitingPods moved, and are not Ready.
-	waitingPods []*corev1.Pod
+	// left counts the nodes that are known to have gone.
+	left int
+	podOutcome
 	// shortWorkloads had pods that moved, and have not created all replacements.
 	shortWorkloads []report.Subject
 }
@@ -47,11 +50,11 @@ type Verdict struct {
 // State returns the state of the answer.
 func (v Verdict) State() string {
 	switch v.Reason {
-	case NodesWent, NothingToRemove:
+	case NodesWent, NothingToRemove, StayedQuiet:
 		return report.StateFixed
-	case StillKept:
+	case StillKept, StillChurning:
 		return report.StateFailing
-	case PodsPending:
+	case PodsPending, PodsFailing:
 		return report.StateWorse
 	}
 	return report.StateTooEarly
@@ -62,17 +65,22 @@ func (w *Watch) Judge() Verdict {
 	v := Verdict{Watch: w}
 	departures := w.departures()
 	moved := w.movedSince(departures)
-	v.readyPods, v.waitingPods = w.movedPods(moved)
+	v.podOutcome = w.judgePods(moved)
 	v.shortWorkloads = w.shortWorkloads(moved)
 	gone := slices.DeleteFunc(departures, func(departure report.Departure) bool { return departure.Stage != report.StageLeft })
 	v.left = max(w.leftDuringWatch(), len(gone))
 	if overdue := w.overduePods(v.waitingPods); len(overdue) > 0 {
 		v.Reason = PodsPending
+		if slices.ContainsFunc(overdue, func(pod *corev1.Pod) bool { return pod.Status.Phase != corev1.PodPending }) {
+			v.Reason = PodsFailing
+		}
 		v.waitingPods = overdue
 		return v
 	}
 	v.Reason = NodesWent
-	if !w.isWithin(w.target.Expected) {
+	if w.quietTarget() > 0 {
+		v.Reason, v.due = w.judgeQuiet()
+	} else if !w.isWithin(w.target.Expected) {
 		v.Reason, v.due = v.judgeOutlook(w.outlook())
 	}
 	if v.State() == report.StateFixed && len(v.waitingPods) > 0 {
@@ -128,7 +136,8 @@ func (w *Watch) IsFinal(v Verdict) bool {
 	const reactionTime = 30 * time.Second
 	if v.Reason != StillKept {
 		w.failingSince = time.Time{}
-		return v.State() != report.StateTooEarly || v.Reason == NotDueYet || w.elapsed() >= w.For
+		outlastsWatch := v.Reason == NotDueYet || (v.Reason == NotQuietYet && v.due.Sub(w.cluster.At) > w.For)
+		return v.State() != report.StateTooEarly || outlastsWatch || w.elapsed() >= w.For
 	}
 	if w.failingSince.IsZero() {
 		w.failingSince = w.cluster.At

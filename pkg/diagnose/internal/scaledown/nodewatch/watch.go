@@ -8,16 +8,21 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/removals"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown/answers"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/watch"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -36,6 +41,11 @@ type Record struct {
 	Before report.PlanSize `json:"before"`
 	// Residents has each node of the subject that was seen, with the workloads that had a Ready pod there.
 	Residents map[string][]report.Subject `json:"residents"`
+	// Unready has, for those nodes, the workload of each pod that was failing at the start.
+	Unready map[string][]report.Subject `json:"unready,omitempty"`
+	// Quiet is the time without a removal that ends the high turnover which was seen. LastLoss is when a node was last found gone.
+	Quiet    time.Duration `json:"quietNanos,omitempty"`
+	LastLoss time.Time     `json:"lastLoss,omitzero"`
 }
 
 // Watch follows a NodePool, a node group or a node after a fix.
@@ -49,6 +59,11 @@ type Watch struct {
 	removals *removals.Log
 	nodes    []*disruption.Node
 	pool     scaledown.PoolState
+	scope    scaledown.Scope
+	churn    *answers.Churn
+	pods     map[report.Subject][]*corev1.Pod // by workload
+	// removedFrom has the pool of each node that left one.
+	removedFrom map[string]string
 
 	cache outlookCache
 	// failingSince is the time since which every verdict was failing.
@@ -99,6 +114,9 @@ func (w *Watch) Observe(c *answers.Cluster) error {
 	if err != nil {
 		return err
 	}
+	if slices.ContainsFunc(w.nodes, func(node *disruption.Node) bool { return node.Registered() && c.NodeNamed(node.Name()) == nil }) {
+		w.LastLoss = c.At
+	}
 	w.cluster = c
 	w.removals = removals.Read(c.Snap, c.At)
 	w.Pools = pools
@@ -116,11 +134,16 @@ func (w *Watch) Observe(c *answers.Cluster) error {
 			w.nodes = append(w.nodes, node)
 		}
 	}
+	w.scope = scaledown.ScopeOf(c.Cluster, pools...)
+	w.removedFrom = poolsOfRemovedNodes(c.Cluster)
+	w.indexPods()
+	w.recordResidents()
+	w.observeChurn()
 	if w.Started.IsZero() {
 		w.Started = c.At
 		w.Before = scaledown.ToPlanSize(w.pool.Size)
+		w.recordUnready()
 	}
-	w.recordResidents()
 	return nil
 }
 
@@ -128,7 +151,7 @@ func (w *Watch) Observe(c *answers.Cluster) error {
 // removed nodes.
 func (w *Watch) findPools(c *answers.Cluster) ([]string, error) {
 	if _, err := c.PoolNames(); err != nil {
-		return nil, err
+		return nil, w.noAutoscalerError(c, err)
 	}
 	unread := cmp.Or(c.NodesErr, c.PodsErr)
 	if len(c.NodePools()) > 0 {
@@ -147,6 +170,31 @@ func (w *Watch) findPools(c *answers.Cluster) ([]string, error) {
 	return pools, err
 }
 
+// restartError says that Cluster Autoscaler has no status, as while a new flag restarts it.
+type restartError struct{ error }
+
+// AutoscalerMayRestart tells a live watch to try again.
+func (restartError) AutoscalerMayRestart() {}
+
+// noAutoscalerError explains to the user of verify why no pool was found.
+func (w *Watch) noAutoscalerError(c *answers.Cluster, cause error) error {
+	scaler := c.Autoscaler()
+	hasNoStatus := scaler.StatusErr == nil || errors.Is(scaler.StatusErr, fs.ErrNotExist) || errors.Is(scaler.StatusErr, autoscaler.ErrNothingYet)
+	switch {
+	case snapshot.Reason(c.PoolsErr) == snapshot.ReasonForbidden:
+		return cause
+	case hasNoStatus && (scaler.Runs() || w.Target != ""):
+		return restartError{cause}
+	case w.isNode() && !scaler.Runs():
+		return notAutoscaledError(w.about.Name)
+	}
+	return cause
+}
+
+func notAutoscaledError(node string) error {
+	return fmt.Errorf("verify watches a node's scale-down, and no autoscaler was found for %q; to check a change of the node or its kubelet, run: %s", node, change.ExplainNode(node))
+}
+
 func (w *Watch) findPoolOfNode(c *answers.Cluster) ([]string, error) {
 	name := w.about.Name
 	for _, node := range c.Nodes {
@@ -155,7 +203,7 @@ func (w *Watch) findPoolOfNode(c *answers.Cluster) ([]string, error) {
 		}
 	}
 	removal, traced := removals.Read(c.Snap, c.At).DeletedNodeRemoval(name)
-	switch pool := cmp.Or(scaledown.PoolOf(c.Cluster, name), removal.Pool); {
+	switch pool := cmp.Or(scaledown.PoolOf(c.Cluster, name), removal.Pool, poolsOfRemovedNodes(c.Cluster)[name]); {
 	case !w.Started.IsZero():
 		return w.Pools, nil
 	case pool != "":

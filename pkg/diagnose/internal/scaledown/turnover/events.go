@@ -88,7 +88,7 @@ func (p *Pool) checkRelaunchRate(loops replacementLoops, removed int, minPerDay 
 		p.Removals = loops.evidence
 		p.LongestGap = loops.longestGap
 		p.ShortestLife = cmp.Or(loops.shortestLife, Soon)
-		p.MeanNodesSaved = float64(loops.totalGap) / float64(p.Window())
+		p.MeanNodesSaved = float64(loops.totalGap) / float64(p.ActiveTime())
 	}
 }
 
@@ -114,8 +114,9 @@ func (p *Pool) checkEvictionRate(lifecycles, removals, launches []*nodeLifecycle
 			// Some launches are missing, so assume that one followed each removal.
 			absences = p.Nodes[Underutilized]
 		}
-		// The mean number of nodes saved: the mean absence of a node, times the number of absences, over the window.
-		p.MeanNodesSaved = float64(worst.totalGap) / float64(worst.relaunched) * float64(absences) / float64(p.Window())
+		// A longer timer also keeps the nodes that left empty.
+		absent := float64(worst.totalGap)/float64(worst.relaunched)*float64(absences) + float64(findReplacementLoops(Empty, removals, launches).totalGap)
+		p.MeanNodesSaved = absent / float64(p.ActiveTime())
 	}
 }
 

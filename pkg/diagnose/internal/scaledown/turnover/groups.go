@@ -30,16 +30,11 @@ var scaleUpPattern = lazyregexp.New(`\{(\S{1,300}) ([0-9]{1,6})->([0-9]{1,6}) `)
 const maxScaleUpEventSpread = 30 * time.Second
 
 // ReadGroups returns the turnover of each of Cluster Autoscaler's node groups, in the order of groups. history may be nil. Events do not
-// name a removed node's group, so it is inferred from the node's name, or from a drop in the group's size between two scale-ups.
-func ReadGroups(s *snapshot.Snapshot, groups []autoscaler.Group, history *prometheus.Autoscaler, at time.Time) []*Pool {
+// name a removed node's group, so it comes from groupOf, or else from a drop in the group's size between two scale-ups.
+func ReadGroups(s *snapshot.Snapshot, groups []autoscaler.Group, groupOf func(removal removals.Record) string, history *prometheus.Autoscaler, at time.Time) []*Pool {
 	events, _ := s.Events()
 	scaleUps := parseScaleUps(events, at)
-	removed := scaledDownNodes(removals.Read(s, at))
-	for _, l := range removed {
-		if i := autoscaler.NamedAfter(l.name, groups); i >= 0 {
-			l.pool = groups[i].Name
-		}
-	}
+	removed := scaledDownNodes(removals.Read(s, at), groupOf)
 	var out []*Pool
 	for _, g := range groups {
 		ups := scaleUps[g.Name]
@@ -48,6 +43,10 @@ func ReadGroups(s *snapshot.Snapshot, groups []autoscaler.Group, history *promet
 		own := slices.DeleteFunc(slices.Clone(removed), func(l *nodeLifecycle) bool { return l.pool != g.Name })
 		p.countScaling(own, ups, int(g.Size()), at)
 		p.findEmptier(removals.Read(s, at), own)
+		for _, l := range own {
+			node, _ := s.NodeNamed(l.name)
+			p.Recent = append(p.Recent, Disruption{Node: l.name, Gone: node == nil, At: l.removed, Reason: ScaleDown})
+		}
 		out = append(out, p)
 	}
 	if history != nil {
@@ -60,10 +59,10 @@ func ReadGroups(s *snapshot.Snapshot, groups []autoscaler.Group, history *promet
 }
 
 // scaledDownNodes returns the nodes that Cluster Autoscaler has removed or is removing, sorted by time.
-func scaledDownNodes(log *removals.Log) (removed []*nodeLifecycle) {
+func scaledDownNodes(log *removals.Log, groupOf func(removals.Record) string) (removed []*nodeLifecycle) {
 	for _, r := range log.NodeRemovals() {
 		if r.Cause == ScaleDown {
-			removed = append(removed, &nodeLifecycle{name: r.Node, removed: r.At.Time, reason: ScaleDown, event: r.Announced.Event})
+			removed = append(removed, &nodeLifecycle{name: r.Node, pool: groupOf(r), removed: r.At.Time, reason: ScaleDown, event: r.Announced.Event})
 		}
 	}
 	return removed

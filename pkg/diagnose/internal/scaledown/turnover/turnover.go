@@ -114,7 +114,7 @@ type Pool struct {
 	displaced []report.Subject
 }
 
-// Disruption is the removal of a NodeClaim.
+// Disruption is the removal of a NodeClaim, or of a node of a node group.
 type Disruption struct {
 	NodeClaim string
 	// Gone is set if the NodeClaim no longer exists. Node is then its node, if events name it.
@@ -128,6 +128,14 @@ type Disruption struct {
 
 // Window returns the length of the time range over which turnover was counted.
 func (p *Pool) Window() time.Duration { return p.Until.Sub(p.From.Time) }
+
+// ActiveTime returns the part of the window since the first removal, because a loop may be younger than the oldest events.
+func (p *Pool) ActiveTime() time.Duration {
+	if p.Source != FromEvents || len(p.Recent) == 0 {
+		return p.Window()
+	}
+	return max(p.Until.Sub(p.Recent[0].At), time.Minute)
+}
 
 // Read returns the turnover of each NodePool.
 func Read(in Input) map[string]*Pool {

@@ -1,0 +1,99 @@
+package scaledown
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
+)
+
+// Scope tells which pods run, or could run, in some pools. It compares only labels and taints, and ignores free room.
+type Scope struct {
+	members map[string]bool
+	// nodes have only their lasting taints.
+	nodes     []*corev1.Node
+	templates []*karpenter.NodePool
+	// emptyGroup is set if a node group has no node that shows its labels. It then takes the pods that select no other node of cluster.
+	emptyGroup bool
+	cluster    *Cluster
+}
+
+// ScopeOf returns the scope of NodePools or node groups, by the names that [PoolOf] gives them.
+func ScopeOf(c *Cluster, pools ...string) Scope {
+	scope := Scope{members: map[string]bool{}, cluster: c}
+	for _, node := range c.Nodes {
+		if node.Node == nil || !slices.Contains(pools, PoolOf(c, node.Name())) {
+			continue
+		}
+		scope.members[node.Node.Name] = true
+		scope.nodes = append(scope.nodes, &corev1.Node{ObjectMeta: node.Node.ObjectMeta,
+			Spec: corev1.NodeSpec{Taints: slices.DeleteFunc(slices.Clone(node.Node.Spec.Taints), isLifecycleTaint)}})
+	}
+	for _, name := range pools {
+		if pool := c.Karpenter.Pools[name]; pool != nil {
+			scope.templates = append(scope.templates, pool)
+		}
+	}
+	scope.emptyGroup = len(scope.nodes)+len(scope.templates) == 0
+	return scope
+}
+
+func isLifecycleTaint(taint corev1.Taint) bool {
+	return taint.Key == autoscaler.ToBeDeletedTaint || strings.HasPrefix(taint.Key, "node.kubernetes.io/") || strings.HasPrefix(taint.Key, "karpenter.sh/")
+}
+
+// MayRun reports whether a pod runs in the pools, or its selectors and tolerations allow that.
+func (s Scope) MayRun(pod *corev1.Pod) bool {
+	if s.emptyGroup {
+		hasSelector := !podfit.MatchesNodeAffinity(pod, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{corev1.LabelOSStable: "linux"}}})
+		return !hasSelector || !HasPlaceFor(s.cluster, pod)
+	}
+	return s.members[pod.Spec.NodeName] ||
+		slices.ContainsFunc(s.templates, func(pool *karpenter.NodePool) bool { return templateAllows(pool, pod) }) ||
+		slices.ContainsFunc(s.nodes, func(node *corev1.Node) bool { return podfit.IsNodeEligible(pod, node) })
+}
+
+// HasPlaceFor reports whether a pod selects any node or NodePool.
+func HasPlaceFor(c *Cluster, pod *corev1.Pod) bool {
+	for _, pool := range c.Karpenter.Pools {
+		if templateAllows(pool, pod) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(c.Nodes, func(node *disruption.Node) bool {
+		return node.Node != nil && podfit.MatchesNodeAffinity(pod, node.Node)
+	})
+}
+
+// templateAllows reports whether a NodePool could launch a node with the labels that a pod requires, and taints that it tolerates.
+func templateAllows(pool *karpenter.NodePool, pod *corev1.Pod) bool {
+	template := pool.Spec.Template
+	node := &corev1.Node{Spec: corev1.NodeSpec{Taints: template.Spec.Taints}}
+	node.Labels = map[string]string{}
+	for _, required := range podfit.RequiredLabels(pod) {
+		key := required.Requirement.Key
+		own := slices.DeleteFunc(slices.Clone(template.Spec.Requirements), func(r karpenter.Requirement) bool { return r.Key != key })
+		if required.Requirement.Operator != corev1.NodeSelectorOpIn || (len(own) == 0 && !slices.Contains(offeringLabels, key)) {
+			continue
+		}
+		for _, value := range required.Requirement.Values {
+			if len(disruption.Unsatisfied(map[string]string{key: value}, own)) == 0 {
+				node.Labels[key] = value
+			}
+		}
+	}
+	maps.Copy(node.Labels, template.Metadata.Labels)
+	node.Labels[karpenter.NodePoolLabel] = pool.Name
+	return podfit.IsNodeEligible(pod, node)
+}
+
+// offeringLabels can have any value unless a NodePool restricts them.
+var offeringLabels = []string{corev1.LabelOSStable, corev1.LabelArchStable, corev1.LabelTopologyRegion, corev1.LabelTopologyZone,
+	corev1.LabelInstanceTypeStable, karpenter.CapacityTypeLabel}
