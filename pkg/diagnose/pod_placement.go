@@ -9,6 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/admission"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/kubelet"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/placement"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -41,7 +42,7 @@ func answerWithDecision(pod *facts.Pod, o Options) ([]check.Finding, *report.Ans
 func podPlacementQuestion(pod *facts.Pod, decision *report.Decision) check.Question {
 	view := placement.ViewOf(pod, decision)
 	return check.Question{
-		Run:        view.Findings,
+		Run:        func() []check.Finding { return append(view.Findings(), kubelet.ReservedCPUsNote(pod)...) },
 		CheckFixes: func(findings []check.Finding) { finalizePodFixes(pod, findings) },
 		Tiers:      view.Tiers,
 		Gaps:       func() []report.Gap { return gap.Without(pod.Gaps.List(), report.SourceEvents) },

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
@@ -175,6 +176,9 @@ func withHarm(summary string, r report.Report) string {
 		if !remedy.Alternative || remedy.Summary != summary {
 			continue
 		}
+		if isUnsafeAlone(remedy) {
+			text = "Only with the steps in -o wide: " + summary
+		}
 		for _, caution := range remedy.Cautions {
 			if isSeriousWarning(caution) && !strings.Contains(text, caution.Text) {
 				text = check.Sentences(text, caution.Text)
@@ -182,6 +186,13 @@ func withHarm(summary string, r report.Report) string {
 		}
 	}
 	return text
+}
+
+// isUnsafeAlone reports whether a fix prepares a node in steps that its summary does not have.
+func isUnsafeAlone(remedy report.Remedy) bool {
+	onNode := check.ChangesKubelet(check.RemedyFromReport(remedy)) || remedy.Steps.Runs("kubectl", "cordon") ||
+		slices.ContainsFunc(remedy.Steps, func(step change.Step) bool { return strings.HasPrefix(step.Place, "/sys/") })
+	return onNode && len(remedy.Steps) > 1
 }
 
 // isSeriousWarning reports whether a warning is about data loss, a restart or availability, and is neither routine nor implied.

@@ -23,6 +23,8 @@ type Remedy struct {
 	Budgets, OldBudgets            []report.BudgetEntry
 	Week                           []report.WeekChange
 	Verify, VerifyWhen             string
+	// Relocates is set if the fix only moves pods, and changes no spec or setting.
+	Relocates bool
 	// Intent is the change that a rule requested from package fix. The check consumes it.
 	Intent         any
 	Check          *report.Check

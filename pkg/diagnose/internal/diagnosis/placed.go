@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/alloc/topologymanager"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -88,11 +89,14 @@ func (p Placed) Cause() string {
 	return strings.Join(parts, "; ")
 }
 
-// SharedCPUsAdvice says that shared CPUs are no fault, and lists all that the main container lacks for exclusive ones.
-func (p Placed) SharedCPUsAdvice() []check.Remedy {
+// SharedCPUsAdvice says that shared CPUs are no fault, and lists all that the main container lacks for exclusive ones. A request
+// for those must be a multiple of cpuStep.
+func (p Placed) SharedCPUsAdvice(cpuStep int) []check.Remedy {
 	main := p.Main()
 	var steps []string
+	caveat := ""
 	if main.SharedBecause == string(alloc.PolicyNone) {
+		caveat = nodefix.NeedsSteps
 		steps = append(steps, "set cpuManagerPolicy: static and reservedSystemCPUs on the kubelet")
 	}
 	byContainers := *p.Pod
@@ -106,14 +110,24 @@ func (p Placed) SharedCPUsAdvice() []check.Remedy {
 		steps = append(steps, "make the pod Guaranteed with equal requests and limits for "+offendersText(offenders))
 	}
 	for _, container := range facts.ContainersOf(p.Pod) {
-		if request := container.Resources.Requests.Cpu(); container.Name == main.Name && (request.IsZero() || !alloc.IsWhole(*request)) {
-			steps = append(steps, "request a whole number of CPUs")
+		request := container.Resources.Requests.Cpu()
+		qualifies := !request.IsZero() && alloc.IsWhole(*request) && request.Value()%int64(cpuStep) == 0
+		if container.Name == main.Name && !qualifies {
+			steps = append(steps, "request "+WholeCPUsText(cpuStep))
 		}
 	}
 	if len(steps) == 0 {
 		return nil
 	}
-	return []check.Remedy{check.NoChange("Shared CPUs suit most workloads."), check.Instead("For exclusive CPUs, " + strings.Join(steps, ", and ") + ".")}
+	return []check.Remedy{check.NoChange("Shared CPUs suit most workloads."), check.Instead(check.Sentences("For exclusive CPUs, "+strings.Join(steps, ", and ")+".", caveat))}
+}
+
+// WholeCPUsText names the requests that get exclusive CPUs, which are the multiples of step.
+func WholeCPUsText(step int) string {
+	if step > 1 {
+		return fmt.Sprintf("whole cores (a multiple of %d CPUs)", step)
+	}
+	return "a whole number of CPUs"
 }
 
 func (p Placed) whyShared(container report.WhatIfContainer) string {

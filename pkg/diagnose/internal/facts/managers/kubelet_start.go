@@ -75,7 +75,7 @@ func (n *Node) findStartFaults() []StartFault {
 		return append(faults, reservationFaults(err)...)
 	}
 	if n.Planned && topoErr != nil && len(faults) == 0 {
-		return n.faultsOnAnyMachine()
+		return append(n.faultsOnAnyMachine(), n.reservedMemoryFaults()...)
 	}
 	// The start of the managers can be simulated only with a known topology and a valid configuration.
 	if topoErr != nil || len(faults) > 0 {
@@ -86,6 +86,9 @@ func (n *Node) findStartFaults() []StartFault {
 		list[name] = r.Quantity
 	}
 	if _, known := capacity[corev1.ResourceMemory]; !known && n.Config.MemoryManagerPolicy == "Static" {
+		if mismatches := n.reservedMemoryFaults(); len(mismatches) > 0 {
+			return mismatches
+		}
 		n.Gaps.AddText("cluster/nodes.json", "the node's memory capacity is unknown", "whether reservedMemory matches the node's reservation", "get nodes")
 		return faults
 	}

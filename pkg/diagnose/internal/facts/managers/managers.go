@@ -26,6 +26,8 @@ type Node struct {
 	Devices func() (*podresources.Resources, error)
 	// StartFaults are the reasons why the kubelet's next start fails.
 	StartFaults func() []StartFault
+	// Restart is the one simulated restart of the kubelet, for rules, fixes and --set.
+	Restart func() (*Restart, error)
 	// HeldForInits are the CPUs that remain assigned to completed init containers.
 	HeldForInits  func() cpuset.Set
 	pluginDevices func() pluginDevices
@@ -53,6 +55,7 @@ func newNode(base *facts.Node) *Node {
 	n.recordedState = sync.OnceValues(n.readCheckpointState)
 	n.emptyState = sync.OnceValues(n.inferEmptyState)
 	n.StartFaults = sync.OnceValue(n.findStartFaults)
+	n.Restart = sync.OnceValues(n.simulateRestart)
 	n.HeldForInits = sync.OnceValue(n.readInitContainerCPUs)
 	return n
 }

@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc/kubeletconfig"
+	"github.com/noderes/kubectl-noderes/pkg/alloc/node"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -104,4 +105,36 @@ func ReservedMemoryPatch(byNode map[int]corev1.ResourceList) []any {
 		}
 	}
 	return out
+}
+
+// MemoryReservation returns what the node reserves, which reservedMemory must equal. It returns false if that is a percentage of an
+// unknown capacity, or cannot be parsed.
+func (n *Node) MemoryReservation() (map[corev1.ResourceName]kubeletconfig.Reserved, bool) {
+	capacity := n.Capacity()
+	if _, known := capacity[corev1.ResourceMemory]; !known {
+		if strings.HasSuffix(n.Config.EvictionHard["memory.available"], "%") {
+			return nil, false
+		}
+		capacity = corev1.ResourceList{corev1.ResourceMemory: {}}
+		for _, entry := range n.Config.ReservedMemory {
+			maps.Copy(capacity, entry.Limits) // only the names matter
+		}
+	}
+	reserved, err := n.Config.Reservation(capacity, n.Rules.Minor)
+	return reserved, err == nil
+}
+
+// reservedMemoryFaults compares the totals of reservedMemory, for a machine whose memory is not known.
+func (n *Node) reservedMemoryFaults() []StartFault {
+	reserved, known := n.MemoryReservation()
+	if !known || n.Config.MemoryManagerPolicy != "Static" {
+		return nil
+	}
+	for _, sum := range MemorySums(n.Config.ReservedMemory, reserved) {
+		if sum.Given.Cmp(sum.Want) != 0 {
+			return []StartFault{{Kind: ReservedMemoryMismatch, Stage: node.MemoryManager, Field: "reservedMemory", Value: reservedMemoryText(n.Config.ReservedMemory),
+				Message: fmt.Sprintf("the total amount %q of type %q is not equal to the value %q determined by Node Allocatable feature", &sum.Given, sum.Name, &sum.Want)}}
+		}
+	}
+	return nil
 }

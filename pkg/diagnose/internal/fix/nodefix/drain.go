@@ -29,11 +29,7 @@ func WhileDrained(n *facts.Node, summary string, steps change.Steps) check.Remed
 
 // Drain returns a remedy with kubectl drain and the flags that the node's pods need. caution, if set, replaces the general warning.
 func Drain(n *facts.Node, summary, caution string) check.Remedy {
-	pods := make([]*corev1.Pod, len(n.Pods))
-	for i := range n.Pods {
-		pods[i] = &n.Pods[i]
-	}
-	plan := drain.PlanOf(pods, drain.Lookup{Minor: n.ServerMinor()})
+	plan := drainPlan(n)
 	if !slices.Contains(plan.Flags, drain.IgnoreDaemonSets) {
 		plan.Flags = slices.Insert(plan.Flags, 0, drain.IgnoreDaemonSets) // a DaemonSet may be added meanwhile
 	}
@@ -55,4 +51,12 @@ func Drain(n *facts.Node, summary, caution string) check.Remedy {
 		steps = steps.Destructive(change.Describe(change.Node(n.Name)))
 	}
 	return check.Remedy{Summary: summary, Steps: steps, Cautions: cautions}
+}
+
+func drainPlan(n *facts.Node) drain.Plan {
+	pods := make([]*corev1.Pod, len(n.Pods))
+	for i := range n.Pods {
+		pods[i] = &n.Pods[i]
+	}
+	return drain.PlanOf(pods, drain.Lookup{Minor: n.ServerMinor()})
 }

@@ -15,11 +15,16 @@ import (
 // and false.
 func ConfigFixes(n *managers.Node, message string) ([]check.Remedy, bool) {
 	_, known := managers.ConfigErrors.Match(message)
-	return FaultFixes(n, managers.StartFault{Message: message}), known
+	return faultFixes(n, managers.StartFault{Message: message}, true), known
 }
 
 // FaultFixes returns the fixes for a setting that keeps the kubelet from starting.
 func FaultFixes(n *managers.Node, fault managers.StartFault) []check.Remedy {
+	_, ready, _ := n.Ready()
+	return faultFixes(n, fault, !ready)
+}
+
+func faultFixes(n *managers.Node, fault managers.StartFault, isDown bool) []check.Remedy {
 	configLocation, flagsLocation := n.KubeletSettings()
 	m, known := managers.ConfigErrors.Match(fault.Message)
 	lacksReservedCPU := m.Reason == "NoReservedCPU"
@@ -60,7 +65,13 @@ func FaultFixes(n *managers.Node, fault managers.StartFault) []check.Remedy {
 	} else if known {
 		r.Summary += fmt.Sprintf(" The kubelet's configuration is in %s.", configLocation)
 	}
-	r.Effect = "Then restart the kubelet. The checkpoints do not need to be deleted."
-	r.Steps = r.Steps.Then(RestartKubelet(n.Node))
+	switch {
+	case len(r.Steps) > 0:
+		r = withProcedure(r, kubeletProcedure(n, r.Steps, isDown))
+	case isDown:
+		r.Steps = RestartKubelet(n.Node)
+	default:
+		r = ChangeByHand(n.Node, r)
+	}
 	return []check.Remedy{r}
 }

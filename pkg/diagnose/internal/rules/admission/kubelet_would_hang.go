@@ -38,7 +38,7 @@ func nodeWouldHang(n *nodeView) []check.Finding {
 		f.Because = append(f.Because, n.ConfigEvidence(field, value, ""))
 		f.Headline = "the kubelet hangs at startup while choosing its reserved CPUs"
 		f.Remedies = []check.Remedy{{Summary: "Remove the policy option distribute-cpus-across-numa.", Effect: fmt.Sprintf("Kubelet 1.%d then has no CPUs to distribute at startup.", n.Rules.Minor),
-			Steps: change.KubeletConfig(n.Name, change.Field(nil, "cpuManagerPolicyOptions", "distribute-cpus-across-numa"))}, check.Instead("To keep the option, list the reserved CPUs in reservedSystemCPUs.")}
+			Steps: change.KubeletConfig(n.Name, change.Field(nil, "cpuManagerPolicyOptions", "distribute-cpus-across-numa"))}, check.Instead("To keep the option, list the reserved CPUs in reservedSystemCPUs. " + nodefix.NeedsSteps)}
 		nodefix.CheckStart(n.managers, &f.Remedies[0], fault)
 		f.Reason = "ReservedCPUDistribution"
 		f.ShortFix = "set reservedSystemCPUs"
@@ -79,8 +79,8 @@ func deviceHintsHang(pod *podView) []check.Finding {
 	f.Reason = "DeviceHints"
 	f.Headline = fmt.Sprintf("the kubelet hangs computing device hints for %d NUMA nodes", len(ids))
 	f.Remedies = []check.Remedy{
-		{Summary: "Set topologyManagerPolicy to none and restart the kubelet.",
-			Steps:  change.KubeletConfig(pod.Node.Name, change.Field("none", "topologyManagerPolicy")).Then(nodefix.RestartKubelet(pod.Pod.Node)),
+		{Summary: "Set topologyManagerPolicy to none.",
+			Steps:  change.KubeletConfig(pod.Node.Name, change.Field("none", "topologyManagerPolicy")),
 			Effect: "The kubelet then computes no hints. Kubelet 1.37 evaluates only NUMA nodes that have such devices."},
 	}
 	if unknown := pod.managers.ResourcesWithUnlocatedDevices(pod.Object); len(unknown) > 0 {
@@ -123,11 +123,11 @@ func podNotPickedUp(pod *podView) []check.Finding {
 
 // readmissionHangs reports a pod whose admission would hang or crash the kubelet at its next start.
 func (n *nodeView) readmissionHangs() []check.Finding {
-	run, err := restartOf(n.Node)()
-	if err != nil || run.crash == nil {
+	run, err := restartOf(n.Node)
+	if err != nil || run.Crash == nil {
 		return nil
 	}
-	return []check.Finding{n.crashFinding(run.crashedAt, run.crash)}
+	return []check.Finding{n.crashFinding(run.CrashedAt, run.Crash)}
 }
 
 // crashFinding returns the finding that the kubelet would hang or crash when it readmits pod p at its next start. crash is the simulation's
@@ -156,6 +156,6 @@ func (n *nodeView) crashFinding(p *corev1.Pod, crash error) check.Finding {
 	f.Headline = fmt.Sprintf("the kubelet's next start would fail on pod %s/%s", p.Namespace, p.Name)
 	f.Reason = "Readmission"
 	f.ShortFix = "move the pod"
-	f.Remedies = []check.Remedy{{Summary: "Cordon the node and move the pod before the kubelet restarts.", Steps: change.Cordon(n.Name)}, check.Instead("Remove the policy option that triggers the bug.")}
+	f.Remedies = []check.Remedy{{Summary: "Cordon the node and move the pod before the kubelet restarts.", Steps: change.Cordon(n.Name)}, check.Instead("Remove the policy option that triggers the bug. " + nodefix.NeedsSteps)}
 	return f
 }

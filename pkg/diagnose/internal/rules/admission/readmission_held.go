@@ -67,7 +67,7 @@ func (c *podView) readmittedHeld(m managers.ReplayInput, pod node.Pod) *admissio
 	if len(c.heldParts(m)) == 0 {
 		return nil
 	}
-	then := c.host.restartManagers(m)
+	then := c.managers.AsRestored(m)
 	then.Pods = nil
 	e, told := c.refusalEvent()
 	for _, p := range m.Pods {

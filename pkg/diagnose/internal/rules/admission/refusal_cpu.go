@@ -37,6 +37,9 @@ func (n *nodeView) smtRefused(a *admissionReplay, smt cpumanager.SMTAlignmentErr
 		f.Figures = []report.Figure{report.FigureCause.Row(fmt.Sprintf("%s assigns only whole cores (full-pcpus-only)", n.Name))}
 		f.Arithmetic = fmt.Sprintf("%d mod %d = %d, not 0", smt.Requested, per, smt.Requested%per)
 		if anyUsableFix(a.offered) {
+			if check.Failed(a.offered[0]) { // rounding up is rejected
+				f.Remedies = a.partialCoreFixes(n)
+			}
 			return f
 		}
 		if len(a.offered) == 0 { // the pod is from a file, or its status has no figures
@@ -52,6 +55,9 @@ func (n *nodeView) smtRefused(a *admissionReplay, smt cpumanager.SMTAlignmentErr
 		}
 		if len(f.Remedies) == 0 {
 			f.Remedies = a.removeOtherPodFixes(n)
+		}
+		if len(a.offered) > 0 {
+			f.Remedies = append(f.Remedies, a.partialCoreFixes(n)...)
 		}
 		return f
 	}
@@ -77,7 +83,7 @@ func (n *nodeView) smtRefused(a *admissionReplay, smt cpumanager.SMTAlignmentErr
 	}
 	f.Figures = a.figures(a.cpuWish(smt.Requested), report.FigureCause.Row(rule))
 	f.Arithmetic = fmt.Sprintf("shared pool %s without cores %s = %s: %d < %d", pool, reserved, setOrNone(free), free.Size(), smt.Requested)
-	f.Remedies = append(a.cpuCountFixes(n, container, min(free.Size(), smt.Requested-1)/per*per, -per), a.removeOtherPodFixes(n)...)
+	f.Remedies = slices.Concat(a.cpuCountFixes(n, container, min(free.Size(), smt.Requested-1)/per*per, -per), a.removeOtherPodFixes(n), a.partialCoreFixes(n))
 	return f
 }
 

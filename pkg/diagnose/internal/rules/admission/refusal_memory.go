@@ -63,8 +63,13 @@ func (n *nodeView) memoryRefused(a *admissionReplay, container string, subject r
 	f := n.refusal(a, report.MemoryExhausted, subject, fmt.Sprintf("%s requests %s.", who(container), strings.Join(texts, "; ")), because...)
 	f.Headline, f.Figures = cmp.Or(headline, "no NUMA node "+a.hasOrHad()+" all the requested memory free"), figures
 	f.Arithmetic = strings.Join(sums, "; ")
-	f.Remedies = slices.Concat(a.reorderContainersFixes(n, container), a.lessMemoryFixes(n, container), a.removeOtherPodFixes(n), a.topologyPolicyFixes(n))
+	f.Remedies = append(a.memoryFixes(n, container), a.topologyPolicyFixes(n)...)
 	return f
+}
+
+// memoryFixes returns the fixes for memory or huge pages that no usable set of NUMA nodes has free.
+func (a *admissionReplay) memoryFixes(n *nodeView, container string) []check.Remedy {
+	return slices.Concat(a.reorderContainersFixes(n, container), a.moreHugePagesFixes(n, container), a.lessMemoryFixes(n, container), a.removeOtherPodFixes(n))
 }
 
 // needsGroup: no NUMA node alone has as much for containers as this one asks
@@ -135,6 +140,8 @@ func (n *nodeView) groupConflict(a *admissionReplay, container string, subject r
 			headline = fmt.Sprintf("%s fits on no single NUMA node, and other allocations prevent a split", w.amount(w.need))
 			if most >= r.Size {
 				headline = fmt.Sprintf("%s is free only on NUMA nodes that are in another memory group", w.amount(w.need))
+			} else if a.rejectedWhenEmpty(n) {
+				headline = fmt.Sprintf("no NUMA node has %s, even without other pods", w.text())
 			}
 			figures = a.groupFigures(w, n.Name)
 		}
@@ -143,8 +150,7 @@ func (n *nodeView) groupConflict(a *admissionReplay, container string, subject r
 		fmt.Sprintf("%s requests %s. The NUMA nodes that together have enough cannot form a group: %s.", who(container), check.Join(texts), strings.Join(bound, ", ")), because...)
 	f.Headline, f.Figures = headline, figures
 	f.Arithmetic = strings.Join(sums, "; ")
-	f.Remedies = append(slices.Concat(a.reorderContainersFixes(n, container), a.lessMemoryFixes(n, container), a.removeOtherPodFixes(n)),
-		check.Remedy{Summary: "Spread reservedMemory so that every NUMA node has the same allocatable memory.", Cautions: report.Warn(report.CautionPrecondition, "Drain the node and delete memory_manager_state before restarting the kubelet.")})
+	f.Remedies = a.memoryFixes(n, container)
 	return f
 }
 

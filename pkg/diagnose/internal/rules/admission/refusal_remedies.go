@@ -16,6 +16,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/relocate"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/platform"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -88,6 +89,8 @@ func (a *admissionReplay) changeRequestFixes(n *nodeView, container string, name
 	}
 	r := a.resizeFix(container, name, q, fmt.Sprintf("Request %s in container %s, the nearest size that %s admits%s.", sizeText(name, q), container, n.Name, a.explainLargerRequest(container, name, q)))
 	r.Effect = replayedEffect
+	nextCore := a.container(container).CPUs + a.from.Config.Topology.CPUsPerCore()
+	r.Alternative = q.Value() > int64(nextCore) && a.explainLargerRequest(container, name, q) != "" // it grows only in order to be split
 	if r.Intent != nil {
 		r.Check = a.admittedCheck()
 	}
@@ -285,10 +288,13 @@ func (a *admissionReplay) withGeneralFixes(n *nodeView, findings []check.Finding
 		if sameOnOtherNodes := f.Reason == notWholeCores && anyUsableFix(f.Remedies); !sameOnOtherNodes {
 			f.Remedies = append(f.Remedies, search...)
 		}
-		f.Remedies = rankByCost(f.Remedies)
+		f.Remedies = rankByCost(movesFor(a.object).Before(f.Remedies))
 	}
 	return findings
 }
+
+// movesFor returns the moves that get a rejected pod admitted.
+var movesFor = facts.MemoizePerPod(func(pod *facts.Pod) relocate.Options { return relocate.For(pod, managers.Unaligned) })
 
 // recreateIfAdmittedNow proposes to recreate a rejected pod, if the node would admit it now.
 func (a *admissionReplay) recreateIfAdmittedNow(n *nodeView) []check.Remedy {
@@ -346,40 +352,6 @@ func (a *admissionReplay) lessMemoryFixes(n *nodeView, container string) []check
 	return out
 }
 
-// topologyPolicyFixes proposes other Topology Manager settings with which the pod is admitted.
-func (a *admissionReplay) topologyPolicyFixes(n *nodeView) []check.Remedy {
-	var out []check.Remedy
-	try := func(field, value string) {
-		input := a.remedied()
-		if field == "topologyManagerScope" {
-			input.Config.Kubelet.TopologyManagerScope = value
-		} else {
-			input.Config.Kubelet.TopologyManagerPolicy = value
-		}
-		if n.wouldAdmit(input, a.pod) {
-			outcome := admittedWithSetting()
-			if a.assumesEmptyNode() {
-				outcome = a.admittedCheck()
-			}
-			steps := change.KubeletConfig(n.Name, change.Field(value, field))
-			if a.past {
-				steps = steps.Then(change.ByHand("Recreate the pod."))
-			}
-			purpose := map[string]string{"pod": "places all containers together", "container": "places each container by itself", "best-effort": "lets pods span NUMA nodes"}[value]
-			out = append(out, check.Remedy{Summary: fmt.Sprintf("Set %s=%s, which %s.", field, value, purpose), Short: "set " + field, Effect: replayedEffect,
-				Steps: steps, Check: outcome, Cautions: report.Warn(report.CautionRestart, "This affects all pods on the node.")})
-		}
-	}
-	// Device hints are known only for the current scope, so a pod with devices cannot be simulated with the other one.
-	if scope := a.from.Config.Kubelet.TopologyManagerScope; !a.hasDevices() {
-		try("topologyManagerScope", map[string]string{"container": "pod", "pod": "container"}[scope])
-	}
-	if a.from.Config.Kubelet.TopologyManagerPolicy != "best-effort" {
-		try("topologyManagerPolicy", "best-effort")
-	}
-	return out
-}
-
 func (a *admissionReplay) hasDevices() bool {
 	return len(a.pod.Devices.Containers)+len(a.pod.Devices.Pod) > 0
 }
@@ -396,10 +368,7 @@ func (a *admissionReplay) podsWhoseRemovalAdmits(n *nodeView) []string {
 	input := a.remedied()
 	for _, p := range input.Pods {
 		uid := string(p.UID)
-		hasCPUs := input.Recorded.CPU != nil && len(input.Recorded.CPU.Entries[uid]) > 0
-		hasMemory := input.Recorded.Memory != nil && len(input.Recorded.Memory.Entries[uid]) > 0
-		hasAllocation := hasCPUs || hasMemory || managers.RequestsExtendedResources(p.Pod)
-		if !hasAllocation || uid == string(a.pod.UID) || isReplicaOf(p.Pod, a.pod.Pod) {
+		if !input.HoldsResources(p.Pod) || uid == string(a.pod.UID) || isReplicaOf(p.Pod, a.pod.Pod) {
 			continue
 		}
 		tried++
@@ -420,10 +389,13 @@ func isReplicaOf(pod, other *corev1.Pod) bool {
 	return owned && own.String() == others.String()
 }
 
-// removeOtherPodFixes returns a fix that names the pods whose removal would get the pod admitted. It is only an alternative, because it
-// disrupts another workload.
+// removeOtherPodFixes returns a fix that names the pods whose removal would get the pod admitted. It is only an alternative, because they
+// may have nowhere to go.
 func (a *admissionReplay) removeOtherPodFixes(n *nodeView) []check.Remedy {
 	const maxNamed = 6
+	if a.past && len(movesFor(a.object).Fixes) > 0 {
+		return nil
+	}
 	names := a.podsWhoseRemovalAdmits(n)
 	switch shown := names[:min(maxNamed, len(names))]; {
 	case len(names) == 1:

@@ -54,7 +54,7 @@ func (p *podView) rejectionFromStatus(currentState string) []check.Finding {
 	fallback := freeCapacityAdvice
 	if code == report.TopologyAffinityRefused {
 		f.Figures = p.alignedRequestFigures()
-		fallback = "lower the requests to fit one NUMA node, or set topologyManagerPolicy=best-effort"
+		fallback = "lower the requests to fit one NUMA node, or set topologyManagerPolicy=best-effort (placement NODE --set shows its steps)"
 		noteUnlocatedDeviceCause(p, &f)
 	}
 	f.Remedies = p.retryOnOtherNodeFixes(fallback)

@@ -80,7 +80,7 @@ func (n *nodeView) topologyRefused(a *admissionReplay, subject report.Subject) [
 	}
 	sizes = append(a.reorderContainersFixes(n, container), sizes...)
 	room, policies := a.removeOtherPodFixes(n), a.topologyPolicyFixes(n)
-	f.Remedies = slices.Concat(sizes, room, policies)
+	f.Remedies = slices.Concat(sizes, a.moreHugePagesFixes(n, container), a.lessMemoryFixes(n, container), room, policies)
 	out := append(n.hiddenPoolRefusal(a, subject), f)
 	for _, w := range wishes {
 		if w.name == "cpu" && w.sum() < w.need {

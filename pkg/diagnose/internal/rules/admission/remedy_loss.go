@@ -40,6 +40,7 @@ type fixCost int
 
 const (
 	podKeepsSize fixCost = iota
+	podsMove
 	kubeletSetting
 	smallRequestCut
 	adviceOnly
@@ -54,8 +55,10 @@ func costOf(r check.Remedy) fixCost {
 		return largeRequestCut
 	case r.Cut > 0:
 		return smallRequestCut
-	case check.ChangesKubelet(r):
+	case check.ChangesKubelet(r), addsHugePages(r):
 		return kubeletSetting
+	case r.Relocates:
+		return podsMove
 	case check.IsNodeSearch(r):
 		return anotherNode
 	case len(r.Steps) == 0 && r.Intent == nil:
@@ -64,8 +67,8 @@ func costOf(r check.Remedy) fixCost {
 	return podKeepsSize
 }
 
-// rankByCost removes duplicate fixes, and sorts the rest by their cost to the workload. A fix that lowers a request or changes the kubelet
-// becomes an alternative if a usable fix costs less.
+// rankByCost removes duplicate fixes, and sorts the rest by their cost to the workload. A fix that lowers a request, moves pods or changes
+// the kubelet becomes an alternative if a usable fix costs less.
 func rankByCost(remedies []check.Remedy) []check.Remedy {
 	var ranked []check.Remedy
 	for _, r := range remedies { // several causes can propose the same fix
@@ -74,13 +77,15 @@ func rankByCost(remedies []check.Remedy) []check.Remedy {
 		}
 	}
 	slices.SortStableFunc(ranked, func(left, right check.Remedy) int { return int(costOf(left) - costOf(right)) })
-	first := slices.IndexFunc(ranked, func(r check.Remedy) bool { return !check.Failed(r) })
+	first := slices.IndexFunc(ranked, func(r check.Remedy) bool { return !check.Failed(r) && !r.Alternative })
 	if first < 0 {
 		return ranked
 	}
 	lowestCost := costOf(ranked[first])
 	for i, r := range ranked {
-		if cost := costOf(r); cost > lowestCost && (r.Cut > 0 || cost == kubeletSetting) {
+		cost := costOf(r)
+		isFurtherChange := i > first && (cost == kubeletSetting || cost == podsMove)
+		if isFurtherChange || (cost > lowestCost && r.Cut > 0) {
 			ranked[i].Alternative = true
 		}
 	}

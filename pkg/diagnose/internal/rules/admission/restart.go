@@ -30,38 +30,21 @@ type readmit struct {
 	evidence        []report.Evidence
 }
 
-// restartManagers is what a start reads: to 1.36 the CPU Manager's from the
-// fields that 1.37 repeats, which have no pod entries.
-func (n *nodeView) restartManagers(m managers.ReplayInput) managers.ReplayInput {
-	if n.Rules.Minor > 36 || m.Recorded.CPU == nil {
-		return m
+// describeRejection adds the kubelet's message and the evidence of a failed fit check.
+func (n *nodeView) describeRejection(rejection managers.Rejection) readmit {
+	pod := rejection.Pod
+	described := readmit{pod: pod, reason: rejection.Reason, message: rejection.Message}
+	if rejection.Misfit == nil {
+		return described
 	}
-	if state, err := n.CPUState(); err == nil && state.Version == 4 {
-		cpu := m.Recorded.CPU.Clone()
-		cpu.PodEntries = nil
-		m.Recorded.CPU = &cpu
+	failure := n.describeFitFailure(*rejection.Misfit, pod, "api:pods/"+pod.Namespace+"/"+pod.Name)
+	described.message = failure.message
+	described.evidence = failure.evidence
+	if rejection.Misfit.Predicate == podfit.NodeResources {
+		described.evidence = []report.Evidence{n.APIEvidence("status.allocatable."+string(failure.resource), failure.formatAmount(failure.allocatable),
+			fmt.Sprintf("older pods on the node request %s, this pod requests %s", failure.formatAmount(failure.used), failure.formatAmount(failure.requested)))}
 	}
-	return m
-}
-
-// refit is the first answer of the fit check to a pod that comes again; a pod
-// that the node itself brings is not asked.
-func (n *nodeView) refit(pod *corev1.Pod, older []*corev1.Pod, requests managers.Requests) (reason, message string, because []report.Evidence) {
-	if n.Object == nil || managers.IsCritical(pod) {
-		return "", "", nil
-	}
-	misfits, _ := n.fitCheckWithPods(pod, "api:pods/"+pod.Namespace+"/"+pod.Name, older, requests)
-	for _, m := range misfits {
-		if m.reason == string(podfit.NodeAffinity) {
-			return m.reason, m.message, m.evidence
-		}
-		if _, told := n.Object.Status.Allocatable[m.resource]; !told {
-			continue
-		}
-		return m.reason, m.message, []report.Evidence{n.APIEvidence("status.allocatable."+string(m.resource), m.formatAmount(m.allocatable),
-			fmt.Sprintf("older pods on the node request %s, this pod requests %s", m.formatAmount(m.used), m.formatAmount(m.requested)))}
-	}
-	return "", "", nil
+	return described
 }
 
 // held quotes what the checkpoint books for a pod.
@@ -87,8 +70,8 @@ var refusedAtRestart = facts.MemoizePerNode(func(of *facts.Node) []readmit {
 	if !n.RulesKnown || !n.RulesExact {
 		return nil
 	}
-	run, err := restartOf(of)()
-	if err != nil || run.crash != nil {
+	run, err := restartOf(of)
+	if err != nil || run.Crash != nil {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(run.rejected), func(r readmit) bool { return len(n.managers.ResourcesWithUnlocatedDevices(r.pod)) > 0 })
@@ -210,7 +193,7 @@ func (n *nodeView) supposedly() string {
 // supposedRestart is what the start with other settings does to the pods, at once and when they are made anew. present is the node as it is.
 // It adds the pods to the preview.
 func (n *nodeView) supposedRestart(present *nodeView, supposed string, preview *Preview) []check.Finding {
-	run, err := restartOf(n.Node)()
+	run, err := restartOf(n.Node)
 	if err != nil {
 		preview.notSimulated = err
 		if !errors.Is(err, facts.ErrNoNode) {
@@ -219,10 +202,10 @@ func (n *nodeView) supposedRestart(present *nodeView, supposed string, preview *
 		f := check.NewFinding(report.EvidenceMissing, report.Proven, n.Subject(), "The kubelet's startup cannot be replayed: "+check.Clip(err.Error())+".")
 		return []check.Finding{f}
 	}
-	if run.crash != nil {
-		return []check.Finding{n.crashFinding(run.crashedAt, run.crash)}
+	if run.Crash != nil {
+		return []check.Finding{n.crashFinding(run.CrashedAt, run.Crash)}
 	}
-	admitted, refused := len(run.after.Pods), run.rejected
+	admitted, refused := len(run.After.Pods), run.rejected
 	var out []check.Finding
 	for _, r := range refused {
 		now := n.wouldRefuse(r, supposed)
@@ -234,7 +217,7 @@ func (n *nodeView) supposedRestart(present *nodeView, supposed string, preview *
 		out = append(out, f, now)
 	}
 	preview.run = run
-	if len(run.removed) > 0 { // the drain recreates every pod
+	if len(run.Removed) > 0 { // the drain recreates every pod
 		preview.Restart = run.beforeAndAfter(nil)
 		if !n.managers.FailsToStart() {
 			preview.Restart = nil

@@ -110,10 +110,10 @@ func (p *Preview) describePods(findings []check.Finding, d *check.Draft) {
 	if headline := effectsText(p.Restart.Pods); headline != "" {
 		d.Headline = headline
 		d.Figures = nil
-	} else if len(p.run.removed) > 0 {
+	} else if len(p.run.Removed) > 0 {
 		d.Headline = "every pod would get the same CPUs and memory"
 	}
-	if p.run.losesPodEntries {
+	if p.run.LosesPodEntries {
 		d.PrependFigure(report.FigureCause.Row(fmt.Sprintf("kubelet 1.%d loses the pod-level entries of cpu_manager_state", p.Node.Rules.Minor)))
 	}
 	if advice, needed := p.run.advice(p.Node); needed {
@@ -148,7 +148,7 @@ func (r *restartRun) advice(n *facts.Node) (advice check.Remedy, needed bool) {
 	switch {
 	case len(r.rejected) > 0:
 		advice = check.Next("Before you make this change, "+r.rescueText()+".", nil)
-	case len(r.removed) > 0:
+	case len(r.Removed) > 0:
 		advice = check.Next("Plan a drain of "+n.Name+" for this change.", nil)
 	default:
 		return advice, false
@@ -161,12 +161,12 @@ func (r *restartRun) advice(n *facts.Node) (advice check.Remedy, needed bool) {
 
 // rescueText says how to keep the rejected pods running.
 func (r *restartRun) rescueText() string {
-	machine := r.after.Config.Topology
+	machine := r.After.Config.Topology
 	threads := max(1, machine.NumCPUs/max(1, machine.NumCores))
 	splitsCore := func(container alloc.ContainerRequests) bool { return container.CPUs%threads != 0 }
 	var request int
 	for _, rejected := range r.rejected {
-		containers := alloc.RequestsOf(rejected.pod, r.after.Config.Rules).Containers
+		containers := alloc.RequestsOf(rejected.pod, r.After.Config.Rules).Containers
 		i := slices.IndexFunc(containers, splitsCore)
 		if rejected.reason != "SMTAlignmentError" || i < 0 {
 			return "move " + r.rejectedNames() + " to another node"
@@ -189,11 +189,11 @@ func (r *restartRun) rejectedNames() string {
 
 // checkpointWarning names the checkpoints to delete, and what the drain for that destroys. It is empty if the kubelet keeps them.
 func (r *restartRun) checkpointWarning(n *facts.Node) string {
-	if len(r.removed) == 0 {
+	if len(r.Removed) == 0 {
 		return ""
 	}
 	var files []string
-	for _, file := range r.removed {
+	for _, file := range r.Removed {
 		files = append(files, path.Base(file))
 	}
 	text := "The kubelet starts with these settings only after you drain the node and delete " + check.Join(files) + "."
@@ -218,7 +218,7 @@ func warnOfRestart(nodes []nodeAnswer, d *check.Draft) {
 	worst := slices.MaxFunc(restarted, func(left, right nodeAnswer) int {
 		first := left.question.restart
 		second := right.question.restart
-		return cmp.Or(len(first.rejected)-len(second.rejected), len(first.removed)-len(second.removed))
+		return cmp.Or(len(first.rejected)-len(second.rejected), len(first.Removed)-len(second.Removed))
 	}).question
 	run := worst.restart
 	advice, needed := run.advice(worst.changed.Node)

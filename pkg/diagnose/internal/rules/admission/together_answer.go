@@ -44,7 +44,7 @@ func (t *together) describe(after *managers.Node, findings []check.Finding, d *c
 		d.Remedies = []check.Remedy{check.Next("Simulate "+d.Subject.Name+" alone with whatif, and the other pods without it.", nil)}
 	} else if placed, found := t.unpinnedPod(); found {
 		d.Figures = []report.Figure{report.FigureCause.Row(placed.Pod.Name + " shares CPUs: " + placed.Cause())}
-		d.Remedies = placed.SharedCPUsAdvice()
+		d.Remedies = placed.SharedCPUsAdvice(after.CPUStep())
 	}
 	d.Title = "Simulated"
 	d.SubjectText = check.SubjectText(after.Subject())

@@ -290,7 +290,7 @@ func nearChangeInstruction(c nearChange) string {
 	case c.endsPod:
 		action = "Free capacity by " + c.Change
 	case len(c.setting) > 0:
-		action = "Try " + c.Change
+		action = "Try " + c.Change + " (-o wide has the steps)"
 	}
 	return action
 }

@@ -380,11 +380,7 @@ func (s *search) otherSettings() {
 		if err != nil || !t.admitted() || c.Value != "best-effort" && q.changed.managers.ReplayDeviceLayouts(w.ReplayInput, q.pod).MayReject() {
 			continue
 		}
-		text := "setting " + c.String() + " and a kubelet restart"
-		if w.readmitted != nil && len(w.readmitted.CheckpointsRemoved) > 0 {
-			text += " after deleting its checkpoint"
-		}
-		s.noteOf(q, t, text)
+		s.noteOf(q, t, "setting "+c.String()+" and a kubelet restart")
 		s.found[len(s.found)-1].setting = change.KubeletConfig(s.now.Name, change.Field(c.Value, slices.DeleteFunc([]string{c.Field, c.Key}, func(name string) bool { return name == "" })...))
 	}
 }

@@ -41,17 +41,17 @@ func (q *whatIf) world(n *nodeView) (world, error) {
 		_, err := h.Start()
 		return w, err
 	}
-	run, err := restartOf(n.Node)()
+	run, err := restartOf(n.Node)
 	switch {
 	case err != nil && h.Unmanaged: // the new pod does not depend on the checkpoints
 		return w, nil
 	case err != nil:
 		return w, err
-	case run.crash != nil:
-		return w, run.crash
+	case run.Crash != nil:
+		return w, run.Crash
 	}
 	q.restart = run
-	w.ReplayInput = run.after
+	w.ReplayInput = run.After
 	w.readmitted = run.beforeAndAfter(nil)
 	return w, nil
 }

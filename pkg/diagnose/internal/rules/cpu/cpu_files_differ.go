@@ -42,17 +42,17 @@ const minimumQuotaBugHeadline = "the runtime limits it to 10m, although it shoul
 // another limit would not help.
 func minimumQuotaBugFixes() []check.Remedy {
 	return check.Remedy{
-		Summary: "Upgrade crun and CRI-O on the node. This runtime would set the same quota on a new pod.",
+		Summary: "Upgrade crun and the container runtime on the node. This runtime would set the same quota on a new pod.",
 		Effect:  "Up to kubelet 1.36, the feature gate DisableCPUQuotaWithExclusiveCPUs=false makes the kubelet set the limit as the quota.",
 	}.WithInstead("Run the pod with runc.")
 }
 
-// hasMinimumQuotaBug reports whether a CRI-O container that should have no quota has the minimum quota. The kubelet requests no quota with
+// hasMinimumQuotaBug reports whether a container that should have no quota has the minimum quota. The kubelet requests no quota with
 // -1, which some versions of crun pass to systemd as an amount.
 func (p *Pod) hasMinimumQuotaBug(container string) bool {
 	const minQuota = 1000 // µs
 	g, ok := p.QuotaGroup(container)
-	if !ok || !strings.Contains(g.Path, "/crio-") {
+	if !ok {
 		return false
 	}
 	if cpuMax, err := g.CPUMax(); err != nil || cpuMax.Max || cpuMax.Quota != minQuota {

@@ -93,5 +93,6 @@ func lowerReservationFix(n *facts.Node) (check.Remedy, bool) {
 	if spare := unused > 0 && unused >= node.Capacity/10; !okNode || !okPods || !spare {
 		return check.Remedy{}, false
 	}
-	return check.Instead(fmt.Sprintf("Lower kubeReserved and systemReserved: %s of the reserved memory is unused now.", check.Bytes(uint64(unused)))), true
+	advice := fmt.Sprintf("Lower kubeReserved and systemReserved: %s of the reserved memory is unused now.", check.Bytes(uint64(unused)))
+	return check.Instead(nodefix.ReservationAdvice(n, advice)), true
 }

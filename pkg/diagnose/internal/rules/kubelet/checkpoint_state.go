@@ -65,8 +65,7 @@ func (n *nodeView) cpuStateFinding(fault managers.StartFault) check.Finding {
 	doublyAssigned, _ := n.doublyAssignedCPUs()
 	if coreCPUs, split := n.reservedCores(); split && !n.Rules.GroupsByOwnSize && !doublyAssigned.Intersection(reserved).IsEmpty() {
 		f.Headline = "a pod holds reserved CPUs, which stops the kubelet" + n.managers.StartFailureSuffix()
-		f.Remedies[0].Summary = fmt.Sprintf("Reserve whole cores (reservedSystemCPUs: %q), or the problem recurs. ", coreCPUs) + f.Remedies[0].Summary
-		f.Remedies[0].Steps = n.reserveCPUs(coreCPUs).Then(f.Remedies[0].Steps)
+		f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Reserve whole cores (reservedSystemCPUs: %q), or the problem recurs.", coreCPUs), Steps: n.reserveCPUs(coreCPUs)}}
 		f.Reason = "ReservedCPUsAssigned"
 		f.ShortFix = "reserve whole cores"
 	}

@@ -30,12 +30,12 @@ func ignoredSetting(n *nodeView) []check.Finding {
 		f.Key = name
 		f.Headline = fmt.Sprintf("the kubelet ignores the unknown field %s", check.Truncate(name, 30))
 		settings, arguments := n.KubeletSettings()
-		r := check.Remedy{Summary: fmt.Sprintf("Rename the field to %s in %s, then restart the kubelet.", m.Meant, settings), Steps: n.renameSetting(m.Field, m.Meant).Then(nodefix.RestartKubelet(n.Node))}
+		r := check.Remedy{Summary: fmt.Sprintf("Rename the field to %s in %s.", m.Meant, settings), Steps: n.renameSetting(m.Field, m.Meant)}
 		if m.Meant == "" {
-			r.Summary = fmt.Sprintf("Pass the setting as a kubelet flag (%s), then restart the kubelet. It has no configuration field.", arguments)
+			r.Summary = fmt.Sprintf("Pass the setting as a kubelet flag (%s). It has no configuration field.", arguments)
 		}
-		if m.Meant == "reservedSystemCPUs" && n.Config.CPUManagerPolicy == "static" {
-			r.Warn(report.CautionPrecondition, "With the static policy, also delete the checkpoint if a pod holds one of these CPUs.")
+		if len(r.Steps) == 0 {
+			r = nodefix.ChangeByHand(n.Node, r)
 		}
 		f.Remedies = []check.Remedy{r}
 		out = append(out, f)

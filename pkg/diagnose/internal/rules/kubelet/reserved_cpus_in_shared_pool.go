@@ -70,6 +70,18 @@ func nodeReservedInSharedPool(n *nodeView) []check.Finding {
 	return []check.Finding{f}
 }
 
+// ReservedCPUsNote returns the node's finding that its shared pool includes reserved CPUs, if the pod has a container in that pool.
+func ReservedCPUsNote(pod *facts.Pod) []check.Finding {
+	inSharedPool := slices.ContainsFunc(pod.Containers(), func(container facts.Container) bool {
+		_, assigned := pod.AssignedCPUs(pod.UID, container.Name)
+		return !assigned && !container.Finished() && (pod.Only == "" || pod.Only == container.Name)
+	})
+	if !inSharedPool {
+		return nil
+	}
+	return nodeReservedInSharedPool(nodeOf(pod.Node))
+}
+
 // only says what the pool consists of.
 func (r reservedPool) only() string {
 	switch own := r.pool.Difference(r.reserved); {
@@ -134,7 +146,7 @@ func (n *nodeView) reservedFinding(r reservedPool, subject report.Subject, summa
 	}
 	f.Because = append(f.Because, n.ConfigEvidence("cpuManagerPolicyOptions["+strictReservation+"]", option, "would remove the reserved CPUs from the shared pool"))
 	if !cpumanager.HasOption(strictReservation, n.Rules) {
-		f.Remedies = []check.Remedy{{Summary: "Upgrade the kubelet to 1.33 or later, and set the CPU Manager option strict-cpu-reservation=true to keep pods off the reserved CPUs."}}
+		f.Remedies = []check.Remedy{{Summary: "Upgrade the kubelet to 1.33 or later, and set the CPU Manager option strict-cpu-reservation=true to keep pods off the reserved CPUs. " + nodefix.NeedsSteps}}
 		return f
 	}
 	f.Remedies = []check.Remedy{{

@@ -30,8 +30,8 @@ func reservedMemoryMismatch(n *nodeView) []check.Finding {
 		return nil
 	}
 	fault := faults[i]
-	reservation, err := n.Config.Reservation(n.managers.Capacity(), n.Rules.Minor)
-	if err != nil {
+	reservation, known := n.managers.MemoryReservation()
+	if !known {
 		return nil
 	}
 	f := check.NewFinding(report.ReservedMemoryMismatch, n.managers.StartFailureConfidence(), n.Subject(), "")
@@ -104,7 +104,7 @@ func (n *nodeView) reservedMemoryRemedies(wrong []managers.MemorySum) []check.Re
 	if len(wrong) == 0 {
 		return []check.Remedy{{Summary: "Reserve memory in systemReserved or kubeReserved, and set the same total in reservedMemory."}}
 	}
-	r := check.Remedy{Summary: "Make reservedMemory add up to the node's reservation, then restart the kubelet: " + n.mendedText(fixed) + ".",
+	r := check.Remedy{Summary: "Make reservedMemory add up to the node's reservation: " + n.mendedText(fixed) + ".",
 		Steps: change.KubeletConfig(n.Name, change.Field(managers.ReservedMemoryPatch(fixed), "reservedMemory")), Effect: "The totals match, and the Memory Manager starts."}
 	if topo, err := n.Topology(); err == nil && len(topo.NUMANodes) > 1 {
 		r.Warn(report.CautionNote, "Any split with this total works, but the split determines the allocatable memory of each NUMA node.")

@@ -53,10 +53,9 @@ func reservedSplitsCore(n *nodeView) []check.Finding {
 	f.Figures = []report.Figure{{Name: "reserved", Text: fmt.Sprintf("%s %s, on a core with %s %s", check.Noun(reserved.Size(), "CPU"), reserved, check.Noun(lost.Size(), "CPU"), lost)},
 		{Name: "pinnable", Text: fmt.Sprintf("%d of the %d CPUs that the scheduler counts", usable, allocatable)}}
 	f.Remedies = []check.Remedy{{
-		Steps:    n.reserveCPUs(physical),
-		Summary:  fmt.Sprintf("Reserve whole cores in the kubelet's reservedSystemCPUs: %s%s.", physical, n.fewerCores(reserved)),
-		Effect:   fmt.Sprintf("Allocatable would be %s, and all of it could be exclusive.", check.Plural(usable, "CPU")),
-		Cautions: report.Warn(report.CautionPrecondition, "The kubelet may not start with the old cpu_manager_state."),
+		Steps:   n.reserveCPUs(physical),
+		Summary: fmt.Sprintf("Reserve whole cores in the kubelet's reservedSystemCPUs: %s%s.", physical, n.fewerCores(reserved)),
+		Effect:  fmt.Sprintf("Allocatable would be %s, and all of it could be exclusive.", check.Plural(usable, "CPU")),
 	}}
 	nodefix.CheckResolved(n.managers, &f.Remedies[0], func(after *managers.Node) bool { return len(reservedSplitsCore(nodeOf(after.Node))) == 0 })
 	return []check.Finding{f}

@@ -114,8 +114,7 @@ func addNextDoubleAssignment(n *nodeView, f *check.Finding) {
 func (n *nodeView) unevenCoreFixes(f *check.Finding, cpusByCoreSize map[int]cpuset.Set, largest int, usesAverage, hasLeak bool) []check.Remedy {
 	var out []check.Remedy
 	if coreCPUs, split := n.reservedCores(); split && usesAverage {
-		r := nodefix.WhileDrained(n.Node, "Reserve whole cores with reservedSystemCPUs.", nodefix.DeleteCheckpoint(n.Node, "/"+n.OnNode(facts.CPUStatePath)))
-		r.Steps = n.reserveCPUs(coreCPUs).Then(r.Steps)
+		r := check.Remedy{Summary: "Reserve whole cores with reservedSystemCPUs.", Steps: n.reserveCPUs(coreCPUs)}
 		r.Effect = "Pods can still get threads of cores that other pods partly hold, so request whole cores as well."
 		out = append(out, r)
 	}

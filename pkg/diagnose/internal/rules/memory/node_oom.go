@@ -402,7 +402,7 @@ func globalOOMFromLog(n *facts.Node, kills []nodeKill, events []corev1.Event) ch
 		}}, f.Remedies...)
 	}
 	if needsFullOOMReport(n, last.Kill, largest.Kill) {
-		f.Remedies = slices.Insert(f.Remedies, 0, check.Remedy{Summary: "Find the largest consumer in the kernel's full OOM report and limit it.", Steps: nodefix.ReadOOMKills(n)}, check.Instead("If no process is too large, add node memory and set systemReserved."))
+		f.Remedies = slices.Insert(f.Remedies, 0, check.Remedy{Summary: "Find the largest consumer in the kernel's full OOM report and limit it.", Steps: nodefix.ReadOOMKills(n)}, check.Instead(nodefix.ReservationAdvice(n, "If no process is too large, add node memory and set systemReserved.")))
 	}
 	describeNonProcessMemory(n, last.Kill, &f)
 	return f

@@ -145,7 +145,7 @@ func (e enforcedReservation) raiseFix(node string, limit uint64) check.Remedy {
 	}
 	if limit > 0 {
 		doubled := memsize.Quantity(2 * min(limit, 1<<60)).String() // capped against overflow
-		out.Summary = fmt.Sprintf("Set %s.memory to %s in the kubelet configuration and restart the kubelet. The size is a guess.", e.field, doubled)
+		out.Summary = fmt.Sprintf("Set %s.memory to %s in the kubelet configuration. The size is a guess.", e.field, doubled)
 		out.Steps = change.KubeletConfig(node, change.Field(doubled, e.field, "memory"))
 	}
 	return out

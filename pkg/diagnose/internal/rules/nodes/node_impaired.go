@@ -94,6 +94,14 @@ var recurringEvents = []struct {
 	{"Starting", "kubelet", 5, "its kubelet was started %s", "Check the kubelet's log for why it exits or what restarts it.", nodefix.ReadKubeletLogFix},
 }
 
+// isKubeletCrashLoop reports whether a kubelet that has just started again, after several starts, does not answer. Each start renews the
+// node's status, so the node can stay Ready.
+func (n *Node) isKubeletCrashLoop(last corev1.Event, startsPerDay float64) bool {
+	const minStarts = 3
+	justStarted := last.Reason == "Starting" && n.At.Sub(facts.LastSeen(last)) <= 5*time.Minute
+	return justStarted && startsPerDay >= minStarts && !n.Config.Served
+}
+
 // flappingFindings reports a Ready node that was rebooted, was NotReady or restarted its kubelet several times in a day, most recently
 // within the last hour.
 func (n *Node) flappingFindings() []check.Finding {
@@ -110,7 +118,7 @@ func (n *Node) flappingFindings() []check.Finding {
 		}
 		// An event's count goes back to its first occurrence, which may be weeks ago, so minCount applies per day.
 		days := max(span.Hours()/24, 1)
-		if float64(times) < float64(r.minCount)*days {
+		if float64(times) < float64(r.minCount)*days && !n.isKubeletCrashLoop(last, float64(times)/days) {
 			continue
 		}
 		within := "the hour"

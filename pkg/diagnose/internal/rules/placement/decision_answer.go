@@ -116,7 +116,7 @@ func (v View) describeCPUs(findings []check.Finding, d *check.Draft) {
 	}
 	d.Figures = slices.Concat(v.causeFigures(), v.containerFigures(), v.pictures())
 	if !main.Exclusive {
-		d.Remedies = v.placed.SharedCPUsAdvice()
+		d.Remedies = v.placed.SharedCPUsAdvice(v.pod.managers.CPUStep())
 	} else if advice := v.unpinAdvice(); advice != "" {
 		if len(d.Remedies) == 0 {
 			d.Remedies = []check.Remedy{check.NoChange("Each container that requests whole CPUs gets its own.")}
@@ -238,12 +238,14 @@ func (v View) containerRows() (rows []report.Figure) {
 	return rows
 }
 
-// details says how a container got its CPUs, and if their cgroup was read and has no quota.
+// details says how a container got its CPUs, and whether they have a quota if their cgroup was read.
 func (v View) details(container report.WhatIfContainer) string {
 	text := v.placed.Detail(container)
-	if group, found := v.pod.ContainerGroup(container.Name); found && container.Exclusive {
+	if group, found := v.pod.QuotaGroup(container.Name); found && container.Exclusive {
 		if quota, err := group.CPUMax(); err == nil && quota.Max {
 			text = strings.TrimPrefix(text+"; no CFS quota", "; ")
+		} else if err == nil {
+			text = strings.TrimPrefix(text+"; limited by a CFS quota", "; ")
 		}
 	}
 	return text

@@ -12,19 +12,33 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// setKubeletField sets one field of the kubelet's configuration.
+// setKubeletField sets one field of the kubelet's configuration, and then recreates the pod.
 func (p *podView) setKubeletField(value string, path ...string) change.Steps {
-	return change.KubeletConfig(p.Node.Name, change.Field(value, path...))
+	return p.thenRecreate(change.KubeletConfig(p.Node.Name, change.Field(value, path...)))
+}
+
+// thenRecreate adds the step that brings an edit of the kubelet to the pod, unless a drain and its controller do that.
+func (p *podView) thenRecreate(edit change.Steps) change.Steps {
+	switch {
+	case p.Object.Status.Phase == "": // the pod is only predicted
+		return edit
+	case facts.IsBare(p.Object), podfit.IsDaemon(p.Object):
+		return edit.Then(change.ByHand("Recreate the pod."))
+	case nodefix.NeedsDrain(p.managers, edit):
+		return edit
+	}
+	return edit.Then(change.ByHand("Delete the pod, and keep the node cordoned until it is gone."))
 }
 
 // CheckSettings simulates the fixes of this package's findings that edit the kubelet's configuration or the pod's requests: it recreates
-// the pod with the edit and runs the finding's rule again. If all fixes of a finding fail, it adds the advice to free capacity first. It is
-// separate from the rules, so that only the fixes that are shown cost a replay.
+// the pod with the edit and runs the finding's rule again. It is separate from the rules, so that only the fixes that are shown
+// cost a replay.
 func CheckSettings(pod *facts.Pod, findings []check.Finding) {
-	for findingIndex, f := range findings {
+	for _, f := range findings {
 		ruleIndex := slices.IndexFunc(PodRules, func(r check.Rule[*facts.Pod]) bool { return slices.Contains(r.Codes, f.Code) })
 		if ruleIndex < 0 || pod == nil {
 			continue
@@ -39,10 +53,6 @@ func CheckSettings(pod *facts.Pod, findings []check.Finding) {
 			if f.Code == report.SMTSiblingShared || f.Code == report.UncoreCacheSplit {
 				simulateRequest(pod, &f.Remedies[j], remains)
 			}
-		}
-		anyFixWorks := slices.ContainsFunc(f.Remedies, func(r check.Remedy) bool { return !check.Failed(r) })
-		if len(f.Remedies) > 0 && !anyFixWorks {
-			findings[findingIndex].Remedies = append([]check.Remedy{freeCapacityFirstFix(f.Remedies[0])}, f.Remedies...)
 		}
 	}
 }
@@ -90,13 +100,6 @@ func simulateRequest(pod *facts.Pod, r *check.Remedy, remains func(recreated *fa
 	r.Check = &report.Check{Outcome: report.Clears, Detail: "Simulated: the kubelet admits the new pod, and the finding is gone."}
 }
 
-// freeCapacityFirstFix returns the advice to free a NUMA node before applying a setting under which the node would now reject the pod. It
-// has no edit, so that the setting cannot be applied too early.
-func freeCapacityFirstFix(setting check.Remedy) check.Remedy {
-	return check.Remedy{Short: "free one NUMA node",
-		Summary: "First free enough on one NUMA node, by moving other pods or lowering this pod's requests: the node would now reject the recreated pod. Only then: " + setting.Summary}
-}
-
 func wouldBeRejected(reason string) *report.Check {
 	return &report.Check{Outcome: report.Fails, Reason: nodefix.PodWouldBeRejected, Detail: "With this edit the node would reject the recreated pod as it is now: " + reason + "."}
 }
@@ -105,6 +108,11 @@ func wouldBeRejected(reason string) *report.Check {
 // says why the replay failed.
 func simulateRecreation(n *managers.Node, pod *corev1.Pod) (*facts.Pod, *report.Check) {
 	if n.FailsToStart() {
+		if run, err := n.Restart(); err == nil {
+			if i := slices.IndexFunc(run.Rejections, func(rejection managers.Rejection) bool { return rejection.Pod.UID == pod.UID }); i >= 0 {
+				return nil, wouldBeRejected(run.Rejections[i].Reason)
+			}
+		}
 		return nil, nodefix.NotChecked("CheckpointMustBeDeleted", "The kubelet starts with this edit only on a drained node without its checkpoint, so the placement is not predicted.")
 	}
 	input, err := n.ReplayInput()

@@ -16,6 +16,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -209,11 +210,15 @@ func (p *podView) localMemoryFixes() []check.Remedy {
 	if p.ConfigErr == nil && p.Config.MemoryManagerPolicy == "Static" {
 		return p.alignmentFixes()
 	}
-	return []check.Remedy{{
+	r := check.Remedy{
 		Summary:  "Set memoryManagerPolicy to Static, with reservedMemory and a Topology Manager policy. This keeps a Guaranteed pod's memory local to its CPUs.",
 		Steps:    p.staticMemoryPolicy(),
-		Cautions: report.Warn(report.CautionPrecondition, "The kubelet does not start with the old memory_manager_state. Existing pages do not migrate, so restart the pod."),
-	}}
+		Cautions: report.Warn(report.CautionPrecondition, "Existing pages do not migrate, so restart the pod."),
+	}
+	if len(r.Steps) == 0 {
+		r.Warn(report.CautionPrecondition, nodefix.NeedsSteps)
+	}
+	return []check.Remedy{r}
 }
 
 // staticMemoryPolicy enables the Static policy, with the reservedMemory without which the kubelet does not start.

@@ -2,6 +2,7 @@ package placement
 
 import (
 	"fmt"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -10,7 +11,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/relocate"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -39,25 +42,67 @@ func (p *podView) whyPolicyAllowedSplit() string {
 	}
 }
 
-// alignmentFixes returns the fixes that align a pod: a policy that enforces alignment or, if one is already set, recreating the pod.
+// alignmentFixes returns the fixes that align a pod. None is a policy that rejects pods: best-effort already aligns every pod that such a
+// policy admits.
 func (p *podView) alignmentFixes() []check.Remedy {
 	if p.ConfigErr != nil {
 		return nil
 	}
-	if p.host.enforcesAlignment() {
-		summary := fmt.Sprintf("Recreate the pod once one NUMA node has enough free capacity. Without that, policy %s rejects it.", p.Config.TopologyManagerPolicy)
-		if _, failed := simulateRecreation(p.managers, p.Object); failed == nil && p.Config.TopologyManagerPolicy == topologymanager.SingleNUMANode {
-			summary = "Recreate the pod. One NUMA node has room for it now (simulated)."
+	return slices.Clone(alignmentFixesOf(p.Pod))
+}
+
+var alignmentFixesOf = facts.MemoizePerPod(func(pod *facts.Pod) []check.Remedy {
+	p := podOf(pod)
+	if p.Config.TopologyManagerPolicy == topologymanager.None {
+		if r, helps := p.bestEffortFix(); helps {
+			return []check.Remedy{r}
 		}
-		restart := fix.Restart(p.Pod, summary)
-		restart.Warn(report.CautionAvailability, "Without enough free capacity the pod is rejected, and its controller recreates it in a loop.")
-		return []check.Remedy{restart}
 	}
-	return []check.Remedy{{
-		Summary:  "Set topologyManagerPolicy to restricted. The kubelet then rejects a pod instead of splitting it.",
-		Steps:    p.setKubeletField("restricted", "topologyManagerPolicy"),
-		Cautions: report.Warn(report.CautionAvailability, "The policy applies only to new pods. A rejected pod fails, and its controller may recreate it in a loop."),
-	}}
+	moves := relocate.For(pod, managers.Aligned)
+	if len(moves.Fixes) > 0 {
+		return moves.Fixes
+	}
+	return moves.Before([]check.Remedy{p.roomAdvice()})
+})
+
+// bestEffortFix returns the fix that turns the Topology Manager on. It returns false if the recreated pod is known to stay split.
+func (p *podView) bestEffortFix() (check.Remedy, bool) {
+	r := check.Remedy{Summary: "Set topologyManagerPolicy to best-effort, which aligns a new pod if there is room. Unlike restricted, it rejects none.",
+		Steps: p.setKubeletField(topologymanager.BestEffort, "topologyManagerPolicy")}
+	edit, _ := nodefix.ConfigEdit(r.Steps)
+	after := p.managers.WithConfigPatch(edit.Patch)
+	if after == nil {
+		return r, true
+	}
+	outcome := recreationOutcome(after, p.Object)
+	return r, outcome == managers.Aligned || outcome == managers.NotSimulated
+}
+
+// recreationOutcome returns what the kubelet would do with a pod's replacement, once the pod is gone.
+func recreationOutcome(n *managers.Node, pod *corev1.Pod) managers.Outcome {
+	return n.Try([]*corev1.Pod{pod}, pod)[0]
+}
+
+// roomAdvice is for a pod that no simulated move aligns. It has no steps, because a new pod may be split again or rejected.
+func (p *podView) roomAdvice() check.Remedy {
+	r := check.Remedy{Short: "free one NUMA node", Summary: "Recreate the pod once one NUMA node has room for it, here or on another node."}
+	switch recreationOutcome(p.managers, p.Object) {
+	case managers.Aligned:
+		r.Summary = "Recreate the pod on this node when it can be interrupted. One NUMA node has room for it now."
+		r.Short = "recreate the pod"
+		return r
+	case managers.Rejected, managers.Unaligned:
+		r.Summary = "No NUMA node here has room for the pod. Add a node or move other pods, and only then recreate it."
+	}
+	switch policy := p.Config.TopologyManagerPolicy; policy {
+	case topologymanager.None:
+		r.Summary += " It also needs a topologyManagerPolicy, so run this again first."
+	case topologymanager.BestEffort:
+		r.Summary += " Keep topologyManagerPolicy: without room, restricted would reject the pod."
+	default:
+		r.Warn(report.CautionAvailability, "Without that room, policy "+policy+" can reject the new pod.")
+	}
+	return r
 }
 
 // A container that is larger than any NUMA node cannot be aligned by a policy.

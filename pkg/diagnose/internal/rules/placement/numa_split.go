@@ -14,6 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -156,11 +157,11 @@ func explainUnavoidableSplit(p *podView, pinned managers.Pinned, largest int, f 
 	return why + "."
 }
 
-// deviceNodeFullFixes returns the fixes for CPUs that are split because the device's NUMA node has too few free CPUs. It marks the policy
-// fixes as failing, because the checkpoint shows that a stricter policy would reject the pod.
-func (p *podView) deviceNodeFullFixes(topo *topology.Topology, pinned managers.Pinned, device string, deviceNode int, policyFixes []check.Remedy) []check.Remedy {
-	if managers.CheckpointUnread(p.Node) {
-		return policyFixes
+// deviceNodeFullFixes returns the fixes for CPUs that are split because the device's NUMA node has too few free CPUs. A simulated
+// move among the general fixes is better than its advice.
+func (p *podView) deviceNodeFullFixes(topo *topology.Topology, pinned managers.Pinned, device string, deviceNode int, general []check.Remedy) []check.Remedy {
+	if managers.CheckpointUnread(p.Node) || general[0].Relocates {
+		return general
 	}
 	cpus := p.managers.CPUMap()
 	freeOnDeviceNode := 0
@@ -174,7 +175,7 @@ func (p *podView) deviceNodeFullFixes(topo *topology.Topology, pinned managers.P
 		}
 	}
 	if freeOnDeviceNode >= pinned.CPUs.Size() {
-		return policyFixes
+		return general
 	}
 	var out []check.Remedy
 	if freeElsewhere >= pinned.CPUs.Size() && !strings.Contains(device, "gpu") { // GPU plugins have no such option
@@ -184,24 +185,26 @@ func (p *podView) deviceNodeFullFixes(topo *topology.Topology, pinned managers.P
 	}
 	out = append(out, check.Remedy{Short: "free the device's NUMA node",
 		Summary: fmt.Sprintf("To stay beside the device, free %s more on NUMA node %d by moving other pods, then recreate the pod.", check.Plural(pinned.CPUs.Size()-freeOnDeviceNode, "CPU"), deviceNode)})
-	for _, r := range policyFixes {
-		r.Check = wouldBeRejected("TopologyAffinityError")
-		out = append(out, r)
-	}
+	out[0].Check = general[0].Check // it may ask for the other nodes
 	return out
 }
 
 // fewerCPUsFixes returns the fixes for a container that needs more CPUs than one NUMA node has: use larger NUMA nodes, or request at most
 // maxCPUs.
 func (p *podView) fewerCPUsFixes(pinned managers.Pinned, maxCPUs int) []check.Remedy {
-	summary := fmt.Sprintf("Request at most %s to fit one NUMA node. More containers of that size can take the rest of the load.", check.Plural(maxCPUs, "CPU"))
 	if maxCPUs == 0 {
-		return []check.Remedy{{Summary: "Reserve fewer CPUs. No NUMA node has an unreserved CPU."}}
+		return []check.Remedy{{Summary: "Reserve fewer CPUs. No NUMA node has an unreserved CPU. " + nodefix.NeedsSteps}}
 	}
+	larger := p.largerNUMANodeFix(check.Plural(pinned.CPUs.Size(), "CPU"))
+	maxCPUs = p.mostCPUsWith(managers.Aligned, pinned.Name, maxCPUs)
+	if maxCPUs == 0 {
+		return []check.Remedy{larger}
+	}
+	summary := fmt.Sprintf("Request at most %s to fit one NUMA node. More containers of that size can take the rest of the load.", check.Plural(maxCPUs, "CPU"))
 	cpus := corev1.ResourceList{corev1.ResourceCPU: *resource.NewQuantity(int64(maxCPUs), resource.DecimalSI)}
 	fewer := fix.Shrink(p.Pod, pinned.Name, summary, cpus)
 	fewer.Warn(report.CautionSideEffect, "Fewer CPUs can cost more than remote memory does. A machine type with larger NUMA nodes avoids both.")
-	return []check.Remedy{p.largerNUMANodeFix(check.Plural(pinned.CPUs.Size(), "CPU")), fewer}
+	return []check.Remedy{larger, fewer}
 }
 
 // numaAligned reports a container whose CPUs, pinned memory and devices are all on one of several NUMA nodes.

@@ -75,10 +75,14 @@ func (p *podView) describeAllocatorConflict(f *check.Finding, other managers.All
 	if p.ConfigErr == nil {
 		f.Because = append(f.Because, p.ConfigEvidence("cpuManagerPolicy", "static", "the kubelet writes the cpuset of every container"))
 	}
+	settings := map[string]any{"cpuManagerPolicy": "none"}
+	if len(p.Config.CPUManagerPolicyOptions) > 0 { // the kubelet does not start with options for the policy none
+		settings["cpuManagerPolicyOptions"] = nil
+	}
 	f.Remedies = []check.Remedy{{
 		Summary:  fmt.Sprintf("Turn the static CPU Manager off, so that only %s sets cpusets.", other),
-		Steps:    change.KubeletConfig(p.Node.Name, change.Field("none", "cpuManagerPolicy")),
-		Cautions: report.Warn(report.CautionPrecondition, "The kubelet then gives no pod exclusive CPUs. It does not start with the old cpu_manager_state."),
+		Steps:    change.KubeletConfig(p.Node.Name, settings),
+		Cautions: report.Warn(report.CautionPrecondition, "The kubelet then gives no pod exclusive CPUs."),
 	}, check.Instead(fmt.Sprintf("Keep the static policy, and remove %s from this node.", other))}
 }
 

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc"
 	"github.com/noderes/kubectl-noderes/pkg/change"
@@ -72,20 +71,17 @@ func (p *podView) addExclusiveCPUsFix(f *check.Finding, container facts.Containe
 		return
 	}
 	const prefix = "For exclusive CPUs, "
-	roundedUp := resource.NewQuantity((request.MilliValue()+999)/1000, resource.DecimalSI)
 	switch f.Code {
 	case report.SharedFractionalCPU:
-		if guaranteed && roundedUp.Value() > 0 {
-			amount := corev1.ResourceList{corev1.ResourceCPU: *roundedUp}
+		if guaranteed && request.MilliValue() > 0 {
 			f.Headline = fmt.Sprintf("no exclusive CPUs: requests.cpu %s is not an integer", request)
-			f.Remedies = []check.Remedy{fix.Recreate(p.Pod, container.Name, prefix+"request a whole number of CPUs.", amount, amount)}
+			f.Remedies = []check.Remedy{p.wholeCPUsFix(container)}
 		}
 	case report.SharedPolicyNone:
 		if guaranteed && alloc.IsWhole(*request) {
 			f.Headline = "no exclusive CPUs: cpuManagerPolicy is none"
-			reserved, _ := p.managers.CoreToReserve()
-			f.Remedies = []check.Remedy{{Summary: prefix + "set cpuManagerPolicy: static and reservedSystemCPUs on the kubelet.",
-				Steps: change.KubeletConfig(p.Node.Name, map[string]any{"cpuManagerPolicy": "static", "reservedSystemCPUs": reserved})}}
+			f.Remedies = []check.Remedy{{Summary: prefix + "set cpuManagerPolicy: static on the kubelet, with reserved CPUs.",
+				Steps: p.thenRecreate(p.staticCPUPolicy())}}
 		}
 	case report.SharedNotGuaranteed:
 		offenders := alloc.QOSOffenders(p.Object, p.Rules)
@@ -102,6 +98,16 @@ func (p *podView) addExclusiveCPUsFix(f *check.Finding, container facts.Containe
 		f.Headline = "no exclusive CPUs: resources are set on the pod, not the container"
 		f.Remedies = []check.Remedy{{Summary: prefix + "set equal requests and limits with whole CPUs on the container, and remove the pod-level resources.", Effect: "Newer kubelets support both together with the PodLevelResourceManagers feature gate."}}
 	}
+}
+
+// staticCPUPolicy enables the static policy, which needs reserved CPUs. It never reserves less than the node does now.
+func (p *podView) staticCPUPolicy() change.Steps {
+	settings := map[string]any{"cpuManagerPolicy": "static"}
+	reserved, _ := p.Config.Reservation(corev1.ResourceList{corev1.ResourceCPU: {}}, p.Rules.Minor)
+	if amount := reserved[corev1.ResourceCPU].Quantity; p.Config.ReservedSystemCPUs.IsEmpty() && amount.Value() <= 1 {
+		settings["reservedSystemCPUs"], _ = p.managers.CoreToReserve()
+	}
+	return change.KubeletConfig(p.Node.Name, settings)
 }
 
 // sharedPoolReason returns the finding code, the explanation and the evidence for why a container has no exclusive CPUs. The code is empty

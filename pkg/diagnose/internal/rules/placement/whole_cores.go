@@ -9,6 +9,8 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc/cpumanager"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -82,4 +84,40 @@ func (p *podView) sharedCacheFixes(container string) []check.Remedy {
 		}}
 	}
 	return recreate
+}
+
+// mostCPUsWith returns the largest request, up to limit, with which the recreated pod reaches a goal or cannot be simulated. It returns 0
+// if there is none.
+func (p *podView) mostCPUsWith(goal managers.Outcome, container string, limit int) int {
+	const maxTries = 128
+	step := p.managers.CPUStep()
+	resized := p.Object.DeepCopy()
+	for cpus, tries := limit/step*step, 0; cpus > 0 && tries < maxTries; cpus, tries = cpus-step, tries+1 {
+		managers.ApplyAllocatedResources(facts.ResourcesIn(&resized.Spec, container), cpuAmount(cpus))
+		if outcome := recreationOutcome(p.managers, resized); outcome >= goal || outcome == managers.NotSimulated {
+			return cpus
+		}
+	}
+	return 0
+}
+
+func cpuAmount(cpus int) corev1.ResourceList {
+	return corev1.ResourceList{corev1.ResourceCPU: *resource.NewQuantity(int64(cpus), resource.DecimalSI)}
+}
+
+// wholeCPUsFix rounds a fractional request up to whole CPUs or cores, or else down to a size that the node admits.
+func (p *podView) wholeCPUsFix(container facts.Container) check.Remedy {
+	step := p.managers.CPUStep()
+	roundedUp := (int(container.Resources.Requests.Cpu().Value()) + step - 1) / step * step
+	cpus := p.mostCPUsWith(managers.Unaligned, container.Name, roundedUp)
+	summary := "For exclusive CPUs, request " + diagnosis.WholeCPUsText(step) + "."
+	switch cpus {
+	case 0:
+		return check.Remedy{Summary: summary + " This node has no room for that, so move the pod or its neighbors first."}
+	case roundedUp:
+		return fix.Recreate(p.Pod, container.Name, summary, cpuAmount(cpus), cpuAmount(cpus))
+	}
+	r := fix.Shrink(p.Pod, container.Name, fmt.Sprintf("%s This node admits at most %d.", summary, cpus), cpuAmount(cpus))
+	r.Warn(report.CautionSideEffect, "The container then has less CPU than now.")
+	return r
 }

@@ -1,0 +1,74 @@
+package relocate
+
+import (
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
+)
+
+// destination is another node on which the scheduler has room for a pod, with the answer of its kubelet.
+type destination struct {
+	name    string
+	outcome managers.Outcome
+}
+
+type destinations []destination
+
+// first returns the name of the first node with an outcome, or "".
+func (d destinations) first(outcome managers.Outcome) string {
+	for _, one := range d {
+		if one.outcome == outcome {
+			return one.name
+		}
+	}
+	return ""
+}
+
+// otherKubelets caches the nodes that were tried for the pods of one node, by name.
+var otherKubelets = facts.MemoizePerNode(func(*facts.Node) map[string]*managers.Node { return map[string]*managers.Node{} })
+
+// destinationsOf returns the other nodes that the scheduler could choose for a pod's replacement.
+func destinationsOf(pod *facts.Pod) (found destinations) {
+	const maxKubelets = 16
+	if podfit.IsDaemon(pod.Object) {
+		return nil
+	}
+	replacement := *pod.Object
+	replacement.Spec.NodeName = ""
+	cluster := facts.SchedulerView(pod.Snap).Clone()
+	filter := cluster.FilterFor(&replacement)
+	filter.Remove(pod.Object)
+	kubelets := otherKubelets(pod.Node)
+	read := pod.Snap.ReadNodes()
+	for i := range cluster.Hosts {
+		name := cluster.Hosts[i].Node.Name
+		if name == pod.Node.Name || !filter.Check(&cluster.Hosts[i]).Fits() {
+			continue
+		}
+		if kubelets[name] == nil && len(kubelets) < maxKubelets && slices.Contains(read, name) {
+			kubelets[name] = managers.Of(facts.NewNode(pod.Snap, name, pod.At))
+		}
+		outcome := managers.NotSimulated
+		if other := kubelets[name]; other != nil {
+			outcome = other.Try(nil, &replacement)[0]
+		}
+		found = append(found, destination{name, outcome})
+	}
+	return found
+}
+
+// hasHostPath reports whether a pod may have data on its node. Paths of devices and of the kernel hold none.
+func hasHostPath(pod *corev1.Pod) bool {
+	return slices.ContainsFunc(pod.Spec.Volumes, func(volume corev1.Volume) bool {
+		if volume.HostPath == nil {
+			return false
+		}
+		top, _, _ := strings.Cut(strings.TrimPrefix(volume.HostPath.Path, "/"), "/")
+		return top != "dev" && top != "sys" && top != "proc"
+	})
+}

@@ -1,0 +1,113 @@
+package relocate
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/drain"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+// moveNeighbor looks for the smallest pod that can move, and whose resources let the pod reach its goal.
+func (s search) moveNeighbor() (options Options) {
+	for _, neighbor := range s.neighbors() {
+		gone := []*corev1.Pod{s.pod.Object, neighbor}
+		outcomes := s.kubelet.Try(gone, s.pod.Object, neighbor)
+		if outcomes[0] < s.goal {
+			continue
+		}
+		moved := facts.NewPodWithoutCgroups(s.pod.Node, neighbor)
+		elsewhere := destinationsOf(moved)
+		mayGetWorse := elsewhere.first(managers.Rejected) != "" || elsewhere.first(managers.Unaligned) != ""
+		if mayGetWorse || !obeysCordon(moved) || !moved.Replaced() || isProtected(moved) || hasHostPath(neighbor) {
+			continue
+		}
+		if len(elsewhere) > 0 {
+			return Options{Fixes: []check.Remedy{s.toOtherNodeFix(neighbor, elsewhere)}}
+		}
+		if outcomes[1] == managers.Aligned && s.getsItsPlaceFirst(neighbor) {
+			return Options{Fixes: []check.Remedy{s.toOtherNUMANodeFix(neighbor)}}
+		}
+		options.needsAllNodes = facts.SchedulerView(s.pod.Snap).Partial
+	}
+	return options
+}
+
+// neighbors returns the replicas of other workloads that hold resources on the node, the smallest first.
+func (s search) neighbors() (pods []*corev1.Pod) {
+	const maxTried = 64
+	input, err := s.kubelet.ReplayInput()
+	if err != nil {
+		return nil
+	}
+	own := workload.SubjectOf(&s.pod.Object.ObjectMeta)
+	for _, other := range input.Pods {
+		if input.HoldsResources(other.Pod) && isReplica(other.Pod) && other.DeletionTimestamp == nil && workload.SubjectOf(&other.ObjectMeta) != own {
+			pods = append(pods, other.Pod)
+		}
+	}
+	slices.SortStableFunc(pods, func(left, right *corev1.Pod) int { return s.pod.RequestsOf(left).CPUs - s.pod.RequestsOf(right).CPUs })
+	return pods[:min(maxTried, len(pods))]
+}
+
+// isReplica reports whether a controller replaces a pod on any node. A Job's pod would lose its work.
+func isReplica(pod *corev1.Pod) bool {
+	owner := metav1.GetControllerOfNoCopy(pod)
+	return owner != nil && slices.Contains([]string{"ReplicaSet", "StatefulSet", "ReplicationController"}, owner.Kind)
+}
+
+// isProtected reports whether a pod is critical, or an annotation or a PodDisruptionBudget that was read forbids its eviction.
+func isProtected(pod *facts.Pod) bool {
+	annotations := pod.Object.Annotations
+	if managers.IsCritical(pod.Object) || annotations[karpenter.DoNotDisruptAnnotation] == "true" || annotations[autoscaler.SafeToEvict] == "false" {
+		return true
+	}
+	objects, _ := pod.Snap.PodDisruptionBudgets()
+	budgets, _ := disruption.NewPDBs(objects)
+	return len(drain.PlanOf([]*corev1.Pod{pod.Object}, drain.Lookup{PDBs: budgets.Matching, Minor: pod.ServerMinor()}).Held) > 0
+}
+
+// getsItsPlaceFirst reports whether a neighbor that returns to the node leaves the pod its place. A pod without a controller is bound
+// during the cordon, but two replacements arrive in either order.
+func (s search) getsItsPlaceFirst(neighbor *corev1.Pod) bool {
+	if facts.IsBare(s.pod.Object) {
+		return true
+	}
+	outcomes := s.kubelet.Try([]*corev1.Pod{s.pod.Object, neighbor}, neighbor, s.pod.Object)
+	return outcomes[0] == managers.Aligned && outcomes[1] >= s.goal
+}
+
+func (s search) toOtherNodeFix(neighbor *corev1.Pod, nodes destinations) check.Remedy {
+	target := cmp.Or(nodes.first(managers.Aligned), nodes[0].name)
+	r := s.neighborFix(neighbor, "another node, such as "+target, awaitReplacement())
+	if nodes.first(managers.Aligned) == "" {
+		r.Warn(report.CautionPrecondition, "The kubelet of "+target+" was not checked.")
+	}
+	return r
+}
+
+func (s search) toOtherNUMANodeFix(neighbor *corev1.Pod) check.Remedy {
+	return s.neighborFix(neighbor, "another NUMA node", nil)
+}
+
+func (s search) neighborFix(neighbor *corev1.Pod, place string, wait change.Steps) check.Remedy {
+	r := simulatedFix(fmt.Sprintf("Make room: move pod %s/%s to %s.", neighbor.Namespace, neighbor.Name, place), "move a neighbor")
+	steps := deletePod(&r, neighbor).Then(wait, s.replacePod(&r, s.pod.Node.Name))
+	r.Steps = s.whileCordoned(steps)
+	if _, err := s.pod.Snap.PodDisruptionBudgets(); err != nil || s.pod.Snap.Partial("cluster/poddisruptionbudgets.json") != nil {
+		r.Warn(report.CautionAvailability, "PodDisruptionBudgets were not checked.")
+	}
+	return r
+}
