@@ -3,8 +3,9 @@ package nodefix
 import (
 	"strings"
 	"testing"
+	"time"
 
-	"github.com/noderes/kubectl-noderes/pkg/alloc/topology"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -12,8 +13,9 @@ import (
 
 // Every patch of the table is a merge patch with the message's groups filled in.
 func TestConfigErrorPatches(t *testing.T) {
-	unread := func() (*topology.Topology, error) { return nil, facts.ErrNoNode }
-	n := managers.Of(&facts.Node{Name: "n1", ConfigErr: facts.ErrNoNode, Topology: unread})
+	b := bundletest.OnMachine(bundletest.AdjacentThreads(4, 1, 4, 4), nil, "0-3", nil)(t)
+	bundletest.OnlyAPI(b)
+	n := managers.Of(facts.NewNode(b.Open(), b.Node, time.Time{}))
 	for _, s := range managers.ConfigErrors.Signatures() {
 		remedies, known := ConfigFixes(n, s.Examples[0])
 		edit, edits := ConfigEdit(remedies[0].Steps)

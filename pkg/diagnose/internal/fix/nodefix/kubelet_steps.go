@@ -76,7 +76,7 @@ func kubeletProcedure(n *managers.Node, editStep change.Steps, isDown bool) (r c
 		r.Steps = editStep.Then(manualRestart(nil))
 	}
 	if len(plan.lockedOut) > 0 {
-		r.Warn(report.CautionAvailability, "The kubelet then rejects "+podNames(plan.lockedOut)+".")
+		r.Warn(report.CautionAvailability, "The kubelet then rejects "+podNames(plan.lockedOut)+", at the latest when recreated.")
 	}
 	return r
 }

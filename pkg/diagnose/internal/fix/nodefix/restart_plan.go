@@ -30,7 +30,7 @@ type restartPlan struct {
 	stale, mayBeStale []string
 	// podsSurvive is set only if the simulation shows that every pod keeps running.
 	podsSurvive bool
-	// lockedOut are the pods that the kubelet rejects in spite of a drain.
+	// lockedOut are the pods that the kubelet rejects in spite of a drain, or once they are recreated.
 	lockedOut []*corev1.Pod
 	// newFault is the kubelet's message if the edit itself keeps it from starting.
 	newFault string
@@ -100,11 +100,8 @@ func newStartFault(before, after *managers.Node) string {
 // lockedOutPods returns the pods that a drain does not save: those that the kubelet rejects when they return, and the daemons that stay
 // for a restart which rejects them. run is nil if the restart was not simulated.
 func lockedOutPods(n *managers.Node, run *managers.Restart) (pods []*corev1.Pod) {
-	if run == nil {
+	if run == nil || len(run.Rejections) == 0 {
 		return rejectedWhenAlone(n)
-	}
-	if len(run.Rejections) == 0 {
-		return nil
 	}
 	daemons := run.Before
 	daemons.Pods = slices.DeleteFunc(slices.Clone(daemons.Pods), func(pod node.Pod) bool { return !podfit.IsDaemon(pod.Pod) })

@@ -5,10 +5,13 @@ import (
 	"testing"
 	"time"
 
+	"k8s.io/apimachinery/pkg/api/resource"
+
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -24,24 +27,26 @@ func found(t *testing.T, b *bundletest.Bundle, code report.Code) check.Finding {
 	return all[i]
 }
 
-// The pod has CPUs 3 and 4, on two NUMA nodes. Whether a policy helps depends on what else is free.
-func TestSettingsAreCheckedByReplay(t *testing.T) {
+// The pod has CPUs 3 and 4, on two NUMA nodes. What helps depends on the policy, and on what else is free.
+func TestSplitNeverGetsAPolicyThatRejects(t *testing.T) {
 	for name, c := range map[string]struct {
-		pool, other, cpus string
-		want              report.Check
+		policy, pool, other, cpus, patch string
+		clears                           bool
 	}{
-		"a NUMA node has two free CPUs": {"0-2,6-7", "5", "1", report.Check{Outcome: report.Clears}},
-		"none has":                      {"0", "1-2,5-7", "5", report.Check{Outcome: report.Fails, Reason: "PodWouldBeRejected"}},
+		"none, with room":           {"none", "0-2,6-7", "5", "1", `{"topologyManagerPolicy":"best-effort"}`, true},
+		"none, without room":        {"none", "0", "1-2,5-7", "5", "", false},
+		"best-effort, with room":    {"best-effort", "0-2,6-7", "5", "1", "", true},
+		"best-effort, without room": {"best-effort", "0", "1-2,5-7", "5", "", false},
 	} {
-		b := bundletest.OnMachine(bundletest.AdjacentThreads(8, 1, 4, 4), map[string]any{"reservedSystemCPUs": "0"}, c.pool,
-			map[string]map[string]string{"a": {"app": "3-4"}, "b": {"app": c.other}}, bundletest.GuaranteedPod("a", 2, "2"), bundletest.GuaranteedPod("b", 1, c.cpus))(t)
-		remedies := found(t, b, report.NUMASplit).Remedies
-		if check.Failed(remedies[0]) || (c.want.Outcome == report.Fails && len(remedies[0].Steps) > 0) {
-			t.Errorf("%s: the first remedy is %+v", name, remedies[0])
-		}
-		r := remedies[len(remedies)-1]
-		if !r.Steps.Equal(change.KubeletConfig("n1", change.Field("restricted", "topologyManagerPolicy"))) || r.Check == nil || r.Check.Outcome != c.want.Outcome || r.Check.Reason != c.want.Reason {
-			t.Errorf("%s: %+v, check %+v", name, r, r.Check)
+		b := bundletest.OnMachine(bundletest.AdjacentThreads(8, 1, 4, 4), map[string]any{"topologyManagerPolicy": c.policy}, c.pool,
+			bundletest.CPUAssignments("a app 3-4", "b app "+c.other), bundletest.GuaranteedPod("a", 2, "2"), bundletest.GuaranteedPod("b", 1, c.cpus))(t)
+		b.Object().Status.Allocatable["pods"] = resource.MustParse("110")
+		for _, r := range found(t, b, report.NUMASplit).Remedies {
+			edit, _ := nodefix.ConfigEdit(r.Steps)
+			clears := r.Check != nil && r.Check.Outcome == report.Clears
+			if string(edit.Patch) != c.patch || clears != c.clears || (len(r.Steps) > 0) != c.clears {
+				t.Errorf("%s: got %+v with the check %+v", name, r, r.Check)
+			}
 		}
 	}
 }

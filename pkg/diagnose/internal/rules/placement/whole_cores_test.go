@@ -6,6 +6,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -27,11 +28,12 @@ func TestOddRequestIsRoundedUpAndSimulated(t *testing.T) {
 func TestOptionComesWithItsDrainAndThePodsThatItRejects(t *testing.T) {
 	b := bundletest.OnMachine(bundletest.AdjacentThreads(16, 2, 16, 16), reservesOneCore, "0-1,3,5,9-15", bundletest.CPUAssignments("a app 2,4", "b app 6-8"),
 		bundletest.GuaranteedPod("a", 1, "2"), bundletest.GuaranteedPod("b", 2, "3"))(t)
+	bundletest.WithVersion("v1.34.3")(b) // it checks running pods for whole cores too
 	r := nodefix.WithKubeletSteps(b.Open(), found(t, b, report.SMTSiblingShared).Remedies[0])
 	if !check.ChangesKubelet(r) || r.Steps[0].Instruction != "Drain the node." {
 		t.Errorf("got %+v, want a drain, and then the option", r.Steps)
 	}
-	if warning := r.Cautions.String(); !strings.Contains(warning, "ns/b") || strings.Contains(warning, "ns/a") {
+	if warning := r.Cautions.String(); !strings.Contains(warning, "rejects pod ns/b,") {
 		t.Errorf("got the warning %q, want it to name only pod b", warning)
 	}
 }
@@ -43,6 +45,20 @@ func TestAlphaOptionComesWithItsGate(t *testing.T) {
 		edit, ok := nodefix.ConfigEdit(found(t, b, report.UncoreCacheSplit).Remedies[0].Steps)
 		if !ok || edit.Touches("CPUManagerPolicyAlphaOptions") != needsGate {
 			t.Errorf("%s: got %s, want the gate: %t", version, edit.Patch, needsGate)
+		}
+	}
+}
+
+func TestFractionIsRoundedToAnAdmittedSize(t *testing.T) {
+	for _, c := range []struct {
+		wholeCores, request string
+		want                int64
+	}{{"false", "2500m", 3}, {"true", "2500m", 4}, {"true", "8500m", 8}} {
+		config := map[string]any{"reservedSystemCPUs": "0-1", "topologyManagerPolicy": "single-numa-node", "cpuManagerPolicyOptions": map[string]string{"full-pcpus-only": c.wholeCores}}
+		b := bundletest.OnMachine(bundletest.AdjacentThreads(16, 2, 8, 8), config, "0-15", nil, bundletest.GuaranteedPod("a", 1, c.request))(t)
+		r := found(t, b, report.SharedFractionalCPU).Remedies[0]
+		if pod, resizes := fix.PodWithNewResources(r); !resizes || pod.Spec.Containers[0].Resources.Requests.Cpu().Value() != c.want {
+			t.Errorf("%+v: got %s", c, r.Steps)
 		}
 	}
 }
