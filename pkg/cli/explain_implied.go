@@ -43,6 +43,7 @@ func (o *ExplainPodOptions) impliedArgs(cmd *cobra.Command) ([]string, error) {
 	onlyPodsMatter := hasPods && !found.ofNodes && len(pools) == 0
 	switch {
 	case found.ofPods, onlyPodsMatter:
+		o.showsUnreadFiles = !o.forPrograms()
 		if found.ofNodes {
 			o.summary.Notes = append(o.summary.Notes, "to see the problems of the nodes too, "+scanHint)
 		}

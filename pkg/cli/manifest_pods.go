@@ -2,6 +2,7 @@ package cli
 
 import (
 	"errors"
+	"fmt"
 
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
@@ -10,6 +11,9 @@ import (
 
 // templates returns the pods of the files. namespace, unless it is empty, replaces theirs.
 func (o *manifestOptions) templates(streams genericiooptions.IOStreams, format, namespace string) ([]diagnose.Template, error) {
+	if len(o.files) == 0 {
+		return nil, nil
+	}
 	files, err := o.read(streams.In, false)
 	if err == nil {
 		err = files.ErrConcerning("containers")
@@ -17,7 +21,11 @@ func (o *manifestOptions) templates(streams genericiooptions.IOStreams, format, 
 	if err != nil {
 		return nil, err
 	}
+	o.besidePods = map[string][]byte{}
 	for _, object := range files.Objects {
+		if !diagnose.HoldsPod(object.Kind) {
+			o.besidePods[object.File] = fmt.Appendf(o.besidePods[object.File], "---\n%s\n", object.JSON)
+		}
 		if diagnose.HoldsPod(object.Kind) && object.DependsOnExpression("spec") {
 			return nil, object.Wrap(errors.New(object.UnknownAdvice()))
 		}

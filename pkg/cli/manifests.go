@@ -19,6 +19,8 @@ type manifestOptions struct {
 	// files has the directories of -k too, because -f builds them as well.
 	files     []string
 	recursive bool
+	// besidePods has the objects that hold no pod, by file. It is set by templates.
+	besidePods map[string][]byte
 }
 
 // addFlags adds -f, -k and -R. typeName and usage describe -f in the help.

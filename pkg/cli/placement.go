@@ -33,6 +33,7 @@ type PlacementOptions struct {
 func NewCmdPlacement(streams genericiooptions.IOStreams) *cobra.Command {
 	o := &PlacementOptions{explainOptions: explainOptions{IOStreams: streams}}
 	o.cluster = &clusterOptions{}
+	o.aboutMachine = true
 	pods := NewExplainPodOptions(&o.explainOptions)
 	pods.placement = true
 	pods.history.url = noPrometheus
@@ -144,6 +145,11 @@ func (o *PlacementOptions) Validate(cmd *cobra.Command) error {
 
 // Run maps each node.
 func (o *PlacementOptions) Run(ctx context.Context) error {
+	pods, err := o.manifests.templates(o.IOStreams, o.output, o.podNamespace)
+	if err != nil {
+		return err
+	}
+	o.besidePods = o.manifests.besidePods
 	if len(o.names) == 0 {
 		name, err := o.defaultNode()
 		if err != nil {
@@ -156,7 +162,7 @@ func (o *PlacementOptions) Run(ctx context.Context) error {
 		o.asked = append(o.asked, "--set", setting)
 	}
 	if len(o.manifests.files) > 0 {
-		return o.runManifests(ctx)
+		return o.runManifests(ctx, pods)
 	}
 	return o.explain(ctx, report.PlacementReport, o.names, collect.Request{Nodes: o.names, Placement: true}, func(s *snapshot.Snapshot, name string) (report.Report, error) {
 		return diagnose.Placement(s, name, diagnose.Options{At: o.at, Set: o.settings})
@@ -164,11 +170,7 @@ func (o *PlacementOptions) Run(ctx context.Context) error {
 }
 
 // runManifests admits the pods of the files to each node.
-func (o *PlacementOptions) runManifests(ctx context.Context) error {
-	pods, err := o.manifests.templates(o.IOStreams, o.output, o.podNamespace)
-	if err != nil {
-		return err
-	}
+func (o *PlacementOptions) runManifests(ctx context.Context, pods []diagnose.Template) error {
 	o.asked = slices.Concat(o.asked, o.manifests.args(), nonEmptyFlags("-n", o.podNamespace))
 	options := diagnose.WhatIfOptions{At: o.at, Set: o.settings}
 	if !slices.Contains(o.manifests.files, "-") { // a command cannot repeat standard input

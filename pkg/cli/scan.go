@@ -426,6 +426,8 @@ func (o *ScanOptions) completeScope() (err error) {
 	}
 	o.scope.Nodes = o.includesNodes()
 	o.scope.Protected = !o.scope.Nodes || o.filter.Owner != "" || len(o.filter.Names) > 0 // otherwise the blockers have rows
+	o.aboutMachine = o.nodes
+	o.showsUnreadFiles = !o.nodes && !o.forPrograms()
 	return nil
 }
 

@@ -181,6 +181,7 @@ func (o *ExplainPodOptions) runSelection(ctx context.Context) (err error) {
 		Verdicts:     diagnose.Verdicts(reports),
 		NotExplained: found.NotExplained(sel.Most),
 		Gaps:         found.Gaps,
+		NotRead:      diagnose.UnreadFiles(s),
 	}
 	if len(list.Selection.NotExplained) > 0 {
 		list.Selection.JudgedBy = found.JudgedBy()
@@ -194,6 +195,8 @@ func (o *ExplainPodOptions) runSelection(ctx context.Context) (err error) {
 			return render.SelectionAnswer(w, list, o.style(w))
 		case formatWide:
 			return render.Selection(w, list, o.wideStyle(w))
+		case formatMarkdown:
+			return errors.Join(o.reports(w, list.Items), render.SelectionMarkdown(w, *list.Selection))
 		case formatHTML:
 			return o.writeHTML(w, list.Items, list.Selection)
 		}

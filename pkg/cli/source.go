@@ -47,6 +47,11 @@ type sourceOptions struct {
 	typeHint error
 	// explainsPods is set if the command will read the evidence about pods, so that --from can preload it.
 	explainsPods bool
+	// showsUnreadFiles is set if the output counts the files that were not read.
+	showsUnreadFiles bool
+	// aboutMachine is set if the question needs the files of a machine. besidePods has what the files of -f hold other than pods.
+	aboutMachine bool
+	besidePods   map[string][]byte
 
 	at time.Time
 }
@@ -189,8 +194,11 @@ func (o *sourceOptions) load() (*snapshot.Snapshot, error) {
 		o.earlierInputs = nil
 		printMessage(o.errOut(), fmt.Sprintf("warning: only the last input, %s, is read: %s is a bundle, dump or demo, which cannot be combined", o.from, summary.Standalone))
 	}
+	if err == nil && o.aboutMachine {
+		s, err = summary.WithMachine(s, o.besidePods)
+	}
 	if err != nil {
-		return nil, withAcceptedFormats(err)
+		return nil, withNextCommand(err)
 	}
 	if o.cluster != nil {
 		o.cluster.recordedContext = s.Manifest().Context

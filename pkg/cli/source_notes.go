@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/cli/internal/dump"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
@@ -35,13 +37,19 @@ func (o *sourceOptions) printInputNotes() {
 	}
 	o.notesPrinted = true
 	w := o.errOut()
-	if o.summary.IsDump() && !o.summary.OnlyMachine {
+	if o.summary.IsDump() && !o.summary.OnlyMachine && !o.summary.OnlyManifests {
 		for _, line := range describeDump(o.opened, o.summary, o.at) {
 			printMessage(w, line)
 		}
 	}
 	if len(o.summary.Notes) > 0 {
 		printMessage(w, hinted+strings.Join(slices.Compact(o.summary.Notes), "; "))
+	}
+	if o.summary.MachineUnused && !o.aboutMachine {
+		printMessage(w, hinted+"the files of a machine count only for explain node, placement and whatif")
+	}
+	if !o.showsUnreadFiles {
+		warnUnreadFiles(w, o.opened)
 	}
 	for _, warning := range o.summary.Warnings {
 		printMessage(w, "warning: "+warning)
@@ -100,11 +108,17 @@ func formatListCount[T any](list func() ([]T, error), noun string) string {
 	return formatCount(len(items), noun)
 }
 
-// withAcceptedFormats says what to give instead if err says that the input was not recognized.
-func withAcceptedFormats(err error) error {
+// withNextCommand says what to run instead if the input was not recognized.
+func withNextCommand(err error) error {
 	if !errors.Is(err, dump.ErrUnknown) {
 		return err
 	}
-	return errors.Join(err, errors.New("give the output of kubectl get -o yaml, kubectl describe, helm template, dmesg or lscpu, "+
-		"a kubelet's log or configuration, a support dump, or a bundle of collect"))
+	return errors.Join(err, errors.New("next, run: "+dump.NextCommand(err)))
+}
+
+// warnUnreadFiles names the first file that was not read.
+func warnUnreadFiles(w io.Writer, s *snapshot.Snapshot) {
+	for _, row := range compose.UnreadFiles(diagnose.UnreadFiles(s), false) {
+		printMessage(w, "warning: "+row.Text)
+	}
 }

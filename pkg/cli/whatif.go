@@ -40,6 +40,7 @@ type WhatIfOptions struct {
 func NewWhatIfOptions(streams genericiooptions.IOStreams) *WhatIfOptions {
 	o := &WhatIfOptions{IOStreams: streams}
 	o.cluster = &clusterOptions{}
+	o.aboutMachine = true
 	return o
 }
 
@@ -268,10 +269,8 @@ func (o *WhatIfOptions) namedNodes() []string {
 
 // templates are those of files.
 func (o *WhatIfOptions) templates() ([]diagnose.Template, error) {
-	if len(o.manifests.files) == 0 {
-		return nil, nil
-	}
 	found, err := o.manifests.templates(o.IOStreams, o.output, o.namespaceFlag)
+	o.besidePods = o.manifests.besidePods
 	if len(found) > 1 && o.output == formatText {
 		fmt.Fprintf(o.ErrOut, "note: each of the %d objects is simulated separately, without the others; placement -f admits them together\n", len(found))
 	}

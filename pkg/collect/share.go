@@ -7,14 +7,17 @@ import (
 	"io"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/reader"
 	"github.com/noderes/kubectl-noderes/pkg/internal/dryrun"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/intake"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/machinefile"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/mask"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/safeyaml"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/deviceplugin"
+	"github.com/noderes/kubectl-noderes/pkg/internal/records/inputs"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/podscope"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
 	"github.com/noderes/kubectl-noderes/pkg/internal/runs"
@@ -38,9 +41,22 @@ func WriteRedacted(w io.Writer, s *snapshot.Snapshot) error {
 // WriteRedactedFor is like [WriteRedacted], for a report on the namespaces that inScope selects. Pods in other namespaces keep only a
 // reduced set of fields.
 func WriteRedactedFor(w io.Writer, s *snapshot.Snapshot, inScope func(namespace string) bool) error {
-	return s.WriteArchiveOf(w, func(name string, data []byte) []byte {
+	return s.WriteArchiveOf(w, redactorOf(s, inScope))
+}
+
+// redactorOf returns a function that redacts a file of the snapshot, or omits it by returning nil.
+func redactorOf(s *snapshot.Snapshot, inScope func(namespace string) bool) func(name string, data []byte) []byte {
+	return func(name string, data []byte) []byte {
 		top, rest, _ := strings.Cut(name, "/")
 		switch {
+		case name == inputs.UnreadFile, name == inputs.VariantsFile:
+			return intake.Mask(data)
+		case top == inputs.VariantsFolder:
+			number, file, _ := strings.Cut(rest, "/")
+			variants, _ := s.Variants()
+			if i, err := strconv.Atoi(number); err == nil && i >= 0 && i < len(variants) {
+				return redactorOf(variants[i].Snapshot, inScope)(file, data)
+			}
 		case name == program.ConfigMapsFile:
 			pods, _ := s.Pods() // without them, fewer keys are kept
 			templates, _ := s.Templates()
@@ -54,7 +70,7 @@ func WriteRedactedFor(w io.Writer, s *snapshot.Snapshot, inScope func(namespace 
 			return intake.Mask(data)
 		}
 		return nil
-	})
+	}
 }
 
 // redactClusterFile returns the redacted content of a bundle file in cluster/, or nil to omit the file. inScope selects the namespaces that
@@ -170,6 +186,8 @@ func redactNodeFile(name string, data []byte) []byte {
 		return maskNodeFile(name, data)
 	}
 	switch name {
+	case machinefile.NotesPath:
+		return intake.Mask(data)
 	case "configz.json":
 		if !bytes.Contains(data, []byte("staticPodURL")) {
 			return data

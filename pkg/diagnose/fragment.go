@@ -1,13 +1,17 @@
 package diagnose
 
 import (
+	"slices"
 	"strings"
+
+	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/coverage"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/topic"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -43,6 +47,27 @@ func describeMissingFields(pod *facts.Pod, draft *check.Draft) {
 	if missing := coverage.MissingFields(pod, draft.Subject.Container); missing != "" {
 		draft.Unread = missing + ": not in the input; kubectl get pod -o yaml has them"
 	}
+	askForPod(pod, draft)
+}
+
+// askForPod gives an excerpt that can decide nothing the one command that leads on.
+func askForPod(pod *facts.Pod, draft *check.Draft) {
+	status := pod.Object.Status
+	onlyReason := fragment.IsRejection(status.Reason) && status.Message == ""
+	onlySpec := pod.IsManifest() && draft.Code.Has(report.Coverage)
+	if !coverage.IsExcerpt(pod.Object) || !(onlyReason || onlySpec) {
+		return
+	}
+	next := topic.Pod()
+	limitsOnlyCPU := func(container corev1.Container) bool {
+		return !container.Resources.Limits.Cpu().IsZero() && container.Resources.Limits.Memory().IsZero()
+	}
+	if onlySpec && slices.ContainsFunc(pod.Object.Spec.Containers, limitsOnlyCPU) {
+		next = topic.Throttling()
+	} else if onlySpec {
+		next.Purpose = coverage.InsteadOfExcerpt
+	}
+	draft.Remedies = []check.Remedy{check.Next(next.Purpose, next.Steps)}
 }
 
 // addMissingFieldsGap adds the pod fields that a partial input lacks to the report's list of missing data.

@@ -7,9 +7,11 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/brief"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown/nodewatch"
 	"github.com/noderes/kubectl-noderes/pkg/internal/dryrun"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/program"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -57,7 +59,22 @@ func purposeOf(read snapshot.FailedRead) readPurpose {
 
 // withFailedReads adds the failed reads that could have changed a report. If there are any, a healthy result becomes unknown.
 func withFailedReads(s *snapshot.Snapshot, r report.Report) report.Report {
-	return readDependenciesOf(r).markIncomplete(s, r)
+	r = readDependenciesOf(r).markIncomplete(s, r)
+	hasVerdict := slices.ContainsFunc(r.WhatIf, func(node report.WhatIf) bool { return node.Admitted != nil })
+	lacksFile := r.Kind == report.PlacementReport && len(r.Gaps) > 0 && facts.IsPlanned(s, fragment.Unknown)
+	if lacksFile || (r.Kind == report.WhatIfReport && !hasVerdict) {
+		return markNotSimulated(r)
+	}
+	return r
+}
+
+// markNotSimulated makes a report that simulated nothing incomplete, unless it found a problem all the same.
+func markNotSimulated(r report.Report) report.Report {
+	hasProblem := slices.ContainsFunc(r.Findings, func(f report.Finding) bool { return f.Severity != report.Info })
+	if len(r.Incomplete) == 0 && !hasProblem {
+		r.Incomplete = []report.FailedRead{{Request: "simulate the kubelet", Reason: report.FailureNotCollected, Error: "data is missing"}}
+	}
+	return r
 }
 
 // FailedReadsOfEmptySelection returns the failed reads to show when a selection matched no pod. These reads could hide a workload whose

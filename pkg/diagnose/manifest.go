@@ -22,17 +22,24 @@ import (
 // specRules are the rules that need only a pod's spec.
 var specRules = slices.Concat(memory.SpecRules, placement.SpecRules, units.PodRules)
 
-// Manifests returns a report for each selected workload that the input has only as a manifest, most severe first.
+// Manifests returns a report for each selected workload that the input has only as a manifest, most severe first. Of differing bare pods
+// with one name, it has those that [Pod] does not report.
 func Manifests(s *snapshot.Snapshot, sel workload.Selection, o Options) []report.Report {
-	templates, _ := s.Templates()
+	pods, _ := manifestPods(s)
 	var out []report.Report
-	for i := range templates {
-		if selectsManifest(sel, &templates[i]) {
-			out = append(out, manifestReport(s, &templates[i], o))
+	reported := map[report.Subject]bool{}
+	for _, pod := range pods {
+		switch subject := manifestSubject(pod.Pod); {
+		case !selectsManifest(sel, pod.Pod):
+			continue
+		case pod.isTemplate:
+			out = append(out, withFile(manifestReport(pod.snap, pod.Pod, o), pod.file))
+		case pod.file != "" && !reported[subject]:
+			reported[subject] = true
+			out = append(out, barePodReports(s, pod.Pod, o)[1:]...)
 		}
 	}
-	severity := func(r report.Report) int { return r.Findings[r.LeadIndex()].Severity.Rank() }
-	slices.SortStableFunc(out, func(left, right report.Report) int { return cmp.Compare(severity(left), severity(right)) })
+	slices.SortStableFunc(out, mostSevereFirst)
 	return out
 }
 
@@ -62,23 +69,19 @@ var specGap = report.Gap{Wanted: podsFile, Reason: "the input has only manifests
 // scanManifests adds to the scan a result for each selected pod or workload that exists only as a manifest.
 // It reports whether the input has any manifests, selected or not.
 func (s *scanner) scanManifests() bool {
-	templates, errs := s.snap.Templates()
-	pods, _ := s.snap.Pods()
-	for i := range pods {
-		if s.snap.IsManifest(&pods[i]) {
-			templates = append(templates, pods[i])
-		}
-	}
+	templates, errs := manifestPods(s.snap)
+	s.out.NotRead = UnreadFiles(s.snap)
 	for _, err := range errs {
 		s.gaps.AddText("manifests", err.Error(), "the checks of that workload", "")
 		s.out.Pods.AtLeast = true
 	}
 	for i := range templates {
-		pod := &templates[i]
+		pod := templates[i].Pod
 		if selectsManifest(*s.scope.Pods, pod) {
 			s.out.Manifests++
 			subject := manifestSubject(pod)
-			s.results = append(s.results, scan.Judged{Report: judgeManifest(s.snap, pod, s.options, false), Of: subject, Owner: s.ownerOf(pod.Labels, pod.Namespace)})
+			r := withFile(judgeManifest(templates[i].snap, pod, s.options, false), templates[i].file)
+			s.results = append(s.results, scan.Judged{Report: r, Of: subject, Owner: s.ownerOf(pod.Labels, pod.Namespace)})
 		}
 	}
 	if len(templates) > 0 {

@@ -46,6 +46,7 @@ func judgeManifest(s *snapshot.Snapshot, pod *corev1.Pod, o Options, explain boo
 		if explain {
 			spec = coverage.ExplainSpec(podFacts, d)
 		}
+		askForPod(podFacts, d)
 	}
 	findings, answer := q.Answer()
 	for i := range findings {

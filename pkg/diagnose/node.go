@@ -89,6 +89,9 @@ func Node(s *snapshot.Snapshot, name string, o Options) (report.Report, error) {
 		describeVersion(n, d)
 	}
 	assumed := diagnosis.AssumedFor(preview.Node)
+	if n.UnknownSettings() != nil {
+		resources = nil // they would show the default reservation
+	}
 	findings, answer := withFinalizedFixes(s, assumed.Apply(q)).Answer()
 	return withFailedReads(s, withoutPlaceholderNames(report.Report{
 		APIVersion:    report.APIVersion,
@@ -146,7 +149,8 @@ func describeNode(n *facts.Node, d *check.Draft) {
 	}
 	if _, isLog := n.Snap.OnlyLog(); isLog && d.Code.Has(report.Coverage) {
 		d.Headline = coverage.UnknownLog
-		d.Remedies = []check.Remedy{check.Next(coverage.InsteadOfLog, nil)}
+		next := insteadOfLog(n.Snap, n.Name)
+		d.Remedies = []check.Remedy{check.Next(next.Purpose, next.Steps)}
 	}
 	_, up, known := n.Ready()
 	switch scaleDown := d.Code.Group() == report.GroupShrinking; {

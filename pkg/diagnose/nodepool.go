@@ -9,7 +9,16 @@ import (
 // NodePool explains what keeps one of Karpenter's NodePools from shrinking, or
 // a node group of the Cluster Autoscaler where there is no NodePool of the name.
 // Errors: *NotFoundError, or NodePools that the snapshot cannot give.
+// Of differing manifests with that name, it reports the one with the worst problem.
 func NodePool(s *snapshot.Snapshot, name string, o Options) (report.Report, error) {
+	reports, err := nodePoolReports(s, name, o)
+	if err != nil {
+		return report.Report{}, err
+	}
+	return reports[0], nil
+}
+
+func nodePoolReport(s *snapshot.Snapshot, name string, o Options) (report.Report, error) {
 	return poolReport(s, report.NodePoolReport, name, o)
 }
 

@@ -108,7 +108,11 @@ func PlacePods(s *snapshot.Snapshot, name string, templates []Template, o WhatIf
 	r.Metadata = nodeMetadata(n)
 	r.Findings = check.Output(findings)
 	r.Answer = answer
-	return withFailedReads(s, withoutPlaceholderNames(r)), nil
+	r = withFailedReads(s, withoutPlaceholderNames(r))
+	if len(r.Admissions) == 0 {
+		r = markNotSimulated(r)
+	}
+	return r, nil
 }
 
 // placementFindings are the replay of a node, its faults that bear on placement, and the alignment of its pods.

@@ -217,17 +217,18 @@ func (s *scanner) scanPools() (names []string) {
 		if s.scope.NodePool != "" && name != s.scope.NodePool {
 			continue
 		}
-		r, err := NodePool(s.snap, name, s.options)
+		reports, err := nodePoolReports(s.snap, name, s.options)
 		if err != nil {
 			s.gaps.AddError("NodePool "+name, err, "what blocks its scale-down", "")
-			continue
 		}
-		if len(r.Findings) > 0 {
-			findings := check.FromReport(r.Findings)
-			check.Mark(findings, r.LeadIndex()) // the pool's screen lists its causes in a table, but here each needs a row
-			r.Findings = check.Output(findings)
+		for _, r := range reports {
+			if len(r.Findings) > 0 {
+				findings := check.FromReport(r.Findings)
+				check.Mark(findings, r.LeadIndex()) // the pool's screen lists its causes in a table, but here each needs a row
+				r.Findings = check.Output(findings)
+			}
+			s.results = append(s.results, scan.Judged{Report: r, Pool: name})
 		}
-		s.results = append(s.results, scan.Judged{Report: r, Pool: name})
 	}
 	return names
 }

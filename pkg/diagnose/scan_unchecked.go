@@ -11,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown/answers"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/scan"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/topic"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -87,15 +88,22 @@ func (s *scanner) unsavedReads(lists []string) []report.FailedRead {
 
 // noteExcerpt says what to give instead of a log, or of parts of pods.
 func (s *scanner) noteExcerpt() {
-	_, isLog := s.snap.OnlyLog()
+	node, isLog := s.snap.OnlyLog()
 	pods, _ := s.snap.Pods()
 	switch {
 	case s.out.NotChecked != nil:
 		return
 	case isLog && len(s.out.Rows) == 0:
-		s.out.NotChecked = &report.ScanGap{What: coverage.UnknownLog, Advice: coverage.InsteadOfLog}
+		next := insteadOfLog(s.snap, node)
+		s.out.NotChecked = &report.ScanGap{What: coverage.UnknownLog, Advice: next.Purpose, Command: next.Steps.String()}
 	case s.scope.Pods != nil && slices.ContainsFunc(pods, func(pod corev1.Pod) bool { return coverage.IsExcerpt(&pod) }):
 		s.out.NotChecked = &report.ScanGap{What: "the settings of pods that the input shows only in part", Advice: coverage.InsteadOfExcerpt}
 		s.out.Pods.AtLeast = s.out.Pods.AtLeast || s.out.Pods.Total > 0 // of a table, only the failed pods are read
 	}
+}
+
+// insteadOfLog returns the command for a log in which no rule found anything.
+func insteadOfLog(s *snapshot.Snapshot, node string) topic.Next {
+	log, _ := s.Node(node).File("kubelet.log") // a kernel's log has no other topic
+	return topic.Of(log)
 }

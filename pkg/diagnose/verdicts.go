@@ -52,7 +52,7 @@ func Verdicts(reports []report.Report) []report.Verdict {
 			}
 		}
 		for _, r := range g.reports {
-			v.Pods = append(v.Pods, report.Metadata{Namespace: r.Metadata.Namespace, Name: r.Metadata.Name, Node: r.Metadata.Node})
+			v.Pods = append(v.Pods, report.Metadata{Namespace: r.Metadata.Namespace, Name: r.Metadata.Name, Node: r.Metadata.Node, File: r.Metadata.File})
 			reports[n] = r
 			n++
 		}
@@ -88,7 +88,7 @@ func verdictKey(r report.Report) string {
 			s.Kind == "Node" && s.Name == r.Metadata.Node:
 			s.Namespace, s.Name = "", ""
 		}
-		for _, part := range []string{string(f.Code), string(f.Reason), f.Key, string(f.Severity), string(f.Confidence), s.Kind, s.Namespace, s.Name, s.Container} {
+		for _, part := range []string{string(f.Code), string(f.Reason), f.Key, string(f.Severity), string(f.Confidence), s.Kind, s.Namespace, s.Name, s.Container, s.File} {
 			b.WriteString(strconv.Quote(part))
 		}
 		b.WriteByte('\n')

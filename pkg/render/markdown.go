@@ -114,3 +114,13 @@ func parenthesized(text string) string {
 	}
 	return "(" + text + ")"
 }
+
+// SelectionMarkdown writes what Markdown adds below the reports of a selection: the files that were not read.
+func SelectionMarkdown(w io.Writer, selection report.Selection) error {
+	var b strings.Builder
+	for _, row := range compose.UnreadFiles(selection.NotRead, true) {
+		markdownRow(&b, row)
+	}
+	_, err := io.WriteString(w, b.String())
+	return err
+}

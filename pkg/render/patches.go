@@ -64,6 +64,7 @@ func patchesOf(reports []report.Report) patchSet {
 			set.addPlan(r.Plan)
 			continue
 		}
+		set.addSharedNames(r.Findings)
 		for _, remedy := range leadingRemedies(r) {
 			if set.addRemedy(remedy) && !isRecommended(remedy.Remedy, r) {
 				set.extraCodes = appendUnique(set.extraCodes, string(remedy.code))
@@ -71,6 +72,17 @@ func patchesOf(reports []report.Report) patchSet {
 		}
 	}
 	return set
+}
+
+// addSharedNames says why manifests of one name get no edit: a patch finds its object by name, so it would apply to each of them.
+func (s *patchSet) addSharedNames(findings []report.Finding) {
+	for _, f := range findings {
+		if subject := f.Subject; subject.File != "" && f.Severity != report.Info {
+			comment := fmt.Sprintf("No edit for %s %s (%s): differing manifests have that name. Pass only the one in %s.",
+				subject.Kind, qualified(subject.Namespace, subject.Name), f.Code, subject.File)
+			s.ordered = append(s.ordered, &patch{comments: []string{comment}})
+		}
+	}
 }
 
 // isRecommended reports whether the screen advises all edits of a remedy.
@@ -206,7 +218,7 @@ func leadingRemedies(r report.Report) []findingRemedy {
 		})
 		optional := f.Plays() == report.RoleHealthy && r.Verification == nil // a lower limit is an option, not a fix
 		switch {
-		case i < 0 || f.Consequence || optional:
+		case i < 0 || f.Consequence || optional || f.Subject.File != "":
 			continue
 		case f.Lead:
 			out = slices.Insert(out, 0, findingRemedy{f.Remedies[i], f.Code})

@@ -32,7 +32,7 @@ func (p patch) kustomizeItem() (item map[string]any, comment string, err error) 
 	object := p.edit.Object
 	comment = "This is an item for the patches of the kustomization that has " + object.String() + "."
 	switch {
-	case p.edit.Type == change.TypeDelete:
+	case p.edit.Type == change.TypeDelete, p.edit.Type == "":
 		return nil, "", nil
 	case p.edit.Type == change.TypeCreate, object.Kind == change.KubeletKind:
 		return nil, "No kustomization has " + object.String() + ". -o patch prints it.", nil

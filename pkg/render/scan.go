@@ -36,7 +36,7 @@ func (p *page) scanSummary(s report.Scan) {
 	if len(rows) > 0 && len(s.Rows) == 0 { // no row has a command
 		rows = append(rows, scanNext(s)...)
 	}
-	writeRows(p, append(rows, scanGaps(s)...)...)
+	writeRows(p, append(rows, scanGaps(s, true)...)...)
 }
 
 // scanProtections returns a row for each of the first workloads that keep nodes.
@@ -60,13 +60,17 @@ func scanNext(s report.Scan) []screen.Row {
 }
 
 // scanGaps says what a scan did not check, and what would help. It does not repeat the summary line.
-func scanGaps(s report.Scan) (rows []screen.Row) {
+func scanGaps(s report.Scan, allFiles bool) (rows []screen.Row) {
 	if s.NotJudged > 0 {
 		rows = append(rows, screen.Note.Row(countOf(s.NotJudged, "more unhealthy pod")+" not analyzed. Narrow the scan with -n or -l."))
 	}
-	label := screen.Missing
 	if gap := s.NotChecked; leadsWithNotChecked(s) {
 		rows = append(rows, screen.Row{Label: screen.Next, Text: gap.Advice, Command: gap.Command})
+	}
+	rows = append(rows, compose.UnreadFiles(s.NotRead, allFiles)...)
+	label := screen.Missing
+	if len(s.NotRead) > 0 {
+		label = screen.NoLabel
 	}
 	if text := Unmeasured(s); text != "" && !leadsWithUnmeasured(s) {
 		rows = append(rows, label.Row(text))
@@ -225,6 +229,9 @@ func rowSubject(row report.ScanRow) string {
 		name = capitalizeKind(s.Kind, lower(s.Kind)+" "+s.Name)
 	case len(row.Workloads) > 1:
 		name += fmt.Sprintf(" and %d more", len(row.Workloads)-1)
+	}
+	if s.File != "" {
+		name += " in " + s.File
 	}
 	return name
 }

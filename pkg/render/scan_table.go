@@ -75,7 +75,7 @@ func ScanTable(w io.Writer, r report.Report, o ScanOptions, s Style) error {
 		summary += "; more in -o wide"
 	}
 	p.prose(0, p.palette.strong, summary)
-	if rows := slices.Concat(scanProtections(*r.Scan, maxKeptLines), scanNext(*r.Scan), scanGaps(*r.Scan)); len(rows) > 0 {
+	if rows := slices.Concat(scanProtections(*r.Scan, maxKeptLines), scanNext(*r.Scan), scanGaps(*r.Scan, false)); len(rows) > 0 {
 		p.blank()
 		writeRows(&p, rows...)
 	}
@@ -141,6 +141,7 @@ func writeScanWithoutHeaders(w io.Writer, r report.Report, o ScanOptions, s Styl
 	problems := problemsTable(r, o.Namespaces, scanReasons(r), func(report.ScanRow) bool { return false })
 	problems.Drop("LAST") // scripts count the columns
 	problems.Drop("RESTARTS")
+	problems.Drop("FILE")
 	t := tableOf(problems)
 	for i := range t.columns {
 		t.columns[i].head = ""
@@ -156,7 +157,7 @@ func writeScanWithoutHeaders(w io.Writer, r report.Report, o ScanOptions, s Styl
 // problemsTable returns the table of a scan's problems, without the rows that are shown elsewhere. It has a NAMESPACE column if
 // the rows span several namespaces or namespaces is set, and an OWNER column if an owner differs from its namespace.
 func problemsTable(r report.Report, namespaces bool, reasons []string, shownElsewhere func(report.ScanRow) bool) screen.Table {
-	t := screen.Table{Noun: "row", Columns: screen.Columns("NAMESPACE", "NAME", "PODS", "REASON", "RESTARTS", "LAST", "AGE", "OWNER", "FIX")}
+	t := screen.Table{Noun: "row", Columns: screen.Columns("NAMESPACE", "NAME", "PODS", "REASON", "RESTARTS", "LAST", "AGE", "OWNER", "FILE", "FIX")}
 	seen := map[string]bool{}
 	hasOwners := false
 	needsRestarts := false
@@ -182,7 +183,8 @@ func problemsTable(r report.Report, namespaces bool, reasons []string, shownElse
 		if row.Restarts > 0 || row.Last.After(row.Since.Time) {
 			last = age(r.ObservedAt.Time, row.Last.Time)
 		}
-		t.Add(orNone(namespace), scanName(row), pods, reasons[i], restarts, last, age(r.ObservedAt.Time, row.Since.Time), withOthers(orNone(row.Owner), len(row.Owners)), orNone(row.Fix))
+		t.Add(orNone(namespace), scanName(row), pods, reasons[i], restarts, last, age(r.ObservedAt.Time, row.Since.Time), withOthers(orNone(row.Owner), len(row.Owners)),
+			orNone(row.Subject.File), orNone(row.Fix))
 	}
 	if needed := len(seen) > 1 || (namespaces && len(seen) > 0); !needed {
 		t.Drop("NAMESPACE")
@@ -190,6 +192,7 @@ func problemsTable(r report.Report, namespaces bool, reasons []string, shownElse
 	if !needsRestarts {
 		t.Drop("RESTARTS")
 	}
+	dropEmptyColumns(&t, "FILE")
 	if !hasOwners {
 		t.Drop("OWNER")
 	}

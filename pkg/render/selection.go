@@ -37,6 +37,7 @@ func Selection(w io.Writer, list report.List, s Style) error {
 	if len(sel.NotExplained) > 0 {
 		p.prose(0, p.palette.plain, notExplained(sel.NotExplained))
 	}
+	writeRows(&p, compose.UnreadFiles(sel.NotRead, true)...)
 	p.gaps(sel.Gaps)
 	return p.flush(w)
 }

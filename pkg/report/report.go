@@ -111,6 +111,8 @@ type Metadata struct {
 	Name      string `json:"name"`
 	UID       string `json:"uid,omitempty"`
 	Node      string `json:"node,omitempty"`
+	// File is set if the input has differing manifests of this name.
+	File string `json:"file,omitempty"`
 }
 
 // Versions are those of the components whose rules decide the answer, as the
@@ -234,6 +236,8 @@ type Subject struct {
 	Namespace string `json:"namespace,omitempty"`
 	Name      string `json:"name"`
 	Container string `json:"container,omitempty"`
+	// File is set if the input has differing manifests of this name.
+	File string `json:"file,omitempty"`
 }
 
 // Evidence is one value as it was read. Source is "node:/abs/path",

@@ -27,6 +27,8 @@ type Scan struct {
 	Starting int `json:"starting,omitempty"`
 	// Manifests counts the pods and workloads of which only the spec was checked, because the input has nothing else of them.
 	Manifests int `json:"manifests,omitempty"`
+	// NotRead lists the files of the input that may hold more workloads.
+	NotRead []UnreadFile `json:"notRead,omitempty"`
 	// Filtered counts the rows that a filter left out.
 	Filtered int `json:"filtered,omitempty"`
 	// Incomplete is true if a read failed that could have added a row. The report lists those reads.

@@ -20,6 +20,8 @@ type Selection struct {
 	// NotExplained are the others by how they look, and JudgedBy to whom.
 	NotExplained []PodState `json:"notExplained,omitempty"`
 	JudgedBy     string     `json:"judgedBy,omitempty"`
+	// NotRead lists the files of the input that may hold more workloads.
+	NotRead []UnreadFile `json:"notRead,omitempty"`
 	// Gaps are pods that were too many to be read.
 	Gaps []Gap `json:"gaps,omitempty"`
 }

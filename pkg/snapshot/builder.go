@@ -55,6 +55,9 @@ func (b *Builder) Gap(g Gap) { b.FailedRead(FailedRead{Gap: g}) }
 // Build ends it: a snapshot that is the same, to the byte, as the bundle written
 // from it. The builder must not be used again.
 func (b *Builder) Build(m Manifest) (*Snapshot, error) {
+	if err := b.addVariants(); err != nil {
+		return nil, err
+	}
 	decoded, err := b.addObjectLists()
 	if err != nil {
 		return nil, err

@@ -68,12 +68,11 @@ func (b *Builder) addConfigMaps() error {
 }
 
 // itemsWith returns the items whose JSON contains a text. The list may be nil.
-func (l *builtList) itemsWith(text string) []json.RawMessage {
-	var items []json.RawMessage
-	if l == nil || json.Unmarshal(slices.Concat([]byte("["), l.items, []byte("]")), &items) != nil {
+func (l *builtList) itemsWith(text string) [][]byte {
+	if l == nil {
 		return nil
 	}
-	return slices.DeleteFunc(items, func(item json.RawMessage) bool { return !bytes.Contains(item, []byte(text)) })
+	return slices.DeleteFunc(slices.Clone(l.items), func(item []byte) bool { return !bytes.Contains(item, []byte(text)) })
 }
 
 // podOrTemplate returns nil for an invalid item, which the reader of its list reports.

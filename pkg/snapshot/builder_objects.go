@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -75,12 +76,15 @@ func isSupportedType(t objectstream.Type) bool {
 // builtList is a list that is put together from saved objects.
 type builtList struct {
 	decoder listDecoder
-	// items is the JSON of the items, joined by commas. A list that exceeds the file size limit is kept only in decoded form.
-	items       []byte
-	oversize    bool
-	count       int
-	skipped     skippedItems
-	addedByCall map[string]int // the call of AddObjects that brought each object
+	// items is the JSON of the items. A list that exceeds the file size limit is kept only in decoded form.
+	items    [][]byte
+	size     int
+	oversize bool
+	count    int
+	skipped  skippedItems
+	// current has the copy that counts for each name, and replaced the indexes of those that no longer do.
+	current  map[objectName]*objectCopy
+	replaced map[int]bool
 	// incomplete is the reason why the cluster may have more objects than the list.
 	incomplete string
 }
@@ -89,6 +93,9 @@ type builtList struct {
 type savedObjects struct {
 	lists    map[string]*builtList
 	addCalls int
+
+	manifests manifestLog
+
 	nodes    map[string]bool // named by nodes and pods
 	byHand   bool            // see Builder.SavedByHand
 	managers []values.Source
@@ -103,6 +110,8 @@ type Added struct {
 	Kept, Other map[string]int
 	// Lists are the kinds of the items of typed lists, such as Pod for a PodList, in their order.
 	Lists []string
+	// Unreadable counts the parts whose kind is not known.
+	Unreadable int
 }
 
 // IsClusterInfoDump reports whether the input looks like the output of kubectl cluster-info dump, which starts with a NodeList and an
@@ -114,8 +123,9 @@ func (a Added) IsClusterInfoDump() bool {
 // ErrNoObjects is the error of a text in which nothing could be read as a Kubernetes object.
 var ErrNoObjects = errors.New("no Kubernetes objects")
 
-// AddObjects reads JSON or YAML objects or lists from r and adds them to the lists in cluster/. It skips objects that an earlier call
-// added, and records each unreadable item as missing data under the name source. kind, if not empty, is the kind of list that the input
+// AddObjects reads JSON or YAML objects or lists from r and adds them to the lists in cluster/. Of two states of a live object it keeps
+// the newer, and differing manifests of one name become [Snapshot.Variants].
+// It records each unreadable item as missing data under the name source. kind, if not empty, is the kind of list that the input
 // represents, and the default for objects without a kind. After ErrNoObjects the builder can still be used.
 func (b *Builder) AddObjects(r io.Reader, source, kind string) (Added, error) {
 	b.mu.Lock()
@@ -139,11 +149,11 @@ func (b *Builder) AddObjects(r io.Reader, source, kind string) (Added, error) {
 		}
 		listKind, hasList := o.classifyItem(item, &added)
 		if !hasList {
+			o.manifests.record(source, "", item, objectCopy{ofDump: kind != ""})
 			return nil
 		}
-		item.Kind = listKind
 		kindsInInput[listKind] = true
-		return o.add(source, item)
+		return o.add(source, listKind, item, newObjectCopy(item, o.addCalls, kind != ""))
 	})
 	if err != nil {
 		return added, err
@@ -154,6 +164,7 @@ func (b *Builder) AddObjects(r io.Reader, source, kind string) (Added, error) {
 			kindsInInput[t.Kind] = true
 		}
 	}
+	added.Unreadable = unknown.count
 	found := len(lists)+len(added.Kept)+len(added.Other) > 0
 	if !found && unknown.count == 0 {
 		unknown = skippedItems{count: 1, examples: []string{printable(source) + ": empty"}, nodes: map[string]bool{"": true}}
@@ -191,7 +202,7 @@ func (o *savedObjects) classifyItem(item objectstream.Item, added *Added) (listK
 // ensureList returns the list of a kind, and creates it if necessary.
 func (o *savedObjects) ensureList(kind string) *builtList {
 	if o.lists[kind] == nil {
-		o.lists[kind] = &builtList{addedByCall: map[string]int{}}
+		o.lists[kind] = &builtList{current: map[objectName]*objectCopy{}, replaced: map[int]bool{}}
 		if k := savedKinds[kind]; k.decoder != nil {
 			o.lists[kind].decoder = k.decoder(schema.FromAPIVersionAndKind(k.apiVersion, kind))
 		}
@@ -199,23 +210,37 @@ func (o *savedObjects) ensureList(kind string) *builtList {
 	return o.lists[kind]
 }
 
-// add decodes an item into the list of its kind, unless an earlier input had the same object. An unreadable item is recorded as skipped.
-func (o *savedObjects) add(source string, item objectstream.Item) error {
-	l := o.ensureList(item.Kind)
-	key := item.Namespace + "/" + item.Name + "/" + objectstream.String(item.JSON, "metadata", "uid")
-	if call, seen := l.addedByCall[key]; seen && call != o.addCalls && item.Name != "" {
+// add decodes an item into a list, unless an earlier copy of it counts. An unreadable item is recorded as skipped.
+func (o *savedObjects) add(source, listKind string, item objectstream.Item, state objectCopy) error {
+	l := o.ensureList(listKind)
+	name := objectName{item.Kind, item.Namespace, item.Name}
+	earlier := l.current[name]
+	choice := keepBoth
+	if earlier != nil && item.Name != "" {
+		choice = chooseCopy(listKind, *earlier, state)
+	}
+	if choice == keepEarlier && state.ofDump {
 		return nil
 	}
 	raw, err := l.decode(item)
 	switch {
 	case errors.Is(err, ErrTooManyEntries):
-		return fmt.Errorf("%s: %w", savedKinds[item.Kind].resource, err)
+		return fmt.Errorf("%s: %w", savedKinds[listKind].resource, err)
 	case err != nil:
 		return l.skipped.add(source, item, err)
 	}
-	l.addedByCall[key] = o.addCalls
+	o.manifests.record(source, listKind, item, state)
+	state.index = l.count
 	l.appendJSON(raw)
-	switch item.Kind {
+	if choice == keepEarlier {
+		l.replaced[state.index] = true
+		return nil
+	}
+	if choice == keepLater {
+		l.replaced[earlier.index] = true
+	}
+	l.current[name] = &state
+	switch listKind {
 	case "Node":
 		o.nodes[item.Name] = true
 	case "Pod":
@@ -265,15 +290,13 @@ const (
 // appendJSON counts an item and appends its JSON. Once the list exceeds the file size limit, all of its JSON is dropped.
 func (l *builtList) appendJSON(raw []byte) {
 	l.count++
-	l.oversize = l.oversize || len(listHead)+len(l.items)+len(",")+len(raw)+len(listEnd) > MaxFileBytes
+	l.size += len(",") + len(raw)
+	l.oversize = l.oversize || len(listHead)+l.size+len(listEnd) > MaxFileBytes
 	if l.oversize {
 		l.items = nil
 		return
 	}
-	if l.count > 1 {
-		l.items = append(l.items, ',')
-	}
-	l.items = append(l.items, raw...)
+	l.items = append(l.items, bytes.Clone(raw))
 }
 
 // NamespacedKinds returns the namespaced kinds whose lists the rules assume to be complete. A dump of only some namespaces must mark them
@@ -316,16 +339,16 @@ func (b *Builder) addObjectLists() (map[string]any, error) {
 			decoded[resource] = fmt.Errorf("%s: %s", resource, &l.skipped)
 			continue
 		}
-		if err := b.Add(path, slices.Concat([]byte(listHead), l.items, []byte(listEnd))); err != nil {
+		if err := b.Add(path, l.keptJSON()); err != nil {
 			return nil, err
 		}
 		if l.oversize { // its JSON was dropped, so the file would look like an empty list
 			b.tree.tree.withdraw(path)
 		}
-		l.addedByCall = nil
+		l.current = nil
 		l.items = nil
 		if l.decoder != nil {
-			decoded[resource] = l.decoder.result()
+			decoded[resource] = l.decoder.result(l.replaced)
 		}
 	}
 	if len(b.objects.managers) > 0 {

@@ -133,7 +133,7 @@ func decodeList[T any, P object[T]](r io.Reader, want schema.GroupVersionKind, l
 // listDecoder is implemented by every [decoder], whatever the type of its items.
 type listDecoder interface {
 	add(item []byte) ([]byte, error)
-	result() any
+	result(without map[int]bool) any
 }
 
 // decoder collects the items of one list.
@@ -230,7 +230,9 @@ func (d *decoder[T, P]) takeItems() []T {
 	return items
 }
 
-func (d *decoder[T, P]) result() any { return d.takeItems() }
+func (d *decoder[T, P]) result(without map[int]bool) any {
+	return withoutIndexes(d.takeItems(), without)
+}
 
 // decodeItem sanitizes and decodes one object, converts an old API version, and sets defaults. It returns the JSON, with missing quotes
 // repaired.

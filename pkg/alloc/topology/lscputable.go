@@ -88,6 +88,9 @@ func lscpuColumns(header string) ([]string, error) {
 	for i := range columns {
 		columns[i] = strings.TrimSpace(columns[i])
 	}
+	if i := slices.Index(columns, "cluster"); i >= 0 && !slices.Contains(columns, "socket") { // Arm without an ACPI PPTT table
+		columns[i] = "socket"
+	}
 	for _, name := range []string{"cpu", "core", "socket", "node", "online"} {
 		n := 0
 		for _, c := range columns {

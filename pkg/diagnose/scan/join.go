@@ -12,7 +12,7 @@ import (
 // causeKey returns a key that is equal for rows with the same cause and the same scopes.
 func (r *row) causeKey(scopes ...string) string {
 	cause := diagnosis.SharedCauseOf(r.finding)
-	return strings.Join(append(scopes, string(cause.Code), string(cause.Reason), cause.Key, strconv.FormatBool(r.Over)), "\x00")
+	return strings.Join(append(scopes, r.Subject.File, string(cause.Code), string(cause.Reason), cause.Key, strconv.FormatBool(r.Over)), "\x00")
 }
 
 // evictedWorkload is a workload with pods that the kubelet evicted for one cause.

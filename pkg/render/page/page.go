@@ -55,6 +55,9 @@ func Write(w io.Writer, reports []report.Report, o Options) error {
 		writer.writeReport(s)
 	}
 	writer.writeUnexplained(o.Selection)
+	if o.Selection != nil {
+		writer.writeUnreadFiles(o.Selection.NotRead)
+	}
 	writer.Shut()
 	writer.writeBundle(o.Bundle)
 	return writer.Close()

@@ -30,6 +30,7 @@ func (w *writer) writeScan(r report.Report, v render.View) {
 	}
 	w.writeScreenTable(new(compose.ScanKept(r.Scan.KeptBy)), "What keeps nodes, and what its fix saves")
 	w.writeRows("fix", screen.Row{Label: screen.Next, Command: r.Scan.Next})
+	w.writeUnreadFiles(r.Scan.NotRead)
 	w.writeRows("", screen.Missing.Row(strings.TrimSpace(render.Unmeasured(*r.Scan)+" "+r.Scan.Missing)))
 	w.Shut()
 	if len(rows) > 0 {
@@ -104,4 +105,10 @@ func (w *writer) writeScanRow(r report.Report, v render.View, line render.ScanLi
 	w.writeFinding(r.Findings[i], v)
 	w.Shut()
 	w.Shut()
+}
+
+func (w *writer) writeUnreadFiles(files []report.UnreadFile) {
+	if len(files) > 0 {
+		w.writeRows("", compose.UnreadFiles(files, true)...)
+	}
 }

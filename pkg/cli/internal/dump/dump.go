@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/cli/internal/describe"
+	"github.com/noderes/kubectl-noderes/pkg/cli/internal/fileset"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/machinefile"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/objectstream"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/unwrap"
@@ -29,6 +30,10 @@ type Summary struct {
 	Layout string
 	// OnlyMachine is set if the input has nothing but the files of a machine, so that no object and no time can be missing.
 	OnlyMachine bool
+	// MachineUnused is set if only [Summary.WithMachine] reads the files of a machine.
+	MachineUnused bool
+	// OnlyManifests is set if a folder has nothing of a cluster, so that it has no lists and no time either.
+	OnlyManifests bool
 	// Files were read, Skipped ones were not wanted, and Links were not followed.
 	Files, Skipped, Links int
 	// TimeFrom is where the snapshot's time is from, empty if the input has none.
@@ -39,6 +44,9 @@ type Summary struct {
 	Notes []string
 	// Standalone is the bundle or dump because of which only the last of several inputs was read.
 	Standalone string
+
+	// machine is set if the input describes one.
+	machine *machine
 }
 
 // IsDump reports whether the input was a folder or the dump of a tool, as opposed to text or files that the user chose.
@@ -49,6 +57,7 @@ func (s Summary) IsDump() bool {
 // Open builds a snapshot from a file or folder in any supported format.
 // at is the time to assume for a text that has only ages, and may be zero.
 func Open(path string, at time.Time) (*snapshot.Snapshot, Summary, error) {
+	path = folderOfKustomization(path)
 	info, err := os.Stat(path)
 	_, manifestErr := os.Lstat(filepath.Join(path, manifestName))
 	isBundleFolder := manifestErr == nil
@@ -63,6 +72,14 @@ func Open(path string, at time.Time) (*snapshot.Snapshot, Summary, error) {
 	return s, summary, nil
 }
 
+// folderOfKustomization returns the folder of a kustomization's file, and any other path unchanged.
+func folderOfKustomization(path string) string {
+	if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() && fileset.IsKustomization(path) {
+		return filepath.Dir(path)
+	}
+	return path
+}
+
 // openByFileType reads a folder, a pipe, an archive or a text file, whichever path is.
 func openByFileType(path string, info os.FileInfo, at time.Time) (*snapshot.Snapshot, Summary, error) {
 	if info.IsDir() {
@@ -71,7 +88,7 @@ func openByFileType(path string, info os.FileInfo, at time.Time) (*snapshot.Snap
 			return nil, Summary{}, err
 		}
 		defer func() { _ = root.Close() }()
-		return readFiles(func(visit visitor) error { return walkFolder(root, visit) })
+		return readFiles(directory(path, root))
 	}
 	f, err := os.Open(path)
 	if err != nil {
@@ -115,16 +132,19 @@ func readText(in io.Reader, name string, at time.Time) (*snapshot.Snapshot, Summ
 	case len(bytes.TrimSpace(data)) == 0:
 		return nil, Summary{}, fmt.Errorf("%w: it is empty", ErrUnknown)
 	case len(data) <= maxPasteBytes:
+		read := readPaste
 		if _, found := new(machinefile.Files).Extract(name, data); found && !isPage(data) && !isClusterInfoDump(data, name) {
-			return readWithMachine(data, name, at)
+			read = readWithMachine
 		}
-		return readPaste(data, name, at)
+		s, summary, err := read(data, name, at)
+		return s, summary, withTopic(err, data)
 	}
 	in = io.MultiReader(bytes.NewReader(data), in)
 	if start, _ := unwrap.Decode(data[:sniffBytes]); describe.Recognizes(start) && !objectStart().Match(start) {
 		return readDescribeOutput(in, name, at)
 	}
-	return readRaw(in, name)
+	s, summary, err := readRaw(in, name)
+	return s, summary, withTopic(err, data)
 }
 
 // readRaw reads API objects, a log or an HTML report in the exact form that a program wrote, without searching for pasted blocks.
@@ -142,7 +162,7 @@ func readRaw(in io.Reader, name string) (*snapshot.Snapshot, Summary, error) {
 // readArchive builds a snapshot from an archive, which holds another collector's dump, saved objects or a bundle of this plugin.
 func readArchive(format format, r *io.SectionReader) (*snapshot.Snapshot, Summary, error) {
 	walk := func(visit visitor) error { return walkArchive(format, io.NewSectionReader(r, 0, r.Size()), visit) }
-	s, summary, err := readFiles(walk)
+	s, summary, err := readFiles(folder{walk: walk})
 	var bundle *bundleError
 	switch {
 	case !errors.As(err, &bundle):

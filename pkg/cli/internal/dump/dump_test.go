@@ -163,7 +163,8 @@ var layouts = map[string]struct {
 	}, true, false, []string{"kernel.log", "kubelet.log", "root/proc/meminfo", "root/var/lib/kubelet/cpu_manager_state"}},
 	"kubectl cluster-info dump": {files{"nodes.json": nodes, "shop/pods.json": pods, "shop/web/logs.txt": trap}, false, false, nil},
 	"folder of saved objects": {files{
-		"nodes.yaml": nodes, "web.yml": pods, "my-secret.yaml": trap, "values.yaml": "replicas: 2", "kubelet/stats/summary": stats, "kubelet/metrics/cadvisor": "a 1\n",
+		"nodes.yaml": nodes, "web.yml": pods, "my-secret.yaml": `{"kind": "Secret", "stringData": {"name": "trap"}}`,
+		"values.yaml": "replicas: 2", "kubelet/stats/summary": stats, "kubelet/metrics/cadvisor": "a 1\n",
 	}, true, false, []string{"metrics-cadvisor.txt", "stats-summary.json"}},
 }
 

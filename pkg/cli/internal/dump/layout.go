@@ -86,24 +86,31 @@ func (e *bundleError) Error() string {
 	return fmt.Sprintf("the bundle is one folder down, in %q", e.folder)
 }
 
-// readFiles builds a snapshot from the files that walk visits. It first looks for the layout of a known collector, such as a
-// must-gather. If none matches, it walks again and reads plain files of saved objects.
-func readFiles(walk func(visitor) error) (*snapshot.Snapshot, Summary, error) {
-	for _, layouts := range [][]*layout{collectors, {&savedFiles}} {
-		r := newReading()
-		if err := walk(func(e entry) error { return r.visitEntry(layouts, e) }); err != nil {
-			return nil, Summary{}, err
-		}
-		if r.machine.Found() {
-			r.layout = &savedFiles
-		}
-		if r.layout != nil {
-			r.summary.Layout = r.layout.name
-			r.layout.finish(r)
-			return r.build()
-		}
+// readFiles builds a snapshot from a folder. It first looks for the layout of a known collector, such as a must-gather. If none matches,
+// it walks again and reads manifests and saved objects.
+func readFiles(in folder) (*snapshot.Snapshot, Summary, error) {
+	r := newReading()
+	repo := newRepository(in)
+	err := in.walk(func(e entry) error {
+		repo.note(e)
+		return r.visitEntry(collectors, e)
+	})
+	if err == nil && r.layout == nil {
+		r = newReading()
+		err = r.addRepository(repo)
 	}
-	return nil, Summary{}, fmt.Errorf("%w: it has no %s and no file of a known layout", ErrUnknown, manifestName)
+	if err != nil {
+		return nil, Summary{}, err
+	}
+	if r.machine.Found() || len(r.unread) > 0 {
+		r.layout = &savedFiles
+	}
+	if r.layout == nil {
+		return nil, Summary{}, fmt.Errorf("%w: it has no %s and no file of a known layout", ErrUnknown, manifestName)
+	}
+	r.summary.Layout = r.layout.name
+	r.layout.finish(r)
+	return r.build()
 }
 
 // visitEntry reads a file of the input with the first layout rule that matches its path, or counts the file as skipped.
@@ -112,6 +119,8 @@ func (r *reading) visitEntry(layouts []*layout, e entry) error {
 	parts := strings.Split(e.path, "/")
 	base := parts[len(parts)-1]
 	switch {
+	case errors.Is(e.err, errNotEntered):
+		return nil
 	case base == manifestName && len(parts) <= 2 && r.layout == nil:
 		return &bundleError{path.Dir(e.path)}
 	case errors.Is(e.err, errUnlisted):

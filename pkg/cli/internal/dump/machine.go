@@ -2,6 +2,7 @@ package dump
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"io"
 	"maps"
@@ -10,40 +11,38 @@ import (
 	"strings"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/machinefile"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
 // maxMachineBytes bounds the files of a folder that are searched for a machine. lscpu -e prints less for the largest one.
 const maxMachineBytes = 256 << 10
 
+var machineExtensions = []string{"", ".txt", ".out", ".csv", ".conf", ".cfg", ".ini", ".toml", ".service", ".sh", ".mime", ".bicep", ".bu", ".ign", ".md"}
+
 // mayDescribeMachine reports whether a file that holds no objects has a name that people give to a command's output or a configuration.
 func mayDescribeMachine(name string) bool {
-	hasExtension := slices.Contains([]string{"", ".txt", ".out", ".csv", ".conf"}, path.Ext(name))
-	namesCommand := strings.Contains(name, "lscpu") || strings.Contains(name, "numactl")
+	hasExtension := slices.Contains(machineExtensions, path.Ext(name))
+	namesCommand := strings.Contains(name, "lscpu") || strings.Contains(name, "numactl") || strings.Contains(name, "kube")
 	isContainerLog := name == "logs.txt"
 	return namesCommand || (hasExtension && !isContainerLog)
 }
 
-// readMachineFile reads a file of a folder that is wanted only if it describes a machine.
-func readMachineFile(r *reading, f file) error {
-	if !confidential().MatchString(f.path) {
-		if _, found := r.extractMachine(f); found {
-			return nil
-		}
-	}
-	r.summary.Files--
-	r.summary.Skipped++
-	return nil
-}
-
-// extractMachine takes the description of a machine out of a small file, and returns the rest. A read error is left to the next reader.
-func (r *reading) extractMachine(f file) (rest io.Reader, found bool) {
+// extractMachine reads the start of a file, and returns it without the description of a machine, which only a small file can have.
+// A read error is left to the next reader.
+func (r *reading) extractMachine(f file) (start []byte, found bool) {
 	start, err := io.ReadAll(io.LimitReader(f, maxMachineBytes))
-	if err == nil && len(start) < maxMachineBytes {
-		start, found = r.machine.Extract(f.path, start)
+	name := r.repo.shown(f.path)
+	switch {
+	case len(start) == maxMachineBytes, path.Ext(name) == ".md", path.Ext(name) == ".log":
+		r.machine.Mention(name, start)
+	case err == nil:
+		return r.machine.Extract(name, start)
 	}
-	return io.MultiReader(bytes.NewReader(start), f), found
+	return start, false
 }
 
 // isClusterInfoDump reports whether a text is that dump. What its containers have logged about a machine does not count.
@@ -62,28 +61,85 @@ func readWithMachine(data []byte, name string, at time.Time) (*snapshot.Snapshot
 	return set.finish()
 }
 
-// addMachine gives the files of a machine to the input's only node. Without any node, they are a new one that has no pods.
-func (r *reading) addMachine() error {
-	if !r.machine.Found() {
-		return nil
-	}
-	nodes := slices.Compact(slices.Concat(r.builder.NodeNames(), r.logNodes))
-	if len(nodes) > 1 || (len(nodes) == 0 && r.listed["NodePool"]) {
+// machine is the description of a machine, with the rest of its input.
+type machine struct {
+	files machinefile.Files
+	// nodes are those that the rest names.
+	nodes []string
+	rest  *snapshot.Snapshot
+}
+
+// hasOnlyMachine reports whether the input describes a machine, and nothing else that a question can be about.
+func (r *reading) hasOnlyMachine() bool {
+	return r.machine.Found() && !r.hasWorkloads() && !r.listed["Node"] && r.nodeFiles == 0
+}
+
+func (r *reading) hasWorkloads() bool {
+	return r.listed["Pod"] || r.listed["NodePool"] || slices.ContainsFunc(slices.Collect(maps.Keys(r.listed)), isWorkloadKind)
+}
+
+// addMachine returns the snapshot for a question that is not about a machine. Beside workloads, the machine's files only explain why its
+// kubelet rejected a pod.
+func (r *reading) addMachine(s *snapshot.Snapshot) (*snapshot.Snapshot, error) {
+	found := &machine{files: r.machine, nodes: slices.Compact(slices.Concat(r.builder.NodeNames(), r.logNodes)), rest: s}
+	r.summary.machine = found
+	r.summary.OnlyMachine = r.hasOnlyMachine()
+	if len(found.nodes) > 1 {
+		r.summary.machine = nil
 		r.warnSkipped("the files of a machine", errors.New("nothing shows which node they describe"))
-		return nil
+		return s, nil
 	}
-	files, err := r.machine.NodeFiles()
+	if !r.hasWorkloads() {
+		return found.snapshot()
+	}
+	pods, _ := s.Pods()
+	if !slices.ContainsFunc(pods, func(pod corev1.Pod) bool { return fragment.IsRejection(pod.Status.Reason) }) {
+		r.summary.MachineUnused = true
+		return s, nil
+	}
+	withMachine, err := found.snapshot()
 	if err != nil {
-		return err
+		r.warnSkipped("the files of a machine", err)
 	}
-	r.summary.OnlyMachine = len(r.listed)+r.nodeFiles == 0
-	if len(nodes) == 0 {
-		nodes = []string{fragment.Unknown}
-		_, err = r.builder.AddObjects(strings.NewReader(`{"apiVersion":"v1","kind":"PodList","items":[]}`), "", "Pod")
-		r.builder.Incomplete("the files of a machine have no pods of a cluster", "Pod")
+	return cmp.Or(withMachine, s), nil
+}
+
+// WithMachine returns the snapshot for a question about the input's machine, or opened if it describes none. others are further texts of the
+// user by their names, which must not set what a simulation leaves at its default.
+func (s Summary) WithMachine(opened *snapshot.Snapshot, others map[string][]byte) (*snapshot.Snapshot, error) {
+	if s.machine == nil {
+		return opened, nil
 	}
-	for _, name := range slices.Sorted(maps.Keys(files)) {
-		r.addNodeFile(nodes[0], name, files[name])
+	own := *s.machine
+	for _, name := range slices.Sorted(maps.Keys(others)) {
+		own.files.Mention(name, others[name])
 	}
-	return err
+	return own.snapshot()
+}
+
+// snapshot gives the files to the input's only node. Without any node, they are a new one that has no pods.
+func (m *machine) snapshot() (*snapshot.Snapshot, error) {
+	const podsFile = "cluster/pods.json"
+	nodeFiles, err := m.files.NodeFiles()
+	if err != nil {
+		return nil, err
+	}
+	notes := machinefile.DecodeNotes(nodeFiles[machinefile.NotesPath])
+	if isPartial := notes.Reserves || len(notes.Unknown) > 0; isPartial && len(m.nodes) > 0 { // nothing is assumed about a kubelet that runs
+		delete(nodeFiles, machinefile.ConfigPath)
+	}
+	files := map[string][]byte{}
+	for name, data := range nodeFiles {
+		files[path.Join("nodes", cmp.Or(cmp.Or(m.nodes...), fragment.Unknown), name)] = data
+	}
+	if _, err := m.rest.Pods(); err == nil || len(m.nodes) > 0 {
+		return m.rest.WithCompleteFiles(files)
+	}
+	files[podsFile] = []byte(`{"items":[]}`)
+	s, err := m.rest.WithCompleteFiles(files)
+	if err != nil {
+		return nil, err
+	}
+	noPods := snapshot.Gap{Path: podsFile, Reason: snapshot.ReasonNotCollected, Detail: "the files of a machine have no pods of a cluster"}
+	return s.WithFailedReads([]snapshot.FailedRead{{Gap: noPods}})
 }

@@ -64,7 +64,8 @@ func readPaste(data []byte, name string, at time.Time) (*snapshot.Snapshot, Summ
 	p.classifyBlocks(blocks)
 	unwrapped := p.log
 	switch {
-	case p.hasFragments(), len(p.objects) > 0 && len(p.log) > 0: // readRaw accepts only whole objects, or only a log
+	case p.hasFragments(), len(p.objects) > 0 && len(p.log) > 0, len(fragment.LoggedRejections(p.log)) > 0:
+		// readRaw accepts only whole objects, or only a log
 		return p.build(at)
 	case len(p.objects) > 0:
 		unwrapped = bytes.Join(p.objects, []byte("---\n"))
@@ -269,6 +270,7 @@ func (p *paste) parse(at time.Time) describe.Result {
 	if !slices.ContainsFunc(slices.Concat(p.pods, found.Pods), hasStatus) {
 		p.fragments.AddLines(strings.Join(p.lines, ""))
 	}
+	p.addLoggedRejections()
 	p.dropOrphanResources()
 	return found
 }
@@ -327,15 +329,16 @@ func (p *paste) dropOrphanResources() {
 	}
 }
 
+const unknownHost = "<unknown-host>"
+
 // addLogs adds the pasted logs to the snapshot. A log without a host name is assigned to a pod's node only if it mentions the pod's UID
 // or one of its container IDs.
 func (p *paste) addLogs(r *reading) error {
-	const otherNode = "<unknown-host>"
 	pods := slices.Concat(p.pods, p.fragments.Pods)
 	byNode := map[string][][]byte{}
 	for _, log := range p.logs {
 		// A builder takes one log for each node, so another one finds the node first.
-		node, err := snapshot.NewBuilder().AddLog(log, cmp.Or(nodeOfMentionedPod(log, pods), otherNode))
+		node, err := snapshot.NewBuilder().AddLog(log, cmp.Or(nodeOfMentionedPod(log, pods), unknownHost))
 		if err != nil {
 			return err
 		}

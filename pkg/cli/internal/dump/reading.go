@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/machinefile"
+	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
@@ -24,6 +25,13 @@ type reading struct {
 	// machine has the description of a machine, and logNodes are the nodes of pasted logs.
 	machine  machinefile.Files
 	logNodes []string
+	// repo is the folder of saved files that is being read.
+	repo   *repository
+	unread []report.UnreadFile
+	// manifests names the files with workloads that were never applied.
+	manifests []string
+	// next is the command for the first text that was not understood.
+	next string
 
 	// buffered has, by path, the files that can only be processed after all other files are read.
 	buffered  map[string][]byte
@@ -193,20 +201,24 @@ func (r *reading) nodeOfHost(host string) string {
 
 // build returns the finished snapshot and a summary of what was read. It fails if the input had no objects and no node files.
 func (r *reading) build() (*snapshot.Snapshot, Summary, error) {
-	if err := r.addMachine(); err != nil {
+	if err := r.storeUnread(); err != nil {
 		return nil, Summary{}, err
 	}
 	if more := r.warnings - maxWarnings; more > 0 {
 		r.summary.Warnings = append(r.summary.Warnings, fmt.Sprintf("skipped %d more files or parts that could not be used", more))
 	}
-	if len(r.listed) == 0 && r.nodeFiles == 0 {
-		return nil, Summary{}, fmt.Errorf("%w: %s", ErrUnknown, strings.Join(append([]string{"no pods, nodes or node files in this " + r.summary.Layout}, r.summary.Warnings...), "; "))
+	if len(r.listed) == 0 && r.nodeFiles == 0 && !r.hasOnlyMachine() {
+		return nil, Summary{}, r.errNothingRead()
 	}
+	r.summary.OnlyManifests = r.layout == &savedFiles && !r.builder.HasCluster() && !r.listed["Event"] && r.nodeFiles == 0
 	for _, folder := range []string{"cluster", "nodes"} {
 		r.builder.Gap(snapshot.Gap{Path: folder, Reason: snapshot.ReasonNotCollected, Detail: "not in this " + r.summary.Layout})
 	}
 	r.manifest.Tool = r.summary.Layout
 	s, err := r.builder.Build(r.manifest)
+	if err == nil && r.machine.Found() {
+		s, err = r.addMachine(s)
+	}
 	return s, r.summary, err
 }
 

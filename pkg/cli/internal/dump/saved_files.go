@@ -6,9 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"slices"
 	"strings"
 
+	"github.com/noderes/kubectl-noderes/pkg/cli/internal/fileset"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -23,7 +25,7 @@ var savedFiles = layout{
 		{pattern: "kubelet/metrics/cadvisor", read: bufferFile},
 		{pattern: "*", wants: func(parts []string) bool { return isObjectFile(parts[0]) }, read: readSavedObjects},
 		{pattern: "*dump*.txt", read: readSavedObjects},
-		{pattern: "*", wants: func(parts []string) bool { return mayDescribeMachine(parts[0]) }, read: readMachineFile, common: true},
+		{pattern: "*", wants: isOtherFileOfInterest, read: readOtherFile, common: true},
 	},
 	finish: finishSavedFiles,
 }
@@ -43,32 +45,62 @@ func readScrapedSummary(r *reading, f file) error {
 	return err
 }
 
-var confidential = lazyregexp.New(`(?i)secret|kubeconfig|configmap|credential|token`)
+// confidential matches the names of the files that are not opened, unless they can hold objects.
+var confidential = lazyregexp.New(`(?i)secret|kubeconfig|credential|token|^\.`)
+
+func isOtherFileOfInterest(parts []string) bool {
+	name := parts[0]
+	return (mayDescribeMachine(name) || fileset.NeedsRendering(name)) && !confidential().MatchString(name)
+}
+
+// readOtherFile searches a file that cannot hold objects for a machine, and for workloads that a tool would render.
+func readOtherFile(r *reading, f file) error {
+	start, hasMachine := r.extractMachine(f)
+	if fileset.NeedsRendering(f.path) && !r.repo.isInChart(f.path) {
+		r.addUnread(r.repo.shown(f.path), fileset.WhyUnread(f.path, start))
+	}
+	if !hasMachine {
+		r.countSkipped()
+	}
+	return nil
+}
+
+// countSkipped corrects the counts for a file that was opened, and turned out to have nothing of use.
+func (r *reading) countSkipped() {
+	r.summary.Files--
+	r.summary.Skipped++
+}
 
 // readSavedObjects adds the API objects in a saved file, and records which kinds and namespaces it lists.
-// It skips files whose path suggests credentials.
 func readSavedObjects(r *reading, f file) error {
 	name := f.parts[0]
 	kind := kinds[trimObjectExt(name)]
 	if strings.Contains(name, autoscalerStatus) {
 		return readAutoscalerStatus(r, f)
 	}
-	if kind == "" && confidential().MatchString(f.path) {
-		return skipError{errors.New("not read, because its name suggests credentials")}
-	}
-	rest, hasMachine := r.extractMachine(f)
-	added, err := r.builder.AddObjects(rest, f.path, "")
-	if hasMachine && errors.Is(err, snapshot.ErrNoObjects) {
+	if fileset.IsKustomization(name) {
 		return nil
 	}
+	start, hasMachine := r.extractMachine(f)
+	if r.repo.Consumed[f.path] {
+		return nil
+	}
+	whole := io.MultiReader(bytes.NewReader(start), f)
+	if r.repo.isInChart(f.path) { // the chart is listed as a whole
+		start = nil
+	}
+	added, err := r.addManifests(whole, r.repo.shown(f.path), start)
 	if errors.Is(err, snapshot.ErrNoObjects) {
-		if kind != "" { // the list of this kind is unreadable, not empty
+		if kind != "" && !hasMachine { // the list of this kind is unreadable, not empty
 			return r.addObjectList(file{Reader: failingReader{errors.New("no objects")}, path: f.path}, kind)
 		}
-		return skipError{err}
+		if !hasMachine {
+			r.countSkipped()
+		}
+		return nil
 	}
-	for kind := range added.Kept {
-		r.listed[kind] = true
+	if skipped, _ := errors.AsType[skipError](err); errors.Is(skipped.error, fs.ErrPermission) {
+		r.addUnread(r.repo.shown(f.path), fs.ErrPermission.Error())
 	}
 	r.perNamespace = r.perNamespace || added.IsClusterInfoDump()
 	if kind != "" && slices.Contains(added.Lists, kind) {

@@ -3,12 +3,11 @@ package dump
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/cli/internal/describe"
@@ -37,11 +36,11 @@ func OpenAll(paths []string, stdin io.Reader, at time.Time) (*snapshot.Snapshot,
 		if err != nil {
 			return nil, Summary{}, fmt.Errorf("%q: %w", path, err)
 		}
-		inputs[i] = input{path: path, piped: piped}
+		inputs[i] = input{path: folderOfKustomization(path), piped: piped}
 	}
 	set := &fileSet{reading: newReading(), texts: &paste{name: togetherLayout}, at: at}
 	set.summary.Layout = togetherLayout
-	var errs, skipped []error
+	var errs []error
 	for _, in := range inputs {
 		switch err := set.add(in); {
 		case errors.Is(err, errStandalone):
@@ -49,19 +48,26 @@ func OpenAll(paths []string, stdin io.Reader, at time.Time) (*snapshot.Snapshot,
 			summary.Standalone = in.path
 			return s, summary, err
 		case errors.Is(err, ErrUnknown):
-			set.warnSkipped(in.path, err)
-			skipped = append(skipped, fmt.Errorf("%q: %w", in.path, err))
+			set.skipUnknown(in.name(), err)
 		case err != nil:
 			errs = append(errs, fmt.Errorf("%q: %w", in.path, err))
 		}
-	}
-	if set.machine.Found() { // an assumed default would take the place of the skipped file
-		errs = append(errs, skipped...)
 	}
 	if len(errs) > 0 {
 		return nil, Summary{}, errors.Join(errs...)
 	}
 	return set.finish()
+}
+
+// skipUnknown records that an input is in no known format.
+func (s *fileSet) skipUnknown(name string, err error) {
+	s.next = cmp.Or(s.next, NextCommand(err))
+	if s.machine.Mentions(name) {
+		return
+	}
+	s.warnSkipped(name, err)
+	s.addUnread(name, ErrUnknown.Error())
+	s.machine.Fail(fmt.Errorf("%q: %w", name, err)) // an assumed default would take its place
 }
 
 // readIfPipe returns the content of standard input or of a named pipe, and nil for any other path.
@@ -84,7 +90,7 @@ func (in input) name() string {
 	if in.path == "-" {
 		return "standard input"
 	}
-	return filepath.Base(in.path)
+	return in.path
 }
 
 func (in input) openAlone(at time.Time) (*snapshot.Snapshot, Summary, error) {
@@ -100,8 +106,6 @@ type fileSet struct {
 	// texts has the blocks of the files that are not plain objects.
 	texts *paste
 	at    time.Time
-	// manifests names the files with workloads that were never applied.
-	manifests []string
 }
 
 // add reads one input. It returns errStandalone for a bundle or a dump.
@@ -126,13 +130,15 @@ func (s *fileSet) add(in input) error {
 		return err
 	}
 	defer func() { _ = root.Close() }()
-	return s.addFolder(func(visit visitor) error { return walkFolder(root, visit) })
+	return s.addFolder(directory(in.path, root))
 }
 
 // addFolder adds the saved files of a folder or an archive.
-func (s *fileSet) addFolder(walk func(visitor) error) error {
+func (s *fileSet) addFolder(in folder) error {
 	probe := newReading()
-	err := walk(func(e entry) error {
+	repo := newRepository(in)
+	err := in.walk(func(e entry) error {
+		repo.note(e)
 		err := probe.visitEntry(collectors, e)
 		if probe.layout != nil || errors.As(err, new(*bundleError)) {
 			return errStandalone
@@ -142,14 +148,14 @@ func (s *fileSet) addFolder(walk func(visitor) error) error {
 	if err != nil {
 		return err
 	}
-	filesBefore := s.summary.Files
-	err = walk(func(e entry) error { return s.visitEntry([]*layout{&savedFiles}, e) })
+	filesBefore := s.summary.Files + len(s.unread)
+	err = s.addRepository(repo)
 	switch {
 	case err != nil:
 		return err
 	case s.isClusterInfoDump():
 		return errStandalone
-	case s.summary.Files == filesBefore:
+	case s.summary.Files+len(s.unread) == filesBefore:
 		return fmt.Errorf("%w: it has no file of objects", ErrUnknown)
 	}
 	return nil
@@ -159,7 +165,7 @@ func (s *fileSet) addFolder(walk func(visitor) error) error {
 func (s *fileSet) addFile(content *io.SectionReader, name string) error {
 	fromStart := func() *io.SectionReader { return io.NewSectionReader(content, 0, content.Size()) }
 	if format := detectArchiveFormat(bufio.NewReader(fromStart())); format != notArchive {
-		return s.addFolder(func(visit visitor) error { return walkArchive(format, fromStart(), visit) })
+		return s.addFolder(folder{walk: func(visit visitor) error { return walkArchive(format, fromStart(), visit) }})
 	}
 	start, err := io.ReadAll(io.LimitReader(fromStart(), maxPasteBytes))
 	if err != nil {
@@ -179,7 +185,7 @@ func (s *fileSet) addFile(content *io.SectionReader, name string) error {
 	if hasMachine && (errors.Is(err, ErrUnknown) || len(bytes.TrimSpace(rest)) == 0) {
 		return nil
 	}
-	return err
+	return withTopic(err, start)
 }
 
 // addText adds a text that is short enough to be searched for blocks.
@@ -191,21 +197,26 @@ func (s *fileSet) addText(start []byte, name string) error {
 		return errStandalone
 	}
 	if err == nil && isComplete(alone) && !unwrap.Misleading(text) {
-		if templates, _ := alone.Templates(); len(templates) > 0 && !bytes.Contains(text, []byte("resourceVersion")) {
-			s.manifests = append(s.manifests, name)
-		}
 		pods, _ := alone.Pods()
 		s.texts.pods = append(s.texts.pods, pods...)
-		return s.addObjects(fromStart(), name)
+		return s.addObjects(fromStart(), name, text)
 	}
 	blocks := unwrap.Blocks(text)
 	if len(blocks) > maxPasteBlocks {
 		return s.addUnedited(fromStart, text, name)
 	}
 	if _, _, err := readPaste(start, name, s.at); err != nil { // says what is wrong with this file
+		if errors.Is(err, snapshot.ErrNoObjects) && hasOtherObjects(start) { // such as the ConfigMaps of another file
+			return s.addObjects(fromStart(), name, text)
+		}
 		return err
 	}
+	s.texts.name = name
 	s.texts.classifyBlocks(blocks)
+	if err := s.texts.addWholeObjects(s.reading); err != nil { // now, so that they keep their file and their order
+		return err
+	}
+	s.texts.objects = nil
 	for _, note := range s.texts.notes() {
 		s.summary.Notes = append(s.summary.Notes, name+": "+note)
 	}
@@ -213,12 +224,17 @@ func (s *fileSet) addText(start []byte, name string) error {
 	return nil
 }
 
+func hasOtherObjects(text []byte) bool {
+	added, err := snapshot.NewBuilder().AddObjects(bytes.NewReader(text), "", "")
+	return err == nil && len(added.Other) > 0
+}
+
 // addUnedited adds a text that is too long to be searched for blocks: kubectl describe output, objects or a log. start is its beginning.
 func (s *fileSet) addUnedited(fromStart func() *io.SectionReader, start []byte, name string) error {
 	if describe.Recognizes(start) && !objectStart().Match(start) {
 		return s.addDescribeOutput(fromStart(), name, s.at)
 	}
-	noObjects := s.addObjects(fromStart(), name)
+	noObjects := s.addObjects(fromStart(), name, nil)
 	if !errors.Is(noObjects, snapshot.ErrNoObjects) {
 		return noObjects
 	}
@@ -233,13 +249,10 @@ func (s *fileSet) addUnedited(fromStart func() *io.SectionReader, start []byte, 
 	return nil
 }
 
-func (s *fileSet) addObjects(in io.Reader, name string) error {
-	added, err := s.builder.AddObjects(in, name, "")
+func (s *fileSet) addObjects(in io.Reader, name string, start []byte) error {
+	added, err := s.addManifests(in, name, start)
 	if added.IsClusterInfoDump() {
 		return errStandalone
-	}
-	for kind := range added.Kept {
-		s.listed[kind] = true
 	}
 	return err
 }
@@ -257,12 +270,5 @@ func (s *fileSet) finish() (*snapshot.Snapshot, Summary, error) {
 		return nil, Summary{}, err
 	}
 	finishSavedFiles(s.reading)
-	built, summary, err := s.build()
-	if err != nil {
-		return nil, Summary{}, err
-	}
-	if templates, _ := built.Templates(); len(templates) == 0 && len(s.manifests) > 0 {
-		summary.Notes = append(summary.Notes, "manifests are not checked beside nodes or running pods; to check them, pass only "+strings.Join(s.manifests, ", "))
-	}
-	return built, summary, nil
+	return s.build()
 }

@@ -5,6 +5,7 @@ import (
 	"archive/zip"
 	"bufio"
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"errors"
 	"fmt"
@@ -177,14 +178,18 @@ func walkFolder(root *os.Root, visit visitor) error {
 		case n > maxEntries:
 			return errTooManyEntries
 		case !d.IsDir():
-			return visit(entry{path: name, err: checkRegularFile(d.Type()), open: func() (io.ReadCloser, error) {
-				return root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a FIFO put here since the listing must not block
-			}})
+			return visit(newFolderEntry(root, name, d))
 		case name != "." && strings.HasPrefix(d.Name(), "."), isTooDeepOutsideLayouts(name):
-			return fs.SkipDir
+			return cmp.Or(visit(entry{path: name, err: errNotEntered}), fs.SkipDir)
 		}
 		return nil
 	})
+}
+
+func newFolderEntry(root *os.Root, name string, d fs.DirEntry) entry {
+	return entry{path: name, err: checkRegularFile(d.Type()), open: func() (io.ReadCloser, error) {
+		return root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a FIFO put here since the listing must not block
+	}}
 }
 
 // isTooDeepOutsideLayouts reports whether a folder is more than maxPrefix levels deep, and is not part of a known collector's layout.
@@ -193,7 +198,10 @@ func isTooDeepOutsideLayouts(folder string) bool {
 	return len(parts) > maxPrefix && !slices.ContainsFunc(parts[:maxPrefix+1], isLayoutTopFolder)
 }
 
-var errUnlisted = errors.New("the folder cannot be listed")
+var (
+	errUnlisted   = errors.New("the folder cannot be listed")
+	errNotEntered = errors.New("the folder is left out")
+)
 
 // wrapArchiveError converts an error from reading an archive into a "truncated" or "damaged archive" error.
 // It returns nil and errTooManyBytes unchanged.

@@ -89,7 +89,7 @@ func fileDigest(path string) string {
 // be read is described by its location, so it counts as changed unless both revisions refer to the same file.
 func (r *reader) content(dir, path string) any {
 	path = realPath(path)
-	if !r.mayRead(dir, path) {
+	if r.confined || !r.mayRead(dir, path) {
 		return outsidePlaceholder(path)
 	}
 	r.used[path] = true
@@ -110,6 +110,9 @@ func outsidePlaceholder(path string) string { return "outside: " + digestOf([]by
 // files, and a digest of the others. It skips Markdown files.
 func (r *reader) directoryContent(dir string) map[string]any {
 	files := map[string]any{}
+	if r.confined { // it compares no revisions
+		return files
+	}
 	_ = filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 		name := relativeTo(dir, path)
 		switch {

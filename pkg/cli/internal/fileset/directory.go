@@ -26,7 +26,7 @@ func (l *listing) isEmpty() bool {
 
 func (l *listing) addFile(path string) {
 	switch {
-	case isKustomization(path):
+	case IsKustomization(path):
 		l.kustomizations = append(l.kustomizations, filepath.Dir(path))
 	case isTerraform(path):
 		l.terraform = append(l.terraform, path)
@@ -97,7 +97,7 @@ func (r *reader) readMatches(matches []string) error {
 			if err := r.list(realPath(path), &found); err != nil {
 				return err
 			}
-		case isKustomization(path) || isTerraform(path):
+		case IsKustomization(path) || isTerraform(path):
 			found.addFile(path)
 		default:
 			found.others = append(found.others, path)

@@ -87,6 +87,8 @@ type session struct {
 	synced  []syncedPath
 	// configurations counts the overlays and root modules, which are inputs even if they have no object.
 	configurations int
+	// confined is set for [BuildFolder].
+	confined bool
 }
 
 // reader reads one argument.
@@ -102,10 +104,12 @@ type reader struct {
 	kustomizations map[string]*kustomization
 	modules        map[string]*module
 	unreadIDs      map[string]int
+	// secretFiles are the relative paths that a confined reader does not open.
+	secretFiles map[string]bool
 }
 
 func newReader(s *session, files *Files, at location) *reader {
-	return &reader{session: s, Files: files, location: at, used: map[string]bool{},
+	return &reader{session: s, Files: files, location: at, used: map[string]bool{}, secretFiles: map[string]bool{},
 		kustomizations: map[string]*kustomization{}, modules: map[string]*module{}, unreadIDs: map[string]int{}}
 }
 
@@ -206,7 +210,7 @@ func globRoot(pattern string) string {
 func (r *reader) readNamedFile(name string) error {
 	path := filepath.Join(r.dir, filepath.Base(name))
 	switch {
-	case isKustomization(name):
+	case IsKustomization(name):
 		return r.failUnlessBase(func() error { return r.addOverlay(r.scanKustomization(r.dir)) }, r.shownDir)
 	case isTerraform(name):
 		r.namedFile = path

@@ -16,7 +16,8 @@ import (
 // A build has two phases, because kustomize has no option to stay offline. The scan reads a kustomization and every file that it
 // names, and takes out the parts that need the network or a program. Kustomize then sees only what the scan has kept.
 
-func isKustomization(path string) bool {
+// IsKustomization reports whether a file has the name of a kustomization.
+func IsKustomization(path string) bool {
 	return slices.Contains(konfig.RecognizedKustomizationFileNames(), filepath.Base(path))
 }
 
@@ -46,6 +47,8 @@ type kustomization struct {
 	bases, configurations []*kustomization
 	// files has what it reads, by the path that kustomize asks for.
 	files map[string][]byte
+	// yamlFiles are the paths of those that are not the data of a generator.
+	yamlFiles []string
 	// yamlTexts are its files and inline patches that kustomize parses. resourceTexts are those with objects.
 	yamlTexts     []namedText
 	resourceTexts [][]byte

@@ -25,6 +25,7 @@ func (s *scan) builtinPlugins(field string, entries []string) (kept []string) {
 		}
 	}
 	for _, configuration := range slices.Concat(inline, loaded) {
+		configuration = s.withoutSecretFiles(configuration)
 		if s.keepPlugin(field, configuration) {
 			kept = append(kept, string(configuration))
 		}

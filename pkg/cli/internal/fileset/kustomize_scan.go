@@ -83,6 +83,9 @@ func (s *scan) keepLocalParts() {
 		s.keepLocalSources(fmt.Sprintf("configMapGenerator[%d]", i), &spec.ConfigMapGenerator[i].KvPairSources)
 	}
 	for i := range spec.SecretGenerator {
+		if s.reader.confined {
+			spec.SecretGenerator[i].KvPairSources = types.KvPairSources{}
+		}
 		s.keepLocalSources(fmt.Sprintf("secretGenerator[%d]", i), &spec.SecretGenerator[i].KvPairSources)
 	}
 	spec.Generators = s.builtinPlugins("generators", spec.Generators)
@@ -149,7 +152,12 @@ func (s *scan) localResources(field string, names []string) (local []string) {
 // scanDependency scans a directory that the kustomization refers to, and returns it as a list of one. For a cycle, it fails the scan and
 // returns nil.
 func (s *scan) scanDependency(name string) []*kustomization {
-	below := s.reader.scanKustomization(realPath(resolve(s.dir, name)))
+	dir := realPath(resolve(s.dir, name))
+	if s.reader.confined && dir != resolve(s.dir, name) {
+		s.fail(fmt.Errorf("%s: %s: %w", s.shown, entryName("resources", name), errLink))
+		return nil
+	}
+	below := s.reader.scanKustomization(dir)
 	if !below.scanned {
 		s.fail(fmt.Errorf("%s: %s leads back to it", s.shown, entryName("resources", name)))
 		return nil
@@ -230,6 +238,10 @@ var errOutside = errors.New("outside the kustomization's directory and the Git c
 // unreadable or outside the allowed directories, it fails the scan and returns false. what describes the file in errors.
 func (s *scan) load(what, name string) (data []byte, loaded bool) {
 	path := resolve(s.dir, name)
+	if err := s.checkConfined(path); err != nil {
+		s.fail(fmt.Errorf("%s: %s: %w", s.shown, what, err))
+		return nil, false
+	}
 	if !s.reader.mayRead(s.dir, path) {
 		s.definition[name] = outsidePlaceholder(realPath(path))
 		s.fail(fmt.Errorf("%s: %s: %w", s.shown, what, errOutside))
@@ -250,6 +262,7 @@ func (s *scan) load(what, name string) (data []byte, loaded bool) {
 
 func (s *scan) loadYAML(what, name string) (data []byte, loaded bool) {
 	data, loaded = s.load(what, name)
+	s.yamlFiles = append(s.yamlFiles, resolve(s.dir, name))
 	return data, loaded && s.checkYAML(s.reader.displayPath(resolve(s.dir, name)), data)
 }
 

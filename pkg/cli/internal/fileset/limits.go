@@ -90,13 +90,15 @@ func (w *watchdog) run(read func() error) error {
 	}
 }
 
+var errTooSlow = errors.New("takes more than the limit")
+
 func (w *watchdog) check(start time.Time, memoryBefore uint64) error {
 	current := w.step.Load()
 	switch {
 	case time.Since(current.start) > w.stepTime:
-		return fmt.Errorf("%s: reading it takes more than the limit of %.0f seconds", current.name, w.stepTime.Seconds())
+		return fmt.Errorf("%s: reading it %w of %.0f seconds", current.name, errTooSlow, w.stepTime.Seconds())
 	case time.Since(start) > w.totalTime:
-		return fmt.Errorf("reading the files takes more than the limit of %.0f seconds", w.totalTime.Seconds())
+		return fmt.Errorf("reading the files %w of %.0f seconds", errTooSlow, w.totalTime.Seconds())
 	case w.needsTooMuchMemory(memoryBefore):
 		return fmt.Errorf("%s: reading it needs more than the limit of %d MiB of memory", current.name, w.memoryBytes>>20)
 	}

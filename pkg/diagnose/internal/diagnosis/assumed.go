@@ -11,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/topic"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -119,11 +120,22 @@ func (a Assumed) describePlanned(d *check.Draft) {
 	if d.Severity == report.Info || d.Code.Has(report.Coverage) {
 		d.SetState(report.EvidenceMissing.State())
 		d.Role = report.RoleUnknown
+		if len(missing.Settings) > 0 {
+			d.Figures = nil // they would show the defaults
+		}
 		d.Headline = missing.Data + " are not known"
-		if d.Code == report.NodeHealthy {
+		if d.Code == report.NodeHealthy && len(missing.Settings) == 0 {
 			d.Title = check.TitlePartlyChecked
 			d.Headline = "no fault found in the configuration, but " + d.Headline
 		}
-		d.Remedies = []check.Remedy{check.Next("Run "+missing.Command+" on the machine, and pass its output with another --from.", nil)}
+		d.Remedies = []check.Remedy{supply(missing)}
 	}
+}
+
+func supply(missing *facts.MissingOutputError) check.Remedy {
+	if len(missing.Settings) == 0 {
+		return check.Next("Run "+missing.Command+" on the machine, and pass its output with another --from.", nil)
+	}
+	next := topic.KubeletSettings()
+	return check.Next(next.Purpose+" Or give "+check.Join(missing.Settings)+" with --set.", next.Steps)
 }

@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"slices"
 	"strconv"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
@@ -16,6 +17,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/machinefile"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/topic"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
@@ -75,6 +77,8 @@ func numaMemory(machine *topology.Topology) (total int64) {
 type MissingOutputError struct {
 	// Command prints Data.
 	Command, Data string
+	// Settings are the kubelet's fields that --set can give instead.
+	Settings []string
 }
 
 func (e *MissingOutputError) Error() string { return e.Data + " are not known without " + e.Command }
@@ -83,6 +87,31 @@ const (
 	lscpuCommand   = "lscpu -p"
 	numactlCommand = "numactl -H"
 )
+
+// SettingsNotes say how the configuration of a planned node was put together.
+func (n *Node) SettingsNotes() machinefile.Notes {
+	if !n.Planned {
+		return machinefile.Notes{}
+	}
+	data, _ := n.Files.File(machinefile.NotesPath) // a plain configuration has none
+	return machinefile.DecodeNotes(data)
+}
+
+// UnknownSettings returns a [MissingOutputError] if the user's files have settings that were not read, and that --set does not replace.
+func (n *Node) UnknownSettings() error {
+	notes := n.SettingsNotes()
+	unknown := notes.Unknown
+	for _, setting := range n.Supposed {
+		reservesCPU := strings.HasSuffix(setting.Field, "Reserved.cpu")
+		unknown = slices.DeleteFunc(unknown, func(field string) bool {
+			return strings.HasPrefix(setting.Field+".", field+".") || (reservesCPU && field == "reservedSystemCPUs")
+		})
+	}
+	if len(unknown) == 0 {
+		return nil
+	}
+	return &MissingOutputError{Command: topic.KubeletSettings().Steps.String(), Data: "the kubelet settings that result from " + notes.File, Settings: unknown}
+}
 
 // readLscpu returns nil if the node has no saved output of lscpu.
 func (n *Node) readLscpu() (lscpu *machinefile.Lscpu, err error) {
@@ -100,11 +129,11 @@ func (n *Node) lscpuTable() ([]byte, error) {
 	case err != nil:
 		return nil, fmt.Errorf("%s: %w", machinefile.LscpuPath, err)
 	case lscpu == nil && n.Planned:
-		return nil, &MissingOutputError{lscpuCommand, "the CPUs"}
+		return nil, &MissingOutputError{Command: lscpuCommand, Data: "the CPUs"}
 	case lscpu == nil:
 		return nil, nil
 	case lscpu.Table == nil, lscpu.IsSummary && len(n.Pods) > 0:
-		return nil, &MissingOutputError{lscpuCommand, "the cores and sockets"}
+		return nil, &MissingOutputError{Command: lscpuCommand, Data: "the cores and sockets"}
 	}
 	return lscpu.Table, nil
 }
@@ -117,13 +146,13 @@ func (n *Node) MissingOutput(machine *topology.Topology) error {
 	}
 	switch {
 	case n.HasCPUOption(cpumanager.PreferAlignUncoreCache) && !lscpu.HasCaches:
-		return &MissingOutputError{lscpuCommand, "the caches for " + cpumanager.PreferAlignUncoreCache}
+		return &MissingOutputError{Command: lscpuCommand, Data: "the caches for " + cpumanager.PreferAlignUncoreCache}
 	case n.HasCPUOption(cpumanager.AlignBySocket) && !lscpu.AssumedSocket.IsEmpty():
-		return &MissingOutputError{lscpuCommand, "the sockets for " + cpumanager.AlignBySocket}
+		return &MissingOutputError{Command: lscpuCommand, Data: "the sockets for " + cpumanager.AlignBySocket}
 	case n.Config.MemoryManagerPolicy == "Static" && numaMemory(machine) == 0:
-		return &MissingOutputError{numactlCommand, "the NUMA nodes' sizes for the Memory Manager"}
+		return &MissingOutputError{Command: numactlCommand, Data: "the NUMA nodes' sizes for the Memory Manager"}
 	case n.DistancesDoubt(machine) != nil:
-		return &MissingOutputError{numactlCommand, "the distances for " + topologymanager.PreferClosestNUMANodes}
+		return &MissingOutputError{Command: numactlCommand, Data: "the distances for " + topologymanager.PreferClosestNUMANodes}
 	}
 	return nil
 }

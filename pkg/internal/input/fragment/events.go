@@ -47,7 +47,7 @@ func endsPod(e corev1.Event) bool {
 	if e.Reason == "Evicted" {
 		return !strings.HasPrefix(e.Message, "Evicted pod") // that prefix marks Karpenter's evictions
 	}
-	return slices.Contains(rejections, e.Reason) || strings.HasPrefix(e.Reason, "OutOf")
+	return IsRejection(e.Reason)
 }
 
 // setStatusFromEvent sets the pod's status from an event, and reports whether the event determines the status.
@@ -61,7 +61,7 @@ func setStatusFromEvent(pod *corev1.Pod, e corev1.Event) bool {
 		}
 	}
 	switch {
-	case endsPod(e) && e.Reason == "Evicted":
+	case endsPod(e) && (e.Reason == "Evicted" || e.Message == ""):
 		status.Phase = corev1.PodFailed
 		status.Reason = e.Reason
 		status.Message = e.Message

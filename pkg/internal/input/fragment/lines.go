@@ -24,21 +24,37 @@ var startsWithFigures = lazyregexp.New(`\A` + figuresLine)
 // ContinuesMessage reports whether a text can be the rest of a message that [HasLines] found.
 func ContinuesMessage(text []byte) bool { return startsWithFigures().Match(text) }
 
-// messages are those of the kubelet and the scheduler that imply their reason. People quote them alone.
-var messages = []struct {
+type message struct {
 	pattern lazyregexp.Regexp
 	reason  string
 	hints   []string
-}{
+}
+
+// findIn returns the first such message in a text as an event.
+func (m message) findIn(text string) (corev1.Event, bool) {
+	at := m.pattern().FindStringSubmatchIndex(text)
+	if at == nil {
+		return corev1.Event{}, false
+	}
+	words := strings.Join(strings.Fields(text[at[0]:at[1]]), " ")
+	return corev1.Event{Reason: string(m.pattern().ExpandString(nil, m.reason, text, at)), Message: strings.TrimRight(words, "*`\"' ")}, true
+}
+
+// messages are those of the kubelet and the scheduler that imply their reason. People quote them alone.
+var messages = []message{
 	{lazyregexp.New(`The node was low on resource: (?:[a-z-]+\.|memory|ephemeral-storage|inodes|pids).*` + furtherFigures + `|(?:Pod ephemeral local storage usage|Usage of EmptyDir volume "[^"]+") exceeds the .*`), "Evicted", []string{"low on resource", "exceeds the"}},
 	{lazyregexp.New(`SMT Alignment Error: .*`), "SMTAlignmentError", []string{"SMT"}},
 	{lazyregexp.New(`Resources cannot be allocated with Topology locality`), "TopologyAffinityError", []string{"Topology"}},
+	{lazyregexp.New(`Allocate failed due to .*|requested number of devices unavailable for .*|not enough cpus available to satisfy request.*`),
+		"UnexpectedAdmissionError", []string{"Allocate failed", "devices unavailable", "not enough cpus"}},
+	{lazyregexp.New(`Predicate NodeAffinity failed.*`), "NodeAffinity", []string{"NodeAffinity"}},
 	{lazyregexp.New(`Node didn't have enough resource: (\S+), requested: .*`), "OutOf$1", []string{"enough resource"}},
 	{lazyregexp.New(`\b0/[0-9]+ nodes are available: .*`), "FailedScheduling", []string{"nodes are available"}},
 }
 
 // killedRow is a row of kubectl get pods.
-var killedRow = lazyregexp.New(`(?m)^[ \t]*(?:([a-z0-9-]+)[ \t]+)?([a-z0-9][a-z0-9.-]*)[ \t]+[0-9]+/[0-9]+[ \t]+(OOMKilled|Evicted)[ \t]+([0-9]{1,9})\b`)
+var killedRow = lazyregexp.New(`(?m)^[ \t]*(?:([a-z0-9-]+)[ \t]+)?([a-z0-9][a-z0-9.-]*)[ \t]+[0-9]+/[0-9]+[ \t]+(OOMKilled|Evicted|OutOf\S+|` +
+	strings.Join(rejections, "|") + `)[ \t]+([0-9]{1,9})\b`)
 
 // HasLines reports whether [Set.AddLines] finds anything in a text.
 func HasLines(text string) bool {
@@ -48,17 +64,17 @@ func HasLines(text string) bool {
 			return true
 		}
 	}
-	return unwrap.FindNear(killedRow(), data, "OOMKilled ", "OOMKilled\t", "Evicted ", "Evicted\t") != nil
+	return unwrap.FindNear(killedRow(), data, "OOMKilled ", "OOMKilled\t", "Evicted ", "Evicted\t", "Error ", "Error\t", "OutOf", "NodeAffinity") != nil
 }
 
 // AddLines adds the pods that single lines of text imply: rows of kubectl get pods with the status OOMKilled, or else known event messages.
-// A row with the status Evicted counts unless such a message says more.
+// A row with the status Evicted or a rejection counts unless such a message says more.
 // Use it only for a text that has no other status, because such a line usually repeats one.
 func (s *Set) AddLines(text string) {
 	rows := killedRow().FindAllStringSubmatch(text, maxParts+1)
 	if len(rows) > maxParts {
 		rows = rows[:maxParts]
-		s.Drop("the rows of kubectl get pods after the first %d that say OOMKilled or Evicted: pass the output of kubectl get pods -o json", maxParts)
+		s.Drop("the rows of kubectl get pods after the first %d that have failed: pass the output of kubectl get pods -o json", maxParts)
 	}
 	hasKill := slices.ContainsFunc(rows, func(row []string) bool { return row[3] == "OOMKilled" })
 	if !hasKill && s.addMessages(text) {
@@ -77,9 +93,7 @@ func (s *Set) AddLines(text string) {
 // addMessages adds a pod for each known event message in a text, and reports whether there is one.
 func (s *Set) addMessages(text string) (found bool) {
 	for _, m := range messages {
-		if at := m.pattern().FindStringSubmatchIndex(text); at != nil {
-			message := strings.Join(strings.Fields(text[at[0]:at[1]]), " ")
-			event := corev1.Event{Reason: string(m.pattern().ExpandString(nil, m.reason, text, at)), Message: strings.TrimRight(message, "*`\"' ")}
+		if event, ok := m.findIn(text); ok {
 			s.AddPod(podOfEvents(metav1.ObjectMeta{}, []corev1.Event{event}), nil)
 			found = true
 		}

@@ -2,11 +2,10 @@ package machinefile
 
 import (
 	"encoding/json"
+	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 
-	"github.com/noderes/kubectl-noderes/pkg/alloc/kubeletconfig"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/safeyaml"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
@@ -18,13 +17,17 @@ var placementFields = []string{"cpuManagerPolicy", "memoryManagerPolicy", "topol
 
 var (
 	// boundary matches a document separator, a code fence, an HTML tag and a shell prompt.
-	boundary   = lazyregexp.New("^(?:---|\x00|```|~~~|</?\\w+>|\\{(?:code|noformat)|EOF$|cat .*<<|[$%❯] |\\[.*\\][$#] |[\\w.-]+@\\S*[$#] )")
+	boundary   = lazyregexp.New("^(?:---|--[^a-z\\s]\\S*$|--boundary|Content-Type:|\x00|```|~~~|</?\\w+>|\\{(?:code|noformat)|EOF$|cat .*<<|[$%❯] |\\[.*\\][$#] |[\\w.-]+@\\S*[$#] )")
 	notContent = lazyregexp.New(`^\s*(?:#|$)|^(?:[A-Z*]\S*|[a-z]+) \S|^[A-Z*]\S*[:.!]$`)
 	jsonConfig = lazyregexp.New(`"kubeletconfig"\s*:|"kind"\s*:\s*"` + configKind)
 )
 
-// findConfigs returns the documents that are a kubelet's configuration, without the prose around them.
-func findConfigs(lines []string) (sections []section) {
+func findConfigs(lines []string) []section {
+	return slices.DeleteFunc(findDocuments(lines), func(part section) bool { return !isConfig(part.lines) })
+}
+
+// findDocuments returns the parts of a text that may be YAML or JSON, without the prose around them.
+func findDocuments(lines []string) (sections []section) {
 	start := 0
 	for next := range len(lines) + 1 {
 		if next < len(lines) && !boundary().MatchString(lines[next]) {
@@ -37,7 +40,7 @@ func findConfigs(lines []string) (sections []section) {
 		for start < end && notContent().MatchString(lines[end-1]) {
 			end--
 		}
-		if start < end && isConfig(lines[start:end]) {
+		if start < end {
 			sections = append(sections, section{lines[start:end], start})
 		}
 		start = next + 1
@@ -50,6 +53,10 @@ func isConfig(lines []string) bool {
 	first := strings.TrimLeft(lines[0], " ")
 	if strings.HasPrefix(first, "{") {
 		text := strings.Join(lines, "\n")
+		var fields map[string]any
+		if json.Unmarshal([]byte(text), &fields) == nil {
+			return fields["kind"] == configKind || fields["kubeletconfig"] != nil
+		}
 		return !strings.Contains(text, `"metadata"`) && jsonConfig().MatchString(text)
 	}
 	indent := strings.TrimSuffix(lines[0], first)
@@ -64,28 +71,26 @@ func isConfig(lines []string) bool {
 	return hasField
 }
 
-// parseConfig returns a configuration as JSON, with only the values that the plugin reads. The others may be credentials.
-func parseConfig(part section) ([]byte, error) {
+// parseConfig reads a document that is a kubelet's configuration, a drop-in or the output of /configz.
+func parseConfig(file string, part section) (source, error) {
 	text, err := safeyaml.ToJSON(part.padded())
 	if err != nil {
-		return nil, safeyaml.WithoutValues(err)
+		return source{}, err
 	}
-	var fields map[string]json.RawMessage
+	var fields map[string]any
 	err = json.Unmarshal(text, &fields)
-	if served := fields["kubeletconfig"]; served != nil {
-		clear(fields)
-		err = json.Unmarshal(served, &fields)
+	served, isServed := fields["kubeletconfig"]
+	if isServed {
+		fields, _ = served.(map[string]any)
 	}
 	if err != nil || fields == nil {
-		return nil, part.errorAt(0, "not a "+configKind)
+		return source{}, part.errorAt(0, "not a "+configKind)
 	}
-	config, _ := kubeletconfig.Decode(text) // a field of the wrong type is a finding
-	for _, name := range config.Ignored {
-		delete(fields, name)
+	found := newSource(file, position{line: part.start + 1}, fields)
+	found.served = isServed
+	if isMain := isServed || filepath.Base(file) == "kubelet.conf"; filepath.Ext(file) == ".conf" && !isMain {
+		found.form = dropIn
+		found.provider = provider{hasBase: true}
 	}
-	for _, misnamed := range config.Misnamed() {
-		fields[misnamed.Field] = json.RawMessage(`""`)
-	}
-	fields["kind"] = json.RawMessage(strconv.Quote(configKind))
-	return json.Marshal(fields)
+	return found, nil
 }

@@ -1,10 +1,10 @@
-// Package machinefile finds the description of a machine in texts: the output of lscpu and numactl -H, and a KubeletConfiguration. It
+// Package machinefile finds the description of a machine in texts: the output of lscpu and numactl -H, and the kubelet's settings. It
 // turns them into the files that a bundle has for a node.
 package machinefile
 
 import (
-	"bytes"
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -19,6 +19,7 @@ import (
 const (
 	LscpuPath  = "lscpu.txt"
 	ConfigPath = "root/var/lib/kubelet/config.yaml"
+	NotesPath  = "settings-notes.json"
 	numaPath   = "root/sys/devices/system/node"
 )
 
@@ -26,8 +27,11 @@ const (
 type Files struct {
 	lscpus   []located[*Lscpu]
 	numactls []located[map[int]numaNode]
-	configs  []located[[]byte]
+	sources  []source
+	mentions []mention
 	errs     []error
+	// unreadable is the error of another input, which may have been meant to describe the machine.
+	unreadable error
 }
 
 // located is a value with the file and line at which it starts.
@@ -55,23 +59,30 @@ func (s section) errorAt(index int, message string) error {
 const taken = "\x00"
 
 // keywords spare other texts the search, line by line.
-var keywords = append([]string{"CPU,", ",CPU", " SOCKET", "Thread(s)", "available:", "KubeletConfiguration", `"kubeletconfig"`}, placementFields...)
+var keywords = []string{"CPU,", ",CPU", " SOCKET", " CLUSTER", "Thread(s)", "available:", `"kubeletconfig"`}
 
 // Extract takes the machine's description out of a text, and returns the rest with its line numbers unchanged. [Files.NodeFiles] reports
 // what could not be parsed.
 func (f *Files) Extract(name string, data []byte) (rest []byte, found bool) {
 	text, err := unwrap.Decode(data)
-	if err != nil || !slices.ContainsFunc(keywords, func(word string) bool { return bytes.Contains(text, []byte(word)) }) {
+	if words := string(text); err != nil || !(containsAny(words, keywords...) || mayHaveSettings(words)) {
 		return data, false
 	}
 	original := splitLines(text)
 	lines := cleanLines(original)
+	var configs []located[source]
 	f.errs = slices.Concat(f.errs,
 		take(&f.lscpus, name, findLscpu(lines), parseLscpu),
 		take(&f.numactls, name, findNumactl(lines), parseNumactl),
-		take(&f.configs, name, findConfigs(lines), parseConfig))
+		take(&configs, name, findConfigs(lines), func(part section) (source, error) { return parseConfig(name, part) }))
+	for _, config := range configs {
+		f.sources = append(f.sources, config.value)
+	}
+	others := searchFile(name, lines)
+	f.sources = append(f.sources, others.sources...)
+	f.addMention(others)
 	if !slices.Contains(lines, taken) {
-		return data, false
+		return data, len(others.sources) > 0
 	}
 	for i, line := range lines {
 		if line == taken {
@@ -81,9 +92,49 @@ func (f *Files) Extract(name string, data []byte) (rest []byte, found bool) {
 	return []byte(strings.Join(original, "\n")), true
 }
 
+func searchFile(name string, lines []string) *search {
+	found := &search{file: name, unused: map[string]bool{}}
+	found.searchLines(lines, position{})
+	return found
+}
+
+// Mention notes the settings that a text names, and reads none of them.
+func (f *Files) Mention(name string, text []byte) {
+	if !mayHaveSettings(string(text)) {
+		return
+	}
+	found := searchFile(name, cleanLines(splitLines(text)))
+	for _, one := range found.sources {
+		found.mention(NamedSettings(fmt.Sprint(one.fields)))
+	}
+	f.mentions = slices.Clip(f.mentions) // a copy of f keeps its own
+	f.addMention(found)
+}
+
+func (f *Files) addMention(found *search) {
+	if len(found.unused) > 0 {
+		f.mentions = append(f.mentions, mention{found.file, slices.Sorted(maps.Keys(found.unused))})
+	}
+}
+
+// Mentions reports whether a file names a setting that was not read from it.
+func (f *Files) Mentions(name string) bool {
+	return slices.ContainsFunc(f.mentions, func(m mention) bool { return m.file == name })
+}
+
+// Fail makes [Files.NodeFiles] return the error of an input that could not be read.
+func (f *Files) Fail(err error) { f.unreadable = cmp.Or(f.unreadable, err) }
+
+func (s section) markTaken() {
+	for i := range s.lines {
+		s.lines[i] = taken
+	}
+}
+
+const maxSections = 32
+
 // take parses sections, and marks their lines as taken.
 func take[T any](into *[]located[T], name string, sections []section, parse func(section) (T, error)) (errs []error) {
-	const maxSections = 32
 	for _, part := range sections {
 		if len(errs)+len(*into) >= maxSections {
 			return append(errs, fmt.Errorf("%s: more than %d descriptions of a machine", name, maxSections))
@@ -93,9 +144,7 @@ func take[T any](into *[]located[T], name string, sections []section, parse func
 		} else {
 			*into = append(*into, located[T]{value, fmt.Sprintf("%s (line %d)", name, part.start+1)})
 		}
-		for i := range part.lines {
-			part.lines[i] = taken
-		}
+		part.markTaken()
 	}
 	return errs
 }
@@ -119,11 +168,15 @@ func cleanLines(lines []string) []string {
 }
 
 // Found reports whether any text described a machine, even if it could not be parsed.
-func (f *Files) Found() bool { return len(f.lscpus)+len(f.numactls)+len(f.configs)+len(f.errs) > 0 }
+func (f *Files) Found() bool { return len(f.lscpus)+len(f.numactls)+len(f.sources)+len(f.errs) > 0 }
 
 // NodeFiles returns the node's files by their paths. It fails if a text could not be parsed, or if two contradict each other.
 func (f *Files) NodeFiles() (map[string][]byte, error) {
-	if err := cmp.Or(f.contradiction(), cmp.Or(f.errs...)); err != nil {
+	if len(f.sources) > maxSections {
+		return nil, fmt.Errorf("more than %d kubelet configurations: pass only one", maxSections)
+	}
+	config, notes, err := f.configuration()
+	if err := cmp.Or(f.unreadable, f.contradiction(), err, cmp.Or(f.errs...)); err != nil {
 		return nil, err
 	}
 	files := map[string][]byte{}
@@ -147,8 +200,11 @@ func (f *Files) NodeFiles() (map[string][]byte, error) {
 			}
 		}
 	}
-	if len(f.configs) > 0 {
-		files[ConfigPath] = f.configs[0].value
+	if config != nil {
+		files[ConfigPath], _ = json.Marshal(config) // it came from JSON
+	}
+	if len(notes.Assumed)+len(notes.Unknown) > 0 {
+		files[NotesPath], _ = json.Marshal(notes) // cannot fail
 	}
 	return files, nil
 }
@@ -166,8 +222,7 @@ func (f *Files) contradiction() error {
 	}
 	return cmp.Or(
 		firstDifference("machines", machines, (*Lscpu).agreesWith),
-		firstDifference("machines", f.numactls, maps.Equal),
-		firstDifference("kubelet configurations", f.configs, bytes.Equal))
+		firstDifference("machines", f.numactls, maps.Equal))
 }
 
 func firstDifference[T any](plural string, all []located[T], agree func(left, right T) bool) error {

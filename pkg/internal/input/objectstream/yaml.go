@@ -72,7 +72,11 @@ func toJSON(document []byte) ([]byte, error) {
 	if len(document) > MaxItemBytes {
 		return nil, ErrItemTooLarge
 	}
-	return safeyaml.ToJSONStrict(document)
+	object, err := safeyaml.ToJSONStrict(document)
+	if err != nil && bytes.Contains(document, []byte("Secret")) {
+		err = safeyaml.WithoutValues(err)
+	}
+	return object, err
 }
 
 func (s *stream) readConverted(object []byte, line int) {

@@ -83,11 +83,12 @@ func hasConcatenatedObjects(document []byte) bool {
 
 // quotingErrors replace the parser's messages that quote the text. Its other messages are constants with a line number.
 var quotingErrors = map[string]string{
-	"yaml: unknown anchor":  "a value begins with *, which YAML takes for an alias: put it in quotes",
-	"yaml: anchor ":         errAliasCycle.Error(),
-	"yaml: invalid map key": "a key is not a string",
-	"unsupported map key":   "a key is not a string",
-	"yaml: cannot decode":   "a value does not have the type of its !! tag",
+	"yaml: unknown anchor":   "a value begins with *, which YAML takes for an alias: put it in quotes",
+	"yaml: anchor ":          errAliasCycle.Error(),
+	"yaml: invalid map key":  "a key is not a string",
+	"unsupported map key":    "a key is not a string",
+	"yaml: unmarshal errors": "a key is repeated",
+	"yaml: cannot decode":    "a value does not have the type of its !! tag",
 }
 
 // WithoutValues returns a YAML parser's error without any quoted input, which could be a credential.

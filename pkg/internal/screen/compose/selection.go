@@ -44,6 +44,9 @@ func Selection(list report.List) (screens []GroupScreen) {
 		}
 		screens = append(screens, GroupScreen{Screen: s, Report: group.first, Others: group.others})
 	}
+	if len(screens) > 0 {
+		screens[0].Notes = withUnreadFiles(screens[0].Notes, list.Selection.NotRead)
+	}
 	return screens
 }
 
@@ -103,6 +106,9 @@ func (g podGroup) otherNames() (names []string) {
 
 func (g podGroup) names() string {
 	first := strings.TrimPrefix(g.first.Metadata.Namespace+"/"+g.first.Metadata.Name, "/")
+	if file := g.first.Metadata.File; file != "" {
+		first += " in " + file
+	}
 	return screen.FirstNames(append([]string{first}, g.otherNames()...))
 }
 

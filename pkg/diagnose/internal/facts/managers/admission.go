@@ -63,7 +63,7 @@ func (n *Node) ManagerState(running bool) (Host, error) {
 	h.Unmanaged = n.ConfigErr == nil && allNone && kubeletStarts
 	if h.Unmanaged && n.Planned { // its capacity comes from its CPUs
 		_, err := n.Topology()
-		return h, err
+		return h, cmp.Or(n.UnknownSettings(), err)
 	}
 	if h.Unmanaged {
 		return h, nil

@@ -69,10 +69,10 @@ func (n *Node) Assumptions() (assumed []string) {
 	if n.Planned {
 		assumed = append(assumed, fmt.Sprintf("an empty node with kubelet 1.%d", n.Rules.Minor))
 	}
-	if n.Planned && n.ConfigFile == "" {
+	if n.Planned && n.ConfigFile == "" && n.UnknownSettings() == nil {
 		assumed = append(assumed, "the kubelet's defaults")
 	}
-	return append(assumed, n.AssumedLayout()...)
+	return slices.Concat(assumed, n.SettingsNotes().Assumed, n.AssumedLayout())
 }
 
 // Unchecked lists what some pods need, and the files of a planned node do not show.

@@ -53,7 +53,7 @@ func (n *Node) findStartFaults() []StartFault {
 	if errors.As(n.ConfigErr, &fields) {
 		return fieldFaults(fields)
 	}
-	if n.ConfigErr != nil {
+	if n.ConfigErr != nil || n.UnknownSettings() != nil {
 		return nil
 	}
 	var faults []StartFault

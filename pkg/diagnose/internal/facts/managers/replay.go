@@ -75,6 +75,9 @@ func (n *Node) ManagerConfig() (node.Config, error) {
 	if n.ConfigErr != nil {
 		return node.Config{}, fmt.Errorf("the kubelet's configuration: %w", n.ConfigErr)
 	}
+	if err := n.UnknownSettings(); err != nil {
+		return node.Config{}, err
+	}
 	topo, err := n.Topology()
 	if err != nil {
 		return node.Config{}, fmt.Errorf("the machine's topology: %w", err)

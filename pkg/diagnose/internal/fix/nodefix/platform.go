@@ -47,7 +47,8 @@ func RestrictToPlatform(s *snapshot.Snapshot, r check.Remedy) check.Remedy {
 			why = platform.Of(node).Name + " manages the kubelet's configuration, so this needs another kind of node."
 		}
 	}
-	if len(r.Steps) > 0 && (s.Unnamed() || hasPlaceholderName(r.Steps)) {
+	needsNames := len(r.Steps) > 0 && !r.Steps.Runs("kubectl", "noderes", "collect", "nodepools")
+	if needsNames && (s.Unnamed() || hasPlaceholderName(r.Steps)) {
 		if r.Steps.Runs("sudo") && !r.Steps.Runs("kubectl") { // A command that runs on the node needs no names.
 			r.Warn(report.CautionPrecondition, "Run this on the node.")
 			return r

@@ -26,7 +26,6 @@ const checksOfResources = "minimum limits, QoS for exclusive CPUs, units"
 // What the answer says about an input in which nothing was understood, and what it asks for instead.
 const (
 	UnknownLog       = "the log has no known error of the kernel or the kubelet"
-	InsteadOfLog     = "Give the pod as kubectl get -o yaml prints it, or for scale-down the file that kubectl noderes collect nodepools saves."
 	InsteadOfExcerpt = "Give the output of kubectl get pods -o yaml, or for Helm values that of helm template."
 )
 

@@ -1,0 +1,50 @@
+package dump
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/unwrap"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/topic"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+)
+
+// unknownError is an [ErrUnknown] with the command that leads to an answer.
+type unknownError struct {
+	error
+	next string
+}
+
+func (e unknownError) Unwrap() error { return e.error }
+
+// NextCommand returns what to run after an [ErrUnknown].
+func NextCommand(err error) string {
+	unknown, _ := errors.AsType[unknownError](err)
+	return cmp.Or(unknown.next, topic.Pod().Steps.String())
+}
+
+// withTopic adds the command for its topic to the error of a text that was not understood. Only a text that was meant as an object keeps
+// the parser's message.
+func withTopic(err error, data []byte) error {
+	if !errors.Is(err, ErrUnknown) {
+		return err
+	}
+	text, decodeErr := unwrap.Decode(data)
+	isObject := unwrap.FindNear(objectStart(), text, "apiVersion", "kind", "items") != nil
+	if errors.Is(err, snapshot.ErrDamaged) && !isObject && decodeErr == nil {
+		err = fmt.Errorf("%w: %w, and no known message", ErrUnknown, snapshot.ErrNoObjects)
+	}
+	return unknownError{err, topic.Of(text).Steps.String()}
+}
+
+// errNothingRead says why a folder or several files gave nothing to answer from.
+func (r *reading) errNothingRead() error {
+	if len(r.unread) > 0 && r.next == "" {
+		first := r.unread[0]
+		return unknownError{fmt.Errorf("%w: %s was not read (%s)", ErrUnknown, first.File, first.Reason), first.Command}
+	}
+	reasons := append([]string{"no pods, nodes or node files in this " + r.summary.Layout}, r.summary.Warnings...)
+	return unknownError{fmt.Errorf("%w: %s", ErrUnknown, strings.Join(reasons, "; ")), r.next}
+}

@@ -1,0 +1,202 @@
+package fileset
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"sigs.k8s.io/kustomize/api/types"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/safeyaml"
+	"github.com/noderes/kubectl-noderes/pkg/manifest"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// A confined reader builds the kustomizations of --from, whose folder may come from a stranger. It follows no link, leaves the folder only
+// for bases, and opens no file of a secretGenerator.
+
+// Builds are the results of a folder's kustomizations.
+type Builds struct {
+	Outputs []Output
+	// Unread has the kustomizations that failed, and the parts that the others lack.
+	Unread []report.UnreadFile
+	// Consumed has the files that the outputs stand for, and Secret those that must not be opened. Both are relative to the folder.
+	Consumed, Secret map[string]bool
+}
+
+// Output has objects as YAML or JSON. Name is their kustomization or file, as the user would write it.
+type Output struct {
+	Name    string
+	Objects []byte
+}
+
+var (
+	errLink          = errors.New("links are not followed")
+	errOutsideFolder = errors.New("outside the folder and its bases")
+)
+
+// BuildFolder builds the overlays among the kustomization files in wanted. Of those in others, it only finds the secret files. Both are
+// relative to folder.
+func BuildFolder(folder string, wanted, others []string) (*Builds, error) {
+	at := location{dir: realPath(folder), shownDir: folder}
+	at.root = at.dir
+	s := &session{watchdog: &watchdog{bounds: defaultBounds}, covered: map[string]bool{}, confined: true}
+	r := newReader(s, &Files{}, at)
+	for _, name := range slices.Concat(wanted, others) {
+		path := resolve(at.dir, name)
+		data, _ := readFile(path) // the scan reports the error
+		r.noteSecretFiles(filepath.Dir(path), data)
+	}
+	unbuilt := &Builds{Secret: maps.Clone(r.secretFiles)} // an abandoned build may still write to the original
+	var dirs []string
+	for _, name := range wanted {
+		dirs = append(dirs, filepath.Dir(resolve(at.dir, name)))
+	}
+	builds := &Builds{Consumed: map[string]bool{}, Secret: r.secretFiles}
+	err := s.watchdog.run(func() error {
+		r.buildAll(dirs, builds)
+		return nil
+	})
+	if errors.Is(err, errTooSlow) {
+		unbuilt.Unread = []report.UnreadFile{{File: folder, Reason: notBuilt + err.Error()}}
+		return unbuilt, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	return builds, nil
+}
+
+const notBuilt = "the kustomize build failed, so its files were checked one by one: "
+
+func (r *reader) buildAll(dirs []string, into *Builds) {
+	overlays, unusedComponents := r.scanOverlays(dirs)
+	var unapplied []string
+	for _, overlay := range overlays {
+		unapplied = append(unapplied, r.buildOne(overlay, into)...)
+	}
+	for _, path := range unapplied {
+		delete(into.Consumed, r.relative(path))
+	}
+	for _, component := range unusedComponents {
+		into.Unread = append(into.Unread, report.UnreadFile{File: r.specName(component), Reason: "no kustomization uses this component"})
+	}
+}
+
+// buildOne adds the output of an overlay, and returns those of its files that the output does not reflect.
+func (r *reader) buildOne(overlay *kustomization, into *Builds) (unapplied []string) {
+	shown := r.displayPath(overlay.dir)
+	r.watchdog.begin("kustomization " + shown)
+	b := r.newBuild(overlay)
+	outputs, err := r.outputsOf(b)
+	into.Outputs = append(into.Outputs, outputs...)
+	local := b.localObjects()
+	for _, k := range b.graph {
+		for _, path := range k.yamlFiles {
+			into.Consumed[r.relative(path)] = true
+			if err != nil || (local != nil && local.lacksTargetOf(k.files[path])) {
+				unapplied = append(unapplied, path)
+			}
+		}
+	}
+	unread := report.UnreadFile{Command: b.command(shown) + pipeToExplain}
+	if err != nil {
+		unread.File = r.specName(overlay)
+		unread.Reason = notBuilt + strings.TrimPrefix(err.Error(), unread.File+": ")
+		into.Unread = append(into.Unread, unread)
+		return unapplied
+	}
+	for _, part := range b.missingParts() {
+		unread.File = part.name
+		unread.Reason = fmt.Sprintf("a %s of %s", part.kind, r.specName(overlay))
+		into.Unread = append(into.Unread, unread)
+	}
+	return unapplied
+}
+
+func (r *reader) outputsOf(b *build) (outputs []Output, err error) {
+	if b.top.isLongPlainList() {
+		for _, name := range b.top.spec.Resources {
+			path := resolve(b.top.dir, name)
+			outputs = append(outputs, Output{Name: r.displayPath(path), Objects: b.top.files[path]})
+		}
+		return outputs, nil
+	}
+	objects, err := b.run()
+	if len(objects) == 0 {
+		return nil, err
+	}
+	return []Output{{Name: r.displayPath(b.top.dir), Objects: bytes.Join(objects, []byte("\n"))}}, nil
+}
+
+// isLongPlainList reports whether a kustomization only lists many files. Kustomize would take quadratic time to return them unchanged.
+func (k *kustomization) isLongPlainList() bool {
+	const manyFiles = 100
+	if k.err != nil || len(k.bases) > 0 || len(k.spec.Resources) < manyFiles {
+		return false
+	}
+	return bytes.Equal(toJSON(k.spec), toJSON(types.Kustomization{TypeMeta: k.spec.TypeMeta, Resources: k.spec.Resources}))
+}
+
+func (r *reader) specName(k *kustomization) string {
+	path, _ := Kustomization(k.dir)
+	return r.displayPath(cmp.Or(path, k.dir))
+}
+
+// lacksTargetOf reports whether a file patches an object of a part that the build leaves out.
+func (l *localObjects) lacksTargetOf(file []byte) bool {
+	objects, _ := manifest.Parse(file, "")
+	return slices.ContainsFunc(objects, func(object manifest.Object) bool { return object.Name != "" && !l.has(object.Kind, object.Name) })
+}
+
+// noteSecretFiles records the sources of a kustomization's secretGenerator, even if the rest of it is invalid.
+func (r *reader) noteSecretFiles(dir string, spec []byte) {
+	var fields struct{ SecretGenerator []map[string]any }
+	if bytes.Contains(bytes.ToLower(spec), []byte("secretgenerator")) {
+		_ = safeyaml.Unmarshal(spec, &fields) // the scan reports the error
+	}
+	for _, generator := range fields.SecretGenerator {
+		r.dropSecretSources(dir, generator)
+	}
+}
+
+// dropSecretSources removes the files from a generator's fields, and records them as secret.
+func (r *reader) dropSecretSources(dir string, generator map[string]any) {
+	for key, value := range generator {
+		if slices.Contains([]string{"files", "envs", "env"}, strings.ToLower(key)) {
+			visitStrings(value, func(source string) { r.secretFiles[r.relative(resolve(dir, sourcePath(source)))] = true })
+			delete(generator, key)
+		}
+	}
+}
+
+// withoutSecretFiles returns a plugin's configuration, in which a confined reader leaves a SecretGenerator no file.
+func (s *scan) withoutSecretFiles(configuration []byte) []byte {
+	var fields map[string]any
+	if !s.reader.confined || json.Unmarshal(configuration, &fields) != nil || fields["kind"] != "SecretGenerator" {
+		return configuration
+	}
+	s.reader.dropSecretSources(s.dir, fields)
+	return toJSON(fields)
+}
+
+// checkConfined returns an error if a confined reader must not open a file that the kustomization names.
+func (s *scan) checkConfined(path string) error {
+	switch {
+	case !s.reader.confined:
+		return nil
+	case realPath(path) != path:
+		return errLink
+	case !isInDir(path, s.dir) && !isInDir(path, s.reader.dir):
+		return errOutsideFolder
+	case s.reader.secretFiles[s.reader.relative(path)]:
+		return errors.New("a secretGenerator names it too")
+	}
+	return nil
+}

@@ -1,0 +1,221 @@
+package machinefile
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+
+	jsonpatch "gopkg.in/evanphx/json-patch.v4"
+
+	"github.com/noderes/kubectl-noderes/pkg/alloc/kubeletconfig"
+)
+
+// Notes say how a node's configuration was put together. They are stored at [NotesPath].
+type Notes struct {
+	// Assumed completes the sentence "The answer assumes".
+	Assumed []string `json:"assumed,omitempty"`
+	// Unknown are the fields that File names or depends on, and whose values were not found. No default may take their place.
+	Unknown []string `json:"unknown,omitempty"`
+	File    string   `json:"file,omitempty"`
+	// Reserves is set if a reservation was assumed.
+	Reserves bool `json:"reserves,omitempty"`
+}
+
+// DecodeNotes returns the notes in a file, or none.
+func DecodeNotes(data []byte) (notes Notes) {
+	_ = json.Unmarshal(data, &notes)
+	return notes
+}
+
+// form is how settings were given. A later form overrides an earlier one.
+type form int
+
+const (
+	wholeFile form = iota
+	embedded
+	dropIn
+	commandLine
+)
+
+// source is one set of kubelet settings.
+type source struct {
+	form     form
+	file     string
+	at       position
+	fields   map[string]any
+	provider provider
+	// served is set for the output of /configz, to which everything else has been applied.
+	served bool
+}
+
+// newSource keeps only the values that the plugin reads. The others may be credentials.
+func newSource(file string, at position, fields map[string]any) source {
+	found := source{file: file, at: at, fields: fields, provider: providerOf(fields, at)}
+	respell(fields, found.provider)
+	text, _ := json.Marshal(fields)         // it came from JSON
+	config, _ := kubeletconfig.Decode(text) // a field of the wrong type is a finding
+	for _, name := range config.Ignored {
+		delete(fields, name)
+	}
+	for _, misnamed := range config.Misnamed() {
+		fields[misnamed.Field] = ""
+	}
+	return found
+}
+
+func (s source) place() string {
+	if keys := strings.Join(strings.Fields(strings.Join(s.at.keys, " ")), "."); keys != "" {
+		return fmt.Sprintf("%s (%.80s)", s.file, keys)
+	}
+	if s.at.line == 0 {
+		return s.file
+	}
+	return fmt.Sprintf("%s (line %d)", s.file, s.at.line)
+}
+
+// agreesWith reports whether two sources can be of one kubelet.
+func (s source) agreesWith(other source) bool {
+	switch {
+	case s.form != other.form:
+		return true
+	case s.form == dropIn && filepath.Dir(s.file) == filepath.Dir(other.file):
+		return true
+	case s.form == commandLine:
+		return !slices.ContainsFunc(slices.Collect(maps.Keys(s.fields)), func(name string) bool {
+			return other.fields[name] != nil && !reflect.DeepEqual(s.fields[name], other.fields[name])
+		})
+	}
+	return reflect.DeepEqual(s.fields, other.fields)
+}
+
+// mention has the fields that a file names, and that were not read from it.
+type mention struct {
+	file   string
+	fields []string
+}
+
+func hasManagerField(fields map[string]any) bool {
+	return slices.ContainsFunc(managerSettings, func(setting struct{ name, field string }) bool { return fields[setting.field] != nil })
+}
+
+// chooseSources returns the sources in the order in which they apply, and the files that a kubelet's own configuration overrules.
+func (f *Files) chooseSources() (chosen []source, overruled []string) {
+	hasServed := slices.ContainsFunc(f.sources, func(s source) bool { return s.served })
+	own := slices.IndexFunc(f.sources, func(s source) bool { return s.form == wholeFile && hasManagerField(s.fields) })
+	for _, one := range f.sources {
+		isBesideOwn := own >= 0 && one.form == embedded
+		switch {
+		case hasServed && !one.served, isBesideOwn && one.file != f.sources[own].file:
+			overruled = append(overruled, one.file)
+			continue
+		case isBesideOwn:
+			one.form = wholeFile // so that they have to agree
+		}
+		chosen = append(chosen, one)
+	}
+	slices.SortStableFunc(chosen, func(left, right source) int {
+		return cmp.Or(cmp.Compare(left.form, right.form), cmp.Compare(left.file, right.file))
+	})
+	return chosen, overruled
+}
+
+// configuration merges the sources as the kubelet does. It is nil if there are none.
+func (f *Files) configuration() (config map[string]any, notes Notes, err error) {
+	sources, overruled := f.chooseSources()
+	var places []located[source]
+	for _, one := range sources {
+		places = append(places, located[source]{one, one.place()})
+		config = one.applyTo(config)
+		if one.form == commandLine {
+			notes.Assumed = append(notes.Assumed, "the flags in "+one.file)
+		} else if one.form == embedded {
+			notes.Assumed = append(notes.Assumed, "the settings in "+one.place())
+		}
+	}
+	if err := firstDifference("kubelet configurations", places, source.agreesWith); err != nil {
+		return nil, Notes{}, err
+	}
+	notes.Assumed = slices.Compact(notes.Assumed)
+	notes.completeReservation(config, sources)
+	overruled = append(overruled, notes.addMentions(f.mentions, config, sources)...)
+	overruled = slices.Compact(slices.Sorted(slices.Values(overruled)))
+	if len(overruled) > 0 {
+		names := overruled[0]
+		if len(overruled) > 1 {
+			names += fmt.Sprintf(" and %d more", len(overruled)-1)
+		}
+		notes.Assumed = append(notes.Assumed, "that the settings in "+names+" do not apply")
+	}
+	return config, notes, nil
+}
+
+// applyTo merges a source into a configuration. A flag replaces its whole field, except for the feature gates.
+func (s source) applyTo(config map[string]any) (merged map[string]any) {
+	if config == nil {
+		config = map[string]any{"kind": configKind}
+	}
+	if s.form == commandLine {
+		maps.DeleteFunc(config, func(name string, _ any) bool { return s.fields[name] != nil && name != "featureGates" })
+	}
+	// Both are JSON objects, so nothing here can fail.
+	base, _ := json.Marshal(config)
+	patch, _ := json.Marshal(s.fields)
+	text, _ := jsonpatch.MergePatch(base, patch)
+	_ = json.Unmarshal(text, &merged)
+	return merged
+}
+
+// addMentions records the fields that are named and unknown. It returns the other files over which a configuration wins.
+func (n *Notes) addMentions(mentions []mention, config map[string]any, sources []source) (overruled []string) {
+	isRecognized := hasManagerField(config) || slices.ContainsFunc(sources, func(s source) bool { return s.form == wholeFile })
+	for _, named := range mentions {
+		isUsed := slices.ContainsFunc(sources, func(s source) bool { return filepath.Clean(s.file) == filepath.Clean(named.file) })
+		if isRecognized && !isUsed {
+			overruled = append(overruled, named.file)
+			continue
+		}
+		for _, field := range named.fields {
+			if config[field] == nil {
+				n.addUnknown(named.file, field)
+			}
+		}
+	}
+	return overruled
+}
+
+func (n *Notes) addUnknown(file, field string) {
+	n.File = cmp.Or(n.File, file)
+	if !slices.Contains(n.Unknown, field) {
+		n.Unknown = append(n.Unknown, field)
+	}
+}
+
+// completeReservation handles a static policy whose reservation is in a configuration that was not given.
+func (n *Notes) completeReservation(config map[string]any, sources []source) {
+	if len(sources) == 0 || sources[0].provider == (provider{}) {
+		return
+	}
+	first := sources[0]
+	kube, _ := config["kubeReserved"].(map[string]any)
+	system, _ := config["systemReserved"].(map[string]any)
+	if config["memoryManagerPolicy"] == "Static" && kube["memory"] == nil && system["memory"] == nil {
+		n.addUnknown(first.file, "kubeReserved.memory")
+	}
+	switch {
+	case config["cpuManagerPolicy"] != "static", config["reservedSystemCPUs"] != nil, kube["cpu"] != nil, system["cpu"] != nil:
+		return
+	case first.provider.hasBase:
+		n.addUnknown(first.file, "reservedSystemCPUs")
+	default:
+		reserved := map[string]any{"cpu": "1"}
+		maps.Copy(reserved, kube)
+		config["kubeReserved"] = reserved
+		n.Reserves = true
+		n.Assumed = append(n.Assumed, "1 CPU reserved by "+first.provider.name)
+	}
+}

@@ -1,0 +1,265 @@
+package snapshot
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	policyv1 "k8s.io/api/policy/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/objectstream"
+	"github.com/noderes/kubectl-noderes/pkg/internal/records/inputs"
+)
+
+var (
+	// subjectKinds are the lists whose manifests are checked on their own.
+	subjectKinds = slices.Concat(templateKinds, []string{"Pod", "NodePool"})
+	// companionKinds configure the workloads of their namespace.
+	companionKinds = []string{"ConfigMap", "PodDisruptionBudget", "LimitRange", "ResourceQuota"}
+)
+
+// maxCompanionBytes bounds the memory for companions. A variant lacks those beyond it, like any other object that was not given.
+const maxCompanionBytes = 64 << 20
+
+type objectName struct{ kind, namespace, name string }
+
+// filedManifest is an object with the place that it was read from.
+type filedManifest struct {
+	objectCopy
+	file string
+	line int
+	json []byte
+}
+
+// manifestLog has every copy of the input's manifests, unless the input turns out to be of a cluster.
+type manifestLog struct {
+	subjects, companions map[objectName][]*filedManifest
+	companionBytes       int
+	closed               bool
+}
+
+// record notes an item, of which listKind is the list.
+func (l *manifestLog) record(file, listKind string, item objectstream.Item, state objectCopy) {
+	isRunning := listKind == "Pod" && state.isLive
+	if isRunning || listKind == "Node" {
+		*l = manifestLog{closed: true}
+	}
+	if l.closed || state.ofDump || item.Err != nil || item.Name == "" {
+		return
+	}
+	if l.subjects == nil {
+		l.subjects = map[objectName][]*filedManifest{}
+		l.companions = map[objectName][]*filedManifest{}
+	}
+	into := l.subjects
+	if slices.Contains(companionKinds, item.Kind) && l.companionBytes < maxCompanionBytes {
+		into = l.companions
+		l.companionBytes += len(item.JSON)
+	} else if !slices.Contains(subjectKinds, listKind) {
+		return
+	}
+	name := objectName{item.Kind, item.Namespace, item.Name}
+	object := prependMissingField(prependMissingField(item.JSON, "kind", item.Kind), "apiVersion", item.APIVersion)
+	into[name] = append(into[name], &filedManifest{objectCopy: state, file: file, line: item.Line, json: bytes.Clone(object)})
+}
+
+func sortedNames(copies map[objectName][]*filedManifest) []objectName {
+	return slices.SortedFunc(maps.Keys(copies), func(left, right objectName) int {
+		return cmp.Or(cmp.Compare(left.kind, right.kind), cmp.Compare(left.namespace, right.namespace), cmp.Compare(left.name, right.name))
+	})
+}
+
+func hasSharedName(copies map[objectName][]*filedManifest) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(copies)), func(named []*filedManifest) bool { return len(named) > 1 })
+}
+
+// addVariants stores each of the differing manifests of one name in a folder of its own.
+func (b *Builder) addVariants() error {
+	log := b.objects.manifests
+	b.objects.manifests = manifestLog{}
+	if !hasSharedName(log.subjects) && !hasSharedName(log.companions) {
+		return nil
+	}
+	companions := indexCompanions(log.companions)
+	var index []Variant
+	for _, name := range sortedNames(log.subjects) {
+		distinct := companions.distinctCopies(name.namespace, newestStates(log.subjects[name]))
+		if len(distinct) == 1 {
+			if !slices.ContainsFunc(companions.linkedTo(name.namespace, distinct[0].json), companion.hasDifferingCopies) {
+				continue
+			}
+			distinct[0].file = ""
+		}
+		for _, one := range distinct {
+			if err := b.addVariant(variantFolder(len(index)), one); err != nil {
+				return err
+			}
+			index = append(index, Variant{Kind: name.kind, Namespace: name.namespace, Name: name.name, File: one.file})
+		}
+	}
+	if len(index) == 0 {
+		return nil
+	}
+	data, _ := json.Marshal(index) // cannot fail
+	return b.Add(inputs.VariantsFile, data)
+}
+
+func (b *Builder) addVariant(folder string, objects filedManifest) error {
+	own := NewBuilder()
+	own.objects.manifests.closed = true
+	if _, err := own.AddObjects(bytes.NewReader(objects.json), objects.file, ""); err != nil {
+		return err
+	}
+	if _, err := own.addObjectLists(); err != nil {
+		return err
+	}
+	for name := range own.tree.tree.files {
+		data, err := own.tree.tree.ReadFile(name)
+		if err := cmp.Or(err, b.Add(folder+"/"+name, data)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// newestStates leaves one state of each live object.
+func newestStates(copies []*filedManifest) []*filedManifest {
+	newest := map[string]*filedManifest{}
+	for _, one := range copies {
+		if known := newest[one.uid]; one.isLive && (known == nil || !one.isOlderThan(known.objectCopy)) {
+			newest[one.uid] = one
+		}
+	}
+	return slices.DeleteFunc(copies, func(one *filedManifest) bool { return one.isLive && newest[one.uid] != one })
+}
+
+// companion has the copies of one object by their files and each folder above. It has nil for a place with differing copies.
+type companion map[string]*filedManifest
+
+func (c companion) hasDifferingCopies() bool { return c[""] == nil }
+
+// companionIndex finds companions by their namespace and a string that each of their workloads contains.
+type companionIndex map[[2]string][]companion
+
+func indexCompanions(all map[objectName][]*filedManifest) companionIndex {
+	index := companionIndex{}
+	for _, name := range sortedNames(all) {
+		byPlace := companion{}
+		words := map[string]bool{}
+		for _, one := range all[name] {
+			words[linkingWord(name, one.json)] = true
+			for _, place := range placesOf(one.file) {
+				if other, taken := byPlace[place]; !taken {
+					byPlace[place] = one
+				} else if other != nil && !bytes.Equal(other.json, one.json) {
+					byPlace[place] = nil
+				}
+			}
+		}
+		for word := range words {
+			key := [2]string{name.namespace, word}
+			index[key] = append(index[key], byPlace)
+		}
+	}
+	return index
+}
+
+// linkingWord returns a string that every workload contains to which a companion applies.
+func linkingWord(name objectName, object []byte) string {
+	if name.kind == "ConfigMap" {
+		return name.name
+	}
+	var budget policyv1.PodDisruptionBudget
+	if json.Unmarshal(object, &budget) != nil || budget.Spec.Selector == nil || len(budget.Spec.Selector.MatchLabels) == 0 {
+		return "containers"
+	}
+	return slices.Min(slices.Collect(maps.Values(budget.Spec.Selector.MatchLabels)))
+}
+
+// placesOf returns a file and the folders above it, the nearest first. The last is "".
+func placesOf(file string) (places []string) {
+	for place := filepath.Clean(file); ; place = filepath.Dir(place) {
+		places = append(places, place)
+		if place == filepath.Dir(place) {
+			return append(places, "")
+		}
+	}
+}
+
+// distinctCopies returns the copies that differ in themselves or in their companions. The JSON of each is followed by that of those.
+func (c companionIndex) distinctCopies(namespace string, copies []*filedManifest) (distinct []filedManifest) {
+	copiesIn := map[string]int{}
+	for _, one := range copies {
+		for _, place := range placesOf(one.file) {
+			copiesIn[place]++
+		}
+	}
+	seen := map[string]bool{}
+	inFile := map[string]int{}
+	for _, one := range copies {
+		whole := *one
+		whole.json = withSortedKeys(one.json)
+		for _, candidate := range c.linkedTo(namespace, one.json) {
+			whole.json = append(whole.json, candidate.nearestTo(placesOf(one.file), copiesIn)...)
+		}
+		if !seen[string(whole.json)] {
+			seen[string(whole.json)] = true
+			inFile[whole.file]++
+			distinct = append(distinct, whole)
+		}
+	}
+	for i, one := range distinct {
+		if inFile[one.file] > 1 {
+			distinct[i].file += ":" + strconv.Itoa(one.line)
+		}
+	}
+	return distinct
+}
+
+// linkedTo returns the companions that may apply to a workload.
+func (c companionIndex) linkedTo(namespace string, workload []byte) (linked []companion) {
+	if len(c) == 0 {
+		return nil
+	}
+	for _, word := range slices.Compact(slices.Sorted(strings.SplitSeq(string(workload), `"`))) {
+		linked = append(linked, c[[2]string{namespace, word}]...)
+	}
+	return linked
+}
+
+// nearestTo returns the JSON of the copy nearest to a workload, unless that is ambiguous, or nearer to another workload of the same name.
+// copiesIn counts those workloads by place.
+func (c companion) nearestTo(places []string, copiesIn map[string]int) []byte {
+	for _, place := range places {
+		one := c[place]
+		if one == nil {
+			continue
+		}
+		ownPlaces := placesOf(one.file)
+		if i := slices.IndexFunc(ownPlaces, func(own string) bool { return copiesIn[own] > 0 }); ownPlaces[i] == place {
+			return one.json
+		}
+	}
+	return nil
+}
+
+func withSortedKeys(object []byte) []byte {
+	decoder := json.NewDecoder(bytes.NewReader(object))
+	decoder.UseNumber()
+	var value any
+	_ = decoder.Decode(&value) // its list has decoded it before
+	sorted, _ := json.Marshal(value)
+	return sorted
+}
+
+// HasCluster reports whether [Builder.AddObjects] has read a node or a live pod.
+func (b *Builder) HasCluster() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.objects.manifests.closed
+}

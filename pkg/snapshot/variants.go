@@ -1,0 +1,75 @@
+package snapshot
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"strconv"
+	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/records/inputs"
+)
+
+// Variant is one of several differing manifests with the same name, such as those of two environments.
+type Variant struct {
+	Kind      string `json:"kind"`
+	Namespace string `json:"namespace,omitempty"`
+	Name      string `json:"name"`
+	// File is the file or kustomization that has it. It is empty if only the objects that configure it share their names.
+	File string `json:"file"`
+	// Snapshot has only this manifest, and the objects that configure it.
+	Snapshot *Snapshot `json:"-"`
+}
+
+// Variants returns the differing manifests that share a name. The snapshot's own lists have only one of each name.
+func (s *Snapshot) Variants() ([]Variant, error) {
+	type result struct {
+		variants []Variant
+		err      error
+	}
+	read, _ := s.Derived(inputs.VariantsFile, func() any {
+		variants, err := s.readVariants()
+		return result{variants, err}
+	}).(result)
+	return read.variants, read.err
+}
+
+func (s *Snapshot) readVariants() (variants []Variant, err error) {
+	index, err := s.read(inputs.VariantsFile)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, nil
+	case bytes.Count(index, []byte(",")) > maxListCommas:
+		err = ErrTooManyEntries
+	case err == nil:
+		err = json.Unmarshal(index, &variants)
+	}
+	for i := 0; err == nil && i < len(variants); i++ {
+		variants[i].Snapshot, err = s.openVariant(variantFolder(i))
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", inputs.VariantsFile, harmless(err))
+	}
+	return variants, nil
+}
+
+func variantFolder(index int) string { return inputs.VariantsFolder + "/" + strconv.Itoa(index) }
+
+func (s *Snapshot) openVariant(folder string) (*Snapshot, error) {
+	names, err := s.listBelow(folder)
+	if err != nil {
+		return nil, err
+	}
+	builder := NewBuilder()
+	for _, name := range names {
+		data, err := s.read(name)
+		if err := cmp.Or(err, builder.Add(strings.TrimPrefix(name, folder+"/"), data)); err != nil {
+			return nil, err
+		}
+	}
+	builder.Gap(Gap{Path: ".", Reason: ReasonNotCollected, Detail: "the input has only manifests"})
+	return builder.Build(s.manifest)
+}
