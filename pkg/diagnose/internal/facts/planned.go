@@ -102,9 +102,10 @@ func (n *Node) UnknownSettings() error {
 	notes := n.SettingsNotes()
 	unknown := notes.Unknown
 	for _, setting := range n.Supposed {
-		reservesCPU := strings.HasSuffix(setting.Field, "Reserved.cpu")
+		name := setting.Field + "." + setting.Key
+		reservesCPU := strings.HasSuffix(name, "Reserved.cpu")
 		unknown = slices.DeleteFunc(unknown, func(field string) bool {
-			return strings.HasPrefix(setting.Field+".", field+".") || (reservesCPU && field == "reservedSystemCPUs")
+			return field == setting.Field || field == name || (reservesCPU && field == "reservedSystemCPUs")
 		})
 	}
 	if len(unknown) == 0 {

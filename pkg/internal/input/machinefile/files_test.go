@@ -88,8 +88,7 @@ func TestErrorsNameFileAndLine(t *testing.T) {
 
 func TestOtherTextsAreLeftAlone(t *testing.T) {
 	for _, text := range []string{
-		"data:\n  kubelet: |\n    kind: KubeletConfiguration\n    cpuManagerPolicy: static\nkind: ConfigMap\n",
-		"kubelet:\n  cpuManagerPolicy: static\n",
+		"kind: Pod\nspec:\n  nodeSelector: {cpuManagerPolicy: static}\n",
 		"# CPU, memory and disk\nkind: Pod\n",
 	} {
 		if rest, found := new(Files).Extract("", []byte(text)); found || string(rest) != text {

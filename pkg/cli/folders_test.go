@@ -1,0 +1,198 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// repoFiles has the text of each file by its path.
+type repoFiles map[string]string
+
+func (r repoFiles) write(tb testing.TB) string {
+	tb.Helper()
+	root := tb.TempDir()
+	for name, text := range r {
+		file := filepath.Join(root, name)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o700), os.WriteFile(file, []byte(text), 0o600)); err != nil {
+			tb.Fatal(err)
+		}
+	}
+	return root
+}
+
+func deploymentWith(name, limit, fields string) string {
+	return fmt.Sprintf("apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: %s}\nspec:\n  template:\n    spec:\n"+
+		"      containers:\n      - {name: app, resources: {limits: {memory: %s}}, %s}\n", name, limit, fields)
+}
+
+// javaDeployment has a heap of 1Gi.
+func javaDeployment(name, limit string) string {
+	return deploymentWith(name, limit, "image: eclipse-temurin, env: [{name: JAVA_TOOL_OPTIONS, value: -Xmx1g}]")
+}
+
+func overlayFiles(name, overlay, limit string) repoFiles {
+	return repoFiles{
+		"base/app.yaml": javaDeployment(name, "6Gi"), "base/kustomization.yaml": "resources: [app.yaml]",
+		overlay + "/size.yaml": deploymentWith(name, limit, ""), overlay + "/kustomization.yaml": "resources: [../base]\npatches: [{path: size.yaml}]",
+	}
+}
+
+// randomRepository has one workload with the limit, among sound ones and other files.
+func randomRepository(random *rand.Rand, name, limit string) repoFiles {
+	const kubelet = "kind: KubeletConfiguration\n"
+	here := []string{"dev", "staging", "secrets"}[random.IntN(3)]
+	subject := javaDeployment(name, limit)
+	twin := javaDeployment(name, "6Gi")
+	layouts := []repoFiles{
+		{name + "/app.yml": subject},
+		{here + ".yaml": subject + "---\n" + twin},
+		{here + "/omitted.yaml": subject, here + "/app.yaml": twin, here + "/kustomization.yaml": "resources: [app.yaml]"},
+		{here + "/app.yaml": subject, here + "/kustomization.yaml": "resources: [app.yaml, missing.yaml]"},
+		{here + "/patch.yaml": subject, here + "/kustomization.yaml": "resources: [https://example.invalid/base]\npatches: [{path: patch.yaml}]"},
+		overlayFiles(name, here, limit),
+	}
+	files := layouts[random.IntN(len(layouts))]
+	for _, neighbor := range []repoFiles{
+		{"prod/app.yaml": twin},
+		overlayFiles(name, "qa", "5Gi"),
+		{"pools/a.yaml": kubelet + "maxPods: 58", "pools/b.yaml": kubelet + "maxPods: {{ pods }"},
+		{"pools/50.conf": kubelet + "cpuManagerPolicy: static"},
+		{"lscpu.txt": "# CPU,Core,Socket\n0,0,0\n1,"},
+		{"chart/Chart.yaml": "name: x", "chart/templates/app.yaml": "{{ if .Values.on }}\nkind: Deployment\n{{ end }}"},
+		{"package.json": `{"name": "web"}`, "README.md": "Set cpuManagerPolicy."},
+	} {
+		if random.IntN(3) == 0 {
+			maps.Copy(files, neighbor)
+		}
+	}
+	return files
+}
+
+func TestLayoutChangesNoVerdict(t *testing.T) {
+	for seed := range uint64(60) {
+		for limit, want := range map[string]int{"4Gi": ExitReport, "768Mi": ExitFinding} {
+			random := rand.New(rand.NewPCG(seed, 0))
+			name := []string{"ledger", "token-service"}[random.IntN(2)]
+			files := randomRepository(random, name, limit)
+			root := files.write(t)
+			for _, command := range []string{"scan", "explain"} {
+				out, errOut, status := runWithInput(t, "", command, "--fail-on=warning", "-f", root)
+				if status != want || (want == ExitFinding && !strings.Contains(out, name)) {
+					t.Fatalf("seed %d, %s of %q: status %d, want %d\n%s%s", seed, command, files, status, want, out, errOut)
+				}
+			}
+		}
+	}
+}
+
+func TestEachManifestOfOneNameIsChecked(t *testing.T) {
+	const (
+		pod  = "apiVersion: v1\nkind: Pod\nmetadata: {name: api}\nspec: {containers: [{name: app, resources: {limits: {memory: %s}}}]}"
+		pool = "apiVersion: karpenter.sh/v1\nkind: NodePool\nmetadata: {name: api}\nspec: {template: {spec: {}}, disruption: {budgets: [{nodes: '%s'}]}}"
+	)
+	configured := deploymentWith("api", "1Gi", "image: eclipse-temurin, envFrom: [{configMapRef: {name: jvm}}]") +
+		"---\napiVersion: v1\nkind: ConfigMap\nmetadata: {name: jvm}\ndata: {JAVA_TOOL_OPTIONS: -Xmx%s}"
+	for text, values := range map[string][2]string{javaDeployment("api", "%s"): {"512Mi", "4Gi"}, pod: {"512m", "1Gi"}, pool: {"0", "10%"}, configured: {"2g", "256m"}} {
+		root := repoFiles{"faulty.yaml": fmt.Sprintf(text, values[0]), "sound.yaml": fmt.Sprintf(text, values[1])}.write(t)
+		faulty := filepath.Join(root, "faulty.yaml")
+		sound := filepath.Join(root, "sound.yaml")
+		html, _ := run(t, ExitReport, "scan", "-f", root, "-o", "html")
+		for _, from := range [][]string{{"-f", root}, {"-f", faulty, "-f", sound}, {"-f", sound, "-f", faulty, "-f", root}, {"-f", textFile(t, html)}} {
+			if rows := simulated(t, append([]string{"scan"}, from...)...).Scan.Rows; len(rows) != 1 || rows[0].Subject.File != faulty {
+				t.Errorf("%v in %v: rows %+v", values, from, rows)
+			}
+			if out, _ := run(t, ExitFinding, append([]string{"explain", "--fail-on=warning"}, from...)...); !strings.Contains(out, "faulty.yaml") {
+				t.Errorf("%v in %v: the file is not named:\n%s", values, from, out)
+			}
+		}
+	}
+}
+
+func TestManifestsOfOneNameHaveOneSeriesAndNoPatch(t *testing.T) {
+	root := repoFiles{"a.yaml": javaDeployment("api", "512Mi"), "b.yaml": javaDeployment("api", "768Mi")}.write(t)
+	if out, _ := run(t, ExitReport, "scan", "-f", root, "-o", "prometheus"); strings.Count(out, "noderes_cause_pods{") != 1 {
+		t.Error(out)
+	}
+	for _, format := range []string{"patch", "kustomize"} {
+		if out, _ := run(t, ExitReport, "explain", "-f", root, "-o", format); strings.Count(out, "# ") != 2 || strings.Count(out, "\n") != 2 {
+			t.Errorf("want only a comment for each file:\n%s", out)
+		}
+	}
+}
+
+func TestFilesThatAreNotReadAreListed(t *testing.T) {
+	faulty := javaDeployment("api", "512Mi")
+	root := repoFiles{
+		"outside/app.yaml": faulty, "outside/kustomization.yaml": "resources: [app.yaml]",
+		"repo/app.yaml": javaDeployment("web", "4Gi"), "repo/keys.yaml": faulty,
+		"repo/kustomization.yaml":         "resources: [app.yaml]\nsecretGenerator: [{name: keys, files: [k=keys.yaml], envs: [absent.env]}]",
+		"repo/escapes/kustomization.yaml": "resources: [../../outside/app.yaml]",
+		"repo/linked/kustomization.yaml":  "resources: [../link]",
+		"repo/a/b/c/d/deep.yaml":          faulty, "repo/.k8s/app.yaml": faulty, "repo/app.yaml.j2": faulty,
+		"repo/broken.yaml": faulty + "\t}", "repo/chart/Chart.yaml": "name: x",
+		"repo/secret.yaml": "kind: Secret\nstringData: {password: *hunter2}", "repo/.github/ci.yaml": "on: push", "repo/package.json": "{}",
+	}.write(t) + "/repo/"
+	if err := os.Symlink("../outside", root+"link"); err != nil {
+		t.Fatal(err)
+	}
+	var got []string
+	for _, unread := range simulated(t, "scan", "--fail-on=warning", "-f", root).Scan.NotRead {
+		got = append(got, strings.TrimPrefix(unread.File, root))
+	}
+	want := []string{".k8s/app.yaml", "a/b/c/d/deep.yaml", "app.yaml.j2", "broken.yaml", "chart", "escapes/kustomization.yaml", "link", "linked/kustomization.yaml"}
+	if slices.Sort(got); !slices.Equal(got, want) {
+		t.Errorf("not read: %q, want %q", got, want)
+	}
+	for _, command := range []string{"scan", "explain"} {
+		for _, format := range []string{"text", "wide", "markdown", "html"} {
+			if out, errOut := run(t, ExitReport, command, "-f", root, "-o", format); !strings.Contains(out, "8 files") || strings.Contains(out+errOut, "hunter2") {
+				t.Errorf("%s -o %s: %.2000s%s", command, format, out, errOut)
+			}
+		}
+	}
+}
+
+func TestUnreadSettingsGetNoDefault(t *testing.T) {
+	pods := "-f=" + textFile(t, "spec: {containers: [{name: a, resources: {limits: {cpu: 2, memory: 1Gi}}}]}")
+	toml := "--from=" + textFile(t, "[settings.kubernetes]\ncpu-manager-policy = \"static\"\n")
+	for _, command := range []string{"placement", "whatif"} {
+		args := []string{command, pods, "--fail-on=warning", "--from=" + exampleMachine + "lscpu.txt"}
+		for _, settings := range []string{toml, "-f=" + exampleMachine + "kubelet.yaml"} {
+			if out, _ := run(t, ExitError, append(args, settings)...); !strings.Contains(out, "/proxy/configz") {
+				t.Error(out)
+			}
+		}
+		run(t, ExitReport, append(args, toml, "--set=cpuManagerPolicy=static,reservedSystemCPUs=0,16")...)
+		run(t, ExitReport, append(args, toml, "--from="+exampleMachine+"kubelet.yaml")...)
+	}
+}
+
+func TestTextGetsAnAnswerOrOneCommand(t *testing.T) {
+	const (
+		klog     = "E0302 10:15:07.412233    1822 kubelet.go:2320] "
+		smt      = klog + `"Failed to admit pod" pod="shop/api" err="SMT Alignment Error: requested 3 cpus not multiple cpus per core = 2"` + "\n"
+		wholePod = "-o yaml | kubectl noderes explain -f -"
+	)
+	for text, want := range map[string]string{
+		"nr_periods 10\nnr_throttled 4\n":                   "kubectl noderes explain pod POD",
+		"resources:\n  limits:\n    cpu: 200m\n":            "kubectl noderes explain pod POD",
+		"Karpenter: why: no consolidation?":                 "collect nodepools",
+		klog + "node a cannot be removed\n":                 "collect nodepools",
+		"Waited for 1s due to client-side throttling":       wholePod,
+		"api-0   0/1   UnexpectedAdmissionError   0   1m\n": wholePod,
+		"api-0   0/1   OutOfcpu   0   1m\n":                 "OutOfcpu",
+		smt:                                                 "SMTAlignmentError",
+		"```\n" + smt + "```\n```\napiVersion: v1\nkind: Pod\nmetadata: {name: api}\nspec: {containers: [{name: a}]}\n```\n": "SMTAlignmentError",
+	} {
+		if out, errOut, _ := runWithInput(t, text, "explain", "-f", "-"); !strings.Contains(out+errOut, want) || strings.Contains(errOut, "yaml:") {
+			t.Errorf("%q: want %s, got\n%s%s", text, want, out, errOut)
+		}
+	}
+}
