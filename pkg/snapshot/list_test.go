@@ -139,7 +139,7 @@ func TestListLargerThanAFile(t *testing.T) {
 	if _, err := b.AddObjects(strings.NewReader(`{"metadata":{"name":"a"}}`), "a", "Pod"); err != nil {
 		t.Fatal(err)
 	}
-	b.objects.lists["Pod"].items = make([]byte, MaxFileBytes)
+	b.objects.lists["Pod"].size = MaxFileBytes
 	if _, err := b.AddObjects(strings.NewReader(`{"metadata":{"name":"b"}}`), "b", "Pod"); err != nil {
 		t.Fatal(err)
 	}

@@ -15,6 +15,8 @@ import (
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/cli/internal/fileset"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/unwrap"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/inputs"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -222,11 +224,14 @@ func (r *reading) addManifests(in io.Reader, name string, start []byte) (snapsho
 	if i := slices.IndexFunc(found, fileset.IsRelease); i >= 0 {
 		r.addUnread(name, "its "+found[i]+" is not rendered")
 	}
-	if slices.ContainsFunc(found, isWorkloadKind) && !bytes.Contains(start, []byte("resourceVersion")) && !bytes.Contains(start, []byte("status")) {
+	isOfCluster := added.Kept["Pod"]+added.Kept["Node"] > 0 || unwrap.FindNear(serverField(), start, "resourceVersion", "uid") != nil
+	if slices.ContainsFunc(found, isWorkloadKind) && !isOfCluster {
 		r.manifests = append(r.manifests, name)
 	}
 	return added, err
 }
+
+var serverField = lazyregexp.New(`\b(?:resourceVersion|uid)"?:`)
 
 // isWorkloadKind reports whether the objects that a builder counts under a kind have a pod template.
 func isWorkloadKind(kind string) bool {

@@ -6,14 +6,18 @@ import (
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
+	"github.com/noderes/kubectl-noderes/pkg/internal/records/inputs"
 )
 
 func TestUncheckedManifestIsNamed(t *testing.T) {
 	const folder = "../../testdata/own-files/"
 	for other, want := range map[string]bool{"pod.yaml": true, "cluster.json": true, "nodepool.yaml": false} {
-		_, summary, err := OpenAll([]string{folder + "deploy.yaml", folder + other}, nil, time.Time{})
-		if named := strings.Contains(strings.Join(summary.Notes, " "), "deploy.yaml"); err != nil || named != want {
-			t.Errorf("beside %s: notes %q, error %v", other, summary.Notes, err)
+		s, _, err := OpenAll([]string{folder + "deploy.yaml", folder + other}, nil, time.Time{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if unread, _ := s.File(inputs.UnreadFile); strings.Contains(string(unread), "deploy.yaml") != want {
+			t.Errorf("beside %s: not read: %s", other, unread)
 		}
 	}
 }
