@@ -41,6 +41,7 @@ spec:
     expression: >-
       object.spec.restartPolicy == 'Never' && object.spec.?activeDeadlineSeconds.orValue(301) <= 300 &&
       has(variables.container.command) && size(variables.container.command) == 2 && variables.container.command[0] == 'sleep' &&
+      variables.container.command[1].matches('^([12]?[0-9]?[0-9]|300)$') && object.spec.?terminationGracePeriodSeconds.orValue(30) == 0 &&
       !has(variables.container.args) && !has(variables.container.lifecycle) && !has(variables.container.startupProbe) &&
       !has(variables.container.livenessProbe) && !has(variables.container.readinessProbe)
   - message: the debug pod has no host namespace, port, token, Secret or device
@@ -60,6 +61,7 @@ spec:
       variables.podSecurity.?seccompProfile.?type.orValue('') == 'RuntimeDefault' &&
       variables.podSecurity.?seLinuxOptions.?type.orValue('spc_t') == 'spc_t' &&
       !has(variables.podSecurity.appArmorProfile) && !has(variables.podSecurity.sysctls) &&
+      !has(variables.podSecurity.supplementalGroups) && !has(variables.podSecurity.fsGroup) &&
       !has(variables.security.runAsUser) && !has(variables.security.runAsGroup) && !has(variables.security.procMount) &&
       !has(variables.security.seccompProfile) && !has(variables.security.seLinuxOptions) && !has(variables.security.appArmorProfile) &&
       object.spec.?os.?name.orValue('') == 'linux'
@@ -70,6 +72,7 @@ spec:
           ? volume.hostPath.path in ['/proc', '/sys/bus', '/sys/devices', '/sys/devices/system', '/sys/fs/cgroup', '/sys/kernel/mm']
           : volume.hostPath.type == 'File' && (
             volume.hostPath.path == '/var/lib/kubelet/device-plugins/kubelet_internal_checkpoint' ||
+            !volume.hostPath.path.matches('^(/var)?/tmp/|^/dev/') &&
             volume.hostPath.path.matches('^' + variables.kubeletDirectory + '/(cpu|memory)_manager_state$'))))
   - message: hostPath volumes are mounted whole and read-only, below /host
     expression: >-
@@ -83,6 +86,13 @@ spec:
       dyn(variables.container.resources).limits.all(name, name in ['cpu', 'memory']) &&
       !quantity(dyn(variables.container.resources).limits.cpu).isGreaterThan(quantity('900m')) &&
       !quantity(dyn(variables.container.resources).limits.memory).isGreaterThan(quantity('64Mi'))
+  # The scheduler preempts for any higher priority, and a kubelet evicts for a system-critical one.
+  - message: the debug pod names its node, requests only CPU and memory, and requests nothing with a critical priority class
+    expression: >-
+      object.spec.?nodeName.orValue('') != '' &&
+      dyn(variables.container.resources).requests.all(name, name in ['cpu', 'memory'] && (
+        object.spec.?priority.orValue(0) < 2000000000 ||
+        !quantity(dyn(variables.container.resources).requests[name]).isGreaterThan(quantity('0'))))
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -101,7 +101,7 @@ func leadsWithUnmeasured(s report.Scan) bool {
 // more such pods than pods with a reported problem.
 func Unmeasured(s report.Scan) string {
 	if s.Manifests > 0 && s.Pods.Total == 0 {
-		return fmt.Sprintf("Only the spec was checked for %s: not usage, throttling, node fit, injected containers, or settings in images and ConfigMaps.", countOf(s.Manifests, "manifest"))
+		return fmt.Sprintf("Only the spec was checked for %s: not usage, throttling, node fit, injected containers, or settings outside the input.", countOf(s.Manifests, "manifest"))
 	}
 	if s.Pods.Total-s.Pods.Measured <= s.Pods.Hurt-s.Pods.Uncreated {
 		return ""

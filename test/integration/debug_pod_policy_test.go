@@ -113,7 +113,7 @@ func applyDebugPodManifest(t *testing.T) {
 func debugPodForms() (pods []*corev1.Pod) {
 	metadata := &nodepod.Metadata{Labels: map[string]string{"team": "sre"}, Annotations: map[string]string{"ticket": "1"}}
 	options := []nodepod.Options{{}, {PullSecret: "mirror", PullPolicy: corev1.PullAlways, Metadata: metadata}, {PriorityClass: "system-node-critical"}}
-	runs := []nodepod.Run{{Life: time.Hour}, {AsksNothing: true}, {ExtraMilliCPU: 64000}, {SELinuxType: "spc_t"}}
+	runs := []nodepod.Run{{Life: time.Hour}, {Life: 45 * time.Second}, {Life: 299 * time.Second}, {AsksNothing: true}, {ExtraMilliCPU: 64000}, {SELinuxType: "spc_t"}}
 	kubelets := []nodepod.Kubelet{
 		{}, {Devices: true}, {Without: nodepod.Kubelet{}.Files()},
 		{Dir: "/var/lib/k0s/kubelet"}, {Dir: "/var/snap/microk8s/common/var/lib/kubelet"}, {Dir: "/data/kubelet", Devices: true},
@@ -145,15 +145,28 @@ var otherPods = map[string]func(*corev1.PodSpec){
 	"a writable mount": func(spec *corev1.PodSpec) {
 		spec.Containers[0].VolumeMounts[0] = corev1.VolumeMount{Name: spec.Volumes[0].Name, MountPath: "/host/proc"}
 	},
-	"another capability":  func(spec *corev1.PodSpec) { spec.Containers[0].SecurityContext.Capabilities.Add[0] = "SYS_PTRACE" },
-	"another user":        func(spec *corev1.PodSpec) { spec.Containers[0].SecurityContext.RunAsUser = new(int64(1000)) },
-	"no security context": func(spec *corev1.PodSpec) { spec.Containers[0].SecurityContext = nil },
-	"no seccomp profile":  func(spec *corev1.PodSpec) { spec.SecurityContext.SeccompProfile = nil },
-	"hostPID":             func(spec *corev1.PodSpec) { spec.HostPID = true },
-	"hostNetwork":         func(spec *corev1.PodSpec) { spec.HostNetwork = true },
-	"a token":             func(spec *corev1.PodSpec) { spec.AutomountServiceAccountToken = nil },
-	"no deadline":         func(spec *corev1.PodSpec) { spec.ActiveDeadlineSeconds = nil },
-	"more memory":         func(spec *corev1.PodSpec) { spec.Containers[0].Resources.Limits["memory"] = resource.MustParse("1Gi") },
+	"another capability":                   func(spec *corev1.PodSpec) { spec.Containers[0].SecurityContext.Capabilities.Add[0] = "SYS_PTRACE" },
+	"another user":                         func(spec *corev1.PodSpec) { spec.Containers[0].SecurityContext.RunAsUser = new(int64(1000)) },
+	"no security context":                  func(spec *corev1.PodSpec) { spec.Containers[0].SecurityContext = nil },
+	"no seccomp profile":                   func(spec *corev1.PodSpec) { spec.SecurityContext.SeccompProfile = nil },
+	"hostPID":                              func(spec *corev1.PodSpec) { spec.HostPID = true },
+	"hostNetwork":                          func(spec *corev1.PodSpec) { spec.HostNetwork = true },
+	"a token":                              func(spec *corev1.PodSpec) { spec.AutomountServiceAccountToken = nil },
+	"no deadline":                          func(spec *corev1.PodSpec) { spec.ActiveDeadlineSeconds = nil },
+	"more memory":                          func(spec *corev1.PodSpec) { spec.Containers[0].Resources.Limits["memory"] = resource.MustParse("1Gi") },
+	"a longer sleep":                       func(spec *corev1.PodSpec) { spec.Containers[0].Command[1] = "301" },
+	"a sleep in days":                      func(spec *corev1.PodSpec) { spec.Containers[0].Command[1] = "1d" },
+	"a grace period":                       func(spec *corev1.PodSpec) { spec.TerminationGracePeriodSeconds = nil },
+	"no node":                              func(spec *corev1.PodSpec) { spec.NodeName = "" },
+	"another group":                        func(spec *corev1.PodSpec) { spec.SecurityContext.SupplementalGroups = []int64{6} },
+	"a node-critical pod with requests":    func(spec *corev1.PodSpec) { spec.PriorityClassName = "system-node-critical" },
+	"a cluster-critical pod with requests": func(spec *corev1.PodSpec) { spec.PriorityClassName = "system-cluster-critical" },
+	"a request for storage": func(spec *corev1.PodSpec) {
+		spec.Containers[0].Resources.Requests["ephemeral-storage"] = resource.MustParse("80Gi")
+	},
+	"a kubelet in /tmp": func(spec *corev1.PodSpec) {
+		spec.Volumes[len(spec.Volumes)-1].HostPath.Path = "/tmp/kubelet/cpu_manager_state"
+	},
 	"an init container": func(spec *corev1.PodSpec) {
 		spec.InitContainers = []corev1.Container{{Name: "more", Image: nodepod.DefaultImage}}
 	},

@@ -39,7 +39,7 @@ func Refusal(o Options, code int, message string) string {
 	case strings.Contains(lower, "exceeded quota"), strings.Contains(lower, "must specify limits"), strings.Contains(lower, "failed quota"), strings.Contains(lower, "status unknown for quota"):
 		return fmt.Sprintf("try another --node-pod-namespace: a ResourceQuota of namespace %s rejects the debug pod (%s)", o.Namespace, short(message))
 	case strings.Contains(lower, "admission webhook"), strings.Contains(lower, "validatingadmissionpolicy"):
-		return fmt.Sprintf("%s: an admission policy rejects the debug pod (%s)", adviceOnPolicy(o, message), short(message))
+		return fmt.Sprintf("%s: an admission policy rejects the debug pod (%s)", adviceOnPolicy(o, message), short(policyFiller().ReplaceAllString(message, "")))
 	case strings.Contains(lower, "limitrange"), strings.Contains(lower, "usage per container"), strings.Contains(lower, "usage per pod"):
 		return fmt.Sprintf("try another --node-pod-namespace: a LimitRange of namespace %s rejects the debug pod (%s)", o.Namespace, short(message))
 	case strings.Contains(message, failedWebhook):

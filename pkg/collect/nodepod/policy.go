@@ -9,6 +9,9 @@ import (
 // policyPreamble ends where the API server starts to quote a policy. The names of webhooks and bindings say little about the rule.
 var policyPreamble = lazyregexp.New(`^.*?denied (?:the )?request:?`)
 
+// policyFiller matches the parts of a denial that would leave no room for the policy's own message, such as the image that it allows.
+var policyFiller = lazyregexp.New(`^pods "[^"]*" is forbidden: | with binding '[^']*'`)
+
 const exemptNamespaceAdvice = "try --node-pod-namespace with an exempt namespace"
 
 // policyAdvice maps an admission policy's message to a workaround. The first match wins, and host mounts come first because only

@@ -79,3 +79,11 @@ func CutFlag(help string) (missing, flag string) {
 	trailingRemark := m[3]
 	return missing + trailingRemark, flag
 }
+
+// A bundle has only the text that tells these two apart: the debug pod was refused or did not start, or RBAC does not allow one.
+var (
+	debugPodRefusal      = lazyregexp.New(`--node-pod-|(?:rejects|admits|terminated|evicted|capacity for) the debug pod|^the node cannot start the `)
+	missingPodPermission = lazyregexp.New(`^needs \w+ pods`)
+)
+
+func (a Advice) isDebugPodRefusal() bool { return debugPodRefusal().MatchString(a.Text) }

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/noderes/kubectl-noderes/pkg/collect/nodepod"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -23,6 +24,28 @@ func TestAdviceFor(t *testing.T) {
 		g := New("nodes/n1/root/sys/fs/cgroup", report.FailureRefused, detail, "the cause", "the debug pod")
 		if got := AdviceFor(report.ContainerMemoryLimitOOM, []report.Gap{g}); got != want {
 			t.Errorf("%q: got %+v, want %+v", detail, got, want)
+		}
+	}
+}
+
+func TestRefusedDebugPodLeadsOverExec(t *testing.T) {
+	const exec = "needs create pods/exec in namespace shop"
+	options := nodepod.Options{Namespace: "noderes"}
+	for message, leads := range map[string]bool{
+		"ValidatingAdmissionPolicy 'images' denied request: the image must be busybox": true,
+		"violates PodSecurity baseline": true,
+		"exceeded quota":                true,
+		"unable to validate against any security context constraint": true,
+		"GKE Warden rejected the request":                            false,
+		"pods is forbidden":                                          false,
+	} {
+		refusal := nodepod.Refusal(options, 403, message)
+		got := AdviceFor(report.EvidenceMissing, []report.Gap{
+			New("nodes/n1/root/sys/fs/cgroup", report.FailureForbidden, refusal, "the cause", "the debug pod"),
+			New("nodes/n1/root/sys/fs/cgroup/kubepods/pod1/app/cpu.stat", report.FailureForbidden, exec, "throttling", ""),
+		})
+		if strings.Contains(got.Text, refusal) != leads || strings.Contains(got.Text, exec) == leads {
+			t.Errorf("%s: %s", message, got.Text)
 		}
 	}
 }

@@ -36,7 +36,9 @@ func AdviceFor(code report.Code, gaps []report.Gap) Advice {
 	// Without a debug pod, prefer a permission that a namespace user can get. It supplies only usage data, so it wins only if the answer
 	// reads usage, or if the best option supplies nothing that the answer reads either.
 	usageIsAsUseful := !suppliesNeeded || slices.Contains(needed, report.SourceMetricsAPI)
-	if permissionAdvice := leastPrivilegeAdvice(typed); noDebugPod && usageIsAsUseful && permissionAdvice.Text != "" {
+	// A user who may create the debug pod needs no further permission, only the remedy for its refusal.
+	wantsPermission := noDebugPod && usageIsAsUseful && !best.advice.isDebugPodRefusal()
+	if permissionAdvice := leastPrivilegeAdvice(typed); wantsPermission && permissionAdvice.Text != "" {
 		permissionAdvice.Needed = suppliesNeeded
 		return permissionAdvice
 	}
@@ -56,7 +58,8 @@ func (o *accessOption) describe(noDebugPod bool) Advice {
 	if advice.Needed {
 		names = o.needed
 	}
-	if noDebugPod && o.enablesDebugPod && advice.Flag == "" { // only the text says how to get the debug pod, so it must not be cut
+	aboutDebugPod := (noDebugPod && o.enablesDebugPod) || advice.isDebugPodRefusal()
+	if aboutDebugPod && advice.Flag == "" { // only the text says how to get the debug pod, so it must not be cut
 		advice.Action = trimServerMessage(advice.Text)
 	}
 	return advice.withSources(strings.Join(names[:min(len(names), maxNames)], ", "))
@@ -146,7 +149,11 @@ func leastPrivilegeAdvice(gaps []report.Gap) Advice {
 	}{{report.SourceMetricsAPI, "usage"}, {report.SourceCgroupFile, "cgroup stats"}} {
 		for _, g := range gaps {
 			if g.Source == candidate.source && g.Failure == report.FailureForbidden && g.Detail != "" {
-				return parseAdvice(g.Detail).withSources(candidate.name)
+				advice := parseAdvice(g.Detail).withSources(candidate.name)
+				if g.Source == report.SourceCgroupFile && slices.ContainsFunc(gaps, lacksDebugPodPermission) {
+					advice.Why = "RBAC denies the debug pod; set --node-pod-namespace if another namespace allows it. An exec " + advice.Why
+				}
+				return advice
 			}
 		}
 	}
@@ -183,4 +190,8 @@ func canBeClosed(g report.Gap) bool {
 func needsPrivileged(g report.Gap) bool {
 	hasReadError := g.Failure == report.FailureUnreadable && g.Detail != ""
 	return g.Access == report.AccessPrivileged && g.Failure != report.FailureTimeout && !hasReadError
+}
+
+func lacksDebugPodPermission(g report.Gap) bool {
+	return g.Source == report.SourceCgroupTree && g.Failure == report.FailureForbidden && missingPodPermission().MatchString(g.Detail)
 }

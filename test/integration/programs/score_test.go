@@ -97,13 +97,23 @@ func TestTargets(t *testing.T) {
 		"none that still":   {verified: []comparison{{stillFailing, stateFixed}}},
 		"every leak":        {verified: []comparison{{leaking, stateTooEarly}}},
 		"that was lowered":  {verified: []comparison{{lowered, stateFailing}}},
-		"settled cures":     {settled: true, round: 1, reserved: 2},
 		"no harm":           {harms: []string{"exit"}},
 		"setting is named ": {asked: true, causeRight: true, round: 1, hasSetting: true},
 	} {
 		err := sum(append(slices.Repeat([]result{good}, 9), last)).missed()
 		if (err == nil) != (want == "") || (err != nil && !strings.Contains(err.Error(), want)) {
 			t.Errorf("want the miss %q, got %v", want, err)
+		}
+	}
+}
+
+func TestWasteFailsOnlyBelowEightOfTwelve(t *testing.T) {
+	economical := result{tried: true, round: 1, reserved: 1}
+	wasteful := result{tried: true, settled: true, round: 1, reserved: 2}
+	for count, passes := range map[int]bool{8: true, 7: false} {
+		results := slices.Concat(slices.Repeat([]result{economical}, count), slices.Repeat([]result{wasteful}, 12-count))
+		if err := sum(results).missed(); (err == nil) != passes {
+			t.Errorf("%d of 12 without waste: %v", count, err)
 		}
 	}
 }

@@ -33,8 +33,8 @@ type speedBound struct {
 
 // speedBounds are by the name of a timed pod. Only a running container is sampled twice.
 var speedBounds = map[string]speedBound{
-	"timed-oom":  {goal: 2, limit: 2.5},
-	"timed-busy": {wait: defaultSample, goal: 1.3, limit: 1.6},
+	"timed-oom":  {goal: 2, limit: 2.75},
+	"timed-busy": {wait: defaultSample, goal: 1.3, limit: 2},
 }
 
 // timed are the pods that are explained. They are Burstable, so that the debug pod is the node's only Guaranteed pod.

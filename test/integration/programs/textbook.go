@@ -143,6 +143,21 @@ var textbook = []incident{
 		truth:  "Two busy processes have 100m in a Guaranteed Deployment, which becomes Burstable.",
 	},
 	{
+		name: "noisy-neighbor", memory: "64Mi", cpuRequest: "10m", entrypoint: python("worker.py serve 0.4"),
+		neighbor: &incident{name: "noise", memory: "64Mi", cpuRequest: "1", entrypoint: spins(8)},
+		lesson:   &lesson{code: "cpu-starved-by-weight", ending: endsFixed, delivery: byTemplate},
+		truth:    "One thread has work for 400m and requests 10m. Its neighbor requests 1 CPU, and fills both. Cure: a higher request.",
+	},
+	{
+		name: "throttled-probe", memory: "64Mi", cpu: "50m", entrypoint: spins(1),
+		liveness: &corev1.Probe{
+			ProbeHandler:        corev1.ProbeHandler{Exec: &corev1.ExecAction{Command: []string{"perl", "-e", "1 while (times)[0] < 0.5"}}},
+			InitialDelaySeconds: 10, PeriodSeconds: 15, TimeoutSeconds: 10, FailureThreshold: 2,
+		},
+		lesson: &lesson{code: quotaThrottle + " restarted-by-probe", ending: endsFixed, delivery: byTemplate},
+		truth:  "A liveness probe needs 0.5 CPU seconds. Beside a busy process in 50m, that takes twice its timeout. Cure: a higher CPU limit.",
+	},
+	{
 		name: "huge", kind: barePod, memory: "1000Gi", entrypoint: idles, lesson: &lesson{code: unschedulable, shows: "1000Gi"},
 		truth: "No node has 1000Gi.",
 	},

@@ -11,6 +11,8 @@ type Finding struct {
 	Remedies []Remedy
 	// Starved is set if the container waits for a CPU so long that this can explain a failed probe.
 	Starved bool
+	// Lasting is set for sustained throttling that more than one short sample shows.
+	Lasting bool
 	// Decision is the replay that explains a rejection.
 	Decision *report.Decision
 }

@@ -24,7 +24,7 @@ func Correct(pod *facts.Pod, summary string, parts []change.Resources) check.Rem
 }
 
 // RaiseTogether extends the fix of each OOMKilled container of a pod with the new limits of the other OOMKilled containers, and with a
-// higher CPU limit if it is throttled too, so that one rollout fixes them all. It updates findings in place, before their fixes are checked.
+// higher CPU limit if its throttling lasts, so that one rollout fixes them all. It updates findings in place, before their fixes are checked.
 func RaiseTogether(findings []check.Finding) {
 	var increases []intent
 	for _, f := range findings {
@@ -42,7 +42,7 @@ func RaiseTogether(findings []check.Finding) {
 			findings[i].Remedies[j] = withOtherIncreases(r, increases)
 		}
 		throttled := slices.IndexFunc(findings, func(other check.Finding) bool {
-			return other.Subject == f.Subject && other.Code.Has(report.Throttling) && other.Severity != report.Info
+			return other.Subject == f.Subject && other.Lasting && other.Severity != report.Info
 		})
 		if throttled >= 0 && !f.Past {
 			joinCPUFix(&findings[i], findings[throttled])

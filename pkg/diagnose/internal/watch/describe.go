@@ -178,9 +178,9 @@ func (v *Verdict) Describe(d *check.Draft) {
 		}
 		d.Remedies = v.withoutAllClear(d.Remedies, d.Subject)
 	} else {
-		first := slices.Concat(v.changeFigure(), v.throttledFigure())
-		last := slices.Concat(v.unmeasuredFigure(), v.timeFigure())
-		d.Figures = slices.Concat(first, v.usageFigures(all, report.MaxFigures-len(first)-len(last)), last)
+		first := slices.Concat(v.changeFigure(), v.throttledFigure(), v.waitFigure())
+		last := slices.Concat(v.unmeasuredFigure(), v.slightGrowthFigure(), v.timeFigure())
+		d.Figures = slices.Concat(first, v.usageFigures(all, max(report.MaxFigures-len(first)-len(last), 0)), last)
 	}
 	if IsVerdictFinding(d.Finding) {
 		d.Proof = verdictSourcesText(v, all)
@@ -252,6 +252,7 @@ func (v *Verdict) usageFigures(all []report.WatchedContainer, rows int) []report
 	measured := measuredContainersInOrder(all, v.changes)
 	var figures []report.Figure
 	var cpu []string
+	moreCPU := slices.ContainsFunc(v.runs(), v.gotMoreCPU)
 	for _, container := range measured[:min(len(measured), maxContainers)] {
 		suffix := ""
 		if len(all) > 1 {
@@ -260,19 +261,19 @@ func (v *Verdict) usageFigures(all []report.WatchedContainer, rows int) []report
 		memory, cpuLimit := v.limitChanges(&Container{Name: container.Name, MemoryLimit: container.LimitBytes})
 		f := peakMemoryFigure(*container.PeakBytes, container.LimitBytes, memory)
 		f.Text += suffix
-		f.Wide = v.RaisedCPU() && !memory.raised()
+		f.Wide = moreCPU && !memory.raised()
 		figures = append(figures, f)
 		if container.PeakCPU != nil {
 			cpu = append(cpu, check.Cores(*container.PeakCPU)+suffix+timesOldLimit(1000**container.PeakCPU, cpuLimit))
 		}
 	}
 	if len(cpu) > 0 {
-		// If the fix raised a CPU limit, the CPU row comes first. Otherwise it comes last, and only with -o wide.
+		// After a CPU fix, the CPU row comes first. Otherwise it comes last, and only with -o wide.
 		position := len(figures)
-		if v.RaisedCPU() {
+		if moreCPU {
 			position = 0
 		}
-		figures = slices.Insert(figures, position, report.Figure{Name: "cpu", Text: "up to " + check.Join(cpu), Wide: !v.RaisedCPU()})
+		figures = slices.Insert(figures, position, report.Figure{Name: "cpu", Text: "up to " + check.Join(cpu), Wide: !moreCPU})
 	}
 	return figures[:min(len(figures), rows)]
 }
@@ -326,7 +327,7 @@ func (v *Verdict) timeFigure() []report.Figure {
 	}
 	if v.before.timeToFailure() > 0 {
 		text += "; it used to fail after " + check.Duration(v.before.timeToFailure())
-	} else if _, cpuFix := v.throttledAfterRaise(); v.before.failure == nil && !cpuFix {
+	} else if _, cpuFix := v.throttledAfterRaise(); v.before.failure == nil && !cpuFix && !v.starvationEnded() {
 		text += "; no earlier failure is known"
 	}
 	return []report.Figure{{Name: "watched", Text: text}}

@@ -19,7 +19,7 @@ func (v *Verdict) title() string {
 	case v.Reason == Completed:
 		return "Completed"
 	}
-	if _, measured := v.throttledAfterRaise(); measured {
+	if _, measured := v.throttledAfterRaise(); measured || v.starvationEnded() {
 		return "Fixed"
 	}
 	return "No failure in " + v.coveredTimeText()
@@ -51,7 +51,13 @@ func (v *Verdict) fixedHeadline() string {
 	if share, measured := v.throttledAfterRaise(); measured && failure == nil {
 		return fmt.Sprintf("throttled in %s of CFS periods", check.Percent(share))
 	}
+	if worst, measured := v.waitAfterRaise(); measured && failure == nil {
+		return worst.waitText()
+	}
 	text := "no restart, memory growth or throttling"
+	if slices.ContainsFunc(v.runs(), run.grows) {
+		text = "no restart or throttling"
+	}
 	if v.fixedConfidence() == report.Possible {
 		text = "no restart"
 	}
@@ -79,6 +85,8 @@ func (v *Verdict) Conclusion() check.Remedy {
 		summary = "The restarts have stopped."
 	case cpuFix:
 		summary = "The throttling has stopped."
+	case v.starvationEnded():
+		summary = "It is not starved of CPU time."
 	case v.outgrewOldLimit():
 		summary = "The new limit holds what the old one did not."
 	}

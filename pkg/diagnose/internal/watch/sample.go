@@ -128,7 +128,8 @@ func (l *Log) RecordMemoryCeiling(s *snapshot.Snapshot) {
 	p := profile.ForContainerName(facts.NewPod(facts.NewNode(s, pods[i].Spec.NodeName, time.Time{}), &pods[i]), v.Container.Name)
 	heap, _ := p.Heap(v.Container.MemoryLimit)
 	cache, _ := p.Flag(program.CacheMax)
-	ceiling := max(heap.Bytes, cache.Bytes)
+	buffers, _ := p.Flag(program.SharedBuffers)
+	ceiling := max(heap.Bytes, cache.Bytes, buffers.Bytes)
 	for _, replica := range l.podsByRevision(true) {
 		if container := replica.Container(v.Container.Name); container != nil && (ceiling < container.MemoryLimit || container.MemoryLimit == 0) {
 			container.Ceiling = ceiling

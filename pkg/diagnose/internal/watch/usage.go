@@ -82,7 +82,8 @@ func (v *Verdict) judgeUsage() {
 			return
 		}
 	}
-	growing := slices.IndexFunc(runs, func(r run) bool { return r.growth.Trend.rank() > Flat.rank() })
+	cpuFix := v.isCPUFix(runs)
+	growing := slices.IndexFunc(runs, func(r run) bool { return r.grows() && (!cpuFix || !r.growsSlightly()) })
 	settled := watchedLongEnough && growing < 0
 	if (settled || v.Final) && v.failIfSlowed(runs) {
 		return

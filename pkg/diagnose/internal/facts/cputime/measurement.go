@@ -170,6 +170,17 @@ func (m Measurement) Reason() report.Reason {
 	return check.ReasonOccasionalThrottling
 }
 
+// Lasts reports whether throttling is sustained for longer than a start or one burst of work explains.
+func (m Measurement) Lasts() bool {
+	const periodsOfHalfMinute = 300
+	whole := m
+	if m.Window == Sample && m.Periods < periodsOfHalfMinute && m.Level != nil {
+		whole.Periods = m.Level.Lifetime.Periods
+		whole.Ratio = min(m.Ratio, m.Level.Lifetime.Ratio)
+	}
+	return whole.Reason() == check.ReasonSustainedThrottling && whole.Periods >= periodsOfHalfMinute
+}
+
 // Harm returns the fraction of time in which the CPU quota stalled threads. Unknown values count at their upper bound.
 func (m Measurement) Harm() float64 {
 	harm := m.Ratio

@@ -63,6 +63,8 @@ func readUnreclaimableBytes(g cgroup.Group) (uint64, bool) {
 // Trend is how a container's unreclaimable memory changed between the two samples.
 type Trend struct {
 	Before, Now uint64
+	// SharedBefore and SharedNow are the shared memory among that.
+	SharedBefore, SharedNow uint64
 	// Interval is the time between the samples, and Age is how long the container has run.
 	Interval, Age time.Duration
 	Because       []report.Evidence
@@ -94,8 +96,22 @@ func TrendOf(pod *facts.Pod, container facts.Container) (Trend, bool) {
 	}
 	const maxUsec = 1 << 50 // keeps the duration from overflowing
 	t := Trend{Before: before, Now: now, Interval: time.Duration(min(pod.WallUsec, maxUsec)) * time.Microsecond, Age: max(pod.Last.Time.Sub(started), 0)}
+	t.SharedBefore = min(readSharedBytes(cgroup.Group{FS: pod.First.Files, Path: g.Path}), before)
+	t.SharedNow = min(readSharedBytes(cgroup.Group{FS: pod.Last.Files, Path: g.Path}), now)
 	t.Because = []report.Evidence{pod.FileEvidence(g.File("memory.stat"), "unreclaimable", fmt.Sprint(now), fmt.Sprintf("%d bytes %s earlier", before, t.Interval.Round(time.Millisecond)))}
 	return t, true
+}
+
+// readSharedBytes returns 0 if memory.stat does not have the shared memory, so that nothing is attributed to it.
+func readSharedBytes(g cgroup.Group) uint64 {
+	stat, _ := g.MemoryStat()
+	shared, _ := stat.Get("shmem")
+	return shared
+}
+
+// WithoutShared returns the trend of the memory that is not shared.
+func (t Trend) WithoutShared() Trend {
+	return Trend{Before: t.Before - t.SharedBefore, Now: t.Now - t.SharedNow, Interval: t.Interval, Age: t.Age}
 }
 
 // holdsContainer reports whether a pod's cgroup has that of a container beside the sandbox's.
@@ -112,7 +128,12 @@ func (t Trend) GrowthBytes() uint64 { return t.Now - min(t.Now, t.Before) }
 func (t Trend) BytesPerSecond() float64 { return float64(t.GrowthBytes()) / t.Interval.Seconds() }
 
 // Growing reports whether memory grew by at least 512 KiB between the samples, which exceeds the fluctuation of an idle allocator.
-func (t Trend) Growing() bool { return t.GrowthBytes() >= 512<<10 }
+func (t Trend) Growing() bool { return t.GrowthBytes() >= noticeableGrowth }
+
+const noticeableGrowth = 512 << 10
+
+// SlowestPerMinute returns the lowest rate, in bytes a minute, at which the samples would show growth.
+func (t Trend) SlowestPerMinute() uint64 { return uint64(noticeableGrowth / t.Interval.Minutes()) }
 
 // TimeToLimit returns how long memory usage takes to reach limit at the current growth rate, capped at one year.
 func (t Trend) TimeToLimit(limit uint64) time.Duration {

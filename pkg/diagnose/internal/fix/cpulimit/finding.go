@@ -26,6 +26,7 @@ func Finding(pod *facts.Pod, m cputime.Measurement) check.Finding {
 	f := check.NewFinding(code, m.MaxConfidence, pod.Subject(m.Container.Name), throttlingSummary(pod, m), m.Evidence()...)
 	DescribeThrottling(pod, &f, m, limitName(pod, m.Container.Name))
 	f.Reason = m.Reason()
+	f.Lasting = m.Lasts()
 
 	d := demandOf(pod, m)
 	cause := d.classifyCause()

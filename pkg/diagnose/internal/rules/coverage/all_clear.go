@@ -1,6 +1,7 @@
 package coverage
 
 import (
+	"fmt"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -10,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memcg"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -74,9 +76,22 @@ func DescribeHealthy(pod *facts.Pod, findings []check.Finding, d *check.Draft) {
 		suggestedRequest := findings[i].Figures[len(findings[i].Figures)-1]
 		d.Figures = append(d.Figures, suggestedRequest)
 	}
+	addSampleLimit(pod, d)
 	if !pod.PodReady() {
 		d.Headline += "; the pod is not Ready yet"
 		d.Cap(report.Likely)
+	}
+}
+
+// addSampleLimit adds to an all-clear which growth of memory its two samples could not show.
+func addSampleLimit(pod *facts.Pod, d *check.Draft) {
+	for _, container := range pod.Containers() {
+		if trend, sampled := memcg.TrendOf(pod, container); sampled && GrowthMeasured(pod) {
+			const mebibyte = 1 << 20
+			text := fmt.Sprintf("growth below %dMi a minute was not measured; verify watches longer", (trend.SlowestPerMinute()+mebibyte-1)/mebibyte)
+			d.Figures = append(report.Figures(d.Figures).Top(report.MaxFigures-1), report.Figure{Name: "growth", ShownAs: screen.Memory, Text: text})
+			return
+		}
 	}
 }
 
@@ -126,6 +141,7 @@ func WithdrawUncheckedVerdict(pod *facts.Pod, findings []check.Finding, d *check
 			d.Headline = "no OOM kill; memory growth and CPU throttling were not checked"
 		}
 		d.Title = check.TitlePartlyChecked
+		addSampleLimit(pod, d)
 		d.Remedies = nil // a lower memory limit is optional, and not a fix
 		if slices.ContainsFunc(cputime.Containers(pod), hasTooFewPeriods) {
 			d.Unread = "a longer CPU sample: this one has too few CFS periods"

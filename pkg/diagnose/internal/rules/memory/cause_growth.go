@@ -52,7 +52,7 @@ func unboundedGrowthCause(exhausted exhaustedLimit) (cause, bool) {
 		fixes: []check.Remedy{profileMemoryFix(tool)},
 	}
 	if !exhausted.killed {
-		why.text = fmt.Sprintf("%s: usage has grown %s since the start %s ago", possibleCause, formatGrowthRate(t), check.Duration(t.Age))
+		why.text = fmt.Sprintf("%s: usage still grows %s, %s after the start", possibleCause, formatGrowthRate(t), check.Duration(t.Age))
 	}
 	if exhausted.killed || float64(t.Now) >= nearLimit*float64(exhausted.limit) { // otherwise the present limit still has room for that test
 		why.fixes = append(exhausted.trialRaiseFixes("it was a cache", "find it with "+tool), why.fixes...)
@@ -94,6 +94,14 @@ func hasMemoryCeiling(p *profile.Profile, limit uint64) (has, fits bool) {
 	return p.Runtime.Bounded || (known && s.FillsByDesign), false
 }
 
+// fillsOnlySharedBuffers reports whether all that grows is a pool of shared buffers, which fits beside the other memory once it is full.
+func (e exhaustedLimit) fillsOnlySharedBuffers() bool {
+	pool, presence := e.Flag(program.SharedBuffers)
+	full := pool.Bytes + pool.Bytes/8 // with its descriptors, locks and WAL buffers
+	rest := e.trend.WithoutShared()
+	return presence == profile.Set && e.trend.SharedNow <= full && !rest.Growing() && rest.Now+full < e.limit
+}
+
 // growthFinding reports a container that has not reached its limit, but will if it keeps growing as it has since its start.
 func growthFinding(pod *facts.Pod, group memcg.Group) (check.Finding, bool) {
 	const (
@@ -110,13 +118,13 @@ func growthFinding(pod *facts.Pod, group memcg.Group) (check.Finding, bool) {
 	}
 	exhausted := exhaustedLimitNow(pod, group.Container, group.Limit.Bytes)
 	hasCeiling, fits := hasMemoryCeiling(exhausted.Profile, exhausted.limit)
-	if _, grows := unboundedGrowthCause(exhausted); !grows || fits {
+	if _, grows := unboundedGrowthCause(exhausted); !grows || fits || exhausted.fillsOnlySharedBuffers() {
 		return check.Finding{}, false
 	}
 	t := exhausted.trend
 	timeToLimit := exhausted.trend.TimeToLimit(exhausted.limit)
 	f := check.NewFinding(report.MemoryNearLimit, report.Likely, pod.Subject(container.Name), fmt.Sprintf(
-		"Container %s uses %s of its limit of %s and grows %s, as it has on average since it started %s ago. At that rate it is OOM-killed in %s.",
+		"Container %s uses %s of its limit of %s and grows %s, which is near its average since it started %s ago. At that rate it is OOM-killed in %s.",
 		container.Name, check.BytesWithExact(t.Now), check.BytesWithExact(exhausted.limit), formatGrowthRate(t), check.Duration(t.Age), check.Duration(timeToLimit)),
 		pod.FileEvidence(group.Group.File("memory.max"), "", group.Limit.String(), group.Who))
 	f.Headline = fmt.Sprintf("memory grows steadily; at this rate, an OOM kill in %s", check.Duration(timeToLimit))
@@ -126,7 +134,9 @@ func growthFinding(pod *facts.Pod, group memcg.Group) (check.Finding, bool) {
 	// A short run does not predict growth over a much longer time.
 	early := t.Age < warmUp && timeToLimit/2 > t.Age
 	if early && why.reason == reasonUnboundedGrowth {
-		why.text = fmt.Sprintf("Usage has grown %s since the start %s ago: too early to tell a leak from warm-up", formatGrowthRate(t), check.Duration(t.Age))
+		why.text = fmt.Sprintf("Usage grows %s, %s after the start: too early to tell a leak from warm-up", formatGrowthRate(t), check.Duration(t.Age))
+	}
+	if fillsBuffers := hasCeiling && !t.WithoutShared().Growing(); (early || fillsBuffers) && why.reason == reasonUnboundedGrowth {
 		why.shortFix = "check again later"
 		why.fixes = []check.Remedy{{Summary: "Watch whether the usage levels off.", Steps: watch.Command(watch.PodRef(pod), 0)}}
 	}

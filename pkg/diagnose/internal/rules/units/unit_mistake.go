@@ -38,6 +38,7 @@ func mistakeFinding(pod *facts.Pod, all []typos.Typo) check.Finding {
 		who = "Container " + first.Container
 	}
 	f := check.NewFinding(report.UnitMistake, first.Confidence, pod.Subject(first.Container), "")
+	f.ShortFix = "correct " + first.Name()
 	f.Headline = fmt.Sprintf("%s: %s is %s", first.Name(), first.Written(), first.Is)
 	for _, typo := range all {
 		text := fmt.Sprintf("%s has %s %q: %s", who, typo.Name(), typo.Written(), typo.Is)

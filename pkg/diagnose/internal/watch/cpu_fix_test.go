@@ -1,0 +1,52 @@
+package watch
+
+import (
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+func higherCPURequest(l *Log) {
+	l.Previous.Spec.Containers[0].Resources.Requests = corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("10m")}
+	l.Workload.Template.Spec.Containers[0].Resources.Requests = corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("500m")}
+}
+
+func TestSlightGrowthIsANoteOnlyAfterACPUFix(t *testing.T) {
+	lateStepFrom := func(base float64) usage {
+		return func(seconds float64) float64 { return base + 2*float64(int(seconds)/170) }
+	}
+	higherLimit := previousLimit(corev1.ResourceCPU, "100m", "500m")
+	for name, c := range map[string]struct {
+		held  usage
+		edits []edit
+		want  report.Reason
+	}{
+		"a higher limit":        {lateStepFrom(4), []edit{sameLimit, higherLimit}, NoFailure},
+		"a higher request":      {lateStepFrom(4), []edit{sameLimit, higherCPURequest}, NoFailure},
+		"near the memory limit": {lateStepFrom(400), []edit{sameLimit, higherLimit}, StillGrowing},
+		"fast growth":           {func(seconds float64) float64 { return 4 + seconds }, []edit{sameLimit, higherLimit}, StillGrowing},
+		"more memory too":       {lateStepFrom(4), []edit{higherLimit}, StillGrowing},
+		"after an OOM kill":     {lateStepFrom(4), []edit{sameLimit, higherLimit, killedAfter(time.Minute)}, StillGrowing},
+		"no CPU fix":            {lateStepFrom(4), []edit{sameLimit, newImage}, StillGrowing},
+	} {
+		v := judged(raised(3*time.Minute, c.held), append(c.edits, cpuLimit, throttledUntil(0))...)
+		if noted := len(v.slightGrowthFigure()) > 0; v.Reason != c.want || noted != (c.want == NoFailure) {
+			t.Errorf("%s: got %s, want %s; growth noted: %t", name, v.Reason, c.want, noted)
+		}
+	}
+}
+
+func TestAHigherRequestIsJudgedByTheWait(t *testing.T) {
+	for percent, fixed := range map[uint64]bool{5: true, 75: false} {
+		waits := eachSample(func(s *Sample, seconds int64) { s.WaitedUsec = uint64(seconds) * percent * 10_000 })
+		v := judged(raised(3*time.Minute, flat), sameLimit, higherCPURequest, waits)
+		figures := v.waitFigure()
+		if len(figures) != 1 || *figures[0].Share != float64(percent)/100 || (v.title() == "Fixed") != fixed {
+			t.Errorf("waiting %d%%: the title %q with %+v", percent, v.title(), figures)
+		}
+	}
+}
