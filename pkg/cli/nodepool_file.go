@@ -183,7 +183,9 @@ func (o *ExplainNodePoolOptions) describePoolFiles(s *snapshot.Snapshot, options
 	question.LoadZone = time.LoadLocation
 	question.Sources = map[string]diagnose.BudgetSource{}
 	list, _ := s.CustomList("nodepools.karpenter.sh") // the question reports a list that cannot be read
-	objects, _ := manifest.Parse(list, "NodePools")
+	var pools struct{ Items json.RawMessage }
+	_ = json.Unmarshal(list, &pools)
+	objects, _ := manifest.Parse(pools.Items, "NodePools")
 	for _, object := range objects {
 		_, unknown, err := parseNodePool(object, o.karpenter.version)
 		source := diagnose.BudgetSource{UnknownFields: strings.Join(outsideBudgets(unknown), ", ")}

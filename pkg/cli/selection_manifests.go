@@ -6,6 +6,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -27,6 +28,7 @@ func (o *ExplainPodOptions) withAllManifests(list report.List, rest []report.Rep
 		list.Items = append(list.Items, r)
 	}
 	if isPatch {
+		o.noteManualFixes(list.Items)
 		return list, nil
 	}
 	selection := *list.Selection
@@ -48,5 +50,18 @@ func (o *ExplainPodOptions) withAllManifests(list report.List, rest []report.Rep
 func (o *ExplainPodOptions) noteOmittedManifests(count int) {
 	if count > 0 {
 		printMessage(o.ErrOut, hinted+formatCount(count, "more manifest")+" not shown; scan checks them all")
+	}
+}
+
+// noteManualFixes names the manifests whose fix a patch cannot make, such as that of a custom resource or of a ConfigMap.
+func (o *ExplainPodOptions) noteManualFixes(reports []report.Report) {
+	var names []string
+	for _, r := range reports {
+		if r.Spec != nil && r.Answer.Action == report.ActionFix && len(r.Answer.Fix.Edits) == 0 {
+			names = append(names, r.Spec.Argument)
+		}
+	}
+	if len(names) > 0 {
+		printMessage(o.ErrOut, hinted+"no patch makes the fix of "+screen.FirstNames(names)+"; run this without -o to see it")
 	}
 }

@@ -12,6 +12,8 @@ type Spec struct {
 	RequestsNothing bool
 	// Notes stand in the order of their kinds.
 	Notes []SpecNote
+	// Table replaces that of the answer on the default screen, if that one is too wide.
+	Table *Table
 	// Next is the action for a sound spec.
 	Next Row
 }

@@ -20,6 +20,10 @@ func Add(r report.Report) report.Report {
 
 	brief := &screen.Brief{Advice: adviceOf(r)}
 	chooseFacts(brief, r)
+	if r.Spec != nil && r.Spec.Table != nil {
+		brief.Table = r.Spec.Table
+		brief.HasMore = true
+	}
 	chooseAsides(brief, r)
 	chooseFurtherProblems(brief, r)
 	answer.Brief = brief

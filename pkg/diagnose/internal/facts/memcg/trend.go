@@ -114,6 +114,13 @@ func (t Trend) WithoutShared() Trend {
 	return Trend{Before: t.Before - t.SharedBefore, Now: t.Now - t.SharedNow, Interval: t.Interval, Age: t.Age}
 }
 
+// OnlyFillsSharedPool reports whether all that grows is a pool of shared buffers, which fits beside the other memory once it is full.
+func (t Trend) OnlyFillsSharedPool(size, limit uint64) bool {
+	full := size + size/8 // with its descriptors, locks and log buffers
+	rest := t.WithoutShared()
+	return t.SharedNow <= full && !rest.Growing() && rest.Now+full < limit
+}
+
 // holdsContainer reports whether a pod's cgroup has that of a container beside the sandbox's.
 func holdsContainer(pod cgroup.Group) bool {
 	children, _ := pod.Children()

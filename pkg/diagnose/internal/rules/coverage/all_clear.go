@@ -11,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memcg"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -83,16 +84,24 @@ func DescribeHealthy(pod *facts.Pod, findings []check.Finding, d *check.Draft) {
 	}
 }
 
-// addSampleLimit adds to an all-clear which growth of memory its two samples could not show.
+// addSampleLimit adds to an all-clear what its two samples leave open about the growth of memory.
 func addSampleLimit(pod *facts.Pod, d *check.Draft) {
+	var fastest memcg.Trend
 	for _, container := range pod.Containers() {
-		if trend, sampled := memcg.TrendOf(pod, container); sampled && GrowthMeasured(pod) {
-			const mebibyte = 1 << 20
-			text := fmt.Sprintf("growth below %dMi a minute was not measured; verify watches longer", (trend.SlowestPerMinute()+mebibyte-1)/mebibyte)
-			d.Figures = append(report.Figures(d.Figures).Top(report.MaxFigures-1), report.Figure{Name: "growth", ShownAs: screen.Memory, Text: text})
-			return
+		trend, sampled := memcg.TrendOf(pod, container)
+		if inQuestion := pod.Only == "" || pod.Only == container.Name; inQuestion && sampled && trend.GrowthBytes() >= fastest.GrowthBytes() {
+			fastest = trend
 		}
 	}
+	if fastest.Interval == 0 || !GrowthMeasured(pod) {
+		return
+	}
+	const mebibyte = 1 << 20
+	text := fmt.Sprintf("growth below %dMi a minute was not measured", (fastest.SlowestPerMinute()+mebibyte-1)/mebibyte)
+	if fastest.Growing() {
+		text = fmt.Sprintf("grew %s in a sample of only %s", memsize.FormatSize(fastest.GrowthBytes()), check.Duration(fastest.Interval))
+	}
+	d.Figures = append(report.Figures(d.Figures).Top(report.MaxFigures-1), report.Figure{Name: "growth", ShownAs: screen.Memory, Text: text + "; verify watches longer"})
 }
 
 // GrowthMeasured reports whether the memory of each running container in question was sampled twice.

@@ -14,6 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/policy"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
@@ -26,7 +27,7 @@ const specProof = "pod spec; assumes the kubelet's defaults"
 
 // ExplainSpec returns what a manifest alone shows. If no rule found a mistake, it also makes the draft say what the spec becomes.
 func ExplainSpec(manifest *facts.Pod, d *check.Draft) *screen.Spec {
-	pod, defaulted := withLimitRanges(manifest)
+	pod, defaulted := withDefaults(manifest)
 	qos := alloc.QOSClass(pod.Object, pod.Rules)
 	spec := &screen.Spec{
 		Argument: argumentOf(d.Subject), QOSClass: string(qos), RequestsNothing: qos == corev1.PodQOSBestEffort,
@@ -41,12 +42,14 @@ func ExplainSpec(manifest *facts.Pod, d *check.Draft) *screen.Spec {
 		d.Figures[i].Wide = true
 	}
 	if violation := policy.Validate(pod.Object); violation != nil {
+		d.Title = "Misconfigured"
 		d.Headline = violation.RejectedBy + " " + violation.Detail
 		d.Remedies = []check.Remedy{{Summary: "Lower the request, or raise the limit."}}
 		return spec
 	}
 	d.Headline = spec.QOSClass + "; no mistake in the spec"
-	d.Table = specTable(pod)
+	explained := slices.DeleteFunc(slices.Clone(spec.Notes), func(note screen.SpecNote) bool { return note.Long == "" })
+	d.Table = specTable(pod, maxSpecLines-max(len(explained)-1, 0))
 	d.Proof = specProof
 	spec.Sound = true
 	spec.Next = screen.Row{Label: screen.Next, Text: "Only a running pod shows whether these sizes are enough.", Command: explainCommand(d.Subject)}
@@ -56,8 +59,8 @@ func ExplainSpec(manifest *facts.Pod, d *check.Draft) *screen.Spec {
 	return spec
 }
 
-// withLimitRanges returns the pod with the defaults of the input's LimitRanges, and reports whether they change it.
-func withLimitRanges(pod *facts.Pod) (*facts.Pod, bool) {
+// withDefaults returns the pod as the API server would store it, and reports whether the input's LimitRanges change it.
+func withDefaults(pod *facts.Pod) (*facts.Pod, bool) {
 	all, _ := pod.Snap.LimitRanges()
 	var ranges []corev1.LimitRange
 	for i := range all {
@@ -65,14 +68,11 @@ func withLimitRanges(pod *facts.Pod) (*facts.Pod, bool) {
 			ranges = append(ranges, storedLimitRange(&all[i]))
 		}
 	}
-	if len(ranges) == 0 {
-		return pod, false
-	}
 	admitted := pod.Object.DeepCopy()
 	policy.ApplyDefaults(admitted, ranges)
-	defaulted := facts.NewPod(pod.Node, admitted)
+	defaulted := facts.NewPod(pod.Node, managers.WithAPIDefaults(admitted, pod.Rules))
 	defaulted.Only = pod.Only
-	return defaulted, !equality.Semantic.DeepEqual(admitted.Spec, pod.Object.Spec)
+	return defaulted, len(ranges) > 0 && !equality.Semantic.DeepEqual(admitted.Spec, pod.Object.Spec)
 }
 
 // storedLimitRange returns a LimitRange with the defaults that the API server derives from its other fields.

@@ -24,41 +24,90 @@ func SoundSpecs() check.Finding {
 func DescribeSoundSpecs(reports []report.Report, d *check.Draft) *screen.Spec {
 	reports = slices.Clone(reports)
 	slices.SortStableFunc(reports, func(left, right report.Report) int { return cmp.Compare(left.Spec.FirstNote(), right.Spec.FirstNote()) })
-	d.Table = &screen.Table{Columns: screen.Columns("NAMESPACE", "WORKLOAD", "QOS", "CPU REQ/LIM", "MEMORY REQ/LIM", "NOTE"), Noun: "workload", MaxLines: maxSpecLines}
+	d.Table = overviewTable(reports, int(screen.NoNote))
+	d.Headline = "no mistake in the specs"
+	d.Proof = "pod specs"
+	d.Unread = SpecUnchecked
 	var requestNothing, unread int
+	namespace := reports[0].Metadata.Namespace
 	for _, r := range reports {
-		var notes []string
-		for _, note := range r.Spec.Notes {
-			if note.Kind == screen.NoteUnread {
-				unread++
-			}
-			notes = append(notes, note.Short)
-		}
 		if r.Spec.RequestsNothing {
 			requestNothing++
 		}
-		d.Table.Add(cmp.Or(r.Metadata.Namespace, "-"), r.Spec.Argument, r.Spec.QOSClass, r.Spec.CPU, r.Spec.Memory, strings.Join(notes, ", "))
-	}
-	if reports[0].Spec.FirstNote() == screen.NoNote {
-		d.Table.Drop("NOTE")
-	}
-	scan := change.Plugin("scan", "-A")
-	namespace := reports[0].Metadata.Namespace
-	if !slices.ContainsFunc(reports, func(r report.Report) bool { return r.Metadata.Namespace != namespace }) {
-		d.Table.Drop("NAMESPACE")
-		if namespace != "" {
-			scan = change.Plugin("scan", "-n", namespace)
+		if slices.ContainsFunc(r.Spec.Notes, func(note screen.SpecNote) bool { return note.Kind == screen.NoteUnread }) {
+			unread++
+		}
+		if r.Metadata.Namespace != namespace {
+			namespace = ""
 		}
 	}
-	d.Headline = "no mistake in the specs"
 	if requestNothing > 0 {
 		d.Headline += fmt.Sprintf("; %d %s nothing", requestNothing, check.Verb(requestNothing, "requests", "request"))
 	}
-	d.Proof = "pod specs"
-	d.Unread = SpecUnchecked
-	all := &screen.Spec{Sound: true, Next: screen.Row{Label: screen.Next, Text: "Only running pods show kills and throttling.", Command: scan.String()}}
+	scan := change.Plugin("scan", "-A")
+	if namespace != "" {
+		scan = change.Plugin("scan", "-n", namespace)
+	}
+	all := &screen.Spec{Sound: true, Table: narrowOverview(reports), Next: screen.Row{Label: screen.Next, Text: "Only running pods show kills and throttling.", Command: scan.String()}}
 	if unread > 0 {
 		all.Notes = []screen.SpecNote{{Kind: screen.NoteUnread, Long: "an unread ConfigMap or Secret may set the heap of " + check.Plural(unread, "workload")}}
 	}
 	return all
+}
+
+// The heads of the columns that a table may lose.
+const (
+	headNamespace = "NAMESPACE"
+	headCPU       = "CPU REQ/LIM"
+	headMemory    = "MEM REQ/LIM"
+	headQOS       = "QOS"
+	headNote      = "NOTE"
+)
+
+func overviewTable(reports []report.Report, maxNotes int) *screen.Table {
+	table := &screen.Table{Columns: screen.Columns(headNamespace, "WORKLOAD", headQOS, headCPU, headMemory, headNote), Noun: "workload", MaxLines: maxSpecLines}
+	for _, r := range reports {
+		var notes []string
+		for _, note := range r.Spec.Notes[:min(len(r.Spec.Notes), maxNotes)] {
+			notes = append(notes, note.Short)
+		}
+		table.Add(cmp.Or(r.Metadata.Namespace, "-"), r.Spec.Argument, r.Spec.QOSClass, r.Spec.CPU, r.Spec.Memory, strings.Join(notes, ", "))
+	}
+	if reports[0].Spec.FirstNote() == screen.NoNote {
+		table.Drop(headNote)
+	}
+	if !slices.ContainsFunc(reports, func(r report.Report) bool { return r.Metadata.Namespace != reports[0].Metadata.Namespace }) {
+		table.Drop(headNamespace)
+	}
+	return table
+}
+
+// narrowOverview returns the table for the default screen, in which a workload has one line. It is nil if the whole table has that already.
+func narrowOverview(reports []report.Report) *screen.Table {
+	if fitsScreen(overviewTable(reports, int(screen.NoNote)).First(maxSpecLines)) {
+		return nil
+	}
+	table := overviewTable(reports, 1).First(maxSpecLines)
+	for _, head := range []string{headCPU, headMemory, headQOS} {
+		if !fitsScreen(table) {
+			table.Drop(head)
+		}
+	}
+	return table
+}
+
+func fitsScreen(table *screen.Table) bool {
+	const (
+		screenWidth = 80
+		gap         = 2
+	)
+	total := 0
+	for i, column := range table.Columns {
+		width := len(column.Head)
+		for _, row := range table.Rows {
+			width = max(width, len(row[i]))
+		}
+		total += gap + width
+	}
+	return total <= screenWidth
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
@@ -21,9 +20,9 @@ import (
 const maxSpecLines = 13
 
 // specTable returns what each request and limit of a manifest becomes. If the rows are too many, it leaves out the fields that are not set.
-func specTable(pod *facts.Pod) *screen.Table {
-	table := &screen.Table{Columns: screen.Columns("SPEC", "BECOMES", "SO"), Noun: "row", MaxLines: maxSpecLines, Rows: specRows(pod, true)}
-	if len(table.Rows) > maxSpecLines {
+func specTable(pod *facts.Pod, maxLines int) *screen.Table {
+	table := &screen.Table{Columns: screen.Columns("SPEC", "BECOMES", "SO"), Noun: "row", MaxLines: maxLines, Rows: specRows(pod, true)}
+	if len(table.Rows) > maxLines {
 		table.Rows = specRows(pod, false)
 	}
 	return table
@@ -65,64 +64,63 @@ var unsetRows = map[string][]string{
 	"requests.cpu":    {"no requests.cpu", "2 shares", "almost no CPU on a busy node"},
 	"limits.cpu":      {"no limits.cpu", "cpu.max max", "never throttled"},
 	"requests.memory": {"no requests.memory", "-", "evicted early under pressure"},
-	"limits.memory":   {"no limits.memory", "memory.max max", "can use all of the node's memory"},
+	"limits.memory":   {"no limits.memory", "memory.max max", "may fill the node's memory"},
 }
 
 func (s specScope) rows(withUnset bool) (rows [][]string) {
-	names := []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory}
-	for _, name := range slices.Sorted(maps.Keys(facts.MergeResourceLists(s.resources.Requests, s.resources.Limits))) {
-		if name != corev1.ResourceCPU && name != corev1.ResourceMemory {
-			names = append(names, name)
-		}
-	}
-	for _, name := range names {
-		add := func(field string, amount resource.Quantity, explain func(corev1.ResourceName) []string) {
-			if cells := explain(name); !amount.IsZero() && cells != nil {
-				rows = append(rows, append([]string{field + " " + formatAmount(name, amount)}, cells...))
-			} else if withUnset && unsetRows[field] != nil {
+	for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
+		add := func(field string, amount resource.Quantity, explain func(corev1.ResourceName) (string, string)) {
+			if !amount.IsZero() {
+				becomes, effect := explain(name)
+				rows = append(rows, []string{field + " " + formatAmount(name, amount), becomes, effect})
+			} else if withUnset {
 				rows = append(rows, unsetRows[field])
 			}
 		}
 		add("requests."+string(name), s.resources.Requests[name], s.explainRequest)
 		add("limits."+string(name), s.resources.Limits[name], s.explainLimit)
 	}
+	return append(rows, s.otherRows()...)
+}
+
+const reservedEffect = "reserved by the scheduler"
+
+// otherRows returns the rows of storage, huge pages and devices. Only for storage can the request differ from the limit.
+func (s specScope) otherRows() (rows [][]string) {
+	for _, name := range slices.Sorted(maps.Keys(s.resources.Requests)) {
+		if request := s.resources.Requests[name]; name != corev1.ResourceCPU && name != corev1.ResourceMemory && !request.IsZero() {
+			rows = append(rows, []string{string(name) + " " + request.String(), "-", reservedEffect})
+		}
+		if limit := s.resources.Limits[name]; name == corev1.ResourceEphemeralStorage && !limit.IsZero() {
+			rows = append(rows, []string{"its limit " + limit.String(), "-", "evicted if it writes more"})
+		}
+	}
 	return rows
 }
 
-// explainRequest returns what a request becomes, and its effect. It returns nil for a resource whose request always equals its limit.
-func (s specScope) explainRequest(name corev1.ResourceName) []string {
-	request := s.resources.Requests[name]
-	switch {
+func (s specScope) explainRequest(name corev1.ResourceName) (becomes, effect string) {
+	switch request := s.resources.Requests[name]; {
 	case name == corev1.ResourceCPU:
-		return []string{fmt.Sprintf("%d shares", cgroup.MilliCPUToShares(request.MilliValue())), "its part of a busy node"}
-	case name != corev1.ResourceMemory && name != corev1.ResourceEphemeralStorage:
-		return nil
+		return fmt.Sprintf("%d shares", cgroup.MilliCPUToShares(request.MilliValue())), "its part of a busy node"
 	case request.Equal(s.resources.Limits[name]):
-		return []string{"-", "reserved by the scheduler"}
+		return "-", reservedEffect
 	}
-	return []string{"-", "evicted early if it uses more"}
+	return "-", "evicted early if it uses more"
 }
 
-// explainLimit returns what a limit becomes, and its effect.
-func (s specScope) explainLimit(name corev1.ResourceName) []string {
-	if name == corev1.ResourceEphemeralStorage {
-		return []string{"-", "evicted if it writes more"}
-	}
+func (s specScope) explainLimit(name corev1.ResourceName) (becomes, effect string) {
 	defaults := cgroup.Settings{Minor: s.pod.Rules.Minor, CFSQuota: true, CFSPeriodUsec: cgroup.DefaultPeriodUsec, PodLevelResources: true, PageSize: memcg.PageSize}
 	files := cgroup.Derive(s.pod.Object, s.container, defaults)
-	i := slices.IndexFunc(files, func(file cgroup.Derivation) bool {
-		return file.Field == "limits."+string(name) && strings.HasSuffix(file.File, ".max")
-	})
+	i := slices.IndexFunc(files, func(file cgroup.Derivation) bool { return file.File == string(name)+".max" && len(file.Accept) > 0 })
 	if i < 0 {
-		return []string{"-", "reserved by the scheduler"}
+		return "-", ""
 	}
 	content := files[i].Accept[0].Text
-	effect := "further allocations fail"
 	var quota, period float64
 	if name == corev1.ResourceMemory {
 		effect = "OOMKilled if it needs more"
 	} else if _, err := fmt.Sscan(content, &quota, &period); err == nil {
-		effect = fmt.Sprintf("throttled after %s in %s", check.Usec(quota), check.Usec(period))
+		effect = fmt.Sprintf("throttled at %s per %s", check.Usec(quota), check.Usec(period))
 	}
-	return []string{files[i].File + " " + content, effect}
+	return files[i].File + " " + content, effect
 }

@@ -94,14 +94,6 @@ func hasMemoryCeiling(p *profile.Profile, limit uint64) (has, fits bool) {
 	return p.Runtime.Bounded || (known && s.FillsByDesign), false
 }
 
-// fillsOnlySharedBuffers reports whether all that grows is a pool of shared buffers, which fits beside the other memory once it is full.
-func (e exhaustedLimit) fillsOnlySharedBuffers() bool {
-	pool, presence := e.Flag(program.SharedBuffers)
-	full := pool.Bytes + pool.Bytes/8 // with its descriptors, locks and WAL buffers
-	rest := e.trend.WithoutShared()
-	return presence == profile.Set && e.trend.SharedNow <= full && !rest.Growing() && rest.Now+full < e.limit
-}
-
 // growthFinding reports a container that has not reached its limit, but will if it keeps growing as it has since its start.
 func growthFinding(pod *facts.Pod, group memcg.Group) (check.Finding, bool) {
 	const (
@@ -118,7 +110,10 @@ func growthFinding(pod *facts.Pod, group memcg.Group) (check.Finding, bool) {
 	}
 	exhausted := exhaustedLimitNow(pod, group.Container, group.Limit.Bytes)
 	hasCeiling, fits := hasMemoryCeiling(exhausted.Profile, exhausted.limit)
-	if _, grows := unboundedGrowthCause(exhausted); !grows || fits || exhausted.fillsOnlySharedBuffers() {
+	if pool, presence := exhausted.Flag(program.SharedBuffers); presence == profile.Set {
+		fits = exhausted.trend.OnlyFillsSharedPool(pool.Bytes, exhausted.limit)
+	}
+	if _, grows := unboundedGrowthCause(exhausted); !grows || fits {
 		return check.Finding{}, false
 	}
 	t := exhausted.trend
