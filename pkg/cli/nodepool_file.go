@@ -189,7 +189,7 @@ func (o *ExplainNodePoolOptions) describePoolFiles(s *snapshot.Snapshot, options
 	for _, object := range objects {
 		_, unknown, err := parseNodePool(object, o.karpenter.version)
 		source := diagnose.BudgetSource{UnknownFields: strings.Join(outsideBudgets(unknown), ", ")}
-		if _, validBudgets := parseBudgetsOnly(object, o.karpenter.version); err != nil && validBudgets && object.APIVersion != nodepoolfile.Beta {
+		if err != nil && object.APIVersion != nodepoolfile.Beta && !hasInvalidBudgets(object, o.karpenter.version) {
 			source.Invalid = err.Error()
 		}
 		question.Sources[object.Name] = source
@@ -199,4 +199,12 @@ func (o *ExplainNodePoolOptions) describePoolFiles(s *snapshot.Snapshot, options
 // outsideBudgets removes the unknown fields of budgets, which have a finding of their own.
 func outsideBudgets(unknown []string) []string {
 	return slices.DeleteFunc(unknown, func(field string) bool { return strings.HasPrefix(field, "spec.disruption.budgets[") })
+}
+
+func hasInvalidBudgets(object manifest.Object, version string) bool {
+	var pool struct {
+		Spec struct{ Disruption struct{ Budgets any } }
+	}
+	_, valid := parseBudgetsOnly(object, version)
+	return !valid && json.Unmarshal(object.JSON, &pool) == nil && pool.Spec.Disruption.Budgets != nil
 }
