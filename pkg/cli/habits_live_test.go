@@ -75,11 +75,11 @@ func TestOperatorsKinds(t *testing.T) {
 	}
 }
 
-// A table of question marks is no answer. A program still gets the document, which lists the gaps.
+// Without usage, the table has requests, and the command fails. A program still gets the document, which lists the gaps.
 func TestTopWithoutUsage(t *testing.T) {
 	config := liveCluster(t, map[string]string{"/api/v1/nodes/n1/proxy/stats/summary": "403", "/api/v1/nodes/n1/proxy/metrics/cadvisor": "403"})
 	for _, args := range [][]string{{"top", "pods", "--kubeconfig", config}, {"top", "nodes", "n1", "--kubeconfig", config}} {
-		if out, errOut := run(t, ExitError, args...); out != "" || !strings.Contains(errOut, "get nodes/proxy") || strings.Contains(errOut, "--access=node") {
+		if out, errOut := run(t, ExitError, args...); !strings.Contains(out, "CPU-REQ") || !strings.Contains(errOut, "get nodes/proxy") || strings.Contains(errOut, "--access=node") {
 			t.Errorf("%v: %s%s", args, out, errOut)
 		}
 		if out, _ := run(t, ExitReport, append(args, "-o", "json")...); !strings.Contains(out, `"gaps"`) {

@@ -35,6 +35,7 @@ func TestHelpGroupsEachCommandOnce(t *testing.T) {
 	if got := names(list); !slices.Equal(got, want) || got[0] != "explain" {
 		t.Errorf("in a pipe: %v, want %v", got, want)
 	}
+	want = slices.DeleteFunc(want, func(name string) bool { return name == "helm-diff" })
 	for _, width := range []int{40, 80} {
 		sections := strings.Split(formatSubcommands(root, width), "\n\n")
 		if got := names(strings.Join(sections, "\n")); !slices.Equal(got, want) || len(sections) != len(commandGroups)+1 {

@@ -59,7 +59,7 @@ func TestTopFirstRows(t *testing.T) {
 	}
 	first := map[string]string{
 		"throttled": "frac", "wait": "throttled", "cpu": "frac", "memory": "cache", "memory%": "cache", "nonreclaimable": "oom-tmpfs",
-		"oom": "oom-group", "cpus": "excl-a", "restarts": "oom-pod", "name": "besteffort",
+		"oom": "oom-group", "cpus": "excl-a", "restarts": "oom-pod", "name": "besteffort", "cpu-req": "excl-a", "mem-req": "excl-b",
 	}
 	for _, column := range top.PodColumns() {
 		top, err := top.Pods(s, top.Options{SortBy: column})

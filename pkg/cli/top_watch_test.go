@@ -99,7 +99,7 @@ func TestWatchInAPipe(t *testing.T) {
 		}
 	}
 	lines := strings.Split(strings.TrimSpace(errOut), "\n")
-	if len(lines) != 3 || !strings.HasPrefix(lines[0], "note: kubelets do not report OOM-KILLS") || !strings.Contains(lines[1], ": sample failed: no ") || lines[2] != "warning: pod usage on 3 more nodes was not read (--max-nodes)" {
+	if len(lines) != 3 || !strings.HasPrefix(lines[0], "note: kubelets do not report OOM-KILLS") || !strings.Contains(lines[1], ": sample failed: no ") || lines[2] != "warning: the kubelets of 3 more nodes were not read (--max-nodes)" {
 		t.Errorf("%q", lines)
 	}
 }
@@ -119,7 +119,7 @@ func TestWatchNotesOnce(t *testing.T) {
 		readings[n] = r
 	}
 	_, errOut, err := watched(t, &topOptions{outputOptions: outputOptions{output: formatJSON}}, t.Context(), readings...)
-	const pod, left = "warning: using the kubelet instead of a debug pod: node n1: no image\n", "warning: pod usage on 3 more nodes was not read (--max-nodes)\n"
+	const pod, left = "warning: using the kubelet instead of a debug pod: node n1: no image\n", "warning: the kubelets of 3 more nodes were not read (--max-nodes)\n"
 	if err != nil || errOut != pod+left+pod {
 		t.Errorf("%v\n%s", err, errOut)
 	}

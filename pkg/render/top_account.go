@@ -175,7 +175,7 @@ func (v accountView) largestNote(largest *report.WorkloadAmount) string {
 	if largest == nil {
 		return ""
 	}
-	return "most: " + largest.Namespace + "/" + largest.Name + ", " + amountInWords(v.lead, largest.Amount)
+	return "largest: " + amountInWords(v.lead, largest.Amount) + ", " + largest.Namespace + "/" + largest.Name
 }
 
 var strandedTexts = map[report.StrandedReason]string{

@@ -103,11 +103,14 @@ func (g *generatedCluster) addNode(name string) {
 // addPod returns the new pod's CPU request.
 func (g *generatedCluster) addPod(node string, mebibytes int64) int64 {
 	request := g.Int64N(1000)
-	kind := []string{"DaemonSet", "StatefulSet", "ReplicaSet"}[g.IntN(3)]
+	kind := []string{"DaemonSet", "Node", "StatefulSet", "ReplicaSet"}[g.IntN(4)]
 	pod := corev1.Pod{ObjectMeta: metav1.ObjectMeta{
 		Namespace: fmt.Sprint("ns-", g.IntN(3)), Name: fmt.Sprint("pod-", len(g.pods)), Labels: map[string]string{"team": []string{"", "blue"}[g.IntN(2)]},
 		OwnerReferences: []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: kind, Name: fmt.Sprint("app-", g.IntN(2)), Controller: new(true)}},
 	}}
+	if kind == "Node" {
+		pod.OwnerReferences[0].APIVersion = "v1"
+	}
 	pod.Spec = corev1.PodSpec{NodeName: node, Containers: []corev1.Container{requesting("app", request, mebibytes)}}
 	pod.Status.Phase = corev1.PodRunning
 	if g.oneIn(6) {
@@ -142,7 +145,7 @@ func (g *generatedCluster) addPod(node string, mebibytes int64) int64 {
 	if measured {
 		g.cpu.above += max(0, usage-request)
 	}
-	if kind == "DaemonSet" {
+	if kind == "DaemonSet" || kind == "Node" {
 		g.cpu.daemonSets += request
 	} else if measured {
 		g.cpu.used += min(usage, request)

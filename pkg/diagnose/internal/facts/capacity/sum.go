@@ -9,6 +9,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -76,7 +77,7 @@ func (s *Sum) Add(pod Pod) {
 		s.MeasuredPods++
 	}
 	s.AtLeast = s.AtLeast || HasUnseenRequests(pod.Pod)
-	isDaemon := podfit.IsDaemon(pod.Pod)
+	isDaemon := podfit.IsDaemon(pod.Pod) || disruption.IsStaticPod(pod.Pod) // a dump may lack annotations
 	for _, own := range pod.demand.amounts {
 		part := report.PodTotals{Requested: own.request, Limits: own.limit, InitContainers: own.init}
 		usage := pod.cpu
