@@ -111,6 +111,7 @@ func TestVerifyNodeArguments(t *testing.T) {
 		"node/typo": ExitError, "nodepool/typo": ExitError, "nodepool/typo --target nodes=2": ExitError, "node/old --target gone": ExitReport,
 		"node/old --target nodes=1": ExitError, "nodepool/np-ceil --target gone": ExitError, "nodepool/np-ceil --target nodes=3-2": ExitError,
 		"deploy/web --target gone": ExitError, "nodepool/np-ceil --since 1h": ExitError, "nodegroup/np-ceil --target nodes=5": ExitReport,
+		"nodepool/np-ceil --target quiet=10": ExitError, "nodepool/np-ceil --target quiet=0m": ExitError, "node/old --target quiet=5m": ExitError,
 	} {
 		run(t, status, slices.Concat([]string{"verify", "--from", "demo/karpenter"}, strings.Fields(args))...)
 	}
@@ -127,5 +128,20 @@ func TestVerifyIsPrintedForALaterGain(t *testing.T) {
 		if state, _ := run(t, ExitFinding, append(strings.Fields(printed)[2:], from, "-o=jsonpath={.answer.state}")...); strings.TrimSpace(state) != report.StateFailing {
 			t.Errorf("%s without the fix: %s", pool, state)
 		}
+	}
+}
+
+func TestVerifyWaitsForARestartingAutoscaler(t *testing.T) {
+	s := poolScene(t, 0)
+	serve := s.at
+	s.at = func(elapsed time.Duration, files map[string][]byte) {
+		serve(elapsed, files)
+		if elapsed < 20*time.Second {
+			files["cluster/nodepools.karpenter.sh.json"] = []byte(`{"items":[]}`)
+			files["cluster/cluster-autoscaler-status.yaml"] = []byte("Initializing")
+		}
+	}
+	if _, errOut, err := s.verify(t.Context(), t, "nodepool/np-ceil", "--target=nodes=5"); err != nil || s.elapsed != 20*time.Second {
+		t.Errorf("%v after %s: %s", err, s.elapsed, errOut)
 	}
 }

@@ -47,7 +47,9 @@ func (c *Cluster) attachPlanFix(pool string, summary *report.PoolSummary, findin
 	fix.Check = &report.Check{Outcome: report.Clears, Reason: scaledown.ReasonPlanStep}
 	c.recordSaving(fix.Check, first.Effect)
 	c.addAssumptions(fix.Check, first.Steps.Edits(), first.Starts)
-	fix.Check.Effect = check.Sentences(fix.Check.Effect, furtherStepsText(steps[1:]))
+	further := furtherStepsText(steps[1:])
+	fix.Check.Effect = check.Sentences(fix.Check.Effect, further)
+	fix.Check.Detail = check.Sentences(fix.Check.Detail, further)
 	helped := slices.IndexFunc(names, func(name string) bool { return first.Effect.Helps(c.Cluster, []string{name}) })
 	fix.Verify = scaledown.VerifyPool(c.Cluster, first.Effect, names[max(helped, 0)], first.Starts)
 	prependFixes(&findings[i], fix)

@@ -167,6 +167,9 @@ func (w *Watch) findPools(c *answers.Cluster) ([]string, error) {
 	if err != nil && c.PoolsErr == nil && w.target == (scaledown.Target{Measure: scaledown.ByNodes}) { // an emptied NodePool may be deleted
 		return []string{w.about.Name}, nil
 	}
+	if err != nil && c.Autoscaler().Runs() && len(c.NodeGroups()) == 0 { // beside Karpenter
+		return nil, w.noAutoscalerError(c, err)
+	}
 	return pools, err
 }
 
