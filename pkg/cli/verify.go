@@ -62,11 +62,16 @@ func newCmdVerify(streams genericiooptions.IOStreams, after func(time.Duration) 
 			so far. It does not see whether requests succeed. For an operator's kind, such as
 			database/main, run it after the operator has replaced the pods.
 
+			With --target and without --for, it answers as soon as the rollout ends.
+
 			For nodepool/NAME or node/NAME, it waits until the nodes are gone and the pods that moved
 			are Ready. It starts no debug pod.`),
 		Example: templates.Examples(`
 			# Did the fix for a Deployment work?
 			kubectl noderes verify deploy/web -n shop
+
+			# Do its pods have exclusive CPUs now?
+			kubectl noderes verify deploy/upf --target pinned
 
 			# Did the NodePool shrink to 3 nodes?
 			kubectl noderes verify nodepool/default --target nodes=3
@@ -97,7 +102,7 @@ func newCmdVerify(streams genericiooptions.IOStreams, after func(time.Duration) 
 	flags.StringVar(&o.forFlag, "for", "", "How long to watch after the rollout, such as 10m")
 	flags.DurationVar(&o.interval, "interval", defaultInterval, "Longest time between samples")
 	flags.DurationVar(&o.watch.RolloutTimeout, "rollout-timeout", defaultRolloutTimeout, "How long to wait for the rollout. If not set, a rollout that makes progress gets up to 30m")
-	flags.StringVar(&o.nodes.Target, "target", "", "What a scale-down fix promised: nodes=N, cpus=N, cost=N or drifted=N for a pool, or gone for a node")
+	flags.StringVar(&o.nodes.Target, "target", "", "What the fix promised: admitted, pinned[=CONTAINER] or aligned for pods; nodes=N, cpus=N, cost=N, drifted=N or quiet=10m for a pool; gone for a node")
 	for _, name := range []string{"for", "target", "interval", "rollout-timeout"} {
 		mustRegisterCompletion(cmd, name, cobra.NoFileCompletions)
 	}
@@ -123,6 +128,7 @@ func (o *verifyOptions) Complete(cmd *cobra.Command, args []string) error {
 	o.nodes.Of, err = parseNodeSubject(args)
 	if err == nil && !o.watchesNodes() {
 		o.watch.Of, err = o.parseSubject(cmd, args)
+		o.watch.Target = o.nodes.Target
 	}
 	if err != nil {
 		return err
@@ -216,6 +222,7 @@ func (o *verifyOptions) verifyPods(ctx context.Context) (r report.Report, s *sna
 		r, err = diagnose.Watched(s, o.watch)
 	}
 	o.asked = []string{"verify", o.watch.Of.Argument(), "-n", r.Metadata.Namespace}
+	o.asked = append(o.asked, nonEmptyFlags("--target", o.watch.Target)...)
 	return r, s, err
 }
 

@@ -33,10 +33,7 @@ func parseNodeSubject(args []string) (report.Subject, error) {
 func (o *verifyOptions) watchesNodes() bool { return o.nodes.Of.Name != "" }
 
 func (o *verifyOptions) validateNodeFlags() error {
-	switch {
-	case !o.watchesNodes() && o.nodes.Target != "":
-		return errors.New("--target applies only to a nodepool or a node")
-	case o.watchesNodes() && o.history.since > 0:
+	if o.watchesNodes() && o.history.since > 0 {
 		return errors.New("--since applies only to a pod or a workload")
 	}
 	return o.karpenter.validate()

@@ -40,13 +40,15 @@ type selectedPod struct {
 type selected struct {
 	pods  []selectedPod // the worst of them
 	total int
+	// explained is how many of them are to be explained.
+	explained int
 }
 
 // choose reads a selection and puts its pods into the snapshot. Those to read
 // from their nodes are returned, the worst first. Workloads that are not there,
 // or have no pods, are failed subjects by their name.
 func (c *collector) choose(ctx context.Context, sel workload.Selection) ([]selectedPod, error) {
-	var all selected
+	all := selected{explained: sel.Most}
 	var whole podscope.Record
 	if len(sel.Workloads) == 0 {
 		c.readNamespaceConstraints(ctx, sel.Namespace)
@@ -260,6 +262,13 @@ func (s *selected) names() map[types.NamespacedName]bool {
 
 // cut leaves the worst.
 func (s *selected) cut(most int) {
+	objects := make([]*corev1.Pod, len(s.pods))
+	for i := range s.pods {
+		objects[i] = s.pods[i].pod
+	}
+	for i, health := range workload.HealthOfAll(objects, s.explained) {
+		s.pods[i].look = health
+	}
 	slices.SortFunc(s.pods, func(a, b selectedPod) int { return a.look.Compare(b.look) })
 	distinct := slices.CompactFunc(s.pods, func(a, b selectedPod) bool { return a.name == b.name })
 	s.total -= len(s.pods) - len(distinct) // named by two workloads

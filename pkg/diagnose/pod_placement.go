@@ -11,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/admission"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/kubelet"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/placement"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/watch"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -19,7 +20,7 @@ import (
 func answerWithDecision(pod *facts.Pod, o Options) ([]check.Finding, *report.Answer, *report.Decision) {
 	decision := placement.Decision(pod)
 	question := podQuestion(pod, o)
-	if o.Placement && pod.Node.Name != "" && facts.IsActivePod(pod.Object) {
+	if o.Placement && pod.Node.Name != "" && facts.IsActivePod(pod.Object) && !admission.AwaitsRejection(pod) {
 		findings, answer := podPlacementQuestion(pod, decision).Answer()
 		return findings, answer, decision
 	}
@@ -48,6 +49,7 @@ func podPlacementQuestion(pod *facts.Pod, decision *report.Decision) check.Quest
 		Gaps:       func() []report.Gap { return gap.Without(pod.Gaps.List(), report.SourceEvents) },
 		Describe: func(findings []check.Finding, _ int, d *check.Draft) {
 			view.Describe(findings, d)
+			watch.AddTargets(pod.Snap, &d.Finding)
 			describeVersion(pod.Node, d)
 			d.RerunCommand = change.Plugin("placement", "pod/"+pod.Object.Name, "-n", pod.Object.Namespace)
 			if pod.Only != "" {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/admission"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/top"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/podscope"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -39,11 +40,16 @@ type Selected struct {
 	Refused string
 	// slowed is what the kubelets told when the pods were chosen; nil where none was asked.
 	slowed *workload.Slowed
+	// ranked has the health of each pod beside the others.
+	ranked map[types.NamespacedName]workload.PodHealth
 }
 
 // health is how a pod looks to the API server and, where they were asked, the kubelets.
 func (s *Selected) health(pod *corev1.Pod) workload.PodHealth {
-	health := workload.HealthOf(pod)
+	health, found := s.ranked[nameOf(pod)]
+	if !found {
+		health = workload.HealthOf(pod)
+	}
 	if s.slowed != nil {
 		health = health.With(s.slowed.Pods[pod.Namespace+"/"+pod.Name])
 	}
@@ -151,16 +157,35 @@ func Select(s *snapshot.Snapshot, sel workload.Selection) (Selected, error) {
 		}
 	}
 	out.Of = sel.String()
+	var matching []*corev1.Pod
 	for i := range pods {
 		if wanted[i] {
-			out.Pods = append(out.Pods, pods[i])
+			matching = append(matching, &pods[i])
 		}
 	}
+	out.add(s, matching, sel.Most)
 	if out.slowed == nil && sel.Most > 0 && len(out.Pods) > sel.Most {
 		out.slowed = slowedOnNodes(s, out.Pods)
 	}
 	slices.SortStableFunc(out.Pods, func(a, b corev1.Pod) int { return out.health(&a).Compare(out.health(&b)) })
 	return out, errors.Join(errs...)
+}
+
+// add stores pods with their health. If some are to be explained, one rejected pod stands for all of its workload that are history.
+func (s *Selected) add(snap *snapshot.Snapshot, pods []*corev1.Pod, most int) {
+	s.ranked = make(map[types.NamespacedName]workload.PodHealth, len(pods))
+	node := &facts.Node{Snap: snap}
+	for i, health := range workload.HealthOfAll(pods, most) {
+		if most > 0 && health.Well() && admission.IsHistory(facts.NewPodWithoutCgroups(node, pods[i])) {
+			continue
+		}
+		s.ranked[nameOf(pods[i])] = health
+		s.Pods = append(s.Pods, *pods[i])
+	}
+}
+
+func nameOf(pod *corev1.Pod) types.NamespacedName {
+	return types.NamespacedName{Namespace: pod.Namespace, Name: pod.Name}
 }
 
 // objectOf is that of a workload, with the names of all that could be meant and the namespaces that have one of its name.

@@ -73,6 +73,9 @@ func weigh(r report.Report) []int {
 		count[f.Severity]++
 	}
 	first := r.Findings[r.LeadIndex()]
+	if first.Past && first.Severity == report.Info && first.Code.Group() == report.GroupAdmission { // the current pods lead
+		return []int{len(report.Severities())}
+	}
 	if lifecycle.Waiting(check.Finding{Finding: first}) { // it does not run: worse than all that is only noted
 		first.Severity = report.Warning
 	}

@@ -38,6 +38,8 @@ type WatchOptions struct {
 	For, RolloutTimeout time.Duration
 	// RolloutLimit, if it is longer than RolloutTimeout, extends the wait for a rollout that is not stuck.
 	RolloutLimit time.Duration
+	// Target is what a placement fix promised: admitted, pinned, pinned=CONTAINER or aligned. Without For, the watch ends with the rollout.
+	Target string
 }
 
 // Watch follows a pod or a workload after a fix, one snapshot at a time.
@@ -45,7 +47,7 @@ type Watch struct{ log *watch.Log }
 
 // NewWatch returns a Watch that has observed nothing yet.
 func NewWatch(o WatchOptions) *Watch {
-	return &Watch{&watch.Log{Ref: o.Of, For: o.For, RolloutTimeout: o.RolloutTimeout, RolloutLimit: o.RolloutLimit}}
+	return &Watch{&watch.Log{Ref: o.Of, For: o.For, RolloutTimeout: o.RolloutTimeout, RolloutLimit: o.RolloutLimit, Target: watch.Target(o.Target)}}
 }
 
 // Observe records the state of the watched workload and its pods from a snapshot, including their Prometheus history.
@@ -173,6 +175,10 @@ func Watched(s *snapshot.Snapshot, o WatchOptions) (report.Report, error) {
 	}
 	log, err := watch.Read(s, o.Of)
 	w := &Watch{cmp.Or(log, NewWatch(o).log)} // log is nil without stored samples
+	if target := watch.Target(o.Target); target != "" && target != w.log.Target {
+		w.log.Target = target
+		w.log.For = o.For
+	}
 	if err = errors.Join(err, w.Observe(s)); err != nil {
 		return report.Report{}, err
 	}
@@ -215,7 +221,9 @@ func (w *Watch) choosePodToReport(s *snapshot.Snapshot, verdict *watch.Verdict) 
 		if podFacts, q := newQuestion(&pods[i]); verdict.ApplyFindings(podFacts, q.Findings()) {
 			return newQuestion(&pods[i]) // q has already been evaluated, so the caller gets a fresh one
 		}
-		first = cmp.Or(first, &pods[i])
+		if first == nil || p == verdict.Pod {
+			first = &pods[i]
+		}
 	}
 	if first != nil {
 		return newQuestion(first)
@@ -250,6 +258,7 @@ func watchQuestion(s *snapshot.Snapshot, pod *facts.Pod, q check.Question, verdi
 		for i, f := range findings {
 			findings[i].Repeats = f.Repeats || (f.OfWorkload && (f.Reason == trace.Rollout || f.Past))
 		}
+		watch.MarkShown(findings)
 		verdict.Describe(d)
 		if verdict.IsComplete() && slices.ContainsFunc(s.FailedReads(), isLateLastRead) {
 			d.Unread = "parts of the last reading, which came too late; the verdict is that of the watch"
@@ -282,6 +291,9 @@ func undoOfWatchedFix(s *snapshot.Snapshot, pod *facts.Pod, verdict *watch.Verdi
 // and the watched fix did not raise CPU, that fix comes first, as the next step. Otherwise the verdict's conclusion comes first.
 // It also removes the fixes from the healthy findings, in place.
 func rightsizingRemedies(pod *facts.Pod, verdict *watch.Verdict, findings []check.Finding) []check.Remedy {
+	if verdict.Reason == watch.TargetReached { // no usage was measured
+		return []check.Remedy{verdict.Conclusion()}
+	}
 	var cpuFixes []check.Remedy
 	for i, f := range findings {
 		if f.Reason == cputime.RequestDiffersFromUsage && verdict.CanSizeCPURequest(f.Subject.Container) {

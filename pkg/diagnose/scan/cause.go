@@ -69,7 +69,8 @@ func (j *Judged) rows(at time.Time) []*row {
 		keepsNode := i == lead && j.Report.Kind == report.NodeReport && scaledown.BlocksRemoval(checkFindings[i])
 		// A manifest has no symptom by which a minor mistake could show later.
 		ofManifest := j.Report.Kind == report.PodReport && j.Pods == 0 && f.Code.Has(report.Minor) && f.Confidence != report.Possible
-		notable := f.Severity != report.Info || keepsNode || (i == lead && ofManifest) || (i == lead && wastesMuch(j.Report.Pool, checkFindings[i]))
+		leftPodsBehind := i == lead && f.Past && f.Code.Group() == report.GroupAdmission
+		notable := f.Severity != report.Info || keepsNode || leftPodsBehind || (i == lead && ofManifest) || (i == lead && wastesMuch(j.Report.Pool, checkFindings[i]))
 		if !notable || len(f.Folded) > 0 || (i != lead && redundant(findings, i, lead)) {
 			continue
 		}

@@ -127,7 +127,7 @@ func (c *contention) contradicts(f check.Finding) bool {
 // IsComplete reports whether the watch confirms the fix without its last reading: the work has completed, or each container has counters
 // until near the end.
 func (v *Verdict) IsComplete() bool {
-	if v.State != report.StateFixed || v.Reason == Completed {
+	if v.State != report.StateFixed || v.Reason == Completed || v.Reason == TargetReached {
 		return v.State == report.StateFixed
 	}
 	covered := map[string]bool{}

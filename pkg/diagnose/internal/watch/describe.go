@@ -33,6 +33,12 @@ func (v *Verdict) headline() string {
 		return "logged that it ran out of memory, and kept running"
 	case NoFailure:
 		return v.fixedHeadline()
+	case TargetReached:
+		return cmp.Or(v.placed.text(), "admitted and Ready")
+	case NotPinned:
+		return "has no exclusive CPUs"
+	case PlacementUnread:
+		return "admitted, but its placement was not read"
 	case TooShort:
 		return "no failure in " + v.coveredTimeText() + ", which is too short for an answer"
 	case StillGrowing:
@@ -102,6 +108,8 @@ func (v *Verdict) fixedConfidence() report.Confidence {
 		})
 	}
 	switch {
+	case v.Reason == TargetReached:
+		return v.targetConfidence()
 	case v.Reason == Completed && v.neededRuns > 1: // the failure was intermittent
 		return report.Likely
 	case v.Reason == Completed:
@@ -124,6 +132,8 @@ func (v *Verdict) nextStep() check.Remedy {
 		return check.Remedy{Summary: "Verify again, and let it finish. Out-of-memory lines in the logs are read last.", Steps: v.verifyCommand(0)}
 	case PodVanished:
 		return check.Remedy{Summary: "Verify again, at a time when nothing deletes or evicts the pods.", Steps: v.verifyCommand(0)}
+	case PlacementUnread:
+		return check.Next("Verify again with a debug pod, while the pod runs.", v.verifyCommand(0).Flags("--access=node"))
 	case NotMeasured:
 		return check.Remedy{Summary: "Verify again with permission to get nodes/proxy or to create pods/exec (--access=exec), or with history from Prometheus (--since)."}
 	case RolloutIncomplete:
@@ -152,12 +162,12 @@ func (v *Verdict) evidence() []report.Evidence {
 		because[0].Value = fmt.Sprintf("complete: %t", v.Reason == Completed)
 	}
 	for _, container := range v.Containers() {
-		if container.PeakBytes != nil {
+		if container.PeakBytes != nil && !l.onlyTarget() {
 			because = append(because, report.Evidence{Source: "bundle:" + workload.WatchFile, Field: "peak of container " + container.Name, Value: fmt.Sprint(*container.PeakBytes),
 				Means: fmt.Sprintf("bytes, in %s from source %s", check.Plural(container.Samples, "sample"), cmp.Or(container.Source, "history"))})
 		}
 	}
-	return append(slices.Clone(v.logged), because...)
+	return slices.Concat(v.logged, v.placed.because, because)
 }
 
 // Describe writes the verdict's state, title, figures and data sources into the draft of the answer.
@@ -177,12 +187,20 @@ func (v *Verdict) Describe(d *check.Draft) {
 			d.PrependFigure(f)
 		}
 		d.Remedies = v.withoutAllClear(d.Remedies, d.Subject)
+	} else if v.log.onlyTarget() {
+		d.Figures = nil
+		if !v.templateUnchanged() { // a placement fix may change only the node
+			d.Figures = v.changeFigure()
+		}
+		if v.Reason != PlacementUnread {
+			d.Gaps = nil
+		}
 	} else {
-		first := slices.Concat(v.changeFigure(), v.throttledFigure(), v.waitFigure())
+		first := slices.Concat(v.changeFigure(), v.placedFigure(), v.throttledFigure(), v.waitFigure())
 		last := slices.Concat(v.unmeasuredFigure(), v.slightGrowthFigure(), v.timeFigure())
 		d.Figures = slices.Concat(first, v.usageFigures(all, max(report.MaxFigures-len(first)-len(last), 0)), last)
 	}
-	if IsVerdictFinding(d.Finding) {
+	if IsVerdictFinding(d.Finding) && !v.log.onlyTarget() {
 		d.Proof = verdictSourcesText(v, all)
 	}
 }
@@ -327,6 +345,8 @@ func (v *Verdict) timeFigure() []report.Figure {
 	}
 	if v.before.timeToFailure() > 0 {
 		text += "; it used to fail after " + check.Duration(v.before.timeToFailure())
+	} else if reason := v.log.earlierRejection(); reason != "" {
+		text += "; it used to be rejected with " + check.Clip(reason)
 	} else if _, cpuFix := v.throttledAfterRaise(); v.before.failure == nil && !cpuFix && !v.starvationEnded() {
 		text += "; no earlier failure is known"
 	}

@@ -49,6 +49,8 @@ func (v *Verdict) PodsToExplain(limit int) []*Pod {
 	}
 	slices.SortStableFunc(pods, func(left, right *Pod) int { return cmp.Compare(peak(right), peak(left)) })
 	switch {
+	case v.failed() && v.Pod != nil && v.Pod.rejection() != nil: // a StatefulSet has already replaced it
+		pods = slices.DeleteFunc(pods, func(p *Pod) bool { return p.Admitted })
 	case v.failed():
 		pods = nil // only the pod that decided the verdict is explained
 	case v.Reason == RolloutIncomplete && v.Final && v.log.RolledOut.IsZero():
@@ -74,15 +76,19 @@ func (v *Verdict) ApplyFindings(pod *facts.Pod, findings []check.Finding) bool {
 		}
 		return false
 	}
-	i := slices.IndexFunc(findings, IsProblem)
+	i := slices.IndexFunc(findings, v.log.counts)
 	startedLate := p.Created.After(v.log.RolledOut) && !p.Ready
 	starting := p.Revision == v.log.Rollout.Revision && (v.log.RolledOut.IsZero() || startedLate)
 	leftOver := !p.Live && v.Reason != Completed
+	if starting && v.log.Target != "" && slices.ContainsFunc(findings, isRejectionFinding) && v.log.Now.Sub(v.log.LastReleasing) >= statusDelay {
+		v.fail(FindingRemains, p, nil)
+		return true
+	}
 	if starting || leftOver {
 		return false
 	}
 	if i < 0 { // no finding shows a problem, but the log still may
-		return p.Revision == v.log.Rollout.Revision && v.failIfOutOfMemoryLogged(pod, p)
+		return p.Revision == v.log.Rollout.Revision && (v.checkPlacement(pod, p) || v.failIfOutOfMemoryLogged(pod, p))
 	}
 	f := findings[i]
 	reason := verdictReasonOf(f)
@@ -122,6 +128,8 @@ func (v *Verdict) AddFinding(pod *facts.Pod, findings []check.Finding) []check.F
 		f := v.newFinding(report.EvidenceMissing, report.Proven)
 		f.Remedies = []check.Remedy{v.nextStep()}
 		return append(findings, f)
+	case v.Reason == NotPinned:
+		return append(findings, v.notPinnedFinding(pod, findings))
 	case v.Reason == MemoryLeak:
 		return v.addLeakFinding(pod, findings)
 	case pod != nil && v.onlySamplesShowThrottling(findings):
@@ -200,6 +208,9 @@ func (v *Verdict) unexplainedFinding(pod *facts.Pod) check.Finding {
 
 // findingCodeOfFailure returns the finding code for the reason of a failed verdict. p is the failing pod, or nil.
 func findingCodeOfFailure(reason report.Reason, p *Pod) report.Code {
+	if p != nil && p.rejection() != nil {
+		return report.RefusalUnexplained
+	}
 	if reason == RolloutStuck && p != nil {
 		if p.Ran {
 			return report.ProbeFailing

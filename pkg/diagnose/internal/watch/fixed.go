@@ -14,7 +14,7 @@ import (
 // title returns the title of the answer. It is "Fixed" only if the data show that something was wrong before.
 func (v *Verdict) title() string {
 	switch {
-	case v.State != report.StateFixed, v.before.failure != nil, v.outgrewOldLimit():
+	case v.State != report.StateFixed, v.before.failure != nil, v.outgrewOldLimit(), v.log.Target != "", v.log.earlierRejection() != "":
 		return check.Capitalize(strings.ReplaceAll(v.State, "-", " "))
 	case v.Reason == Completed:
 		return "Completed"
@@ -75,6 +75,8 @@ func (v *Verdict) Conclusion() check.Remedy {
 	_, cpuFix := v.throttledAfterRaise()
 	summary := "If it has failed before, watch twice as long as that took, with --for."
 	switch failure := v.before.failure; {
+	case v.log.Target != "":
+		summary = v.targetConclusion()
 	case v.Reason == Completed:
 		summary = "It runs to completion."
 	case failure != nil && failure.OOM():
@@ -83,6 +85,8 @@ func (v *Verdict) Conclusion() check.Remedy {
 		summary = "The evictions have stopped."
 	case failure != nil:
 		summary = "The restarts have stopped."
+	case v.log.earlierRejection() != "":
+		summary = "The rejections have stopped."
 	case cpuFix:
 		summary = "The throttling has stopped."
 	case v.starvationEnded():

@@ -31,6 +31,7 @@ type Log struct {
 	RolloutTimeout time.Duration `json:"rolloutTimeoutNanos"`
 	// RolloutLimit extends that wait for a rollout that is not stuck.
 	RolloutLimit time.Duration `json:"rolloutLimitNanos,omitempty"`
+	Target       Target        `json:"target,omitempty"`
 
 	Started time.Time `json:"started"`
 	Now     time.Time `json:"now"`
@@ -46,6 +47,8 @@ type Log struct {
 	// LastTerminating is when a pod was last seen terminating, and so holding quota that it was about to free.
 	LastTerminating time.Time `json:"quiet,omitzero"`
 	Jobs            []Job     `json:"jobs,omitempty"`
+	// LastReleasing is when a running pod was last seen terminating.
+	LastReleasing time.Time `json:"releasing,omitzero"`
 	// SyncTimeout is how long to wait for Flux or Argo CD to change a failing template, and Synced is set once the template has changed.
 	SyncTimeout time.Duration `json:"syncTimeoutNanos,omitempty"`
 	Synced      bool          `json:"synced,omitempty"`
@@ -97,6 +100,7 @@ type Pod struct {
 	// Live: it is neither deleted nor over.
 	Live      bool `json:"live,omitempty"`
 	Scheduled bool `json:"scheduled,omitempty"`
+	Admitted  bool `json:"admitted,omitempty"`
 	Ran       bool `json:"ran,omitempty"`
 	Ready     bool `json:"ready,omitempty"`
 	// LostReadiness: it was Ready after the rollout, and then was not.
@@ -191,6 +195,9 @@ const maxPods = 2000
 // Observe updates the log from one snapshot of the watched workload and its pods. owner is nil for a single pod or a custom controller. It
 // returns an error if the object cannot be verified.
 func (l *Log) Observe(s *snapshot.Snapshot, owner *facts.Workload, pods []corev1.Pod) error {
+	if err := l.Target.validate(pods); err != nil {
+		return err
+	}
 	var uid types.UID
 	l.Workload = owner
 	if owner != nil {
@@ -232,6 +239,7 @@ func (l *Log) Observe(s *snapshot.Snapshot, owner *facts.Workload, pods []corev1
 	}
 	l.observeJobs(l.Rollout.Runs, first)
 	l.observePods(pods)
+	l.observeTermination(pods)
 	if newRollout && !first {
 		l.beginRollout()
 		l.Synced = l.SyncTimeout > 0 // if a GitOps sync was expected, this is it
@@ -331,6 +339,9 @@ func (l *Log) podsByRevision(latest bool) []*Pod {
 
 // PodsToSample returns the names of up to limit pods whose usage should be read. Pods that were sampled before come first.
 func (l *Log) PodsToSample(limit int) []string {
+	if l.onlyTarget() {
+		return nil
+	}
 	var sampled, unsampled []string
 	for _, p := range l.podsByRevision(true) {
 		switch {

@@ -31,10 +31,13 @@ func Command(ref workload.Ref, d time.Duration) change.Steps {
 
 // verifyCommand returns the command that repeats this watch for at least d, and at least as long as a verdict needs.
 func (v *Verdict) verifyCommand(d time.Duration) change.Steps {
+	if v.log.onlyTarget() {
+		return v.log.Target.command(v.log.Ref, 0)
+	}
 	if v.log.Rollout.Batch {
 		d = max(d, LongestWatchTime)
 	}
-	return Command(v.log.Ref, max(d, v.Needed))
+	return v.log.Target.command(v.log.Ref, max(d, v.Needed))
 }
 
 // roundUp rounds d up to whole minutes, or to whole hours if it is longer than two hours.

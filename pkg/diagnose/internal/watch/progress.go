@@ -12,6 +12,9 @@ import (
 
 // DescribeTimeouts returns a sentence that says how long each phase of the watch can take.
 func (l *Log) DescribeTimeouts() string {
+	if l.onlyTarget() {
+		return fmt.Sprintf("Waiting up to %s for the rollout of %s (--rollout-timeout).", FormatDuration(l.SyncTimeout+l.MaxRolloutWait()), l.Ref)
+	}
 	watch := "the watch (--for)"
 	if l.Rollout.Batch {
 		watch = "completion (--for)"
@@ -34,6 +37,8 @@ func (v *Verdict) Progress() (line, phase string) {
 	switch v.Reason {
 	case RolloutIncomplete:
 		phase = "waiting for the rollout: " + v.rolloutStatus()
+	case PodFailed:
+		phase = "waiting for the rollout: the kubelet still rejects new pods"
 	case NotRunYet:
 		phase = "waiting for the next Job"
 	case TooFewRuns:

@@ -17,6 +17,9 @@ import (
 // PodsToRecord returns up to limit pods with a container that may finish between two samples. For unfinished batch work it adds the newest
 // terminated pod, because the next pod may run on the same node.
 func (l *Log) PodsToRecord(pods []corev1.Pod, limit int) []corev1.Pod {
+	if l.onlyTarget() {
+		return nil
+	}
 	var out []corev1.Pod
 	for _, p := range l.podsByRevision(true) {
 		i := slices.IndexFunc(pods, func(pod corev1.Pod) bool { return pod.UID == p.UID })

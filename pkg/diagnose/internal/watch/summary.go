@@ -17,6 +17,7 @@ func (v *Verdict) Verification() *report.Verification {
 	seconds := func(d time.Duration) int64 { return int64(d.Seconds()) }
 	out := &report.Verification{Kind: l.Ref.Kind.Kind, StartedAt: metav1.NewTime(l.Started), RolledOutAt: metav1.NewTime(l.RolledOut), Interrupted: l.Interrupted,
 		WatchedSeconds: seconds(v.Watched), HistorySeconds: seconds(v.HistorySpan), NeededSeconds: seconds(v.Needed), RemainingSeconds: seconds(v.Remaining), Containers: v.Containers()}
+	out.Target = string(l.Target)
 	out.Unchanged = v.templateUnchanged()
 	if !out.Unchanged {
 		for _, d := range v.shownChanges() {

@@ -60,7 +60,7 @@ func (v *Verdict) awaitSync() {
 	if unapplied {
 		*v = Verdict{State: report.StateTooEarly, Reason: NotSynced, Final: true, Needed: v.Needed, Remaining: v.Needed, log: l, before: v.before}
 	}
-	needsChange := unapplied || v.failed() || slices.ContainsFunc(l.podsByRevision(true), (*Pod).hasFailed)
+	needsChange := unapplied || v.failed() || (v.Reason != TargetReached && slices.ContainsFunc(l.podsByRevision(true), (*Pod).hasFailed))
 	if v.Final && needsChange && l.expectsSync() && l.Elapsed() < l.SyncTimeout {
 		v.Final = false
 		v.awaitsSync = true

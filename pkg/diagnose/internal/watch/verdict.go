@@ -64,6 +64,7 @@ type Verdict struct {
 	before          baseline
 	decidingFailure *Failure
 	growth          Growth
+	placed          placed
 	contention      contention
 	// changes are the fields that differ from the previous revision, if changeKnown. suspects are those that make the state worse.
 	changes, suspects []facts.Difference
@@ -88,8 +89,10 @@ func (l *Log) Judge() Verdict {
 	if !l.RolledOut.IsZero() {
 		v.Watched = max(l.Now.Sub(l.RolledOut), 0)
 	}
-	if !v.detectFailure() && !v.failIfDenied() {
+	if !v.detectFailure() && !v.failIfRejected() && !v.failIfDenied() {
 		switch {
+		case l.onlyTarget() && !l.Rollout.Complete && (l.Rollout.Done || !l.isCronJob()):
+			v.judgeTarget()
 		case l.isCronJob():
 			v.judgeCronJob()
 		case l.Rollout.Complete:
@@ -106,6 +109,10 @@ func (l *Log) Judge() Verdict {
 	if v.State == report.StateFixed && l.Interrupted { // the rules have not seen the logs and the node
 		v.State = report.StateTooEarly
 		v.Reason = Interrupted
+	}
+	if v.Reason == Completed && l.Target.needsNode() { // a completed pod holds no CPUs
+		v.State = report.StateTooEarly
+		v.Reason = PlacementUnread
 	}
 	v.awaitSync()
 	v.Final = v.Final || l.Elapsed() >= l.MaxTotalTime()
@@ -140,6 +147,9 @@ func (v *Verdict) fail(reason report.Reason, p *Pod, container *Container) {
 func (v *Verdict) detectFailure() bool {
 	latest := v.log.podsByRevision(true)
 	for _, p := range latest {
+		if p.rejection() != nil && v.log.isLongRunning() {
+			continue
+		}
 		if i := slices.IndexFunc(p.Failures, func(f Failure) bool { return !f.BeforeFix }); i >= 0 {
 			v.decidingFailure = &p.Failures[i]
 			v.fail(v.classifyFailure(p), p, p.Container(v.decidingFailure.Container))

@@ -22,7 +22,7 @@ type GroupScreen struct {
 // a problem, the groups without one get only a headline.
 func Selection(list report.List) (screens []GroupScreen) {
 	groups := slices.DeleteFunc(groupsOf(list), func(group podGroup) bool { return group.first.Answer == nil })
-	anyGroupHasProblem := slices.ContainsFunc(groups, func(group podGroup) bool { return !hasNoProblem(group.first) })
+	anyGroupHasProblem := slices.ContainsFunc(groups, func(group podGroup) bool { return !hasNoProblem(group.first) && !isPastRejection(group.first) })
 	var shownNotes []screen.Row
 	var shownWorkloads []report.Subject
 	for _, group := range groups {
@@ -116,6 +116,10 @@ func (g podGroup) names() string {
 func hasNoProblem(r report.Report) bool {
 	noProblem := r.Answer.Role == report.RoleHealthy || r.Answer.Role == report.RoleUnknown
 	return noProblem && r.Answer.Fix == nil
+}
+
+func isPastRejection(r report.Report) bool {
+	return r.Answer.Role == report.RolePast && r.Answer.Code.Group() == report.GroupAdmission
 }
 
 // removalsWorkload returns the workload whose removed pods an answer is about.

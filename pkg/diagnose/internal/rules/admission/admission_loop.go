@@ -34,7 +34,7 @@ type refusedGroup struct {
 	owner     metav1.OwnerReference
 	namespace string
 	pods      []*corev1.Pod
-	// recovered: a later pod of the controller was not refused.
+	// recovered: a later pod of the workload was not refused.
 	recovered bool
 	// gone are the refused pods that only events still tell of.
 	gone []goneRefused
@@ -81,8 +81,10 @@ func (n *nodeView) refusedGroups(pods []corev1.Pod) []refusedGroup {
 		known := map[string]bool{}
 		for i := range pods {
 			p := &pods[i]
-			known[p.Namespace+"/"+p.Name] = true
-			if other, _ := key(p); other == k && p.CreationTimestamp.After(last.Time) && p.Spec.NodeName != "" && p.Status.Phase != corev1.PodPending && !refusedByKubelet(p) {
+			known[p.Namespace+"/"+p.Name+"/"] = true
+			known[p.Namespace+"/"+p.Name+"/"+string(p.UID)] = true
+			admittedLater := p.CreationTimestamp.After(last.Time) && p.Spec.NodeName != "" && p.Status.Phase != corev1.PodPending && !refusedByKubelet(p)
+			if admittedLater && workload.SubjectOf(&p.ObjectMeta) == workload.SubjectOf(&g.pods[0].ObjectMeta) {
 				g.recovered = true
 			}
 		}
@@ -123,22 +125,31 @@ func (n *nodeView) goneRefused(g refusedGroup, known map[string]bool) []goneRefu
 	for _, p := range g.pods {
 		reasons[p.Status.Reason] = true
 	}
-	names := map[string]time.Time{}
+	byInstance := map[string]goneRefused{}
 	for i := range n.Events {
 		o := n.Events[i].InvolvedObject
 		at := facts.LastSeen(n.Events[i])
-		if o.Kind != "Pod" || o.Namespace != g.namespace || !reasons[n.Events[i].Reason] || known[o.Namespace+"/"+o.Name] || at.IsZero() {
+		instance := o.Name + "/"
+		if g.owner.Kind == workload.StatefulSet.Kind { // it reuses names
+			instance += string(o.UID)
+		}
+		if o.Kind != "Pod" || o.Namespace != g.namespace || !reasons[n.Events[i].Reason] || known[o.Namespace+"/"+instance] || at.IsZero() {
 			continue
 		}
-		if rest, ok := strings.CutPrefix(o.Name, g.owner.Name+"-"); ok && !strings.Contains(rest, "-") && at.After(names[o.Name]) {
-			names[o.Name] = at
+		if isNamedAfter(o.Name, g.owner.Name) && at.After(byInstance[instance].at) {
+			byInstance[instance] = goneRefused{o.Name, at}
 		}
 	}
 	var out []goneRefused
-	for _, name := range slices.Sorted(maps.Keys(names)) {
-		out = append(out, goneRefused{name, names[name]})
+	for _, instance := range slices.Sorted(maps.Keys(byInstance)) {
+		out = append(out, byInstance[instance])
 	}
 	return out
+}
+
+func isNamedAfter(pod, controller string) bool {
+	suffix, found := strings.CutPrefix(pod, controller+"-")
+	return found && !strings.Contains(suffix, "-")
 }
 
 // refusedByKubelet says whether the kubelet refused the pod before it ran.
@@ -189,6 +200,10 @@ func (n *nodeView) loop(g refusedGroup, subject report.Subject) (check.Finding, 
 		return check.Finding{}, false
 	}
 	first, last := g.pods[0], g.pods[len(g.pods)-1]
+	pod := facts.NewPodWithoutCgroups(n.Node, last)
+	if IsHistory(pod) {
+		return check.Finding{}, false
+	}
 	again := g.last.After(g.first)
 	quiet := n.At.Sub(g.last)
 	confidence := report.Proven
@@ -234,10 +249,11 @@ func (n *nodeView) loop(g refusedGroup, subject report.Subject) (check.Finding, 
 	f.Reason, f.Key = rejectionIdentity(last.Status)
 	f.Headline = fmt.Sprintf("%s of %s %s rejected%s", check.Plural(count, "pod"), g.owner.Kind, g.owner.Name, within(g.first, g.last))
 	f.Figures = []report.Figure{report.FigureCause.Row(check.Truncate(reasonCounts(reasons), 70))}
+	rejected, allRead := rejectedReplicas(pod)
 	cleanup := check.Remedy{
 		Summary: "Then delete the failed pods.",
-		Steps:   deleteFailedPods(g.namespace, last.Spec.NodeName),
-		Effect:  "Failed pods hold no CPUs, but they accumulate in the API server.", Cautions: report.Warn(report.CautionDataLoss, "This deletes every failed pod of the namespace on that node."),
+		Steps:   deleteRejected(pod, rejected, allRead),
+		Effect:  "Failed pods hold no CPUs, but they accumulate in the API server.", Cautions: report.Warn(report.CautionDataLoss, "This also deletes the status of the rejected pods."),
 	}
 	f.Remedies = append(n.stopLoop(g), cleanup)
 	if stop := f.Remedies[0]; len(stop.Steps) == 0 { // the node is cordoned already, and has to stay so
@@ -261,7 +277,7 @@ func (n *nodeView) stopLoop(g refusedGroup) []check.Remedy {
 	}
 	stop := check.Remedy{Summary: "Scale the workload down until the cause is fixed.", Effect: "Run explain on one of the rejected pods to see the cause."}
 	look := check.Remedy{Summary: "Run explain on a rejected pod to see which resource is short, then free capacity on the node.",
-		Steps: change.ExplainPod(last.Namespace, last.Name)}
+		Short: "explain a rejected pod", Steps: change.ExplainPod(last.Namespace, last.Name)}
 	ref, known := workload.Of(&last.ObjectMeta)
 	if !known || g.namespace == metav1.NamespaceSystem || !slices.Contains([]string{workload.Deployment.Kind, workload.ReplicaSet.Kind, workload.StatefulSet.Kind}, ref.Kind.Kind) {
 		return look.WithInstead("Lower the pods' requests.")
@@ -278,10 +294,9 @@ func (n *nodeView) stopLoop(g refusedGroup) []check.Remedy {
 	return stop.WithInstead("Correct its requests. To see which one is too large, explain a rejected pod.")
 }
 
-// mayServe reports whether the workload of a rejected pod has a running or Ready pod, or may have one that was not read.
+// mayServe reports whether the workload of a rejected pod has an admitted pod, or may have one that was not read.
 func (n *nodeView) mayServe(rejected *corev1.Pod, owner *facts.Workload) bool {
-	runs := func(pod *corev1.Pod) bool { return pod.Status.Phase == corev1.PodRunning }
-	if owner == nil || slices.ContainsFunc(n.Snap.Replicas(workload.SubjectOf(&rejected.ObjectMeta)), runs) {
+	if owner == nil || slices.ContainsFunc(n.Snap.Replicas(workload.SubjectOf(&rejected.ObjectMeta)), isAdmitted) {
 		return true
 	}
 	ready, known := owner.ReadyPods()

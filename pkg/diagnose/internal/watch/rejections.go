@@ -1,0 +1,84 @@
+package watch
+
+import (
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// statusDelay is how long a kubelet may take to report a rejection, or to release what a terminated pod held.
+const statusDelay = 15 * time.Second
+
+// isRejection reports whether the kubelet rejected the pod at admission.
+func (f Failure) isRejection() bool {
+	return f.Container == "" && facts.RejectedByKubelet(corev1.PodStatus{Reason: f.Reason})
+}
+
+// rejection returns the failure of a pod that was rejected before it ran, or nil.
+func (p *Pod) rejection() *Failure {
+	if i := slices.IndexFunc(p.Failures, Failure.isRejection); i >= 0 && !p.Ran {
+		return &p.Failures[i]
+	}
+	return nil
+}
+
+// lastRejected returns the newest rejected pod that include accepts, or nil.
+func (l *Log) lastRejected(include func(*Pod) bool) (last *Pod) {
+	for i := range l.Pods {
+		if p := &l.Pods[i]; p.rejection() != nil && include(p) && (last == nil || !p.Created.Before(last.Created)) {
+			last = p
+		}
+	}
+	return last
+}
+
+// earlierRejection returns the reason with which the kubelet rejected a pod that has since been replaced, or "".
+func (l *Log) earlierRejection() string {
+	if p := l.lastRejected(func(*Pod) bool { return true }); p != nil {
+		return p.rejection().Reason
+	}
+	return ""
+}
+
+// observeTermination records when a pod that may hold exclusive resources was last seen terminating.
+func (l *Log) observeTermination(pods []corev1.Pod) {
+	for i := range pods {
+		if pods[i].DeletionTimestamp != nil && pods[i].Status.Phase == corev1.PodRunning {
+			l.LastReleasing = l.Now
+		}
+	}
+}
+
+// failIfRejected fails the verdict if the kubelet keeps rejecting the pods of a workload. A controller replaces a rejected pod, so the
+// rejection does not count once a later pod got further, or while an old pod terminates.
+func (v *Verdict) failIfRejected() bool {
+	l := v.log
+	// Between two rejected pods, a Deployment counts no updated replica, and so has no revision.
+	if !l.isLongRunning() || l.Rollout.Done || (l.Rollout.Revision == "" && !l.closed) || l.Now.Sub(l.LastReleasing) < statusDelay {
+		return false
+	}
+	last := l.lastRejected(func(p *Pod) bool { return p.Revision == l.Revision && (l.Target != "" || !p.rejection().BeforeFix) })
+	if last == nil {
+		return false
+	}
+	gotFurther := func(p *Pod) bool {
+		return p.Live && !p.Created.Before(last.Created) && (p.Admitted || l.Now.Sub(p.Created) > statusDelay)
+	}
+	if slices.ContainsFunc(l.podsByRevision(true), gotFurther) {
+		return false
+	}
+	v.decidingFailure = last.rejection()
+	v.fail(PodFailed, last, nil)
+	// The last step of a placement fix may not have taken effect yet.
+	v.Final = l.Target == "" || l.Elapsed() >= min(grace, l.MaxRolloutWait())
+	return true
+}
+
+func isRejectionFinding(f check.Finding) bool {
+	return IsProblem(f) && f.Code.Group() == report.GroupAdmission
+}
