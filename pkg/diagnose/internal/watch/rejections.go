@@ -82,3 +82,17 @@ func (v *Verdict) failIfRejected() bool {
 func isRejectionFinding(f check.Finding) bool {
 	return IsProblem(f) && f.Code.Group() == report.GroupAdmission
 }
+
+// endIfPodsVanish ends the wait if pod after pod disappears before it is admitted. A StatefulSet deletes a rejected pod between two readings,
+// so only the rules can tell why.
+func (v *Verdict) endIfPodsVanish() {
+	const loop = 3
+	l := v.log
+	vanished := slices.DeleteFunc(l.podsByRevision(true), func(p *Pod) bool {
+		return p.Live || p.Admitted || p.hasFailed() || l.Now.Sub(p.Created) > statusDelay
+	})
+	if next := l.blockingPod(); len(vanished) >= loop && next != nil && !next.Admitted && l.Elapsed() >= grace {
+		v.Final = true
+		v.Pod = next
+	}
+}

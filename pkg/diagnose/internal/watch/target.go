@@ -83,6 +83,7 @@ func (v *Verdict) judgeTarget() {
 	serves := func(p *Pod) bool { return p.Live && (p.Ready || l.Rollout.Batch) }
 	if !l.Rollout.Done || !slices.ContainsFunc(l.podsByRevision(true), serves) {
 		v.judgeRollout()
+		v.endIfPodsVanish()
 		return
 	}
 	v.State = report.StateFixed
