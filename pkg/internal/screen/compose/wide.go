@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -84,7 +85,11 @@ func SortFindings(r report.Report) (sorted SortedFindings) {
 func isProblem(finding report.Finding) bool {
 	hasEdits := slices.ContainsFunc(finding.Remedies, func(remedy report.Remedy) bool { return len(remedy.Edits) > 0 })
 	isBackground := finding.Plays() == report.RoleHealthy || finding.Plays() == report.RoleContext
-	return finding.Severity != report.Info || len(finding.Removals) > 0 || (hasEdits && !isBackground)
+	// A Note on the screen can name a kubelet setting, which is unsafe without its steps.
+	needsSteps := finding.Headline != "" && slices.ContainsFunc(finding.Remedies, func(remedy report.Remedy) bool {
+		return len(remedy.Edits) > 0 && remedy.Edits[0].Kind == change.KubeletKind
+	})
+	return finding.Severity != report.Info || len(finding.Removals) > 0 || (hasEdits && !isBackground) || needsSteps
 }
 
 // supports reports whether an informational finding has sources of the answer's figures. An all-clear rests on every check that passed.

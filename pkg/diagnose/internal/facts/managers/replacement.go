@@ -51,10 +51,7 @@ func (r *Replacement) Remove(pod *corev1.Pod) error {
 // Admit returns the reason for which the kubelet rejects a new pod, or "" if it admits the pod. The error says why that is not known.
 func (r *Replacement) Admit(pod *corev1.Pod) (rejection string, err error) {
 	host := r.sequence.host
-	pod = r.node.AsNewlyCreatedPod(pod)
-	pod.UID += types.UID("/" + strconv.Itoa(len(r.sequence.added)))
-	pod.Name = string(pod.UID)
-	pod.Spec.NodeName = r.node.Name
+	pod = r.newPod(pod)
 	switch admission := r.sequence.Admit(pod); {
 	case admission.RejectionReason() != "":
 		return admission.RejectionReason(), nil
@@ -66,6 +63,15 @@ func (r *Replacement) Admit(pod *corev1.Pod) (rejection string, err error) {
 		return "", errors.New("the NUMA nodes of the pod's devices are not known")
 	}
 	return "", nil
+}
+
+// newPod returns a copy of the pod for this node, with a name and a UID of its own.
+func (r *Replacement) newPod(pod *corev1.Pod) *corev1.Pod {
+	pod = r.node.AsNewlyCreatedPod(pod)
+	pod.UID += types.UID("/" + strconv.Itoa(len(r.sequence.added)))
+	pod.Name = string(pod.UID)
+	pod.Spec.NodeName = r.node.Name
+	return pod
 }
 
 // releasedBy returns a copy in which a pod holds no device.

@@ -12,6 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/alloc/cpumanager"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/memorymanager"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/node"
+	"github.com/noderes/kubectl-noderes/pkg/alloc/topology"
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 )
@@ -63,6 +64,9 @@ func (n *Node) replayInputWith(state func() (node.State, error)) (ReplayInput, e
 // EmptyNodeReplayInput returns the input for simulating the kubelet's resource managers on this node without pods. It needs no checkpoint.
 func (n *Node) EmptyNodeReplayInput() (ReplayInput, error) {
 	config, err := n.ManagerConfig()
+	if err == nil && slices.ContainsFunc(config.Topology.NUMANodes, func(numa topology.NUMANode) bool { return !numa.HasMemTotal }) {
+		config.Kubelet.MemoryManagerPolicy = "None" // memory that was not read rejects no pod
+	}
 	return ReplayInput{Config: config, Budget: &SearchBudget{}}, err
 }
 

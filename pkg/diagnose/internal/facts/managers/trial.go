@@ -5,11 +5,9 @@ import (
 	"strconv"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc/cpumanager"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/hint"
-	"github.com/noderes/kubectl-noderes/pkg/alloc/podresources"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/topologymanager"
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
@@ -30,16 +28,21 @@ const (
 // Try simulates that the pods in gone have terminated, and that new pods with the given specs then arrive in order.
 func (n *Node) Try(gone []*corev1.Pod, arriving ...*corev1.Pod) []Outcome {
 	outcomes := make([]Outcome, len(arriving))
-	sequence := n.sequenceWithout(gone)
+	kubelet, err := n.StartReplacement()
+	if err != nil || kubelet.sequence.host.PodsUnknown || n.PodsErr != nil {
+		return outcomes
+	}
+	for _, pod := range gone {
+		if kubelet.Remove(pod) != nil {
+			return outcomes
+		}
+	}
+	host := kubelet.sequence.host
 	for i, pod := range arriving {
-		if sequence == nil || len(pod.Spec.ResourceClaims) > 0 || len(n.ResourcesWithUnlocatedDevices(pod)) > 0 {
+		if len(pod.Spec.ResourceClaims) > 0 || len(n.ResourcesWithUnlocatedDevices(pod)) > 0 || !host.Budget.TrySpend(host.Config) {
 			break
 		}
-		pod = n.AsNewlyCreatedPod(pod)
-		pod.UID += types.UID("/" + strconv.Itoa(i))
-		pod.Name += "/new" // devices are recorded by name
-		pod.Spec.NodeName = ""
-		admission := sequence.Admit(pod)
+		admission := kubelet.sequence.Admit(kubelet.newPod(pod))
 		switch replay := admission.Managers; {
 		case admission.RejectionReason() != "":
 			outcomes[i] = Rejected
@@ -51,38 +54,6 @@ func (n *Node) Try(gone []*corev1.Pod, arriving ...*corev1.Pod) []Outcome {
 		}
 	}
 	return outcomes
-}
-
-// sequenceWithout returns the kubelet after some pods have terminated, or nil if its state is not known.
-func (n *Node) sequenceWithout(gone []*corev1.Pod) *Sequence {
-	host, err := n.ManagerState(true)
-	if err != nil || host.PodsUnknown || n.PodsErr != nil || !host.Budget.TrySpend(host.Config) {
-		return nil
-	}
-	var uids []types.UID
-	for _, pod := range gone {
-		host.ReplayInput = host.WithoutPod(cgroup.PodUID(pod))
-		uids = append(uids, types.UID(cgroup.PodUID(pod)))
-	}
-	sequence, err := n.StartSequence(host, uids...)
-	if err != nil {
-		return nil
-	}
-	sequence.node.setPluginDevices(n.pluginDevices().heldOnlyBy(n.keepsDevicesExcept(uids)))
-	return sequence
-}
-
-// heldOnlyBy returns a copy in which the devices of all other pods are free.
-func (p pluginDevices) heldOnlyBy(keeps func(namespace, name string) bool) pluginDevices {
-	p.all = slices.Clone(p.all)
-	for i, device := range p.all {
-		p.all[i].Holders = slices.DeleteFunc(slices.Clone(device.Holders), func(holder DeviceHolder) bool { return !keeps(holder.Namespace, holder.Pod) })
-	}
-	if p.podResources != nil {
-		p.podResources = new(*p.podResources)
-		p.podResources.Pods = slices.DeleteFunc(slices.Clone(p.podResources.Pods), func(pod podresources.Pod) bool { return !keeps(pod.Namespace, pod.Name) })
-	}
-	return p
 }
 
 // IsAligned reports whether each container of an admitted pod has its exclusive CPUs and memory on one NUMA node. A pod with devices is

@@ -98,7 +98,7 @@ var recurringEvents = []struct {
 // node's status, so the node can stay Ready.
 func (n *Node) isKubeletCrashLoop(last corev1.Event, startsPerDay float64) bool {
 	const minStarts = 3
-	justStarted := last.Reason == "Starting" && n.At.Sub(facts.LastSeen(last)) <= 5*time.Minute
+	justStarted := last.Reason == "Starting" && n.At.Sub(facts.LastSeen(last)) <= 10*time.Minute
 	return justStarted && startsPerDay >= minStarts && !n.Config.Served
 }
 

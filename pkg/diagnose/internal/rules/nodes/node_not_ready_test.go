@@ -202,6 +202,8 @@ func impairedFamily() bundletest.Family {
 		})},
 		{Name: "rebooted once", On: recorded, Node: true, Edit: again("Rebooted", "Node mill has been rebooted, boot id: a", 1)},
 		{Name: "a kubelet that is started again and again", On: recorded, Node: true, Edit: again("Starting", "Starting kubelet.", 22), Want: []string{impaired}, Text: []string{"its kubelet was started"}},
+		{Name: "three starts of a kubelet that answers", On: recorded, Node: true, Edit: again("Starting", "Starting kubelet.", 3)},
+		{Name: "three starts of one that does not", On: recorded, Node: true, Edit: bundletest.InOrder(again("Starting", "Starting kubelet.", 3), bundletest.OnlyAPI), Want: []string{impaired}},
 		{Name: "another program that is", On: recorded, Node: true, Edit: again("Starting", "", 22)},
 	}}
 }
