@@ -149,7 +149,7 @@ func TestSweepEveryAnswerCanBeUndoneOrWarns(t *testing.T) {
 			t.Errorf("%s: no undo for %s", at, fix.Summary)
 		case u.Irreversible != "" && len(fix.Cautions) == 0:
 			t.Errorf("%s: irreversible without a warning: %s", at, u.Irreversible)
-		case fix.Command == "" && u.Command != "":
+		case fix.Command == "" && fix.Values == nil && u.Command != "": // a rollback also undoes values that were upgraded by hand
 			t.Errorf("%s: a command undoes a fix that has none: %s", at, u.Command)
 		case strings.Contains(u.Command, mask.Masked):
 			t.Errorf("%s: writes a masked value: %s", at, u.Command)

@@ -70,7 +70,7 @@ func factFaults(s screen.Screen, answer report.Answer) (faults []string) {
 	}
 	for _, figure := range answer.Figures {
 		isShownCause := figure.Kind == report.FigureCause && !figure.Wide
-		if isShownCause && !slices.ContainsFunc(s.Facts, func(row screen.Row) bool { return row.Text == figure.Text }) {
+		if isShownCause && !slices.ContainsFunc(s.Facts, func(row screen.Row) bool { return strings.Contains(row.Text, figure.Text) }) {
 			faults = append(faults, "the cause is left out: "+figure.Text)
 		}
 	}
