@@ -344,6 +344,11 @@ bench-views:
 bench-plan: build
 	$(GO) run ./hack/benchplan -bin $(BIN) -nodes $(NODES)
 
+## bench-manifests: measure scan -f for many overlays, and for 5,000 manifests against the binary EARLIER
+.PHONY: bench-manifests
+bench-manifests: build
+	$(GO) run ./hack/benchmanifests -bin $(BIN) -earlier '$(EARLIER)'
+
 ## bench-from: measure scan --from for 150,000 pods
 bench-from: build
 	$(GO) run ./hack/benchfrom -bin $(BIN)

@@ -95,7 +95,7 @@ func TestLayoutChangesNoVerdict(t *testing.T) {
 func TestEachManifestOfOneNameIsChecked(t *testing.T) {
 	const (
 		pod  = "apiVersion: v1\nkind: Pod\nmetadata: {name: api}\nspec: {containers: [{name: app, resources: {limits: {memory: %s}}}]}"
-		pool = "apiVersion: karpenter.sh/v1\nkind: NodePool\nmetadata: {name: api}\nspec: {template: {spec: {}}, disruption: {budgets: [{nodes: '%s'}]}}"
+		pool = "apiVersion: karpenter.sh/v1\nkind: NodePool\nmetadata: {name: api}\nspec: {template: {spec: {}}, disruption: {consolidateAfter: 5m, budgets: [{nodes: '%s'}]}}"
 	)
 	configured := deploymentWith("api", "1Gi", "image: eclipse-temurin, envFrom: [{configMapRef: {name: jvm}}]") +
 		"---\napiVersion: v1\nkind: ConfigMap\nmetadata: {name: jvm}\ndata: {JAVA_TOOL_OPTIONS: -Xmx%s}"

@@ -60,10 +60,10 @@ func TestOwnFileGetsItsAnswer(t *testing.T) {
 
 func TestOwnFileThatIsNotUnderstoodGetsNoAllClear(t *testing.T) {
 	amongOwnFiles(t)
-	for _, file := range []string{"cpu.stat", "values.yaml", "ca.log"} {
+	for file, next := range map[string]string{"cpu.stat": "explain pod", "values.yaml": "kubectl get", "ca.log": "collect nodepools"} {
 		for _, command := range []string{"explain", "scan"} {
 			out, errOut, _ := runWithInput(t, "", command, "-f", file)
-			if text := strings.ToLower(out + errOut); strings.Contains(text, "no problem") || !strings.Contains(text, "kubectl get") {
+			if text := strings.ToLower(out + errOut); strings.Contains(text, "no problem") || !strings.Contains(text, next) {
 				t.Errorf("%s -f %s: %s%s", command, file, out, errOut)
 			}
 		}

@@ -19,10 +19,10 @@ type unknownError struct {
 
 func (e unknownError) Unwrap() error { return e.error }
 
-// NextCommand returns what to run after an [ErrUnknown].
+// NextCommand returns what to run after an [ErrUnknown], on one line.
 func NextCommand(err error) string {
 	unknown, _ := errors.AsType[unknownError](err)
-	return cmp.Or(unknown.next, topic.Pod().Steps.String())
+	return strings.ReplaceAll(cmp.Or(unknown.next, topic.Pod().Steps.String()), "|\n", "| ")
 }
 
 // withTopic adds the command for its topic to the error of a text that was not understood. Only a text that was meant as an object keeps
