@@ -164,10 +164,13 @@ func TestUnreadSettingsGetNoDefault(t *testing.T) {
 	toml := "--from=" + textFile(t, "[settings.kubernetes]\ncpu-manager-policy = \"static\"\n")
 	for _, command := range []string{"placement", "whatif"} {
 		args := []string{command, pods, "--fail-on=warning", "--from=" + exampleMachine + "lscpu.txt"}
-		for _, settings := range []string{toml, "-f=" + exampleMachine + "kubelet.yaml"} {
+		for _, settings := range []string{toml, "-f=" + exampleMachine + "kubelet.yaml", "-f=" + repoFiles{"gke.yaml": "kubeletConfig: {cpuManagerPolicy: static}"}.write(t)} {
 			if out, _ := run(t, ExitError, append(args, settings)...); !strings.Contains(out, "/proxy/configz") {
 				t.Error(out)
 			}
+		}
+		if out, _ := run(t, ExitReport, append(args, "-f="+repoFiles{"app.jsonnet": "{}"}.write(t))...); !strings.Contains(out, "1 file not read") {
+			t.Error(out)
 		}
 		run(t, ExitReport, append(args, toml, "--set=cpuManagerPolicy=static,reservedSystemCPUs=0,16")...)
 		run(t, ExitReport, append(args, toml, "--from="+exampleMachine+"kubelet.yaml")...)

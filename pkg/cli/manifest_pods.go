@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"io"
 
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
@@ -22,6 +23,12 @@ func (o *manifestOptions) templates(streams genericiooptions.IOStreams, format, 
 		return nil, err
 	}
 	o.besidePods = map[string][]byte{}
+	for _, skipped := range files.Skipped {
+		o.besidePods[skipped.Path] = []byte(skipped.Settings)
+	}
+	for _, input := range unrenderedInputs(files) {
+		o.unread = append(o.unread, input.Name)
+	}
 	for _, object := range files.Objects {
 		if !diagnose.HoldsPod(object.Kind) {
 			o.besidePods[object.File] = fmt.Appendf(o.besidePods[object.File], "---\n%s\n", object.JSON)
@@ -46,6 +53,13 @@ func (o *manifestOptions) templates(streams genericiooptions.IOStreams, format, 
 		}
 	}
 	return found, err
+}
+
+// printUnread counts the inputs that were not read, below a screen.
+func (o *manifestOptions) printUnread(w io.Writer, format string) {
+	if len(o.unread) > 0 && (format == formatText || format == formatWide) {
+		printMessage(w, formatCount(len(o.unread), "file")+" not read: "+firstAndCount(o.unread))
+	}
 }
 
 // args are the flags that name the same files.

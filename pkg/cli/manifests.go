@@ -19,8 +19,10 @@ type manifestOptions struct {
 	// files has the directories of -k too, because -f builds them as well.
 	files     []string
 	recursive bool
-	// besidePods has the objects that hold no pod, by file. It is set by templates.
+	// besidePods has what the files hold other than pods. It is set by templates.
 	besidePods map[string][]byte
+	// unread names the inputs that may hold more pods.
+	unread []string
 }
 
 // addFlags adds -f, -k and -R. typeName and usage describe -f in the help.

@@ -162,7 +162,10 @@ func (o *PlacementOptions) Run(ctx context.Context) error {
 		o.asked = append(o.asked, "--set", setting)
 	}
 	if len(o.manifests.files) > 0 {
-		return o.runManifests(ctx, pods)
+		if err = o.runManifests(ctx, pods); err == nil {
+			o.manifests.printUnread(o.Out, o.output)
+		}
+		return err
 	}
 	return o.explain(ctx, report.PlacementReport, o.names, collect.Request{Nodes: o.names, Placement: true}, func(s *snapshot.Snapshot, name string) (report.Report, error) {
 		return diagnose.Placement(s, name, diagnose.Options{At: o.at, Set: o.settings})

@@ -194,6 +194,7 @@ func (o *WhatIfOptions) Run(ctx context.Context) (err error) {
 	if err := o.write(o.Out, report.WhatIfReport, reports, len(pods) > 1); err != nil {
 		return err
 	}
+	o.manifests.printUnread(o.Out, o.output)
 	return o.checkFailOn(reports)
 }
 

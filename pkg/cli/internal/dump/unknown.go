@@ -19,6 +19,8 @@ type unknownError struct {
 
 func (e unknownError) Unwrap() error { return e.error }
 
+func (e unknownError) Is(target error) bool { return target == ErrUnknown }
+
 // NextCommand returns what to run after an [ErrUnknown], on one line.
 func NextCommand(err error) string {
 	unknown, _ := errors.AsType[unknownError](err)
@@ -43,7 +45,7 @@ func withTopic(err error, data []byte) error {
 func (r *reading) errNothingRead() error {
 	if len(r.unread) > 0 && r.next == "" {
 		first := r.unread[0]
-		return unknownError{fmt.Errorf("%w: %s was not read (%s)", ErrUnknown, first.File, first.Reason), first.Command}
+		return unknownError{fmt.Errorf("no workload found, and %s was not read (%s)", first.File, first.Reason), first.Command}
 	}
 	reasons := append([]string{"no pods, nodes or node files in this " + r.summary.Layout}, r.summary.Warnings...)
 	return unknownError{fmt.Errorf("%w: %s", ErrUnknown, strings.Join(reasons, "; ")), r.next}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/machinefile"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/safeyaml"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/manifest"
@@ -169,7 +170,11 @@ func (r *reader) addOtherFile(path string, data []byte) {
 		r.addUnrenderedFile(HelmValues, path)
 		return
 	}
-	r.Skipped = append(r.Skipped, Skipped{Path: r.displayPath(path)})
+	skipped := Skipped{Path: r.displayPath(path)}
+	if text := string(data); len(machinefile.NamedSettings(text)) > 0 {
+		skipped.Settings = text
+	}
+	r.Skipped = append(r.Skipped, skipped)
 	delete(r.covered, realPath(path)) // an Argo CD Application may still name it as its values file
 }
 

@@ -65,6 +65,8 @@ type Skipped struct {
 	Path string
 	// Unreferenced is true for a manifest that the kustomization beside it leaves out, and false for a file that is no manifest.
 	Unreferenced bool
+	// Settings is its text, if that names settings of the kubelet's managers.
+	Settings string
 }
 
 // UnreadObjects returns the unread inputs that could hold objects.

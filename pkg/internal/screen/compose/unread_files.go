@@ -34,10 +34,10 @@ func unreadCount(count int, all bool) string {
 	return fmt.Sprintf("%d files not read, such as ", count)
 }
 
-// withUnreadFiles puts the files that were not read in the place of a screen's own Missing row.
+// withUnreadFiles puts the files that were not read in the place of a screen's own Note or Missing row.
 func withUnreadFiles(notes []screen.Row, files []report.UnreadFile) []screen.Row {
 	if len(files) == 0 {
 		return notes
 	}
-	return append(UnreadFiles(files, false), slices.DeleteFunc(notes, func(row screen.Row) bool { return row.Label == screen.Missing })...)
+	return append(UnreadFiles(files, false), slices.DeleteFunc(notes, func(row screen.Row) bool { return row.Label == screen.Missing || row.Label == screen.Note })...)
 }
