@@ -118,10 +118,14 @@ func mistakeKey(r report.Report) (key string) {
 }
 
 func manifestName(r report.Report) string {
-	if r.Metadata.Namespace == "" {
-		return r.Spec.Argument
+	name := r.Spec.Argument
+	if r.Metadata.Namespace != "" {
+		name += " -n " + r.Metadata.Namespace
 	}
-	return r.Spec.Argument + " -n " + r.Metadata.Namespace
+	if r.Metadata.File != "" {
+		name += " of " + r.Metadata.File
+	}
+	return name
 }
 
 func overviewOf(sound []report.Report, subject string) report.Report {

@@ -105,6 +105,9 @@ func (g podGroup) otherNames() (names []string) {
 }
 
 func (g podGroup) names() string {
+	if g.first.Spec != nil && len(g.others) == 0 { // it has the kind and the file of a manifest
+		return g.first.Answer.Subject
+	}
 	first := strings.TrimPrefix(g.first.Metadata.Namespace+"/"+g.first.Metadata.Name, "/")
 	if file := g.first.Metadata.File; file != "" {
 		first += " in " + file

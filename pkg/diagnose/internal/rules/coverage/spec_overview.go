@@ -58,6 +58,7 @@ func DescribeSoundSpecs(reports []report.Report, d *check.Draft) *screen.Spec {
 // The heads of the columns that a table may lose.
 const (
 	headNamespace = "NAMESPACE"
+	headFile      = "FILE"
 	headCPU       = "CPU REQ/LIM"
 	headMemory    = "MEM REQ/LIM"
 	headQOS       = "QOS"
@@ -65,16 +66,19 @@ const (
 )
 
 func overviewTable(reports []report.Report, maxNotes int) *screen.Table {
-	table := &screen.Table{Columns: screen.Columns(headNamespace, "WORKLOAD", headQOS, headCPU, headMemory, headNote), Noun: "workload", MaxLines: maxSpecLines}
+	table := &screen.Table{Columns: screen.Columns(headNamespace, "WORKLOAD", headFile, headQOS, headCPU, headMemory, headNote), Noun: "workload", MaxLines: maxSpecLines}
 	for _, r := range reports {
 		var notes []string
 		for _, note := range r.Spec.Notes[:min(len(r.Spec.Notes), maxNotes)] {
 			notes = append(notes, note.Short)
 		}
-		table.Add(cmp.Or(r.Metadata.Namespace, "-"), r.Spec.Argument, r.Spec.QOSClass, r.Spec.CPU, r.Spec.Memory, strings.Join(notes, ", "))
+		table.Add(cmp.Or(r.Metadata.Namespace, "-"), r.Spec.Argument, r.Metadata.File, r.Spec.QOSClass, r.Spec.CPU, r.Spec.Memory, strings.Join(notes, ", "))
 	}
 	if reports[0].Spec.FirstNote() == screen.NoNote {
 		table.Drop(headNote)
+	}
+	if !slices.ContainsFunc(reports, func(r report.Report) bool { return r.Metadata.File != "" }) {
+		table.Drop(headFile)
 	}
 	if !slices.ContainsFunc(reports, func(r report.Report) bool { return r.Metadata.Namespace != reports[0].Metadata.Namespace }) {
 		table.Drop(headNamespace)
