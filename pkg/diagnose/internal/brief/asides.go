@@ -32,6 +32,10 @@ func chooseAsides(brief *screen.Brief, r report.Report) {
 			freeRows = 0
 		}
 	}
+	if note, ok := sampleLimitNote(brief, answer); ok && freeRows > 0 {
+		brief.Also = append(brief.Also, note)
+		freeRows--
+	}
 	alternatives, alternativeCount := alternativesOf(r)
 	shown := 0
 	if len(alternatives) > 0 && freeRows > 0 {
@@ -51,6 +55,17 @@ func chooseAsides(brief *screen.Brief, r report.Report) {
 		shown++
 	}
 	brief.HasMore = brief.HasMore || shown < alternativeCount+len(caveats)+len(others)
+}
+
+// sampleLimitNote returns what the sample of an all-clear leaves open, if the facts had no room for it.
+func sampleLimitNote(brief *screen.Brief, answer *report.Answer) (screen.Row, bool) {
+	for _, figure := range answer.Figures {
+		isShown := slices.ContainsFunc(brief.Facts, func(row screen.Row) bool { return row.Text == figure.Text })
+		if figure.Kind == check.FigureSampleLimit && !isShown {
+			return screen.Note.Row("memory " + figure.Text), true
+		}
+	}
+	return screen.Row{}, false
 }
 
 // freezeNote returns a note that expiration ignores a NodePool's freeze. It takes priority over an alternative and over background,

@@ -54,3 +54,6 @@ func FromReport(findings []report.Finding) []Finding {
 	}
 	return out
 }
+
+// FigureSampleLimit is the kind of the figure that says what the sample of an all-clear leaves open.
+const FigureSampleLimit report.FigureKind = "growth"

@@ -101,7 +101,7 @@ func addSampleLimit(pod *facts.Pod, d *check.Draft) {
 	if fastest.Growing() {
 		text = fmt.Sprintf("grew %s in a sample of only %s", memsize.FormatSize(fastest.GrowthBytes()), check.Duration(fastest.Interval))
 	}
-	d.Figures = append(report.Figures(d.Figures).Top(report.MaxFigures-1), report.Figure{Name: "growth", ShownAs: screen.Memory, Text: text + "; verify watches longer"})
+	d.Figures = append(report.Figures(d.Figures).Top(report.MaxFigures-1), report.Figure{Name: "growth", Kind: check.FigureSampleLimit, ShownAs: screen.Memory, Text: text + "; verify watches longer"})
 }
 
 // GrowthMeasured reports whether the memory of each running container in question was sampled twice.
