@@ -2,6 +2,7 @@ package workload
 
 import (
 	"cmp"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 )
@@ -15,10 +16,14 @@ func HealthOfAll(pods []*corev1.Pod, most int) []PodHealth {
 	}
 	newestRunning := map[Subject]*corev1.Pod{}
 	newestRejected := map[rejection]*corev1.Pod{}
+	firstRejected := map[rejection]time.Time{}
 	for _, pod := range pods {
 		subject := SubjectOf(&pod.ObjectMeta)
 		if key := (rejection{subject, pod.Status.Reason}); wasRejected(pod) {
 			newestRejected[key] = newer(newestRejected[key], pod)
+			if first, found := firstRejected[key]; !found || pod.CreationTimestamp.Time.Before(first) {
+				firstRejected[key] = pod.CreationTimestamp.Time
+			}
 		} else if pod.Status.Phase == corev1.PodRunning {
 			newestRunning[subject] = newer(newestRunning[subject], pod)
 		}
@@ -31,8 +36,9 @@ func HealthOfAll(pods []*corev1.Pod, most int) []PodHealth {
 		if current == nil || !wasRejected(pod) {
 			continue
 		}
-		hidesSuccessor := most == 1 && !current.CreationTimestamp.Before(&pod.CreationTimestamp)
-		if hidesSuccessor || pod.Name != newestRejected[rejection{subject, pod.Status.Reason}].Name {
+		key := rejection{subject, pod.Status.Reason}
+		hidesSuccessor := most == 1 && current.CreationTimestamp.After(firstRejected[key])
+		if hidesSuccessor || pod.Name != newestRejected[key].Name {
 			all[i].grave = leftOver
 		}
 	}

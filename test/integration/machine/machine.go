@@ -39,15 +39,9 @@ type Shape []string
 
 var (
 	// TwoSockets has two cores of two threads in each socket, each a NUMA node with half of the memory.
-	TwoSockets = Shape{
-		// One thread for all CPUs: with several a kernel that changes its own code crashes now and then. An Intel, for QEMU's own kind shows
-		// threads as cores.
-		"-accel", "tcg,thread=single,tb-size=1024", "-cpu", "Haswell-noTSX",
-		"-smp", "8,sockets=2,cores=2,threads=2", "-m", "3G",
-		"-object", "memory-backend-ram,id=m0,size=1536M", "-object", "memory-backend-ram,id=m1,size=1536M",
-		"-numa", "node,nodeid=0,memdev=m0", "-numa", "node,nodeid=1,memdev=m1",
-		"-numa", "cpu,node-id=0,socket-id=0", "-numa", "cpu,node-id=1,socket-id=1", "-numa", "dist,src=0,dst=1,val=21",
-	}
+	TwoSockets = twoSockets(2)
+	// TwoSocketsOfSix has three cores in each socket, so that pods can leave a free core on both.
+	TwoSocketsOfSix = twoSockets(3)
 	// TwoCPUs run in parallel, as programs with threads need. They lack AVX, which is slow to emulate.
 	TwoCPUs = Shape{"-accel", "tcg,thread=multi,tb-size=1024", "-cpu", "Nehalem", "-smp", "2", "-m", "5G"}
 	// Small is the least that has a CPU to reserve and one to assign. It takes one thread of the host.
@@ -59,6 +53,18 @@ var (
 		"-numa", "node,nodeid=0,memdev=m0,cpus=0", "-numa", "node,nodeid=1,memdev=m1,cpus=1",
 	}
 )
+
+func twoSockets(cores int) Shape {
+	return Shape{
+		// One thread for all CPUs: with several a kernel that changes its own code crashes now and then. An Intel, for QEMU's own kind shows
+		// threads as cores.
+		"-accel", "tcg,thread=single,tb-size=1024", "-cpu", "Haswell-noTSX",
+		"-smp", fmt.Sprintf("%d,sockets=2,cores=%d,threads=2", 4*cores, cores), "-m", "3G",
+		"-object", "memory-backend-ram,id=m0,size=1536M", "-object", "memory-backend-ram,id=m1,size=1536M",
+		"-numa", "node,nodeid=0,memdev=m0", "-numa", "node,nodeid=1,memdev=m1",
+		"-numa", "cpu,node-id=0,socket-id=0", "-numa", "cpu,node-id=1,socket-id=1", "-numa", "dist,src=0,dst=1,val=21",
+	}
+}
 
 // A Spec describes one machine.
 type Spec struct {

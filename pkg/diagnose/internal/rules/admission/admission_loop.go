@@ -77,22 +77,32 @@ func (n *nodeView) refusedGroups(pods []corev1.Pod) []refusedGroup {
 		slices.SortStableFunc(g.pods, func(a, b *corev1.Pod) int {
 			return cmp.Or(a.CreationTimestamp.Compare(b.CreationTimestamp.Time), cmp.Compare(a.Name, b.Name))
 		})
-		last := g.pods[len(g.pods)-1].CreationTimestamp
 		known := map[string]bool{}
 		for i := range pods {
 			p := &pods[i]
 			known[p.Namespace+"/"+p.Name+"/"] = true
 			known[p.Namespace+"/"+p.Name+"/"+string(p.UID)] = true
-			admittedLater := p.CreationTimestamp.After(last.Time) && p.Spec.NodeName != "" && p.Status.Phase != corev1.PodPending && !refusedByKubelet(p)
-			if admittedLater && workload.SubjectOf(&p.ObjectMeta) == workload.SubjectOf(&g.pods[0].ObjectMeta) {
-				g.recovered = true
-			}
+			g.recovered = g.recovered || g.endsWith(p)
 		}
 		g.gone = n.goneRefused(*g, known)
 		g.keepLastRun()
 		out = append(out, *g)
 	}
 	return out
+}
+
+// endsWith reports whether a pod of the same workload shows that the loop is over. An old ReplicaSet keeps trying until the pod of a
+// newer one is Ready.
+func (g *refusedGroup) endsWith(pod *corev1.Pod) bool {
+	first := g.pods[0]
+	started := pod.Spec.NodeName != "" && pod.Status.Phase != corev1.PodPending && !refusedByKubelet(pod)
+	if !started || pod.Namespace != g.namespace || workload.SubjectOf(&pod.ObjectMeta) != workload.SubjectOf(&first.ObjectMeta) {
+		return false
+	}
+	if owner := metav1.GetControllerOfNoCopy(pod); owner != nil && owner.Name != g.owner.Name {
+		return facts.PodReady(pod) && pod.CreationTimestamp.After(first.CreationTimestamp.Time)
+	}
+	return pod.CreationTimestamp.After(g.pods[len(g.pods)-1].CreationTimestamp.Time)
 }
 
 // keepLastRun leaves only the refused pods from which on none is further than
