@@ -29,11 +29,15 @@ func AddTargets(s *snapshot.Snapshot, f *check.Finding) {
 	if wasAdmitted := facts.IsActivePod(object) && !rollout.AwaitsAdmission(object); group == report.GroupAdmission && wasAdmitted {
 		return // a resize, or a restart that has not happened
 	}
+	target := targetOf(f, pod)
+	noWatchNotices := target == "" && f.Severity == report.Info
+	if noWatchNotices || f.Code == report.AdmissionLoop { // the fixes of a loop only stop it
+		return
+	}
 	f.Remedies = slices.Clone(f.Remedies)
 	for i, r := range f.Remedies {
-		onlyStopsLoop := f.Code == report.AdmissionLoop
-		if ref, found := objectToPlace(pod, r); found && r.Does() == report.ActionFix && !check.Failed(r) && !onlyStopsLoop {
-			f.Remedies[i].Verify = targetOf(f, pod).command(ref, 0).String()
+		if ref, found := objectToPlace(pod, r); found && r.Does() == report.ActionFix && !check.Failed(r) {
+			f.Remedies[i].Verify = target.command(ref, 0).String()
 		}
 	}
 }
