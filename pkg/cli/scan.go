@@ -154,10 +154,12 @@ func (o *ScanOptions) Complete(_ *cobra.Command, args []string) error {
 			return err
 		}
 	}
-	if o.filter.Codes, err = parseCodes("--code", o.codes); err != nil {
+	o.filter.Codes, err = parseCodes("--code", o.codes)
+	if err != nil {
 		return err
 	}
-	if o.accepted, err = parseCodes("--accept", o.accept); err != nil {
+	o.accepted, err = parseCodes("--accept", o.accept)
+	if err != nil {
 		return err
 	}
 	o.filter.Severity = report.Severity(o.severity)

@@ -97,7 +97,8 @@ func (o *topAccountOptions) selectWorkloads(calledAs string, args []string) (of 
 	if kind, known := workload.Selectable(calledAs); known {
 		of.Kind = kind.Kind
 	}
-	if args, err = cutNamespaces(args, &o.namespaceFlag); err != nil {
+	args, err = cutNamespaces(args, &o.namespaceFlag)
+	if err != nil {
 		return of, err
 	}
 	refs, names, err := workloadNames(args)

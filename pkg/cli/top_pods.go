@@ -129,6 +129,6 @@ func (o *TopPodsOptions) Run(ctx context.Context) error {
 	return o.top(ctx, topQuery{
 		of:    top.Options{Names: o.names, Namespace: o.namespace, Node: o.node, Labels: o.labels, Containers: o.containers, SortBy: o.sortBy},
 		table: top.Pods, allNamespaces: o.allNamespaces,
-		want: collect.TopRequest{Namespace: o.namespace, Node: o.node, Labels: o.labels, Names: o.names, Containers: o.containers},
+		want: collect.TopRequest{Namespace: o.namespace, Node: o.node, Labels: o.labels, Names: o.names},
 	})
 }

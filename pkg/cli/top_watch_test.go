@@ -89,10 +89,10 @@ func TestWatchInAPipe(t *testing.T) {
 		t.Fatalf("%d tables:\n%s", len(tables), out)
 	}
 	for i, want := range []struct{ heading, row string }{
-		{"2026-09-21T14:13:30Z  first sample: rates need a second one, due in 10s\n", "? 500m >=40%(lifetime) "},
-		{"2026-09-21T14:13:40Z\n", "250m 500m >=40% "},
-		{"2026-09-21T14:13:40Z\n", "250m 500m >=40% "}, // the kubelet has nothing new
-		{"2026-09-21T14:14:00Z\n", "250m 500m >=40% "},
+		{"2026-09-21T14:13:30Z  first sample: rates need a second one, due in 10s\n", "0m 500m >=40%(lifetime) "},
+		{"2026-09-21T14:13:40Z\n", "250m 0m 500m >=40% "},
+		{"2026-09-21T14:13:40Z\n", "250m 0m 500m >=40% "}, // the kubelet has nothing new
+		{"2026-09-21T14:14:00Z\n", "250m 0m 500m >=40% "},
 	} {
 		if !strings.HasPrefix(tables[i], want.heading) || !strings.Contains(strings.Join(strings.Fields(tables[i]), " "), "shop web-0 app n1 "+want.row) {
 			t.Errorf("table %d:\n%s", i, tables[i])

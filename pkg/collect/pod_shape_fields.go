@@ -109,7 +109,8 @@ func (m messageFilter) appendTo(out, message []byte) ([]byte, error) {
 		out = protowire.AppendTag(out, number, protowire.BytesType)
 		start := len(out)
 		var err error
-		if out, err = filter.only.appendTo(out, value); err != nil {
+		out, err = filter.only.appendTo(out, value)
+		if err != nil {
 			return nil, err
 		}
 		var size [10]byte

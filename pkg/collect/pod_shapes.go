@@ -78,7 +78,8 @@ func (p *podShapes) read(item apiclient.ListItem) (pod listedPod, err error) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.buffer, err = p.filter.appendTo(p.buffer[:0], message); err != nil {
+	p.buffer, err = p.filter.appendTo(p.buffer[:0], message)
+	if err != nil {
 		return pod, err
 	}
 	pod.shape = p.known[string(p.buffer)]

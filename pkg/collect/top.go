@@ -35,7 +35,7 @@ type TopRequest struct {
 	Namespace, Node string
 	// Names are the pods, of one namespace, or the nodes.
 	Names []string
-	// Containers asks for those of the pods, of nodes whose use is not read too.
+	// Containers has no effect, because the containers of all pods are read.
 	Containers bool
 	// Labels keep the table to pods or nodes that match; nil is all.
 	Labels labels.Selector

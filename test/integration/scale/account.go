@@ -127,7 +127,8 @@ func startFront(p *plane.Plane, kubeconfig string, podMetrics []byte) (*front, e
 		return nil, err
 	}
 	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "https", Host: strings.TrimPrefix(p.Server, "https://")})
-	if proxy.Transport, err = rest.TransportFor(config); err != nil {
+	proxy.Transport, err = rest.TransportFor(config)
+	if err != nil {
 		return nil, err
 	}
 	file, err := clientcmd.LoadFromFile(kubeconfig)

@@ -42,12 +42,14 @@ type cluster struct {
 // fill makes the nodes with their pods. The first node goes through the API server, which adds defaults and managed fields; the others are
 // written into its store as copies of that.
 func (c *cluster) fill(ctx context.Context, pods int) (err error) {
-	if c.node, err = first(ctx, c.admin); err != nil {
+	c.node, err = first(ctx, c.admin)
+	if err != nil {
 		return err
 	}
 	c.pods = make([]*corev1.Pod, pods)
 	for i := range c.pods {
-		if c.pods[i], err = firstPod(ctx, c.admin, c.node.Name, i); err != nil {
+		c.pods[i], err = firstPod(ctx, c.admin, c.node.Name, i)
+		if err != nil {
 			return err
 		}
 	}
@@ -62,14 +64,16 @@ func (c *cluster) storeCopy(ctx context.Context, n int) (err error) {
 	c.node.Name = nodeName(n)
 	c.node.UID = uid(n, len(c.pods))
 	records := make([]plane.Record, 1+len(c.pods))
-	if records[0], err = record("minions", c.node); err != nil {
+	records[0], err = record("minions", c.node)
+	if err != nil {
 		return err
 	}
 	for i, pod := range c.pods {
 		pod.Spec.NodeName = c.node.Name
 		pod.Name = podName(n)
 		pod.UID = uid(n, i)
-		if records[1+i], err = record("pods", pod); err != nil {
+		records[1+i], err = record("pods", pod)
+		if err != nil {
 			return err
 		}
 	}
