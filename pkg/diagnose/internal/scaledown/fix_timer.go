@@ -25,8 +25,9 @@ var roundTimers = []time.Duration{12 * time.Hour, 8 * time.Hour, 4 * time.Hour, 
 // advisedTimer returns the longest round consolidateAfter that leaves room for Karpenter's pass, or 0 if none does. It also leaves a
 // quarter of the quiet interval, because the next one will differ.
 func (p *PodChurn) advisedTimer() time.Duration {
+	const jitter = 5 * time.Second
 	for _, timer := range roundTimers {
-		if timer <= min(p.longestTimer(), p.Quiet-p.Quiet/4) {
+		if timer <= min(p.longestTimer()-jitter, p.Quiet-p.Quiet/4) {
 			return timer
 		}
 	}

@@ -161,9 +161,6 @@ func (w *Watch) overduePods(pods []*corev1.Pod) []*corev1.Pod {
 	c := w.cluster
 	launching := w.launchingPools()
 	scope := scaledown.ScopeOf(c.Cluster, launching...)
-	isScaleUp := func(event corev1.Event) bool {
-		return event.Reason == "TriggeredScaleUp" || event.Reason == "Nominated"
-	}
 	return slices.DeleteFunc(slices.Clone(pods), func(pod *corev1.Pod) bool {
 		age := c.At.Sub(pod.CreationTimestamp.Time)
 		switch {
@@ -171,10 +168,18 @@ func (w *Watch) overduePods(pods []*corev1.Pod) []*corev1.Pod {
 			return c.At.Sub(unreadySince(pod)) < passing.Rollout || isReady(pod)
 		case pod.Spec.NodeName != "":
 			return age < passing.Rollout
-		case len(launching) > 0 && scope.MayRun(pod), slices.ContainsFunc(c.EventsOn("Pod", pod.Name), isScaleUp):
+		case len(launching) > 0 && scope.MayRun(pod), w.hasScaleUpFor(pod):
 			return age < passing.NewNode
 		}
 		return age < passing.Scheduling
+	})
+}
+
+// hasScaleUpFor reports whether an autoscaler has promised a pod a node. A StatefulSet's earlier pod has the same name.
+func (w *Watch) hasScaleUpFor(pod *corev1.Pod) bool {
+	return slices.ContainsFunc(w.cluster.EventsOn("Pod", pod.Name), func(event corev1.Event) bool {
+		isScaleUp := event.Reason == "TriggeredScaleUp" || event.Reason == "Nominated"
+		return isScaleUp && !facts.LastSeen(event).Add(eventDelay).Before(pod.CreationTimestamp.Time)
 	})
 }
 
