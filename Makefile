@@ -197,10 +197,11 @@ weekly:
 ##@ Comparisons with the real components
 .PHONY: conformance conformance-build conformance-all conformance-karpenter conformance-karpenter-build conformance-plan integration integration-build integration-scheduler integration-flux integration-karpenter integration-karpenter-build integration-history integration-history-build integration-victoria
 
-## conformance: compare the replay with the code of kubelet 1.37
+## conformance: compare the replay with the code of kubelet 1.37, and follow fixes on it
 conformance: build conformance-build
 	bin/conformance -n $(SCENARIOS) -seed $(SEED)
 	bin/conformance -placement $(BIN) -n 200 -seed $(SEED)
+	bin/conformance -fixes $(BIN) -n 400 -seed $(SEED)
 
 conformance-build:
 	cd test/kubelet/1.37 && $(GO) build -o ../../../bin/conformance .

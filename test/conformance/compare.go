@@ -29,6 +29,8 @@ var (
 	one     = flag.Bool("one", false, "run the one scenario of the standard input on the kubelet's code, and print the result")
 	timed   = flag.Bool("bench", false, "compare the times of admissions instead")
 	plugin  = flag.String("placement", "", "compare placement -f of this binary instead, on machines that are written as files")
+	advisor = flag.String("fixes", "", "follow the first fixes of this binary instead, on generated nodes")
+	keep    = flag.String("keep", "", "with -fixes, keep the bundle of each state in this folder")
 	rounds  = flag.Int("rounds", 10, "of each comparison of times")
 )
 
@@ -44,6 +46,8 @@ func Main(k *Kubelet) {
 		err = k.runOne
 	case *plugin != "":
 		err = k.comparePlacement
+	case *advisor != "":
+		err = k.followFixes
 	case *timed:
 		err = k.bench
 	}

@@ -93,12 +93,7 @@ func resourcesOf(pod *scenario.Pod) (all []scenario.Resources) {
 
 // writeFiles writes a scenario as a user would have it, and returns the arguments that name the files.
 func writeFiles(s *scenario.Scenario, folder string, extended bool) (args []string, err error) {
-	config, configErr := json.Marshal(struct {
-		scenario.Kubelet
-		Kind         string            `json:"kind"`
-		KubeReserved map[string]string `json:"kubeReserved,omitempty"`
-		EvictionHard map[string]string `json:"evictionHard"`
-	}{s.Kubelet, "KubeletConfiguration", s.Kubelet.NodeReservation, map[string]string{"memory.available": "0%"}})
+	config, configErr := json.Marshal(configuration(s.Kubelet))
 	list := corev1.PodList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "PodList"}}
 	for _, step := range s.Steps {
 		list.Items = append(list.Items, *newPod(step.Pod))
@@ -150,4 +145,14 @@ func numactlText(machine scenario.Topology) []byte {
 		}
 	}
 	return append(text, distances...)
+}
+
+// configuration returns the KubeletConfiguration of a scenario.
+func configuration(settings scenario.Kubelet) any {
+	return struct {
+		scenario.Kubelet
+		Kind         string            `json:"kind"`
+		KubeReserved map[string]string `json:"kubeReserved,omitempty"`
+		EvictionHard map[string]string `json:"evictionHard"`
+	}{settings, "KubeletConfiguration", settings.NodeReservation, map[string]string{"memory.available": "0%"}}
 }

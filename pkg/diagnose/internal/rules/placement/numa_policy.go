@@ -68,7 +68,7 @@ var alignmentFixesOf = facts.MemoizePerPod(func(pod *facts.Pod) []check.Remedy {
 // bestEffortFix returns the fix that turns the Topology Manager on. It returns false if the recreated pod is known to stay split.
 func (p *podView) bestEffortFix() (check.Remedy, bool) {
 	r := check.Remedy{Summary: "Set topologyManagerPolicy to best-effort, which aligns a new pod if there is room. Unlike restricted, it rejects none.",
-		Steps: p.setKubeletField(topologymanager.BestEffort, "topologyManagerPolicy")}
+		Short: "set topologyManagerPolicy", Steps: p.setKubeletField(topologymanager.BestEffort, "topologyManagerPolicy")}
 	edit, _ := nodefix.ConfigEdit(r.Steps)
 	after := p.managers.WithConfigPatch(edit.Patch)
 	if after == nil {

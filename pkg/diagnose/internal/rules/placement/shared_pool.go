@@ -78,7 +78,7 @@ func (p *podView) addExclusiveCPUsFix(f *check.Finding, container facts.Containe
 			f.Remedies = []check.Remedy{p.wholeCPUsFix(container)}
 		}
 	case report.SharedPolicyNone:
-		if guaranteed && alloc.IsWhole(*request) {
+		if cpus, _ := alloc.GuaranteedCPUs(p.Object, container.Name, p.Rules); cpus > 0 {
 			f.Headline = "no exclusive CPUs: cpuManagerPolicy is none"
 			f.Remedies = []check.Remedy{{Summary: prefix + "set cpuManagerPolicy: static on the kubelet, with reserved CPUs.",
 				Steps: p.thenRecreate(p.staticCPUPolicy())}}
