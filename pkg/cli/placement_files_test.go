@@ -75,7 +75,7 @@ func TestPlacementOfFiles(t *testing.T) {
 		"a=":                               {pods(small), lscpu},
 		"a=2,18":                           {pods(small), lscpu, "--set=cpuManagerPolicy=static,reservedSystemCPUs=0-1,16-17"},
 		"evidence-missing lscpu -p":        {pods(small), config, numactl},
-		"evidence-missing numactl -H":      {pods(small), lscpu, config, "--set=memoryManagerPolicy=Static"},
+		"evidence-missing numactl -H":      {pods(small), lscpu, config, "--set=memoryManagerPolicy=Static,reservedMemory=0:memory=100Mi"},
 		"kubelet-config-invalid":           {pods(small), lscpu, "--set=reservedSystemCPUs=99"},
 		"kubelet-config-invalid lscpu -p":  {pods(small), config, "--set=reservedSystemCPUs="},
 	} {

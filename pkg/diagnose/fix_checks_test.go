@@ -8,7 +8,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -59,11 +58,9 @@ func TestFixChecksKeepTheRemediesOfLessEvidence(t *testing.T) {
 	}
 }
 
-func TestFixChecksFailAPolicyThatRejectsThePod(t *testing.T) {
+func TestFixChecksOfferNoPolicyThatRejectsThePod(t *testing.T) {
 	f := leadingFinding(t, "placement/nic-pulls-cpus-across-numa/bundle", "net", "dataplane-1")
-	first := f.Remedies[0]
-	last := f.Remedies[len(f.Remedies)-1]
-	if len(first.Edits) > 0 || check.Failed(check.RemedyFromReport(first)) || !check.Failed(check.RemedyFromReport(last)) || last.Check.Reason != nodefix.PodWouldBeRejected {
+	if len(f.Remedies) == 0 || slices.ContainsFunc(f.Remedies, func(r report.Remedy) bool { return len(r.Edits) > 0 }) {
 		t.Errorf("remedies %+v", f.Remedies)
 	}
 }
