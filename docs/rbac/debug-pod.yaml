@@ -90,9 +90,9 @@ spec:
   - message: the debug pod names its node, requests only CPU and memory, and requests nothing with a critical priority class
     expression: >-
       object.spec.?nodeName.orValue('') != '' &&
-      dyn(variables.container.resources).requests.all(name, name in ['cpu', 'memory'] && (
-        object.spec.?priority.orValue(0) < 2000000000 ||
-        !quantity(dyn(variables.container.resources).requests[name]).isGreaterThan(quantity('0'))))
+      dyn(variables.container.resources).requests.all(name,
+        !quantity(dyn(variables.container.resources).requests[name]).isGreaterThan(quantity('0')) ||
+        (name in ['cpu', 'memory'] && object.spec.?priority.orValue(0) < 2000000000))
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

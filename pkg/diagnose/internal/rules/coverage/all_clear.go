@@ -99,9 +99,9 @@ func addSampleLimit(pod *facts.Pod, d *check.Draft) {
 	const mebibyte = 1 << 20
 	text := fmt.Sprintf("growth below %dMi a minute was not measured", (fastest.SlowestPerMinute()+mebibyte-1)/mebibyte)
 	if fastest.Growing() {
-		text = fmt.Sprintf("grew %s in a sample of only %s", memsize.FormatSize(fastest.GrowthBytes()), check.Duration(fastest.Interval))
+		text = fmt.Sprintf("grew %s in %s, but lasting growth was not measured", memsize.FormatSize(fastest.GrowthBytes()), check.Duration(fastest.Interval))
 	}
-	d.Figures = append(report.Figures(d.Figures).Top(report.MaxFigures-1), report.Figure{Name: "growth", Kind: check.FigureSampleLimit, ShownAs: screen.Memory, Text: text + "; verify watches longer"})
+	d.Figures = append(report.Figures(d.Figures).Top(report.MaxFigures-1), report.Figure{Name: "growth", Kind: check.FigureSampleLimit, ShownAs: screen.Memory, Text: text + "; use verify"})
 }
 
 // GrowthMeasured reports whether the memory of each running container in question was sampled twice.
