@@ -186,7 +186,8 @@ func (o *ExplainPodOptions) runSelection(ctx context.Context) (err error) {
 	if len(list.Selection.NotExplained) > 0 {
 		list.Selection.JudgedBy = found.JudgedBy()
 	}
-	if list, err = o.withAllManifests(list, beyondLimit, pods[min(len(pods), sel.Most):], options); err != nil {
+	list, err = o.withAllManifests(list, beyondLimit, pods[min(len(pods), sel.Most):], options)
+	if err != nil {
 		return err
 	}
 	if err := o.document(o.Out, list, func(w io.Writer) error {

@@ -67,7 +67,8 @@ func TestOneFixCorrectsEveryWrongUnitOfAManifest(t *testing.T) {
 		}
 		if first := reportOfTemplate(t, template).Answer.Fix; first != nil && len(first.Edits) == 1 {
 			var err error
-			if template, err = first.Edits[0].Template(template); err != nil {
+			template, err = first.Edits[0].Template(template)
+			if err != nil {
 				t.Fatal(err)
 			}
 		}
