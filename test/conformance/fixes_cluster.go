@@ -94,7 +94,7 @@ func (c *cluster) newPodOf(a *app) *corev1.Pod {
 	return pod
 }
 
-// schedule creates a pod on the first worker with room, which is the worst choice for the subject. It returns nil if there is none.
+// schedule creates a pod on the first worker with room, so the subject returns to its node if it can. It returns nil if there is none.
 func (c *cluster) schedule(a *app) *corev1.Pod {
 	for _, w := range c.workers {
 		if !w.cordoned && w.hasRoom(a.spec) {

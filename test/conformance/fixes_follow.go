@@ -120,6 +120,10 @@ func (f *follower) performByHand(line string) error {
 		w.cordoned = true
 		f.deletePod(f.subject)
 		w.cordoned = false
+	case strings.HasPrefix(line, "If the new pod is on a node without"):
+		if f.subject.isRunning() && f.subject.pod.Spec.NodeName != w.name {
+			f.deletePod(f.subject)
+		}
 	case strings.HasPrefix(line, "Set nr_hugepages"):
 		var count uint64
 		var id int

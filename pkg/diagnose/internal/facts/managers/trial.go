@@ -105,7 +105,10 @@ func (m ReplayInput) HoldsResources(pod *corev1.Pod) bool {
 // CPUStep returns the number of which a request for exclusive CPUs must be a multiple.
 func (n *Node) CPUStep() int {
 	wholeCores, _ := strconv.ParseBool(n.Config.CPUManagerPolicyOptions[cpumanager.FullPCPUsOnly])
-	if topo, err := n.Topology(); wholeCores && err == nil {
+	if !wholeCores {
+		return 1
+	}
+	if topo, err := n.Topology(); err == nil {
 		return max(1, topo.CPUsPerCore())
 	}
 	return 1

@@ -21,17 +21,20 @@ func (p *podView) setKubeletField(value string, path ...string) change.Steps {
 	return p.thenRecreate(change.KubeletConfig(p.Node.Name, change.Field(value, path...)))
 }
 
-// thenRecreate adds the step that brings an edit of the kubelet to the pod, unless a drain and its controller do that.
+// thenRecreate adds the steps that bring an edit of the kubelet to the pod. During a drain or cordon, its replacement can go elsewhere.
 func (p *podView) thenRecreate(edit change.Steps) change.Steps {
 	switch {
 	case p.Object.Status.Phase == "": // the pod is only predicted
 		return edit
 	case facts.IsBare(p.Object), podfit.IsDaemon(p.Object):
 		return edit.Then(change.ByHand("Recreate the pod."))
-	case nodefix.NeedsDrain(p.managers, edit):
-		return edit
+	case !nodefix.NeedsDrain(p.managers, edit):
+		edit = edit.Then(change.ByHand("Delete the pod, and keep the node cordoned until it is gone."))
 	}
-	return edit.Then(change.ByHand("Delete the pod, and keep the node cordoned until it is gone."))
+	if cluster := facts.SchedulerView(p.Snap); cluster.Partial || len(cluster.Hosts) > 1 {
+		edit = edit.Then(change.ByHand("If the new pod is on a node without this setting, delete it again."))
+	}
+	return edit
 }
 
 // CheckSettings simulates the fixes of this package's findings that edit the kubelet's configuration or the pod's requests: it recreates

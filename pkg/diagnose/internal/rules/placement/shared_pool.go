@@ -213,7 +213,14 @@ func (p *podView) guaranteedQoSFixes(offenders []alloc.Offender) []check.Remedy 
 	name := offenders[0].Container
 	onlyOneContainer := name != "" && !slices.ContainsFunc(offenders, func(o alloc.Offender) bool { return o.Container != name })
 	lacksLimit := slices.ContainsFunc(offenders, func(o alloc.Offender) bool { return o.Limit == nil || o.Limit.IsZero() })
+	step := p.managers.CPUStep()
+	splitsCore := slices.IndexFunc(p.Containers(), func(container facts.Container) bool {
+		limit := container.Resources.Limits.Cpu()
+		return alloc.IsWhole(*limit) && limit.Value()%int64(step) != 0
+	})
 	switch {
+	case splitsCore >= 0:
+		r.Summary += fmt.Sprintf(" Also give %s %s, or full-pcpus-only rejects the pod.", p.Containers()[splitsCore].Name, diagnosis.WholeCPUsText(step))
 	case onlyOneContainer && lacksLimit:
 		r.Summary = fmt.Sprintf("Set CPU and memory limits on %s, with equal requests. The amounts it needs are unknown.", name)
 	case onlyOneContainer:
