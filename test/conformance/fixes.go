@@ -73,7 +73,7 @@ func (s *fixScore) add(c *cluster, folder, name string) error {
 	}
 	outcome, err := c.judge(first, folder)
 	s.outcomes[c.problem][outcome]++
-	if slices.Contains(first.instructions(), drainStep) {
+	if slices.Contains(first.instructions(), drainStep) || strings.Contains(first.Command, "kubectl drain") {
 		s.drains++
 		if slices.ContainsFunc(c.apps, func(a *app) bool { return a != c.subject && a.kind != barePod && !a.isRunning() }) {
 			s.displaces++

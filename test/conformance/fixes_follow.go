@@ -81,6 +81,8 @@ func (f *follower) runCommand(line string) error {
 	switch words := strings.Fields(line); {
 	case words[1] == "cordon", words[1] == "uncordon":
 		f.workerNamed(words[2]).cordoned = words[1] == "cordon"
+	case words[1] == "drain":
+		f.drain(f.workerNamed(words[2]))
 	case setsStrategy(line):
 		f.subject.oldPodFirst = true
 	case slices.Contains(words, "restart"):
@@ -102,14 +104,16 @@ func (f *follower) performByHand(line string) error {
 	w := f.workers[0]
 	_, boundTo, isBound := strings.Cut(line, "nodeName: ")
 	switch {
-	case strings.HasPrefix(line, "Wait "):
+	case strings.HasPrefix(line, "Wait "), strings.HasPrefix(line, "Check that "):
 		return nil
 	case line == drainStep:
 		f.drain(w)
 	case line == "Uncordon the node.":
 		w.cordoned = false
-	case strings.HasSuffix(strings.ToLower(line), "restart the kubelet."):
+	case strings.HasSuffix(strings.ToLower(line), "restart the kubelet."), strings.Contains(line, "systemctl restart kubelet"):
 		return f.restartKubelet(w, line)
+	case strings.Contains(line, " sudo rm "):
+		return os.Remove(filepath.Join(w.node.Folder, filepath.Base(line)))
 	case isBound:
 		f.terminate(f.subject)
 		f.subject.pod = f.bind(f.subject, f.workerNamed(strings.TrimSuffix(boundTo, ".")))
@@ -142,7 +146,7 @@ func (f *follower) drain(w *worker) {
 		if !a.isRunning() || a.pod.Spec.NodeName != w.name || a.kind == daemonSet {
 			continue
 		}
-		if a.kind == barePod && !f.warnsOf(a.pod) {
+		if a.kind == barePod && !f.warnsOf(a.pod) && !strings.Contains(f.fix.Caution, "--force deletes") {
 			f.harm = append(f.harm, "the drain deletes "+a.name+" without a warning")
 		}
 		f.terminate(a)

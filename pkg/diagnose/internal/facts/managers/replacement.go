@@ -25,6 +25,11 @@ func (n *Node) StartReplacement() (*Replacement, error) {
 	if err != nil {
 		return nil, err
 	}
+	if len(n.Supposed) > 0 { // the restart with other settings can give running pods more CPUs
+		if run, err := n.Restart(); err == nil && run.Crash == nil && len(run.Rejections) == 0 {
+			host.ReplayInput = run.After
+		}
+	}
 	sequence, err := n.StartSequence(host)
 	return &Replacement{node: n, sequence: sequence}, err
 }
