@@ -68,7 +68,14 @@ func formatNames(noun string, names []string) string {
 	return noun + " " + strings.Join(names, ", ")
 }
 
-var errNothingToExplain = errors.New("the input has no pods, workloads, nodes or NodePools; add them with another -f")
+// errNothingToExplain tells an input without a subject from one whose objects are unreadable. A warning has named those.
+func errNothingToExplain(s *snapshot.Snapshot) error {
+	if len(s.Unreadable())+len(diagnose.UnreadFiles(s)) == 0 {
+		return errors.New("the input has no pods, workloads, nodes or NodePools; add them with another -f")
+	}
+	return errors.Join(errors.New("no workload in the input could be read: correct what the warning names"),
+		errors.New("if it is a template, render it and pipe the output to: "+commandName+" explain -f -"))
+}
 
 // defaultNode returns the node to use if none is named: a demo recording's node, or the only node in the bundle. If some nodes' files were
 // collected, only those nodes count.

@@ -57,7 +57,7 @@ func (o *ExplainPodOptions) impliedArgs(cmd *cobra.Command) ([]string, error) {
 		nodes = append(nodes, others...)
 	}
 	if len(nodes) == 0 {
-		return nil, errNothingToExplain
+		return nil, errNothingToExplain(s)
 	}
 	nodes = nodes[:min(len(nodes), maxImpliedNodes)]
 	if len(nodes) < len(s.NodeNames()) {

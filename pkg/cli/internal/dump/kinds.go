@@ -4,6 +4,7 @@ import (
 	"path"
 	"strings"
 
+	"github.com/noderes/kubectl-noderes/pkg/cli/internal/fileset"
 	"github.com/noderes/kubectl-noderes/pkg/collect/reader"
 )
 
@@ -20,15 +21,10 @@ var kinds = map[string]string{
 
 // trimObjectExt removes a .json, .yaml or .yml extension from a file name.
 func trimObjectExt(name string) string {
-	if isObjectFile(name) {
+	if fileset.IsYAMLOrJSON(name) {
 		return strings.TrimSuffix(name, path.Ext(name))
 	}
 	return name
-}
-
-func isObjectFile(name string) bool {
-	ext := path.Ext(name)
-	return ext == ".json" || ext == ".yaml" || ext == ".yml"
 }
 
 // kindFromPathRule returns a rule that reads the object files matching pattern. The path element at index, such as "pods" or
@@ -37,7 +33,7 @@ func kindFromPathRule(pattern string, index int) rule {
 	return rule{
 		pattern: pattern,
 		wants: func(parts []string) bool {
-			return kinds[trimObjectExt(parts[index])] != "" && isObjectFile(parts[len(parts)-1])
+			return kinds[trimObjectExt(parts[index])] != "" && fileset.IsYAMLOrJSON(parts[len(parts)-1])
 		},
 		read: func(r *reading, f file) error {
 			kind := kinds[trimObjectExt(f.parts[index])]

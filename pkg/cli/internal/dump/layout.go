@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/noderes/kubectl-noderes/pkg/cli/internal/fileset"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
@@ -123,7 +124,7 @@ func (r *reading) visitEntry(layouts []*layout, e entry) error {
 		return nil
 	case base == manifestName && len(parts) <= 2 && r.layout == nil:
 		return &bundleError{path.Dir(e.path)}
-	case errors.Is(e.err, errUnlisted):
+	case errors.Is(e.err, fileset.ErrUnlisted):
 		r.warnSkipped(e.path, e.err)
 		return nil
 	case strings.HasPrefix(base, "._"), parts[0] == "..": // "._" files hold the extended attributes of macOS

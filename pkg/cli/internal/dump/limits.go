@@ -13,8 +13,6 @@ const (
 
 	// maxPrefix is how many folders may stand above a layout.
 	maxPrefix = 3
-	// maxUnenteredEntries bounds the search of deeper and hidden folders for files that were not read.
-	maxUnenteredEntries = 50_000
 
 	// Node files are held in memory. These leave room for the lists within a snapshot's limits.
 	maxNodeFiles    = 150_000

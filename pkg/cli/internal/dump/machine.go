@@ -35,7 +35,7 @@ func mayDescribeMachine(name string) bool {
 // A read error is left to the next reader.
 func (r *reading) extractMachine(f file) (start []byte, found bool) {
 	start, err := io.ReadAll(io.LimitReader(f, maxMachineBytes))
-	name := r.repo.shown(f.path)
+	name := r.repo.Shown(f.path)
 	switch {
 	case len(start) == maxMachineBytes, path.Ext(name) == ".md", path.Ext(name) == ".log":
 		r.machine.Mention(name, start)

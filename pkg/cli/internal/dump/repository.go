@@ -6,11 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"maps"
 	"os"
-	"path"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -22,8 +19,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// This file adds to a folder of saved files what a repository needs: its kustomizations are built, and each file that may hold a workload
-// is either used or listed as not read.
+// This file passes the entries of a folder to fileset, and adds the resulting manifests to the snapshot.
 
 // folder is a directory or an archive.
 type folder struct {
@@ -37,173 +33,49 @@ func directory(path string, root *os.Root) folder {
 	return folder{path: path, root: root, walk: func(visit visitor) error { return walkFolder(root, visit) }}
 }
 
-// repository is what is known about a folder before its files are read.
+// repository is a folder with what fileset knows about its manifests.
 type repository struct {
-	folder
-	fileset.Builds
-	kustomizations []string
-	charts         map[string]bool
-	// unentered are the folders that the walk leaves out.
-	unentered []string
+	*fileset.Folder
+	walk func(visitor) error
 }
 
-func newRepository(in folder) *repository { return &repository{folder: in, charts: map[string]bool{}} }
+func newRepository(in folder) *repository {
+	return &repository{Folder: fileset.NewFolder(in.path, in.root, maxPrefix), walk: in.walk}
+}
 
-// shown returns the path of a file as the user would write it.
-func (r *repository) shown(name string) string { return filepath.Join(r.path, name) }
-
-// note records an entry that decides how other files are read.
 func (r *repository) note(e entry) {
 	switch {
 	case errors.Is(e.err, errNotEntered):
-		r.unentered = append(r.unentered, e.path)
-	case e.err != nil:
-		return
-	case path.Base(e.path) == "Chart.yaml":
-		r.charts[path.Dir(e.path)] = true
-	case fileset.IsKustomization(e.path):
-		r.kustomizations = append(r.kustomizations, e.path)
+		r.NoteUnentered(e.path)
+	case e.err == nil:
+		r.NoteFile(e.path)
 	}
 }
 
-// isInChart reports whether a file or folder is below the folder of a chart.
-func (r *repository) isInChart(name string) bool {
-	for name != path.Dir(name) {
-		name = path.Dir(name)
-		if r.charts[name] {
-			return true
-		}
-	}
-	return false
-}
-
-// addRepository reads the saved files of a folder, whose entries repo has noted.
+// addRepository reads the overlays and the saved files of a folder, whose entries repo has noted.
 func (r *reading) addRepository(repo *repository) error {
 	r.repo = repo
-	leftOut := r.listUnentered()
-	if err := r.addKustomizations(leftOut); err != nil {
-		return err
-	}
-	for _, chart := range slices.Sorted(maps.Keys(repo.charts)) {
-		if !repo.isInChart(chart) {
-			r.unread = append(r.unread, fileset.UnreadChart(repo.shown(chart)))
-		}
-	}
-	err := repo.walk(func(e entry) error {
-		if repo.Secret[e.path] {
-			return nil
-		}
-		if isTooDeep := strings.Count(e.path, "/") > maxPrefix; isTooDeep || e.err != nil {
-			r.noteLeftOut(e)
-		}
-		return r.visitEntry([]*layout{&savedFiles}, e)
-	})
-	for _, e := range leftOut {
-		r.noteLeftOut(e)
-	}
-	return err
-}
-
-// listUnentered returns the files of the hidden and the deep folders.
-func (r *reading) listUnentered() (files []entry) {
-	left := maxUnenteredEntries
-	for _, top := range r.repo.unentered {
-		_ = fs.WalkDir(r.repo.root.FS(), top, func(name string, d fs.DirEntry, err error) error {
-			left--
-			switch {
-			case isInToolDirectory(name):
-				return fs.SkipDir
-			case err != nil || left < 0:
-				r.unread = append(r.unread, fileset.UnreadPath(r.repo.shown(top), leftOutReason(top)))
-				return fs.SkipAll
-			case d.Type().IsRegular():
-				files = append(files, newFolderEntry(r.repo.root, name, d))
-			}
-			return nil
-		})
-	}
-	return files
-}
-
-func isInToolDirectory(name string) bool {
-	return slices.ContainsFunc(strings.Split(name, "/"), fileset.IsToolDirectory)
-}
-
-func isHidden(name string) bool { return strings.Contains("/"+name, "/.") }
-
-func leftOutReason(name string) string {
-	if isHidden(name) {
-		return "hidden folders are left out"
-	}
-	return fmt.Sprintf("more than %d folders deep", maxPrefix)
-}
-
-// noteLeftOut lists an entry that the rules do not reach as not read, if it may hold a workload.
-func (r *reading) noteLeftOut(e entry) {
-	repo := r.repo
-	isCovered := repo.Consumed[e.path] || repo.Secret[e.path] || repo.isInChart(e.path)
-	if isCovered || isInToolDirectory(e.path) || errors.Is(e.err, errNotEntered) {
-		return
-	}
-	mayBeFolder := path.Ext(e.path) == "" || errors.Is(e.err, errUnlisted)
-	mayBeToolState := isHidden(e.path) && path.Ext(e.path) == ".json"
-	unread := fileset.UnreadPath(repo.shown(e.path), leftOutReason(e.path))
-	switch {
-	case e.err != nil && (mayBeFolder || isObjectFile(e.path)):
-		unread.Reason = e.err.Error()
-	case e.err != nil, mayBeToolState:
-		return
-	case fileset.IsKustomization(e.path):
-		unread.Command = fileset.UnreadPath(repo.shown(path.Dir(e.path)), "").Command
-	case !isObjectFile(e.path) || !mayHoldWorkload(e):
-		return
-	}
-	if repo.root == nil {
-		unread.Command = ""
-	}
-	r.unread = append(r.unread, unread)
-}
-
-func mayHoldWorkload(e entry) bool {
-	in, err := e.open()
-	if err != nil {
-		return true
-	}
-	defer in.Close()
-	start, err := io.ReadAll(io.LimitReader(in, maxPasteBytes))
-	return err != nil || fileset.MayHoldWorkload(start)
-}
-
-// addKustomizations adds the objects of the repository's overlays. The kustomizations among leftOut are built only as bases.
-func (r *reading) addKustomizations(leftOut []entry) error {
-	repo := r.repo
-	if repo.root == nil {
-		for _, name := range repo.kustomizations {
-			r.addUnread(name, "a kustomization in an archive is not built, so its files were checked one by one")
-		}
-		return nil
-	}
-	var others []string
-	for _, e := range leftOut {
-		if fileset.IsKustomization(e.path) {
-			others = append(others, e.path)
-		}
-	}
-	builds, err := fileset.BuildFolder(repo.path, repo.kustomizations, others)
+	outputs, unread, err := repo.Build()
 	if err != nil {
 		return err
 	}
-	repo.Builds = *builds
-	repo.Outputs = nil
-	r.unread = append(r.unread, builds.Unread...)
-	for _, output := range builds.Outputs {
+	r.unread = append(r.unread, unread...)
+	for _, output := range outputs {
 		r.layout = &savedFiles
 		r.summary.Files++
 		if _, err := r.addManifests(bytes.NewReader(output.Objects), output.Name, output.Objects); err != nil && !errors.Is(err, snapshot.ErrNoObjects) {
 			return fmt.Errorf("%s: %w", output.Name, err)
 		}
 	}
-	return nil
+	return repo.walk(func(e entry) error {
+		if repo.IsSecret(e.path) || errors.Is(e.err, errNotEntered) {
+			return nil
+		}
+		if isTooDeep := strings.Count(e.path, "/") > maxPrefix; isTooDeep || e.err != nil {
+			r.unread = append(r.unread, repo.LeftOut(e.path, e.open, e.err)...)
+		}
+		return r.visitEntry([]*layout{&savedFiles}, e)
+	})
 }
 
 // addManifests adds the objects of a file, and lists it as not read if it may hold more. start is its beginning, or nil not to list it.
@@ -221,7 +93,8 @@ func (r *reading) addManifests(in io.Reader, name string, start []byte) (snapsho
 		return added, err
 	}
 	found := slices.Concat(slices.Sorted(maps.Keys(added.Kept)), slices.Sorted(maps.Keys(added.Other)))
-	if i := slices.IndexFunc(found, fileset.IsRelease); i >= 0 {
+	// A release that was saved from a cluster is evidence about its pods, and needs no rendering.
+	if i := slices.IndexFunc(found, fileset.IsUnrenderedKind); i >= 0 && !bytes.Contains(start, []byte("resourceVersion")) {
 		r.addUnread(name, "its "+found[i]+" is not rendered")
 	}
 	isOfCluster := added.Kept["Pod"]+added.Kept["Node"] > 0 || unwrap.FindNear(serverField(), start, "resourceVersion", "uid") != nil

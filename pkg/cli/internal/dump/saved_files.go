@@ -23,7 +23,7 @@ var savedFiles = layout{
 		{pattern: "nodes/*/samples/**", read: rejectBundleFile},
 		{pattern: "kubelet/stats/summary", read: readScrapedSummary},
 		{pattern: "kubelet/metrics/cadvisor", read: bufferFile},
-		{pattern: "*", wants: func(parts []string) bool { return isObjectFile(parts[0]) }, read: readSavedObjects},
+		{pattern: "*", wants: func(parts []string) bool { return fileset.IsYAMLOrJSON(parts[0]) }, read: readSavedObjects},
 		{pattern: "*dump*.txt", read: readSavedObjects},
 		{pattern: "*", wants: isOtherFileOfInterest, read: readOtherFile, common: true},
 	},
@@ -56,8 +56,8 @@ func isOtherFileOfInterest(parts []string) bool {
 // readOtherFile searches a file that cannot hold objects for a machine, and for workloads that a tool would render.
 func readOtherFile(r *reading, f file) error {
 	start, hasMachine := r.extractMachine(f)
-	if fileset.NeedsRendering(f.path) && !r.repo.isInChart(f.path) {
-		r.addUnread(r.repo.shown(f.path), fileset.WhyUnread(f.path, start))
+	if fileset.NeedsRendering(f.path) && !r.repo.IsInChart(f.path) {
+		r.addUnread(r.repo.Shown(f.path), fileset.WhyUnread(f.path, start))
 	}
 	if !hasMachine {
 		r.countSkipped()
@@ -82,14 +82,14 @@ func readSavedObjects(r *reading, f file) error {
 		return nil
 	}
 	start, hasMachine := r.extractMachine(f)
-	if r.repo.Consumed[f.path] {
+	if r.repo.IsConsumed(f.path) {
 		return nil
 	}
 	whole := io.MultiReader(bytes.NewReader(start), f)
-	if r.repo.isInChart(f.path) { // the chart is listed as a whole
+	if r.repo.IsInChart(f.path) { // the chart is listed as a whole
 		start = nil
 	}
-	added, err := r.addManifests(whole, r.repo.shown(f.path), start)
+	added, err := r.addManifests(whole, r.repo.Shown(f.path), start)
 	if errors.Is(err, snapshot.ErrNoObjects) {
 		if kind != "" && !hasMachine { // the list of this kind is unreadable, not empty
 			return r.addObjectList(file{Reader: failingReader{errors.New("no objects")}, path: f.path}, kind)
@@ -100,7 +100,7 @@ func readSavedObjects(r *reading, f file) error {
 		return nil
 	}
 	if skipped, _ := errors.AsType[skipError](err); errors.Is(skipped.error, fs.ErrPermission) {
-		r.addUnread(r.repo.shown(f.path), fs.ErrPermission.Error())
+		r.addUnread(r.repo.Shown(f.path), fs.ErrPermission.Error())
 	}
 	r.perNamespace = r.perNamespace || added.IsClusterInfoDump()
 	if kind != "" && slices.Contains(added.Lists, kind) {

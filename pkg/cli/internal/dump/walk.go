@@ -15,10 +15,10 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"syscall"
 
 	"github.com/mikelolasagasti/xz"
 
+	"github.com/noderes/kubectl-noderes/pkg/cli/internal/fileset"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
@@ -174,22 +174,16 @@ func walkFolder(root *os.Root, visit visitor) error {
 		case err != nil && name == ".":
 			return err
 		case err != nil:
-			return visit(entry{path: name, err: fmt.Errorf("%w: %w", errUnlisted, err)})
+			return visit(entry{path: name, err: fmt.Errorf("%w: %w", fileset.ErrUnlisted, err)})
 		case n > maxEntries:
 			return errTooManyEntries
 		case !d.IsDir():
-			return visit(newFolderEntry(root, name, d))
+			return visit(entry{path: name, err: checkRegularFile(d.Type()), open: fileset.Opener(root, name)})
 		case name != "." && strings.HasPrefix(d.Name(), "."), isTooDeepOutsideLayouts(name):
 			return cmp.Or(visit(entry{path: name, err: errNotEntered}), fs.SkipDir)
 		}
 		return nil
 	})
-}
-
-func newFolderEntry(root *os.Root, name string, d fs.DirEntry) entry {
-	return entry{path: name, err: checkRegularFile(d.Type()), open: func() (io.ReadCloser, error) {
-		return root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a FIFO put here since the listing must not block
-	}}
 }
 
 // isTooDeepOutsideLayouts reports whether a folder is more than maxPrefix levels deep, and is not part of a known collector's layout.
@@ -198,10 +192,7 @@ func isTooDeepOutsideLayouts(folder string) bool {
 	return len(parts) > maxPrefix && !slices.ContainsFunc(parts[:maxPrefix+1], isLayoutTopFolder)
 }
 
-var (
-	errUnlisted   = errors.New("the folder cannot be listed")
-	errNotEntered = errors.New("the folder is left out")
-)
+var errNotEntered = errors.New("the folder is left out")
 
 // wrapArchiveError converts an error from reading an archive into a "truncated" or "damaged archive" error.
 // It returns nil and errTooManyBytes unchanged.

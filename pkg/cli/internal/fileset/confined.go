@@ -21,13 +21,13 @@ import (
 // A confined reader builds the kustomizations of --from, whose folder may come from a stranger. It follows no link, leaves the folder only
 // for bases, and opens no file of a secretGenerator.
 
-// Builds are the results of a folder's kustomizations.
-type Builds struct {
-	Outputs []Output
-	// Unread has the kustomizations that failed, and the parts that the others lack.
-	Unread []report.UnreadFile
-	// Consumed has the files that the outputs stand for, and Secret those that must not be opened. Both are relative to the folder.
-	Consumed, Secret map[string]bool
+// builds are the results of a folder's kustomizations.
+type builds struct {
+	outputs []Output
+	// unread has the kustomizations that failed, and the parts that the others lack.
+	unread []report.UnreadFile
+	// consumed has the files that the outputs stand for, and secret those that must not be opened. Both are relative to the folder.
+	consumed, secret map[string]bool
 }
 
 // Output has objects as YAML or JSON. Name is their kustomization or file, as the user would write it.
@@ -41,9 +41,9 @@ var (
 	errOutsideFolder = errors.New("outside the folder and its bases")
 )
 
-// BuildFolder builds the overlays among the kustomization files in wanted. Of those in others, it only finds the secret files. Both are
+// buildFolder builds the overlays among the kustomization files in wanted. Of those in others, it only finds the secret files. Both are
 // relative to folder.
-func BuildFolder(folder string, wanted, others []string) (*Builds, error) {
+func buildFolder(folder string, wanted, others []string) (*builds, error) {
 	at := location{dir: realPath(folder), shownDir: folder}
 	at.root = at.dir
 	s := &session{watchdog: &watchdog{bounds: defaultBounds}, covered: map[string]bool{}, confined: true}
@@ -53,53 +53,53 @@ func BuildFolder(folder string, wanted, others []string) (*Builds, error) {
 		data, _ := readFile(path) // the scan reports the error
 		r.noteSecretFiles(filepath.Dir(path), data)
 	}
-	unbuilt := &Builds{Secret: maps.Clone(r.secretFiles)} // an abandoned build may still write to the original
+	unbuilt := &builds{secret: maps.Clone(r.secretFiles)} // an abandoned build may still write to the original
 	var dirs []string
 	for _, name := range wanted {
 		dirs = append(dirs, filepath.Dir(resolve(at.dir, name)))
 	}
-	builds := &Builds{Consumed: map[string]bool{}, Secret: r.secretFiles}
+	built := &builds{consumed: map[string]bool{}, secret: r.secretFiles}
 	err := s.watchdog.run(func() error {
-		r.buildAll(dirs, builds)
+		r.buildAll(dirs, built)
 		return nil
 	})
 	if errors.Is(err, errTooSlow) {
-		unbuilt.Unread = []report.UnreadFile{{File: folder, Reason: notBuilt + err.Error()}}
+		unbuilt.unread = []report.UnreadFile{{File: folder, Reason: notBuilt + err.Error()}}
 		return unbuilt, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	return builds, nil
+	return built, nil
 }
 
 const notBuilt = "the kustomize build failed, so its files were checked one by one: "
 
-func (r *reader) buildAll(dirs []string, into *Builds) {
+func (r *reader) buildAll(dirs []string, into *builds) {
 	overlays, unusedComponents := r.scanOverlays(dirs)
 	var unapplied []string
 	for _, overlay := range overlays {
 		unapplied = append(unapplied, r.buildOne(overlay, into)...)
 	}
 	for _, path := range unapplied {
-		delete(into.Consumed, r.relative(path))
+		delete(into.consumed, r.relative(path))
 	}
 	for _, component := range unusedComponents {
-		into.Unread = append(into.Unread, report.UnreadFile{File: r.specName(component), Reason: "no kustomization uses this component"})
+		into.unread = append(into.unread, report.UnreadFile{File: r.specName(component), Reason: "no kustomization uses this component"})
 	}
 }
 
 // buildOne adds the output of an overlay, and returns those of its files that the output does not reflect.
-func (r *reader) buildOne(overlay *kustomization, into *Builds) (unapplied []string) {
+func (r *reader) buildOne(overlay *kustomization, into *builds) (unapplied []string) {
 	shown := r.displayPath(overlay.dir)
 	r.watchdog.begin("kustomization " + shown)
 	b := r.newBuild(overlay)
 	outputs, err := r.outputsOf(b)
-	into.Outputs = append(into.Outputs, outputs...)
+	into.outputs = append(into.outputs, outputs...)
 	local := b.localObjects()
 	for _, k := range b.graph {
 		for _, path := range k.yamlFiles {
-			into.Consumed[r.relative(path)] = true
+			into.consumed[r.relative(path)] = true
 			if err != nil || (local != nil && local.lacksTargetOf(k.files[path])) {
 				unapplied = append(unapplied, path)
 			}
@@ -109,13 +109,13 @@ func (r *reader) buildOne(overlay *kustomization, into *Builds) (unapplied []str
 	if err != nil {
 		unread.File = r.specName(overlay)
 		unread.Reason = notBuilt + strings.TrimPrefix(err.Error(), unread.File+": ")
-		into.Unread = append(into.Unread, unread)
+		into.unread = append(into.unread, unread)
 		return unapplied
 	}
 	for _, part := range b.missingParts() {
 		unread.File = part.name
 		unread.Reason = fmt.Sprintf("a %s of %s", part.kind, r.specName(overlay))
-		into.Unread = append(into.Unread, unread)
+		into.unread = append(into.unread, unread)
 	}
 	return unapplied
 }

@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/safeyaml"
@@ -98,7 +97,7 @@ func (r *reader) content(dir, path string) any {
 		return r.directoryContent(path)
 	}
 	data, err := readFile(path)
-	if err != nil || !isYAMLOrJSON(path) {
+	if err != nil || !IsYAMLOrJSON(path) {
 		return fileDigest(path)
 	}
 	return textContent(data)
@@ -118,7 +117,7 @@ func (r *reader) directoryContent(dir string) map[string]any {
 		switch {
 		case err != nil:
 			files[name] = "unreadable"
-		case entry.IsDir() && slices.Contains(toolDirectories, entry.Name()):
+		case entry.IsDir() && isToolDirectory(entry.Name()):
 			return fs.SkipDir
 		case entry.IsDir() || strings.EqualFold(filepath.Ext(name), ".md"):
 			return nil

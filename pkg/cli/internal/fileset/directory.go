@@ -11,13 +11,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/manifest"
 )
 
-// toolDirectories hold what a tool has downloaded or keeps for itself.
-var toolDirectories = []string{".git", ".terraform", ".terragrunt-cache", "node_modules"}
-
 // listing has the real paths of the inputs in a directory, by the tool that reads them.
 type listing struct {
-	kustomizations, charts, links []string // directories
-	terraform, others             []string // files
+	kustomizations, charts, links    []string // directories
+	terraform, textTemplates, others []string // files
 }
 
 func (l *listing) isEmpty() bool {
@@ -25,18 +22,16 @@ func (l *listing) isEmpty() bool {
 }
 
 func (l *listing) addFile(path string) {
-	switch {
-	case IsKustomization(path):
+	switch roleOf(path) {
+	case roleKustomization:
 		l.kustomizations = append(l.kustomizations, filepath.Dir(path))
-	case isTerraform(path):
+	case roleTerraform:
 		l.terraform = append(l.terraform, path)
-	case isYAMLOrJSON(path) || isTemplateName(path):
+	case roleManifest, roleTemplate:
 		l.others = append(l.others, path)
+	case roleTextTemplate:
+		l.textTemplates = append(l.textTemplates, path)
 	}
-}
-
-func isYAMLOrJSON(path string) bool {
-	return slices.Contains([]string{".json", ".yaml", ".yml"}, filepath.Ext(path))
 }
 
 // list adds the inputs of dir, and those of its subdirectories if r.Recursive is set.
@@ -59,11 +54,11 @@ func (r *reader) list(dir string, found *listing) error {
 // enterDirectory decides whether a walk descends into dir, and returns fs.SkipDir if not. A Helm chart is added to found instead of being
 // entered. isRoot is true for the directory at which the walk started.
 func (r *reader) enterDirectory(dir string, isRoot bool, found *listing) error {
-	if !isRoot && (!r.Recursive || slices.Contains(toolDirectories, filepath.Base(dir))) {
+	if !isRoot && (!r.Recursive || isToolDirectory(filepath.Base(dir))) {
 		return fs.SkipDir
 	}
 	r.covered[dir] = true
-	if !isRegular(filepath.Join(dir, "Chart.yaml")) {
+	if !isRegular(filepath.Join(dir, chartFile)) {
 		return nil
 	}
 	found.charts = append(found.charts, dir)
@@ -122,6 +117,9 @@ func (r *reader) readListing(found listing) error {
 			return err
 		}
 	}
+	for _, path := range found.textTemplates {
+		r.addTextTemplate(path)
+	}
 	for _, overlay := range overlays {
 		if err := r.addOverlay(overlay); err != nil {
 			return err
@@ -136,6 +134,16 @@ func (r *reader) readListing(found listing) error {
 	return nil
 }
 
+// addTextTemplate records the template of a workload that no tool uses. It does so only in a search for pods, where that fails no gate.
+func (r *reader) addTextTemplate(path string) {
+	if !r.PodSpecs || r.used[realPath(path)] {
+		return
+	}
+	if data, _ := readFile(path); mayHoldWorkload(data) {
+		r.addUnrenderedFile(Template, path)
+	}
+}
+
 // addChart records a Helm chart that no kustomization or Terraform resource installs.
 func (r *reader) addChart(dir string) {
 	if r.used[dir] {
@@ -143,7 +151,7 @@ func (r *reader) addChart(dir string) {
 	}
 	shown := r.displayPath(dir)
 	r.watchdog.begin(shown)
-	chart := Unread{Kind: HelmChart, Name: "Helm chart " + shown, ID: r.relative(dir), Advice: renderAdvice("helm template " + quotePath(shown))}
+	chart := Unread{Kind: HelmChart, Name: "Helm chart " + shown, ID: r.relative(dir), Advice: renderAdvice(chartCommand(shown))}
 	if dir == r.dir {
 		chart.Err = errors.New(shown + " is a Helm chart: " + chart.Advice)
 	}

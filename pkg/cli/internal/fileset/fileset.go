@@ -1,5 +1,6 @@
-// Package fileset reads the objects of -f and -k for every command: plain manifests, kustomizations and Terraform. An input that
-// could hold objects and that it cannot read becomes an [Unread] entry. docs/reference/files.md has the rules and the limits.
+// Package fileset finds, builds and classifies manifests for every command: plain files, kustomizations and Terraform. [Read] serves
+// proposed objects, and [Folder] serves --from. Both list the inputs that could hold objects and were not read. docs/reference/files.md
+// has the rules and the limits.
 package fileset
 
 import (
@@ -87,7 +88,7 @@ type session struct {
 	synced  []syncedPath
 	// configurations counts the overlays and root modules, which are inputs even if they have no object.
 	configurations int
-	// confined is set for [BuildFolder].
+	// confined is set for a [Folder].
 	confined bool
 }
 

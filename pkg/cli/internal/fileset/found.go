@@ -182,8 +182,7 @@ func (r *reader) addOtherFile(path string, data []byte) {
 // Docker Compose files and files that could not be read never count.
 func looksLikeHelmValues(relativePath string, data []byte) bool {
 	name := strings.ToLower(relativePath)
-	isHidden := strings.HasPrefix(name, ".") || strings.Contains(name, "/.")
-	if isHidden || filepath.Ext(name) == ".json" || strings.Contains(filepath.Base(name), "compose") || data == nil {
+	if isHidden(name) || filepath.Ext(name) == ".json" || strings.Contains(filepath.Base(name), "compose") || data == nil {
 		return false
 	}
 	return strings.Contains(name, "values") || strings.Contains(name, "helmfile") || sizingKey().Match(data)

@@ -20,6 +20,8 @@ const (
 	fluxCommand = "flux build kustomization NAME --path DIRECTORY"
 )
 
+func chartCommand(dir string) string { return "helm template " + quotePath(dir) }
+
 // templateRenderers are by the extension of a file that is no YAML before it is rendered.
 var templateRenderers = map[string]string{
 	".jsonnet": "jsonnet -y FILE", ".libsonnet": "jsonnet -y FILE", ".cue": "cue export --out yaml FILE", ".j2": "jinja2 FILE DATA",
@@ -40,7 +42,7 @@ func renderCommandForFile(name string) string {
 		return terraformCommand
 	case isTemplateName(base):
 		return templateRenderers[filepath.Ext(base)]
-	case base == "Chart.yaml", strings.Contains(base, "values"):
+	case base == chartFile, strings.Contains(base, "values"):
 		return helmCommand
 	}
 	return ""
@@ -65,6 +67,16 @@ var objectRenderers = map[[2]string]string{
 	{"kubernetes.crossplane.io", "Object"}:           "yq .spec.forProvider.manifest FILE",
 	{"apiextensions.crossplane.io", "Composition"}:   "crossplane render XR COMPOSITION FUNCTIONS",
 	{"template.openshift.io", "Template"}:            "oc process --local -f FILE",
+}
+
+// IsUnrenderedKind reports whether objects of a kind stand for others, which a tool renders.
+func IsUnrenderedKind(kind string) bool {
+	for groupAndKind := range objectRenderers {
+		if groupAndKind[1] == kind {
+			return true
+		}
+	}
+	return false
 }
 
 // renderCommandForObject returns the command that renders an object that generates others, such as a HelmRelease, or else "".

@@ -1,0 +1,60 @@
+package fileset
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// role is what the name of a file says about it, for every command.
+type role int
+
+const (
+	roleOther role = iota
+	roleManifest
+	roleKustomization
+	roleTerraform
+	// roleTemplate is the source of a tool that generates manifests, and roleTextTemplate a template of any kind of text.
+	roleTemplate
+	roleTextTemplate
+)
+
+// chartFile makes its directory a Helm chart.
+const chartFile = "Chart.yaml"
+
+func roleOf(path string) role {
+	switch {
+	case IsKustomization(path):
+		return roleKustomization
+	case isTerraform(path):
+		return roleTerraform
+	case IsYAMLOrJSON(path):
+		return roleManifest
+	case isTemplateName(path):
+		return roleTemplate
+	case slices.Contains([]string{".tpl", ".tmpl", ".template"}, filepath.Ext(path)):
+		return roleTextTemplate
+	}
+	return roleOther
+}
+
+// IsYAMLOrJSON reports whether a file has the extension of a file of objects.
+func IsYAMLOrJSON(path string) bool {
+	return slices.Contains([]string{".json", ".yaml", ".yml"}, filepath.Ext(path))
+}
+
+// NeedsRendering reports whether a file's name is that of a tool's source, which may generate manifests.
+func NeedsRendering(path string) bool {
+	return slices.Contains([]role{roleTerraform, roleTemplate, roleTextTemplate}, roleOf(path))
+}
+
+// isToolDirectory reports whether a directory of this name holds what a tool has downloaded or keeps for itself.
+func isToolDirectory(name string) bool {
+	return slices.Contains([]string{".git", ".terraform", ".terragrunt-cache", "node_modules"}, name)
+}
+
+func isInToolDirectory(relativePath string) bool {
+	return slices.ContainsFunc(strings.Split(relativePath, "/"), isToolDirectory)
+}
+
+func isHidden(relativePath string) bool { return strings.Contains("/"+relativePath, "/.") }
