@@ -21,11 +21,13 @@ func mostLines(causes int) int { return []int{3, 15, 24, 30}[min(causes, 3)] }
 // recorded nodes, and holds what is printed against one screen.
 func TestAnswersFitOneScreen(t *testing.T) {
 	t.Setenv("LC_ALL", "C.UTF-8")
+	t.Setenv("COLUMNS", "80")
 	eachRun(t, cases.All(), func(t *testing.T, question cases.Run) {
 		text := runCommand(t, question.Args)
 		if text.Status == ExitError || slices.Contains(question.Args, "-o") {
 			return // no screen; TestCases checks that this is expected
 		}
+		text.Stdout, _, _ = strings.Cut(text.Stdout, "\nTIMELINE OF ") // --for asks for this calendar below the screen
 		var r report.Report
 		if err := json.Unmarshal([]byte(runCommand(t, slices.Concat(question.Args, []string{"-o", "json"})).Stdout), &r); err != nil {
 			t.Fatal(err)
@@ -58,6 +60,10 @@ func oneScreen(r report.Report, text string) []string {
 			continue
 		}
 		causes++
+		// The screen about a pull request or about files of pods has one action for all of its findings.
+		if r.Kind == report.PlanReport || len(r.Admissions) > 0 {
+			continue
+		}
 		if f.Headline == "" && !slices.Contains(titled, f.Code) {
 			wrong = append(wrong, fmt.Sprintf("%s has no headline", f.Code))
 		}
@@ -71,8 +77,8 @@ func oneScreen(r report.Report, text string) []string {
 	if (r.Answer != nil && r.Answer.Fix != nil) || r.Kind == report.BudgetReport || r.Kind == report.PlanReport {
 		most = max(most, mostLines(2))
 	}
-	// So may the views of the replay: what a spec becomes, a forecast and a decision.
-	if strings.Contains(text, " BECOMES ") || strings.Contains(text, " MOVE TO ") || strings.Contains(text, " NEEDS ") {
+	// So may the views of the replay: what a spec becomes, a forecast, a decision and a node's capacity.
+	if strings.Contains(text, " BECOMES ") || strings.Contains(text, " MOVE TO ") || strings.Contains(text, " NEEDS ") || strings.Contains(text, " ALLOCATABLE ") {
 		most = max(most, mostLines(2))
 	}
 	if hasFix := r.Answer != nil && r.Answer.Fix != nil; hasFix && len(lines) > most {

@@ -137,6 +137,8 @@ func TestSweepPlantedSecrets(t *testing.T) {
 			switch {
 			case freeText.MatchString(path):
 				return plant(value)
+			case strings.HasPrefix(value, "--nodes="): // it ends with the name of a node group, which reports show
+				return value
 			case unquoted.MatchString(path):
 				return value + " -p" + secret
 			case strings.HasSuffix(path, ".httpGet.path"):

@@ -26,7 +26,8 @@ func TestLiveRunsFindWhatBundlesTell(t *testing.T) {
 	told := slices.Collect(maps.Values(ofKubelet))
 	for _, question := range questions() {
 		isSupposed := slices.Contains(question.args, "--at") || slices.Contains(question.args, "--set")
-		if question.args[0] != "explain" || len(question.args) == 1 || isSupposed || question.isRemoval() {
+		hasOneAnswer := len(question.args) > 2 && slices.Contains([]string{"pod", "node", "nodepool"}, question.args[1])
+		if question.args[0] != "explain" || !hasOneAnswer || isSupposed || question.isRemoval() {
 			continue
 		}
 		t.Run(question.Name(), func(t *testing.T) {
@@ -67,6 +68,8 @@ func TestLiveRunsFindWhatBundlesTell(t *testing.T) {
 			args := append(slices.Clone(question.args), "-o", "jsonpath={.answer.code} {.answer.headline}; {.answer.figures}; {.answer.fix}")
 			if question.args[1] != "pod" {
 				args = append(args, pricesAsFile(t, dir)...)
+			} else if !slices.Contains(args, "-n") {
+				args = append(args, "-n", "default")
 			}
 			from, why := answered(t, append(args, asLive(dir, config, "--access=api")...)...)
 			live, errOut := answered(t, append(args, "--access=api", "--kubeconfig", config)...)

@@ -111,9 +111,6 @@ func withFile(r report.Report, file string) report.Report {
 	for i := range r.Findings {
 		r.Findings[i].Subject.File = file
 	}
-	if r.Answer != nil {
-		r.Answer.Subject += " in " + file
-	}
 	return r
 }
 

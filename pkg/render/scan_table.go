@@ -6,7 +6,6 @@ import (
 	"io"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
@@ -118,14 +117,13 @@ func resolvedRestartsText(rows []report.ScanRow, now time.Time) string {
 
 // countedReasons returns the reason of each row with its number of kills, as in "OOMKilled x12".
 func countedReasons(r report.Report) []string {
-	reasons := scanReasons(r)
+	reasons := distinctReasons(r)
 	for i := range reasons {
 		if kills := killsOfRow(r, i); kills > 0 {
-			reason := strings.TrimSuffix(reasons[i], acceptedMark)
-			reasons[i] = fmt.Sprintf("%s x%d%s", reason, kills, reasons[i][len(reason):])
+			reasons[i] += fmt.Sprintf(" x%d", kills)
 		}
 	}
-	return reasons
+	return markAccepted(r, reasons)
 }
 
 // killsOfRow returns the number of kills that a row's finding states, or 0.
@@ -248,8 +246,10 @@ func scanName(row report.ScanRow) string {
 	return withOthers(name, len(row.Workloads)-1)
 }
 
-// scanReasons returns the reason of each row. Rows of one subject that have the same title also name their container.
-func scanReasons(r report.Report) []string {
+func scanReasons(r report.Report) []string { return markAccepted(r, distinctReasons(r)) }
+
+// distinctReasons returns the reason of each row. Rows of one subject that have the same title also name their container.
+func distinctReasons(r report.Report) []string {
 	type key struct {
 		subject report.Subject
 		title   string
@@ -265,6 +265,12 @@ func scanReasons(r report.Report) []string {
 		if hasContainer && rows[key{row.Subject, reasons[i]}] > 1 {
 			reasons[i] += " (" + r.Findings[i].Subject.Container + ")"
 		}
+	}
+	return reasons
+}
+
+func markAccepted(r report.Report, reasons []string) []string {
+	for i, row := range r.Scan.Rows {
 		if row.Accepted {
 			reasons[i] += acceptedMark
 		}

@@ -75,6 +75,9 @@ const (
 	Forced
 	// InPoolSummary findings add nothing to the summary of a pool, so its screen does not list them.
 	InPoolSummary
+
+	// Unpinned findings say why a container has no exclusive CPUs.
+	Unpinned
 )
 
 // Has reports whether the code has any of the traits.

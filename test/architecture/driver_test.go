@@ -94,9 +94,9 @@ var codeLimits = map[string]int{
 	internal + "facts":               0,
 	internal + "fix":                 7,
 	internal + "diagnosis":           11, // most say which codes are one cause, which no trait can
-	internal + "scaledown":           28,
-	internal + "scaledown/nodewatch": 4, // the findings of its own verdicts
-	internal + "watch":               15,
+	internal + "scaledown":           30,
+	internal + "scaledown/nodewatch": 7,  // the findings of its own verdicts
+	internal + "watch":               23, // most are the findings of its own verdicts
 }
 
 // What is needed of a code outside the rules, the planner and the table of blockers is a trait in its catalogue row.

@@ -156,7 +156,7 @@ func (w *writer) writeLinks(sections []section) {
 		w.Open(markup.Link, markup.To("r"+strconv.Itoa(i+1)))
 		if a := s.Answer; a != nil {
 			w.Put(markup.Span, a.Heading(), markup.Class.Is("state "+toneClass(compose.Report(s.Report), severity(s.Report))))
-			w.Text(" " + joinWithColon(a.Subject, a.Headline))
+			w.Text(" " + joinWithColon(compose.Report(s.Report).Subject, a.Headline))
 		} else {
 			w.Text(render.ViewOf(s.Report).Name())
 		}

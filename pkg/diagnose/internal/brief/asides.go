@@ -14,7 +14,7 @@ import (
 
 // chooseAsides fills in the brief's alternative fix and note, using at most [screen.MaxAsides] rows. A warning is never left out, and a
 // caveat on the answer takes priority over an alternative. It sets HasMore if an alternative or a note is left out.
-func chooseAsides(brief *screen.Brief, r report.Report) {
+func chooseAsides(brief *screen.Brief, r report.Report, omittedFacts []report.Figure) {
 	answer := r.Answer
 	freeRows := screen.MaxAsides
 	if answer.Fix != nil && compose.HasAside(*answer.Fix) { // the fix brings its own Warning or Instead row
@@ -32,7 +32,7 @@ func chooseAsides(brief *screen.Brief, r report.Report) {
 			freeRows = 0
 		}
 	}
-	if note, ok := sampleLimitNote(brief, answer); ok && freeRows > 0 {
+	if note, ok := sampleLimitNote(omittedFacts); ok && freeRows > 0 {
 		brief.Also = append(brief.Also, note)
 		freeRows--
 	}
@@ -58,10 +58,9 @@ func chooseAsides(brief *screen.Brief, r report.Report) {
 }
 
 // sampleLimitNote returns what the sample of an all-clear leaves open, if the facts had no room for it.
-func sampleLimitNote(brief *screen.Brief, answer *report.Answer) (screen.Row, bool) {
-	for _, figure := range answer.Figures {
-		isShown := slices.ContainsFunc(brief.Facts, func(row screen.Row) bool { return row.Text == figure.Text })
-		if figure.Kind == check.FigureSampleLimit && !isShown {
+func sampleLimitNote(omittedFacts []report.Figure) (screen.Row, bool) {
+	for _, figure := range omittedFacts {
+		if figure.Kind == check.FigureSampleLimit {
 			return screen.Note.Row("memory " + figure.Text), true
 		}
 	}

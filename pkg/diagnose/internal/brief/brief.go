@@ -19,12 +19,12 @@ func Add(r report.Report) report.Report {
 	r.Answer = &answer
 
 	brief := &screen.Brief{Advice: adviceOf(r)}
-	chooseFacts(brief, r)
+	omittedFacts := chooseFacts(brief, r)
 	if r.Spec != nil && r.Spec.Table != nil {
 		brief.Table = r.Spec.Table
 		brief.HasMore = true
 	}
-	chooseAsides(brief, r)
+	chooseAsides(brief, r, omittedFacts)
 	chooseFurtherProblems(brief, r)
 	answer.Brief = brief
 	return r

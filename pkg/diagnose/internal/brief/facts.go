@@ -14,8 +14,9 @@ import (
 // rowWidth is the number of columns to the right of a label on a screen of 80 columns.
 const rowWidth = 68
 
-// chooseFacts fills in the brief's headline, table and facts. It keeps as many of the most important facts as fit on the screen.
-func chooseFacts(brief *screen.Brief, r report.Report) {
+// chooseFacts fills in the brief's headline, table and facts. It keeps as many of the most important facts as fit on the screen, and
+// returns the others.
+func chooseFacts(brief *screen.Brief, r report.Report) (omitted []report.Figure) {
 	answer := *r.Answer
 	var figures []report.Figure
 	brief.Headline, figures = withClausesJoined(answer)
@@ -48,9 +49,11 @@ func chooseFacts(brief *screen.Brief, r report.Report) {
 	figures = mostImportant(figures, maxFacts+continuedRows(r, figures))
 	brief.Facts = compose.Facts(figures)
 	isShown := func(figure report.Figure) bool { return slices.Contains(figures, figure) }
-	brief.OmittedFacts = compose.Facts(append(omittedCauses, slices.DeleteFunc(all, isShown)...))
+	omitted = append(omittedCauses, slices.DeleteFunc(all, isShown)...)
+	brief.OmittedFacts = compose.Facts(omitted)
 	omitsTableRows := answer.Table != nil && (brief.Table == nil || brief.Table.Omitted > 0)
 	brief.HasMore = len(figures) < total || omitsTableRows
+	return omitted
 }
 
 // continuedRows counts the rows without a label of their own in an answer where a list of containers or pods is one fact. It

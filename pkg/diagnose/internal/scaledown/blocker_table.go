@@ -29,6 +29,8 @@ type Blocker struct {
 	// Name is the blocker's name in a list. NameOf is a format string that replaces it if the list names the workload or the
 	// PodDisruptionBudget.
 	Name, NameOf string
+	// Short names a blocker that a pod can cause, in a cell of a table.
+	Short string
 	// Ends completes "It ends when".
 	Ends string
 	// Headline is the format string of a pool's headline, with %s for the number of nodes. If it is empty, the finding's own headline is
@@ -51,10 +53,19 @@ func HeadlineFor(code report.Code) string {
 	return ""
 }
 
+func shortNameFor(code report.Code) string {
+	for _, b := range blockers {
+		if b.Code == code && b.Short != "" {
+			return b.Short
+		}
+	}
+	return string(code)
+}
+
 const annotationRemoved = "the annotation is removed"
 
 var (
-	pdbRow = Blocker{Code: report.PDBBlocks, Name: "a PDB allows no eviction", NameOf: "%s", Ends: "it allows an eviction",
+	pdbRow = Blocker{Code: report.PDBBlocks, Short: "PDB", Name: "a PDB allows no eviction", NameOf: "%s", Ends: "it allows an eviction",
 		Headline: "PodDisruptionBudgets block %s", Fixes: (*Fixer).relaxPDB}
 	priceLabelRow = Blocker{Code: report.MissingPriceLabels, Name: "missing instance type, zone or capacity type label", Ends: "the labels are restored",
 		Fixes: (*Fixer).restorePriceLabels}
@@ -102,24 +113,24 @@ var blockers = map[Check]Blocker{
 	Check(disruption.CheckEndlessDrain):    {Name: "protected pods, and no terminationGracePeriod"},
 
 	// Pods, for either autoscaler.
-	Check(disruption.CheckPodDoNotDisrupt): {Code: report.PodDoNotDisrupt, Name: "karpenter.sh/do-not-disrupt on a pod", NameOf: "karpenter.sh/do-not-disrupt on %s",
+	Check(disruption.CheckPodDoNotDisrupt): {Code: report.PodDoNotDisrupt, Short: "do-not-disrupt", Name: "karpenter.sh/do-not-disrupt on a pod", NameOf: "karpenter.sh/do-not-disrupt on %s",
 		Ends: annotationRemoved, Headline: "karpenter.sh/do-not-disrupt on pods blocks %s", Fixes: (*Fixer).unprotectPods},
 	Check(disruption.CheckPDB):        pdbRow,
 	Check(autoscaler.NotEnoughPDB):    pdbRow,
 	Check(placement.EvictionRejected): pdbRow,
-	Check(disruption.CheckSeveralPDBs): {Code: report.SeveralPDBs, Name: "a pod has several PDBs", NameOf: "overlapping %s", Ends: "only one selects the pod",
+	Check(disruption.CheckSeveralPDBs): {Code: report.SeveralPDBs, Short: "several PDBs", Name: "a pod has several PDBs", NameOf: "overlapping %s", Ends: "only one selects the pod",
 		Headline: "overlapping PodDisruptionBudgets block %s", Fixes: (*Fixer).dropDuplicatePDBs},
-	Check(autoscaler.NotSafeToEvict): {Code: report.CAPodNotSafeToEvict, Name: "safe-to-evict is false", NameOf: "safe-to-evict=false on %s",
+	Check(autoscaler.NotSafeToEvict): {Code: report.CAPodNotSafeToEvict, Short: "safe-to-evict", Name: "safe-to-evict is false", NameOf: "safe-to-evict=false on %s",
 		Ends: annotationRemoved, Headline: "safe-to-evict annotations on pods block %s", Fixes: (*Fixer).allowPodEviction},
-	Check(autoscaler.OnCompletion): {Code: report.CAPodNotSafeToEvict, Name: "a pod runs to completion", NameOf: "safe-to-evict=on-completion on %s",
+	Check(autoscaler.OnCompletion): {Code: report.CAPodNotSafeToEvict, Short: "safe-to-evict", Name: "a pod runs to completion", NameOf: "safe-to-evict=on-completion on %s",
 		Ends: "the pod completes", Fixes: (*Fixer).allowPodEviction},
-	Check(autoscaler.NotReplicated): {Code: report.CAPodWithoutController, Name: "a pod has no controller", NameOf: "no known controller: %s",
+	Check(autoscaler.NotReplicated): {Code: report.CAPodWithoutController, Short: "no controller", Name: "a pod has no controller", NameOf: "no known controller: %s",
 		Ends: "it is marked safe to evict", Headline: "pods without a known controller block %s", Fixes: (*Fixer).allowPodEviction},
-	Check(autoscaler.ControllerNotFound): {Code: report.CAPodWithoutController, Name: "a pod's controller is missing", NameOf: "missing controller of %s",
+	Check(autoscaler.ControllerNotFound): {Code: report.CAPodWithoutController, Short: "no controller", Name: "a pod's controller is missing", NameOf: "missing controller of %s",
 		Ends: "the pod is gone", Fixes: (*Fixer).allowPodEviction},
-	Check(autoscaler.UnmovableSystemPod): {Code: report.CASystemPodWithoutPDB, Name: "kube-system pod without a PDB", NameOf: "no PDB for %s",
+	Check(autoscaler.UnmovableSystemPod): {Code: report.CASystemPodWithoutPDB, Short: "kube-system", Name: "kube-system pod without a PDB", NameOf: "no PDB for %s",
 		Ends: "a PDB selects the pod", Headline: "kube-system pods without a PodDisruptionBudget block %s", Fixes: (*Fixer).allowPodEviction},
-	Check(autoscaler.LocalStorage): {Code: report.CALocalStorage, Name: "a pod has local storage", NameOf: "local storage of %s",
+	Check(autoscaler.LocalStorage): {Code: report.CALocalStorage, Short: "local storage", Name: "a pod has local storage", NameOf: "local storage of %s",
 		Ends: "it is marked safe to evict", Headline: "pods with local storage block %s", Fixes: (*Fixer).allowLocalStorageEviction},
 	Check(autoscaler.MinReplicasReached): {Name: "too few replicas"},
 

@@ -77,17 +77,6 @@ func (o *Overview) OverriddenPrices() (nodes int) {
 	return nodes
 }
 
-// protectionNames has a short name for each blocker that a pod can cause.
-var protectionNames = map[report.Code]string{
-	report.PodDoNotDisrupt:        "do-not-disrupt",
-	report.PDBBlocks:              "PDB",
-	report.SeveralPDBs:            "several PDBs",
-	report.CAPodNotSafeToEvict:    "safe-to-evict",
-	report.CAPodWithoutController: "no controller",
-	report.CASystemPodWithoutPDB:  "kube-system",
-	report.CALocalStorage:         "local storage",
-}
-
 // KeptBy returns the nodes that the pods keep, or nil. hasAllPods is false if their owner may have more pods.
 func (o *Overview) KeptBy(pods []*corev1.Pod, hasAllPods bool) *report.KeptNodes {
 	kept := report.KeptNodes{Confirmed: true, AtLeast: !hasAllPods}
@@ -111,7 +100,7 @@ func (o *Overview) KeptBy(pods []*corev1.Pod, hasAllPods bool) *report.KeptNodes
 	slices.Sort(kept.Codes)
 	kept.Codes = slices.Compact(kept.Codes)
 	for _, code := range kept.Codes {
-		kept.By = append(kept.By, protectionNames[code])
+		kept.By = append(kept.By, shortNameFor(code))
 	}
 	return &kept
 }

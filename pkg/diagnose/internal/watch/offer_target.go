@@ -58,15 +58,10 @@ func targetOf(f *check.Finding, pod *facts.Pod) Target {
 		return Aligned
 	case f.Code == report.SharedFractionalCPU && f.Subject.Container != "" && len(pod.Containers()) > 1: // another may be pinned already
 		return Pinned + "=" + Target(f.Subject.Container)
-	case isAboutSharedPool(f.Code):
+	case f.Code.Has(report.Unpinned):
 		return Pinned
 	}
 	return ""
-}
-
-func isAboutSharedPool(code report.Code) bool {
-	return slices.Contains([]report.Code{report.SharedNotGuaranteed, report.SharedFractionalCPU, report.SharedNoLimit,
-		report.SharedPodLevel, report.SharedPolicyNone, report.SidecarBreaksGuaranteed}, code)
 }
 
 // command returns the verify command with this target. It watches the usage too if there is no target, or if d is not 0.

@@ -175,7 +175,7 @@ func (v *Verdict) notPinnedFinding(pod *facts.Pod, findings []check.Finding) che
 		f.Code = report.SharedNotGuaranteed
 	}
 	if i := slices.IndexFunc(findings, func(other check.Finding) bool {
-		return isAboutSharedPool(other.Code) && cmp.Or(f.Subject.Container, other.Subject.Container) == other.Subject.Container
+		return other.Code.Has(report.Unpinned) && cmp.Or(f.Subject.Container, other.Subject.Container) == other.Subject.Container
 	}); i >= 0 {
 		f.Code = findings[i].Code
 		f.Figures = []report.Figure{report.FigureCause.Row(check.HeadlineOf(findings[i]))}

@@ -13,7 +13,17 @@ func Report(r report.Report) screen.Screen {
 	if len(r.Findings) > 0 {
 		severity = r.Findings[r.LeadIndex()].Severity
 	}
-	return Answer(*r.Answer, severity)
+	s := Answer(*r.Answer, severity)
+	s.Subject = inFile(s.Subject, r)
+	return s
+}
+
+// inFile adds the file to the name of a report's subject, if several manifests have that name.
+func inFile(name string, r report.Report) string {
+	if r.Metadata.File == "" {
+		return name
+	}
+	return name + " in " + r.Metadata.File
 }
 
 // Answer returns the screen of an answer. severity is that of the answer's lead finding.

@@ -105,14 +105,11 @@ func (g podGroup) otherNames() (names []string) {
 }
 
 func (g podGroup) names() string {
-	if g.first.Spec != nil && len(g.others) == 0 { // it has the kind and the file of a manifest
-		return g.first.Answer.Subject
+	if g.first.Spec != nil && len(g.others) == 0 { // it has the kind of a manifest
+		return inFile(g.first.Answer.Subject, g.first)
 	}
 	first := strings.TrimPrefix(g.first.Metadata.Namespace+"/"+g.first.Metadata.Name, "/")
-	if file := g.first.Metadata.File; file != "" {
-		first += " in " + file
-	}
-	return screen.FirstNames(append([]string{first}, g.otherNames()...))
+	return screen.FirstNames(append([]string{inFile(first, g.first)}, g.otherNames()...))
 }
 
 // hasNoProblem reports whether a pod's report shows no problem and has no fix.
