@@ -160,12 +160,6 @@ func (l *Log) attributeToScaleDowns(set workload.Subject) {
 	}
 }
 
-// wasReplacedImmediately reports whether the pod's ReplicaSet replaced it at once. That suggests that something else deleted the pod,
-// because a ReplicaSet does not replace a pod that it deleted itself.
-func (l *Log) wasReplacedImmediately(pod *podInstance) bool {
-	return l.wasReplaced(pod, pod.stopEvent.At, sameActionWindow)
-}
-
 // attributeToOwner records the removal of a stopped pod that no removal event names, if its owner's events or revisions explain it.
 func (l *Log) attributeToOwner(pod *podInstance) {
 	at := pod.stopEvent.At
@@ -208,6 +202,19 @@ func (l *Log) explainReplicaStop(pod *podInstance, removal attribution) (attribu
 		return change.attributeToRollout(removal), true
 	}
 	return removal, false
+}
+
+// rolloutMayPrecedeCordon reports whether a pod stopped before its node is known to have been cordoned, while a rollout whose events may
+// have been dropped was stopping pods of its ReplicaSet on other nodes. Either the rollout or a drain can then have removed it.
+func (l *Log) rolloutMayPrecedeCordon(pod *podInstance) bool {
+	at := pod.stopEvent.At
+	period, _ := l.nodes[pod.node].periodAt(at)
+	beforeCordon := period.isUnattributedCordon() && (period.unreported || at.Before(period.at))
+	if !beforeCordon || pod.controller.Kind != workload.ReplicaSet.Kind || !l.mayHaveDroppedEvents(pod.controller) {
+		return false
+	}
+	together := l.controllers[pod.controller].stoppedBetween(at.Add(-controllerDelay), at.Add(controllerDelay))
+	return l.supersededBy(pod, at) != nil && slices.ContainsFunc(together, func(other *podInstance) bool { return other.node != pod.node })
 }
 
 // attributeToUnrecordedScaleIn records a scale-in for a pod that its controller did not replace, if the events of the controller and its

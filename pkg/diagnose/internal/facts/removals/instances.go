@@ -30,6 +30,8 @@ type podInstance struct {
 	createdAt time.Time
 	// successor is the later pod with the same name, or nil.
 	successor *podInstance
+	// replaces is the stopped pod of the same controller that this one seems to have replaced at once, or nil.
+	replaces *podInstance
 	// record is nil unless something shows that the pod was removed.
 	record *Record
 }
@@ -124,6 +126,7 @@ func indexByController(controllers map[workload.Subject]*controllerPods, all []*
 	for _, c := range controllers {
 		slices.SortStableFunc(c.byCreation, func(left, right *podInstance) int { return left.createdAt.Compare(right.createdAt) })
 		slices.SortStableFunc(c.byStop, func(left, right *podInstance) int { return left.stopEvent.At.Compare(right.stopEvent.At) })
+		c.pairReplacements()
 	}
 }
 

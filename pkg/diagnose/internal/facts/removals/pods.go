@@ -210,7 +210,7 @@ func (l *Log) attributeStop(pod *podInstance) {
 	removal, explainedByNode := l.nodes[pod.node].explainPodRemoval(pod, at)
 	late, hasLateEvent := pod.events.first(trace.Removes, distantPast, forever)
 	switch {
-	case explainedByNode:
+	case explainedByNode && !l.rolloutMayPrecedeCordon(pod):
 		l.setRecord(pod, at, removal.withEvidence(pod.stopEvent.evidence()))
 	case hasLateEvent:
 		l.attributeFromTrace(pod, late)

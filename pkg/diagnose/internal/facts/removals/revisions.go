@@ -122,8 +122,7 @@ func (l *Log) replicaSetRevisions(owner workload.Subject, controllers []workload
 		c := l.controllers[name]
 		for _, pod := range c.createdBetween(l.asOf.Add(-EventTTL), forever) {
 			// A pod that only replaces a stopped one does not show that the ReplicaSet grew.
-			isReplacement := len(c.stoppedBetween(pod.createdAt.Add(-sameActionWindow), pod.createdAt.Add(sameActionWindow))) > 0
-			if !isReplacement {
+			if pod.replaces == nil {
 				add(name.Name, pod.createdAt, report.Evidence{Source: "api:pods/" + pod.name.Namespace + "/" + pod.name.Name, Field: "metadata.ownerReferences", Value: name.Name,
 					Means: "another ReplicaSet had begun to create pods", At: metav1.NewTime(pod.createdAt)}, true)
 			}

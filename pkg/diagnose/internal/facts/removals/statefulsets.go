@@ -7,6 +7,7 @@ import (
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/utils/ptr"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
@@ -75,10 +76,50 @@ func (l *Log) explainStatefulSetStop(pod *podInstance, removal attribution) (att
 	// An event records only its first and last time, so a count above 2 hides a deletion in between.
 	hidesDeletion := func(event TraceEvent) bool { return event.Role == trace.Deletes && event.Event.Count > 2 }
 	mayBeMerged := slices.ContainsFunc(l.events[pod.name].between(at, forever), hidesDeletion)
-	if change := l.outdatedBy(pod, at); change != nil && (mayBeMerged || l.mayHaveDroppedEvents(pod.controller)) && l.isRecreatedAtOnce(pod, at) {
+	mayLackEvent := mayBeMerged || l.mayHaveDroppedEvents(pod.controller)
+	if change := l.outdatedBy(pod, at); change != nil && mayLackEvent && l.isRecreatedAtOnce(pod, at) && l.rolloutHadReached(pod, change.at) {
 		return change.attributeToRollout(removal), true
 	}
 	return removal, false
+}
+
+// rolloutHadReached reports whether a rolling update can have reached a pod when it stopped. It goes down from the highest ordinal, and
+// waits for the replacements.
+func (l *Log) rolloutHadReached(pod *podInstance, began time.Time) bool {
+	own, _ := ordinalOf(pod.name.Name)
+	at := pod.stopEvent.At
+	awaited := 0
+	for _, other := range l.controllers[pod.controller].createdBetween(distantPast, at) {
+		if ordinal, _ := ordinalOf(other.name.Name); ordinal > own && other.holdsUpRollout(began, at) {
+			awaited++
+		}
+	}
+	return awaited < maxUnavailable(l.workloads[pod.controller].StatefulSet)
+}
+
+// holdsUpRollout reports whether a StatefulSet's pod was still outdated at the given time, or had stopped and was not yet replaced.
+func (p *podInstance) holdsUpRollout(began, at time.Time) bool {
+	justAfter := at.Add(time.Second)
+	outdated := p.createdAt.Before(began)
+	replacedLater := p.successor != nil && p.successor.createdAt.After(justAfter)
+	switch {
+	case p.stopEvent == nil:
+		return outdated && (p.isRunning() || replacedLater)
+	case p.stopEvent.At.After(justAfter):
+		return outdated
+	}
+	// A pod that stopped before the rollout may have been scaled in.
+	return replacedLater && !p.stopEvent.At.Before(began)
+}
+
+// maxUnavailable returns how many pods a StatefulSet updates at once, at most. set may be nil.
+func maxUnavailable(set *appsv1.StatefulSet) int {
+	if set == nil || set.Spec.UpdateStrategy.RollingUpdate == nil {
+		return 1
+	}
+	limit := set.Spec.UpdateStrategy.RollingUpdate.MaxUnavailable
+	count, _ := intstr.GetScaledValueFromIntOrPercent(limit, int(ptr.Deref(set.Spec.Replicas, 1)), true) // 0 if it is unset or invalid
+	return max(1, count)
 }
 
 // explainStatefulSetScaleIn attributes a removal to a scale-in if the pod's ordinal is beyond the replica count that an autoscaler had set,

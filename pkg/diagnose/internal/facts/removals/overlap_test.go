@@ -1,0 +1,76 @@
+package removals_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// startsAt and stopsAt take the pod as NAME/UID.
+func startsAt(second int, instance string) string {
+	return fmt.Sprintf("%d Pod/%s - Scheduled Successfully assigned shop/pod to n2", second, instance)
+}
+
+func stopsAt(second int, instance string) string {
+	return fmt.Sprintf("%d Pod/%s kubelet@n2 Killing Stopping container app", second, instance)
+}
+
+// causeIn returns why the pod with the UID u1 was removed.
+func causeIn(t *testing.T, scene ...[]string) report.Reason {
+	t.Helper()
+	for _, r := range logOf(t, slices.Concat(scene...)...).PodRemovals() {
+		if r.UID == "u1" {
+			return r.Cause
+		}
+	}
+	return ""
+}
+
+func TestARolloutJustBeforeADrain(t *testing.T) {
+	const sibling, fresh = "web-5d8f-ddddd/u3", "web-5d8f-fffff/u4"
+	drain := []string{stopped, spent, otherStops, "103" + cordon}
+	sets := []string{replicaSet("web-5d8f", 1, 0), replicaSet("web-77c9", 2, 98)}
+	for name, c := range map[string]struct {
+		sets, events []string
+		want         report.Reason
+	}{
+		"an earlier pod was replaced":  {sets, []string{stopsAt(95, sibling), startsAt(96, fresh)}, trace.Rollout},
+		"both were replaced":           {sets, []string{stopsAt(95, sibling), startsAt(96, fresh), replaced}, trace.Drained},
+		"its stop was reported late":   {sets, []string{startsAt(96, fresh)}, trace.Drained},
+		"one of two pods was replaced": {sets, []string{stopsAt(100, sibling), replaced}, trace.Unknown},
+		"the cordon came first":        {sets, []string{stopsAt(100, sibling), replaced, "90" + cordon}, trace.Drained},
+		"another ReplicaSet grew": {nil, []string{startsAt(99, "web-77c9-bbbbb/u5"), stopsAt(103, "web-77c9-bbbbb/u5"), startsAt(103, "web-77c9-ccccc/u6")},
+			trace.Rollout},
+		"it only replaced a pod": {nil, []string{stopsAt(102, "web-77c9-bbbbb/u5"), startsAt(99, "web-77c9-ccccc/u6")}, trace.Drained},
+	} {
+		if got := causeIn(t, drain, c.sets, c.events); got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestAStatefulSetRollsOutFromItsHighestOrdinal(t *testing.T) {
+	const outdated, updated = "db-3/u5", "db-3/u6"
+	scene := []string{dbStops, dbBack, revisionOfDB(1, -9999), revisionOfDB(2, 50),
+		"1-9x25 StatefulSet/db - SuccessfulCreate (combined from similar events): create Pod db-0 in StatefulSet db successful"}
+	for name, c := range map[string]struct {
+		events []string
+		want   report.Reason
+	}{
+		"was updated before":     {[]string{stopsAt(60, outdated), startsAt(70, updated)}, trace.Rollout},
+		"was updated later":      {[]string{stopsAt(160, outdated), startsAt(170, updated)}, trace.Unknown},
+		"is still outdated":      {[]string{running("db-3", "StatefulSet/db")}, trace.Unknown},
+		"was not back yet":       {[]string{stopsAt(60, outdated), startsAt(170, updated)}, trace.Unknown},
+		"was lost with its node": {[]string{startsAt(10, outdated), startsAt(170, updated)}, trace.Unknown},
+		"had been scaled in":     {[]string{stopsAt(20, outdated), startsAt(170, updated)}, trace.Rollout},
+		"was in the same batch": {[]string{stopsAt(100, outdated), startsAt(130, updated),
+			"StatefulSet/db {spec: {replicas: 4, updateStrategy: {rollingUpdate: {maxUnavailable: 50%}}}}"}, trace.Rollout},
+	} {
+		if got := causeIn(t, scene, c.events); got != c.want {
+			t.Errorf("a higher pod %s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
