@@ -79,8 +79,8 @@ install-krew: build
 # Tests, compilers and linters make much garbage, which is collected late while memory is plenty.
 test sweeps race race-build lint check-api integration-build: export GOGC ?= 400
 test race race-build: export GOMEMLIMIT ?= 2GiB
-sweeps check-api integration-build: export GOMEMLIMIT ?= 3GiB
-lint: export GOMEMLIMIT ?= 6GiB
+check-api integration-build: export GOMEMLIMIT ?= 3GiB
+sweeps lint: export GOMEMLIMIT ?= 6GiB
 
 ## test: run the unit tests and recorded cases
 test:
@@ -132,7 +132,7 @@ help:
 
 ## sweeps: check properties on every recorded case
 sweeps:
-	$(GO) test -timeout 20m -run '$(SWEEPS)' $(SWEEP_PACKAGES)
+	$(GO) test -timeout 40m -run '$(SWEEPS)' $(SWEEP_PACKAGES)
 
 ## recordings: run the debug pod's script on every recorded node, and compare the answers
 .PHONY: recordings

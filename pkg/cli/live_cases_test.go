@@ -76,6 +76,9 @@ func TestLiveRunsFindWhatBundlesTell(t *testing.T) {
 			if strings.HasPrefix(from, "eviction-unfinished ") {
 				return // it is told by events about the pods of a node, which are read only of a pod that was asked for
 			}
+			if strings.Contains(from, "scale replicaset/") && strings.HasPrefix(live, "admission-loop ") {
+				return // a bare ReplicaSet is scaled down only if all of its pods were read, and a question about one pod reads one node
+			}
 			if from == "" {
 				// The case has only the node's files and no Node object, so a live run has no answer either.
 				if !strings.Contains(why, "not found") || live != "" {

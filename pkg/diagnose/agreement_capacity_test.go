@@ -3,6 +3,7 @@ package diagnose
 import (
 	"math"
 	"slices"
+	"strings"
 
 	"k8s.io/utils/ptr"
 
@@ -41,7 +42,8 @@ func (a agreement) capacity() {
 	}
 	for _, blocker := range a.scan.Scan.KeptBy {
 		isOfPod := slices.Contains([]report.Code{report.PodDoNotDisrupt, report.CAPodNotSafeToEvict, report.CALocalStorage}, blocker.Code)
-		if inTop, isWorkload := kept[blocker.Object]; isWorkload && isOfPod {
+		standsForItsKind := strings.HasPrefix(blocker.Object, "EphemeralRunner ") // each has one pod, so scan joins them
+		if inTop, isWorkload := kept[blocker.Object]; isWorkload && isOfPod && !standsForItsKind {
 			a.check("kept nodes", a.scan, inTop >= blocker.Nodes, inTop, blocker) // top counts all pools and protections
 		}
 	}

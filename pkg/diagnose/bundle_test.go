@@ -62,7 +62,8 @@ func TestRecordedIsWhole(t *testing.T) {
 					r.Answer.Fix = nil
 				}
 				for i := range r.Findings {
-					if needsNewPod {
+					drains := slices.ContainsFunc(r.Findings[i].Remedies, func(fix report.Remedy) bool { return strings.Contains(fix.Caution, "The drain deletes") })
+					if needsNewPod || drains { // a drain warns of the pods that were cut
 						r.Findings[i].Remedies = nil
 					}
 					if r.Findings[i].Code == report.ExclusiveCPUs {

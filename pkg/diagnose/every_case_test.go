@@ -195,6 +195,9 @@ func TestSweepScanListsWhatExplainWarnsAbout(t *testing.T) {
 			if strings.HasPrefix(r.Metadata.Name, debugpod.NamePrefix) {
 				continue // the scan leaves out the plugin's own pods
 			}
+			if lead.Code == report.ResizeInfeasible && !slices.Contains(recording.s.ReadNodes(), r.Metadata.Node) {
+				continue // docs/limits.md: the pod is Ready, so the scan examines it only if it measures its node
+			}
 			// The pods on a node that is not ready share its row, and those that a pool keeps evicting share the pool's.
 			if !has(all.Findings, lead.Code, report.NodeNotReady) && !(lead.Code == report.WorkloadEvicted && has(all.Findings, report.HighTurnover)) {
 				t.Errorf("%s %s: scan has no row for %s", recording.name, key, lead.Code)

@@ -28,11 +28,14 @@ func TestMoments(t *testing.T) {
 					t.Errorf("NodePool %s: %+v, %v; want %s", pool, r.Answer, err, want)
 				}
 			}
-			for _, f := range findingsAboutHealthy(t, s) {
+			findings := findingsAboutHealthy(t, s)
+			// A CronJob runs every minute, and in some moments always on one node.
+			timerRestarts := slices.ContainsFunc(findings, func(f report.Finding) bool { return f.Reason == "TimerKeepsRestarting" })
+			for _, f := range findings {
 				if f.Severity != report.Info {
 					t.Errorf("%s %s: %s", f.Severity, f.Code, f.Summary)
 				}
-				if f.Code == report.DestinationConsolidateAfter && !f.Passing {
+				if f.Code == report.DestinationConsolidateAfter && !f.Passing && !timerRestarts {
 					t.Errorf("a timer of 30 s is a lasting cause: %s", f.Summary)
 				}
 			}

@@ -2,6 +2,7 @@ package diagnose
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"regexp"
 	"slices"
@@ -51,7 +52,9 @@ func renamable(s *snapshot.Snapshot) (names, programImages []string) {
 	}
 	pdbs, _ := s.PodDisruptionBudgets()
 	for _, pdb := range pdbs {
-		if len(pdb.OwnerReferences) == 0 {
+		// A textual renaming would hit the workload of that name too, but not the names of its pods.
+		isLabel := slices.ContainsFunc(pods, func(p corev1.Pod) bool { return slices.Contains(slices.Collect(maps.Values(p.Labels)), pdb.Name) })
+		if len(pdb.OwnerReferences) == 0 && !isLabel {
 			add(pdb.Name)
 		}
 	}

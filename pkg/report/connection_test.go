@@ -42,6 +42,7 @@ func TestConnectReachesEveryCommand(t *testing.T) {
 	if len(fields) < 10 {
 		t.Errorf("only %d fields hold commands", len(fields))
 	}
+	delete(fields, ".Scan.NotRead.Command") // it reads a file, and needs no cluster
 	for path, command := range fields {
 		if *command != "kubectl --context prod get pods" {
 			t.Errorf("%s is %q: add it to eachCommand", path, *command)
