@@ -370,11 +370,27 @@ func (s *still) kubeletWithLogs(ctx context.Context, t *testing.T, recorded *cor
 	// An address that another recording had too has its kubelet already.
 	_ = s.ServeKubelet(host, port, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasSuffix(r.URL.Path, "/stats/summary") {
-			fmt.Fprintln(w, `{"pods":[]}`)
+			s.serveSummary(w, r)
 			return
 		}
 		fmt.Fprintln(w, "the last words")
 	}))
+}
+
+// serveSummary gives every loaded pod the same usage, because top fails without any.
+func (s *still) serveSummary(w http.ResponseWriter, r *http.Request) {
+	pods, err := s.admin.CoreV1().Pods("").List(r.Context(), metav1.ListOptions{})
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusInternalServerError)
+		return
+	}
+	usage := fmt.Sprintf(`"cpu":{"time":%[1]q,"usageNanoCores":1000000},"memory":{"time":%[1]q,"workingSetBytes":1048576}`, time.Now().Format(time.RFC3339))
+	var stats []string
+	for _, pod := range pods.Items {
+		stats = append(stats, fmt.Sprintf(`{"podRef":{"namespace":%q,"name":%q,"uid":%q},%s,"containers":[{"name":%q,%[4]s}]}`,
+			pod.Namespace, pod.Name, pod.UID, usage, pod.Spec.Containers[0].Name))
+	}
+	fmt.Fprintf(w, `{"node":{%s},"pods":[%s]}`, usage, strings.Join(stats, ","))
 }
 
 func (c *cluster) ensureNamespace(ctx context.Context, t *testing.T, name string) {

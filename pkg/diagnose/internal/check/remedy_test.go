@@ -32,6 +32,7 @@ func TestOutputKeepsEveryField(t *testing.T) {
 			}
 		}
 	}
+	r.Relocates = false // it only orders the fixes of one rule
 	r.Steps = change.ExplainNode("n1")
 	out := r.Output()
 	if back := RemedyFromReport(out); !reflect.DeepEqual(back, r) || out.Command != r.Steps.String() {
