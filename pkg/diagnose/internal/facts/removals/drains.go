@@ -102,6 +102,16 @@ func (p *podInstance) arrivedDuring(cordon removalPeriod) bool {
 	return !cordon.unreported && !p.createdAt.Before(start)
 }
 
+// wasReplacedBeforeCordon reports whether the pod's successor was placed on the same node, which was therefore still schedulable. The
+// successor must have stopped during the cordon, or it may have waited for the uncordon.
+func (p *podInstance) wasReplacedBeforeCordon(period removalPeriod) bool {
+	next := p.successor
+	if period.cordon == nil || next == nil || next.stopEvent == nil {
+		return false
+	}
+	return next.node == p.node && !next.arrivedDuring(period) && period.covers(next.stopEvent.At)
+}
+
 // possibleDrainTime returns when the pod was removed, or false if a drain cannot be the cause.
 func (p *podInstance) possibleDrainTime() (time.Time, bool) {
 	if p.record != nil {
@@ -183,7 +193,7 @@ func (p removalPeriod) explainsOnlyWeakly(at time.Time) bool {
 
 // cordonExplains reports whether the cordon period can be the reason why the pod was removed at the given time.
 func (n *nodeTimeline) cordonExplains(period removalPeriod, pod *podInstance, at time.Time) bool {
-	if period.cordon.evictablePodStayed || pod.controller.Kind == workload.DaemonSet.Kind {
+	if period.cordon.evictablePodStayed || pod.controller.Kind == workload.DaemonSet.Kind || pod.wasReplacedBeforeCordon(period) {
 		return false
 	}
 	if !period.isUnattributedCordon() {

@@ -74,3 +74,25 @@ func TestAStatefulSetRollsOutFromItsHighestOrdinal(t *testing.T) {
 		}
 	}
 }
+
+func TestAReplacementOnTheSameNodePrecedesTheCordon(t *testing.T) {
+	const (
+		back       = "101 Pod/db-1/u2 - Scheduled Successfully assigned shop/db-1 to n1"
+		stopsAgain = " Pod/db-1/u2 kubelet@n1 Killing Stopping container db"
+	)
+	scene := []string{dbStops, "103" + cordon, "200 Node/n1 kubelet@n1 NodeSchedulable uncordoned", "103 Pod/web-5d8f-bbbbb/u7 kubelet@n1 Killing Stopping container app",
+		revisionOfDB(1, -9999), "1-9x25 StatefulSet/db - SuccessfulCreate (combined from similar events): create Pod db-0 in StatefulSet db successful"}
+	for name, c := range map[string]struct {
+		events []string
+		want   report.Reason
+	}{
+		"in a rollout":           {[]string{back, "104" + stopsAgain, revisionOfDB(2, 50)}, trace.Rollout},
+		"without one":            {[]string{back, "104" + stopsAgain}, trace.Unknown},
+		"on another node":        {[]string{startsAt(101, "db-1/u2"), stopsAt(104, "db-1/u2")}, trace.Drained},
+		"it outlasts the cordon": {[]string{back, "900" + stopsAgain}, trace.Drained},
+	} {
+		if got := causeIn(t, scene, c.events); got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}

@@ -67,7 +67,7 @@ func terminatedWithNode(pod *podInstance, node *nodeTimeline, at time.Time) bool
 // dropped, or merged into that of an earlier pod with the same name.
 func (l *Log) explainStatefulSetStop(pod *podInstance, removal attribution) (attribution, bool) {
 	at := pod.stopEvent.At
-	if _, explainedByNode := l.nodes[pod.node].periodAt(at); explainedByNode {
+	if period, inPeriod := l.nodes[pod.node].periodAt(at); inPeriod && !pod.wasReplacedBeforeCordon(period) {
 		return removal, false
 	}
 	if scaleIn, ok := l.explainStatefulSetScaleIn(pod, at, removal); ok {
