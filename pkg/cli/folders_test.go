@@ -147,7 +147,8 @@ func TestFilesThatAreNotReadAreListed(t *testing.T) {
 		got = append(got, strings.TrimPrefix(unread.File, root))
 	}
 	want := []string{".k8s/app.yaml", "a/b/c/d/deep.yaml", "app.yaml.j2", "broken.yaml", "chart", "escapes/kustomization.yaml", "link", "linked/kustomization.yaml"}
-	if slices.Sort(got); !slices.Equal(got, want) {
+	slices.Sort(got)
+	if !slices.Equal(got, want) {
 		t.Errorf("not read: %q, want %q", got, want)
 	}
 	for _, command := range []string{"scan", "explain"} {

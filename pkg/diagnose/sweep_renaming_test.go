@@ -43,7 +43,7 @@ func reversed(names []string) map[string]string {
 
 func newRenaming(s *snapshot.Snapshot, files map[string]string) renaming {
 	objects := slices.Clone(s.NodeNames())
-	var containers, fixed, fixedPods []string
+	var containers, fixed []string
 	pods, _ := s.Pods()
 	pdbs, _ := s.PodDisruptionBudgets()
 	for _, p := range pods {
@@ -53,8 +53,6 @@ func newRenaming(s *snapshot.Snapshot, files map[string]string) renaming {
 		namesPDB := slices.ContainsFunc(pdbs, func(pdb policyv1.PodDisruptionBudget) bool { return pdb.Name == p.Name })
 		if !system && !debugpod.Is(&p) && !namesPDB && (owner == nil || owner.Kind != "StatefulSet") {
 			objects = append(objects, p.Name)
-		} else {
-			fixedPods = append(fixedPods, p.Name)
 		}
 		all := slices.Concat(p.Spec.InitContainers, p.Spec.Containers)
 		for _, container := range all {
@@ -65,7 +63,9 @@ func newRenaming(s *snapshot.Snapshot, files map[string]string) renaming {
 			}
 		}
 	}
-	objects = slices.DeleteFunc(objects, func(name string) bool { return slices.Contains(fixedPods, name) }) // a namesake in another namespace
+	if strings.Contains(files["cluster/dry-runs.json"], `"denied"`) {
+		containers = nil // the key of a recorded dry run covers their names
+	}
 	var checkpoints string                                                                                   // their checksums cover the names of containers
 	for name, text := range files {
 		if strings.HasSuffix(name, "_manager_state") || strings.HasSuffix(name, "_checkpoint") {

@@ -20,7 +20,7 @@ func MakeWayFor(pod *facts.Pod) (check.Remedy, bool) {
 	if owner == nil || !owner.ReplacesAllPods() || !pod.Replaced() || pod.Revision(owner) == facts.OutdatedRevision {
 		return check.Remedy{}, false
 	}
-	rest := restOfRollout(pod, owner)
+	rest := restOfRollout(pod)
 	i := slices.IndexFunc(rest.Old, func(old *corev1.Pod) bool {
 		return old.Spec.NodeName == pod.Node.Name && !rollout.AwaitsAdmission(old)
 	})
@@ -46,7 +46,7 @@ func MakeWayFor(pod *facts.Pod) (check.Remedy, bool) {
 }
 
 // restOfRollout describes what remains of the rollout that created a pod, if old pods go first.
-func restOfRollout(pod *facts.Pod, owner *facts.Workload) rollout.Rollout {
+func restOfRollout(pod *facts.Pod) rollout.Rollout {
 	old := slices.DeleteFunc(slices.Clone(facts.ReplicasOf(pod)), func(replica *corev1.Pod) bool {
 		return revisionHash(replica) == revisionHash(pod.Object) && !rollout.AwaitsAdmission(replica)
 	})

@@ -95,10 +95,10 @@ func (r *Replay) numaNodesOf(container string) (used hint.Mask) {
 }
 
 // HoldsResources reports whether a pod has exclusive CPUs, pinned memory or devices.
-func (m ReplayInput) HoldsResources(pod *corev1.Pod) bool {
+func (i ReplayInput) HoldsResources(pod *corev1.Pod) bool {
 	uid := cgroup.PodUID(pod)
-	hasCPUs := m.Recorded.CPU != nil && len(m.Recorded.CPU.Entries[uid]) > 0
-	hasMemory := m.Recorded.Memory != nil && len(m.Recorded.Memory.Entries[uid]) > 0
+	hasCPUs := i.Recorded.CPU != nil && len(i.Recorded.CPU.Entries[uid]) > 0
+	hasMemory := i.Recorded.Memory != nil && len(i.Recorded.Memory.Entries[uid]) > 0
 	return hasCPUs || hasMemory || RequestsExtendedResources(pod)
 }
 

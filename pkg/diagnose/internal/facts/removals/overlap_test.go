@@ -30,7 +30,8 @@ func causeIn(t *testing.T, scene ...[]string) report.Reason {
 }
 
 func TestARolloutJustBeforeADrain(t *testing.T) {
-	const sibling, fresh = "web-5d8f-ddddd/u3", "web-5d8f-fffff/u4"
+	const sibling = "web-5d8f-ddddd/u3"
+	const fresh = "web-5d8f-fffff/u4"
 	drain := []string{stopped, spent, otherStops, "103" + cordon}
 	sets := []string{replicaSet("web-5d8f", 1, 0), replicaSet("web-77c9", 2, 98)}
 	for name, c := range map[string]struct {
@@ -53,7 +54,8 @@ func TestARolloutJustBeforeADrain(t *testing.T) {
 }
 
 func TestAStatefulSetRollsOutFromItsHighestOrdinal(t *testing.T) {
-	const outdated, updated = "db-3/u5", "db-3/u6"
+	const outdated = "db-3/u5"
+	const updated = "db-3/u6"
 	scene := []string{dbStops, dbBack, revisionOfDB(1, -9999), revisionOfDB(2, 50),
 		"1-9x25 StatefulSet/db - SuccessfulCreate (combined from similar events): create Pod db-0 in StatefulSet db successful"}
 	for name, c := range map[string]struct {

@@ -16,7 +16,8 @@ import (
 
 // Two replicas repel each other by a topology key, and run in zones a and b.
 func TestNewNodeForTheSurgePod(t *testing.T) {
-	const zone, hostname = corev1.LabelTopologyZone, corev1.LabelHostname
+	const zone = corev1.LabelTopologyZone
+	const hostname = corev1.LabelHostname
 	inZones := func(zones string) string {
 		return `{template: {spec: {requirements: [{key: ` + zone + `, operator: In, values: [` + zones + `]}]}}}`
 	}
