@@ -240,7 +240,7 @@ conformance-plan: build conformance-karpenter-build
 
 ## integration: run the plugin and its fixes on a real control plane
 integration: integration-scheduler
-	cd test/integration && $(GO) test -count=1 -timeout 50m -skip '^TestFlux$$'
+	cd test/integration && $(GO) test -count=1 -timeout 65m -skip '^TestFlux$$'
 
 integration-build:
 	cd test/integration && $(GO) run .

@@ -17,6 +17,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	nodev1 "k8s.io/api/node/v1"
+	policyv1 "k8s.io/api/policy/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -148,18 +149,18 @@ func needsMachine(steps change.Steps) bool {
 }
 
 // unloadable are the cases whose objects this API server rejects: a v1beta1 NodePool, a pod that already has an ephemeral container, a
-// volume that was recorded without its ConfigMap's name, and a pod whose PriorityClass was not recorded.
+// volume that was recorded without its ConfigMap's name, a pod whose PriorityClass was not recorded, and owners without a UID.
 var unloadable = []string{"pods/machine-that-does-not-join", "fixes/recreating-a-pod-with-ephemeral-containers", "memory/cronjob-oomkilled-during-collection",
-	"scale-down/node-is-smaller-than-karpenter-thinks"}
+	"scale-down/node-is-smaller-than-karpenter-thinks", "pull-requests/enclave-options-drift-every-node", "pull-requests/kubelet-hashed-as-text"}
 
 // otherAPIs are the resources of products that are not installed on this API server.
-var otherAPIs = []string{"provisioners.karpenter.sh", "machineconfigpools", "machines.machine.openshift.io", "machines.cluster.x-k8s.io"}
+var otherAPIs = []string{"provisioners.karpenter.sh", "machineconfigpools", "machines.machine.openshift.io", "machines.cluster.x-k8s.io", "scaledjobs.keda.sh"}
 
-// cannotRunHere reports whether a fix watches for minutes or until it is interrupted, or reads one of otherAPIs.
+// cannotRunHere reports whether a fix watches for minutes or until it is interrupted, needs kubectl 1.19, or reads one of otherAPIs.
 func cannotRunHere(steps change.Steps) bool {
 	return slices.ContainsFunc(steps, func(step change.Step) bool {
 		return len(step.Pipeline) > 0 && slices.ContainsFunc(step.Pipeline[0], func(word string) bool {
-			return word == "--watch" || word == "-w" || word == "verify" || slices.Contains(otherAPIs, word)
+			return word == "--watch" || word == "-w" || word == "verify" || word == "--delete-local-data" || slices.Contains(otherAPIs, word)
 		})
 	})
 }
@@ -197,6 +198,7 @@ func TestRemediesRun(t *testing.T) {
 			s.loadWhole(t, recorded)
 			s.loadPatched(t, recorded, commands)
 			s.addUnsavedPool(t, recorded, commands)
+			s.addUnsavedPDBs(t, commands)
 			var running sync.WaitGroup
 			for _, command := range commands {
 				running.Go(func() {
@@ -311,13 +313,15 @@ func (s *still) loadPatched(t *testing.T, recorded *snapshot.Snapshot, commands 
 		"LimitRange":              {Version: "v1", Resource: "limitranges"},
 		"ResourceQuota":           {Version: "v1", Resource: "resourcequotas"},
 		"HorizontalPodAutoscaler": {Group: "autoscaling", Version: "v2", Resource: "horizontalpodautoscalers"},
+		"CronJob":                 {Group: "batch", Version: "v1", Resource: "cronjobs"},
 		"EC2NodeClass":            {Group: "karpenter.k8s.aws", Version: "v1", Resource: "ec2nodeclasses"},
 	} {
 		list := gvr.Resource
 		if isCustom := strings.Contains(gvr.Group, "."); isCustom {
 			list = gvr.GroupResource().String()
 		}
-		if !strings.Contains(script, " patch "+list+" ") {
+		setsConcurrency := kind == "CronJob" && strings.Contains(script, "concurrencyPolicy") // its pods may all be gone
+		if !strings.Contains(script, " patch "+list+" ") && !setsConcurrency {
 			continue
 		}
 		data, err := recorded.File("cluster/" + list + ".json")
@@ -351,7 +355,25 @@ func (s *still) addUnsavedPool(t *testing.T, recorded *snapshot.Snapshot, comman
 	}
 }
 
-// kubeletWithLogs is asked by kubectl logs alone. A node that was recorded without an address gets one.
+var describedPDB = regexp.MustCompile(`-n (\S+) describe poddisruptionbudgets (\S+)`)
+
+// addUnsavedPDBs creates the PDBs that a command describes, if only an event names them. The cleanup of loadWhole deletes them.
+func (s *still) addUnsavedPDBs(t *testing.T, commands map[string]string) {
+	t.Helper()
+	for _, command := range commands {
+		match := describedPDB.FindStringSubmatch(command)
+		if match == nil {
+			continue
+		}
+		s.ensureNamespace(t.Context(), t, match[1])
+		pdb := &policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Name: match[2]}}
+		if _, err := s.admin.PolicyV1().PodDisruptionBudgets(match[1]).Create(t.Context(), pdb, metav1.CreateOptions{}); err != nil && !apierrors.IsAlreadyExists(err) {
+			t.Fatal(err)
+		}
+	}
+}
+
+// kubeletWithLogs is asked by kubectl logs and by top. A node that was recorded without an address gets one.
 func (s *still) kubeletWithLogs(ctx context.Context, t *testing.T, recorded *corev1.Node) {
 	t.Helper()
 	if host, _ := endpoint(recorded); host == "" {
