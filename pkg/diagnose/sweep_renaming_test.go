@@ -66,7 +66,7 @@ func newRenaming(s *snapshot.Snapshot, files map[string]string) renaming {
 	if strings.Contains(files["cluster/dry-runs.json"], `"denied"`) {
 		containers = nil // the key of a recorded dry run covers their names
 	}
-	var checkpoints string                                                                                   // their checksums cover the names of containers
+	var checkpoints string // their checksums cover the names of containers
 	for name, text := range files {
 		if strings.HasSuffix(name, "_manager_state") || strings.HasSuffix(name, "_checkpoint") {
 			checkpoints += text
