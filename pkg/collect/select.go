@@ -188,15 +188,20 @@ func (c *collector) workload(ctx context.Context, ref workload.Ref, all *selecte
 		return err
 	})
 	c.work.Go(func() { _ = listSets() }) // together with the pods
-	before := all.total
-	err = selectPods(ctx, c.client, ref.Namespace, query, all, func(pod *metav1.ObjectMeta) bool { return listSets() == nil && owner.Owns(pod) })
+	found, err := listBoundPods(ctx, ref.Kind, data, func() (selected, error) {
+		listed := selected{explained: all.explained}
+		err := selectPods(ctx, c.client, ref.Namespace, query, &listed, func(pod *metav1.ObjectMeta) bool { return listSets() == nil && owner.Owns(pod) })
+		return listed, err
+	})
 	if err = cmp.Or(listSets(), err); err != nil {
 		return err
 	}
-	if found := all.total - before; !indirect && (found == 0 || found < desiredPodCount(&object, data)) {
+	all.pods = append(all.pods, found.pods...)
+	all.total += found.total
+	if !indirect && (found.total == 0 || found.total < desiredPodCount(&object, data)) {
 		c.work.Go(func() { c.readObjectEvents(ctx, ref.Namespace, ref.Kind.Kind, ref.Name) }) // why the others are not created
 	}
-	if all.total == before {
+	if found.total == 0 {
 		return &workload.NoPodsError{Workload: ref, Why: object.WhyNoPods()}
 	}
 	return nil

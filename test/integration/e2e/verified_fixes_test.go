@@ -68,6 +68,20 @@ func TestPlacementFixes(t *testing.T) {
 		lab.followToFixed(t, lab.firstFix(t, "deploy/encoder", noderesreport.TopologyAffinityRefused))
 		wantUnharmed(t, "small")
 	})
+	// A StatefulSet deletes each rejected pod at once, so a list can fall between two of them.
+	lab.run(t, "StatefulSet_loop", strict, func(t *testing.T) {
+		pinned := pinnedDeployment("shard", "3")
+		set := &appsv1.StatefulSet{ObjectMeta: pinned.ObjectMeta, Spec: appsv1.StatefulSetSpec{Selector: pinned.Spec.Selector, Template: pinned.Spec.Template}}
+		if _, err := live.client.AppsV1().StatefulSets(namespace).Create(t.Context(), set, metav1.CreateOptions{}); err != nil {
+			t.Fatal(err)
+		}
+		await(t, "a rejection", func(ctx context.Context) bool {
+			rejections := metav1.ListOptions{FieldSelector: "involvedObject.name=shard-0,reason=SMTAlignmentError"}
+			events, err := live.client.CoreV1().Events(namespace).List(ctx, rejections)
+			return err == nil && len(events.Items) > 1
+		})
+		lab.followToFixed(t, lab.firstFix(t, "sts/shard", noderesreport.SMTAlignmentRefused))
+	})
 	// No neighbor may move, so the policy changes. A restart without a drain would reject a neighbor.
 	lab.run(t, "fragmentation", strict, func(t *testing.T) {
 		small := pinnedDeployment("small", "2")

@@ -78,7 +78,7 @@ func bootNUMALab(t *testing.T, shape machine.Shape) *numaLab {
 func (l *numaLab) run(t *testing.T, name, settings string, scenario func(*testing.T)) {
 	t.Run(name, func(t *testing.T) {
 		l.bare = nil
-		l.sh(t, "kubectl delete deployments,replicasets --all --ignore-not-found && kubectl uncordon "+node)
+		l.sh(t, "kubectl delete deployments,replicasets,statefulsets --all --ignore-not-found && kubectl uncordon "+node)
 		await(t, "an empty node", func(ctx context.Context) bool {
 			client := live.client.CoreV1().Pods(namespace)
 			apps := metav1.ListOptions{LabelSelector: "app"}
