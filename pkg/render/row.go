@@ -1,6 +1,7 @@
 package render
 
 import (
+	"slices"
 	"math"
 	"strings"
 
@@ -201,4 +202,14 @@ func bar(share float64, cells int, unicode bool) string {
 		marks = [2]string{"█", "·"}
 	}
 	return strings.Repeat(marks[0], full) + strings.Repeat(marks[1], cells-full)
+}
+
+// writeRowsAroundAction writes the rows below a table. As on any screen, a blank line sets the action apart from the rows above it.
+func writeRowsAroundAction(p *page, rows []screen.Row) {
+	if action := slices.IndexFunc(rows, func(row screen.Row) bool { return row.Label.IsAction() }); action > 0 {
+		writeRows(p, rows[:action]...)
+		p.blank()
+		rows = rows[action:]
+	}
+	writeRows(p, rows...)
 }

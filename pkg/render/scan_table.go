@@ -76,7 +76,7 @@ func ScanTable(w io.Writer, r report.Report, o ScanOptions, s Style) error {
 	p.prose(0, p.palette.strong, summary)
 	if rows := slices.Concat(scanProtections(*r.Scan, maxKeptLines), scanNext(*r.Scan), scanGaps(*r.Scan, false)); len(rows) > 0 {
 		p.blank()
-		writeRows(&p, rows...)
+		writeRowsAroundAction(&p, rows)
 	}
 	p.incomplete(r, false)
 	return p.flush(w)

@@ -53,7 +53,7 @@ func writeGroups(w io.Writer, top report.Top, o TopOptions, s Style) error {
 	if len(notes) > 0 {
 		p.blank()
 		p.style.Width = cmp.Or(s.Width, answerWidth)
-		writeRows(p, notes...)
+		writeRowsAroundAction(p, notes)
 	}
 	return p.flush(w)
 }

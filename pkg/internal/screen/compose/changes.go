@@ -82,7 +82,7 @@ func withoutDuplicatePodChanges(changes []change.FieldChange) []change.FieldChan
 // workloads instead.
 func fieldsRow(changes []change.FieldChange, nameObjects bool) (row screen.Row) {
 	if isOneFieldOfWorkloads(changes) {
-		row.Text = changes[0].Field + " of " + countOf(len(changes), changes[0].Object.Kind) + ":"
+		row.Text = "in " + countOf(len(changes), changes[0].Object.Kind) + ", " + changes[0].Field + ":"
 		for _, c := range changes {
 			row.Fields = append(row.Fields, screen.Field{Name: strings.TrimPrefix(c.Object.Namespace+"/"+c.Object.Name, "/"), Values: formatValues(c)})
 		}
