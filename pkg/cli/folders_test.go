@@ -200,3 +200,45 @@ func TestTextGetsAnAnswerOrOneCommand(t *testing.T) {
 		}
 	}
 }
+
+func TestManifestsAreCheckedBesideACluster(t *testing.T) {
+	const (
+		livePod = "apiVersion: v1\nkind: Pod\nmetadata: {name: %s, uid: p}\nspec: {nodeName: one, containers: [{name: app}]}\nstatus: {phase: Running}"
+		barePod = "apiVersion: v1\nkind: Pod\nmetadata: {name: api}\nspec: {containers: [{name: app, resources: {limits: {memory: %s}}}]}"
+	)
+	clusters := []string{
+		fmt.Sprintf(livePod, "db"), fmt.Sprintf(livePod, "api-0"),
+		"apiVersion: v1\nkind: Node\nmetadata: {name: one}\nstatus: {conditions: [{type: Ready, status: 'True'}]}",
+	}
+	manifests := map[string]int{
+		javaDeployment("api", "4Gi"): ExitReport, javaDeployment("api", "512Mi"): ExitFinding,
+		fmt.Sprintf(barePod, "1Gi"): ExitReport, fmt.Sprintf(barePod, "512m"): ExitFinding,
+	}
+	for _, cluster := range clusters {
+		for manifest, want := range manifests {
+			root := repoFiles{"cluster.yaml": cluster, "manifest.yaml": manifest}.write(t)
+			saved := filepath.Join(root, "cluster.yaml")
+			written := filepath.Join(root, "manifest.yaml")
+			html, _ := run(t, ExitReport, "scan", "-f", root, "-o", "html")
+			for _, from := range [][]string{{"-f", root}, {"-f", saved, "-f", written}, {"-f", written, "-f", saved}, {"-f", textFile(t, html)}} {
+				for _, command := range []string{"scan", "explain"} {
+					if out, errOut, status := runWithInput(t, "", append([]string{command, "--fail-on=warning"}, from...)...); status != want {
+						t.Errorf("%s %v: status %d, want %d\n%s\n%s\n%s%s", command, from, status, want, cluster, manifest, out, errOut)
+					}
+				}
+			}
+		}
+	}
+}
+
+func TestNamedManifestThatIsNotValidFailsAGate(t *testing.T) {
+	sound := textFile(t, javaDeployment("api", "4Gi"))
+	for text, want := range map[string]int{javaDeployment("web", "4Gi") + "\t}": ExitError, "# Services\n\nApply these with kubectl.": ExitReport} {
+		other := textFile(t, text)
+		for _, command := range []string{"scan", "explain"} {
+			run(t, want, command, "--fail-on=warning", "-f", sound, "-f", other)
+			run(t, want, command, "--fail-on=warning", "-f", other, "-f", sound)
+			run(t, ExitReport, command, "-f", other, "-f", sound)
+		}
+	}
+}

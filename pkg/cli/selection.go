@@ -158,11 +158,9 @@ func (o *ExplainPodOptions) runSelection(ctx context.Context) (err error) {
 		}
 		reports = append(reports, r)
 	}
-	var beyondLimit []report.Report
-	if len(reports) == 0 || len(sel.Workloads) == 0 {
-		reports = append(reports, manifests[:min(len(manifests), sel.Most)]...)
-		beyondLimit = manifests[min(len(manifests), sel.Most):]
-	}
+	manifests = manifestsBeside(reports, manifests, len(sel.Workloads) > 0)
+	reports = append(reports, manifests[:min(len(manifests), sel.Most)]...)
+	beyondLimit := manifests[min(len(manifests), sel.Most):]
 	gone := diagnose.GonePods(s, options)
 	reports = append(reports, gone[:min(len(gone), sel.Most)]...)
 	if len(reports) == 0 {

@@ -14,8 +14,7 @@ import (
 // People get a summary of all of them, and a patch has all edits. Any other list or format stays as it is.
 func (o *ExplainPodOptions) withAllManifests(list report.List, rest []report.Report, restPods []corev1.Pod, options diagnose.Options) (report.List, error) {
 	isPatch := o.output == formatPatch || o.output == formatKustomize
-	hasLivePod := slices.ContainsFunc(list.Items, func(r report.Report) bool { return r.Spec == nil })
-	if hasLivePod || (o.forPrograms() && !isPatch) {
+	if hasLivePod(list.Items) || (o.forPrograms() && !isPatch) {
 		o.noteOmittedManifests(len(rest))
 		return list, nil
 	}
@@ -45,6 +44,23 @@ func (o *ExplainPodOptions) withAllManifests(list report.List, rest []report.Rep
 	list.Selection = &selection
 	o.scanned = o.selection // the summary does not name the namespaces that a page is about
 	return list, nil
+}
+
+func hasLivePod(reports []report.Report) bool {
+	return slices.ContainsFunc(reports, func(r report.Report) bool { return r.Spec == nil })
+}
+
+// manifestsBeside returns the manifests to show after the reports of pods. Beside a live pod, only a mistake is news, and not that of a
+// workload whose pods may already show it. isNamed is set if the user named the workloads.
+func manifestsBeside(pods, manifests []report.Report, isNamed bool) []report.Report {
+	if len(pods) == 0 || (!hasLivePod(pods) && !isNamed) {
+		return manifests
+	}
+	podsHaveProblem := slices.ContainsFunc(pods, hasProblem)
+	return slices.DeleteFunc(slices.Clone(manifests), func(r report.Report) bool {
+		mayBeExplained := isNamed || r.Metadata.File != ""
+		return (r.Spec != nil && r.Spec.Sound) || (mayBeExplained && podsHaveProblem)
+	})
 }
 
 func (o *ExplainPodOptions) noteOmittedManifests(count int) {

@@ -12,6 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown/nodewatch"
 	"github.com/noderes/kubectl-noderes/pkg/internal/dryrun"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
+	"github.com/noderes/kubectl-noderes/pkg/internal/records/inputs"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/program"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -103,6 +104,8 @@ type readDependencies struct {
 	watchComplete bool
 	// onlyEvents is true if a watch saw nodes go. It cannot run without the nodes and pods, and events show which pods moved.
 	onlyEvents bool
+	// onlyManifests is true for a manifest, which depends on nothing of a cluster.
+	onlyManifests bool
 	// pricesOptional is true for plan -f, which reports the pods that it cannot place without Karpenter's metrics.
 	pricesOptional bool
 	// settingsOptional is true for a scan, which needs no permission for ConfigMaps.
@@ -161,6 +164,8 @@ func (d readDependencies) includes(read snapshot.FailedRead) bool {
 	read.Path = strings.TrimPrefix(read.Path, WatchGaps)
 	purpose := purposeOf(read)
 	switch {
+	case d.onlyManifests:
+		return read.Path == inputs.NamedManifests
 	case d.onlyEvents:
 		return read.Path == "cluster/events.json"
 	case read.Node != "" && !d.anyNode && !slices.Contains(d.nodes, read.Node):

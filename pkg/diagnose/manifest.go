@@ -33,7 +33,7 @@ func Manifests(s *snapshot.Snapshot, sel workload.Selection, o Options) []report
 		case !selectsManifest(sel, pod.Pod):
 			continue
 		case pod.isTemplate:
-			out = append(out, withFile(manifestReport(pod.snap, pod.Pod, o), pod.file))
+			out = append(out, manifestReport(s, pod, o))
 		case pod.file != "" && !reported[subject]:
 			reported[subject] = true
 			out = append(out, barePodReports(s, pod.Pod, o)[1:]...)
@@ -66,6 +66,11 @@ func manifestSubject(pod *corev1.Pod) report.Subject {
 
 var specGap = report.Gap{Wanted: podsFile, Reason: "the input has only manifests", Costs: coverage.SpecUnchecked, Fix: "run the command against the cluster"}
 
+func hasLivePods(s *snapshot.Snapshot) bool {
+	pods, _ := s.Pods()
+	return slices.ContainsFunc(pods, func(pod corev1.Pod) bool { return !snapshot.HasOnlySpec(&pod) })
+}
+
 // scanManifests adds to the scan a result for each selected pod or workload that exists only as a manifest.
 // It reports whether the input has any manifests, selected or not.
 func (s *scanner) scanManifests() bool {
@@ -84,7 +89,7 @@ func (s *scanner) scanManifests() bool {
 			s.results = append(s.results, scan.Judged{Report: r, Of: subject, Owner: s.ownerOf(pod.Labels, pod.Namespace)})
 		}
 	}
-	if len(templates) > 0 {
+	if len(templates) > 0 && !hasLivePods(s.snap) {
 		s.gaps.Add(specGap)
 	}
 	return len(templates)+len(errs) > 0

@@ -18,8 +18,10 @@ import (
 )
 
 // manifestReport builds the report for a pod or template that exists only as a manifest, with the rules that need only its spec.
-func manifestReport(s *snapshot.Snapshot, pod *corev1.Pod, o Options) report.Report {
-	return judgeManifest(s, pod, o, true)
+func manifestReport(input *snapshot.Snapshot, pod manifestPod, o Options) report.Report {
+	r := withFile(judgeManifest(pod.snap, pod.Pod, o, true), pod.file)
+	r.Incomplete = readDependencies{onlyManifests: true}.appendRelevantReads(nil, input.FailedReads())
+	return r
 }
 
 // judgeManifest is [manifestReport] with an optional explanation of the spec, which a scan does not show.

@@ -75,7 +75,7 @@ func barePodReports(s *snapshot.Snapshot, pod *corev1.Pod, o Options) (reports [
 		if pods, _ := variant.Snapshot.Pods(); variant.Snapshot != s && len(pods) == 1 {
 			pod = &pods[0]
 		}
-		reports = append(reports, withFile(manifestReport(variant.Snapshot, pod, o), variant.File))
+		reports = append(reports, manifestReport(s, manifestPod{Pod: pod, snap: variant.Snapshot, file: variant.File}, o))
 	}
 	slices.SortStableFunc(reports, mostSevereFirst)
 	return reports

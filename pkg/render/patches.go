@@ -78,7 +78,7 @@ func patchesOf(reports []report.Report) patchSet {
 func (s *patchSet) addSharedNames(findings []report.Finding) {
 	for _, f := range findings {
 		if subject := f.Subject; subject.File != "" && f.Severity != report.Info {
-			comment := fmt.Sprintf("No edit for %s %s (%s): differing manifests have that name. Pass only the one in %s.",
+			comment := fmt.Sprintf("No edit for %s %s (%s): differing objects have that name. Pass only the one in %s.",
 				subject.Kind, qualified(subject.Namespace, subject.Name), f.Code, subject.File)
 			s.ordered = append(s.ordered, &patch{comments: []string{comment}})
 		}

@@ -124,7 +124,7 @@ func (a Added) IsClusterInfoDump() bool {
 var ErrNoObjects = errors.New("no Kubernetes objects")
 
 // AddObjects reads JSON or YAML objects or lists from r and adds them to the lists in cluster/. Of two states of a live object it keeps
-// the newer, and differing manifests of one name become [Snapshot.Variants].
+// the newer. Differing manifests of one name, and manifests beside a cluster's objects, become [Snapshot.Variants].
 // It records each unreadable item as missing data under the name source. kind, if not empty, is the kind of list that the input
 // represents, and the default for objects without a kind. After ErrNoObjects the builder can still be used.
 func (b *Builder) AddObjects(r io.Reader, source, kind string) (Added, error) {
@@ -149,7 +149,7 @@ func (b *Builder) AddObjects(r io.Reader, source, kind string) (Added, error) {
 		}
 		listKind, hasList := o.classifyItem(item, &added)
 		if !hasList {
-			o.manifests.record(source, "", item, objectCopy{ofDump: kind != ""})
+			o.manifests.record(source, "", item, objectCopy{call: o.addCalls, ofDump: kind != ""})
 			return nil
 		}
 		kindsInInput[listKind] = true

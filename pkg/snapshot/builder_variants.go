@@ -36,25 +36,34 @@ type filedManifest struct {
 	json []byte
 }
 
-// manifestLog has every copy of the input's manifests, unless the input turns out to be of a cluster.
+// manifestLog has every copy of the input's manifests.
 type manifestLog struct {
 	subjects, companions map[objectName][]*filedManifest
 	companionBytes       int
-	closed               bool
+	// hasCluster is set by a node or a live pod. liveCalls are the calls of AddObjects that brought any live object.
+	hasCluster bool
+	liveCalls  map[int]bool
+}
+
+// isOfCluster reports whether an object is part of a cluster's state, and no manifest that was given beside it.
+func (l *manifestLog) isOfCluster(state objectCopy) bool {
+	return state.ofDump || (l.hasCluster && l.liveCalls[state.call])
 }
 
 // record notes an item, of which listKind is the list.
 func (l *manifestLog) record(file, listKind string, item objectstream.Item, state objectCopy) {
-	isRunning := listKind == "Pod" && state.isLive
-	if isRunning || listKind == "Node" {
-		*l = manifestLog{closed: true}
-	}
-	if l.closed || state.ofDump || item.Err != nil || item.Name == "" {
-		return
-	}
 	if l.subjects == nil {
 		l.subjects = map[objectName][]*filedManifest{}
 		l.companions = map[objectName][]*filedManifest{}
+		l.liveCalls = map[int]bool{}
+	}
+	isRunning := listKind == "Pod" && state.isLive
+	l.hasCluster = l.hasCluster || isRunning || listKind == "Node"
+	if state.isLive {
+		l.liveCalls[state.call] = true
+	}
+	if l.isOfCluster(state) || item.Err != nil || item.Name == "" {
+		return
 	}
 	into := l.subjects
 	if slices.Contains(companionKinds, item.Kind) && l.companionBytes < maxCompanionBytes {
@@ -78,19 +87,56 @@ func hasSharedName(copies map[objectName][]*filedManifest) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(copies)), func(named []*filedManifest) bool { return len(named) > 1 })
 }
 
-// addVariants stores each of the differing manifests of one name in a folder of its own.
+// dropClusterState leaves the subjects that the cluster's lists do not stand for. A NodePool of any file is judged with the nodes, and so
+// is a pod that names its node.
+func (l *manifestLog) dropClusterState() {
+	for name, copies := range l.subjects {
+		l.subjects[name] = slices.DeleteFunc(copies, func(one *filedManifest) bool {
+			return l.isOfCluster(one.objectCopy) || objectstream.String(one.json, "spec", "nodeName") != ""
+		})
+		if len(l.subjects[name]) == 0 || name.kind == "NodePool" {
+			delete(l.subjects, name)
+		}
+	}
+}
+
+// liveNames returns the name of each live subject, and each beginning of it before a hyphen, because pods are named after their workload.
+func (o *savedObjects) liveNames() map[string]bool {
+	names := map[string]bool{}
+	for _, kind := range subjectKinds {
+		if o.lists[kind] == nil {
+			continue
+		}
+		for name, state := range o.lists[kind].current {
+			for prefix := name.name; state.isLive && prefix != ""; prefix = prefix[:max(0, strings.LastIndex(prefix, "-"))] {
+				names[prefix] = true
+			}
+		}
+	}
+	return names
+}
+
+// addVariants stores each manifest that the lists cannot stand for in a folder of its own: it has the name of another, or the lists are
+// those of a cluster.
 func (b *Builder) addVariants() error {
 	log := b.objects.manifests
 	b.objects.manifests = manifestLog{}
-	if !hasSharedName(log.subjects) && !hasSharedName(log.companions) {
+	if log.hasCluster {
+		log.dropClusterState()
+	} else if !hasSharedName(log.subjects) && !hasSharedName(log.companions) {
+		return nil
+	}
+	if len(log.subjects) == 0 {
 		return nil
 	}
 	companions := indexCompanions(log.companions)
+	liveNames := b.objects.liveNames()
 	var index []Variant
 	for _, name := range sortedNames(log.subjects) {
 		distinct := companions.distinctCopies(name.namespace, newestStates(log.subjects[name]))
-		if len(distinct) == 1 {
-			if !slices.ContainsFunc(companions.linkedTo(name.namespace, distinct[0].json), companion.hasDifferingCopies) {
+		hasLiveNamesake := log.hasCluster && liveNames[name.name]
+		if len(distinct) == 1 && !hasLiveNamesake {
+			if !log.hasCluster && !slices.ContainsFunc(companions.linkedTo(name.namespace, distinct[0].json), companion.hasDifferingCopies) {
 				continue
 			}
 			distinct[0].file = ""
@@ -111,7 +157,6 @@ func (b *Builder) addVariants() error {
 
 func (b *Builder) addVariant(folder string, objects filedManifest) error {
 	own := NewBuilder()
-	own.objects.manifests.closed = true
 	if _, err := own.AddObjects(bytes.NewReader(objects.json), objects.file, ""); err != nil {
 		return err
 	}
@@ -261,5 +306,5 @@ func withSortedKeys(object []byte) []byte {
 func (b *Builder) HasCluster() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.objects.manifests.closed
+	return b.objects.manifests.hasCluster
 }

@@ -40,9 +40,9 @@ func HasOnlySpec(pod *corev1.Pod) bool {
 }
 
 // IsManifest reports whether a pod comes from a manifest that was never applied: it has only a spec, no event refers to it, and the input
-// is pasted text or was not collected from a cluster.
+// is pasted text, was not collected from a cluster, or has the pod in a file of manifests.
 func (s *Snapshot) IsManifest(pod *corev1.Pod) bool {
-	if !HasOnlySpec(pod) || !s.mayHoldManifests() {
+	if !HasOnlySpec(pod) || (!s.mayHoldManifests() && !s.hasPodVariant(pod.Namespace, pod.Name)) {
 		return false
 	}
 	events, _ := s.Events()

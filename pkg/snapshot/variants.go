@@ -13,18 +13,19 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/inputs"
 )
 
-// Variant is one of several differing manifests with the same name, such as those of two environments.
+// Variant is one of several differing manifests with the same name, such as those of two environments, or a manifest beside the
+// objects of a cluster.
 type Variant struct {
 	Kind      string `json:"kind"`
 	Namespace string `json:"namespace,omitempty"`
 	Name      string `json:"name"`
-	// File is the file or kustomization that has it. It is empty if only the objects that configure it share their names.
+	// File is the file or kustomization that has it. It is empty if no other workload of the input has its name.
 	File string `json:"file"`
 	// Snapshot has only this manifest, and the objects that configure it.
 	Snapshot *Snapshot `json:"-"`
 }
 
-// Variants returns the differing manifests that share a name. The snapshot's own lists have only one of each name.
+// Variants returns the manifests that the snapshot's own lists do not stand for. Those have only one object of each name.
 func (s *Snapshot) Variants() ([]Variant, error) {
 	type result struct {
 		variants []Variant
@@ -35,6 +36,20 @@ func (s *Snapshot) Variants() ([]Variant, error) {
 		return result{variants, err}
 	}).(result)
 	return read.variants, read.err
+}
+
+// hasPodVariant reports whether a pod of that name was given as a manifest.
+func (s *Snapshot) hasPodVariant(namespace, name string) bool {
+	type cacheKey struct{}
+	names, _ := s.Derived(cacheKey{}, func() any {
+		names := map[objectName]bool{}
+		variants, _ := s.Variants() // a scan reports the error
+		for _, variant := range variants {
+			names[objectName{variant.Kind, variant.Namespace, variant.Name}] = true
+		}
+		return names
+	}).(map[objectName]bool)
+	return names[objectName{"Pod", namespace, name}]
 }
 
 func (s *Snapshot) readVariants() (variants []Variant, err error) {

@@ -143,3 +143,8 @@ func (m *machine) snapshot() (*snapshot.Snapshot, error) {
 	noPods := snapshot.Gap{Path: podsFile, Reason: snapshot.ReasonNotCollected, Detail: "the files of a machine have no pods of a cluster"}
 	return s.WithFailedReads([]snapshot.FailedRead{{Gap: noPods}})
 }
+
+// isWorkloadKind reports whether the objects that a builder counts under a kind have a pod template.
+func isWorkloadKind(kind string) bool {
+	return slices.Contains([]string{"Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "ReplicationController", "Job", "CronJob", "PodTemplate"}, kind)
+}

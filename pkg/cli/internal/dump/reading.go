@@ -28,8 +28,6 @@ type reading struct {
 	// repo is the folder of saved files that is being read.
 	repo   *repository
 	unread []report.UnreadFile
-	// manifests names the files with workloads that were never applied.
-	manifests []string
 	// next is the command for the first text that was not understood.
 	next string
 

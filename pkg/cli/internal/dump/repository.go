@@ -12,8 +12,6 @@ import (
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/cli/internal/fileset"
-	"github.com/noderes/kubectl-noderes/pkg/internal/input/unwrap"
-	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/inputs"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -97,18 +95,7 @@ func (r *reading) addManifests(in io.Reader, name string, start []byte) (snapsho
 	if i := slices.IndexFunc(found, fileset.IsUnrenderedKind); i >= 0 && !bytes.Contains(start, []byte("resourceVersion")) {
 		r.addUnread(name, "its "+found[i]+" is not rendered")
 	}
-	isOfCluster := added.Kept["Pod"]+added.Kept["Node"] > 0 || unwrap.FindNear(serverField(), start, "resourceVersion", "uid") != nil
-	if slices.ContainsFunc(found, isWorkloadKind) && !isOfCluster {
-		r.manifests = append(r.manifests, name)
-	}
 	return added, err
-}
-
-var serverField = lazyregexp.New(`\b(?:resourceVersion|uid)"?:`)
-
-// isWorkloadKind reports whether the objects that a builder counts under a kind have a pod template.
-func isWorkloadKind(kind string) bool {
-	return slices.Contains([]string{"Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "ReplicationController", "Job", "CronJob", "PodTemplate"}, kind)
 }
 
 // addUnread lists a file as not read, unless there is no reason.
@@ -120,11 +107,6 @@ func (r *reading) addUnread(name, reason string) {
 
 // storeUnread records the files that were not read in the snapshot, so that its bundle gives the same answer.
 func (r *reading) storeUnread() error {
-	if r.summary.Layout != snapshot.PastedText && r.builder.HasCluster() {
-		for _, name := range r.manifests {
-			r.unread = append(r.unread, fileset.UnreadPath(name, "manifests are not checked beside nodes or running pods"))
-		}
-	}
 	if len(r.unread) == 0 || r.isClusterInfoDump() {
 		return nil
 	}

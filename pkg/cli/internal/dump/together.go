@@ -12,6 +12,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/cli/internal/describe"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/unwrap"
+	"github.com/noderes/kubectl-noderes/pkg/internal/records/inputs"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
@@ -30,21 +31,21 @@ type input struct {
 // OpenAll builds one snapshot from several files and folders, of which "-" is stdin. If one of them is a bundle or a dump, it reads only
 // the last path, and names that bundle or dump in [Summary.Standalone].
 func OpenAll(paths []string, stdin io.Reader, at time.Time) (*snapshot.Snapshot, Summary, error) {
-	inputs := make([]input, len(paths))
+	given := make([]input, len(paths))
 	for i, path := range paths {
 		piped, err := readIfPipe(path, stdin)
 		if err != nil {
 			return nil, Summary{}, fmt.Errorf("%q: %w", path, err)
 		}
-		inputs[i] = input{path: folderOfKustomization(path), piped: piped}
+		given[i] = input{path: folderOfKustomization(path), piped: piped}
 	}
 	set := &fileSet{reading: newReading(), texts: &paste{name: togetherLayout}, at: at}
 	set.summary.Layout = togetherLayout
 	var errs []error
-	for _, in := range inputs {
+	for _, in := range given {
 		switch err := set.add(in); {
 		case errors.Is(err, errStandalone):
-			s, summary, err := inputs[len(inputs)-1].openAlone(at)
+			s, summary, err := given[len(given)-1].openAlone(at)
 			summary.Standalone = in.path
 			return s, summary, err
 		case errors.Is(err, ErrUnknown):
@@ -67,6 +68,11 @@ func (s *fileSet) skipUnknown(name string, err error) {
 	}
 	s.warnSkipped(name, err)
 	s.addUnread(name, ErrUnknown.Error())
+	// The user named this manifest, so no gate may pass without it.
+	if unknown, _ := errors.AsType[unknownError](err); unknown.mayHoldWorkload {
+		gap := snapshot.Gap{Path: inputs.NamedManifests, Reason: snapshot.ReasonUnreadable, Detail: "not a valid manifest"}
+		s.builder.FailedRead(snapshot.FailedRead{Gap: gap, Request: "read " + name})
+	}
 	s.machine.Fail(fmt.Errorf("%q: %w", name, err)) // an assumed default would take its place
 }
 

@@ -6,18 +6,17 @@ import (
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
-	"github.com/noderes/kubectl-noderes/pkg/internal/records/inputs"
 )
 
-func TestUncheckedManifestIsNamed(t *testing.T) {
+func TestManifestBesideAClusterIsAVariant(t *testing.T) {
 	const folder = "../../testdata/own-files/"
 	for other, want := range map[string]bool{"pod.yaml": true, "cluster.json": true, "nodepool.yaml": false} {
 		s, _, err := OpenAll([]string{folder + "deploy.yaml", folder + other}, nil, time.Time{})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if unread, _ := s.File(inputs.UnreadFile); strings.Contains(string(unread), "deploy.yaml") != want {
-			t.Errorf("beside %s: not read: %s", other, unread)
+		if variants, err := s.Variants(); err != nil || (len(variants) == 1) != want {
+			t.Errorf("beside %s: variants %+v, %v", other, variants, err)
 		}
 	}
 }

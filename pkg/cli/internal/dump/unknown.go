@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/noderes/kubectl-noderes/pkg/cli/internal/fileset"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/unwrap"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/topic"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -15,6 +16,8 @@ import (
 type unknownError struct {
 	error
 	next string
+	// mayHoldWorkload is set if the text has the keys of a manifest.
+	mayHoldWorkload bool
 }
 
 func (e unknownError) Unwrap() error { return e.error }
@@ -38,15 +41,15 @@ func withTopic(err error, data []byte) error {
 	if errors.Is(err, snapshot.ErrDamaged) && !isObject && decodeErr == nil {
 		err = fmt.Errorf("%w: %w, and no known message", ErrUnknown, snapshot.ErrNoObjects)
 	}
-	return unknownError{err, topic.Of(text).Steps.String()}
+	return unknownError{error: err, next: topic.Of(text).Steps.String(), mayHoldWorkload: isObject && fileset.MayHoldWorkload(data)}
 }
 
 // errNothingRead says why a folder or several files gave nothing to answer from.
 func (r *reading) errNothingRead() error {
 	if len(r.unread) > 0 && r.next == "" {
 		first := r.unread[0]
-		return unknownError{fmt.Errorf("no workload found, and %s was not read (%s)", first.File, first.Reason), first.Command}
+		return unknownError{error: fmt.Errorf("no workload found, and %s was not read (%s)", first.File, first.Reason), next: first.Command}
 	}
 	reasons := append([]string{"no pods, nodes or node files in this " + r.summary.Layout}, r.summary.Warnings...)
-	return unknownError{fmt.Errorf("%w: %s", ErrUnknown, strings.Join(reasons, "; ")), r.next}
+	return unknownError{error: fmt.Errorf("%w: %s", ErrUnknown, strings.Join(reasons, "; ")), next: r.next}
 }

@@ -139,7 +139,7 @@ func (r *reader) addTextTemplate(path string) {
 	if !r.PodSpecs || r.used[realPath(path)] {
 		return
 	}
-	if data, _ := readFile(path); mayHoldWorkload(data) {
+	if data, _ := readFile(path); MayHoldWorkload(data) {
 		r.addUnrenderedFile(Template, path)
 	}
 }

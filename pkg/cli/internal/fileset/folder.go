@@ -189,5 +189,5 @@ func fileMayHoldWorkload(open func() (io.ReadCloser, error)) bool {
 	}
 	defer in.Close()
 	start, err := io.ReadAll(io.LimitReader(in, maxSearchedBytes))
-	return err != nil || mayHoldWorkload(start)
+	return err != nil || MayHoldWorkload(start)
 }

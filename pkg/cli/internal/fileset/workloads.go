@@ -15,8 +15,8 @@ const pipeToExplain = " | kubectl noderes explain -f -"
 
 var workloadSign = lazyregexp.New(`\bkind["']?\s*:\s*["']?(?:Pod|Deployment|StatefulSet|DaemonSet|ReplicaSet|Job|CronJob|NodePool|HelmRelease)\b|\bcontainers["']?\s*:`)
 
-// mayHoldWorkload reports whether a text, which need not be valid, has the keys of a workload or a NodePool.
-func mayHoldWorkload(data []byte) bool {
+// MayHoldWorkload reports whether a text, which need not be valid, has the keys of a workload or a NodePool.
+func MayHoldWorkload(data []byte) bool {
 	if text, err := manifest.Text(data); err == nil {
 		data = text
 	}
@@ -39,7 +39,7 @@ func WhyUnread(path string, data []byte) string {
 	}
 	isManifest := IsYAMLOrJSON(path) && topLevelKind().Match(data) && !bytes.Contains(data, []byte("Secret"))
 	switch {
-	case !isManifest && !mayHoldWorkload(data) && filepath.Ext(path) != ".jsonnet":
+	case !isManifest && !MayHoldWorkload(data) && filepath.Ext(path) != ".jsonnet":
 		if IsYAMLOrJSON(path) && sizingKey().Match(data) && looksLikeHelmValues(filepath.Base(path), data) {
 			return "Helm values, which need their chart"
 		}

@@ -4,8 +4,10 @@ package inputs
 const (
 	// UnreadFile lists the files that may hold a workload, and were not read.
 	UnreadFile = "cluster/unread-files.json"
+	// NamedManifests is the path of the gap for a manifest that the user named, and that is not valid.
+	NamedManifests = "manifests"
 	// VariantsFolder has a numbered folder for each entry of VariantsFile.
 	VariantsFolder = "variants"
-	// VariantsFile lists the differing manifests that share a name.
+	// VariantsFile lists the manifests that are checked apart from the lists in cluster/.
 	VariantsFile = VariantsFolder + "/index.json"
 )
