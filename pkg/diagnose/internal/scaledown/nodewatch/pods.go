@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
@@ -128,32 +129,56 @@ func (w *Watch) mayConcern(pod *corev1.Pod, evicted bool) bool {
 
 // judgeMovedWorkload adds the pods of a workload that had to move from a time on. excused of the old pods were failing already.
 func (w *Watch) judgeMovedWorkload(out *podOutcome, pods []*corev1.Pod, from time.Time, excused int) {
-	var stayed, down []*corev1.Pod
+	var stayed, up, down []*corev1.Pod
 	for _, pod := range pods {
 		switch {
 		case pod.CreationTimestamp.Add(eventDelay).Before(from):
 			stayed = append(stayed, pod)
 		case w.isUp(pod):
-			out.readyPods++
+			up = append(up, pod)
 		default:
 			down = append(down, pod)
 		}
+	}
+	out.readyPods += len(up)
+	if isLaterRollout(up, down) {
+		stayed = append(stayed, down...)
+		down = nil
 	}
 	// A watch that starts after the move has only the replicas that stayed to go by.
 	mayHaveWorked := func(pod *corev1.Pod) bool {
 		return isReady(pod) || pod.Spec.NodeName == "" || !unreadySince(pod).Before(from)
 	}
 	allFailed := from.Before(w.Started) && len(stayed) > 0 && len(stayed)+len(down) == len(pods) && !slices.ContainsFunc(stayed, mayHaveWorked)
-	if allFailed || len(down) <= excused {
-		out.failedBefore = append(out.failedBefore, down...)
-	} else {
-		out.waitingPods = append(out.waitingPods, down...)
+	for _, pod := range down {
+		// However it failed before, the old pod had a node.
+		if isAsBefore := allFailed || len(down) <= excused; isAsBefore && pod.Spec.NodeName != "" {
+			out.failedBefore = append(out.failedBefore, pod)
+		} else {
+			out.waitingPods = append(out.waitingPods, pod)
+		}
 	}
 	for _, pod := range stayed {
 		if !allFailed && w.isFailing(pod) && w.scope.MayRun(pod) {
 			out.untracedPods = append(out.untracedPods, pod)
 		}
 	}
+}
+
+// isLaterRollout reports whether the pods that are down have nodes, and come from a newer ReplicaSet than all replacements that run.
+func isLaterRollout(up, down []*corev1.Pod) bool {
+	revisions := map[string]bool{}
+	var newest time.Time
+	for _, pod := range up {
+		revisions[pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey]] = true
+		if pod.CreationTimestamp.After(newest) {
+			newest = pod.CreationTimestamp.Time
+		}
+	}
+	return len(up) > 0 && !slices.ContainsFunc(down, func(pod *corev1.Pod) bool {
+		isLater := pod.CreationTimestamp.After(newest) && !revisions[pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey]]
+		return !isLater || pod.Spec.NodeName == ""
+	})
 }
 
 // overduePods returns the pods that have been down for longer than it takes to get a node, or to start on it.
