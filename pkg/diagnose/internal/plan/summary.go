@@ -22,12 +22,15 @@ type summary struct {
 	gaps  []report.Gap
 	// activity are the findings on what is happening to the pools.
 	activity []check.Finding
+	// onlyOthersShrink is set if the forecast removes no node of the pools that the user asked about, but some of others.
+	onlyOthersShrink bool
 }
 
-// Summarize sets the action and the default screen of a finished plan. pools are the names that the user asked about, and activity
-// the findings on what is happening to those pools.
-func Summarize(c *scaledown.Cluster, plan *report.Plan, pools []string, gaps []report.Gap, activity []check.Finding) {
+// Summarize sets the action and the default screen of a finished plan. pools are the names that the user asked about, resolved
+// are their names in the plan, and activity has the findings on what is happening to them.
+func Summarize(c *scaledown.Cluster, plan *report.Plan, pools, resolved []string, gaps []report.Gap, activity []check.Finding) {
 	s := summary{cluster: c, plan: plan, pools: pools, gaps: gaps, activity: activity}
+	s.onlyOthersShrink = len(pools) > 0 && len(plan.Forecast) > 0 && len(scaledown.StepsOfPools(plan.Forecast, resolved)) == 0
 	out := &screen.Screen{Facts: s.facts(), Evidence: s.evidence(), EvidenceInFull: s.evidence()}
 	out.Title, out.Headline = s.verdict()
 	plan.Action, out.Action = s.action()
@@ -41,7 +44,7 @@ func Summarize(c *scaledown.Cluster, plan *report.Plan, pools []string, gaps []r
 	} else if s.leadsWithForecast() {
 		out.Table = compose.ShortForecast(plan.Forecast).First(screen.MaxTableRows)
 		out.More = "more in -o wide"
-	} else if len(plan.Kept) > 0 {
+	} else if len(plan.Kept) > 0 && !s.onlyOthersShrink {
 		out.Table = keptTable(plan.Kept)
 		out.More = "more in -o wide"
 	}
@@ -69,6 +72,9 @@ func (s summary) verdict() (title, headline string) {
 		return "High turnover", turnoverPools(plan.Turnover)
 	case s.leadsWithForecast():
 		return "The autoscaler " + scaledown.RemovalsText(plan.Forecast, plan.Now.Nodes) + " by itself" + scaledown.StartText(plan.Forecast[0]), ""
+	}
+	if s.onlyOthersShrink {
+		return "No change was found that frees a node of " + scaledown.JoinFirstFew(s.pools) + " now", ""
 	}
 	return "No change was found that frees a node now", ""
 }

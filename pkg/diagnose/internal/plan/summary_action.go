@@ -40,7 +40,7 @@ func (s summary) action() (report.Action, []screen.Row) {
 		return report.ActionWait, []screen.Row{screen.Wait.Row(s.laterText() + " To plan for that time, add --at " + at + ".")}
 	case s.leadsWithForecast():
 		return report.ActionWait, []screen.Row{screen.Wait.Row("Nothing has to be changed. No change was found that frees more.")}
-	case !slices.ContainsFunc(plan.Kept, isWorthExplaining):
+	case !slices.ContainsFunc(plan.Kept, isWorthExplaining) && !s.onlyOthersShrink:
 		return s.neededAction()
 	}
 	return next("See what keeps the nodes, and the fixes that a plan leaves out:", change.Plugin(slices.Concat([]string{"explain", "nodepool"}, s.poolsToExplain())...))
@@ -76,12 +76,12 @@ func (s summary) leadsWithTurnover() bool {
 
 // leadsWithForecast reports whether the autoscaler removes nodes by itself, and the plan has nothing to add.
 func (s summary) leadsWithForecast() bool {
-	return len(s.plan.Steps) == 0 && len(s.plan.Turnover) == 0 && len(s.plan.Forecast) > 0
+	return len(s.plan.Steps) == 0 && len(s.plan.Turnover) == 0 && len(s.plan.Forecast) > 0 && !s.onlyOthersShrink
 }
 
 // onlyWaits reports whether nodes are removed at a later time, and no step frees one sooner.
 func (s summary) onlyWaits() bool {
-	return len(s.plan.Steps) == 0 && len(s.plan.Turnover) == 0 && len(s.plan.Later) > 0
+	return len(s.plan.Steps) == 0 && len(s.plan.Turnover) == 0 && len(s.plan.Later) > 0 && !s.onlyOthersShrink
 }
 
 // isWorthExplaining reports whether explain may offer a fix for the cause. It does not for nodes that pods or a minimum size require.

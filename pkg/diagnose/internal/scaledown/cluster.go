@@ -18,6 +18,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/price"
 	"github.com/noderes/kubectl-noderes/pkg/internal/support"
+	"github.com/noderes/kubectl-noderes/pkg/internal/week"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
@@ -27,6 +28,9 @@ type Cluster struct {
 	At   time.Time
 	Gaps *gap.Log
 	Zone *time.Location
+
+	// CorrectWindows is the owner of advice on budgets. It returns a week without the mistakes that keep its windows from ever opening.
+	CorrectWindows func(week.Week) (corrected week.Week, summary string, found bool)
 
 	Pods   []corev1.Pod
 	Events []corev1.Event

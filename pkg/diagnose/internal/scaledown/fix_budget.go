@@ -30,13 +30,38 @@ func NextAllowedDisruption(pool *karpenter.NodePool, reason karpenter.Reason, no
 
 // OpenBudget returns the fix for a NodePool whose disruption budgets never allow a disruption for the reasons: it raises the blocking
 // budgets to 10%. ok is false if there is no such budget. If scheduled windows block the whole week, it raises the one in chosenSchedules,
-// or else the shortest.
+// or else the shortest. If a mistake in a window is the cause, it corrects that instead.
 func (o *Overlay) OpenBudget(pool *karpenter.NodePool, nodes int, chosenSchedules []string, reasons ...karpenter.Reason) (fix FixOption, ok bool) {
 	opened, fix, ok := o.OpenWeek(pool, nodes, chosenSchedules, reasons...)
-	if ok {
-		fix.Steps, _ = BudgetPatch(pool, o.Cluster.Rules, opened)
+	if !ok {
+		return fix, false
 	}
+	if corrected, found := o.correctWindows(pool, nodes, reasons); found {
+		return corrected, true
+	}
+	fix.Steps, _ = BudgetPatch(pool, o.Cluster.Rules, opened)
 	return fix, len(fix.Steps) > 0
+}
+
+// correctWindows returns the fix of the budgets command, if the user's own windows then allow a disruption for the reasons.
+func (o *Overlay) correctWindows(pool *karpenter.NodePool, nodes int, reasons []karpenter.Reason) (fix FixOption, ok bool) {
+	if o.origin.CorrectWindows == nil {
+		return fix, false
+	}
+	corrected, summary, found := o.origin.CorrectWindows(week.Of(pool, o.Cluster.Rules))
+	if !found {
+		return fix, false
+	}
+	steps, _ := BudgetPatch(pool, o.Cluster.Rules, corrected)
+	after, err := o.With(steps.Edits())
+	staysBlocked := func(reason karpenter.Reason) bool {
+		_, allowed := NextAllowedDisruption(after.Cluster.Pools[pool.Name], reason, max(nodes, 1), o.Known.Now)
+		return allowed == 0
+	}
+	if err != nil || slices.ContainsFunc(reasons, staysBlocked) {
+		return fix, false
+	}
+	return newPoolFix(pool.Name, "correct the budgets", check.Remedy{Summary: summary, Steps: steps}), true
 }
 
 // OpenWeek returns the NodePool's weekly schedule with Karpenter's default of 10% in the budgets that never allow a

@@ -117,6 +117,23 @@ func (c *Cluster) BudgetCorrection(pool string, reason report.Reason, at time.Ti
 	return []check.Remedy{fix}
 }
 
+// CorrectWindows corrects the mistakes for which budgets can block at all times. If the intent of a range of hours is not clear, it takes
+// the reading that the finding offers first.
+func CorrectWindows(w week.Week) (corrected week.Week, summary string, found bool) {
+	for i := range w.Entries {
+		entry := &w.Entries[i]
+		if hours, isRange := hourRangeScheduleOf(entry); isRange && blocksAlways(entry) {
+			return w.Edit(i, hours.firstStartOnly), oneWindowText(hours), true
+		}
+	}
+	edit, found := liftOverridingBudgets(w)
+	return edit.week, edit.summary, found
+}
+
+func blocksAlways(entry *week.Entry) bool {
+	return entry.Value == week.Zero && entry.Times == week.Always
+}
+
 // blockerFix returns the fix for budgets that block. The budgets command also includes the other corrections; explain only removes the
 // blocker.
 func (p *Pool) blockerFix(e weekEdit) check.Remedy {

@@ -94,28 +94,30 @@ func (p *Pool) hourRangeFinding(i int, e *week.Entry, s hourRangeSchedule) check
 	end := p.At.Truncate(24 * time.Hour).Add(lastStart + e.Duration.Duration).In(p.ClockZone()).Format("15:04")
 	f := p.scheduleMismatchFinding(i, "HourRange", headline, fmt.Sprintf("each hour of %q starts a window of %s, and the last one ends at %s %s", check.Truncate(*e.Schedule, 60), length, end, p.ZoneName()),
 		p.Field(budgetPath(i, "schedule"), *e.Schedule, "each start opens a window of "+length))
+	if blocksAlways(e) {
+		f.Explains = []report.Code{report.BudgetZeroAlways}
+	}
 	if !s.hasClearIntent() {
 		if 2*e.Duration.Duration < s.span {
 			f.Severity = report.Info // a short overlap may be meant
 		}
 		f.Remedies = []check.Remedy{{Summary: "Write the hours either in the schedule or in the duration."},
-			p.editor.alternativeFix(weekEdit{p.Week().Edit(i, s.firstStartOnly), fmt.Sprintf("For one window of %s, set schedule: %q.", length, *s.firstStartOnly.Schedule)}),
+			p.editor.alternativeFix(weekEdit{p.Week().Edit(i, s.firstStartOnly), oneWindowText(s)}),
 			p.editor.alternativeFix(weekEdit{p.Week().Edit(i, e.WithDuration(time.Hour)), "For the hours of the range, set duration: 1h."})}
 		return f
 	}
 	edit, _ := keepFirstStartOnly(p.Week())
 	f.Remedies = []check.Remedy{p.sharedWarningFix(edit)}
-	if e.Value != week.Zero {
-		return f
-	}
-	// A stretched window of 0 is the cause if the pool is always blocked, or is blocked now only by the extra hours.
-	switch now := week.MinuteOf(p.At); {
-	case e.Times == week.Always:
-		f.Explains = []report.Code{report.BudgetZeroAlways}
-	case e.Times.Has(now) && !s.firstStartOnly.Times.Has(now) && !p.Stated(p.Object.Name):
+	now := week.MinuteOf(p.At)
+	blocksByExtraHours := e.Value == week.Zero && e.Times.Has(now) && !s.firstStartOnly.Times.Has(now)
+	if blocksByExtraHours && !blocksAlways(e) && !p.Stated(p.Object.Name) {
 		f.Explains = []report.Code{report.BudgetZeroNow}
 	}
 	return f
+}
+
+func oneWindowText(s hourRangeSchedule) string {
+	return fmt.Sprintf("For one window of %s, set schedule: %q.", scaledown.FormatDuration(s.firstStartOnly.Duration.Duration), *s.firstStartOnly.Schedule)
 }
 
 // keepFirstStartOnly reduces each schedule with a range of hours to its first start.

@@ -33,6 +33,7 @@ type Cluster struct {
 
 // NewCluster returns a Cluster that answers scale-down questions about shared. It simulates nothing until it is asked.
 func NewCluster(shared *scaledown.Cluster) *Cluster {
+	shared.CorrectWindows = karpenter.CorrectWindows
 	c := &Cluster{Cluster: shared, karpenter: karpenter.Of(shared), autoscaler: autoscaler.Cluster{Cluster: shared},
 		planner: sync.OnceValue(func() *plan.Planner { return plan.NewPlanner(shared) }), afterTrial: map[*plan.Trial]*Cluster{},
 		forecasts: map[bool][]report.ForecastStep{}}

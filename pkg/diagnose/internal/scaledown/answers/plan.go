@@ -43,7 +43,7 @@ func (c *Cluster) Plan(options plan.Options) (report.Report, error) {
 	}
 	made.Forecast = c.completeSteps(made.Forecast)
 	r := c.PlanReport(made, options.NodePools)
-	plan.Summarize(c.Cluster, made, asked, r.Gaps, c.poolActivity(options.NodePools))
+	plan.Summarize(c.Cluster, made, asked, options.NodePools, r.Gaps, c.poolActivity(options.NodePools))
 	r.Metadata.Name = strings.Join(asked, ",")
 	return r, nil
 }
