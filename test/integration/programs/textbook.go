@@ -149,13 +149,13 @@ var textbook = []incident{
 		truth:    "One thread has work for 400m and requests 10m. Its neighbor requests 1 CPU, and fills both. Cure: a higher request.",
 	},
 	{
-		name: "throttled-probe", memory: "64Mi", cpu: "50m", entrypoint: spins(1),
+		name: "throttled-probe", memory: "64Mi", cpu: "50m", entrypoint: idles,
 		liveness: &corev1.Probe{
-			ProbeHandler:        corev1.ProbeHandler{Exec: &corev1.ExecAction{Command: []string{"perl", "-e", "1 while (times)[0] < 0.5"}}},
+			ProbeHandler:        corev1.ProbeHandler{Exec: &corev1.ExecAction{Command: []string{"perl", "-e", "1 while (times)[0] < 0.8"}}},
 			InitialDelaySeconds: 10, PeriodSeconds: 15, TimeoutSeconds: 10, FailureThreshold: 2,
 		},
-		lesson: &lesson{code: quotaThrottle + " restarted-by-probe", ending: endsFixed, delivery: byTemplate},
-		truth:  "A liveness probe needs 0.5 CPU seconds. Beside a busy process in 50m, that takes twice its timeout. Cure: a higher CPU limit.",
+		lesson: &lesson{code: quotaThrottle + " restarted-by-probe exit-137-not-oom", ending: endsFixed, delivery: byTemplate},
+		truth:  "A liveness probe needs 0.8 CPU seconds. In 50m, that takes longer than its timeout. Cure: a longer timeout, or a higher CPU limit.",
 	},
 	{
 		name: "huge", kind: barePod, memory: "1000Gi", entrypoint: idles, lesson: &lesson{code: unschedulable, shows: "1000Gi"},

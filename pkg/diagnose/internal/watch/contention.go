@@ -107,19 +107,31 @@ func (v *Verdict) DropUnsampledCPUProblems(pod *facts.Pod, findings []check.Find
 		if container == nil || !IsProblem(f) {
 			return false
 		}
-		c, measured := contentionOf(v.runOf(p, container).series)
-		return measured && c.contradicts(f)
+		r := v.runOf(p, container)
+		c, measured := contentionOf(r.series)
+		raisedRequest := 0.0
+		if spec, found := pod.ContainerNamed(r.Name); found && v.raisedCPURequest(r) {
+			raisedRequest = spec.Resources.Requests.Cpu().AsApproximateFloat64()
+		}
+		return measured && c.contradicts(f, raisedRequest)
 	})
 }
 
-func (c *contention) contradicts(f check.Finding) bool {
+// isCoveredBy reports whether a request has room for the CPU time that was used and waited for. On busy CPUs, a thread then still waits a
+// moment whenever it wakes up.
+func (c *contention) isCoveredBy(requestedCPUs float64) bool {
+	return c.UsedCPUs+c.waited <= requestedCPUs && !cputime.IsStarved(c.waited, c.UsedCPUs)
+}
+
+// contradicts reports whether the samples refute a finding. raisedRequest is the CPU request if the fix has raised it, and otherwise 0.
+func (c *contention) contradicts(f check.Finding, raisedRequest float64) bool {
 	switch {
 	case f.Code.Has(report.Throttling):
 		return c.HasBandwidth && !cputime.IsSignificantThrottling(c.Throttle)
 	case f.Code.Group() != report.GroupCPU, !f.Code.Has(report.SharedByNode): // it is not about waiting for a CPU
 		return false
 	case c.hasWaited:
-		return c.waited < cputime.WaitingShare
+		return c.waited < cputime.WaitingShare || c.isCoveredBy(raisedRequest)
 	}
 	return f.CauseConfidence == report.Possible // no container was seen to take its CPU time
 }

@@ -7,6 +7,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 
+	"github.com/noderes/kubectl-noderes/pkg/cgroup"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -47,6 +49,24 @@ func TestAHigherRequestIsJudgedByTheWait(t *testing.T) {
 		figures := v.waitFigure()
 		if len(figures) != 1 || *figures[0].Share != float64(percent)/100 || (v.title() == "Fixed") != fixed {
 			t.Errorf("waiting %d%%: the title %q with %+v", percent, v.title(), figures)
+		}
+	}
+}
+
+func TestAShortWaitIsNoFailureIfTheRaisedRequestCoversTheDemand(t *testing.T) {
+	starved := check.Finding{Finding: report.Finding{Code: report.CPUStarvedByWeight}}
+	for _, c := range []struct {
+		used, waited, raisedRequest float64
+		refuted                     bool
+	}{
+		{0.4, 0.13, 0.61, true},
+		{0.4, 0.13, 0, false},
+		{0.4, 0.13, 0.45, false},
+		{0.1, 0.3, 0.61, false},
+	} {
+		measured := contention{Throttle: cgroup.Throttle{UsedCPUs: c.used}, waited: c.waited, hasWaited: true}
+		if got := measured.contradicts(starved, c.raisedRequest); got != c.refuted {
+			t.Errorf("%+v: got %t", c, got)
 		}
 	}
 }
