@@ -47,7 +47,7 @@ func TestSupposedFaultsGetNoCommand(t *testing.T) {
 			"--from", cases.Path(t, "cpu/exclusive-cpu-still-quota-throttled/bundle-v1")}},
 		{report.BudgetZeroAlways, []string{"budgets", "general", "-f", pool, "--from", "demo/fleet"}},
 	} {
-		if a := answerTo(t, c.args...); a.Code != c.code || a.Fix == nil || a.Fix.Command != "" {
+		if a := answerTo(t, c.args...); a.Code != c.code || a.Fix == nil || a.Fix.Command != "" || hasManualStep(*a.Fix, "Restart") {
 			t.Errorf("%v: %s, %+v", c.args, a.Code, a.Fix)
 		}
 	}

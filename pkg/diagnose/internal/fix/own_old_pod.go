@@ -6,6 +6,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/rollout"
@@ -17,7 +18,11 @@ import (
 // so it has an edit.
 func MakeWayFor(pod *facts.Pod) (check.Remedy, bool) {
 	owner := facts.WorkloadOf(pod)
-	if owner == nil || !owner.ReplacesAllPods() || !pod.Replaced() || pod.Revision(owner) == facts.OutdatedRevision {
+	if owner == nil || !pod.Replaced() || pod.Revision(owner) == facts.OutdatedRevision {
+		return check.Remedy{}, false
+	}
+	isPaused := owner.Deployment != nil && owner.Deployment.Spec.Paused
+	if !owner.ReplacesAllPods() && !isPaused {
 		return check.Remedy{}, false
 	}
 	rest := restOfRollout(pod)
@@ -41,7 +46,10 @@ func MakeWayFor(pod *facts.Pod) (check.Remedy, bool) {
 		Summary: fmt.Sprintf("The old pod %s holds what the new one needs. Change the strategy, so that it goes first.", holder.Name),
 		Short:   "set maxSurge to 0", Steps: DeleteOldPodsFirst(owner.Object), Check: outcome, RolloutChecked: true,
 	}
-	r.Warn(report.CautionAvailability, downtimeText(owner))
+	if isPaused {
+		r.Steps = r.Steps.Then(change.ByHand("Resume the paused rollout, which also releases any other change of the template."))
+	}
+	r.Warn(report.CautionAvailability, check.Sentences(downtimeText(owner), rejectedMeanwhile))
 	return RedirectToManager(pod.Manager(), owner.Object, r), true
 }
 

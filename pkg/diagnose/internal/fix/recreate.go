@@ -9,6 +9,7 @@ import (
 
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
@@ -184,6 +185,19 @@ func jobNeedsRerun(job *facts.Workload, pod *corev1.Pod) bool {
 		}
 		return c.Type == batchv1.JobFailed || (c.Type == batchv1.JobComplete && lostProcess)
 	})
+}
+
+// RerunJob returns the step that replaces a pod whose Job has failed, and so creates no more pods. It is nil for any other pod.
+func RerunJob(pod *facts.Pod) change.Steps {
+	owner := metav1.GetControllerOfNoCopy(pod.Object)
+	if owner == nil || owner.Kind != workload.Job.Kind || pod.Snap == nil {
+		return nil
+	}
+	job := facts.FindNamed(pod.Snap.Jobs, pod.Object.Namespace, owner.Name)
+	if job == nil || !jobNeedsRerun(&facts.Workload{Job: job}, pod.Object) {
+		return nil
+	}
+	return change.ByHand("Job " + job.Name + " has failed, so create a new Job.")
 }
 
 // planJobCopy plans to run a Job again, as a copy that has a new name and the fix. A Job that still retries is suspended.

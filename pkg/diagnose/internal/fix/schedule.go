@@ -132,6 +132,8 @@ func (e *evaluation) withRolloutOutcome(r check.Remedy) check.Remedy {
 		r = withOldPodsFirst(r, 0, r.Steps, facts.WorkloadOf(pod), e.avoided)
 	} else if e.admission.RejectsMeanwhile && len(r.Steps) > 0 {
 		r.Warn(report.CautionSideEffect, rejectedMeanwhile)
+	} else if e.admission.SplitsOn != "" && len(r.Steps) > 0 {
+		r.Warn(report.CautionSideEffect, "Beside the old pod, "+e.admission.SplitsOn+" splits the new one across NUMA nodes. To keep it aligned, stop the old pod first, as strategy Recreate does.")
 	}
 	r.RolloutChecked = true
 	return r

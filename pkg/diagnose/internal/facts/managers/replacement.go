@@ -17,6 +17,8 @@ type Replacement struct {
 	node     *Node
 	sequence *Sequence
 	gone     []types.UID
+	// Unaligned counts the admitted pods that the managers did not align.
+	Unaligned int
 }
 
 // StartReplacement starts from the node's present state. The error names the data that the simulation lacks.
@@ -57,7 +59,8 @@ func (r *Replacement) Remove(pod *corev1.Pod) error {
 func (r *Replacement) Admit(pod *corev1.Pod) (rejection string, err error) {
 	host := r.sequence.host
 	pod = r.newPod(pod)
-	switch admission := r.sequence.Admit(pod); {
+	admission := r.sequence.Admit(pod)
+	switch {
 	case admission.RejectionReason() != "":
 		return admission.RejectionReason(), nil
 	case !host.Unmanaged && r.node.assumesEmptyState():
@@ -66,6 +69,9 @@ func (r *Replacement) Admit(pod *corev1.Pod) (rejection string, err error) {
 		return "", errors.New("the node's allocatable or the requests of its pods are not known")
 	case !host.Unmanaged && r.node.DependsOnUnlocatedDevices(host.ReplayInput, pod, r.gone...):
 		return "", errors.New("the NUMA nodes of the pod's devices are not known")
+	}
+	if admission.Managers != nil && !admission.Managers.IsAligned() {
+		r.Unaligned++
 	}
 	return "", nil
 }

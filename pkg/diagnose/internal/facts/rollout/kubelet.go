@@ -68,6 +68,8 @@ type Admission struct {
 	Admitting, Unread []string
 	// RejectsMeanwhile is set if the rollout finishes, but new pods are rejected until an old one has terminated.
 	RejectsMeanwhile bool
+	// SplitsOn is a node that aligns a new pod in the place of an old one, but not beside it.
+	SplitsOn string
 }
 
 // AskKubelets replays the rollout on each node that has room for a new pod.
@@ -138,6 +140,9 @@ func (r Rollout) askKubelet(kubelet *managers.Node, nodeCount int, admission *Ad
 	newFirst := r.startReplay(kubelet)
 	newFirst.replaceNewFirst()
 	if newFirst.rejection == "" {
+		if newFirst.err == nil && newFirst.kubelet.Unaligned > 0 && oldFirst.kubelet.Unaligned == 0 {
+			admission.SplitsOn = kubelet.Name
+		}
 		return
 	}
 	admission.RejectsMeanwhile = !r.Strategy.Surges

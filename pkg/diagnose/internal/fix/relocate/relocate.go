@@ -133,7 +133,7 @@ func (s search) replacePod(r *check.Remedy, nodeName string) change.Steps {
 		r.Cautions = r.Cautions.And(cautions)
 		return steps
 	}
-	return nil // its controller keeps trying
+	return fix.RerunJob(s.pod) // any other controller keeps trying
 }
 
 // deletePod returns the step that deletes a controller's pod, and adds its warning to r.

@@ -16,6 +16,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/alloc/topologymanager"
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -78,6 +79,9 @@ func (a *admissionReplay) recreateStep() change.Steps {
 	isRetried := owner != nil && (owner.Kind == "ReplicaSet" || slices.Contains(kindsThatReplaceFailedPods, owner.Kind))
 	if !a.past || isRetried {
 		return nil
+	}
+	if rerun := fix.RerunJob(a.object); rerun != nil {
+		return rerun
 	}
 	return change.ByHand("Recreate the pod.")
 }

@@ -161,6 +161,9 @@ func (p *podView) recreateFix() check.Remedy {
 	if facts.IsStatic(pod) {
 		return check.Remedy{Summary: fix.StaticPodAdvice(pod)}
 	}
+	if rerun := fix.RerunJob(p.Pod); rerun != nil {
+		return check.Remedy{Summary: "Run the Job again. The kubelet does not retry a rejected pod.", Steps: rerun}
+	}
 	if owner := metav1.GetControllerOf(pod); owner != nil {
 		if _, known := workload.Of(&pod.ObjectMeta); !known && !slices.Contains(kindsThatReplaceFailedPods, owner.Kind) {
 			return check.Remedy{Summary: fmt.Sprintf("Rerun the pod through %s %s. The kubelet does not retry a rejected pod.", owner.Kind, owner.Name)}
@@ -302,10 +305,13 @@ func (a *admissionReplay) recreateIfAdmittedNow(n *nodeView) []check.Remedy {
 		return nil
 	}
 	r := check.Remedy{Summary: fmt.Sprintf("Recreate the pod. Node %s would admit it now.", n.Name), Effect: replayedEffect}
+	r.Steps = fix.RerunJob(a.object)
 	if facts.IsStatic(a.object.Object) {
 		r.Summary = fmt.Sprintf("Node %s would admit the pod now. %s", n.Name, fix.StaticPodAdvice(a.object.Object))
 	} else if !a.object.Replaced() && metav1.GetControllerOfNoCopy(a.object.Object) != nil {
 		return nil // its controller no longer needs the pod
+	} else if r.Steps != nil {
+		r.Summary = fmt.Sprintf("Run the Job again. Node %s would admit its pod now.", n.Name)
 	} else if owner := metav1.GetControllerOf(a.object.Object); owner != nil {
 		r.Summary = fmt.Sprintf("Node %s would admit the pod now, and its %s creates a replacement.", n.Name, owner.Kind)
 	} else {

@@ -99,18 +99,19 @@ func isRejection(f check.Finding) bool {
 	return f.Code.Group() == report.GroupAdmission && f.Code != report.AdmissionLoop
 }
 
-// withoutScaleDownBesideFix keeps a patch from both correcting a workload and stopping it.
+// withoutScaleDownBesideFix keeps a patch from both curing a workload and stopping it.
 func withoutScaleDownBesideFix(pod *facts.Pod, findings []check.Finding) []check.Finding {
 	loop := check.Index(findings, report.AdmissionLoop)
 	owner := pod.Workload()
 	if loop < 0 || owner == nil {
 		return findings
 	}
-	editsOwner := func(r check.Remedy) bool {
-		return !r.Alternative && slices.ContainsFunc(r.Steps.Edits(), func(edit change.Edit) bool { return edit.Object == owner.Object })
+	cures := func(r check.Remedy) bool {
+		editsOwner := slices.ContainsFunc(r.Steps.Edits(), func(edit change.Edit) bool { return edit.Object == owner.Object })
+		return !r.Alternative && (editsOwner || r.Relocates || check.ChangesKubelet(r))
 	}
 	for i, f := range findings {
-		if isRejection(f) && slices.ContainsFunc(f.Remedies, editsOwner) {
+		if isRejection(f) && slices.ContainsFunc(f.Remedies, cures) {
 			findings[i].Explains = append(slices.Clip(f.Explains), report.AdmissionLoop)
 		}
 	}

@@ -23,14 +23,19 @@ func adaptFixesToSimulatedSettings(n *nodeView, f *check.Finding) {
 	for i := range f.Remedies {
 		switch r := &f.Remedies[i]; {
 		case check.ChangesKubelet(*r) && onlyVersion:
-			r.Steps = r.Steps.Manual().In("the kubelet's configuration, before you change its version")
+			r.Steps = kubeletEdits(r.Steps).In("the kubelet's configuration, before you change its version")
 		case check.ChangesKubelet(*r):
 			r.Summary = "In the new settings: " + r.Summary
-			r.Steps = r.Steps.Manual().In("the settings that you plan to apply")
+			r.Steps = kubeletEdits(r.Steps).In("the settings that you plan to apply")
 		case r.Steps.Runnable() && r.Steps.Effect() != change.Reads && r.Intent == nil:
 			*r = check.Remedy{Summary: "When you apply these settings: " + r.Summary, Alternative: r.Alternative}
 		}
 	}
+}
+
+// kubeletEdits leaves out the steps around an edit of the kubelet, such as its restart.
+func kubeletEdits(steps change.Steps) change.Steps {
+	return slices.DeleteFunc(slices.Clone(steps), func(step change.Step) bool { return len(step.Edits) == 0 }).Manual()
 }
 
 // cgroupV1AfterUpgrade reports an upgrade past 1.34 of a node with cgroup v1. It is not proven: /configz of an older kubelet shows
