@@ -20,12 +20,12 @@ import (
 	"github.com/noderes/kubectl-noderes/test/integration/machine"
 )
 
-// With two CPUs reserved, the NUMA nodes have 4 and 6 to give.
+// With two CPUs reserved, the NUMA nodes have 6 and 8 to give.
 const wholeCores = `{"cpuManagerPolicy": "static", "cpuManagerPolicyOptions": {"full-pcpus-only": "true"}, "reservedSystemCPUs": "0,1", "topologyManagerPolicy": %q}`
 
 // TestPlacementFixes follows the first fix of each problem step by step, and then runs its Verify command. Each subtest can run alone.
 func TestPlacementFixes(t *testing.T) {
-	lab := bootNUMALab(t, machine.TwoSocketsOfSix)
+	lab := bootNUMALab(t, machine.TwoSocketsOfEight)
 	strict := fmt.Sprintf(wholeCores, "single-numa-node")
 
 	lab.run(t, "none_to_static", "{}", func(t *testing.T) {
@@ -52,7 +52,7 @@ func TestPlacementFixes(t *testing.T) {
 	})
 	lab.run(t, "pinned_OOM", strict, func(t *testing.T) {
 		deployReady(t, pinnedDeployment("small", "2"))
-		codec := pinnedDeployment("codec", "4")
+		codec := pinnedDeployment("codec", "6")
 		codec.Spec.Template.Spec.Containers[0].Command = []string{"sh", "-c", "dd if=/dev/zero bs=48M count=1 | sleep 86400"}
 		deploy(t, codec)
 		awaitPod(t, "codec", func(pod corev1.Pod) bool {
@@ -62,7 +62,7 @@ func TestPlacementFixes(t *testing.T) {
 		wantUnharmed(t, "small", "codec")
 	})
 	lab.run(t, "own_old_pod", strict, func(t *testing.T) {
-		deployReady(t, pinnedDeployment("small", "2"), pinnedDeployment("encoder", "4"))
+		deployReady(t, pinnedDeployment("small", "2"), pinnedDeployment("encoder", "6"))
 		lab.sh(t, "kubectl rollout restart deploy/encoder")
 		awaitPod(t, "encoder", hasFailed)
 		lab.followToFixed(t, lab.firstFix(t, "deploy/encoder", noderesreport.TopologyAffinityRefused))
@@ -84,20 +84,20 @@ func TestPlacementFixes(t *testing.T) {
 	})
 	// No neighbor may move, so the policy changes. A restart without a drain would reject a neighbor.
 	lab.run(t, "fragmentation", strict, func(t *testing.T) {
-		small := pinnedDeployment("small", "2")
+		small := pinnedDeployment("small", "4")
 		small.Spec.Template.Annotations = map[string]string{karpenter.DoNotDisruptAnnotation: "true"}
-		deployReady(t, small, pinnedDeployment("ledger", "4"))
+		deployReady(t, small, pinnedDeployment("ledger", "6"))
 		lab.createBare(t, "batch", "4")
 		awaitPod(t, "batch", hasFailed)
 		lab.followToFixed(t, lab.firstFix(t, "pod/batch", noderesreport.TopologyAffinityRefused))
 		wantUnharmed(t, "small", "ledger")
 	})
 	lab.run(t, "best-effort_split", fmt.Sprintf(wholeCores, "best-effort"), func(t *testing.T) {
-		deployReady(t, pinnedDeployment("small", "2"), pinnedDeployment("ledger", "4"))
+		deployReady(t, pinnedDeployment("small", "2"), pinnedDeployment("cache", "2"), pinnedDeployment("ledger", "6"))
 		lab.createBare(t, "infer", "4")
 		awaitPod(t, "infer", isServing)
 		lab.followToFixed(t, lab.firstFix(t, "pod/infer", noderesreport.NUMASplit))
-		wantUnharmed(t, "small", "ledger")
+		wantUnharmed(t, "small", "cache", "ledger")
 	})
 }
 
