@@ -1,8 +1,8 @@
 package render
 
 import (
-	"slices"
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/charmbracelet/lipgloss"

@@ -35,8 +35,9 @@ func (p *page) scanSummary(s report.Scan) {
 	rows := scanProtections(s, len(s.Protected))
 	if len(rows) > 0 && len(s.Rows) == 0 { // no row has a command
 		rows = append(rows, scanNext(s)...)
+		p.blank()
 	}
-	writeRows(p, append(rows, scanGaps(s, true)...)...)
+	writeRowsAroundAction(p, append(rows, scanGaps(s, true)...))
 }
 
 // scanProtections returns a row for each of the first workloads that keep nodes.

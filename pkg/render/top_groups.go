@@ -117,6 +117,9 @@ func poolsTable(top report.Top, colors *palette) table {
 	}
 	b.addColumn(column{head: "PODS", figure: true, sparse: true}, func(row *pool) string { return colors.requestedCell(&row.Account, resourcePods) })
 	extended := extendedResources(top.Account.Resources)
+	requested := func(name string) int64 { return min(top.Account.Resources[name].Requested, 1) }
+	// A narrow terminal drops the last ones, so those without any request come last.
+	slices.SortStableFunc(extended, func(left, right string) int { return cmp.Compare(requested(right), requested(left)) })
 	for _, name := range extended {
 		b.addColumn(column{head: resourceHead(name, extended), figure: true, sparse: true, extra: true}, func(row *pool) string { return colors.requestedCell(&row.Account, name) })
 	}
