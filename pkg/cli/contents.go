@@ -73,8 +73,8 @@ func errNothingToExplain(s *snapshot.Snapshot) error {
 	if len(s.Unreadable())+len(diagnose.UnreadFiles(s)) == 0 {
 		return errors.New("the input has no pods, workloads, nodes or NodePools; add them with another -f")
 	}
-	return errors.Join(errors.New("no workload in the input could be read: correct what the warning names"),
-		errors.New("if it is a template, render it and pipe the output to: "+commandName+" explain -f -"))
+	return errors.Join(errors.New("no workload in the input could be read, as the warning says"),
+		errors.New("if it is a template or a Helm release, render it and pipe the output to: "+commandName+" explain -f -"))
 }
 
 // defaultNode returns the node to use if none is named: a demo recording's node, or the only node in the bundle. If some nodes' files were

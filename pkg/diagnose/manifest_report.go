@@ -29,11 +29,19 @@ func judgeManifest(s *snapshot.Snapshot, pod *corev1.Pod, o Options, explain boo
 	podFacts := facts.NewPod(facts.NewNode(s, "", o.At), pod)
 	podFacts.Only = o.Container
 	subject := manifestSubject(pod)
-	found := check.Apply(specRules, podFacts)
+	created := coverage.AsCreated(podFacts)
+	found := check.Apply(specRules, created)
 	if o.Container != "" {
 		found = check.FilterByContainer(found, o.Container)
 	}
-	if !slices.ContainsFunc(found, func(f check.Finding) bool { return f.Severity != report.Info }) {
+	isProblem := func(f check.Finding) bool { return f.Severity != report.Info }
+	if !slices.ContainsFunc(found, isProblem) {
+		found = append(found, coverage.InvalidSpec(created)...)
+		if i := check.Index(found, report.UnitMistake); i >= 0 && check.Has(found, report.PodNotCreated) { // it has the better fix
+			found[i].Explains = append(found[i].Explains, report.PodNotCreated)
+		}
+	}
+	if !slices.ContainsFunc(found, isProblem) {
 		found = append(found, coverage.SpecOnly(podFacts))
 	}
 	for i := range found {

@@ -112,6 +112,8 @@ type Added struct {
 	Lists []string
 	// Unreadable counts the parts whose kind is not known.
 	Unreadable int
+	// Unchecked is the kind of the first manifest that has containers or their limits, but no pod template.
+	Unchecked string
 }
 
 // IsClusterInfoDump reports whether the input looks like the output of kubectl cluster-info dump, which starts with a NodeList and an
@@ -195,6 +197,9 @@ func (o *savedObjects) classifyItem(item objectstream.Item, added *Added) (listK
 		added.Kept[printable(cut(item.Kind, 63))]++
 	default:
 		added.Other[printable(cut(item.Kind, 63))]++
+	}
+	if added.Unchecked == "" && sizesContainers(item) {
+		added.Unchecked = printable(cut(item.Kind, 63))
 	}
 	return "", false
 }

@@ -5,12 +5,8 @@ import (
 	"cmp"
 	"encoding/json"
 	"maps"
-	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
-
-	policyv1 "k8s.io/api/policy/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/objectstream"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/inputs"
@@ -133,7 +129,7 @@ func (b *Builder) addVariants() error {
 	liveNames := b.objects.liveNames()
 	var index []Variant
 	for _, name := range sortedNames(log.subjects) {
-		distinct := companions.distinctCopies(name.namespace, newestStates(log.subjects[name]))
+		distinct := companions.distinctCopies(name.namespace, companions.besideEachConfigMap(name.namespace, newestStates(log.subjects[name])))
 		hasLiveNamesake := log.hasCluster && liveNames[name.name]
 		if len(distinct) == 1 && !hasLiveNamesake {
 			if !log.hasCluster && !slices.ContainsFunc(companions.linkedTo(name.namespace, distinct[0].json), companion.hasDifferingCopies) {
@@ -181,125 +177,6 @@ func newestStates(copies []*filedManifest) []*filedManifest {
 		}
 	}
 	return slices.DeleteFunc(copies, func(one *filedManifest) bool { return one.isLive && newest[one.uid] != one })
-}
-
-// companion has the copies of one object by their files and each folder above. It has nil for a place with differing copies.
-type companion map[string]*filedManifest
-
-func (c companion) hasDifferingCopies() bool { return c[""] == nil }
-
-// companionIndex finds companions by their namespace and a string that each of their workloads contains.
-type companionIndex map[[2]string][]companion
-
-func indexCompanions(all map[objectName][]*filedManifest) companionIndex {
-	index := companionIndex{}
-	for _, name := range sortedNames(all) {
-		byPlace := companion{}
-		words := map[string]bool{}
-		for _, one := range all[name] {
-			words[linkingWord(name, one.json)] = true
-			for _, place := range placesOf(one.file) {
-				if other, taken := byPlace[place]; !taken {
-					byPlace[place] = one
-				} else if other != nil && !bytes.Equal(other.json, one.json) {
-					byPlace[place] = nil
-				}
-			}
-		}
-		for word := range words {
-			key := [2]string{name.namespace, word}
-			index[key] = append(index[key], byPlace)
-		}
-	}
-	return index
-}
-
-// linkingWord returns a string that every workload contains to which a companion applies.
-func linkingWord(name objectName, object []byte) string {
-	if name.kind == "ConfigMap" {
-		return name.name
-	}
-	var budget policyv1.PodDisruptionBudget
-	if json.Unmarshal(object, &budget) != nil || budget.Spec.Selector == nil || len(budget.Spec.Selector.MatchLabels) == 0 {
-		return "containers"
-	}
-	return slices.Min(slices.Collect(maps.Values(budget.Spec.Selector.MatchLabels)))
-}
-
-// placesOf returns a file and the folders above it, the nearest first. The last is "".
-func placesOf(file string) (places []string) {
-	for place := filepath.Clean(file); ; place = filepath.Dir(place) {
-		places = append(places, place)
-		if place == filepath.Dir(place) {
-			return append(places, "")
-		}
-	}
-}
-
-// distinctCopies returns the copies that differ in themselves or in their companions. The JSON of each is followed by that of those.
-func (c companionIndex) distinctCopies(namespace string, copies []*filedManifest) (distinct []filedManifest) {
-	copiesIn := map[string]int{}
-	for _, one := range copies {
-		for _, place := range placesOf(one.file) {
-			copiesIn[place]++
-		}
-	}
-	seen := map[string]bool{}
-	inFile := map[string]int{}
-	for _, one := range copies {
-		whole := *one
-		whole.json = withSortedKeys(one.json)
-		for _, candidate := range c.linkedTo(namespace, one.json) {
-			whole.json = append(whole.json, candidate.nearestTo(placesOf(one.file), copiesIn)...)
-		}
-		if !seen[string(whole.json)] {
-			seen[string(whole.json)] = true
-			inFile[whole.file]++
-			distinct = append(distinct, whole)
-		}
-	}
-	for i, one := range distinct {
-		if inFile[one.file] > 1 {
-			distinct[i].file += ":" + strconv.Itoa(one.line)
-		}
-	}
-	return distinct
-}
-
-// linkedTo returns the companions that may apply to a workload.
-func (c companionIndex) linkedTo(namespace string, workload []byte) (linked []companion) {
-	if len(c) == 0 {
-		return nil
-	}
-	for _, word := range slices.Compact(slices.Sorted(strings.SplitSeq(string(workload), `"`))) {
-		linked = append(linked, c[[2]string{namespace, word}]...)
-	}
-	return linked
-}
-
-// nearestTo returns the JSON of the copy nearest to a workload, unless that is ambiguous, or nearer to another workload of the same name.
-// copiesIn counts those workloads by place.
-func (c companion) nearestTo(places []string, copiesIn map[string]int) []byte {
-	for _, place := range places {
-		one := c[place]
-		if one == nil {
-			continue
-		}
-		ownPlaces := placesOf(one.file)
-		if i := slices.IndexFunc(ownPlaces, func(own string) bool { return copiesIn[own] > 0 }); ownPlaces[i] == place {
-			return one.json
-		}
-	}
-	return nil
-}
-
-func withSortedKeys(object []byte) []byte {
-	decoder := json.NewDecoder(bytes.NewReader(object))
-	decoder.UseNumber()
-	var value any
-	_ = decoder.Decode(&value) // its list has decoded it before
-	sorted, _ := json.Marshal(value)
-	return sorted
 }
 
 // HasCluster reports whether [Builder.AddObjects] has read a node or a live pod.

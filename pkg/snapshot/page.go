@@ -29,7 +29,8 @@ func isHTMLPage(r *bufio.Reader) bool {
 }
 
 func hasMIMEHeader(start []byte) bool {
-	return bytes.HasPrefix(start, []byte("From: ")) || bytes.HasPrefix(start, []byte("MIME-Version: "))
+	isMIME := bytes.HasPrefix(start, []byte("From: ")) || bytes.HasPrefix(start, []byte("MIME-Version: "))
+	return isMIME && !bytes.Contains(start, []byte("multipart/mixed")) // as in the user data of a node
 }
 
 // readPage reads the bundle that an HTML report embeds in its download link.

@@ -31,6 +31,13 @@ func isWorkloadManifest(item objectstream.Item) bool {
 	return item.Err == nil && hasTemplate && objectstream.String(item.JSON, "metadata", "uid") == ""
 }
 
+// sizesContainers reports whether the manifest of a custom resource has containers or a memory limit anywhere.
+func sizesContainers(item objectstream.Item) bool {
+	has := func(text string) bool { return bytes.Contains(item.JSON, []byte(text)) }
+	isManifest := item.Kind != "CustomResourceDefinition" && objectstream.String(item.JSON, "metadata", "uid") == ""
+	return isManifest && (has(`"containers":[{`) || (has(`"limits":{`) && has(`"memory":"`)))
+}
+
 // HasOnlySpec reports whether a pod has no UID, creation time or status, as in a manifest that was never applied.
 func HasOnlySpec(pod *corev1.Pod) bool {
 	status := &pod.Status

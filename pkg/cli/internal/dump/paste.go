@@ -86,7 +86,8 @@ func readPaste(data []byte, name string, at time.Time) (*snapshot.Snapshot, Summ
 }
 
 func isPage(text []byte) bool {
-	return htmlPage().Match(text) || bytes.Contains(text, []byte(snapshot.PageLink))
+	isUserData := bytes.Contains(text[:min(len(text), sniffBytes)], []byte("Content-Type: multipart/mixed"))
+	return (htmlPage().Match(text) && !isUserData) || bytes.Contains(text, []byte(snapshot.PageLink))
 }
 
 func (p *paste) hasFragments() bool {

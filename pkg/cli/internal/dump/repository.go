@@ -94,6 +94,8 @@ func (r *reading) addManifests(in io.Reader, name string, start []byte) (snapsho
 	// A release that was saved from a cluster is evidence about its pods, and needs no rendering.
 	if i := slices.IndexFunc(found, fileset.IsUnrenderedKind); i >= 0 && !bytes.Contains(start, []byte("resourceVersion")) {
 		r.addUnread(name, "its "+found[i]+" is not rendered")
+	} else if i < 0 && added.Unchecked != "" {
+		r.unread = append(r.unread, fileset.UnreadPath(name, "its "+added.Unchecked+" is checked only alone"))
 	}
 	return added, err
 }

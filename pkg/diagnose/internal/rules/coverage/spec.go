@@ -41,12 +41,6 @@ func ExplainSpec(manifest *facts.Pod, d *check.Draft) *screen.Spec {
 	for i := range d.Figures {
 		d.Figures[i].Wide = true
 	}
-	if violation := policy.Validate(pod.Object); violation != nil {
-		d.Title = "Misconfigured"
-		d.Headline = violation.RejectedBy + " " + violation.Detail
-		d.Remedies = []check.Remedy{{Summary: "Lower the request, or raise the limit."}}
-		return spec
-	}
 	d.Headline = spec.QOSClass + "; no mistake in the spec"
 	explained := slices.DeleteFunc(slices.Clone(spec.Notes), func(note screen.SpecNote) bool { return note.Long == "" })
 	d.Table = specTable(pod, maxSpecLines-max(len(explained)-1, 0))
@@ -57,6 +51,35 @@ func ExplainSpec(manifest *facts.Pod, d *check.Draft) *screen.Spec {
 		spec.Next.Text = "Only a running pod shows what it should request."
 	}
 	return spec
+}
+
+// AsCreated returns the pod of a manifest with the defaults of the input's LimitRanges.
+func AsCreated(manifest *facts.Pod) *facts.Pod {
+	if ranges, _ := manifest.Snap.LimitRanges(); len(ranges) == 0 {
+		return manifest
+	}
+	if pod, defaulted := withDefaults(manifest); defaulted {
+		return pod
+	}
+	return manifest
+}
+
+// InvalidSpec reports a manifest whose requests exceed its limits.
+func InvalidSpec(pod *facts.Pod) []check.Finding {
+	violation := policy.Validate(pod.Object)
+	if violation == nil {
+		return nil
+	}
+	headline := violation.RejectedBy + " " + violation.Detail
+	f := check.NewFinding(report.PodNotCreated, report.Proven, pod.Subject(""), check.Capitalize(headline)+".",
+		pod.PodField("spec", "resources."+string(violation.Resource), violation.Detail))
+	f.Reason = violation.Reason
+	f.Key = string(violation.Resource)
+	f.Title = "Misconfigured"
+	f.Headline = headline
+	f.ShortFix = "lower the request"
+	f.Remedies = []check.Remedy{{Summary: "Lower the request, or raise the limit."}}
+	return []check.Finding{f}
 }
 
 // withDefaults returns the pod as the API server would store it, and reports whether the input's LimitRanges change it.
