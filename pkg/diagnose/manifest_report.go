@@ -36,10 +36,7 @@ func judgeManifest(s *snapshot.Snapshot, pod *corev1.Pod, o Options, explain boo
 	}
 	isProblem := func(f check.Finding) bool { return f.Severity != report.Info }
 	if !slices.ContainsFunc(found, isProblem) {
-		found = append(found, coverage.InvalidSpec(created)...)
-		if i := check.Index(found, report.UnitMistake); i >= 0 && check.Has(found, report.PodNotCreated) { // it has the better fix
-			found[i].Explains = append(found[i].Explains, report.PodNotCreated)
-		}
+		found = coverage.WithInvalidSpec(created, found)
 	}
 	if !slices.ContainsFunc(found, isProblem) {
 		found = append(found, coverage.SpecOnly(podFacts))

@@ -64,11 +64,14 @@ func AsCreated(manifest *facts.Pod) *facts.Pod {
 	return manifest
 }
 
-// InvalidSpec reports a manifest whose requests exceed its limits.
-func InvalidSpec(pod *facts.Pod) []check.Finding {
+// WithInvalidSpec adds a finding if the requests of a manifest exceed its limits. A wrong unit is then the cause, and has the better fix.
+func WithInvalidSpec(pod *facts.Pod, found []check.Finding) []check.Finding {
 	violation := policy.Validate(pod.Object)
 	if violation == nil {
-		return nil
+		return found
+	}
+	if i := check.Index(found, report.UnitMistake); i >= 0 {
+		found[i].Explains = append(found[i].Explains, report.PodNotCreated)
 	}
 	headline := violation.RejectedBy + " " + violation.Detail
 	f := check.NewFinding(report.PodNotCreated, report.Proven, pod.Subject(""), check.Capitalize(headline)+".",
@@ -79,7 +82,7 @@ func InvalidSpec(pod *facts.Pod) []check.Finding {
 	f.Headline = headline
 	f.ShortFix = "lower the request"
 	f.Remedies = []check.Remedy{{Summary: "Lower the request, or raise the limit."}}
-	return []check.Finding{f}
+	return append(found, f)
 }
 
 // withDefaults returns the pod as the API server would store it, and reports whether the input's LimitRanges change it.
