@@ -111,12 +111,14 @@ func (n *Node) readUserKills() []UserKill {
 
 // parseOOMLog parses the OOM kills in the node's log file with that name.
 func (n *Node) parseOOMLog(name string) (kernlog.Log, error) {
-	file, err := n.Files.Log(name)
-	if err != nil {
-		return kernlog.Log{}, err
-	}
-	defer file.Close()
-	return kernlog.Parse(file, n.kernelLogClock())
+	return parseOnce(n, name, func() (kernlog.Log, error) {
+		file, err := n.Files.Log(name)
+		if err != nil {
+			return kernlog.Log{}, err
+		}
+		defer file.Close()
+		return kernlog.Parse(file, n.kernelLogClock())
+	})
 }
 
 // noPodKilled reports whether the kubepods cgroup's OOM kill counter is known to be zero. That counter includes deleted pods.

@@ -41,3 +41,18 @@ func MemoizePerSnapshot[T any](compute func(*snapshot.Snapshot) T) func(*snapsho
 		return value
 	}
 }
+
+// parseOnce shares what is parsed from a node's files among the questions about its pods, each of which has its own [Node]. The result
+// must not be changed.
+func parseOnce[T any](n *Node, name string, parse func() (T, error)) (T, error) {
+	type key struct{ node, name string }
+	type result struct {
+		value T
+		err   error
+	}
+	parsed, _ := n.Snap.Derived(key{n.Name, name}, func() any {
+		value, err := parse()
+		return result{value, err}
+	}).(result)
+	return parsed.value, parsed.err
+}

@@ -327,7 +327,7 @@ func (n *Node) readMemoryState() (checkpoint.MemoryState, error) {
 // readTopology reads the CPU and NUMA topology from sysfs or saved lscpu output. It fails if the data covers only part of the machine.
 func (n *Node) readTopology() (*topology.Topology, error) {
 	lscpu, lscpuErr := n.lscpuTable()
-	t, err := topology.Read(missingAsAbsent{n.FS}, lscpu)
+	t, err := parseOnce(n, "topology", func() (*topology.Topology, error) { return topology.Read(missingAsAbsent{n.FS}, lscpu) })
 	if err != nil {
 		err = cmp.Or(lscpuErr, err)
 		n.Gaps.AddError(n.FilePath("sys/devices/system/cpu"), err, "cores, NUMA nodes and caches behind the CPU numbers", "the debug pod")
