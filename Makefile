@@ -25,7 +25,7 @@ BUNDLES ?=
 PROGRAMS_FLAGS ?=
 # Where `make programs-test` keeps the programs that it starts.
 PROGRAMS_DIR ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/kubectl-noderes/programs
-SWEEP_NAMES := Test(AnswersFitOneScreen|Growth.*|KubeletsReadingStandsIn|LessEvidenceNeverFlipsTheVerdict|LiveRunsFindWhatBundlesTell|RecordedCasesValidate|ScanOfKills|Sweep.*|WhatIfOnEveryNode)
+SWEEP_NAMES := Test(Growth.*|KubeletsReadingStandsIn|LessEvidenceNeverFlipsTheVerdict|LiveRunsFindWhatBundlesTell|ScanOfKills|Sweep.*|WhatIfOnEveryNode)
 SWEEPS := ^$(SWEEP_NAMES)$$
 # Found by name, so that `make sweeps` runs every test that `make test` skips.
 SWEEP_PACKAGES = $(sort $(dir $(shell grep -rlE --include='*_test.go' '^func $(SWEEP_NAMES)' ./cmd ./hack ./pkg ./test)))

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -9,34 +10,38 @@ import (
 	"testing"
 
 	"github.com/charmbracelet/lipgloss"
+	validator "github.com/santhosh-tekuri/jsonschema/v6"
 
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/test/cases"
+	"github.com/noderes/kubectl-noderes/test/schema"
 )
 
 // mostLines is what an answer takes on a screen of 80 columns, by how many causes it tells.
 func mostLines(causes int) int { return []int{3, 15, 24, 30}[min(causes, 3)] }
 
-// TestAnswersFitOneScreen asks every question of the recorded cases, and about every pod of the
-// recorded nodes, and holds what is printed against one screen.
-func TestAnswersFitOneScreen(t *testing.T) {
+// TestSweepAnswersAreValidAndFitOneScreen holds the JSON of every run of the cases against the schema, and its text against one screen.
+func TestSweepAnswersAreValidAndFitOneScreen(t *testing.T) {
 	t.Setenv("LC_ALL", "C.UTF-8")
 	t.Setenv("COLUMNS", "80")
+	strict := schema.Strict(t)
 	eachRun(t, cases.All(), func(t *testing.T, question cases.Run) {
-		text := runCommand(t, question.Args)
-		if text.Status == ExitError || slices.Contains(question.Args, "-o") {
-			return // no screen; TestCases checks that this is expected
-		}
-		text.Stdout, _, _ = strings.Cut(text.Stdout, "\nTIMELINE OF ") // --for asks for this calendar below the screen
-		var r report.Report
-		if err := json.Unmarshal([]byte(runCommand(t, slices.Concat(question.Args, []string{"-o", "json"})).Stdout), &r); err != nil {
-			t.Fatal(err)
-		}
-		if isListOrTable := len(r.Findings) == 0 && r.Plan == nil; isListOrTable {
+		document := runCommand(t, slices.Concat(question.Args, []string{"-o", "json"})).Stdout
+		if document == "" && question.MayFail() {
 			return
 		}
-		for _, wrong := range oneScreen(r, text.Stdout) {
-			t.Errorf("%s\n%s", wrong, text.Stdout)
+		tree, err := validator.UnmarshalJSON(strings.NewReader(document))
+		var r report.Report
+		if err := errors.Join(err, strict.Validate(tree), json.Unmarshal([]byte(document), &r)); err != nil {
+			t.Fatal(err)
+		}
+		isListOrTable := len(r.Findings) == 0 && r.Plan == nil
+		if isListOrTable || slices.Contains(question.Args, "-o") {
+			return
+		}
+		text, _, _ := strings.Cut(runCommand(t, question.Args).Stdout, "\nTIMELINE OF ") // --for asks for this calendar below the screen
+		for _, wrong := range oneScreen(r, text) {
+			t.Errorf("%s\n%s", wrong, text)
 		}
 	})
 }

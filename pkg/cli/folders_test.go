@@ -75,7 +75,7 @@ func randomRepository(random *rand.Rand, name, limit string) repoFiles {
 	return files
 }
 
-func TestLayoutChangesNoVerdict(t *testing.T) {
+func TestSweepLayoutChangesNoVerdict(t *testing.T) {
 	for seed := range uint64(60) {
 		for limit, want := range map[string]int{"4Gi": ExitReport, "768Mi": ExitFinding} {
 			random := rand.New(rand.NewPCG(seed, 0))

@@ -2,6 +2,8 @@ package cli
 
 import (
 	"encoding/json"
+	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -12,9 +14,9 @@ import (
 func TestWhatIfOnEveryNode(t *testing.T) {
 	limits := []string{`cpu: "900", memory: 100Mi`, `cpu: 100m, memory: 900Ti`}
 	files := []string{podFile(t, limits[0]), podFile(t, limits[1])}
-	bundles := cases.Bundles()
 	rejected := 0
-	for _, name := range bundles {
+	asked := map[string]bool{}
+	for _, name := range cases.Bundles() {
 		bundle := cases.Path(t, name)
 		s, _, err := pathOpener(bundle, time.Time{})
 		if err != nil {
@@ -24,6 +26,16 @@ func TestWhatIfOnEveryNode(t *testing.T) {
 		if len(nodes) == 0 {
 			continue
 		}
+		// Without its files, only the Node's status decides, and many cases share that.
+		identity := name
+		if !slices.Contains(s.ReadNodes(), nodes[0].Name) {
+			status := nodes[0].Status
+			identity = fmt.Sprint(status.Allocatable.Cpu(), status.Allocatable.Memory(), status.NodeInfo.KubeletVersion)
+		}
+		if asked[identity] {
+			continue
+		}
+		asked[identity] = true
 		for i := range limits {
 			out, errOut := answered(t, "whatif", "-f", files[i], "--node", nodes[0].Name, "--from", bundle, "-o", "json")
 			var r struct{ WhatIf []struct{ Admitted *bool } }
@@ -39,7 +51,7 @@ func TestWhatIfOnEveryNode(t *testing.T) {
 			}
 		}
 	}
-	if rejected < len(bundles) {
-		t.Errorf("%d rejections on %d bundles", rejected, len(bundles))
+	if rejected < len(asked) {
+		t.Errorf("%d rejections on %d nodes", rejected, len(asked))
 	}
 }

@@ -161,7 +161,7 @@ func withOtherGroup(t *testing.T, status []byte) []byte {
 	return must[[]byte](t)(yaml.Marshal(fields))
 }
 
-func TestUnrelatedPoolChangesNoVerdict(t *testing.T) {
+func TestSweepUnrelatedPoolChangesNoVerdict(t *testing.T) {
 	verdictOf := func(r report.Report) string {
 		nodes := r.Verification.Nodes
 		return fmt.Sprintln(r.Answer.State, r.Answer.Reason, r.Answer.Action, nodes.ReadyPods, nodes.WaitingPods)
@@ -189,7 +189,7 @@ func replacesEvictedPod(s *snapshot.Snapshot, pod *corev1.Pod) bool {
 	})
 }
 
-func TestBrokenMovedPodIsNeverFixed(t *testing.T) {
+func TestSweepBrokenMovedPodIsNeverFixed(t *testing.T) {
 	broken := 0
 	for name, watch := range recordedWatches(t) {
 		if watch.verify(t).Answer.State != report.StateFixed {
