@@ -7,10 +7,8 @@ import "runtime/debug"
 var tunesCollector = true
 
 // collectGarbageSooner trades CPU time for a smaller heap, until restore is called. It does nothing in tests.
-func collectGarbageSooner() (restore func()) { return collectGarbageAt(50) }
-
-// collectGarbageAt sets by how many percent the heap may grow between collections, until restore is called.
-func collectGarbageAt(percent int) (restore func()) {
+func collectGarbageSooner() (restore func()) {
+	const percent = 50
 	if !tunesCollector {
 		return func() {}
 	}

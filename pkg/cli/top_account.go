@@ -169,7 +169,6 @@ func (o *topAccountOptions) run(ctx context.Context, columns []string, q topQuer
 	q.want.Namespace = q.of.Namespace
 	table := q.table
 	q.table = func(s *snapshot.Snapshot, of top.Options) (report.Top, error) {
-		defer collectGarbageAt(20)() // all pods are in memory at once, and summing them leaves little garbage
 		o.karpenter.noteOverriddenPrices(o.ErrOut, s)
 		result, err := table(s, of)
 		result.Next = o.addressNext(result.Next)

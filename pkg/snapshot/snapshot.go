@@ -79,7 +79,8 @@ type Snapshot struct {
 	rawIndexes map[string]func() *rawIndex // by resource; guarded by mu
 	masked     *sync.Map                   // the results of readMasked, by path
 
-	folded []foldedPod // all pods, if some are replicas
+	folded   []foldedPod // all pods, if some are replicas
+	unfolded *Snapshot   // the snapshot without those replicas
 
 	edited map[string][]byte // lists that an overlay has changed, by resource
 	added  map[string][]byte // files that replace those of the tree, by path

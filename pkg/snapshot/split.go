@@ -73,7 +73,17 @@ func (s *Snapshot) WithReplicas(replicas []Replica) *Snapshot {
 			folded = append(folded, foldedPod{stored, &replicas[i]})
 		}
 	}
-	return s.withFoldedPods(folded)
+	whole := s.withFoldedPods(folded)
+	whole.unfolded = s
+	return whole
+}
+
+// WithoutReplicas returns the snapshot that [Snapshot.WithReplicas] was called on, for a caller that needs only one pod of each kind.
+func (s *Snapshot) WithoutReplicas() *Snapshot {
+	if s.unfolded == nil || s.edited != nil {
+		return s
+	}
+	return s.unfolded
 }
 
 // SplitByNode yields parts of the snapshot, each with the pods of some nodes and with all other data. Each node's pods are in one part.

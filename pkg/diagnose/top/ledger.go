@@ -14,39 +14,51 @@ import (
 
 const podsFile = "cluster/pods.json"
 
-// ledger has the pods of a snapshot with their requests and usage. The tables of pools, workloads and namespaces group them.
+// ledger reads the pods of a snapshot with their requests and usage. The tables of pools, workloads and namespaces group them.
 type ledger struct {
-	snap     *snapshot.Snapshot
-	overview *scaledown.Overview
-	// pods have a node, and unscheduled pods wait for one.
-	pods, unscheduled []capacity.Pod
-	gaps              gap.Log
+	// all has every pod. snap has only one of each group of replicas, and serves all other reads.
+	all, snap *snapshot.Snapshot
+	overview  *scaledown.Overview
+	usage     capacity.Usage
+	// bound counts the selected pods that have a node, and unscheduled are those that wait for one. addPods sets both.
+	bound       int
+	unscheduled []capacity.Pod
+	gaps        gap.Log
 }
 
-func readLedger(s *snapshot.Snapshot, o Options, selects func(*corev1.Pod) bool) (*ledger, error) {
-	sample := capacity.SampleOf(s) // first, so that its JSON is gone before the pods take their memory
-	objects, err := s.Pods()
-	if err != nil {
+func readLedger(s *snapshot.Snapshot, o Options) (*ledger, error) {
+	stored := s.WithoutReplicas()
+	if _, err := stored.Pods(); err != nil {
 		return nil, facts.NoPodsError{Err: err}
 	}
+	sample := capacity.SampleOf(stored)
 	now, _ := s.Now()
-	l := &ledger{snap: s, overview: scaledown.NewOverview(s, now, o.Shrink)}
-	for _, pod := range capacity.Weigh(capacity.Pointers(objects), sample.Usage) {
-		if !selects(pod.Pod) {
-			continue
-		}
-		if pod.Spec.NodeName != "" {
-			l.pods = append(l.pods, pod)
-		} else if pod.DeletionTimestamp == nil && !s.IsManifest(pod.Pod) {
-			l.unscheduled = append(l.unscheduled, pod)
-		}
-	}
+	l := &ledger{all: s, snap: stored, overview: scaledown.NewOverview(stored, now, o.Shrink), usage: sample.Usage}
 	if len(sample.Usage) == 0 {
 		const costs = "usage is unknown"
 		l.gaps.AddError(facts.PodMetricsFile, sample.Err, costs, "list "+kubeletstats.PodMetrics)
 		l.gaps.AddText(facts.PodMetricsFile, "no sample from the Metrics API or a kubelet", costs, "install metrics-server")
 	}
 	return l, nil
+}
+
+// addPods passes each selected pod that has a node to add, which must not keep it. A large cluster's pods are never in memory
+// all at once.
+func (l *ledger) addPods(selects func(*corev1.Pod) bool, add func(capacity.Pod)) {
+	for part := range l.all.SplitByNode() {
+		objects, _ := part.Pods() // readLedger has reported the error
+		for _, pod := range capacity.Weigh(capacity.Pointers(objects), l.usage) {
+			switch {
+			case !selects(pod.Pod):
+				continue
+			case pod.Spec.NodeName != "":
+				l.bound++
+				add(pod)
+			case pod.DeletionTimestamp == nil && !l.snap.IsManifest(pod.Pod):
+				l.unscheduled = append(l.unscheduled, pod)
+			}
+		}
+	}
 }
 
 // notePartialPods records that pods or their requests may be missing.

@@ -42,6 +42,10 @@ func TestTableOfPartsEqualsThatOfTheWhole(t *testing.T) {
 	if parts := slices.Collect(live.SplitByNode()); len(parts) < 2 {
 		t.Fatalf("got %d parts, want several", len(parts))
 	}
+	got, gotErr := Workloads(live, Options{})
+	if want, wantErr := Workloads(whole, Options{}); gotErr != nil || wantErr != nil || len(want.Workloads) == 0 || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %d workloads and the error %v; want %d and %v", len(got.Workloads), gotErr, len(want.Workloads), wantErr)
+	}
 	for _, options := range []Options{{}, {Namespace: "team-3", SortBy: "name"}, {Names: []string{"pod-2499", "pod-3"}}} {
 		got, gotErr := Pods(live, options)
 		want, wantErr := Pods(whole, options)

@@ -48,7 +48,7 @@ func NodePools(s *snapshot.Snapshot, o Options) (report.Top, error) {
 	if _, err := s.Nodes(); err != nil {
 		return report.Top{}, fmt.Errorf("the input has no readable nodes (%s); top workloads needs only pods", snapshot.Reason(err))
 	}
-	l, err := readLedger(s, o, func(*corev1.Pod) bool { return true })
+	l, err := readLedger(s, o)
 	if err != nil {
 		return report.Top{}, err
 	}
@@ -119,12 +119,12 @@ func (l *ledger) sumPodsOn(pools map[string][]*corev1.Node) (byNode map[string]*
 			byNode[node.Name] = &capacity.Sum{}
 		}
 	}
-	for _, pod := range l.pods {
+	l.addPods(func(*corev1.Pod) bool { return true }, func(pod capacity.Pod) {
 		if sum := byNode[pod.Spec.NodeName]; sum != nil {
 			sum.Add(pod)
 			sumFor(byWorkload, workload.SubjectOf(&pod.ObjectMeta)).Add(pod)
 		}
-	}
+	})
 	return byNode, byWorkload
 }
 
@@ -177,7 +177,7 @@ func (l *ledger) addPodsOfNoPool(account *report.Account) {
 		own.Unscheduled = totals.Requested
 		account.Resources[name] = own
 	}
-	if elsewhere := len(l.pods) - account.Pods; elsewhere > 0 {
+	if elsewhere := l.bound - account.Pods; elsewhere > 0 {
 		l.gaps.AddText("cluster/nodes.json", "no Node with a capacity was read for them", "the account leaves out "+check.Plural(elsewhere, "pod"), "list nodes")
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/capacity"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/podscope"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -71,17 +72,22 @@ func Namespaces(s *snapshot.Snapshot, o Options) (report.Top, error) {
 
 // ownerRows groups the selected pods by their owner. It sets the order and the gaps of top. noun is for the error about a missing name.
 func ownerRows(top *report.Top, s *snapshot.Snapshot, o Options, noun string, ownerOf func(*corev1.Pod) workload.Subject) ([]report.TopOwner, error) {
-	l, err := readLedger(s, o, o.selects)
+	l, err := readLedger(s, o)
 	if err != nil {
 		return nil, err
 	}
 	sums := map[workload.Subject]*capacity.Sum{}
-	podsOf := map[*capacity.Sum][]*corev1.Pod{}
-	for _, pod := range l.pods {
+	kept := map[*capacity.Sum]*scaledown.KeptTally{}
+	mayBeAutoscaled := false
+	l.addPods(o.selects, func(pod capacity.Pod) {
 		sum := sumFor(sums, ownerOf(pod.Pod))
 		sum.Add(pod)
-		podsOf[sum] = append(podsOf[sum], pod.Pod)
-	}
+		if kept[sum] == nil {
+			kept[sum] = &scaledown.KeptTally{}
+		}
+		kept[sum].Add(l.overview, pod.Pod)
+		mayBeAutoscaled = mayBeAutoscaled || l.overview.MayBeAutoscaled(pod.Spec.NodeName)
+	})
 	for _, pod := range l.unscheduled {
 		sumFor(sums, ownerOf(pod.Pod)).UnscheduledPods++
 	}
@@ -98,13 +104,13 @@ func ownerRows(top *report.Top, s *snapshot.Snapshot, o Options, noun string, ow
 		sum := sums[owner]
 		row := report.TopOwner{Kind: owner.Kind, Namespace: owner.Namespace, Name: owner.Name, PodCounts: sum.PodCounts, Resources: sum.Resources()}
 		row.AtLeast = row.AtLeast || !hasAllPods
-		row.Blocks = l.overview.KeptBy(podsOf[sum], hasAllPods)
+		row.Blocks = kept[sum].Nodes(hasAllPods)
 		rows = append(rows, row)
 	}
 	if !hasAllPods || slices.ContainsFunc(rows, func(row report.TopOwner) bool { return row.AtLeast }) {
 		l.notePartialPods()
 	}
-	if slices.ContainsFunc(l.pods, func(pod capacity.Pod) bool { return l.overview.MayBeAutoscaled(pod.Spec.NodeName) }) {
+	if mayBeAutoscaled {
 		_, err := s.PodDisruptionBudgets()
 		l.gaps.AddError("cluster/poddisruptionbudgets.json", err, "nodes that a PDB blocks are unknown", "list poddisruptionbudgets")
 	}

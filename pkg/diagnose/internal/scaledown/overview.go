@@ -79,26 +79,39 @@ func (o *Overview) OverriddenPrices() (nodes int) {
 
 // KeptBy returns the nodes that the pods keep, or nil. hasAllPods is false if their owner may have more pods.
 func (o *Overview) KeptBy(pods []*corev1.Pod, hasAllPods bool) *report.KeptNodes {
-	kept := report.KeptNodes{Confirmed: true, AtLeast: !hasAllPods}
-	var nodes []string
+	var owner KeptTally
 	for _, pod := range pods {
-		if pod.Spec.NodeName == "" || !facts.IsActivePod(pod) {
-			continue
-		}
-		codes, confirmed := o.protectionsOf(pod)
-		if len(codes) > 0 {
-			nodes = append(nodes, pod.Spec.NodeName)
-			kept.Codes = append(kept.Codes, codes...)
-			kept.Confirmed = kept.Confirmed && confirmed
-		}
+		owner.Add(o, pod)
 	}
-	if len(nodes) == 0 {
+	return owner.Nodes(hasAllPods)
+}
+
+// KeptTally collects the nodes that the pods of one owner keep.
+type KeptTally struct {
+	nodes       []string
+	codes       []report.Code
+	unconfirmed bool
+}
+
+// Add records what keeps a pod on its node, if anything does.
+func (k *KeptTally) Add(o *Overview, pod *corev1.Pod) {
+	if pod.Spec.NodeName == "" || !facts.IsActivePod(pod) {
+		return
+	}
+	if codes, confirmed := o.protectionsOf(pod); len(codes) > 0 {
+		k.nodes = append(k.nodes, pod.Spec.NodeName)
+		k.codes = append(k.codes, codes...)
+		k.unconfirmed = k.unconfirmed || !confirmed
+	}
+}
+
+// Nodes returns the result, or nil if no node is kept. k may be nil.
+func (k *KeptTally) Nodes(hasAllPods bool) *report.KeptNodes {
+	if k == nil || len(k.nodes) == 0 {
 		return nil
 	}
-	kept.Example = slices.Min(nodes)
-	kept.Nodes = len(sortedUnique(nodes))
-	slices.Sort(kept.Codes)
-	kept.Codes = slices.Compact(kept.Codes)
+	kept := report.KeptNodes{Confirmed: !k.unconfirmed, AtLeast: !hasAllPods, Example: slices.Min(k.nodes), Nodes: len(sortedUnique(k.nodes))}
+	kept.Codes = slices.Compact(slices.Sorted(slices.Values(k.codes)))
 	for _, code := range kept.Codes {
 		kept.By = append(kept.By, shortNameFor(code))
 	}
