@@ -135,6 +135,9 @@ func measure(nodes, pods, runs int) error {
 	if err != nil {
 		return err
 	}
+	if err := dropFromPageCache(plugin); err != nil {
+		return err
+	}
 	fmt.Printf("%d nodes, %d pods, ready after %.0f s\n", nodes, nodes*pods, time.Since(begin).Seconds())
 	self, err := os.Executable()
 	if err != nil {
