@@ -16,6 +16,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/capacity"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -82,8 +83,10 @@ func (u *usage) demands(nodes []*disruption.Node) (out demands) {
 	var allocatable amounts
 	for _, n := range nodes {
 		allocatable.add(amountsOf(n.Node.Status.Allocatable))
-		for _, weighed := range capacity.Weigh(n.Pods, nil) {
-			pod := weighed.Pod
+		for _, pod := range n.Pods {
+			if !facts.IsActivePod(pod) {
+				continue
+			}
 			object := change.Pod(pod.Namespace, pod.Name)
 			if ref, owned := workload.Of(&pod.ObjectMeta); owned {
 				object = facts.ObjectRefOf(ref)
@@ -93,7 +96,7 @@ func (u *usage) demands(nodes []*disruption.Node) (out demands) {
 				d = &demand{object: object, peaks: u.peaks(pod)}
 				byObject[object] = d
 			}
-			requested := amounts{float64(weighed.Request(corev1.ResourceCPU)) / 1000, float64(weighed.Request(corev1.ResourceMemory))}
+			requested := amountsOf(podfit.Requests(pod))
 			out.requested.add(requested)
 			d.nodes = append(d.nodes, n)
 			if !d.addMeasuredPod(u, pod, requested) {

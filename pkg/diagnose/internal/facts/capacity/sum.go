@@ -49,9 +49,6 @@ func Pointers(pods []corev1.Pod) []*corev1.Pod {
 	return pointers
 }
 
-// Request returns the pod's request for a resource, in millicores for CPU.
-func (p Pod) Request(name corev1.ResourceName) int64 { return p.demand.Request(name) }
-
 // Sum adds up pods. Its zero value is empty.
 type Sum struct {
 	report.PodCounts
