@@ -88,7 +88,7 @@ func TestPast(t *testing.T) {
 		{
 			name: "page cache up to the limit, and a program that ends with 1", since: 12 * time.Hour,
 			world: truth.World{Pods: []truth.Pod{web(512*mebi, 0, truth.Life{Start: ago(60), End: ago(4), Reason: "Error", ExitCode: 1, Anon: truth.Held(50 * mebi), Cache: truth.Held(462 * mebi)}, steady(4))}},
-			code:  report.ContainerRestarted, says: []string{"terminated once since", "exit code 1"}, silent: []report.Code{report.ContainerMemoryLimitOOM, report.OOMCauseUnproven},
+			code:  report.ContainerRestarted, says: []string{"terminated once since", "exit code 1", "Field:reason Value:Error"}, silent: []report.Code{report.ContainerMemoryLimitOOM, report.OOMCauseUnproven},
 		},
 		{
 			name: "a leak", since: 24 * time.Hour,

@@ -84,6 +84,8 @@ func allocatorsFamily() bundletest.Family {
 			{Name: "a claim that was never allocated", On: observed("0-7", "0-7"), Edit: bundletest.InOrder(claiming(), pending, func(b *bundletest.Bundle) {
 				b.Files["cluster/deviceclasses.json"] = `{"kind":"List","items":[]}`
 			}), Loose: true, Want: []string{"sandbox-not-created@ proven"}, Text: []string{"DeviceClass class"}},
+			{Name: "a pending pod whose claim is allocated", On: observed("4-5", "0-3,6-7"), Edit: bundletest.InOrder(cpus, pending),
+				Loose: true, Not: []string{"sandbox-not-created@ proven"}},
 		},
 	}
 }
