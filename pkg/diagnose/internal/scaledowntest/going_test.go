@@ -346,7 +346,8 @@ func TestRepairIgnoresBudget(t *testing.T) {
 		}), on)},
 		{name: "the gate is off", world: gated(edited(sick(corev1.NodeReady, "False", time.Minute)), "NodeRepair=false")},
 		{name: "the gate is not named", world: gated(edited(sick(corev1.NodeReady, "False", time.Minute)), "SpotToSpotConsolidation=true")},
-		{name: "nobody knows the gate", world: edited(sick(corev1.NodeReady, "False", time.Minute)), want: []string{possible}, has: details{Values: []string{"NodeRepair"}}, gap: "FEATURE_GATES"},
+		{name: "nobody knows the gate", world: edited(sick(corev1.NodeReady, "False", time.Minute)), want: []string{possible}, has: details{Values: []string{"NodeRepair"}}, gap: "FEATURE_GATES",
+			wording: bundletest.InSummary | bundletest.InFigures},
 		{name: "another provider", world: gated(edited(sick(corev1.NodeReady, "False", time.Minute), func(n *corev1.Node, c *karpenter.NodeClaim) {
 			n.Spec.ProviderID, c.Status.ProviderID = "kwok://x", "kwok://x"
 		}), on)},
