@@ -27,6 +27,12 @@ func TestMovedPodsThatAreNotReady(t *testing.T) {
 		pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
 		pod.Status.ContainerStatuses[0].State.Running = &corev1.ContainerStateRunning{StartedAt: metav1.NewTime(now)}
 	}
+	runningFor := func(age time.Duration) func(*corev1.Pod) {
+		return func(pod *corev1.Pod) {
+			betweenCrashes(pod)
+			pod.Status.ContainerStatuses[0].State.Running.StartedAt = metav1.NewTime(now.Add(-age))
+		}
+	}
 	justUnready := func(pod *corev1.Pod) {
 		pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionFalse, LastTransitionTime: metav1.NewTime(now)}}
 	}
@@ -39,13 +45,15 @@ func TestMovedPodsThatAreNotReady(t *testing.T) {
 		before, now *world
 		want        report.Reason
 	}{
-		"within a rollout's time":   {healthy, moved(crashing(minutes(9))), nodewatch.PodsNotReady},
-		"beyond it":                 {healthy, moved(crashing(minutes(11))), nodewatch.PodsFailing},
-		"without a restart":         {healthy, moved(startingFor(minutes(11), corev1.PodRunning)), nodewatch.PodsFailing},
-		"Ready between two crashes": {healthy, moved(crashing(minutes(11)), betweenCrashes), nodewatch.PodsFailing},
-		"a probe has just failed":   {healthy, moved(startingFor(minutes(11), corev1.PodRunning), justUnready), nodewatch.PodsNotReady},
-		"as many as before":         {oneCrashed, moved(crashing(minutes(11))), nodewatch.NodesWent},
-		"more than before":          {oneCrashed, moved(crashing(minutes(11))).pod("n2", "web-next", crashing(minutes(11))), nodewatch.PodsFailing},
+		"within a rollout's time":    {healthy, moved(crashing(minutes(9))), nodewatch.PodsNotReady},
+		"beyond it":                  {healthy, moved(crashing(minutes(11))), nodewatch.PodsFailing},
+		"without a restart":          {healthy, moved(startingFor(minutes(11), corev1.PodRunning)), nodewatch.PodsFailing},
+		"Ready between two crashes":  {healthy, moved(crashing(minutes(11)), betweenCrashes), nodewatch.PodsFailing},
+		"within a cycle of its loop": {healthy, moved(crashing(minutes(14)), runningFor(minutes(2))), nodewatch.PodsFailing},
+		"it crashed only at first":   {healthy, moved(crashing(minutes(11)), runningFor(minutes(5))), nodewatch.NodesWent},
+		"a probe has just failed":    {healthy, moved(startingFor(minutes(11), corev1.PodRunning), justUnready), nodewatch.PodsNotReady},
+		"as many as before":          {oneCrashed, moved(crashing(minutes(11))), nodewatch.NodesWent},
+		"more than before":           {oneCrashed, moved(crashing(minutes(11))).pod("n2", "web-next", crashing(minutes(11))), nodewatch.PodsFailing},
 	} {
 		o := diagnose.NodeWatchOptions{Of: watchedSubject("nodepool/a"), Target: "nodes=2"}
 		if got := verdictAfter(t, o, c.before.read(t, now.Add(-minutes(15))).Cluster, c.now.read(t).Cluster).Reason; got != c.want {

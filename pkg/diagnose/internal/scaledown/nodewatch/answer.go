@@ -82,11 +82,11 @@ func (v Verdict) finding() check.Finding {
 	case report.StateFixed:
 		code = report.NothingHappened
 	case report.StateWorse:
-		code = codeOfDownPod(v.waitingPods[0])
+		code = v.codeOfHarm()
 	case report.StateFailing:
 		code = report.HighTurnover
 	}
-	if v.Reason == NodesWent && v.leftDuringWatch() > 0 && len(v.untracedPods) == 0 { // the watch saw which pods had to move
+	if v.Reason == NodesWent && v.leftDuringWatch() > 0 && len(v.untracedPods)+len(v.untracedWorkloads) == 0 { // the watch saw which pods had to move
 		confidence = report.Proven
 	}
 	evidence := report.Evidence{Source: "api:nodes", Field: "nodes of " + v.Subject, Value: fmt.Sprint(len(v.nodes)), At: metav1.NewTime(v.cluster.At)}
@@ -98,7 +98,11 @@ func (v Verdict) finding() check.Finding {
 	return f
 }
 
-func codeOfDownPod(pod *corev1.Pod) report.Code {
+func (v Verdict) codeOfHarm() report.Code {
+	if v.Reason == PodsRejected {
+		return report.PodNotCreated
+	}
+	pod := v.waitingPods[0]
 	switch {
 	case pod.Spec.NodeName == "":
 		return report.PodUnschedulable
@@ -154,6 +158,8 @@ func (v Verdict) headline() string {
 		return check.Plural(pods, "pod") + " that moved " + check.Verb(pods, "is", "are") + " not Ready"
 	case PodsMissing:
 		return check.SubjectText(v.shortWorkloads[0]) + " has not recreated all of its pods"
+	case PodsRejected:
+		return "the API server rejects the new pods of " + check.SubjectText(v.rejectedWorkloads[0])
 	case PodsChanging:
 		return "pods or nodes are still starting or stopping"
 	}
@@ -232,6 +238,10 @@ func (v Verdict) nextStep() check.Remedy {
 		pod := v.untracedPods[0]
 		return check.Next("Nothing shows whether that pod moved. See why it is not Ready:", change.ExplainPod(pod.Namespace, pod.Name))
 	}
+	if v.State() == report.StateFixed && len(v.untracedWorkloads) > 0 {
+		short := v.untracedWorkloads[0]
+		return check.Next("Nothing shows whether "+check.SubjectText(short)+" moved. See why it lacks pods:", explainWorkload(short))
+	}
 	switch v.Reason {
 	case StayedQuiet:
 		return check.NoChange("The turnover has stopped, if the load was as usual in that time.")
@@ -250,9 +260,9 @@ func (v Verdict) nextStep() check.Remedy {
 	case PodsPending, PodsFailing, PodsNotReady:
 		pod := v.waitingPods[0]
 		return check.Next("See why the pod does not start:", change.ExplainPod(pod.Namespace, pod.Name))
-	case PodsMissing:
-		short := v.shortWorkloads[0]
-		return check.Next("See why the pods are not created:", change.Plugin("explain", strings.ToLower(short.Kind)+"/"+short.Name).Flags("-n", short.Namespace))
+	case PodsMissing, PodsRejected:
+		short := slices.Concat(v.rejectedWorkloads, v.shortWorkloads)[0]
+		return check.Next("See why the pods are not created:", explainWorkload(short))
 	case NotDueYet:
 		return check.Next("A timer or a budget window outlasts the watch. Run this after "+v.cluster.Clock(v.due)+":", again)
 	}
@@ -261,6 +271,10 @@ func (v Verdict) nextStep() check.Remedy {
 		return check.Next("See what may keep the nodes:", change.Plugin("explain", v.resource(), v.about.Name))
 	}
 	return check.Next("Verify again:", again)
+}
+
+func explainWorkload(owner report.Subject) change.Steps {
+	return change.Plugin("explain", strings.ToLower(owner.Kind)+"/"+owner.Name).Flags("-n", owner.Namespace)
 }
 
 // Progress returns a progress line for the waiting user, and the time since the start. phase changes only when something happens.

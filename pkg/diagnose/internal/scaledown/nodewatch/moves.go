@@ -6,8 +6,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/utils/ptr"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/removals"
@@ -90,25 +88,74 @@ func poolsOfRemovedNodes(c *scaledown.Cluster) map[string]string {
 	return pools
 }
 
-// movedSince returns the workloads whose pods had to leave a node of the subject, each with the earliest time of that.
-func (w *Watch) movedSince(departures []report.Departure) map[report.Subject]time.Time {
-	since := map[report.Subject]time.Time{}
+// move is the period in which the pods of a workload had to leave the subject's nodes.
+type move struct {
+	from, until time.Time
+	// evictions counts the pods that events name.
+	evictions int
+}
+
+// endedBefore reports whether a controller had time to replace the last pod before a moment.
+func (m move) endedBefore(moment time.Time) bool { return moment.Sub(m.until) > passing.PodStop }
+
+// wasCompleteBefore reports whether each evicted pod has a replacement that is up, and the pods that are down came later, as in a scale-up.
+func (m move) wasCompleteBefore(up, down []*corev1.Pod) bool {
+	return len(up) >= m.evictions && m.countCreatedDuring(down) == 0
+}
+
+// countReplacements returns how many of a workload's new pods stand for pods that moved.
+func (m move) countReplacements(pods []*corev1.Pod) int {
+	return min(len(pods), max(m.evictions, m.countCreatedDuring(pods)))
+}
+
+func (m move) countCreatedDuring(pods []*corev1.Pod) (count int) {
+	for _, pod := range pods {
+		if !m.endedBefore(pod.CreationTimestamp.Time) {
+			count++
+		}
+	}
+	return count
+}
+
+// moves returns the workloads whose pods had to leave a node of the subject.
+func (w *Watch) moves(departures []report.Departure) map[report.Subject]move {
+	moves := map[report.Subject]move{}
 	for name, residents := range w.Residents {
 		if !w.hasLeft(name) {
 			continue
 		}
 		for _, owner := range residents {
-			since[owner] = w.Started
+			moves[owner] = move{from: w.Started, until: w.cluster.At}
 		}
 	}
+	// Events get lost, so any node that left may have had a pod of any workload.
+	lastDeparture := w.lastDeparture(departures)
 	for _, eviction := range w.removals.PodRemovals() {
-		known, seen := since[eviction.Workload]
-		isEarliest := !seen || eviction.At.Time.Before(known)
-		if isEarliest && eviction.Work != trace.Daemon && !w.wasNeverReady(eviction) && w.isFromSubject(eviction, departures) {
-			since[eviction.Workload] = eviction.At.Time
+		if eviction.Work == trace.Daemon || w.wasNeverReady(eviction) || !w.isFromSubject(eviction, departures) {
+			continue
+		}
+		known, seen := moves[eviction.Workload]
+		if !seen || eviction.At.Time.Before(known.from) {
+			known.from = eviction.At.Time
+		}
+		known.until = slices.MaxFunc([]time.Time{known.until, eviction.At.Time, lastDeparture}, time.Time.Compare)
+		known.evictions++
+		moves[eviction.Workload] = known
+	}
+	return moves
+}
+
+// lastDeparture returns when the last node left, or the present time while one is leaving.
+func (w *Watch) lastDeparture(departures []report.Departure) (last time.Time) {
+	for _, departure := range departures {
+		if departure.Stage != report.StageLeft {
+			return w.cluster.At
+		}
+		if departure.At.After(last) {
+			last = departure.At.Time
 		}
 	}
-	return since
+	return last
 }
 
 // wasNeverReady reports whether the watch saw an evicted pod's node for a while, and no Ready pod of its workload on any node.
@@ -163,27 +210,6 @@ func (w *Watch) mayHaveDrained(eviction removals.Record, departures []report.Dep
 		afterLongDrain := !w.isNode() && eviction.At.After(departure.At.Time)
 		return afterLongDrain || passing.Within(passing.Drain, departure.At.Time, eviction.At.Time)
 	})
-}
-
-// shortWorkloads returns those of the moved workloads whose controller counts fewer pods than it wants, as when admission rejects them.
-func (w *Watch) shortWorkloads(moved map[report.Subject]time.Time) (short []report.Subject) {
-	add := func(kind workload.Kind, meta *metav1.ObjectMeta, wanted *int32, existing int32) {
-		subject := report.Subject{Kind: kind.Kind, Namespace: meta.Namespace, Name: meta.Name}
-		if _, hasMoved := moved[subject]; hasMoved && existing < ptr.Deref(wanted, 0) {
-			short = append(short, subject)
-		}
-	}
-	deployments, _ := w.cluster.Snap.Deployments()
-	for i := range deployments {
-		deployment := &deployments[i]
-		add(workload.Deployment, &deployment.ObjectMeta, deployment.Spec.Replicas, deployment.Status.Replicas)
-	}
-	sets, _ := w.cluster.Snap.StatefulSets()
-	for i := range sets {
-		set := &sets[i]
-		add(workload.StatefulSet, &set.ObjectMeta, set.Spec.Replicas, set.Status.Replicas)
-	}
-	return short
 }
 
 // isChanging reports whether a node of the subject is starting, or pods of its workloads are being replaced. A blocker may then

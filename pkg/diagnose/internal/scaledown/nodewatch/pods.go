@@ -19,6 +19,9 @@ import (
 // eventDelay is how much older a replacement can be than the event of the eviction.
 const eventDelay = 5 * time.Second
 
+// loopRestarts is the number of restarts that makes a crash loop.
+const loopRestarts = 3
+
 // podOutcome is what became of the pods that concern a watch. The lists begin with the oldest pod.
 type podOutcome struct {
 	// readyPods counts the pods that moved and are Ready. waitingPods moved, and are not.
@@ -44,14 +47,22 @@ func (w *Watch) indexPods() {
 func (w *Watch) isUp(pod *corev1.Pod) bool {
 	return isReady(pod) && !slices.ContainsFunc(pod.Status.ContainerStatuses, func(status corev1.ContainerStatus) bool {
 		running := status.State.Running
-		return status.RestartCount > 0 && running != nil && passing.Within(passing.Probes, running.StartedAt.Time, w.cluster.At)
+		return status.RestartCount > 0 && running != nil && passing.Within(stableAfter(pod, status), running.StartedAt.Time, w.cluster.At)
 	})
 }
 
+// stableAfter returns how long a restarted, running container has to run. In a crash loop, that is two of its average cycles.
+func stableAfter(pod *corev1.Pod, status corev1.ContainerStatus) time.Duration {
+	cycle := status.State.Running.StartedAt.Sub(pod.CreationTimestamp.Time) / time.Duration(status.RestartCount)
+	if status.RestartCount < loopRestarts || cycle > passing.Rollout {
+		return passing.Probes
+	}
+	return max(passing.Probes, 2*cycle)
+}
+
 func keepsCrashing(pod *corev1.Pod) bool {
-	const several = 3
 	return slices.ContainsFunc(slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses), func(status corev1.ContainerStatus) bool {
-		return status.RestartCount >= several
+		return status.RestartCount >= loopRestarts
 	})
 }
 
@@ -73,7 +84,7 @@ func (w *Watch) isFailing(pod *corev1.Pod) bool {
 // recordUnready records the pods on the subject's nodes that fail at the start of the watch, and have not moved.
 func (w *Watch) recordUnready() {
 	w.Unready = map[string][]report.Subject{}
-	outcome := w.judgePods(w.movedSince(w.departures()))
+	outcome := w.judgePods(w.moves(w.departures()))
 	for _, pod := range slices.Concat(outcome.failedBefore, outcome.untracedPods) {
 		node := pod.Spec.NodeName
 		if _, watched := w.Residents[node]; watched {
@@ -82,8 +93,8 @@ func (w *Watch) recordUnready() {
 	}
 }
 
-// judgePods sorts the pods by whether they moved and run. moved has the time from which the pods of each workload are replacements.
-func (w *Watch) judgePods(moved map[report.Subject]time.Time) (out podOutcome) {
+// judgePods sorts the pods by whether they moved and run.
+func (w *Watch) judgePods(moved map[report.Subject]move) (out podOutcome) {
 	excused := map[report.Subject]int{}
 	for node, owners := range w.Unready {
 		for _, owner := range owners {
@@ -99,8 +110,8 @@ func (w *Watch) judgePods(moved map[report.Subject]time.Time) (out podOutcome) {
 		neverReady[eviction.Workload] = neverReady[eviction.Workload] || w.wasNeverReady(eviction)
 	}
 	for owner, pods := range w.pods {
-		if from, hasMoved := moved[owner]; hasMoved {
-			w.judgeMovedWorkload(&out, pods, from, excused[owner])
+		if move, hasMoved := moved[owner]; hasMoved {
+			w.judgeMovedWorkload(&out, pods, move, excused[owner])
 			continue
 		}
 		failing := slices.DeleteFunc(slices.Clone(pods), func(pod *corev1.Pod) bool { return !w.isFailing(pod) || !w.mayConcern(pod, evicted[owner]) })
@@ -127,12 +138,12 @@ func (w *Watch) mayConcern(pod *corev1.Pod, evicted bool) bool {
 	return evicted && (w.pool.Nodes == 0 || !scaledown.HasPlaceFor(w.cluster.Cluster, pod))
 }
 
-// judgeMovedWorkload adds the pods of a workload that had to move from a time on. excused of the old pods were failing already.
-func (w *Watch) judgeMovedWorkload(out *podOutcome, pods []*corev1.Pod, from time.Time, excused int) {
+// judgeMovedWorkload adds the pods of a workload that had to move. excused of the old pods were failing already.
+func (w *Watch) judgeMovedWorkload(out *podOutcome, pods []*corev1.Pod, move move, excused int) {
 	var stayed, up, down []*corev1.Pod
 	for _, pod := range pods {
 		switch {
-		case pod.CreationTimestamp.Add(eventDelay).Before(from):
+		case pod.CreationTimestamp.Add(eventDelay).Before(move.from):
 			stayed = append(stayed, pod)
 		case w.isUp(pod):
 			up = append(up, pod)
@@ -140,16 +151,16 @@ func (w *Watch) judgeMovedWorkload(out *podOutcome, pods []*corev1.Pod, from tim
 			down = append(down, pod)
 		}
 	}
-	out.readyPods += len(up)
-	if isLaterRollout(up, down) {
+	out.readyPods += move.countReplacements(up)
+	if isLaterRollout(up, down) || move.wasCompleteBefore(up, down) {
 		stayed = append(stayed, down...)
 		down = nil
 	}
 	// A watch that starts after the move has only the replicas that stayed to go by.
 	mayHaveWorked := func(pod *corev1.Pod) bool {
-		return isReady(pod) || pod.Spec.NodeName == "" || !unreadySince(pod).Before(from)
+		return isReady(pod) || pod.Spec.NodeName == "" || !unreadySince(pod).Before(move.from)
 	}
-	allFailed := from.Before(w.Started) && len(stayed) > 0 && len(stayed)+len(down) == len(pods) && !slices.ContainsFunc(stayed, mayHaveWorked)
+	allFailed := move.from.Before(w.Started) && len(stayed) > 0 && len(stayed)+len(down) == len(pods) && !slices.ContainsFunc(stayed, mayHaveWorked)
 	for _, pod := range down {
 		// However it failed before, the old pod had a node.
 		if isAsBefore := allFailed || len(down) <= excused; isAsBefore && pod.Spec.NodeName != "" {

@@ -22,8 +22,9 @@ const (
 	StillKept     report.Reason = "StillKept"
 	StillChurning report.Reason = "StillChurning"
 
-	PodsPending report.Reason = "PodsPending"
-	PodsFailing report.Reason = "PodsFailing"
+	PodsPending  report.Reason = "PodsPending"
+	PodsFailing  report.Reason = "PodsFailing"
+	PodsRejected report.Reason = "PodsRejected"
 
 	NotDueYet    report.Reason = "NotDueYet"
 	NotQuietYet  report.Reason = "NotQuietYet"
@@ -43,8 +44,7 @@ type Verdict struct {
 	// left counts the nodes that are known to have gone.
 	left int
 	podOutcome
-	// shortWorkloads had pods that moved, and have not created all replacements.
-	shortWorkloads []report.Subject
+	missingPods
 }
 
 // State returns the state of the answer.
@@ -54,7 +54,7 @@ func (v Verdict) State() string {
 		return report.StateFixed
 	case StillKept, StillChurning:
 		return report.StateFailing
-	case PodsPending, PodsFailing:
+	case PodsPending, PodsFailing, PodsRejected:
 		return report.StateWorse
 	}
 	return report.StateTooEarly
@@ -64,9 +64,9 @@ func (v Verdict) State() string {
 func (w *Watch) Judge() Verdict {
 	v := Verdict{Watch: w}
 	departures := w.departures()
-	moved := w.movedSince(departures)
+	moved := w.moves(departures)
 	v.podOutcome = w.judgePods(moved)
-	v.shortWorkloads = w.shortWorkloads(moved)
+	v.missingPods = w.findMissingPods(moved)
 	gone := slices.DeleteFunc(departures, func(departure report.Departure) bool { return departure.Stage != report.StageLeft })
 	v.left = max(w.leftDuringWatch(), len(gone))
 	if overdue := w.overduePods(v.waitingPods); len(overdue) > 0 {
@@ -75,6 +75,10 @@ func (w *Watch) Judge() Verdict {
 			v.Reason = PodsFailing
 		}
 		v.waitingPods = overdue
+		return v
+	}
+	if len(v.rejectedWorkloads) > 0 {
+		v.Reason = PodsRejected
 		return v
 	}
 	v.Reason = NodesWent
