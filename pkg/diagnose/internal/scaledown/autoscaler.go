@@ -13,6 +13,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/rollout"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/internal/support"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -119,12 +120,9 @@ func (c *Cluster) autoscalerContainers() []Controller {
 	return out
 }
 
-// maxNodeGroupPairs bounds how many pairs of a node and a group are compared.
-const maxNodeGroupPairs = 1 << 22
-
 // TooManyTies reports whether there are too many nodes and node groups to match every node against every group.
 func (c *Cluster) TooManyTies(groups []autoscaler.Group) bool {
-	return len(groups)*len(c.Nodes) > maxNodeGroupPairs
+	return len(groups)*len(c.Nodes) > rollout.MaxNodeGroupPairs
 }
 
 // matchNodesToGroups assigns the nodes that Karpenter does not manage to Cluster Autoscaler's node groups, and stores the result in scaler.

@@ -3,13 +3,12 @@ package scaledown
 import (
 	"maps"
 	"slices"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/rollout"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
-	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 )
@@ -33,8 +32,7 @@ func ScopeOf(c *Cluster, pools ...string) Scope {
 			continue
 		}
 		scope.members[node.Node.Name] = true
-		scope.nodes = append(scope.nodes, &corev1.Node{ObjectMeta: node.Node.ObjectMeta,
-			Spec: corev1.NodeSpec{Taints: slices.DeleteFunc(slices.Clone(node.Node.Spec.Taints), isLifecycleTaint)}})
+		scope.nodes = append(scope.nodes, rollout.NewNodeLike(node.Node))
 	}
 	for _, name := range pools {
 		if pool := c.Karpenter.Pools[name]; pool != nil {
@@ -43,10 +41,6 @@ func ScopeOf(c *Cluster, pools ...string) Scope {
 	}
 	scope.emptyGroup = len(scope.nodes)+len(scope.templates) == 0
 	return scope
-}
-
-func isLifecycleTaint(taint corev1.Taint) bool {
-	return taint.Key == autoscaler.ToBeDeletedTaint || strings.HasPrefix(taint.Key, "node.kubernetes.io/") || strings.HasPrefix(taint.Key, "karpenter.sh/")
 }
 
 // MayRun reports whether a pod runs in the pools, or its selectors and tolerations allow that.

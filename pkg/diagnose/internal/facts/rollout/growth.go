@@ -116,8 +116,7 @@ func (g Growth) poolsFor(pod *corev1.Pod) (pools []*karpenter.NodePool) {
 			pools = append(pools, pool)
 		}
 	}
-	belowMaximum := slices.ContainsFunc(g.Groups, func(group autoscaler.Group) bool { return group.Max == 0 || group.Size() < group.Max })
-	if belowMaximum || (len(g.Groups) == 0 && g.groupsUnread) || g.hasUnreadPoolFor(pod) {
+	if g.hasGroupFor(pod) || (len(g.Groups) == 0 && g.groupsUnread) || g.hasUnreadPoolFor(pod) {
 		pools = append(pools, nil)
 	}
 	return pools
