@@ -12,40 +12,56 @@ import (
 // maxRelistedPods is the size of the largest scan that lists all pods again for a fix. A scan otherwise only counts them, to save memory.
 const maxRelistedPods = 5000
 
-// checkFixes returns the snapshot with what the first fix of each report needs for its check: the other nodes, and dry runs.
+// laterRead lists objects that only the check of some fixes needs.
+type laterRead struct {
+	progress string
+	isNeeded func(*report.Check) bool
+	add      func(context.Context, *collect.Client, *snapshot.Snapshot) (*snapshot.Snapshot, error)
+}
+
+var laterReads = []laterRead{
+	{"checking whether the fix fits another node", func(c *report.Check) bool { return c.NeedsAllNodes }, collect.WithAllNodes},
+	{"checking PodDisruptionBudgets", func(c *report.Check) bool { return c.NeedsAllPDBs }, collect.WithAllPDBs},
+}
+
+// checkFixes returns the snapshot with what the first fix of each report needs for its check: further lists, and dry runs.
 func (o *clusterOptions) checkFixes(ctx context.Context, client *collect.Client, s *snapshot.Snapshot) *snapshot.Snapshot {
 	if o.check.reports == nil {
 		return s
 	}
-	reports := o.check.reports(s)
-	if slices.ContainsFunc(reports, needsAllNodes) {
-		s = o.withAllNodes(ctx, client, s)
-		reports = o.check.reports(s)
+	// Each read can put another fix first, which may need another read.
+	pending := slices.Clone(laterReads)
+	for {
+		reports := o.check.reports(s)
+		i := slices.IndexFunc(pending, func(read laterRead) bool { return slices.ContainsFunc(reports, read.isNeededBy) })
+		if i < 0 {
+			return o.dryRunFixes(ctx, client, s, reports)
+		}
+		s = o.withLaterRead(ctx, client, s, pending[i])
+		pending = slices.Delete(pending, i, i+1)
 	}
-	return o.dryRunFixes(ctx, client, s, reports)
 }
 
-func needsAllNodes(r report.Report) bool {
+func (read laterRead) isNeededBy(r report.Report) bool {
+	needs := func(answer *report.Answer) bool {
+		return answer != nil && answer.Fix != nil && answer.Fix.Check != nil && read.isNeeded(answer.Fix.Check)
+	}
 	if r.Scan == nil {
-		return fixNeedsAllNodes(r.Answer)
+		return needs(r.Answer)
 	}
-	return r.Scan.Pods.Total <= maxRelistedPods && slices.ContainsFunc(r.Scan.Rows, func(row report.ScanRow) bool { return fixNeedsAllNodes(row.Answer) })
+	return r.Scan.Pods.Total <= maxRelistedPods && slices.ContainsFunc(r.Scan.Rows, func(row report.ScanRow) bool { return needs(row.Answer) })
 }
 
-func fixNeedsAllNodes(answer *report.Answer) bool {
-	return answer != nil && answer.Fix != nil && answer.Fix.Check != nil && answer.Fix.Check.NeedsAllNodes
-}
-
-func (o *clusterOptions) withAllNodes(ctx context.Context, client *collect.Client, s *snapshot.Snapshot) *snapshot.Snapshot {
+func (o *clusterOptions) withLaterRead(ctx context.Context, client *collect.Client, s *snapshot.Snapshot, read laterRead) *snapshot.Snapshot {
 	ctx, stop := untilSignal(ctx)
 	defer stop()
 	ctx, cancel := context.WithTimeout(ctx, o.timeout)
 	defer cancel()
 	line := newProgressLine(o.errOut())
 	defer line.clear()
-	line.say("checking whether the fix fits another node")
-	complete, err := collect.WithAllNodes(ctx, client, s)
-	if err != nil { // the lists exceed the size of a snapshot, and the fix says that other nodes were not read
+	line.say(read.progress)
+	complete, err := read.add(ctx, client, s)
+	if err != nil { // the lists exceed the size of a snapshot, and the fix says that they were not read
 		return s
 	}
 	return complete

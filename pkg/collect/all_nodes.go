@@ -15,10 +15,19 @@ import (
 // already has stay as they are. If the API server refuses a list, it returns the snapshot unchanged. Any other failure is added as a
 // failed read.
 func WithAllNodes(ctx context.Context, client *Client, s *snapshot.Snapshot) (*snapshot.Snapshot, error) {
+	return withLists(ctx, client, s, nodesAndPods)
+}
+
+// WithAllPDBs is like [WithAllNodes], but adds all PodDisruptionBudgets, which show whether another workload's pod may be moved.
+func WithAllPDBs(ctx context.Context, client *Client, s *snapshot.Snapshot) (*snapshot.Snapshot, error) {
+	return withLists(ctx, client, s, []struct{ resource, path string }{{pdbs, policyAPIPath(pdbs) + pdbs}})
+}
+
+func withLists(ctx context.Context, client *Client, s *snapshot.Snapshot, lists []struct{ resource, path string }) (*snapshot.Snapshot, error) {
 	ctx = apiclient.WithIdleTimeout(ctx, apiclient.IdleTimeoutDivisor, nil)
 	c := newCollector(ctx, client, Request{})
-	errs := make([]error, len(nodesAndPods))
-	for i, list := range nodesAndPods {
+	errs := make([]error, len(lists))
+	for i, list := range lists {
 		c.work.Go(func() { errs[i] = c.list(ctx, list.resource, list.path, nil, ofCluster) })
 	}
 	c.work.Wait()
@@ -26,7 +35,7 @@ func WithAllNodes(ctx context.Context, client *Client, s *snapshot.Snapshot) (*s
 		return s, nil
 	}
 	files := map[string][]byte{}
-	for i, list := range nodesAndPods {
+	for i, list := range lists {
 		file := "cluster/" + list.resource + ".json"
 		if errs[i] != nil {
 			return s.WithFailedReads([]snapshot.FailedRead{newFailedRead(file, errs[i], rightToList(list.resource))})

@@ -363,6 +363,8 @@ type Check struct {
 	Unrecorded bool `json:"-"`
 	// NeedsAllNodes is set if nodes or pods that were not read could change the outcome, or the size of the fix.
 	NeedsAllNodes bool `json:"-"`
+	// NeedsAllPDBs is set if the fix deletes the pod of another workload, whose PodDisruptionBudgets were not read.
+	NeedsAllPDBs bool `json:"-"`
 	// OtherNodesUnread is set if the new pod may get a node whose kubelet was not replayed.
 	OtherNodesUnread bool `json:"-"`
 	// Passed are the checks that ran on data that was read, and that accept the resulting pod.

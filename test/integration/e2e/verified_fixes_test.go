@@ -96,8 +96,15 @@ func TestPlacementFixes(t *testing.T) {
 		deployReady(t, pinnedDeployment("small", "2"), pinnedDeployment("cache", "2"), pinnedDeployment("ledger", "6"))
 		lab.createBare(t, "infer", "4")
 		awaitPod(t, "infer", isServing)
+		// Either small or cache could make room.
+		lab.sh(t, "kubectl create pdb small --selector=app=small --max-unavailable=0")
+		defer lab.sh(t, "kubectl delete pdb small")
+		protected := podsOfApp(t, "small")[0].UID
 		lab.followToFixed(t, lab.firstFix(t, "pod/infer", noderesreport.NUMASplit))
 		wantUnharmed(t, "small", "cache", "ledger")
+		if podsOfApp(t, "small")[0].UID != protected {
+			t.Error("the fix moved a pod that a PDB protects")
+		}
 	})
 }
 

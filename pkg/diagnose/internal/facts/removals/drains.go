@@ -214,13 +214,18 @@ func isEvictable(s *snapshot.Snapshot, pod *corev1.Pod) bool {
 	}
 	namespacePDBs := slices.DeleteFunc(slices.Clone(all), func(pdb policyv1.PodDisruptionBudget) bool { return pdb.Namespace != pod.Namespace })
 	budgets, err := disruption.NewPDBs(namespacePDBs)
-	return err == nil && len(budgets.Matching(pod)) == 0 && (len(namespacePDBs) > 0 || pdbsWereListed(s, pod.Namespace))
+	return err == nil && len(budgets.Matching(pod)) == 0 && PDBsWereListed(s, pod.Namespace)
 }
 
-// pdbsWereListed reports whether the namespace's PodDisruptionBudgets were listed, so that an empty list means that it has none.
-func pdbsWereListed(s *snapshot.Snapshot, namespace string) bool {
+// PDBsWereListed reports whether the namespace's PodDisruptionBudgets were listed, so that an empty list means that it has none.
+func PDBsWereListed(s *snapshot.Snapshot, namespace string) bool {
+	all, err := s.PodDisruptionBudgets()
+	if err != nil {
+		return false
+	}
+	hasSome := slices.ContainsFunc(all, func(pdb policyv1.PodDisruptionBudget) bool { return pdb.Namespace == namespace })
 	gaps, _ := s.Gaps()
-	return s.Partial("cluster/poddisruptionbudgets.json") == nil || slices.ContainsFunc(gaps, func(g snapshot.Gap) bool {
+	return hasSome || s.Partial("cluster/poddisruptionbudgets.json") == nil || slices.ContainsFunc(gaps, func(g snapshot.Gap) bool {
 		return g.Reason == snapshot.ReasonNotFound && g.Path == "cluster/poddisruptionbudgets/"+namespace
 	})
 }

@@ -38,11 +38,8 @@ func destinationsOf(pod *facts.Pod) (found destinations) {
 	if podfit.IsDaemon(pod.Object) {
 		return nil
 	}
-	replacement := *pod.Object
-	replacement.Spec.NodeName = ""
 	cluster := facts.SchedulerView(pod.Snap).Clone()
-	filter := cluster.FilterFor(&replacement)
-	filter.Remove(pod.Object)
+	filter := replacementFilter(cluster, pod.Object)
 	kubelets := otherKubelets(pod.Node)
 	read := pod.Snap.ReadNodes()
 	for i := range cluster.Hosts {
@@ -55,11 +52,24 @@ func destinationsOf(pod *facts.Pod) (found destinations) {
 		}
 		outcome := managers.NotSimulated
 		if other := kubelets[name]; other != nil {
-			outcome = other.Try(nil, &replacement)[0]
+			outcome = other.Try(nil, replacementOf(pod.Object))[0]
 		}
 		found = append(found, destination{name, outcome})
 	}
 	return found
+}
+
+func replacementOf(pod *corev1.Pod) *corev1.Pod {
+	replacement := *pod
+	replacement.Spec.NodeName = ""
+	return &replacement
+}
+
+// replacementFilter takes a pod out of a cluster, and returns the scheduler's filter for its replacement.
+func replacementFilter(cluster *podfit.Cluster, pod *corev1.Pod) *podfit.Filter {
+	filter := cluster.FilterFor(replacementOf(pod))
+	filter.Remove(pod)
+	return filter
 }
 
 // hasHostPath reports whether a pod may have data on its node. Paths of devices and of the kernel hold none.

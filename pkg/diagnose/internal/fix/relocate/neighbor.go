@@ -12,6 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/removals"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/drain"
@@ -20,8 +21,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// moveNeighbor looks for the smallest pod that can move, and whose resources let the pod reach its goal.
-func (s search) moveNeighbor() (options Options) {
+// moveNeighbor looks for the smallest pod that can move, and whose resources let the pod reach its goal. own are the pod's destinations.
+func (s search) moveNeighbor(own destinations) (options Options) {
 	for _, neighbor := range s.neighbors() {
 		gone := []*corev1.Pod{s.pod.Object, neighbor}
 		outcomes := s.kubelet.Try(gone, s.pod.Object, neighbor)
@@ -34,6 +35,9 @@ func (s search) moveNeighbor() (options Options) {
 		if mayGetWorse || !obeysCordon(moved) || !moved.Replaced() || isProtected(moved) || hasHostPath(neighbor) {
 			continue
 		}
+		if len(elsewhere) == 1 && s.mayTakeRoomOf(neighbor, elsewhere[0].name, own) {
+			continue
+		}
 		if len(elsewhere) > 0 {
 			return Options{Fixes: []check.Remedy{s.toOtherNodeFix(neighbor, elsewhere)}}
 		}
@@ -43,6 +47,17 @@ func (s search) moveNeighbor() (options Options) {
 		options.needsAllNodes = facts.SchedulerView(s.pod.Snap).Partial
 	}
 	return options
+}
+
+// mayTakeRoomOf reports whether the cordon can send the pod's own replacement to a node, which then has no room for the neighbor.
+func (s search) mayTakeRoomOf(neighbor *corev1.Pod, node string, own destinations) bool {
+	mayRunThere := slices.ContainsFunc(own, func(d destination) bool { return d.name == node && d.outcome != managers.Rejected })
+	if !mayRunThere || !obeysCordon(s.pod) {
+		return false
+	}
+	cluster := facts.SchedulerView(s.pod.Snap).Clone()
+	replacementFilter(cluster, s.pod.Object).Add(cluster.Host(node))
+	return !replacementFilter(cluster, neighbor).Check(cluster.Host(node)).Fits()
 }
 
 // neighbors returns the replicas of other workloads that hold resources on the node, the smallest first.
@@ -106,7 +121,8 @@ func (s search) neighborFix(neighbor *corev1.Pod, place string, wait change.Step
 	r := simulatedFix(fmt.Sprintf("Make room: move pod %s/%s to %s.", neighbor.Namespace, neighbor.Name, place), "move a neighbor")
 	steps := deletePod(&r, neighbor).Then(wait, s.replacePod(&r, s.pod.Node.Name))
 	r.Steps = s.whileCordoned(steps)
-	if _, err := s.pod.Snap.PodDisruptionBudgets(); err != nil || s.pod.Snap.Partial("cluster/poddisruptionbudgets.json") != nil {
+	if !removals.PDBsWereListed(s.pod.Snap, neighbor.Namespace) {
+		r.Check.NeedsAllPDBs = true
 		r.Warn(report.CautionAvailability, "PodDisruptionBudgets were not checked.")
 	}
 	return r

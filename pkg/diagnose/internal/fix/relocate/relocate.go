@@ -61,7 +61,7 @@ func For(pod *facts.Pod, goal managers.Outcome) Options {
 	if r, found := s.recreateHere(); found {
 		return Options{Fixes: []check.Remedy{r}}
 	}
-	options := s.moveNeighbor()
+	options := s.moveNeighbor(elsewhere)
 	if r, found := s.moveElsewhere(elsewhere); found {
 		options.Fixes = slices.Insert(options.Fixes, 0, r)
 	}

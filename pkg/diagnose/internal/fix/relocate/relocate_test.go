@@ -7,6 +7,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
@@ -52,17 +53,19 @@ func TestWhichPodMoves(t *testing.T) {
 		edit func(*bundletest.Bundle)
 		want []string
 	}{
-		"another workload":       {neighborOf("ReplicaSet", "other"), []string{"small"}},
-		"the same workload":      {neighborOf("StatefulSet", "own"), nil},
-		"a Job":                  {neighborOf("Job", "other"), nil},
-		"a DaemonSet":            {neighborOf("DaemonSet", "other"), nil},
-		"no other node":          {func(b *bundletest.Bundle) { b.Nodes = b.Nodes[:1] }, nil},
-		"n2 is cordoned":         {func(b *bundletest.Bundle) { b.Nodes[1].Spec.Unschedulable = true }, nil},
-		"it ignores a cordon":    {func(b *bundletest.Bundle) { b.Pods[1].Spec.Tolerations = []corev1.Toleration{{Operator: "Exists"}} }, nil},
-		"it must not be evicted": {func(b *bundletest.Bundle) { b.Pods[1].Annotations = map[string]string{autoscaler.SafeToEvict: "false"} }, nil},
-		"n2 admits both":         {readSecondNode("0"), []string{"rejected", "small"}},
-		"n2 admits only small":   {readSecondNode("0-2,8-10"), []string{"small"}},
-		"n2 rejects both":        {readSecondNode("0-4,8-12"), nil},
+		"another workload":           {neighborOf("ReplicaSet", "other"), []string{"small"}},
+		"the same workload":          {neighborOf("StatefulSet", "own"), nil},
+		"a Job":                      {neighborOf("Job", "other"), nil},
+		"a DaemonSet":                {neighborOf("DaemonSet", "other"), nil},
+		"no other node":              {func(b *bundletest.Bundle) { b.Nodes = b.Nodes[:1] }, nil},
+		"n2 is cordoned":             {func(b *bundletest.Bundle) { b.Nodes[1].Spec.Unschedulable = true }, nil},
+		"it ignores a cordon":        {func(b *bundletest.Bundle) { b.Pods[1].Spec.Tolerations = []corev1.Toleration{{Operator: "Exists"}} }, nil},
+		"it must not be evicted":     {func(b *bundletest.Bundle) { b.Pods[1].Annotations = map[string]string{autoscaler.SafeToEvict: "false"} }, nil},
+		"n2 has room for only one":   {func(b *bundletest.Bundle) { b.Nodes[1].Status.Allocatable["cpu"] = resource.MustParse("7") }, nil},
+		"n2 has room only for small": {func(b *bundletest.Bundle) { b.Nodes[1].Status.Allocatable["cpu"] = resource.MustParse("5") }, []string{"small"}},
+		"n2 admits both":             {readSecondNode("0"), []string{"rejected", "small"}},
+		"n2 admits only small":       {readSecondNode("0-2,8-10"), []string{"small"}},
+		"n2 rejects both":            {readSecondNode("0-4,8-12"), nil},
 	} {
 		b := fragmented(t)
 		c.edit(b)
@@ -87,5 +90,26 @@ func TestUnlistedNodesAreAskedFor(t *testing.T) {
 	pod := facts.NewPod(facts.NewNode(b.Open(), b.Node, time.Time{}), b.Pod())
 	if all := For(pod, managers.Unaligned).Before([]check.Remedy{{}}); len(all) != 1 || all[0].Check == nil || !all[0].Check.NeedsAllNodes {
 		t.Errorf("got %+v, want only the given fix, with a request for all nodes", all)
+	}
+}
+
+func TestNeighborsPDBsAreAskedForAndObeyed(t *testing.T) {
+	const file = "cluster/poddisruptionbudgets.json"
+	b := fragmented(t)
+	b.Pods[1].Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
+	fixes := func() []check.Remedy {
+		return For(facts.NewPod(facts.NewNode(b.Open(), b.Node, time.Time{}), b.Pod()), managers.Unaligned).Fixes
+	}
+	if got := fixes(); len(got) != 1 || !got[0].Check.NeedsAllPDBs {
+		t.Errorf("unread: got %+v, want a fix that asks for them", got)
+	}
+	b.Files[file] = `{"items":[]}`
+	if got := fixes(); len(got) != 1 || got[0].Check.NeedsAllPDBs {
+		t.Errorf("none: got %+v, want a fix that asks for nothing", got)
+	}
+	b.Files[file] = `{"items":[{"apiVersion":"policy/v1","kind":"PodDisruptionBudget","metadata":{"name":"all","namespace":"` + b.Pods[1].Namespace + `"},
+		"spec":{"maxUnavailable":0,"selector":{}},"status":{"expectedPods":1,"currentHealthy":1,"desiredHealthy":1}}]}`
+	if got := fixes(); len(got) != 0 {
+		t.Errorf("protected: got %+v, want no fix", got)
 	}
 }
