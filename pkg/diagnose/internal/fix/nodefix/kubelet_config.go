@@ -66,6 +66,8 @@ func faultFixes(n *managers.Node, fault managers.StartFault, isDown bool) []chec
 		r.Summary += fmt.Sprintf(" The kubelet's configuration is in %s.", configLocation)
 	}
 	switch {
+	case len(n.Supposed) > 0: // the steps depend on all of the new settings
+		r.Warn(report.CautionPrecondition, "Simulate the corrected settings too, because they can need a drain.")
 	case len(r.Steps) > 0:
 		r = withProcedure(r, kubeletProcedure(n, r.Steps, isDown))
 	case isDown:

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -93,6 +94,24 @@ func ChangeByHand(n *facts.Node, r check.Remedy) check.Remedy {
 // AfterMemoryChange returns the steps and warnings for a change of the machine's memory, which invalidates the Memory Manager's checkpoint.
 func AfterMemoryChange(n *facts.Node, step change.Steps) check.Remedy {
 	return drainedProcedure(n, step, []string{"/" + n.OnNode(facts.MemoryStatePath)})
+}
+
+// ForSimulatedSettings returns the steps and warnings for settings with which the kubelet rejects some checkpoints.
+func ForSimulatedSettings(n *facts.Node, run *managers.Restart) check.Remedy {
+	var stale []string
+	for _, file := range run.Removed {
+		stale = append(stale, "/"+n.OnNode(strings.TrimPrefix(file, "/")))
+	}
+	return drainedProcedure(n, change.ByHand("Apply the settings."), stale)
+}
+
+// WithRestart gives a remedy the steps that restart a running kubelet as it is. They drain the node if the simulated restart rejects a pod.
+func WithRestart(n *facts.Node, r check.Remedy) check.Remedy {
+	r.Steps = RestartKubelet(n)
+	if run, err := managers.Of(n).Restart(); err == nil && len(run.Rejections) > 0 {
+		return withProcedure(r, drainedProcedure(n, nil, nil))
+	}
+	return r
 }
 
 func drainedProcedure(n *facts.Node, step change.Steps, staleFiles []string) check.Remedy {

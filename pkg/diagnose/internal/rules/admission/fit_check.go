@@ -15,6 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -244,19 +245,21 @@ func insufficientResourceFinding(n *nodeView, failures []fitFailure, subject rep
 	if noHugePages {
 		f.Headline = fmt.Sprintf("%s has no allocatable huge pages of size %s", n.Name, size)
 	}
-	advice, alternative := insufficientResourceAdvice(failures, n.Name, noHugePages)
+	if noHugePages && !slices.ContainsFunc(failures, fitFailure.isPredicate) {
+		r := nodefix.AfterMemoryChange(n.Node, change.ByHand("Unless /sys/kernel/mm/hugepages shows such pages, allocate them, also at boot."))
+		r.Summary = "Give the node huge pages of " + size + ". The kubelet counts them only at startup."
+		f.Remedies = []check.Remedy{r}
+		return f
+	}
+	advice, alternative := insufficientResourceAdvice(failures, n.Name)
 	f.Remedies = check.Remedy{Summary: advice}.WithInstead(alternative)
 	return f
 }
 
-// insufficientResourceAdvice returns the advice for the resource of the first failure, and an alternative or "". noHugePages means that the
-// resource is a size of huge pages of which the node has none.
-func insufficientResourceAdvice(failures []fitFailure, nodeName string, noHugePages bool) (advice, alternative string) {
+// insufficientResourceAdvice returns the advice for the resource of the first failure, and an alternative or "".
+func insufficientResourceAdvice(failures []fitFailure, nodeName string) (advice, alternative string) {
 	if i := slices.IndexFunc(failures, fitFailure.isPredicate); i >= 0 {
 		return fmt.Sprintf("Use another node. A smaller request does not help here: %s.", fitHeadline(failures[i].reason, nodeName)), ""
-	}
-	if noHugePages {
-		return "Restart the kubelet, which counts huge pages only at startup. If HugePages_Total in /proc/meminfo is 0, set vm.nr_hugepages first.", ""
 	}
 	failure := failures[0]
 	free := failure.allocatable - failure.used

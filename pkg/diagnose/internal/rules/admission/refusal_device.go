@@ -271,11 +271,10 @@ func (p *podView) deviceRejectionFixes(d deviceRejection, s deviceState) []check
 		recreate.Effect = fmt.Sprintf("The node now has %d %s.", s.allocatable, d.resourceName())
 		return []check.Remedy{recreate}
 	case d.cause == insufficientDevices && s.unhealthy == 0 && s.hasEnoughFor(d) && p.PodsErr == nil:
-		recreate.Summary += " If new pods are also rejected, read the device plugin's log, then restart the kubelet."
-		return []check.Remedy{recreate, {
+		recreate.Summary += " If new pods are also rejected, read the device plugin's log."
+		return []check.Remedy{recreate, nodefix.WithRestart(p.Pod.Node, check.Remedy{
 			Summary: "Recreate the pod. If new pods are also rejected, restart the kubelet to release devices of deleted pods.",
-			Steps:   nodefix.RestartKubelet(p.Pod.Node), Effect: "Running pods keep running, and the kubelet readmits them.",
-		}}
+		})}
 	case d.cause == insufficientDevices && s.unhealthy == 0:
 		return p.retryOnOtherNodeFixes(freeCapacityAdvice)
 	}

@@ -8,12 +8,12 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
@@ -153,8 +153,10 @@ func (r *restartRun) advice(n *facts.Node) (advice check.Remedy, needed bool) {
 	default:
 		return advice, false
 	}
-	if text := r.checkpointWarning(n); text != "" {
-		advice.Warn(report.CautionRestart, text)
+	if len(r.Removed) > 0 {
+		procedure := nodefix.ForSimulatedSettings(n, r.Restart)
+		advice.Steps = procedure.Steps
+		advice.Cautions = procedure.Cautions
 	}
 	return advice, true
 }
@@ -187,26 +189,13 @@ func (r *restartRun) rejectedNames() string {
 	return screen.FirstNames(names)
 }
 
-// checkpointWarning names the checkpoints to delete, and what the drain for that destroys. It is empty if the kubelet keeps them.
-func (r *restartRun) checkpointWarning(n *facts.Node) string {
-	if len(r.Removed) == 0 {
-		return ""
-	}
+// checkpointWarning stands for the steps where another fix leads.
+func (r *restartRun) checkpointWarning() string {
 	var files []string
 	for _, file := range r.Removed {
 		files = append(files, path.Base(file))
 	}
-	text := "The kubelet starts with these settings only after you drain the node and delete " + check.Join(files) + "."
-	bare := 0
-	for i := range n.Pods {
-		if facts.IsActivePod(&n.Pods[i]) && metav1.GetControllerOf(&n.Pods[i]) == nil {
-			bare++
-		}
-	}
-	if bare > 0 {
-		text += " No controller would recreate " + check.Plural(bare, "pod") + "."
-	}
-	return text
+	return "The kubelet starts with these settings only after you drain the node and delete " + check.Join(files) + "."
 }
 
 // warnOfRestart adds to the answer of whatif what the settings do to the pods that are already there, on the node where that is worst.
@@ -232,6 +221,9 @@ func warnOfRestart(nodes []nodeAnswer, d *check.Draft) {
 	if len(d.Remedies) == 0 || d.Remedies[0].Action == report.ActionOK {
 		d.Remedies = []check.Remedy{advice}
 		return
+	}
+	if len(run.Removed) > 0 {
+		advice.Warn(report.CautionRestart, run.checkpointWarning())
 	}
 	d.Remedies = slices.Clone(d.Remedies)
 	d.Remedies[0].Cautions = slices.Concat(d.Remedies[0].Cautions, advice.Cautions)

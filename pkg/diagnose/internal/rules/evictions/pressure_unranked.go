@@ -87,7 +87,7 @@ func describeUnrankedMemoryPressure(n *facts.Node, f *check.Finding) {
 		f.Headline = "false MemoryPressure: the kubelet logs negative available memory"
 		f.Summary = "The node reports MemoryPressure and evicts pods based on an impossible value for available memory. This is a kubelet bug, not a memory shortage."
 		f.Because = append(f.Because, e)
-		f.Remedies = []check.Remedy{{Summary: "Restart the kubelet. If the problem returns, upgrade the kubelet.", Steps: nodefix.RestartKubelet(n)}}
+		f.Remedies = []check.Remedy{nodefix.WithRestart(n, check.Remedy{Summary: "Restart the kubelet. If the problem returns, upgrade the kubelet."})}
 		return
 	}
 	f.Headline = "MemoryPressure: available memory crossed the kubelet's eviction threshold"

@@ -56,7 +56,7 @@ func exceedsEveryNode(pod *facts.Pod, fits []podfit.Host, name corev1.ResourceNa
 	}
 	if size, huge := strings.CutPrefix(string(name), corev1.ResourceHugePagesPrefix); huge {
 		return fmt.Sprintf("no eligible node offers huge pages of %s", size), requestText + "; no eligible node reports any",
-			check.Remedy{Summary: "If a node has them reserved (HugePages_Total in /proc/meminfo), restart its kubelet, which counts them at its start. Else set vm.nr_hugepages there first."}
+			check.Remedy{Summary: "Give a node huge pages (vm.nr_hugepages). Its kubelet counts them only at startup, which needs a drain: whatif -f FILE --node NODE shows the steps."}
 	}
 	text = requestText + "; no eligible node has any"
 	if name == corev1.ResourceEphemeralStorage {

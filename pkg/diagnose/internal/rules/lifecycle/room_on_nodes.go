@@ -198,7 +198,7 @@ func raiseMaxPodsFixes(pod *facts.Pod, n *corev1.Node) []check.Remedy {
 	has := func(label string) bool { _, ok := n.Labels[label]; return ok }
 	version := n.Status.NodeInfo.KubeletVersion
 	freeSlots := fmt.Sprintf("Remove pods from %s, or add a node.", n.Name)
-	raise := "Raise maxPods in the kubelet's configuration and restart the kubelet."
+	raise := "Raise maxPods in the kubelet's configuration. Drain the node first if it has pinned pods."
 	if owner := metav1.GetControllerOfNoCopy(pod.Object); owner != nil && owner.Kind == "DaemonSet" {
 		freeSlots = fmt.Sprintf("Remove pods from %s, the only node that this pod can use.", n.Name)
 	}

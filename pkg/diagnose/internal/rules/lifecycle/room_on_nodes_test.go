@@ -33,7 +33,7 @@ func TestRoomOnNodes(t *testing.T) {
 			asks("cpu", "6")(b)
 			b.Pods[1].Status.Conditions = append(b.Pods[1].Status.Conditions, corev1.PodCondition{Type: corev1.PodResizePending, Status: corev1.ConditionTrue, Reason: corev1.PodReasonDeferred})
 		}, "resize of kube-system/b to 2 is pending"},
-		{"huge pages that no node tells of", "0/1 nodes are available: 1 Insufficient hugepages-2Mi", asks("hugepages-2Mi", "1Gi"), "restart its kubelet"},
+		{"huge pages that no node tells of", "0/1 nodes are available: 1 Insufficient hugepages-2Mi", asks("hugepages-2Mi", "1Gi"), "needs a drain"},
 		{"a request by the namespace's default", "0/1 nodes are available: 1 Insufficient cpu", func(b *bundletest.Bundle) {
 			asks("cpu", "6")(b)
 			b.Pod().Annotations = map[string]string{"kubernetes.io/limit-ranger": "LimitRanger plugin set: cpu, memory request for container app"}

@@ -154,7 +154,7 @@ func (n *Node) undercountedCapacityFindings() []check.Finding {
 		// Only informational: a node that runs in a container is expected to see only part of the machine.
 		f.Headline = headline
 		f.Severity = report.Info
-		f.Remedies = []check.Remedy{{Summary: "Restart the kubelet, which counts only at its start. If it stays so, see in its log what it cannot read, and update it.", Steps: nodefix.RestartKubelet(n.Node)}}
+		f.Remedies = []check.Remedy{nodefix.WithRestart(n.Node, check.Remedy{Summary: "Restart the kubelet, which counts only at its start. If it stays so, see in its log what it cannot read, and update it."})}
 		if n.Config.CPUManagerPolicy == "static" || n.Config.MemoryManagerPolicy == "Static" {
 			f.Remedies[0].Warn(report.CautionPrecondition, "Its checkpoints may no longer fit: drain the node and delete them first.")
 		}
