@@ -78,6 +78,6 @@ func (o *ExplainPodOptions) noteManualFixes(reports []report.Report) {
 		}
 	}
 	if len(names) > 0 {
-		printMessage(o.ErrOut, hinted+"no patch makes the fix of "+screen.FirstNames(names)+"; run this without -o to see it")
+		printMessage(o.ErrOut, hinted+"no patch makes the fix of "+screen.FirstNames(names)+", because it needs your choice of a value or a manual edit; run this without -o to see it")
 	}
 }

@@ -34,10 +34,8 @@ func judgeManifest(s *snapshot.Snapshot, pod *corev1.Pod, o Options, explain boo
 	if o.Container != "" {
 		found = check.FilterByContainer(found, o.Container)
 	}
+	found = coverage.WithInvalidSpec(created, found)
 	isProblem := func(f check.Finding) bool { return f.Severity != report.Info }
-	if !slices.ContainsFunc(found, isProblem) {
-		found = coverage.WithInvalidSpec(created, found)
-	}
 	if !slices.ContainsFunc(found, isProblem) {
 		found = append(found, coverage.SpecOnly(podFacts))
 	}

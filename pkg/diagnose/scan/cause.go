@@ -181,7 +181,11 @@ func wastesMuch(pool *report.PoolSummary, f check.Finding) bool {
 
 // redundant reports whether findings[i] needs no row, because the row of another finding already represents it.
 func redundant(findings []report.Finding, i, lead int) bool {
-	return findings[i].Repeats || findings[i].Consequence || coveredByOtherRow(findings, i, lead)
+	// An informational cause cannot stand for a problem, because its row fails no check.
+	followsProblem := findings[i].Consequence && slices.ContainsFunc(findings, func(cause report.Finding) bool {
+		return cause.Severity != report.Info && slices.Contains(cause.Explains, findings[i].Code)
+	})
+	return findings[i].Repeats || followsProblem || coveredByOtherRow(findings, i, lead)
 }
 
 // recovered reports whether all pods are ready, and were either replaced as intended or last failed long ago.

@@ -53,18 +53,26 @@ func ApplyDefaults(pod *corev1.Pod, ranges []corev1.LimitRange) {
 	}
 }
 
-// Validate returns a violation if a container requests more than its limit, or all containers request more than the pod-level resources.
+// Validate returns the first of a pod's [Violations], or nil.
 func Validate(pod *corev1.Pod) *Violation {
+	if all := Violations(pod); len(all) > 0 {
+		return &all[0]
+	}
+	return nil
+}
+
+// Violations returns a violation wherever a container requests more than its limit, or all containers request more than the pod-level resources.
+func Violations(pod *corev1.Pod) (all []Violation) {
 	for _, c := range allContainers(pod) {
 		for _, name := range sortedNames(c.Resources.Requests) {
 			request := c.Resources.Requests[name]
 			if limit, ok := c.Resources.Limits[name]; ok && request.Cmp(limit) > 0 {
-				return &Violation{Reason: RequestAboveLimit, Resource: name, RejectedBy: "the API server", Detail: fmt.Sprintf("rejects a %s request of %s above the limit of %s in container %s", name, &request, &limit, c.Name)}
+				all = append(all, Violation{Reason: RequestAboveLimit, Resource: name, RejectedBy: "the API server", Detail: fmt.Sprintf("rejects a %s request of %s above the limit of %s in container %s", name, &request, &limit, c.Name)})
 			}
 		}
 	}
 	if pod.Spec.Resources == nil {
-		return nil
+		return all
 	}
 	sum := sumContainerRequests(pod)
 	for _, podResources := range []corev1.ResourceList{pod.Spec.Resources.Requests, pod.Spec.Resources.Limits} {
@@ -72,11 +80,11 @@ func Validate(pod *corev1.Pod) *Violation {
 			podLevel := podResources[name]
 			requested := sum[name]
 			if requested.Cmp(podLevel) > 0 {
-				return &Violation{Reason: RequestAboveLimit, Resource: name, RejectedBy: "the API server", Detail: fmt.Sprintf("rejects container requests of %s %s above the pod's %s", &requested, name, &podLevel)}
+				all = append(all, Violation{Reason: RequestAboveLimit, Resource: name, RejectedBy: "the API server", Detail: fmt.Sprintf("rejects container requests of %s %s above the pod's %s", &requested, name, &podLevel)})
 			}
 		}
 	}
-	return nil
+	return all
 }
 
 // allContainers returns pointers to a pod's init and app containers.

@@ -64,15 +64,24 @@ func AsCreated(manifest *facts.Pod) *facts.Pod {
 	return manifest
 }
 
-// WithInvalidSpec adds a finding if the requests of a manifest exceed its limits. A wrong unit is then the cause, and has the better fix.
+// WithInvalidSpec adds a finding for each request of a manifest that exceeds its limit. A wrong unit or a tiny memory limit is then the
+// cause, and has the better fix.
 func WithInvalidSpec(pod *facts.Pod, found []check.Finding) []check.Finding {
-	violation := policy.Validate(pod.Object)
-	if violation == nil {
-		return found
+	violations := slices.Compact(policy.Violations(pod.Object)) // a pod's own request and limit may be equal
+	cause := check.Index(found, report.ContainerStartOOM)
+	if cause < 0 || slices.ContainsFunc(violations, func(v policy.Violation) bool { return v.Resource != corev1.ResourceMemory }) {
+		cause = check.Index(found, report.UnitMistake)
 	}
-	if i := check.Index(found, report.UnitMistake); i >= 0 {
-		found[i].Explains = append(found[i].Explains, report.PodNotCreated)
+	if cause >= 0 && len(violations) > 0 {
+		found[cause].Explains = append(found[cause].Explains, report.PodNotCreated)
 	}
+	for _, violation := range violations {
+		found = append(found, invalidSpec(pod, violation))
+	}
+	return found
+}
+
+func invalidSpec(pod *facts.Pod, violation policy.Violation) check.Finding {
 	headline := violation.RejectedBy + " " + violation.Detail
 	f := check.NewFinding(report.PodNotCreated, report.Proven, pod.Subject(""), check.Capitalize(headline)+".",
 		pod.PodField("spec", "resources."+string(violation.Resource), violation.Detail))
@@ -82,7 +91,7 @@ func WithInvalidSpec(pod *facts.Pod, found []check.Finding) []check.Finding {
 	f.Headline = headline
 	f.ShortFix = "lower the request"
 	f.Remedies = []check.Remedy{{Summary: "Lower the request, or raise the limit."}}
-	return append(found, f)
+	return f
 }
 
 // withDefaults returns the pod as the API server would store it, and reports whether the input's LimitRanges change it.
