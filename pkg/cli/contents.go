@@ -9,6 +9,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/demo"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/intake"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
@@ -70,11 +71,20 @@ func formatNames(noun string, names []string) string {
 
 // errNothingToExplain tells an input without a subject from one whose objects are unreadable. A warning has named those.
 func errNothingToExplain(s *snapshot.Snapshot) error {
+	if _, errs := s.Templates(); len(errs) > 0 {
+		return errors.Join(errs...)
+	}
 	if len(s.Unreadable())+len(diagnose.UnreadFiles(s)) == 0 {
 		return errors.New("the input has no pods, workloads, nodes or NodePools; add them with another -f")
 	}
-	return errors.Join(errors.New("no workload in the input could be read, as the warning says"),
-		errors.New("if it is a template or a Helm release, render it and pipe the output to: "+commandName+" explain -f -"))
+	err := errors.New("no workload in the input could be read, as the warning says")
+	mayBeTemplate := func(gap snapshot.Gap) bool {
+		return !strings.Contains(gap.Detail, intake.NotAQuantity) || strings.ContainsAny(gap.Detail, "${")
+	}
+	if len(diagnose.UnreadFiles(s)) == 0 && !slices.ContainsFunc(s.Unreadable(), mayBeTemplate) {
+		return err
+	}
+	return errors.Join(err, errors.New("if it is a template or a Helm release, render it and pipe the output to: "+commandName+" explain -f -"))
 }
 
 // defaultNode returns the node to use if none is named: a demo recording's node, or the only node in the bundle. If some nodes' files were

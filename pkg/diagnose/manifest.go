@@ -2,6 +2,7 @@ package diagnose
 
 import (
 	"cmp"
+	"path"
 	"slices"
 	"strings"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/placement"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/units"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/scan"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/intake"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -39,8 +41,46 @@ func Manifests(s *snapshot.Snapshot, sel workload.Selection, o Options) []report
 			out = append(out, barePodReports(s, pod.Pod, o)[1:]...)
 		}
 	}
+	if len(sel.Workloads) == 0 {
+		for i := range out {
+			out[i] = withUnreadWorkloads(s, out[i])
+		}
+	}
 	slices.SortStableFunc(out, mostSevereFirst)
 	return out
+}
+
+// withUnreadWorkloads makes the report of a selected manifest incomplete if a workload of the input could not be decoded, because the
+// selection may include that one too.
+func withUnreadWorkloads(s *snapshot.Snapshot, r report.Report) report.Report {
+	type key struct{}
+	r.Incomplete = slices.Concat(r.Incomplete, s.Derived(key{}, func() any { return unreadWorkloads(s) }).([]report.FailedRead))
+	return r
+}
+
+func unreadWorkloads(s *snapshot.Snapshot) (reads []report.FailedRead) {
+	for _, read := range s.FailedReads() {
+		resource, _, _ := strings.Cut(path.Base(read.Path), ".")
+		_, isWorkload := workload.Selectable(resource)
+		if read.Reason == snapshot.ReasonUnreadable && (isWorkload || read.Path == podsFile) {
+			reads = append(reads, toReportedRead(read))
+		}
+	}
+	_, errs := manifestPods(s)
+	return append(reads, invalidTemplates(errs)...)
+}
+
+// invalidTemplates returns the errors of [manifestPods] that are about a quantity. Another error may only mean that a custom resource has a
+// template of its own form.
+func invalidTemplates(errs []error) (reads []report.FailedRead) {
+	for _, err := range errs {
+		if !strings.Contains(err.Error(), intake.NotAQuantity) {
+			continue
+		}
+		gap := snapshot.Gap{Reason: snapshot.ReasonUnreadable, Detail: err.Error()}
+		reads = append(reads, toReportedRead(snapshot.FailedRead{Gap: gap, Request: "read manifests"}))
+	}
+	return reads
 }
 
 // selectsManifest reports whether a selection includes the pod or pod template of a manifest. A manifest without a namespace matches any
@@ -75,6 +115,7 @@ func hasLivePods(s *snapshot.Snapshot) bool {
 // It reports whether the input has any manifests, selected or not.
 func (s *scanner) scanManifests() bool {
 	templates, errs := manifestPods(s.snap)
+	s.invalid = invalidTemplates(errs)
 	s.out.NotRead = UnreadFiles(s.snap)
 	for _, err := range errs {
 		s.gaps.AddText("manifests", err.Error(), "the checks of that workload", "")

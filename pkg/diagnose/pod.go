@@ -58,7 +58,11 @@ func explainPod(s *snapshot.Snapshot, pod *corev1.Pod, o Options) (report.Report
 		return report.Report{}, &facts.NotFoundError{What: "containers", Name: o.Container, In: "pod " + pod.Namespace + "/" + pod.Name, Known: facts.ContainerNames(pod)}
 	}
 	if s.IsManifest(pod) {
-		return barePodReports(s, pod, o)[0], nil
+		r := barePodReports(s, pod, o)[0]
+		if o.OfWorkload {
+			r = withUnreadWorkloads(s, r)
+		}
+		return r, nil
 	}
 	n := facts.NewNode(s, pod.Spec.NodeName, o.At)
 	c := facts.NewPod(n, pod)

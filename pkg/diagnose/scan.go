@@ -53,6 +53,8 @@ type scanner struct {
 	notReadySince map[string]time.Time
 	// podsOnNotReady has, by node, the pods on NotReady nodes that show no other problem.
 	podsOnNotReady map[string]*notReadyNodePods
+	// invalid has the pod templates that could not be checked.
+	invalid []report.FailedRead
 }
 
 // Scan diagnoses the pods and nodes in scope, and returns one report with a row for each problem, most severe first.
@@ -96,7 +98,7 @@ func Scan(s *snapshot.Snapshot, scope Scope, o Options) (report.Report, error) {
 		Findings:   findings,
 		Scan:       &scanner.out,
 		Gaps:       scanner.gaps.List(),
-		Incomplete: scanner.unsavedReads(unsavedLists),
+		Incomplete: append(scanner.unsavedReads(unsavedLists), scanner.invalid...),
 	}
 	r.Answer = scan.Answer(scanner.out.Rows)
 	dependencies := readDependenciesOf(r)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/intake"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/objectstream"
 )
 
@@ -44,7 +45,7 @@ func (s *skippedItems) add(source string, item objectstream.Item, err error) err
 	if item.Name != "" {
 		place = fmt.Sprintf("%s (%s)", printable(cut(strings.TrimPrefix(item.Namespace+"/"+item.Name, "/"), 100)), place)
 	}
-	s.examples = append(s.examples, place+": "+harmless(err).Error())
+	s.examples = append(s.examples, place+": "+harmless(intake.NameInvalidQuantity(item.JSON, err)).Error())
 	return nil
 }
 

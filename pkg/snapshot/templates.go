@@ -13,6 +13,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/intake"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/objectstream"
 )
 
@@ -83,6 +84,7 @@ func (s *Snapshot) Templates() (templates []corev1.Pod, errs []error) {
 		for _, item := range list.Items {
 			switch pod, err := podFromTemplate(item); {
 			case err != nil:
+				err = intake.NameInvalidQuantity(item, err)
 				errs = append(errs, fmt.Errorf("%s %s: %w", printable(cut(objectstream.String(item, "kind"), 63)), printable(cut(objectstream.String(item, "metadata", "name"), 253)), harmless(err)))
 			case pod != nil:
 				templates = append(templates, *pod)
