@@ -61,6 +61,8 @@ type search struct {
 	sources []source
 	// unused are the fields that it names outside its sources.
 	unused map[string]bool
+	// namesConfig is set once a command line of the kubelet has had --config.
+	namesConfig bool
 }
 
 // position is where a value is in a document.
@@ -232,6 +234,7 @@ func (s *search) searchScript(text string, at position) {
 
 func (s *search) addCommandLine(line string, flags flagValues) {
 	flags.addCommandLine(line)
+	s.namesConfig = s.namesConfig || containsAny(line, "--config=", "--config ")
 	s.mention(NamedSettings(flagName().ReplaceAllStringFunc(line, func(flag string) string {
 		if name := flagName().FindStringSubmatch(flag)[1]; len(flags[name]) > 0 {
 			return " "
@@ -244,6 +247,6 @@ func (s *search) addFlags(flags flagValues, at position, wrapper provider) {
 	fields, unknown := flags.fields()
 	s.mention(unknown)
 	if len(fields) > 0 {
-		s.sources = append(s.sources, source{form: commandLine, file: s.file, at: at, fields: fields, provider: wrapper})
+		s.sources = append(s.sources, source{form: commandLine, file: s.file, at: at, fields: fields, provider: wrapper, namesConfig: s.namesConfig})
 	}
 }

@@ -51,6 +51,8 @@ type source struct {
 	provider provider
 	// served is set for the output of /configz, to which everything else has been applied.
 	served bool
+	// namesConfig is set for flags that include --config.
+	namesConfig bool
 }
 
 // newSource keeps only the values that the plugin reads. The others may be credentials.
@@ -141,6 +143,7 @@ func (f *Files) configuration() (config map[string]any, notes Notes, err error) 
 		return nil, Notes{}, err
 	}
 	notes.Assumed = slices.Compact(notes.Assumed)
+	notes.addMissingConfig(config, sources)
 	notes.completeReservation(config, sources)
 	overruled = append(overruled, notes.addMentions(f.mentions, config, sources)...)
 	overruled = slices.Compact(slices.Sorted(slices.Values(overruled)))
@@ -170,12 +173,31 @@ func (s source) applyTo(config map[string]any) (merged map[string]any) {
 	return merged
 }
 
-// addMentions records the fields that are named and unknown. It returns the other files over which a configuration wins.
+// isConfiguration reports whether a field that a source omits has its default. Flags and drop-ins decide only the fields that they set.
+func (s source) isConfiguration() bool {
+	return s.form == wholeFile || (s.form == embedded && hasManagerField(s.fields))
+}
+
+// addMissingConfig records the policies that flags leave to a --config file that was not given.
+func (n *Notes) addMissingConfig(config map[string]any, sources []source) {
+	i := slices.IndexFunc(sources, func(s source) bool { return s.namesConfig })
+	if i < 0 || sources[0].form < dropIn {
+		return
+	}
+	for _, field := range []string{"cpuManagerPolicy", "memoryManagerPolicy", "topologyManagerPolicy"} {
+		if config[field] == nil {
+			n.addUnknown(sources[i].file, field)
+		}
+	}
+}
+
+// addMentions records the fields that are named and unknown. It returns the other files over which the sources win.
 func (n *Notes) addMentions(mentions []mention, config map[string]any, sources []source) (overruled []string) {
-	isRecognized := hasManagerField(config) || slices.ContainsFunc(sources, func(s source) bool { return s.form == wholeFile })
+	isRecognized := slices.ContainsFunc(sources, source.isConfiguration)
 	for _, named := range mentions {
 		isUsed := slices.ContainsFunc(sources, func(s source) bool { return filepath.Clean(s.file) == filepath.Clean(named.file) })
-		if isRecognized && !isUsed {
+		isAllSet := !slices.ContainsFunc(named.fields, func(field string) bool { return config[field] == nil })
+		if (isRecognized || isAllSet) && !isUsed {
 			overruled = append(overruled, named.file)
 			continue
 		}
