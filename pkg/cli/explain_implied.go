@@ -15,7 +15,7 @@ import (
 const maxImpliedNodes = 5
 
 // impliedArgs chooses the subjects of explain if the user gives an input and names no object. No arguments mean the pods and manifests.
-// They are chosen unless only nodes or pools have a problem, or the input is about pools.
+// They are chosen unless only nodes or pools have a problem, theirs is worse than that of any manifest, or the input is about pools.
 func (o *ExplainPodOptions) impliedArgs(cmd *cobra.Command) ([]string, error) {
 	if err := o.complete(); err != nil {
 		return nil, err
@@ -41,14 +41,19 @@ func (o *ExplainPodOptions) impliedArgs(cmd *cobra.Command) ([]string, error) {
 	found := o.problemsIn(s)
 	scanHint := "run: " + o.commandOnSameSource("scan")
 	onlyPodsMatter := hasPods && !found.ofNodes && len(pools) == 0
-	switch {
-	case found.ofPods, onlyPodsMatter:
+	if found.podsLead() || onlyPodsMatter {
 		o.showsUnreadFiles = !o.forPrograms()
-		if found.ofNodes {
+		if len(pools) > 0 && len(s.NodeNames()) == 0 {
+			o.noteUnexplained(formatCount(len(pools), "NodePool"), "nodepools")
+		} else if found.ofNodes {
 			o.summary.Notes = append(o.summary.Notes, "to see the problems of the nodes too, "+scanHint)
 		}
 		return nil, nil
-	case len(pools) > 0 && (!found.hasFaultyNode || !hasPods):
+	}
+	if found.manifests > 0 {
+		o.noteUnexplained(formatCount(found.manifests, "workload"), "pods")
+	}
+	if len(pools) > 0 && (!found.hasFaultyNode || !hasPods) {
 		return withType(kindNodePool, pools), nil
 	}
 	nodes := found.nodes
@@ -66,13 +71,29 @@ func (o *ExplainPodOptions) impliedArgs(cmd *cobra.Command) ([]string, error) {
 	return withType(kindNode, nodes), nil
 }
 
+// noteUnexplained names the part of the input that the answer leaves out, because one output has one kind of report.
+func (o *ExplainPodOptions) noteUnexplained(what, resource string) {
+	o.summary.Notes = append(o.summary.Notes, "to explain the input's "+what+" too, run: "+o.commandOnSameSource("explain", resource))
+}
+
 // inputProblems says what the rows of an input's scan are about.
 type inputProblems struct {
-	ofPods, ofNodes bool
+	ofPods, ofManifests, ofNodes bool
+	// manifestRank and nodeRank are the highest severities, as indexes of severityOrder.
+	manifestRank, nodeRank int
+	// manifests counts the workloads that exist only as manifests.
+	manifests int
 	// hasFaultyNode is set if a node has a problem that is not about scale-down.
 	hasFaultyNode bool
 	// nodes are those that are the subject of a row, worst first.
 	nodes []string
+}
+
+var severityOrder = []report.Severity{report.Info, report.Warning, report.Critical}
+
+// podsLead reports whether pods or manifests have the problem to explain. A manifest must not hide a worse problem from --fail-on.
+func (p inputProblems) podsLead() bool {
+	return p.ofPods || (p.ofManifests && p.manifestRank >= p.nodeRank)
 }
 
 func (o *ExplainPodOptions) problemsIn(s *snapshot.Snapshot) (found inputProblems) {
@@ -80,13 +101,21 @@ func (o *ExplainPodOptions) problemsIn(s *snapshot.Snapshot) (found inputProblem
 	if err != nil { // the pods are unreadable, which explain reports
 		return inputProblems{ofPods: true}
 	}
+	found.manifests = scanned.Scan.Manifests
 	for _, row := range scanned.Scan.Rows {
 		isOfNode := row.Subject.Kind == "Node"
 		isOfScaleDown := row.Code.Group() == report.GroupShrinking
+		rank := slices.Index(severityOrder, row.Severity)
 		if !isOfNode && !isOfScaleDown {
-			found.ofPods = true
+			if found.manifests > 0 && row.Pods == 0 {
+				found.ofManifests = true
+				found.manifestRank = max(found.manifestRank, rank)
+			} else {
+				found.ofPods = true
+			}
 			continue
 		}
+		found.nodeRank = max(found.nodeRank, rank)
 		found.ofNodes = true
 		found.hasFaultyNode = found.hasFaultyNode || !isOfScaleDown
 		if isOfNode && row.Subject.Name != "" && !slices.Contains(found.nodes, row.Subject.Name) {
