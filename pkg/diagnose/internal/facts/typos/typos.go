@@ -75,6 +75,8 @@ const (
 	TinyLimit = 1 << 20
 	// tinyRequest is below the few Ki with which people request next to nothing.
 	tinyRequest = 1 << 10
+	// fewestSuspect is the lowest number of CPUs that can be a typo by itself.
+	fewestSuspect = 100
 )
 
 // Of returns the typos of a pod's containers, of its own resources and of its memory-backed volumes, in that order.
@@ -170,13 +172,10 @@ func tiny(typo Typo) (Typo, bool) {
 
 // tooManyCPUs completes a typo if its number of CPUs is a size in bytes, or millicores without their suffix.
 func (s scope) tooManyCPUs(typo Typo) (Typo, bool) {
-	const (
-		fewestSuspect    = 100
-		beyondAnyMachine = 4096
-	)
+	const beyondAnyMachine = 4096
 	cpus := typo.Value.Value()
 	if cpus < fewestSuspect {
-		return typo, false
+		return s.likeItsLimit(typo)
 	}
 	unscheduled := s.pod.Object.Spec.NodeName == ""
 	switch largest, node := largestNode(s.pod); {
@@ -198,17 +197,43 @@ func (s scope) tooManyCPUs(typo Typo) (Typo, bool) {
 	return typo, true
 }
 
+// likeItsLimit completes a typo if a CPU request lacks the suffix m as its limit does. A corrected limit alone would be below the request.
+func (s scope) likeItsLimit(typo Typo) (Typo, bool) {
+	if typo.List != Requests || !s.mayRequestMillicores() {
+		return typo, false
+	}
+	limit, mistyped := s.tooManyCPUs(s.typoAt(Limits, corev1.ResourceCPU))
+	typo.Is = fmt.Sprintf("%d whole CPUs, not millicores", typo.Value.Value())
+	typo.Meant = *resource.NewMilliQuantity(typo.Value.Value(), resource.DecimalSI)
+	return typo, mistyped && !limit.Meant.IsZero()
+}
+
+// mayRequestMillicores reports whether the CPU request is a round number that the other amounts do not support.
+func (s scope) mayRequestMillicores() bool {
+	const beyondUsualMachines = 500
+	request := s.resources.Requests.Cpu()
+	if request.Value() < 10 || request.MilliValue()%5000 != 0 {
+		return false
+	}
+	return !s.supportsCPUs(request.Value(), s.resources.Limits.Cpu().Value() < beyondUsualMachines)
+}
+
 // suitsLargeMachine reports whether the other amounts agree with so many CPUs.
 func (s scope) suitsLargeMachine(cpus int64) bool {
-	const leastMemoryPerCPU = 128 << 20
-	if request := s.resources.Requests.Cpu(); request.MilliValue() > cpus && request.Value() < 100 {
+	if request := s.resources.Requests.Cpu(); request.MilliValue() > cpus && request.Value() < fewestSuspect && !s.mayRequestMillicores() {
 		return true // as millicores, the limit would be below the request
 	}
+	return s.supportsCPUs(cpus, cpus%50 != 0)
+}
+
+// supportsCPUs reports whether there is enough memory for so many CPUs. If no memory is stated, a device or a plausible number is enough.
+func (s scope) supportsCPUs(cpus int64, isPlausible bool) bool {
+	const leastMemoryPerCPU = 128 << 20
 	if memory := max(s.resources.Requests.Memory().Value(), s.resources.Limits.Memory().Value()); memory > 0 {
 		return memory/cpus >= leastMemoryPerCPU
 	}
 	isDevice := func(name corev1.ResourceName) bool { return strings.Contains(string(name), "/") }
-	return cpus%50 != 0 || slices.ContainsFunc(slices.Collect(maps.Keys(s.resources.Limits)), isDevice)
+	return isPlausible || slices.ContainsFunc(slices.Collect(maps.Keys(s.resources.Limits)), isDevice)
 }
 
 // largestNode returns the node of the snapshot that has the most CPUs.
