@@ -27,6 +27,7 @@ func (a agreement) capacity() {
 	workloads, _ := top.Workloads(a.s, top.Options{})
 	namespaces, _ := top.Namespaces(a.s, top.Options{})
 	a.check("owner requests", a.scan, requestedCPU(workloads.Workloads) == requestedCPU(namespaces.Namespaces))
+	a.podUsage(namespaces.Namespaces)
 	kept := map[string]int{}
 	for _, row := range workloads.Workloads {
 		kept[row.Kind+" "+row.Namespace+"/"+row.Name] = ptr.Deref(row.Blocks, report.KeptNodes{}).Nodes
@@ -46,6 +47,25 @@ func (a agreement) capacity() {
 		if inTop, isWorkload := kept[blocker.Object]; isWorkload && isOfPod && !standsForItsKind {
 			a.check("kept nodes", a.scan, inTop >= blocker.Nodes, inTop, blocker) // top counts all pools and protections
 		}
+	}
+}
+
+// podUsage compares the namespaces whose pods are all measured with the rows of those pods.
+func (a agreement) podUsage(namespaces []report.TopOwner) {
+	for _, namespace := range namespaces {
+		table, _ := top.Pods(a.s, top.Options{Namespace: namespace.Name})
+		pods := slices.DeleteFunc(table.Pods, func(row report.TopPod) bool {
+			return row.Phase != "Running" || row.CPU.Used == nil || row.Memory.Current == nil
+		})
+		if len(pods) == 0 || len(pods) != namespace.Pods || namespace.MeasuredPods != namespace.Pods {
+			continue
+		}
+		var millicores float64
+		for _, row := range pods {
+			millicores += *row.CPU.Used * 1000
+		}
+		inAccount := float64(*namespace.Resources["cpu"].Usage)
+		a.check("pod usage", a.scan, math.Abs(millicores-inAccount) <= float64(len(pods)), namespace.Name, millicores, inAccount) // each pod is rounded
 	}
 }
 

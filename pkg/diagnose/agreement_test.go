@@ -64,7 +64,7 @@ func checkAgreement(t *testing.T, recordings []recorded) {
 	}
 	t.Log(compared)
 	for _, kind := range []string{"kills", "kill times", "kills in top", "pod on node", "triage", "cpu", "memory", "node in scan", "blockers",
-		"node requests", "pool requests", "pool cost", "owner requests", "kept nodes", "kept nodes of a pod"} {
+		"node requests", "pool requests", "pool cost", "owner requests", "pod usage", "kept nodes", "kept nodes of a pod"} {
 		if compared[kind] == 0 && *onlyBundles == "" {
 			t.Errorf("%s: nothing was compared", kind)
 		}

@@ -19,7 +19,6 @@ type ledger struct {
 	// all has every pod. snap has only one of each group of replicas, and serves all other reads.
 	all, snap *snapshot.Snapshot
 	overview  *scaledown.Overview
-	usage     capacity.Usage
 	// bound counts the selected pods that have a node, and unscheduled are those that wait for one. addPods sets both.
 	bound       int
 	unscheduled []capacity.Pod
@@ -31,23 +30,20 @@ func readLedger(s *snapshot.Snapshot, o Options) (*ledger, error) {
 	if _, err := stored.Pods(); err != nil {
 		return nil, facts.NoPodsError{Err: err}
 	}
-	sample := capacity.SampleOf(stored)
 	now, _ := s.Now()
-	l := &ledger{all: s, snap: stored, overview: scaledown.NewOverview(stored, now, o.Shrink), usage: sample.Usage}
-	if len(sample.Usage) == 0 {
-		const costs = "usage is unknown"
-		l.gaps.AddError(facts.PodMetricsFile, sample.Err, costs, "list "+kubeletstats.PodMetrics)
-		l.gaps.AddText(facts.PodMetricsFile, "no sample from the Metrics API or a kubelet", costs, "install metrics-server")
-	}
-	return l, nil
+	return &ledger{all: s, snap: stored, overview: scaledown.NewOverview(stored, now, o.Shrink)}, nil
 }
 
 // addPods passes each selected pod that has a node to add, which must not keep it. A large cluster's pods are never in memory
 // all at once.
 func (l *ledger) addPods(selects func(*corev1.Pod) bool, add func(capacity.Pod)) {
+	sample := capacity.SampleOf(l.snap)
+	hasUsage := len(sample.Usage) > 0
 	for part := range l.all.SplitByNode() {
 		objects, _ := part.Pods() // readLedger has reported the error
-		for _, pod := range capacity.Weigh(capacity.Pointers(objects), l.usage) {
+		pods := capacity.Weigh(capacity.Pointers(objects), sample.Usage)
+		hasUsage = measureOnNodes(part, pods) || hasUsage
+		for _, pod := range pods {
 			switch {
 			case !selects(pod.Pod):
 				continue
@@ -58,6 +54,11 @@ func (l *ledger) addPods(selects func(*corev1.Pod) bool, add func(capacity.Pod))
 				l.unscheduled = append(l.unscheduled, pod)
 			}
 		}
+	}
+	if !hasUsage {
+		const costs = "usage is unknown"
+		l.gaps.AddError(facts.PodMetricsFile, sample.Err, costs, "list "+kubeletstats.PodMetrics)
+		l.gaps.AddText(facts.PodMetricsFile, "no sample from the Metrics API or a kubelet", costs, "install metrics-server")
 	}
 }
 

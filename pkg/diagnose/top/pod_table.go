@@ -67,17 +67,9 @@ func (t *podTable) addPod(node *topNode, pod *tablePod) {
 	if pod.Ended() && pod.GroupsErr != nil && !t.wanted.named(pod.Object.Name) {
 		return
 	}
-	var rows []report.TopPod
-	if t.options.Containers {
-		rows = node.containerRows(pod)
-	} else {
-		rows = append(rows, node.topPod(pod))
-	}
+	rows := node.rowsOf(pod, t.options.Containers)
 	for i := range rows {
 		row := &rows[i]
-		if node.onlyContainerCgroups {
-			node.completeFromKubelet(row, pod)
-		}
 		row.Requests = t.requestsOf(pod.Object, row.Container)
 		pod.fillKillsFromStatus(row)
 		if !t.options.NoMetricsAPI {
@@ -88,6 +80,21 @@ func (t *podTable) addPod(node *topNode, pod *tablePod) {
 		}
 	}
 	t.rows = append(t.rows, rows...)
+}
+
+// rowsOf returns the row of a pod, or those of its containers, with the usage that the node shows.
+func (n *topNode) rowsOf(pod *tablePod, ofContainers bool) (rows []report.TopPod) {
+	if ofContainers {
+		rows = n.containerRows(pod)
+	} else {
+		rows = append(rows, n.topPod(pod))
+	}
+	if n.onlyContainerCgroups {
+		for i := range rows {
+			n.completeFromKubelet(&rows[i], pod)
+		}
+	}
+	return rows
 }
 
 // requestsOf returns the requests of a container, or of the whole pod if container is empty. It returns nil if they are unknown.

@@ -146,3 +146,10 @@ func (u Usage) ofWholePod(pod *corev1.Pod, containers []string) (cpu, memory int
 	add(&cpu, nanoPerMilli-1) // kubectl top rounds up too
 	return cpu / nanoPerMilli, memory, len(containers) > 0
 }
+
+// SetUsage replaces the sum of a pod's containers with a measurement of the whole pod.
+func (p *Pod) SetUsage(cpus float64, workingSet uint64) {
+	p.cpu = int64(math.Round(min(cpus, math.MaxInt32) * 1000))
+	p.memory = int64(min(workingSet, math.MaxInt64))
+	p.measured = true
+}
