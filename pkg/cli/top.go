@@ -18,6 +18,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/collect"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/top"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/topic"
 	"github.com/noderes/kubectl-noderes/pkg/render"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -172,6 +173,11 @@ func (o *topOptions) show(s *snapshot.Snapshot, q topQuery) error {
 	})
 	if errWrite != nil {
 		return errWrite
+	}
+	if o.from != "" && !o.forPrograms() && len(top.Nodes) > 0 {
+		if _, err := s.Pods(); err != nil && snapshot.Reason(err) == snapshot.ReasonNotCollected {
+			printMessage(o.ErrOut, hinted+"the input has no pods, so requests are unknown; "+topic.SavePods)
+		}
 	}
 	if hint := o.unseenKills(top, q); hint != "" {
 		printMessage(o.ErrOut, hint)

@@ -136,7 +136,7 @@ func topPods(rows []report.TopPod, colors *palette) table {
 	}
 	t.columns = append(t.columns, column{head: "NODE", wide: "node"}, column{head: "CPU", figure: true}, column{head: "CPU-REQ", figure: true}, column{head: "LIMIT", figure: true, wide: "limit"},
 		column{head: "THROTTLED", figure: true}, column{head: "WAIT", figure: true}, column{head: "MEMORY", figure: true}, column{head: "MEM-REQ", figure: true},
-		column{head: "MEMORY%", figure: true}, column{head: "NONRECLAIMABLE", figure: true, wide: "nonreclaimable"}, column{head: "OOM-KILLS", figure: true}, column{head: "CPUS", wide: "cpus"},
+		column{head: "MEMORY%", figure: true, sparse: true}, column{head: "NONRECLAIMABLE", figure: true, wide: "nonreclaimable"}, column{head: "OOM-KILLS", figure: true}, column{head: "CPUS", wide: "cpus"},
 		column{head: "RESTARTS", figure: true})
 	t.rows = make([][]string, 0, len(rows))
 	for _, r := range rows {
@@ -179,7 +179,7 @@ func pastPods(rows []report.TopPod) table {
 		t.columns = append(t.columns, column{head: "CONTAINER"})
 	}
 	t.columns = append(t.columns, column{head: "RESTARTS", figure: true}, column{head: "OOM-KILLS", figure: true}, column{head: "THROTTLED", figure: true},
-		column{head: "WAIT", figure: true}, column{head: "CPU", figure: true}, column{head: "PEAK-MEMORY", figure: true}, column{head: "MEMORY%", figure: true})
+		column{head: "WAIT", figure: true}, column{head: "CPU", figure: true}, column{head: "PEAK-MEMORY", figure: true}, column{head: "MEMORY%", figure: true, sparse: true})
 	for _, r := range rows {
 		cells := []string{topName(r.Namespace), topName(r.Name)}
 		if containers {

@@ -1,8 +1,7 @@
 package facts
 
 import (
-	"errors"
-
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/topic"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
@@ -10,12 +9,10 @@ import (
 type NoPodsError struct{ Err error }
 
 func (e NoPodsError) Error() string {
-	why := e.Err.Error()
-	// Drop the file name in the bundle and the prefix with the reason code. They mean nothing to a user whose input was a log.
-	if gap := (*snapshot.GapError)(nil); errors.As(e.Err, &gap) && gap.Reason == snapshot.ReasonNotCollected && gap.Detail != "" {
-		why = gap.Error()[len(snapshot.ReasonNotCollected+": "):]
+	if snapshot.Reason(e.Err) == snapshot.ReasonNotCollected {
+		return "cannot read pods: the input has no pods; " + topic.SavePods
 	}
-	return "cannot read pods: " + why
+	return "cannot read pods: " + e.Err.Error()
 }
 
 func (e NoPodsError) Unwrap() error { return e.Err }

@@ -58,3 +58,6 @@ func Of(text []byte) Next {
 	}
 	return Pod()
 }
+
+// SavePods is the advice for an input without pods.
+const SavePods = "save a file for --from with: kubectl get nodes,pods -A -o json > cluster.json"
