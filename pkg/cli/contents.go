@@ -9,7 +9,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/demo"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose"
-	"github.com/noderes/kubectl-noderes/pkg/internal/input/intake"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
@@ -78,10 +77,7 @@ func errNothingToExplain(s *snapshot.Snapshot) error {
 		return errors.New("the input has no pods, workloads, nodes or NodePools; add them with another -f")
 	}
 	err := errors.New("no workload in the input could be read, as the warning says")
-	mayBeTemplate := func(gap snapshot.Gap) bool {
-		return !strings.Contains(gap.Detail, intake.NotAQuantity) || strings.ContainsAny(gap.Detail, "${")
-	}
-	if len(diagnose.UnreadFiles(s)) == 0 && !slices.ContainsFunc(s.Unreadable(), mayBeTemplate) {
+	if len(diagnose.UnreadFiles(s)) == 0 {
 		return err
 	}
 	return errors.Join(err, errors.New("if it is a template or a Helm release, render it and pipe the output to: "+commandName+" explain -f -"))

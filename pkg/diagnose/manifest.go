@@ -2,6 +2,7 @@ package diagnose
 
 import (
 	"cmp"
+	"errors"
 	"path"
 	"slices"
 	"strings"
@@ -74,7 +75,7 @@ func unreadWorkloads(s *snapshot.Snapshot) (reads []report.FailedRead) {
 // template of its own form.
 func invalidTemplates(errs []error) (reads []report.FailedRead) {
 	for _, err := range errs {
-		if !strings.Contains(err.Error(), intake.NotAQuantity) {
+		if !errors.Is(err, intake.ErrNotAQuantity) {
 			continue
 		}
 		gap := snapshot.Gap{Reason: snapshot.ReasonUnreadable, Detail: err.Error()}

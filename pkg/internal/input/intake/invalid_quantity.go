@@ -11,8 +11,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
-// NotAQuantity follows the field and its value in an error of [NameInvalidQuantity].
-const NotAQuantity = "is not a quantity, such as 500m for CPU or 512Mi for memory"
+// ErrNotAQuantity follows the field and its value in an error of [NameInvalidQuantity].
+var ErrNotAQuantity = errors.New("is not a quantity, such as 500m for CPU or 512Mi for memory")
 
 var exponent = lazyregexp.New(`[eE][-+]?\d`)
 
@@ -27,7 +27,7 @@ func NameInvalidQuantity(data []byte, err error) error {
 			return "", false
 		}
 		if _, invalid := resource.ParseQuantity(strings.TrimSpace(string(value))); errors.Is(err, invalid) {
-			err = fmt.Errorf("%.40s.%.80s %.40q %s", at.parent, at.key, mask.Text(string(value)), NotAQuantity)
+			err = fmt.Errorf("%.40s.%.80s %.40q %w", at.parent, at.key, mask.Text(string(value)), ErrNotAQuantity)
 		}
 		return "", false
 	})
