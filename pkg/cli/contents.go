@@ -76,11 +76,8 @@ func errNothingToExplain(s *snapshot.Snapshot) error {
 	if len(s.Unreadable())+len(diagnose.UnreadFiles(s)) == 0 {
 		return errors.New("the input has no pods, workloads, nodes or NodePools; add them with another -f")
 	}
-	err := errors.New("no workload in the input could be read, as the warning says")
-	if len(diagnose.UnreadFiles(s)) == 0 {
-		return err
-	}
-	return errors.Join(err, errors.New("if it is a template or a Helm release, render it and pipe the output to: "+commandName+" explain -f -"))
+	return errors.Join(errors.New("no workload in the input could be read, as the warning says"),
+		errors.New("if it is a template or a Helm release, render it and pipe the output to: "+commandName+" explain -f -"))
 }
 
 // defaultNode returns the node to use if none is named: a demo recording's node, or the only node in the bundle. If some nodes' files were

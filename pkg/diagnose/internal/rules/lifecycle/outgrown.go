@@ -56,7 +56,7 @@ func exceedsEveryNode(pod *facts.Pod, fits []podfit.Host, name corev1.ResourceNa
 	}
 	if size, huge := strings.CutPrefix(string(name), corev1.ResourceHugePagesPrefix); huge {
 		return fmt.Sprintf("no eligible node offers huge pages of %s", size), requestText + "; no eligible node reports any",
-			check.Remedy{Summary: "Give a node huge pages (vm.nr_hugepages). Its kubelet counts them only at startup, which needs a drain: whatif -f FILE --node NODE shows the steps."}
+			check.Remedy{Summary: "Unless a node has them (HugePages_Total in /proc/meminfo), set vm.nr_hugepages there. Then restart its kubelet, which counts them at startup. With a static CPU or Memory Manager, that needs a drain and a new memory_manager_state."}
 	}
 	text = requestText + "; no eligible node has any"
 	if name == corev1.ResourceEphemeralStorage {
