@@ -33,7 +33,8 @@ type tutorial struct {
 var tutorials = []tutorial{
 	{situation: situation{name: "budget", budgets: `[{"nodes":"0"}]`}, code: noderes.BudgetZeroAlways},
 	{situation: situation{name: "policy", policy: "WhenEmpty"}, code: noderes.PolicyWhenEmpty},
-	{situation: situation{name: "never", after: "Never"}, code: noderes.ConsolidationNever},
+	// With one node at a time, the first move restarts the timer of its destination.
+	{situation: situation{name: "never", after: "Never", budgets: `[{"nodes":"1"}]`}, code: noderes.ConsolidationNever},
 	{situation: situation{name: "pdb"}, app: workload{pdb: true}, code: noderes.PDBBlocks},
 	{situation: situation{name: "pod-kept", after: "1m"}, app: workload{keep: "true"}, code: noderes.PodDoNotDisrupt},
 	{situation: situation{name: "nodes-kept"}, app: workload{keepNode: true}, code: noderes.NodeDoNotDisrupt},

@@ -105,6 +105,9 @@ func (f *Fixer) shortenConsolidateAfter(b Block) []FixOption {
 			return f.shortenRestartingTimer(f.RestartBlock(destination))
 		}
 	}
+	if !slices.ContainsFunc(destinations, func(n *disruption.Node) bool { return !TimerFollowsConsolidation(f.origin, n) }) {
+		return nil // the timer only paces a pool that is shrinking
+	}
 	pool := f.poolOf(destinations[0])
 	if pool == nil || pool.Disruption().ConsolidateAfter.Duration <= passing.Timer || slices.ContainsFunc(destinations, func(n *disruption.Node) bool { return f.poolOf(n) != pool }) {
 		return nil

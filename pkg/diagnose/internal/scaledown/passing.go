@@ -12,9 +12,11 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown/turnover"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
+	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 // TitleWaiting is the title of a blocker that is part of a rollout or a disruption, and ends with it.
@@ -93,6 +95,16 @@ func (c *Cluster) failsToStart(pod *corev1.Pod) bool {
 func (c *Cluster) IsNewJob(pod *corev1.Pod) bool {
 	owner := metav1.GetControllerOfNoCopy(pod)
 	return owner != nil && owner.Kind == "Job" && c.IsPassing(passing.NewJob, pod.CreationTimestamp.Time)
+}
+
+// TimerFollowsConsolidation reports whether a node's consolidateAfter started while Karpenter moved the pods of another node of its pool.
+func TimerFollowsConsolidation(c *Cluster, node *disruption.Node) bool {
+	pool, _ := node.NodePool()
+	started := timerOf(&c.Karpenter, node, c.At).Start
+	return slices.ContainsFunc(ActivityOf(c, pool).Departures, func(departure Departure) bool {
+		movesPods := departure.Reason == turnover.Underutilized && departure.Stage != report.StageQueued
+		return movesPods && passing.Within(passing.Scheduling, departure.At.Time, started)
+	})
 }
 
 // transientStates returns the launching nodes and recovering PodDisruptionBudgets, which the simulation does not treat as blockers.

@@ -55,12 +55,14 @@ func (n *nodeCase) markTransient(found []check.Finding) []check.Finding {
 	return found
 }
 
-// timerOnlyPauses reports whether the node's consolidateAfter is a pause to wait for: it ends soon, or one rollout has started it.
+// timerOnlyPauses reports whether the node's consolidateAfter is a pause to wait for: it ends soon, or one rollout or
+// consolidation has started it.
 func (n *nodeCase) timerOnlyPauses() bool {
 	if n.timerChurn() != nil {
 		return false
 	}
-	return hasShortTimer(n.pool.Object) || n.timer().Remaining(n.At) <= passing.Timer || n.pool.rolloutResetTimers()
+	endsSoon := hasShortTimer(n.pool.Object) || n.timer().Remaining(n.At) <= passing.Timer
+	return endsSoon || n.pool.rolloutResetTimers() || scaledown.TimerFollowsConsolidation(n.Cluster.Cluster, n.State)
 }
 
 func hasShortTimer(pool *karpenter.NodePool) bool {
