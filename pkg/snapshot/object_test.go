@@ -43,7 +43,7 @@ func TestDecodeList(t *testing.T) {
 		"redacted status":  {list(pod("a") + `,{"status":"<redacted>"}`), []string{"a"}, "cannot unmarshal string"},
 		"null item":        {list(pod("a") + `,null`), []string{"a"}, "not an object"},
 		"cut off later":    {strings.TrimSuffix(list(pod("a")), "]}"), []string{"a"}, "ends inside"},
-		"broken quantity":  {list(`{"kind":"Pod","spec":{"containers":[{"resources":{"limits":{"cpu":"1.2.3"}}}]}}`), nil, "quantities must match"},
+		"broken quantity":  {list(`{"kind":"Pod","spec":{"containers":[{"resources":{"limits":{"cpu":"1.2.3"}}}]}}`), nil, `limits.cpu "1.2.3"`},
 		"endless number":   {list(`{"kind":"Pod","metadata":{"generation":` + strings.Repeat("1", 1<<20) + `}}`), nil, "cannot unmarshal number 1111"},
 		"text item":        {list(`"pod"`), nil, "not an object"},
 		"an error's body":  {`{"kind":"Status","apiVersion":"v1","status":"Failure"}`, nil, `a "Status", not a List`},

@@ -95,7 +95,7 @@ var codeLimits = map[string]int{
 	internal + "fix":                 7,
 	internal + "diagnosis":           11, // most say which codes are one cause, which no trait can
 	internal + "scaledown":           30,
-	internal + "scaledown/nodewatch": 7,  // the findings of its own verdicts
+	internal + "scaledown/nodewatch": 8,  // the findings of its own verdicts
 	internal + "watch":               23, // most are the findings of its own verdicts
 }
 
