@@ -117,10 +117,11 @@ func (v *Verdict) DropUnsampledCPUProblems(pod *facts.Pod, findings []check.Find
 	})
 }
 
-// isCoveredBy reports whether a request has room for the CPU time that was used and waited for. On busy CPUs, a thread then still waits a
-// moment whenever it wakes up.
+// isCoveredBy reports whether a request has room for the container's work. On busy CPUs, a thread then still waits a moment whenever it
+// wakes up.
 func (c *contention) isCoveredBy(requestedCPUs float64) bool {
-	return c.UsedCPUs+c.waited <= requestedCPUs && !cputime.IsStarved(c.waited, c.UsedCPUs)
+	hasRoom := c.UsedCPUs+c.waited <= requestedCPUs || cputime.HasHeadroom(c.waited, c.UsedCPUs, requestedCPUs)
+	return hasRoom && !cputime.IsStarved(c.waited, c.UsedCPUs)
 }
 
 // contradicts reports whether the samples refute a finding. raisedRequest is the CPU request if the fix has raised it, and otherwise 0.

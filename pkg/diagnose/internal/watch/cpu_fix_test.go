@@ -60,6 +60,8 @@ func TestAShortWaitIsNoFailureIfTheRaisedRequestCoversTheDemand(t *testing.T) {
 		refuted                     bool
 	}{
 		{0.4, 0.13, 0.61, true},
+		{0.42, 0.2, 0.6, true},
+		{0.55, 0.45, 0.8, false},
 		{0.4, 0.13, 0, false},
 		{0.4, 0.13, 0.45, false},
 		{0.1, 0.3, 0.61, false},

@@ -70,6 +70,15 @@ func IsStarved(waitShare, usedCPUs float64) bool {
 	return waitShare >= mostOfTheTime || (waitShare >= often && waitShare > usedCPUs)
 }
 
+// AlwaysRunnable is the share of the time from which a thread that runs or waits has no idle time.
+const AlwaysRunnable = 0.95
+
+// HasHeadroom reports whether a container uses clearly less than the CPUs that it is entitled to, and has idle time.
+func HasHeadroom(waitShare, usedCPUs, entitledCPUs float64) bool {
+	const maxUsedFraction = 0.8
+	return usedCPUs+waitShare < AlwaysRunnable && usedCPUs < maxUsedFraction*entitledCPUs
+}
+
 // waitedUsec returns the total time in which a thread of the cgroup waited for a CPU, from cpu.pressure.
 func waitedUsec(g cgroup.Group) (uint64, bool) {
 	p, err := g.Pressure("cpu")

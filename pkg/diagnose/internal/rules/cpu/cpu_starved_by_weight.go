@@ -116,18 +116,14 @@ func (p *Pod) classifyContention(contention Contention) (byWeight, crowded repor
 // getsEnoughCPU reports whether the container uses clearly less than its request and its weight would give it, and has idle time. Its waits
 // are then the scheduling delay of any busy node, and no work is left undone.
 func (c *Contention) getsEnoughCPU() bool {
-	const (
-		maxUsedFraction = 0.8
-		alwaysRunnable  = 0.95
-	)
-	if !c.usedKnown || !c.setKnown || !c.complete() || c.used+c.waited >= alwaysRunnable || c.busiest >= alwaysRunnable {
+	if !c.usedKnown || !c.setKnown || !c.complete() || c.busiest >= cputime.AlwaysRunnable {
 		return false
 	}
 	fairShare := float64(c.set.Size())
 	for _, level := range slices.Backward(c.rungs) {
 		fairShare = level.fairShareCPUs(fairShare)
 	}
-	return c.used < maxUsedFraction*min(fairShare, c.Resources.Requests.Cpu().AsApproximateFloat64())
+	return cputime.HasHeadroom(c.waited, c.used, min(fairShare, c.Resources.Requests.Cpu().AsApproximateFloat64()))
 }
 
 // fairShareCPUs returns how many of its parent's CPUs the cgroup would get if it were always runnable. A sibling that uses less than its
