@@ -108,6 +108,9 @@ func (v *Verdict) DropUnsampledCPUProblems(pod *facts.Pod, findings []check.Find
 			return false
 		}
 		r := v.runOf(p, container)
+		if f.Code.Has(report.Throttling) && v.toleratesBursts(r) {
+			return true // a figure shows them
+		}
 		c, measured := contentionOf(r.series)
 		raisedRequest := 0.0
 		if spec, found := pod.ContainerNamed(r.Name); found && v.raisedCPURequest(r) {

@@ -72,3 +72,26 @@ func TestAShortWaitIsNoFailureIfTheRaisedRequestCoversTheDemand(t *testing.T) {
 		}
 	}
 }
+
+func TestTheFixOfAProbeIsJudgedByRestarts(t *testing.T) {
+	longerTimeout := func(l *Log) { l.Workload.Template.Spec.Containers[0].LivenessProbe = &corev1.Probe{TimeoutSeconds: 40} }
+	for name, c := range map[string]struct {
+		usedMilliCPU uint64
+		edits        []edit
+		want         report.Reason
+	}{
+		"bursts":           {150, []edit{longerTimeout}, NoFailure},
+		"at its CPU limit": {490, []edit{longerTimeout}, Throttled},
+		"another change":   {150, []edit{longerTimeout, newImage}, Throttled},
+		"no change":        {150, nil, Throttled},
+	} {
+		uses := eachSample(func(s *Sample, seconds int64) {
+			s.UsageUsec = uint64(seconds) * c.usedMilliCPU * 1000
+			s.ThrottledUsec = uint64(seconds) * 200_000
+		})
+		v := judged(raised(3*time.Minute, flat), append(c.edits, sameLimit, cpuLimit, throttledUntil(180), uses)...)
+		if noted := v.toleratedBurstsFigure() != nil; v.Reason != c.want || noted != (c.want == NoFailure) {
+			t.Errorf("%s: got %s, want %s; bursts noted: %t", name, v.Reason, c.want, noted)
+		}
+	}
+}

@@ -197,7 +197,7 @@ func (v *Verdict) Describe(d *check.Draft) {
 		}
 	} else {
 		first := slices.Concat(v.changeFigure(), v.placedFigure(), v.throttledFigure(), v.waitFigure())
-		last := slices.Concat(v.unmeasuredFigure(), v.slightGrowthFigure(), v.timeFigure())
+		last := slices.Concat(v.unmeasuredFigure(), v.slightGrowthFigure(), v.toleratedBurstsFigure(), v.timeFigure())
 		d.Figures = slices.Concat(first, v.usageFigures(all, max(report.MaxFigures-len(first)-len(last), 0)), last)
 	}
 	if IsVerdictFinding(d.Finding) && !v.log.onlyTarget() {

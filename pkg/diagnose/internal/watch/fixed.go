@@ -58,7 +58,7 @@ func (v *Verdict) fixedHeadline() string {
 	if slices.ContainsFunc(v.runs(), run.grows) {
 		text = "no restart or throttling"
 	}
-	if v.fixedConfidence() == report.Possible {
+	if v.fixedConfidence() == report.Possible || v.toleratedBurstsFigure() != nil {
 		text = "no restart"
 	}
 	if failure != nil && failure.Reason == reasonEvicted {

@@ -208,7 +208,7 @@ func (v *Verdict) failIfSlowed(runs []run) bool {
 			c.counterDelta = cgroup.CPUCounters{Periods: s.Periods, Throttled: s.Throttled, HasBandwidth: true}
 			c.Throttle, _ = cgroup.Lifetime(c.counterDelta, 0, 0)
 		}
-		if c.Periods >= cgroup.LeastPeriods && cputime.IsSignificantThrottling(c.Throttle) {
+		if c.Periods >= cgroup.LeastPeriods && cputime.IsSignificantThrottling(c.Throttle) && !v.toleratesBursts(r) {
 			v.contention = c
 			v.fail(Throttled, r.pod, r.Container)
 			return true
