@@ -95,7 +95,8 @@ func measureLifetimeCounters(pod *facts.Pod, container facts.Container) (Measure
 // measureEarlierRuns measures throttling in the past runs of a pod's only container. It reads the pod's cgroup, which outlives the
 // container's and has the same quota.
 func measureEarlierRuns(pod *facts.Pod, container facts.Container) (Measurement, bool) {
-	if pod.GroupsErr != nil || len(pod.Containers()) != 1 || !wasSampledBetweenRuns(pod, container) {
+	tooEarlyInRun := wasSampledBetweenRuns(pod, container) || awaitsFirstExecProbe(pod, container)
+	if pod.GroupsErr != nil || len(pod.Containers()) != 1 || !tooEarlyInRun {
 		return Measurement{}, false
 	}
 	m := PodAndAncestorLevels(pod)[0].MeasureLifetime()
@@ -104,16 +105,27 @@ func measureEarlierRuns(pod *facts.Pod, container facts.Container) (Measurement,
 	return m, m.Periods >= cgroup.SurePeriods
 }
 
-// measureCurrentOrEarlierRuns measures the current run, or the earlier runs if it began after the last sample and has no CFS period yet.
+// measureCurrentOrEarlierRuns measures the current run, or the earlier runs if it is too young to show its load.
 func measureCurrentOrEarlierRuns(pod *facts.Pod, container Container) Measurement {
 	own := measureCgroups(pod, container)
-	if own.Periods > 0 || !container.Running() {
+	showsLoad := own.IsThrottled() || (own.Periods > 0 && !awaitsFirstExecProbe(pod, container.Container))
+	if showsLoad || !container.Running() {
 		return own
 	}
 	if earlier, ok := measureEarlierRuns(pod, container.Container); ok && earlier.Limited() {
 		return earlier.WithContainer(pod, Container{Container: container.Container})
 	}
 	return own
+}
+
+// awaitsFirstExecProbe reports whether a restarted container's liveness command, which shares its quota, may not have run to its end yet.
+func awaitsFirstExecProbe(pod *facts.Pod, container facts.Container) bool {
+	probe := container.LivenessProbe
+	if probe == nil || probe.Exec == nil || !container.Running() || container.End() == nil {
+		return false
+	}
+	untilFirstResult := float64(probe.InitialDelaySeconds) + float64(facts.ProbePeriodSeconds(probe)) + float64(probe.TimeoutSeconds)
+	return pod.Snap.Manifest().CapturedAt.Sub(container.Status.State.Running.StartedAt.Time).Seconds() < untilFirstResult
 }
 
 // wasSampledBetweenRuns reports whether a container was waiting for its restart when the cgroups were read. The pod's status is read
