@@ -105,30 +105,32 @@ func openIn(t tree, name string) (fs.File, error) {
 	if !fs.ValidPath(name) {
 		return nil, pathError("open", name, fs.ErrInvalid)
 	}
+	// Read first: in a folder on disk, Stat walks the whole path once more.
+	data, readErr := t.ReadFile(name)
+	if readErr == nil {
+		return &openFile{tree: t, name: name, Reader: bytes.NewReader(data)}, nil
+	}
 	info, err := t.Stat(name)
 	if err != nil {
 		return nil, pathError("open", name, err)
 	}
-	if info.IsDir() {
-		entries, err := t.ReadDir(name)
-		if err != nil {
-			return nil, pathError("open", name, err)
-		}
-		return &openFolder{info: info, entries: entries}, nil
+	if !info.IsDir() {
+		return nil, pathError("open", name, readErr)
 	}
-	data, err := t.ReadFile(name)
+	entries, err := t.ReadDir(name)
 	if err != nil {
 		return nil, pathError("open", name, err)
 	}
-	return &openFile{info: info, Reader: bytes.NewReader(data)}, nil
+	return &openFolder{info: info, entries: entries}, nil
 }
 
 type openFile struct {
-	info fs.FileInfo
+	tree tree
+	name string
 	*bytes.Reader
 }
 
-func (f *openFile) Stat() (fs.FileInfo, error) { return f.info, nil }
+func (f *openFile) Stat() (fs.FileInfo, error) { return f.tree.Stat(f.name) }
 func (f *openFile) Close() error               { return nil }
 
 type openFolder struct {
