@@ -107,12 +107,22 @@ func completeClaim(object *unstructured.Unstructured) {
 	}
 }
 
-// completeTemplate gives a container to a Deployment of which only the replicas and the selector matter.
+// completeTemplate gives a container to a Deployment of which only the replicas and the selector matter, and a command to an exec probe.
 func completeTemplate(object *unstructured.Unstructured) {
 	path := []string{"spec", "template", "spec", "containers"}
-	if containers, _, _ := unstructured.NestedSlice(object.Object, path...); len(containers) == 0 {
-		_ = unstructured.SetNestedSlice(object.Object, []any{map[string]any{"name": "left-out", "image": "left-out"}}, path...)
+	containers, _, _ := unstructured.NestedSlice(object.Object, path...)
+	if len(containers) == 0 {
+		containers = []any{map[string]any{"name": "left-out", "image": "left-out"}}
 	}
+	for _, container := range containers {
+		fields, _ := container.(map[string]any)
+		for _, probe := range []string{"livenessProbe", "readinessProbe", "startupProbe"} {
+			if action, isExec, _ := unstructured.NestedMap(fields, probe, "exec"); isExec && len(action) == 0 {
+				_ = unstructured.SetNestedStringSlice(fields, []string{"true"}, probe, "exec", "command")
+			}
+		}
+	}
+	_ = unstructured.SetNestedSlice(object.Object, containers, path...)
 }
 
 // create makes one object, and gives it its status and, as the API server taints new nodes, its taints.
