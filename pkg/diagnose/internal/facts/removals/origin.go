@@ -181,14 +181,24 @@ func (l *Log) SurgeOf(claimName string) (Surge, bool) {
 		if pod.controller.Kind != workload.ReplicaSet.Kind || pod.createdAt.Sub(launched).Abs() > typicalDrainTime {
 			continue
 		}
-		revisions := l.revisions[owner]
-		for j := 1; j < len(revisions); j++ {
-			if age := launched.Sub(revisions[j].at); age >= 0 && age <= maxLaunchDelay && revisions[j].name != revisions[j-1].name {
-				return Surge{subjectOf(owner), revisions[j].evidence}, true
+		for j, begun := range l.revisions[owner] {
+			if age := launched.Sub(begun.at); age >= 0 && age <= maxLaunchDelay && l.replacesAnotherSet(owner, j) {
+				return Surge{subjectOf(owner), begun.evidence}, true
 			}
 		}
 	}
 	return Surge{}, false
+}
+
+// replacesAnotherSet reports whether a workload's revision at index i is a rollout, and not a scale-out. Old ReplicaSets are not always
+// read, so for the first known revision, the set that shrank next decides.
+func (l *Log) replacesAnotherSet(owner workload.Subject, i int) bool {
+	revisions := l.revisions[owner]
+	if i > 0 {
+		return revisions[i].name != revisions[i-1].name
+	}
+	shrunk, found := l.events[owner].first(trace.ScalesDown, revisions[i].at, forever)
+	return found && shrunk.Set != revisions[i].name
 }
 
 // ReplacementMissedByVPA returns the newest replacement of the pods that the VPA evicted, if the VPA's admission controller did not update
