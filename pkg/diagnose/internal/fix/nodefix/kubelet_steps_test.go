@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -50,6 +51,20 @@ func TestStepsFollowTheSimulatedRestart(t *testing.T) {
 		}
 		if again := WithKubeletSteps(b.Open(), r); !again.Steps.Equal(r.Steps) {
 			t.Errorf("%s: a second pass changes the steps", name)
+		}
+	}
+}
+
+// Pod a has CPUs on both NUMA nodes, which only one of the policies allows.
+func TestRestartDrainsOnlyIfItRejectsAPod(t *testing.T) {
+	for policy, wantDrain := range map[string]bool{"best-effort": false, "single-numa-node": true} {
+		config := map[string]any{"topologyManagerPolicy": policy}
+		b := bundletest.OnMachine(bundletest.AdjacentThreads(8, 1, 4, 4), config, "0-2,5-7", bundletest.CPUAssignments("a app 3-4"), bundletest.GuaranteedPod("a", 1, "2"))(t)
+		node := facts.NewNode(b.Open(), b.Node, time.Time{})
+		r := WithRestart(node, check.Remedy{})
+		onlyRestarts := r.Steps.Equal(RestartKubelet(node))
+		if onlyRestarts == wantDrain || r.Cautions.Has(report.CautionDataLoss) != wantDrain {
+			t.Errorf("%s: got the steps %v and the warning %q, want a drain: %t", policy, r.Steps, r.Cautions, wantDrain)
 		}
 	}
 }

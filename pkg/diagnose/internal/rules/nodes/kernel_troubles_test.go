@@ -1,7 +1,10 @@
 package nodes
 
 import (
+	"slices"
 	"strings"
+	"testing"
+	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -33,4 +36,18 @@ func kernelFamily() bundletest.Family {
 	add("a driver of an old kernel", "[  147.1] ksoftirqd/1: page allocation failure: order:4, mode:0x104020")
 	add("nothing to kill", "[  147.1] Out of memory and no killable processes...", "may kill no process")
 	return f
+}
+
+func TestKernelTroubleHasTheTimeOfItsLine(t *testing.T) {
+	b := bundletest.ThrottledPod(t)
+	logged := b.Open().Manifest().CapturedAt.Add(-time.Hour).Truncate(time.Second)
+	b.KernelLog(logged.Format(time.RFC3339) + " n1 kernel: runc:[1:CHILD]: page allocation failure: order:6, mode:0x10c0d0\n")
+	found := findings(b, true)
+	i := slices.IndexFunc(found, func(f report.Finding) bool { return f.Code == report.NodeImpaired })
+	if i < 0 {
+		t.Fatalf("no finding has the code %s", report.NodeImpaired)
+	}
+	if got := found[i].Because[0].At.Time; !got.Equal(logged) {
+		t.Errorf("%s: the kernel's line has the time %s, want %s", report.NodeImpaired, got, logged)
+	}
 }
