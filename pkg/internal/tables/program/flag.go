@@ -329,8 +329,11 @@ func HoldsOptions(name string) bool {
 
 // ParseOptions returns the flags in an environment variable such as JAVA_TOOL_OPTIONS.
 func ParseOptions(name, value string) []Flag {
+	if value == "" { // most variables are not set
+		return nil
+	}
 	o, ok := OptionsNamed(name)
-	if value == "" || !ok {
+	if !ok {
 		return nil
 	}
 	// A variable has no operand, so a word that looks like one is part of an option's value.

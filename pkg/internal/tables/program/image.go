@@ -25,7 +25,15 @@ func (r Runtime) HasImage(image string) bool { return IsImage(image, r.Images) }
 // IsImage reports whether an image's repository has one of these ends.
 func IsImage(image string, ends []string) bool {
 	repository, _ := SplitImage(image)
-	return slices.ContainsFunc(ends, func(end string) bool { return strings.HasSuffix("/"+repository, "/"+strings.TrimPrefix(end, "*")) })
+	return hasEnd(repository, ends)
+}
+
+// hasEnd reports whether one of the ends is the last segments of a repository.
+func hasEnd(repository string, ends []string) bool {
+	return slices.ContainsFunc(ends, func(end string) bool {
+		before, found := strings.CutSuffix(repository, strings.TrimPrefix(end, "*"))
+		return found && (before == "" || strings.HasSuffix(before, "/"))
+	})
 }
 
 // accessory matches the names of programs that are named after another and work with it.
@@ -51,11 +59,17 @@ func OfImage(image string) (Runtime, bool) {
 	repository, _ := SplitImage(image)
 	name := strings.ToLower(path.Base(repository))
 	rows := Runtimes()
-	i := slices.IndexFunc(rows, func(r Runtime) bool { return r.HasImage(image) })
-	if i < 0 {
-		i = slices.IndexFunc(rows, func(r Runtime) bool { return r.resembles(name) })
+	for i := range rows { // by index, because a row is large
+		if hasEnd(repository, rows[i].Images) {
+			return rows[i], true
+		}
 	}
-	return rows[max(i, 0)], i >= 0
+	for i := range rows {
+		if rows[i].resembles(name) {
+			return rows[i], true
+		}
+	}
+	return rows[0], false
 }
 
 // Predates reports whether image belongs to the runtime and has a tag earlier than version. A shorter tag such as 8 does not predate 8.2.
