@@ -82,13 +82,14 @@ test race race-build: export GOMEMLIMIT ?= 2GiB
 check-api integration-build: export GOMEMLIMIT ?= 3GiB
 sweeps lint: export GOMEMLIMIT ?= 6GiB
 
+# go test would run a part of go vet, and `make lint` runs all of it.
 ## test: run the unit tests and recorded cases
 test:
-	$(GO) test -timeout 20m -skip '$(SWEEPS)' ./...
+	$(GO) test -vet=off -timeout 20m -skip '$(SWEEPS)' ./...
 
 ## cases: run the cases that name the finding CODE, or whose path matches CASE
 cases:
-	$(GO) test ./pkg/cli -v -run '^TestCases$$/$(CASE)' -code '$(CODE)'
+	$(GO) test -vet=off ./pkg/cli -v -run '^TestCases$$/$(CASE)' -code '$(CODE)'
 
 ## lint: run gofmt, go vet, the checks for plain Go, staticcheck and golangci-lint
 lint: fmt vet plaingo staticcheck golangci-lint
@@ -132,7 +133,7 @@ help:
 
 ## sweeps: check properties on every recorded case
 sweeps:
-	$(GO) test -timeout 40m -run '$(SWEEPS)' $(SWEEP_PACKAGES)
+	$(GO) test -vet=off -timeout 40m -run '$(SWEEPS)' $(SWEEP_PACKAGES)
 
 ## recordings: run the debug pod's script on every recorded node, and compare the answers
 .PHONY: recordings

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"k8s.io/utils/lru"
+
 	"github.com/noderes/kubectl-noderes/pkg/cli/internal/dump"
 	"github.com/noderes/kubectl-noderes/pkg/demo"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -16,7 +18,7 @@ import (
 // the recordings, which are safe for concurrent use.
 func shareProcess() {
 	tunesCollector = false
-	var demos, paths sync.Map
+	var demos sync.Map
 	demoOpener = func(name string) (*snapshot.Snapshot, error) {
 		open, _ := demos.LoadOrStore(name, sync.OnceValues(func() (*snapshot.Snapshot, error) { return demo.Open(name) }))
 		return open.(func() (*snapshot.Snapshot, error))()
@@ -25,16 +27,22 @@ func shareProcess() {
 		s    *snapshot.Snapshot
 		read dump.Summary
 	}
+	recent := lru.New(8) // the runs of a case follow each other
 	pathOpener = func(path string, at time.Time) (*snapshot.Snapshot, dump.Summary, error) {
 		if recorded, _ := filepath.Match("bundle*.tar.gz", filepath.Base(path)); !recorded || !at.IsZero() {
 			return dump.Open(path, at)
 		}
 		// Every case has its own directory, so a path alone identifies no archive.
 		data, _ := os.ReadFile(path)
-		open, _ := paths.LoadOrStore(sha256.Sum256(append(data, path...)), sync.OnceValues(func() (in input, err error) {
-			in.s, in.read, err = dump.Open(path, at)
-			return in, err
-		}))
+		key := sha256.Sum256(append(data, path...))
+		open, found := recent.Get(key)
+		if !found {
+			open = sync.OnceValues(func() (in input, err error) {
+				in.s, in.read, err = dump.Open(path, at)
+				return in, err
+			})
+			recent.Add(key, open)
+		}
 		in, err := open.(func() (input, error))()
 		return in.s, in.read, err
 	}

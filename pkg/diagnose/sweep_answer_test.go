@@ -14,7 +14,7 @@ import (
 // shows reports whether output has a text, however it is wrapped.
 func shows(output, text string) bool {
 	unspaced := func(s string) string { return strings.ToLower(strings.Join(strings.Fields(s), "")) }
-	return strings.Contains(unspaced(output), unspaced(strings.TrimSuffix(text, ".")))
+	return strings.Contains(output, text) || strings.Contains(unspaced(output), unspaced(strings.TrimSuffix(text, ".")))
 }
 
 func TestSweepCauseIsOnTheScreen(t *testing.T) {

@@ -112,7 +112,11 @@ func TestRemedyIsOutputOnly(t *testing.T) {
 		}
 		eachFunction(p, func(function string, n ast.Node) {
 			e, ok := n.(ast.Expr)
-			if !ok || p.TypesInfo.TypeOf(e) == nil || p.TypesInfo.TypeOf(e).String() != module+"pkg/report.Remedy" {
+			if !ok {
+				return
+			}
+			named, ok := p.TypesInfo.TypeOf(e).(*types.Named)
+			if !ok || named.Obj().Name() != "Remedy" || named.Obj().Pkg().Path() != module+"pkg/report" {
 				return
 			}
 			_, literal := e.(*ast.CompositeLit)
