@@ -82,8 +82,8 @@ func TestPreventions(t *testing.T) {
 	})
 	evicted := watchEvictions(ctx, t, c)
 	// The cases mostly wait, so those of a group run at once, whatever -parallel is. Nodes that keep expiring would delay Karpenter's
-	// voluntary disruptions, so they come last.
-	for _, group := range []string{"voluntary", "forceful"} {
+	// voluntary disruptions, so they come later. A raised expireAfter hides why nodes went at the same time, so it comes last.
+	for _, group := range []string{"voluntary", "forceful", "lifetime"} {
 		t.Run(group, func(t *testing.T) {
 			var all sync.WaitGroup
 			for _, p := range preventions {
@@ -97,6 +97,9 @@ func TestPreventions(t *testing.T) {
 }
 
 func (p prevention) group() string {
+	if p.offer == "expireAfter" {
+		return "lifetime"
+	}
 	if p.cause == "Expired" || p.cause == "Interrupted" {
 		return "forceful"
 	}
@@ -203,8 +206,10 @@ func (tenant *tenant) createWorkload(ctx context.Context, t *testing.T) {
 	ending := podTemplate(tenant.pool, tenant.pool, "app.invalid/app:1", small, "", `"restartPolicy":"Never",`)
 	switch tenant.kind {
 	case "Deployment":
+		// Otherwise the first replacement can be Ready before Karpenter evicts the second replica, and there is no outage to prevent.
+		const slowStart = `"start-delay":"3s"`
 		tenant.create(ctx, t, deployments, namespace, fmt.Sprintf(`{%s,"spec":{"replicas":%d,"selector":{"matchLabels":{"app":%q}},"template":%s}}`,
-			head, tenant.replicas, tenant.pool, podTemplate(tenant.pool, tenant.pool, "app.invalid/app:1", small, "", "")))
+			head, tenant.replicas, tenant.pool, podTemplate(tenant.pool, tenant.pool, "app.invalid/app:1", small, slowStart, "")))
 	case "Job":
 		tenant.create(ctx, t, jobs, namespace, fmt.Sprintf(`{%s,"spec":{"backoffLimit":20,"template":%s}}`, head, ending))
 	case "CronJob":

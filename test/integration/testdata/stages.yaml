@@ -2,6 +2,7 @@
 # that were recorded keep what a kubelet wrote: their nodes are Ready already, and their pods have a start time. No node can pull the
 # image missing:1, and pods with the image pending:1 do not start. Nodes lack room for pods whose image is called so, OutOfcpu and
 # OutOfmemory, if they request any CPU, and OutOfpods. Pods with the image finishes:1 succeed after 5 seconds.
+# The annotation start-delay, such as 3s, delays the start of a pod.
 apiVersion: kwok.x-k8s.io/v1alpha1
 kind: Stage
 metadata:
@@ -34,6 +35,9 @@ spec:
       - {key: .status.startTime, operator: DoesNotExist}
       - {key: '.spec.containers.[0].image', operator: NotIn, values: ["missing:1", "pending:1"]}
       - {key: '.spec.containers.[0] | select( .resources.requests.cpu != "0" or .image == "OutOfpods" ) | .image', operator: NotIn, values: [OutOfcpu, OutOfmemory, OutOfpods]}
+  delay:
+    durationMilliseconds: 0
+    durationFrom: {expressionFrom: '.metadata.annotations["start-delay"]'}
   next:
     statusTemplate: |
       {{ $now := Now }}
