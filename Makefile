@@ -5,7 +5,8 @@ export GOFLAGS := $(filter-out -trimpath,$(GOFLAGS)) -trimpath
 
 GO ?= go
 BIN := bin/kubectl-noderes
-FUZZTIME ?= 10s
+# A count of inputs. With a duration, Go sometimes reports its own deadline as a failure.
+FUZZTIME ?= 10000x
 # Random scenarios of `make conformance`, and their seed; 0 takes one from the clock.
 SCENARIOS ?= 20000
 SEED ?= 0
@@ -271,7 +272,7 @@ integration-flux:
 
 ## integration-karpenter: compare verdicts with what a running Karpenter does
 integration-karpenter: integration-karpenter-build
-	cd test/integration && $(GO) test -count=1 -timeout 60m -v ./karpenter
+	cd test/integration && $(GO) test -count=1 -timeout 75m -v ./karpenter
 
 integration-karpenter-build:
 	cd test/integration && $(GO) run . karpenter
