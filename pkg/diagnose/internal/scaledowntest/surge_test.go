@@ -17,7 +17,8 @@ import (
 
 // A live run reads no ReplicaSets for a pool, so only the set that shrinks afterwards tells a single rollout from a scale-out.
 func TestSurgeOfASingleRolloutIsFoundInEvents(t *testing.T) {
-	const newSet, oldSet = "worker-9vmhprcrjl", "worker-8jxmjbd56v"
+	const newSet = "worker-9vmhprcrjl"
+	const oldSet = "worker-8jxmjbd56v"
 	for shrunk, wantSurges := range map[string]int{oldSet: 1, newSet: 0} {
 		files := maps.Clone(must[map[string]string](t)(bundletest.ArchiveFiles("scale-down/rollout-surge-launches-a-node/bundle")))
 		delete(files, "cluster/replicasets.json")
