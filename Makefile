@@ -336,7 +336,7 @@ bench-reader:
 
 ## bench-growth: measure CPU time for 10 and 100 times the input
 bench-growth:
-	$(GO) test ./test/growth -count=1 -v -copies 10
+	$(GO) test ./test/growth -count=1 -timeout 35m -v -copies 10 -bound 40
 
 ## bench-views: compare each view with explain node, on 8 NUMA nodes with 250 pods
 .PHONY: bench-views

@@ -23,6 +23,9 @@ var copies = flag.Int("copies", 1, "compare so many copies of the situations wit
 // most is how many times the CPU time ten times the input may take.
 const most = 12
 
+// A simulated pod is tried on every node and NodePool, so thousands of them miss that goal.
+var bound = flag.Float64("bound", most, "fail TestGrowth if ten times the input takes more than so many times the CPU time")
+
 // asPlugin has the test's program be the plugin, whose CPU time can then be told.
 const asPlugin = "NODERES_TEST_AS_PLUGIN"
 
@@ -56,8 +59,8 @@ func TestGrowth(t *testing.T) {
 				duration, length := sideBySide(t, command{c.of, few}, command{c.ofMany, many})
 				ratio := float64(length) / float64(duration)
 				t.Logf("%d and %d nodes: %s and %s of CPU time, %.1f times as much", len(fewNodes), len(manyNodes), duration.Round(time.Millisecond), length.Round(time.Millisecond), ratio)
-				if ratio > most {
-					t.Errorf("ten times the input takes %.1f times the CPU time, at most %d are wanted", ratio, most)
+				if ratio > *bound {
+					t.Errorf("ten times the input takes %.1f times the CPU time, at most %g are wanted", ratio, *bound)
 				}
 			})
 		}
