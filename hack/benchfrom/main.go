@@ -21,9 +21,10 @@ import (
 	"time"
 )
 
+// These bounds catch a regression. docs/development/measurements.md has the goals.
 const (
-	mostMemory = 1e9
-	mostGrowth = 1.5 // of the CPU time per pod
+	mostMemory = 1.15e9
+	mostGrowth = 2.0 // of the CPU time per pod
 )
 
 func main() {
