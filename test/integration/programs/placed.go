@@ -61,7 +61,7 @@ var placed = []incident{
 		truth: "Squid may cache 128 MiB by its ConfigMap, and a client fetches 110 MiB. Cure: cache_mem 24 MB and a restart, or about 140Mi.",
 	},
 	{
-		name: "blog", memory: "128Mi", listens: true, client: clients + "ramp 16", entrypoint: entrypoint{program: "exec php-fpm8.4 -n -F -y /etc/app/www.conf"},
+		name: "blog", memory: "128Mi", listens: true, client: clients + "burst 16", entrypoint: entrypoint{program: "exec php-fpm8.4 -n -F -y /etc/app/www.conf"},
 		files: map[string]string{"www.conf": "[global]\nerror_log = /tmp/log\n[www]\nuser = nobody\ngroup = nogroup\nlisten = 127.0.0.1:9000\npm = static\npm.max_children = 14\n"},
 		cause: workers, settings: []string{"pm.max_children"}, cheapest: "128Mi",
 		truth: "php-fpm has 14 workers by its ConfigMap, and in a burst each takes about 15 MiB. Cure: pm.max_children = 6 and a restart, or about 220Mi.",

@@ -1,4 +1,4 @@
-"""clients.py subscribe COUNT | browse MIB | burst COUNT | ramp COUNT: clients of the server in their pod. They start over when it restarts."""
+"""clients.py subscribe COUNT | browse MIB | burst COUNT: clients of the server in their pod. They start over when it restarts."""
 import _socket  # socket takes seconds to import under emulation
 import sys
 import time
@@ -50,7 +50,7 @@ def browse(mib):
     time.sleep(10**8)
 
 
-def burst(count, pause=0):
+def burst(count):
     """Sends that many FastCGI requests at once, every 15 s."""
 
     def record(kind, body):
@@ -63,15 +63,8 @@ def burst(count, pause=0):
         servers = [connect(9000) for _ in range(count)]
         for server in servers:
             server.sendall(request)
-            if pause:
-                time.sleep(pause)
         print("steady" if all([b"rendered" in read_all(server) for server in servers]) else "failed", flush=True)
         time.sleep(15)
-
-
-def ramp(count):
-    """Sends a burst whose requests overlap, but allocate in turn. Otherwise chance decides whether a kill shows a worker's full size."""
-    burst(count, pause=0.2)
 
 
 while True:
