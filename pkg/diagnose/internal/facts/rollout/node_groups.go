@@ -57,10 +57,11 @@ func (g Growth) nodesByGroup() map[string][]*corev1.Node {
 
 // NewNodeLike returns a node with the labels and the lasting taints of another.
 func NewNodeLike(node *corev1.Node) *corev1.Node {
-	taints := slices.DeleteFunc(slices.Clone(node.Spec.Taints), isLifecycleTaint)
+	taints := slices.DeleteFunc(slices.Clone(node.Spec.Taints), IsLifecycleTaint)
 	return &corev1.Node{ObjectMeta: node.ObjectMeta, Spec: corev1.NodeSpec{Taints: taints}}
 }
 
-func isLifecycleTaint(taint corev1.Taint) bool {
+// IsLifecycleTaint reports whether a taint describes the state of a node, and so is not inherited by a new node of its pool.
+func IsLifecycleTaint(taint corev1.Taint) bool {
 	return taint.Key == autoscaler.ToBeDeletedTaint || strings.HasPrefix(taint.Key, "node.kubernetes.io/") || strings.HasPrefix(taint.Key, "karpenter.sh/")
 }
