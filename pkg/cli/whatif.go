@@ -15,6 +15,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/collect"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/platform"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -184,7 +185,7 @@ func (o *WhatIfOptions) Run(ctx context.Context) (err error) {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		r, err := diagnose.WhatIf(s, pod, nodes, diagnose.WhatIfOptions{At: o.at, Set: o.settings, AllNodes: o.selector == diagnose.AllNodesSelector, Args: o.args(pod.Pod.Namespace, nodes)})
+		r, err := diagnose.WhatIf(s, pod, nodes, diagnose.WhatIfOptions{At: o.at, Set: o.settings, AllNodes: platform.IsPoolSelector(o.selector), Args: o.args(pod.Pod.Namespace, nodes)})
 		if err != nil {
 			return err
 		}

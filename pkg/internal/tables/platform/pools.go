@@ -1,5 +1,13 @@
 package platform
 
+import (
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/validation"
+)
+
 // PoolLabels are those in which providers name the pool of a node.
 var PoolLabels = []string{
 	"eks.amazonaws.com/nodegroup", "alpha.eksctl.io/nodegroup-name", "cloud.google.com/gke-nodepool", "kubernetes.azure.com/agentpool",
@@ -15,4 +23,32 @@ func PoolOf(nodeLabels map[string]string) string {
 		}
 	}
 	return ""
+}
+
+// AllLinuxNodes selects every node on which a debug pod can run.
+const AllLinuxNodes = corev1.LabelOSStable + "=linux"
+
+var poolSelectorKeys = slices.Concat([]string{"karpenter.sh/nodepool"}, PoolLabels)
+
+// PoolSelector returns the label selector for the pool of a node, which may be nil. Without a pool, it selects all Linux nodes.
+func PoolSelector(node *corev1.Node) string {
+	if node == nil {
+		return AllLinuxNodes
+	}
+	for _, key := range poolSelectorKeys {
+		if name := node.Labels[key]; name != "" && len(validation.IsValidLabelValue(name)) == 0 {
+			return key + "=" + name
+		}
+	}
+	if node.Labels[corev1.LabelOSStable] == "" && node.Labels["beta."+corev1.LabelOSStable] != "" { // before 1.14
+		return "beta." + AllLinuxNodes
+	}
+	return AllLinuxNodes
+}
+
+// IsPoolSelector reports whether a selector is one that [PoolSelector] returns.
+func IsPoolSelector(selector string) bool {
+	key, _, _ := strings.Cut(selector, "=")
+	isPool := slices.Contains(poolSelectorKeys, key) && !strings.Contains(selector, ",")
+	return isPool || strings.TrimPrefix(selector, "beta.") == AllLinuxNodes
 }

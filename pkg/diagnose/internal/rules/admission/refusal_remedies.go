@@ -179,7 +179,7 @@ func (p *podView) recreateFix() check.Remedy {
 }
 
 // AllNodesSelector selects the nodes that whatif can check.
-const AllNodesSelector = "kubernetes.io/os=linux"
+const AllNodesSelector = platform.AllLinuxNodes
 
 const searchNodesSummary = "Find a node that admits the pod (runs a debug pod on each node)."
 
@@ -197,18 +197,14 @@ func admittedWithSetting() *report.Check {
 	return &report.Check{Outcome: report.Clears, Detail: "Simulated: the kubelet admits the pod with this setting."}
 }
 
-// otherNodeFixes proposes a search of all nodes, for when no other fix gets the pod admitted here. A DaemonSet pod needs capacity on this
+// otherNodeFixes proposes a search of the node's pool, for when no other fix gets the pod admitted here. A DaemonSet pod needs capacity on this
 // node instead.
 func otherNodeFixes(podFacts *facts.Pod) []check.Remedy {
 	pod := podFacts.Object
 	if owner := metav1.GetControllerOfNoCopy(pod); owner != nil && owner.Kind == "DaemonSet" {
 		return check.Remedy{Summary: "Free capacity on this node. A DaemonSet pod cannot move to another node."}.WithInstead("Lower the pod's requests.")
 	}
-	selector := AllNodesSelector
-	if node := podFacts.Node.Object; node != nil && node.Labels[corev1.LabelOSStable] == "" && node.Labels["beta."+corev1.LabelOSStable] != "" { // before 1.14
-		selector = "beta." + selector
-	}
-	r := searchNodesFix(selector, "pod/"+pod.Name, "-n", pod.Namespace)
+	r := searchNodesFix(platform.PoolSelector(podFacts.Node.Object), "pod/"+pod.Name, "-n", pod.Namespace)
 	if platform.IsControlPlane(podFacts.Node.Object) {
 		r.Summary += " If this is the only node, add a node or lower its pods' requests."
 	}
@@ -245,15 +241,15 @@ func recreateOnNodeFix(pod *corev1.Pod, node string) check.Remedy {
 	return check.Remedy{Summary: fmt.Sprintf("Recreate the pod on %s.", node), Steps: steps, Cautions: cautions}
 }
 
-// searchOtherNodesFixes proposes a search of all nodes for a hypothetical pod, with the file or API object that it was read from.
-func (a *admissionReplay) searchOtherNodesFixes() []check.Remedy {
+// searchOtherNodesFixes proposes a search of the selected nodes for a hypothetical pod, with the file or API object that it was read from.
+func (a *admissionReplay) searchOtherNodesFixes(selector string) []check.Remedy {
 	kind, location, _ := strings.Cut(a.source, ":")
 	switch kind {
 	case "file":
-		return []check.Remedy{searchNodesFix(AllNodesSelector, "-f", location)}
+		return []check.Remedy{searchNodesFix(selector, "-f", location)}
 	case "api":
 		if part := strings.Split(location, "/"); len(part) == 3 { // pods/NAMESPACE/NAME
-			return []check.Remedy{searchNodesFix(AllNodesSelector, "pod/"+part[2], "-n", part[1])}
+			return []check.Remedy{searchNodesFix(selector, "pod/"+part[2], "-n", part[1])}
 		}
 	}
 	return []check.Remedy{{Action: report.ActionNext, Summary: "Find a node that would admit the pod."}}
@@ -265,7 +261,7 @@ func (a *admissionReplay) withGeneralFixes(n *nodeView, findings []check.Finding
 	if isHypothetical := !a.past || a.object == nil; isHypothetical { // there is no rejected pod to recreate
 		for i := range findings {
 			if f := &findings[i]; len(f.Remedies) == 0 {
-				f.Remedies = a.searchOtherNodesFixes()
+				f.Remedies = a.searchOtherNodesFixes(platform.PoolSelector(n.Object))
 			}
 			findings[i].Remedies = rankByCost(findings[i].Remedies)
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/relocate"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/platform"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -114,7 +115,7 @@ const largerNUMANodeShortFix = "use larger NUMA nodes"
 func (p *podView) largerNUMANodeFix(amount string) check.Remedy {
 	return check.Remedy{
 		Summary: fmt.Sprintf("No NUMA node here has %s. If the application is sensitive to memory latency, find a node with larger NUMA nodes.", amount),
-		Steps:   change.Plugin("whatif", "pod/"+p.Object.Name, "-n", p.Object.Namespace, "-l", corev1.LabelOSStable+"=linux"),
+		Steps:   change.Plugin("whatif", "pod/"+p.Object.Name, "-n", p.Object.Namespace, "-l", platform.PoolSelector(p.Node.Object)),
 		Effect:  "The command shows the placement that each node would give the pod.",
 	}
 }
