@@ -34,17 +34,17 @@ func (r right) rule() rbacv1.PolicyRule {
 // plain is the right as the documentation names it.
 func (r right) plain() right { return right{verb: r.verb, resource: r.resource} }
 
-// documented is what docs/rbac.md says that each right is for: the gaps of a bundle that is collected without it, none if there is no
+// documented is what docs/reference/permissions.md says that each right is for: the gaps of a bundle that is collected without it, none if there is no
 // report then. Those of why a node stays have a table of their own.
 func documented(t *testing.T) (pods, removal map[right][]string) {
 	t.Helper()
-	text, err := os.ReadFile("../../docs/rbac.md")
+	text, err := os.ReadFile("../../docs/reference/permissions.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	first, second, ok := bytes.Cut(text, []byte("\n## Explaining scale-down\n"))
 	if !ok {
-		t.Fatal("docs/rbac.md has one table")
+		t.Fatal("docs/reference/permissions.md has one table")
 	}
 	return rows(first), rows(second)
 }
