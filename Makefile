@@ -5,6 +5,7 @@ export GOFLAGS := $(filter-out -trimpath,$(GOFLAGS)) -trimpath
 
 GO ?= go
 BIN := bin/kubectl-noderes
+PACKAGES ?= ./...
 # A count of inputs. With a duration, Go sometimes reports its own deadline as a failure.
 FUZZTIME ?= 10000x
 # Random scenarios of `make conformance`, and their seed; 0 takes one from the clock.
@@ -38,7 +39,7 @@ GOLANGCI_LINT ?= $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lin
 LINTED_SINCE ?= c5af32a
 APIDIFF ?= golang.org/x/exp/cmd/apidiff@v0.0.0-20261121134650-e1094eeca1b5
 # The last commit whose Go API is promised.
-RELEASED ?= 7e3c91bc
+RELEASED ?= 4bcee17e
 DIST ?= dist
 # Where `make install` puts the plugin.
 BINDIR ?= $(HOME)/.local/bin
@@ -84,9 +85,9 @@ check-api integration-build: export GOMEMLIMIT ?= 3GiB
 sweeps lint: export GOMEMLIMIT ?= 6GiB
 
 # go test would run a part of go vet, and `make lint` runs all of it.
-## test: run the unit tests and recorded cases
+## test: run the unit tests and recorded cases of PACKAGES
 test:
-	$(GO) test -vet=off -timeout 20m -skip '$(SWEEPS)' ./...
+	$(GO) test -vet=off -timeout 20m -skip '$(SWEEPS)' $(PACKAGES)
 
 ## cases: run the cases that name the finding CODE, or whose path matches CASE
 cases:
