@@ -158,6 +158,9 @@ func (o *topOptions) show(s *snapshot.Snapshot, q topQuery) error {
 	}
 	if q.unread && !o.forPrograms() && isRunning(top) && !hasUsage(top) {
 		err = errors.Join(o.errNoUsage(q), err)
+		if o.noHeaders && !q.isAccount() { // that form has no requests, so it would hold only question marks
+			return err
+		}
 	}
 	errWrite := o.document(o.Out, top, func(w io.Writer) error {
 		if rows == 0 {

@@ -36,6 +36,8 @@ func Top(w io.Writer, top report.Top, o TopOptions, s Style) error {
 		return writeGroups(w, top, o, s)
 	case top.Tree != nil:
 		return writeCgroups(w, top, o, s)
+	case !o.Headers:
+		return writeTopForScripts(w, top, o, s)
 	case len(top.Pods) > 0 && !top.Since.IsZero():
 		t = pastPods(top.Pods)
 	case len(top.Pods) > 0:
@@ -54,11 +56,11 @@ func Top(w io.Writer, top report.Top, o TopOptions, s Style) error {
 		leastImportant = []string{"AVAILABLE", "PSI-CPU", "PODS", "MEMORY", "CPU"}
 	}
 	dropped := writeTopTable(p, &t, o, leastImportant...)
-	if legend := topLegend(top, t); legend != "" && o.Legend && o.Headers && top.Since.IsZero() {
+	if legend := topLegend(top, t); legend != "" && o.Legend && top.Since.IsZero() {
 		p.blank()
 		p.prose(0, p.palette.faint, legend)
 	}
-	if o.Legend && o.Headers && dropped {
+	if o.Legend && dropped {
 		p.prose(0, p.palette.faint, droppedColumnsText)
 	}
 	return p.flush(w)
@@ -82,7 +84,9 @@ const droppedColumnsText = "Columns that do not fit are in -o wide."
 // writeTopTable leaves the columns in t that the options and the terminal allow, and writes it. It reports whether any did not fit.
 func writeTopTable(p *page, t *table, o TopOptions, leastImportant ...string) (dropped bool) {
 	t.gap = 3
-	t.dropEmpty()
+	if o.Headers { // a script counts the columns
+		t.dropEmpty()
+	}
 	if !o.Wide {
 		t.gap = 2
 		t.narrow(o.SortedBy)

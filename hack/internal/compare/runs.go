@@ -13,9 +13,13 @@ import (
 	"github.com/noderes/kubectl-noderes/test/cases"
 )
 
+const noHeaders = "-no-headers"
+
 var (
 	scanFormats = []string{"csv", "jsonl", "prometheus"}
-	allFormats  = append([]string{"json", "text", "wide", "markdown", "html", "name", "patch", "kustomize", "values", "junit", "yaml"}, scanFormats...)
+	// rowFormats are the tables of scan and top without their headers.
+	rowFormats = []string{"text" + noHeaders, "wide" + noHeaders}
+	allFormats = slices.Concat([]string{"json", "text", "wide", "markdown", "html", "name", "patch", "kustomize", "values", "junit", "yaml"}, scanFormats, rowFormats)
 )
 
 // run is one command line, without its output format. Paths in args are relative to dir.
@@ -25,11 +29,18 @@ type run struct {
 }
 
 func (r run) supports(format string) bool {
+	if slices.Contains(rowFormats, format) {
+		return r.args[0] == "top" || (r.args[0] == "scan" && format == rowFormats[0]) // scan's -o wide is no table
+	}
 	return r.args[0] == "scan" || !slices.Contains(scanFormats, format)
 }
 
 func (r run) argsFor(format string) []string {
-	args := append(slices.Clone(r.args), "-o", format)
+	output, onlyRows := strings.CutSuffix(format, noHeaders)
+	args := append(slices.Clone(r.args), "-o", output)
+	if onlyRows {
+		return append(args, "--no-headers")
+	}
 	if format == "html" {
 		return append(args, "--no-bundle")
 	}
@@ -129,7 +140,7 @@ func programRuns(dir string) (runs []run, err error) {
 // demoRuns cover the commands that the cases have few runs of, or none.
 func demoRuns(dir string) (runs []run) {
 	for _, demo := range []string{"smt2", "numa4", "karpenter", "fleet"} {
-		for _, question := range []string{"scan -A", "top pods -A", "top nodes", "plan"} {
+		for _, question := range []string{"scan -A", "top pods -A", "top pods --containers", "top nodes", "top nodepools", "top workloads -A", "plan"} {
 			name := "demo/" + demo + "#" + strings.ReplaceAll(strings.TrimSuffix(question, " -A"), " ", "-")
 			runs = append(runs, run{name, dir, append(strings.Fields(question), "--from", "demo/"+demo)})
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 
 	"sigs.k8s.io/yaml"
@@ -26,6 +27,11 @@ func shapeOf(format, text string) shape {
 		header, _, _ := strings.Cut(text, "\n")
 		for i, name := range strings.Split(header, ",") {
 			s["."+name] = fmt.Sprint("column ", i+1)
+		}
+	case rowFormats[0], rowFormats[1]:
+		if row, _, _ := strings.Cut(text, "\n"); row != "" {
+			cells := slices.DeleteFunc(strings.Split(row, "  "), func(cell string) bool { return cell == "" })
+			s[".row"] = fmt.Sprint(len(cells), " columns")
 		}
 	case "prometheus":
 		for line := range strings.Lines(text) {
