@@ -75,6 +75,9 @@ func (e *evaluation) checkRollout() {
 		if obstacle != nil && obstacle.NeedsNewZone {
 			e.obstacle = obstacle
 		}
+		if unknown := obstacle.UnknownCapacityText(); unknown != "" {
+			e.recordUnchecked(notChecked(FitUnknown, "A new pod fits no present node. %s", unknown))
+		}
 		if outcome.Disk != nil {
 			e.recordUnchecked(notChecked(FitUnknown, "The rollout can hang, because %s.", outcome.Disk))
 		}
@@ -112,7 +115,7 @@ func (e *evaluation) withRolloutOutcome(r check.Remedy) check.Remedy {
 		if e.tooLarge {
 			nodeKind = "a larger"
 		}
-		r.Summary = check.Sentences(r.Summary, fmt.Sprintf("The new pod needs %s node: %s.", nodeKind, e.noFit))
+		r.Summary = check.Sentences(r.Summary, fmt.Sprintf("The new pod needs %s node: %s.", nodeKind, e.noFit), e.obstacle.UnknownCapacityText())
 		e.unchecked = notChecked(NeedsAnotherNode, "The new pod fits on none of the nodes that were read.")
 		harmful := !e.oldPodSurvives || e.tooLarge
 		withheld = withheld || (harmful && !canProvisionNode(pod, e.predictedPod))

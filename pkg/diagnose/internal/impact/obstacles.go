@@ -57,10 +57,26 @@ func (a *assessment) newRolloutCheck(cluster *podfit.Cluster, edits []edit[karpe
 			continue
 		}
 		pool := *cmp.Or(pools[edited.Name], edited.next)
+		if pool.Spec.Template.Spec.NodeClassRef != edited.next.Spec.Template.Spec.NodeClassRef {
+			pool.Status.Conditions = nil // the other NodeClass may make it Ready
+		}
 		pool.Spec = edited.next.Spec
 		pools[edited.Name] = &pool
 	}
+	for name, pool := range pools {
+		if class := pool.Spec.Template.Spec.NodeClassRef; !rollout.CanLaunch(pool) && a.addsObject(class.Kind, class.Name) {
+			pools[name] = new(*pool)
+			pools[name].Status.Conditions = nil
+		}
+	}
 	return rolloutCheck{assessment: a, cluster: cluster, kubelets: rollout.ReadKubelets(a.Cluster.Snap), nextPools: pools}
+}
+
+// addsObject reports whether only the files with the change have a cluster-scoped object.
+func (a *assessment) addsObject(kind, name string) bool {
+	isObject := func(file revision.Manifest) bool { return file.Kind == kind && file.Name == name }
+	inBase := a.Request.Base != nil && slices.ContainsFunc(a.Request.Base.Manifests, isObject)
+	return !inBase && slices.ContainsFunc(a.Request.Head.Manifests, isObject)
 }
 
 // report adds a workload whose new pods cannot start beside the old ones, or are rejected by a kubelet. The forecast reports those that have
@@ -105,10 +121,8 @@ func (c rolloutCheck) ofReplacedPods(changed *Rollout, before, after rollout.Rol
 	startsToSurge := after.Strategy.Surges && !before.Strategy.Surges && (podChanges || changed.editsStrategy)
 	var found []*rollout.Obstacle
 	needsRoom := startsToSurge || (after.Strategy.Surges && needsMore(changed.Before, changed.After))
-	if needsRoom && !after.Growth.TakesAny(after.New) {
-		if next := after.Check().Obstacle(); next != nil && next.OfSurge && isNew(before.Check().Obstacle(), next) {
-			found = append(found, next)
-		}
+	if needsRoom {
+		found = append(found, c.ofSurge(changed, before, after))
 	}
 	if podChanges || startsToSurge {
 		if next := c.askKubelets(changed, after); next != nil && isNew(before.AskKubelets(c.kubelets).Obstacle, next) {
@@ -116,6 +130,26 @@ func (c rolloutCheck) ofReplacedPods(changed *Rollout, before, after rollout.Rol
 		}
 	}
 	return rollout.FirstKnown(found...)
+}
+
+// ofSurge returns the lack of room for an extra pod that the change adds, or nil. If only capacity that is not known can end it, that is
+// a note.
+func (c rolloutCheck) ofSurge(changed *Rollout, before, after rollout.Rollout) *rollout.Obstacle {
+	if after.Growth.TakesAny(after.New) && len(after.Growth.UnknownCapacity(after.New)) == 0 {
+		return nil
+	}
+	next := after.Check().Obstacle()
+	if next == nil || !next.OfSurge {
+		return nil
+	}
+	existing := before.Check().Obstacle()
+	if unknown := next.UnknownCapacityText(); unknown != "" && existing == nil {
+		c.addNote("The extra pod of the rollout of %s fits no present node. %s", changed, unknown)
+	}
+	if !isNew(existing, next) {
+		return nil
+	}
+	return next
 }
 
 // ofAddedPods returns what keeps an added replica from starting on a node that has room, or nil.

@@ -11,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/platform"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -83,8 +84,15 @@ func (g Growth) OwnPool() (pool *karpenter.NodePool, grows bool) {
 	if pool == nil {
 		return nil, name != "" && g.poolsUnread
 	}
-	return pool, !pool.IsStatic()
+	return pool, launchesForPods(pool)
 }
+
+// CanLaunch reports whether Karpenter launches nodes from a NodePool at all: it is neither being deleted nor NotReady.
+func CanLaunch(pool *karpenter.NodePool) bool {
+	return pool.DeletionTimestamp == nil && placement.PoolReady(pool)
+}
+
+func launchesForPods(pool *karpenter.NodePool) bool { return !pool.IsStatic() && CanLaunch(pool) }
 
 // Launches reports whether Fargate, Autopilot or the NodePool of the present node can launch a node that is large enough for a pod.
 func (g Growth) Launches(pod *corev1.Pod) bool {
@@ -99,6 +107,16 @@ func (g Growth) Launches(pod *corev1.Pod) bool {
 // MayAdd reports whether any autoscaler may add a node for a pod, in some zone.
 func (g Growth) MayAdd(pod *corev1.Pod) bool { return g.Launches(pod) || len(g.poolsFor(pod)) > 0 }
 
+// UnknownCapacity returns the node groups that may or may not add a node for a pod. It is empty if any pool or group is known to add one.
+func (g Growth) UnknownCapacity(pod *corev1.Pod) []string {
+	wasRead := func(pool *karpenter.NodePool) bool { return pool != nil }
+	known, unknown := g.groupsFor(pod)
+	if len(unknown) == 0 || len(known) > 0 || g.Launches(pod) || slices.ContainsFunc(g.poolsFor(pod), wasRead) {
+		return nil
+	}
+	return unknown
+}
+
 // TakesAny reports whether a new node may take a pod, wherever the other pods run. The rollout then has no known lack of room.
 func (g Growth) TakesAny(pod *corev1.Pod) bool {
 	repelsBeyondNode := slices.ContainsFunc(podfit.AntiAffinityTerms(pod), func(term podfit.Term) bool { return term.TopologyKey != corev1.LabelHostname })
@@ -112,11 +130,13 @@ func (g Growth) poolsFor(pod *corev1.Pod) (pools []*karpenter.NodePool) {
 		pools = append(pools, own)
 	}
 	for _, pool := range g.Pools {
-		if pool != own && !pool.IsStatic() && hasRoomFor(pool, podfit.Requests(pod)) && mayTake(pool, pod) {
+		requests := podfit.Requests(pod)
+		if pool != own && launchesForPods(pool) && hasRoomFor(pool, requests) && !allowsOnlyLessThan(pool, requests) && mayTake(pool, pod) {
 			pools = append(pools, pool)
 		}
 	}
-	if g.hasGroupFor(pod) || (len(g.Groups) == 0 && g.groupsUnread) || g.hasUnreadPoolFor(pod) {
+	known, unknown := g.groupsFor(pod)
+	if len(known)+len(unknown) > 0 || (len(g.Groups) == 0 && g.groupsUnread) || g.hasUnreadPoolFor(pod) {
 		pools = append(pools, nil)
 	}
 	return pools

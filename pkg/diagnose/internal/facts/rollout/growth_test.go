@@ -1,6 +1,7 @@
 package rollout_test
 
 import (
+	"strings"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -22,23 +23,31 @@ func TestNewNodeForTheSurgePod(t *testing.T) {
 		return `{template: {spec: {requirements: [{key: ` + zone + `, operator: In, values: [` + zones + `]}]}}}`
 	}
 	const full = `{limits: {cpu: 8}}`
+	const small = `{template: {spec: {requirements: [{key: karpenter.k8s.aws/instance-memory, operator: Lt, values: ["2"]}]}}}`
+	unhealthy := autoscaler.Health{Condition: autoscaler.Condition{Status: autoscaler.Unhealthy}}
 	for name, test := range map[string]struct {
 		key                 string
 		pools               map[string]string
 		groups              []autoscaler.Group
 		known, needsNewZone bool
+		unknownCapacity     string
 	}{
-		"no autoscaler":          {key: hostname, known: true},
-		"a pool with room":       {key: hostname, pools: map[string]string{"own": inZones("a, b")}},
-		"a pool at its limit":    {key: hostname, pools: map[string]string{"own": full}, known: true},
-		"a static pool":          {key: hostname, pools: map[string]string{"own": `{replicas: 2}`}, known: true},
-		"a second pool":          {key: hostname, pools: map[string]string{"own": full, "other": `{}`}},
-		"a tainted second pool":  {key: hostname, pools: map[string]string{"own": full, "gpu": `{template: {spec: {taints: [{key: gpu, effect: NoSchedule}]}}}`}, known: true},
-		"a group with room":      {key: hostname, groups: []autoscaler.Group{{Target: 2, Max: 3}}},
-		"a group at its maximum": {key: hostname, groups: []autoscaler.Group{{Target: 2, Max: 2}}, known: true},
-		"every zone is taken":    {key: zone, pools: map[string]string{"own": inZones("a, b")}, known: true},
-		"a third zone":           {key: zone, pools: map[string]string{"own": inZones("a, b, c")}},
-		"zones are not listed":   {key: zone, pools: map[string]string{"own": `{}`}, needsNewZone: true},
+		"no autoscaler":            {key: hostname, known: true},
+		"a pool with room":         {key: hostname, pools: map[string]string{"own": inZones("a, b")}},
+		"a pool at its limit":      {key: hostname, pools: map[string]string{"own": full}, known: true},
+		"a static pool":            {key: hostname, pools: map[string]string{"own": `{replicas: 2}`}, known: true},
+		"a second pool":            {key: hostname, pools: map[string]string{"own": full, "other": `{}`}},
+		"a tainted second pool":    {key: hostname, pools: map[string]string{"own": full, "gpu": `{template: {spec: {taints: [{key: gpu, effect: NoSchedule}]}}}`}, known: true},
+		"a group without nodes":    {key: hostname, groups: []autoscaler.Group{{Name: "gpu", Max: 3}}, unknownCapacity: "gpu"},
+		"a group beside a pool":    {key: hostname, groups: []autoscaler.Group{{Name: "gpu", Max: 3}}, pools: map[string]string{"own": `{}`}},
+		"an unhealthy group":       {key: hostname, groups: []autoscaler.Group{{Max: 3, Health: unhealthy}}, known: true},
+		"a pool that is not Ready": {key: hostname, pools: map[string]string{"own": full, "broken": `{}`}, known: true},
+		"a pool that is deleted":   {key: hostname, pools: map[string]string{"own": full, "deleted": `{}`}, known: true},
+		"a pool of small nodes":    {key: hostname, pools: map[string]string{"own": full, "other": small}, known: true},
+		"a group at its maximum":   {key: hostname, groups: []autoscaler.Group{{Target: 2, Max: 2}}, known: true},
+		"every zone is taken":      {key: zone, pools: map[string]string{"own": inZones("a, b")}, known: true},
+		"a third zone":             {key: zone, pools: map[string]string{"own": inZones("a, b, c")}},
+		"zones are not listed":     {key: zone, pools: map[string]string{"own": `{}`}, needsNewZone: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			question := repellingReplicas(test.key)
@@ -48,10 +57,20 @@ func TestNewNodeForTheSurgePod(t *testing.T) {
 				if err := yaml.Unmarshal([]byte(spec), &pool.Spec); err != nil {
 					t.Fatal(err)
 				}
+				switch poolName {
+				case "broken":
+					pool.Status.Conditions = []metav1.Condition{{Type: "Ready", Status: metav1.ConditionFalse}}
+				case "deleted":
+					pool.DeletionTimestamp = &metav1.Time{}
+				}
 				question.Growth.Pools[poolName] = pool
 			}
-			if got := question.Check().Obstacle(); got == nil || !got.OfSurge || got.Known != test.known || got.NeedsNewZone != test.needsNewZone {
-				t.Errorf("got %#v", got)
+			got := question.Check().Obstacle()
+			if got == nil || !got.OfSurge || got.Known != test.known || got.NeedsNewZone != test.needsNewZone {
+				t.Fatalf("got %#v", got)
+			}
+			if names := strings.Join(got.UnknownCapacity, ","); names != test.unknownCapacity {
+				t.Errorf("the unknown capacity is %q", names)
 			}
 		})
 	}

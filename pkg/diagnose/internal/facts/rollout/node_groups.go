@@ -6,6 +6,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
@@ -14,14 +15,42 @@ import (
 // MaxNodeGroupPairs bounds the work of matching, which compares each node with each node group.
 const MaxNodeGroupPairs = 1 << 22
 
-// hasGroupFor reports whether a node group is below its maximum, and its nodes do not exclude a pod by their labels or taints.
-func (g Growth) hasGroupFor(pod *corev1.Pod) bool {
-	return slices.ContainsFunc(g.Groups, func(group autoscaler.Group) bool {
-		if group.Max > 0 && group.Size() >= group.Max {
-			return false
+// groupsFor returns the names of the node groups that are known to add a node for a pod, and of those that may.
+func (g Growth) groupsFor(pod *corev1.Pod) (known, unknown []string) {
+	for _, group := range g.Groups {
+		if answer := g.groupAdds(group, pod); answer == facts.Yes {
+			known = append(known, group.Name)
+		} else if answer == facts.Unknown {
+			unknown = append(unknown, group.Name)
 		}
-		nodes := g.nodesByGroup()[group.Name]
-		return len(nodes) == 0 || slices.ContainsFunc(nodes, func(node *corev1.Node) bool { return podfit.IsNodeEligible(pod, node) })
+	}
+	return known, unknown
+}
+
+// groupAdds answers whether a node group adds a node that takes a pod. Only its present nodes show the labels, taints and size of a new one.
+// After a backoff, the next attempt may fail as the last one did.
+func (g Growth) groupAdds(group autoscaler.Group, pod *corev1.Pod) facts.Answer {
+	isFull := group.Max > 0 && group.Size() >= group.Max
+	if isFull || group.Health.Status == autoscaler.Unhealthy {
+		return facts.No
+	}
+	nodes := g.nodesByGroup()[group.Name]
+	takesPod := func(node *corev1.Node) bool { return podfit.IsNodeEligible(pod, node) && !g.isTooSmall(node, pod) }
+	switch {
+	case len(nodes) > 0 && !slices.ContainsFunc(nodes, takesPod):
+		return facts.No
+	case len(nodes) == 0, group.ScaleUp.Status == "Backoff":
+		return facts.Unknown
+	}
+	return facts.Yes
+}
+
+// isTooSmall reports whether a node is known to lack room for a pod even when it is empty. A resource that the pod's present node does not
+// advertise either comes from elsewhere.
+func (g Growth) isTooSmall(node *corev1.Node, pod *corev1.Pod) bool {
+	return slices.ContainsFunc(podfit.SchedulerHost(node, nil).Insufficient(pod), func(shortage podfit.Insufficient) bool {
+		isDevice := podfit.IsExtendedResource(shortage.Resource) && g.Host.Node != nil && g.Host.Allocatable(shortage.Resource) > 0
+		return shortage.Allocatable > 0 || isDevice
 	})
 }
 
@@ -48,7 +77,9 @@ func (g Growth) nodesByGroup() map[string][]*corev1.Node {
 		for _, node := range nodes {
 			if matched := ties[node.Name].Groups; len(matched) == 1 {
 				name := g.Groups[matched[0]].Name
-				byGroup[name] = append(byGroup[name], NewNodeLike(node))
+				model := NewNodeLike(node)
+				model.Status.Allocatable = node.Status.Allocatable
+				byGroup[name] = append(byGroup[name], model)
 			}
 		}
 		return byGroup

@@ -141,6 +141,22 @@ func (g Growth) allowsOnlySmallerNodes(r corev1.NodeSelectorRequirement, need no
 	return !slices.ContainsFunc(r.Values, isLargeEnough)
 }
 
+// allowsOnlyLessThan reports whether a NodePool bounds the CPUs or the memory of its instances below these requests.
+func allowsOnlyLessThan(pool *karpenter.NodePool, requests corev1.ResourceList) bool {
+	return slices.ContainsFunc(pool.Spec.Template.Spec.Requirements, func(r karpenter.Requirement) bool {
+		bound := float64(largestNumber(r.Values))
+		if bound == 0 || !boundsAbove(r.Operator) {
+			return false
+		}
+		lacksCPUs := slices.Contains(cpuLabels, r.Key) && amountOf(requests, corev1.ResourceCPU) > bound
+		return lacksCPUs || (slices.Contains(memoryLabels, r.Key) && amountOf(requests, corev1.ResourceMemory) > bound*(1<<20))
+	})
+}
+
+func boundsAbove(operator corev1.NodeSelectorOperator) bool {
+	return operator == corev1.NodeSelectorOpIn || operator == corev1.NodeSelectorOpLt || operator == "Lte"
+}
+
 // exceedsRequirement reports whether a node that is larger than node by the factor multiple would exceed a requirement on a numeric label,
 // such as the instance's CPU count. fallback is the label value to assume if node lacks the label.
 func exceedsRequirement(r corev1.NodeSelectorRequirement, node *corev1.Node, fallback, multiple float64) bool {
@@ -187,8 +203,7 @@ func (g Growth) MaxNodeMemory(pool *karpenter.NodePool) int64 {
 	}
 	bounds := []int64{int64(pool.Spec.Limits.Memory().AsApproximateFloat64() * usable)}
 	for _, r := range pool.Spec.Template.Spec.Requirements {
-		boundsAbove := slices.Contains([]corev1.NodeSelectorOperator{corev1.NodeSelectorOpIn, corev1.NodeSelectorOpLt, "Lte"}, r.Operator)
-		if slices.Contains(memoryLabels, r.Key) && boundsAbove {
+		if slices.Contains(memoryLabels, r.Key) && boundsAbove(r.Operator) {
 			bounds = append(bounds, int64(float64(largestNumber(r.Values)<<20)*usable))
 		} else if r.Key == corev1.LabelInstanceTypeStable && r.Operator == corev1.NodeSelectorOpIn {
 			bounds = append(bounds, g.maxMemoryOfInstanceTypes(r.Values))

@@ -6,8 +6,10 @@ package rollout
 import (
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/policy"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 )
 
 // Rollout is the replacement of some pods by others.
@@ -40,6 +42,17 @@ type Obstacle struct {
 	Elsewhere bool
 	// NeedsNewZone is set if a new node helps only in a zone that is not known to exist.
 	NeedsNewZone bool
+	// UnknownCapacity has the node groups that may remove it with a new node, if no other is known to.
+	UnknownCapacity []string
+}
+
+// UnknownCapacityText names the capacity on which the end of the obstacle depends, in a sentence. It is "" if there is none.
+func (o *Obstacle) UnknownCapacityText() string {
+	if o == nil || len(o.UnknownCapacity) == 0 {
+		return ""
+	}
+	groups := check.Noun(len(o.UnknownCapacity), "node group") + " " + screen.FirstNames(o.UnknownCapacity)
+	return "It is not known whether " + groups + " can add a node for it."
 }
 
 // FirstKnown returns a known obstacle, or nil. One that outlasts a change of the strategy comes first, because deleting old pods is safe only

@@ -92,10 +92,14 @@ func (t *trial) outcomeOf(failed *replica, ofSurge bool) Outcome {
 	onEveryNode := onOneNode || misfit.Predicate == podfit.VolumeInUse || zonesTaken || (nodesKnown && !mayGrow)
 	preempts := len(failed.closest.Victims(failed.pod)) > 0
 	assumesSurge := ofSurge && t.Strategy.Assumed
-	return Outcome{NeedsAllNodes: needsAllNodes && !zonesTaken, Room: &Obstacle{
+	obstacle := &Obstacle{
 		Violation: failed.violation(), Known: onEveryNode && !preempts && !assumesSurge, OfSurge: ofSurge,
 		OnOneNode: onOneNode, TooLarge: t.exceedsEmptyNodes(failed.pod), NeedsNewZone: added == inUnknownZone,
-	}}
+	}
+	if mayGrow && !onEveryNode {
+		obstacle.UnknownCapacity = t.Growth.UnknownCapacity(failed.pod)
+	}
+	return Outcome{NeedsAllNodes: needsAllNodes && !zonesTaken, Room: obstacle}
 }
 
 // isLastingTaint reports whether a cordon or a user's taint keeps the pod off a node. The taint of a node condition passes by itself.

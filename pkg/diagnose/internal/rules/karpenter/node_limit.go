@@ -8,7 +8,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
-	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -34,11 +33,6 @@ func (p *Pool) reachedNodeLimit() *nodeLimit {
 		return nil
 	}
 	return &nodeLimit{limit: limit, nodeClaims: nodeClaims}
-}
-
-// canLaunch reports whether a pool is neither being deleted nor NotReady.
-func canLaunch(pool *karpenter.NodePool) bool {
-	return pool.DeletionTimestamp == nil && placement.PoolReady(pool)
 }
 
 func (l *nodeLimit) text() string { return check.Plural(l.limit.Value(), "node") }
