@@ -47,8 +47,7 @@ type ScanOptions struct {
 	sortBy        string
 	karpenter     karpenterOptions
 
-	scope    diagnose.Scope
-	accepted []report.Code
+	scope diagnose.Scope
 	// namespaceInferred is true if the namespace comes from NAMESPACE/NAME, which could also be an unknown TYPE/NAME.
 	namespaceInferred bool
 
@@ -117,7 +116,7 @@ func NewCmdScan(streams genericiooptions.IOStreams) *cobra.Command {
 	flags.StringVar(&o.ownerLabel, "owner-label", "", "Label that names the owner, such as team, instead of the namespace")
 	flags.StringVar(&o.filter.Owner, "owner", "", "Show only rows with this owner")
 	flags.StringSliceVar(&o.codes, "code", nil, "Show only rows with these finding codes")
-	flags.StringSliceVar(&o.accept, "accept", nil, "Let rows with these finding codes pass --fail-on")
+	flags.StringSliceVar(&o.accept, "accept", nil, "Let these findings pass --fail-on: CODE, or CODE@NAMESPACE/NAME for one object")
 	mustRegisterCompletion(cmd, "accept", cobra.FixedCompletions(findingCodes(), cobra.ShellCompDirectiveNoFileComp))
 	flags.StringVar(&o.severity, "severity", "", "Show only rows with at least this severity: critical, warning or info")
 	flags.StringVar(&o.sortBy, "sort-by", scanOrders[0], "Sort the rows by one of: "+strings.Join(scanOrders, ", "))
@@ -158,8 +157,7 @@ func (o *ScanOptions) Complete(_ *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	o.accepted, err = parseCodes("--accept", o.accept)
-	if err != nil {
+	if err := validateAccepted(o.accept); err != nil {
 		return err
 	}
 	o.filter.Severity = report.Severity(o.severity)
@@ -339,7 +337,7 @@ func (o *ScanOptions) Run(ctx context.Context) (err error) {
 		return fmt.Errorf("%q is neither a type that scan supports nor a namespace with pods", o.namespaceFlag)
 	}
 	scan.Keep(&r, o.filter)
-	scan.Accept(r.Scan, o.accepted)
+	scan.AcceptObjects(r.Scan, o.accept)
 	sortScan(&r, o.sortBy)
 	o.addressCommands(&r, o.output)
 	if err := o.document(o.Out, r, func(w io.Writer) error { return o.printScan(w, r) }); err != nil {
@@ -348,7 +346,9 @@ func (o *ScanOptions) Run(ctx context.Context) (err error) {
 	if !o.forPrograms() && len(r.Scan.Rows)+len(r.Scan.Protected) == 0 {
 		o.printWhyNoRows(r, foundObjects)
 	}
-	return o.exitFor([]report.Report{r}, o.hasFailingRow(r))
+	failing := o.failingRows(r)
+	o.printHowToAccept(failing)
+	return o.exitFor([]report.Report{r}, len(failing) > 0)
 }
 
 // scanOnce returns the report of a snapshot, and reuses the last one if the snapshot is the same.

@@ -87,8 +87,10 @@ type ScanRow struct {
 	Restarts int `json:"restarts,omitempty"`
 	// Over marks a problem that has ended and keeps no pod from serving. Such a row is an info, and ranks last.
 	Over bool `json:"over,omitempty"`
-	// Accepted marks a row whose code --accept names, and that therefore passes --fail-on.
+	// Accepted marks a row whose code or objects --accept names, and that therefore passes --fail-on.
 	Accepted bool `json:"accepted,omitempty"`
+	// AcceptedBy has the values of --accept that the row needs in order to pass, one for each of its objects.
+	AcceptedBy []string `json:"-"`
 	// Fix is a short form of the fix; Answer has the command.
 	Fix    string  `json:"fix,omitempty"`
 	Answer *Answer `json:"answer"`

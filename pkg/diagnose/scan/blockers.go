@@ -30,6 +30,7 @@ func (j *Judged) withRowPerCause(rows []*row) []*row {
 				r.finding.Headline = r.Answer.Headline
 			}
 			r.KeptBy = []report.ScanBlocker{{Pool: j.Pool, PoolCause: cause}}
+			r.AcceptedBy = j.valuesOfCause(cause, rows)
 			r.Nodes = cause.Nodes
 			r.nodes = nil
 			causes = append(causes, r)

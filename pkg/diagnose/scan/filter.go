@@ -86,17 +86,6 @@ func (f *Filter) dropsProtected(protected report.ProtectedWorkload) bool {
 	})
 }
 
-// Accept marks the rows with one of the codes as accepted. They keep their place and their severity.
-func Accept(s *report.Scan, codes []report.Code) {
-	if len(codes) == 0 {
-		return
-	}
-	for i := range s.Rows {
-		s.Rows[i].Accepted = slices.Contains(codes, s.Rows[i].Code)
-	}
-	summarize(s)
-}
-
 func (f *Filter) empty() bool {
 	return len(f.Codes)+len(f.Names) == 0 && f.Severity == "" && f.Owner == ""
 }

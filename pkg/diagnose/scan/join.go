@@ -151,6 +151,7 @@ func (r *row) merge(other *row) {
 			r.Owners = append(r.Owners, owner)
 		}
 	}
+	r.AcceptedBy = append(r.AcceptedBy, other.AcceptedBy...)
 	r.TopWorkloads = append(r.TopWorkloads, other.TopWorkloads...)
 	r.Nodes = max(r.Nodes, other.Nodes)
 	r.Examples = append(r.Examples, other.Examples...)

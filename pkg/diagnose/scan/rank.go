@@ -37,6 +37,9 @@ func Rank(judged []Judged, at time.Time, into *report.Scan) []report.Finding {
 		} else {
 			into.Starting += judged[i].Down
 		}
+		for _, r := range causes {
+			r.AcceptedBy = judged[i].valuesOfRow(r)
+		}
 		ofFindings = append(ofFindings, causes...)
 		rows = append(rows, judged[i].withRowPerCause(causes)...)
 	}
@@ -45,6 +48,8 @@ func Rank(judged []Judged, at time.Time, into *report.Scan) []report.Finding {
 	for _, r := range rows {
 		r.Nodes = max(r.Nodes, len(r.nodes))
 		r.listAsBlocker()
+		slices.Sort(r.AcceptedBy)
+		r.AcceptedBy = slices.Compact(r.AcceptedBy)
 		slices.SortFunc(r.Workloads, compareSubjects)
 		if len(r.Workloads) == 1 && r.Workloads[0] == r.Subject {
 			r.Workloads = nil

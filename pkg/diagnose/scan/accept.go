@@ -1,0 +1,99 @@
+package scan
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+// Accept marks the rows with one of the codes as accepted. They keep their place and their severity.
+func Accept(s *report.Scan, codes []report.Code) {
+	values := make([]string, len(codes))
+	for i, code := range codes {
+		values[i] = string(code)
+	}
+	AcceptObjects(s, values)
+}
+
+// AcceptObjects is [Accept] for values that are CODE, CODE@NAMESPACE/NAME or CODE@NAME. A row about several objects is accepted only if
+// all of them are. The values that are given are removed from each row's AcceptedBy.
+func AcceptObjects(s *report.Scan, values []string) {
+	if len(values) == 0 {
+		return
+	}
+	given := map[string]bool{}
+	for _, value := range values {
+		given[value] = true
+	}
+	isGiven := func(value string) bool {
+		code, _, _ := strings.Cut(value, "@")
+		return given[value] || given[code]
+	}
+	for i := range s.Rows {
+		row := &s.Rows[i]
+		open := slices.DeleteFunc(slices.Clone(row.AcceptedBy), isGiven)
+		hasAllObjects := len(row.AcceptedBy) > 0 && len(open) == 0
+		row.Accepted = given[string(row.Code)] || hasAllObjects
+		row.AcceptedBy = open
+	}
+	summarize(s)
+}
+
+// acceptValue returns the value of --accept for one object's finding. Only its code can accept an object without a name.
+func acceptValue(code report.Code, namespace, name string) string {
+	switch {
+	case name == "" || fragment.IsUnknown(name):
+		return string(code)
+	case namespace == "" || fragment.IsUnknown(namespace):
+		return string(code) + "@" + name
+	}
+	return string(code) + "@" + namespace + "/" + name
+}
+
+// valuesOfRow returns the values that accept a row that has not been merged.
+func (j *Judged) valuesOfRow(r *row) []string {
+	subject := r.Subject
+	if subject.Kind == "Node" && len(r.nodes) > 0 {
+		return valuesOfNodes(r.Code, r.nodes)
+	}
+	if subject == j.Of && j.Report.Workload.Kind == workload.CronJob.Kind { // each of its Jobs has another name
+		subject = j.Report.Workload
+	}
+	return []string{acceptValue(r.Code, subject.Namespace, subject.Name)}
+}
+
+// valuesOfCause returns the values that accept a blocker of a pool: its PDBs or workload, or else its nodes if all are named, or else the
+// pool. rows are those of the report's findings.
+func (j *Judged) valuesOfCause(cause report.PoolCause, rows []*row) (values []string) {
+	kind, object, _ := strings.Cut(cause.Object, " ")
+	if namespace, names, isNamespaced := strings.Cut(object, "/"); isNamespaced {
+		for name := range strings.SplitSeq(names, ",") {
+			if cronJob, scheduled := workload.CronJobOf(name); scheduled && kind == workload.Job.Kind {
+				name = cronJob
+			}
+			values = append(values, acceptValue(cause.Code, namespace, name))
+		}
+		return values
+	}
+	nodes := map[string]bool{}
+	for _, r := range rows {
+		if r.Code == cause.Code {
+			maps.Copy(nodes, r.nodes)
+		}
+	}
+	if kind == "Node" && len(nodes) >= cause.Nodes {
+		return valuesOfNodes(cause.Code, nodes)
+	}
+	return []string{acceptValue(cause.Code, "", j.Report.Metadata.Name)}
+}
+
+func valuesOfNodes(code report.Code, nodes map[string]bool) (values []string) {
+	for name := range nodes {
+		values = append(values, acceptValue(code, "", name))
+	}
+	return values
+}
