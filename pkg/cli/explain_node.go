@@ -45,8 +45,8 @@ func newCmdExplainNode(o *ExplainNodeOptions) *cobra.Command {
 			Karpenter or Cluster Autoscaler from removing the node. The name is optional if a bundle has
 			only one node. For a node or NodeClaim that is gone, the report says who removed it.
 
-			On a Karpenter node, a debug pod restarts consolidateAfter. On a terminal, none is started
-			there unless the node or one of its pods has a problem, or --access=node is given.`),
+			On a Karpenter node, a debug pod restarts consolidateAfter. None is started there unless the
+			node or one of its pods has a problem, or you give --access=node, --fail-on or -o json.`),
 		Example: templates.Examples(`
 			# Why is this node not scaled down? (starts no debug pod)
 			kubectl noderes explain node worker-1 --access=api
@@ -128,7 +128,8 @@ func (o *ExplainNodeOptions) Validate(cmd *cobra.Command) error {
 // onlyLooks reports whether a person reads the answer and has asked for nothing that needs the node's files.
 func (o *ExplainNodeOptions) onlyLooks() bool {
 	access := &o.cluster.access
-	return terminalWidth(o.Out) > 0 && !o.forPrograms() && access.accessFlag != nil && !access.accessFlag.Changed && access.via == "" &&
+	isScript := terminalWidth(o.Out) == 0 && (o.failOn != "" || access.fromVariable)
+	return !isScript && !o.forPrograms() && access.accessFlag != nil && !access.accessFlag.Changed && access.via == "" &&
 		!access.pods.Privileged && len(o.set) == 0 && o.saved == "" && !o.embedsBundle()
 }
 
