@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
@@ -270,7 +272,7 @@ func PodUsageFigures(pod *facts.Pod, only string) (figures []report.Figure, evid
 			namePrefix = container.Name + " "
 		}
 		if m, ok := MemoryOf(pod, container); ok && len(memory) < maxContainers {
-			memory = append(memory, namePrefix+m.Text(uint64(max(container.Resources.Limits.Memory().Value(), 0))))
+			memory = append(memory, namePrefix+m.Text(uint64(max(container.Resources.Limits.Memory().Value(), 0)))+requestSuffix(container, corev1.ResourceMemory))
 			evidence = append(evidence, m.Evidence...)
 		}
 		if used, e, ok := CPUUsageOf(pod, container); ok && len(cpu) < maxContainers {
@@ -278,12 +280,20 @@ func PodUsageFigures(pod *facts.Pod, only string) (figures []report.Figure, evid
 			if limit := container.Resources.Limits.Cpu(); limit.Sign() > 0 {
 				text = fmt.Sprintf("%s%s, %s of its limit", namePrefix, check.Cores(used), check.Percent(used/limit.AsApproximateFloat64()))
 			}
-			cpu = append(cpu, text)
+			cpu = append(cpu, text+requestSuffix(container, corev1.ResourceCPU))
 			evidence = append(evidence, e)
 		}
 	}
 	figures = []report.Figure{report.FigureMemory.Row(strings.Join(memory, "; ")), {Name: "cpu", Text: strings.Join(cpu, "; ")}}
 	return slices.DeleteFunc(figures, func(f report.Figure) bool { return f.Text == "" }), evidence
+}
+
+// requestSuffix returns a container's request, to follow its usage.
+func requestSuffix(container facts.Container, name corev1.ResourceName) string {
+	if request := container.Resources.Requests[name]; request.Sign() > 0 {
+		return " (requests " + request.String() + ")"
+	}
+	return ""
 }
 
 // CPUUsageOf returns a running container's usage in CPUs: the kubelet's average of the last 10 to 15 seconds, or else the Metrics API's.

@@ -70,7 +70,7 @@ func podUsage(pod *facts.Pod, findings []check.Finding) []check.Finding {
 	if addUsage(f, figures, because) && Unchecked(*f) && looksHealthy {
 		// The pod looks healthy and its usage is known, so the missing data are only a note.
 		f.Severity = report.Info
-		f.Remedies = nil
+		f.Remedies = diagnosis.IdleRequestRemedies(pod)
 		if h, ok := diagnosis.HintOf(pod, pod.Only); ok {
 			h.ApplyTo(f)
 		}

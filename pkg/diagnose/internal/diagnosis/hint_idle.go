@@ -1,0 +1,46 @@
+package diagnosis
+
+import (
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/inuse"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
+)
+
+// IdleRequestRemedies returns the next command for a pod whose requests are mostly idle, or nil. One sample cannot size a request, so the
+// command only shows what the requests cost.
+func IdleRequestRemedies(pod *facts.Pod) []check.Remedy {
+	if podfit.IsDaemon(pod.Object) || !hasIdleRequest(pod) {
+		return nil
+	}
+	const idle = "The requests are mostly idle in this sample. "
+	if node := pod.Node.Object; node != nil && node.Labels[karpenter.NodePoolLabel] != "" {
+		return []check.Remedy{check.Next(idle+"See whether lower requests would free nodes.", change.Plugin("plan", node.Labels[karpenter.NodePoolLabel]))}
+	}
+	// plan fails without an autoscaler. The overview finds out whether there is one, and then leads to plan.
+	return []check.Remedy{check.Next(idle+"See how much of the cluster they take.", change.Plugin("top", "nodepools"))}
+}
+
+// hasIdleRequest reports whether a container uses less than a third of a request, and leaves at least 1 CPU or 2Gi idle.
+func hasIdleRequest(pod *facts.Pod) bool {
+	const (
+		minIdleCPUs  = 1
+		minIdleBytes = 2 << 30
+	)
+	isIdle := func(used, requested, minIdle float64) bool { return 3*used < requested && requested-used >= minIdle }
+	for _, container := range pod.Containers() {
+		if pod.Only != "" && container.Name != pod.Only {
+			continue
+		}
+		requests := container.Resources.Requests
+		if cpus, _, measured := inuse.CPUUsageOf(pod, container); measured && isIdle(cpus, requests.Cpu().AsApproximateFloat64(), minIdleCPUs) {
+			return true
+		}
+		if memory, measured := inuse.MemoryOf(pod, container); measured && isIdle(float64(memory.Total), requests.Memory().AsApproximateFloat64(), minIdleBytes) {
+			return true
+		}
+	}
+	return false
+}
