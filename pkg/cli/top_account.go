@@ -34,7 +34,8 @@ func newCmdTopNodePools(shared *topOptions) *cobra.Command {
 		Long: templates.LongDesc(`
 			The marked rows add up to the capacity. Idle is requested, but unused in one sample. Stranded
 			is the unrequested part of a node that is cordoned, not Ready or out of pod slots, or that has
-			90% of another resource requested. Percentages are of allocatable.
+			90% of another resource requested. Closed is that of a node that ordinary pods cannot use.
+			Percentages are of allocatable.
 
 			A pool is a NodePool, a node group or a provider's pool. The command only reads.`),
 		Example: templates.Examples(`
@@ -106,6 +107,7 @@ func (o *topAccountOptions) selectWorkloads(calledAs string, args []string) (of 
 		return of, err
 	}
 	of.Names = names
+	of.JoinJobs = !o.forPrograms() && !o.noHeaders
 	for _, ref := range refs {
 		of.Names = append(of.Names, strings.ToLower(ref.Kind.Kind)+"/"+ref.Name)
 	}

@@ -24,7 +24,7 @@ func describeCapacity(n *facts.Node, resources []report.NodeResource, draft *che
 		return
 	}
 	draft.Table = compose.NodeResources(resources)
-	draft.Table.Legend = "REQUESTED: % of allocatable. USED: % of capacity"
+	draft.Table.Legend = "REQUESTED, Limits: % of allocatable. USED: % of capacity"
 	if window := inuse.CPUOfNode(n).Window; window != "" {
 		draft.Table.Legend += ", CPU over " + strings.TrimPrefix(window, "the ")
 	}
@@ -33,6 +33,9 @@ func describeCapacity(n *facts.Node, resources []report.NodeResource, draft *che
 		if figure := &draft.Figures[i]; figure.Kind == report.FigureCPU || figure.Kind == report.FigureMemory {
 			figure.Wide = true // the table has the usage
 		}
+	}
+	if limits := compose.NodeLimits(resources); limits != "" {
+		draft.Figures = append(draft.Figures, report.Figure{Name: "limits", Text: limits})
 	}
 	var hugePages int64
 	for _, resource := range resources {

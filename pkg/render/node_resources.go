@@ -20,6 +20,9 @@ func writeNodeResources(p *page, r report.Report) {
 	p.section("CAPACITY", "from the Node and its pods")
 	if !isShown {
 		writeTableAt(p, resources, rowIndent)
+		if limits := compose.NodeLimits(r.NodeResources); limits != "" {
+			p.prose(rowIndent, p.palette.plain, "limits "+limits)
+		}
 	}
 	for _, resource := range r.NodeResources {
 		if resource.UsedSource != "" {

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/charmbracelet/lipgloss"
+	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -34,13 +35,13 @@ type accountPart struct {
 type accountView struct {
 	report.Account
 	resources []string
-	// lead is the one of CPU and memory of which more is requested.
+	// lead is the one of CPU and memory of which more is requested or used.
 	lead string
 }
 
 func newAccountView(account report.Account) accountView {
 	view := accountView{Account: account, resources: []string{resourceCPU, resourceMemory}, lead: resourceCPU}
-	if requestedShare(account.Resources[resourceMemory]) > requestedShare(account.Resources[resourceCPU]) {
+	if takenShare(account.Resources[resourceMemory]) > takenShare(account.Resources[resourceCPU]) {
 		view.lead = resourceMemory
 	}
 	if account.Resources[resourcePods].Allocatable > 0 {
@@ -52,6 +53,25 @@ func newAccountView(account report.Account) accountView {
 	})
 	view.resources = append(view.resources, extended...)
 	return view
+}
+
+func takenShare(own report.ResourceAccount) float64 {
+	return requestedShare(own) + float64(own.AboveRequests)/float64(max(own.Allocatable, 1))
+}
+
+// ofRoom returns the amount of a part of what is not requested.
+func ofRoom(part func(*report.Room) int64) func(report.ResourceAccount) *int64 {
+	return func(own report.ResourceAccount) *int64 {
+		if own.Room == nil {
+			return nil
+		}
+		return new(part(own.Room))
+	}
+}
+
+// freeOf returns what new pods can have, or nil if that is unknown.
+func freeOf(own report.ResourceAccount) *int64 {
+	return ofRoom(func(room *report.Room) int64 { return room.Available })(own)
 }
 
 // writeAccount writes the headline, the bars and the table of an account. It reports whether a resource did not fit.
@@ -108,6 +128,9 @@ func withNotes(p *page, t table, parts []accountPart, room int) table {
 func (v accountView) headline() string {
 	lead := v.Resources[v.lead]
 	text := fmt.Sprintf("%s: %s of %s requested", countOf(v.Nodes, "node"), shareOf(&lead.Requested, lead.Allocatable, v.AtLeast), resourceNoun(v.lead))
+	if lead.Room != nil && lead.Room.Closed > 0 { // the reader would take all the rest for free
+		text += ", " + shareOf(freeOf(lead), lead.Allocatable, false) + " free"
+	}
 	if lead.Usage == nil {
 		return text
 	}
@@ -146,12 +169,15 @@ func (v accountView) parts(p *page) []accountPart {
 		}...)
 	}
 	parts = append(parts, []accountPart{
+		{label: "above requests", mark: mark("▓", "+"), style: colors.removed, ofUsage: true, optional: true, amount: ofRoom(func(room *report.Room) int64 { return room.InUse }), note: "used, but not requested"},
 		{label: "stranded", mark: "x", style: colors.removed, amount: func(a account) *int64 { return a.Stranded }, note: v.strandedNote()},
-		{label: "free", mark: mark("·", "."), style: colors.faint, amount: func(a account) *int64 { return a.Free }, note: v.freeNote()},
+		{label: "closed", mark: "/", style: colors.plain, optional: true, amount: ofRoom(func(room *report.Room) int64 { return room.Closed }), note: v.closedNote()},
+		{label: "free", mark: mark("·", "."), style: colors.faint, amount: freeOf, note: v.freeNote()},
+		{label: "  tainted", style: colors.plain, optional: true, amount: ofRoom(func(room *report.Room) int64 { return room.Tainted }), note: "needs a toleration"},
 		{label: "overbooked", style: colors.plain, ofPods: true, optional: true, amount: func(a account) *int64 { return &a.Overbooked }, note: "requests above allocatable"},
 	}...)
 	return slices.DeleteFunc(parts, func(part accountPart) bool {
-		hasAmount := func(name string) bool { return part.appliesTo(name) && *part.amount(v.Resources[name]) > 0 }
+		hasAmount := func(name string) bool { return part.appliesTo(name) && valueOrZero(part.amount(v.Resources[name])) > 0 }
 		return part.optional && !slices.ContainsFunc(v.resources, hasAmount)
 	})
 }
@@ -183,33 +209,50 @@ var strandedTexts = map[report.StrandedReason]string{
 	report.StrandedByCPU: "low on CPU", report.StrandedByMemory: "low on memory",
 }
 
-// strandedNote counts the nodes by reason, as in "3 nodes low on CPU, 1 cordoned".
+var closedTexts = map[report.ClosedReason]string{
+	report.ClosedVirtual: "without a machine (virtual)", report.ClosedControlPlane: "of the control plane",
+	report.ClosedByPressure: "under pressure", report.ClosedByLifecycle: "starting or leaving",
+}
+
 func (v accountView) strandedNote() string {
-	nodes := map[report.StrandedReason]int{}
-	for _, own := range v.Resources {
-		for reason, count := range own.StrandedNodes {
+	return nodesByReason(v.Resources, strandedTexts, func(own report.ResourceAccount) map[report.StrandedReason]int { return own.StrandedNodes })
+}
+
+func (v accountView) closedNote() string {
+	return nodesByReason(v.Resources, closedTexts, func(own report.ResourceAccount) map[report.ClosedReason]int { return valueOrZero(own.Room).ClosedNodes })
+}
+
+// nodesByReason counts nodes, as in "3 nodes low on CPU, 1 cordoned".
+func nodesByReason[R ~string](resources map[string]report.ResourceAccount, textOf map[R]string, countsOf func(report.ResourceAccount) map[R]int) string {
+	nodes := map[R]int{}
+	for _, own := range resources {
+		for reason, count := range countsOf(own) {
 			nodes[reason] = max(nodes[reason], count)
 		}
 	}
 	var texts []string
-	mostFirst := func(left, right report.StrandedReason) int {
-		return cmp.Or(nodes[right]-nodes[left], cmp.Compare(left, right))
-	}
+	mostFirst := func(left, right R) int { return cmp.Or(nodes[right]-nodes[left], cmp.Compare(left, right)) }
 	for i, reason := range slices.SortedFunc(maps.Keys(nodes), mostFirst) {
 		number := strconv.Itoa(nodes[reason])
 		if i == 0 {
 			number = countOf(nodes[reason], "node")
 		}
-		texts = append(texts, number+" "+strandedTexts[reason])
+		texts = append(texts, number+" "+textOf[reason])
 	}
 	return strings.Join(texts, ", ")
 }
 
+// freeNote names the largest request that fits. It never rounds up, because that request would stay Pending.
 func (v accountView) freeNote() string {
-	if most := v.Resources[v.lead].MostFree; most > 0 && v.Nodes > 1 {
-		return "at most " + amountInWords(v.lead, most) + " on one node"
+	const mebibyte = 1 << 20
+	largest := valueOrZero(v.Resources[v.lead].Room).LargestRequest
+	switch {
+	case largest == 0:
+		return ""
+	case v.lead == resourceCPU:
+		return "a pod can request " + resource.NewMilliQuantity(largest, resource.DecimalSI).String() + " CPU"
 	}
-	return ""
+	return "a pod can request " + resource.NewQuantity(largest/mebibyte*mebibyte, resource.BinarySI).String()
 }
 
 // outsideTheSum returns a row for each fact about pods that is no part of the capacity.
@@ -217,8 +260,8 @@ func (v accountView) outsideTheSum() (rows []screen.Row) {
 	var above, unscheduled, unset []string
 	for _, name := range v.resources {
 		own := v.Resources[name]
-		if own.AboveRequests > 0 {
-			above = append(above, amountInWords(name, own.AboveRequests))
+		if rest := own.AboveRequests - valueOrZero(own.Room).InUse; rest > 0 {
+			above = append(above, amountInWords(name, rest))
 		}
 		if own.Unscheduled > 0 && name != resourcePods {
 			unscheduled = append(unscheduled, amountInWords(name, own.Unscheduled))

@@ -18,6 +18,8 @@ type PodTotals struct {
 	Limits             int64 `json:"limits,omitempty"`
 	PodsWithoutLimit   int   `json:"podsWithoutLimit,omitempty"`
 	PodsWithoutRequest int   `json:"podsWithoutRequest,omitempty"`
+	// SumOfLimits has every limit that is set, as in kubectl describe node.
+	SumOfLimits int64 `json:"sumOfLimits,omitempty"`
 }
 
 // PodCounts counts the bound, unfinished pods behind some totals.
@@ -51,12 +53,39 @@ type ResourceAccount struct {
 	// StrandedNodes counts the nodes with a stranded remainder by reason. MostFree is the largest free amount on one node.
 	StrandedNodes map[StrandedReason]int `json:"strandedNodes,omitempty"`
 	MostFree      int64                  `json:"mostFree,omitempty"`
+	// Room divides Free, and is nil if that is.
+	Room *Room `json:"room,omitempty"`
 	// Unscheduled is what the pods without a node request.
 	Unscheduled int64 `json:"unscheduled,omitempty"`
 	// MostRequested and MostIdle are only set in the account of a whole report.
 	MostRequested *WorkloadAmount `json:"mostRequested,omitempty"`
 	MostIdle      *WorkloadAmount `json:"mostIdle,omitempty"`
 }
+
+// Room says how much of what is not requested new pods can really have: Free = Closed + InUse + Available.
+type Room struct {
+	// Closed is on nodes that ordinary pods cannot use, which ClosedNodes counts by reason.
+	Closed      int64                `json:"closed"`
+	ClosedNodes map[ClosedReason]int `json:"closedNodes,omitempty"`
+	// InUse is taken by usage above requests.
+	InUse     int64 `json:"inUse"`
+	Available int64 `json:"available"`
+	// Tainted is the part of Available that needs a toleration.
+	Tainted int64 `json:"tainted"`
+	// LargestRequest is the most that the scheduler can give to a pod without tolerations. It counts only requests, of this resource.
+	LargestRequest int64 `json:"largestRequest"`
+}
+
+// ClosedReason says why ordinary pods cannot use a node.
+type ClosedReason string
+
+// The reasons, in the order in which they are tried.
+const (
+	ClosedVirtual      ClosedReason = "Virtual"
+	ClosedControlPlane ClosedReason = "ControlPlane"
+	ClosedByPressure   ClosedReason = "Pressure"
+	ClosedByLifecycle  ClosedReason = "Lifecycle"
+)
 
 // WorkloadAmount is a workload's part of a total.
 type WorkloadAmount struct {

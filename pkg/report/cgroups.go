@@ -110,6 +110,8 @@ type NodeResource struct {
 	Reserved    *int64 `json:"reserved,omitempty"`
 	Allocatable int64  `json:"allocatable"`
 	Requested   *int64 `json:"requested,omitempty"`
+	// Limits is the sum of the limits that are set, of CPU or memory.
+	Limits *int64 `json:"limits,omitempty"`
 	// Used is that of the whole node: CPU time, the working set, or running pods.
 	Used       *int64 `json:"used,omitempty"`
 	UsedSource string `json:"usedSource,omitempty"`

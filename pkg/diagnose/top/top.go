@@ -36,6 +36,8 @@ type Options struct {
 	SortBy string
 	// Kind keeps a table of workloads to one kind, such as Deployment.
 	Kind string
+	// JoinJobs puts the Jobs of a CronJob into one row, unless they are selected by their kind or name.
+	JoinJobs bool
 	// OwnerLabel is the label of pods that replaces their namespace in a table of namespaces.
 	OwnerLabel string
 	// Shrink has the prices and the autoscalers' settings that the user states.

@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/utils/ptr"
@@ -55,8 +57,30 @@ func OwnerColumns() []string { return columnNames(ownerColumns(nil)) }
 func Workloads(s *snapshot.Snapshot, o Options) (report.Top, error) {
 	top := newTop(s)
 	var err error
-	top.Workloads, err = ownerRows(&top, s, o, "workloads", func(pod *corev1.Pod) workload.Subject { return workload.SubjectOf(&pod.ObjectMeta) })
+	top.Workloads, err = ownerRows(&top, s, o, "workloads", o.workloadOf)
 	return top, err
+}
+
+// workloadOf returns the subject of a pod's row.
+func (o Options) workloadOf(pod *corev1.Pod) workload.Subject {
+	owner := workload.SubjectOf(&pod.ObjectMeta)
+	cronJob, scheduled := workload.CronJobOf(owner.Name)
+	if !o.JoinJobs || !scheduled || owner.Kind != workload.Job.Kind {
+		return owner
+	}
+	isSelected := o.Kind == owner.Kind || slices.Contains(o.Names, owner.Name) || slices.Contains(o.Names, "job/"+owner.Name)
+	if isSelected || !isScheduledTime(strings.TrimPrefix(owner.Name, cronJob+"-"), pod.CreationTimestamp.Time) {
+		return owner
+	}
+	return workload.Subject{Kind: workload.CronJob.Kind, Namespace: owner.Namespace, Name: cronJob}
+}
+
+// isScheduledTime reports whether the minutes since 1970 that end a Job's name are near the creation of its pod. A date such as 20260714 is not.
+func isScheduledTime(suffix string, created time.Time) bool {
+	const minutesPerYear = 365 * 24 * 60
+	minutes, err := strconv.ParseInt(suffix, 10, 64)
+	age := created.Unix()/60 - minutes
+	return err == nil && (created.IsZero() || max(age, -age) < minutesPerYear)
 }
 
 // Namespaces returns a row for each namespace of the selected pods, or for each value of their OwnerLabel. Errors are those of [Pods].

@@ -27,6 +27,20 @@ func NodeResources(resources []report.NodeResource) *screen.Table {
 	return table
 }
 
+// NodeLimits states the sums of a node's limits as shares of what is allocatable. It returns "" if no pod has a limit.
+func NodeLimits(resources []report.NodeResource) string {
+	var sums []string
+	for _, resource := range resources {
+		if resource.Limits != nil && *resource.Limits > 0 {
+			sums = append(sums, resource.Name+" "+nodeAmount(resource.Name, resource.Limits)+shareSuffix(resource.Limits, &resource.Allocatable))
+		}
+	}
+	if len(sums) == 0 {
+		return ""
+	}
+	return "of all pods: " + strings.Join(sums, ", ")
+}
+
 func nodeAmount(resource string, value *int64) string {
 	switch {
 	case value == nil:

@@ -18,6 +18,7 @@ func OfNode(node *corev1.Node, pods *Sum, hasAllPods bool) report.Account {
 	account.AtLeast = account.AtLeast || !hasAllPods
 	names := slices.AppendSeq(slices.Concat(resourceNames(node.Status.Capacity), resourceNames(node.Status.Allocatable)), maps.Keys(pods.totals))
 	slices.Sort(names)
+	open := opennessOf(node, pods)
 	for _, name := range slices.Compact(names) {
 		if _, reported := node.Status.Allocatable[name]; !reported && name == corev1.ResourcePods {
 			continue
@@ -28,6 +29,7 @@ func OfNode(node *corev1.Node, pods *Sum, hasAllPods bool) report.Account {
 		own.Overbooked = max(0, own.Requested-own.Allocatable)
 		if !account.AtLeast {
 			setRemainder(&own, whyStranded(node, pods, name))
+			own.Room = roomOf(own, open)
 		}
 		account.Resources[string(name)] = own
 	}
@@ -97,10 +99,12 @@ func addRemainder(sum *report.ResourceAccount, part report.ResourceAccount) {
 	if sum.Free == nil {
 		sum.Free = new(int64)
 		sum.Stranded = new(int64)
+		sum.Room = &report.Room{}
 		sum.StrandedNodes = map[report.StrandedReason]int{}
 	}
 	add(sum.Free, *part.Free)
 	add(sum.Stranded, *part.Stranded)
+	addRoom(sum.Room, *part.Room)
 	sum.MostFree = max(sum.MostFree, part.MostFree)
 	for reason, nodes := range part.StrandedNodes {
 		sum.StrandedNodes[reason] += nodes

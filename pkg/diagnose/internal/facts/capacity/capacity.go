@@ -33,6 +33,9 @@ func Of(n *facts.Node) []report.NodeResource {
 		if hasAllPods {
 			resource.Requested = new(pods.Of(name).Requested)
 		}
+		if hasAllPods && isMeasurable(name) {
+			resource.Limits = new(pods.Of(name).SumOfLimits)
+		}
 		switch {
 		case name == corev1.ResourceCPU:
 			if cpu := inuse.CPUOfNode(n); cpu.Used != nil {

@@ -20,10 +20,11 @@ type Demand struct {
 	containers []string
 }
 
-// amount is a pod's demand for one resource. limit is 0 if any container is unlimited, and init is what init containers add to request.
+// amount is a pod's demand for one resource. limit is 0 if any container is unlimited, and setLimits adds up
+// those that are not. init is what init containers add to request.
 type amount struct {
-	name                 corev1.ResourceName
-	request, limit, init int64
+	name                            corev1.ResourceName
+	request, limit, setLimits, init int64
 }
 
 // Request returns the request for a resource, in millicores for CPU.
@@ -71,10 +72,12 @@ func demandOf(pod *corev1.Pod) *Demand {
 	requests := podfit.Requests(pod)
 	started := withoutInitContainers(pod)
 	afterStart := requests
+	setLimits := podresource.PodLimits(pod, podresource.PodResourcesOptions{UseStatusResources: true})
+	limits := setLimits
 	if started != pod {
 		afterStart = podfit.Requests(started)
+		limits = podresource.PodLimits(started, podresource.PodResourcesOptions{UseStatusResources: true})
 	}
-	limits := podresource.PodLimits(started, podresource.PodResourcesOptions{UseStatusResources: true})
 	running := slices.Concat(started.Spec.InitContainers, started.Spec.Containers)
 
 	demand := &Demand{}
@@ -82,7 +85,7 @@ func demandOf(pod *corev1.Pod) *Demand {
 		demand.containers = append(demand.containers, running[i].Name)
 	}
 	for _, name := range resourceNames(requests) {
-		own := amount{name: name, request: amountIn(requests, name)}
+		own := amount{name: name, request: amountIn(requests, name), setLimits: amountIn(setLimits, name)}
 		own.init = max(0, own.request-amountIn(afterStart, name))
 		hasPodLimit := pod.Spec.Resources != nil && amountIn(pod.Spec.Resources.Limits, name) > 0
 		isUnlimited := func(container corev1.Container) bool { return amountIn(container.Resources.Limits, name) == 0 }

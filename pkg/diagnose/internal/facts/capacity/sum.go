@@ -76,7 +76,7 @@ func (s *Sum) Add(pod Pod) {
 	s.AtLeast = s.AtLeast || HasUnseenRequests(pod.Pod)
 	isDaemon := podfit.IsDaemon(pod.Pod) || disruption.IsStaticPod(pod.Pod) // a dump may lack annotations
 	for _, own := range pod.demand.amounts {
-		part := report.PodTotals{Requested: own.request, Limits: own.limit, InitContainers: own.init}
+		part := report.PodTotals{Requested: own.request, Limits: own.limit, SumOfLimits: own.setLimits, InitContainers: own.init}
 		usage := pod.cpu
 		if own.name == corev1.ResourceMemory {
 			usage = pod.memory
@@ -130,6 +130,7 @@ func addTotals(sum *report.PodTotals, part report.PodTotals) {
 	add(&sum.AboveRequests, part.AboveRequests)
 	add(&sum.InitContainers, part.InitContainers)
 	add(&sum.Limits, part.Limits)
+	add(&sum.SumOfLimits, part.SumOfLimits)
 	sum.PodsWithoutLimit += part.PodsWithoutLimit
 	sum.PodsWithoutRequest += part.PodsWithoutRequest
 	if part.Usage == nil {
