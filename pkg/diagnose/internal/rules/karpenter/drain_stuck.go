@@ -8,7 +8,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 
-	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
@@ -96,7 +95,7 @@ func drainStuck(n *nodeCase) []check.Finding {
 	} else {
 		f.Reason, f.Key = "PDBPreventsEviction", pdbs[0].String()
 	}
-	f.Remedies = append(f.Remedies, n.unblockDrain(budgeted, pdbs)...)
+	f.Remedies = append(f.Remedies, n.unblockDrain(budgeted)...)
 	f.Headline = "draining for " + scaledown.FormatDuration(age) + "; " + scaledown.PodsClause(held, "cannot be evicted", "cannot be evicted")
 	if drain.Err == nil && drain.Ends.IsZero() {
 		f.Figures = []report.Figure{report.FigureNote.Row(endless)}
@@ -150,28 +149,6 @@ func (n *nodeCase) hold(pod *corev1.Pod, b disruption.Blocker) (by string, proof
 		e.Value = fmt.Sprint(pdb.Status.DisruptionsAllowed)
 	}
 	return "PodDisruptionBudget " + strings.Join(names, " and "), e
-}
-
-// unblockDrain lets a drain go on that PodDisruptionBudgets hold: by the fixes of those, or by deleting the pods.
-func (n *nodeCase) unblockDrain(pods []*corev1.Pod, pdbs []types.NamespacedName) []check.Remedy {
-	if len(pods) == 0 {
-		return nil
-	}
-	var names []string
-	var deletions change.Steps
-	for _, pod := range pods {
-		names, deletions = append(names, scaledown.PodName(pod)), deletions.Then(change.Delete(change.Pod(pod.Namespace, pod.Name)))
-	}
-	var out []check.Remedy
-	if pdb := n.pdbNamed(pdbs[0].Namespace, pdbs[0].Name); pdb != nil && len(slices.Compact(pdbs)) == 1 {
-		out = n.PDBFinding(pdb, names, "").Remedies
-	}
-	return append(out, check.Remedy{
-		Summary:  fmt.Sprintf("Delete %s %s to bypass the PodDisruptionBudget.", check.Verb(len(pods), "pod", "pods"), scaledown.JoinFirstFew(names)),
-		Steps:    deletions,
-		Effect:   "the drain no longer waits for " + check.Verb(len(pods), "this pod", "these pods"),
-		Cautions: report.Warn(report.CautionAvailability, "This causes the downtime that the PodDisruptionBudget is meant to prevent."),
-	})
 }
 
 // endless says why a drain has no end of itself. A NodeClaim keeps what its NodePool had when it was made.
