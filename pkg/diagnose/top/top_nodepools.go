@@ -182,13 +182,15 @@ func (l *ledger) addPodsOfNoPool(account *report.Account) {
 	}
 }
 
-// nextCommand returns the command for the next question: why a pod has no node, which nodes can go, or whose the requests are.
+// nextCommand returns the command for the next question: why a pod still has no node, which nodes can go, or whose the requests are.
 func (l *ledger) nextCommand(top report.Top, isNarrowed bool) change.Steps {
 	if top.Account.UnscheduledPods > 0 {
 		oldest := slices.MinFunc(l.unscheduled, func(left, right capacity.Pod) int {
 			return cmp.Or(left.CreationTimestamp.Compare(right.CreationTimestamp.Time), cmp.Compare(left.Namespace, right.Namespace), cmp.Compare(left.Name, right.Name))
 		})
-		return change.ExplainPod(oldest.Namespace, oldest.Name)
+		if !l.overview.IsNewlyPending(oldest.CreationTimestamp.Time) {
+			return change.ExplainPod(oldest.Namespace, oldest.Name)
+		}
 	}
 	autoscaled := slices.DeleteFunc(l.overview.AutoscaledPools(), func(name string) bool {
 		return !slices.ContainsFunc(top.NodePools, func(row report.TopNodePool) bool { return row.Name == name })

@@ -11,6 +11,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
@@ -153,9 +154,29 @@ func (o *Overview) protectionsOf(pod *corev1.Pod) (codes []report.Code, confirme
 
 func (o *Overview) karpenterProtections(pod *corev1.Pod) (codes []report.Code) {
 	for _, blocker := range o.cluster.Karpenter.PodBlockers(&disruption.Node{Pods: []*corev1.Pod{pod}}, o.cluster.At) {
-		codes = append(codes, BlockerOf(blocker.Check).Code)
+		if !o.isPassing(pod, BlockerOf(blocker.Check).Code) {
+			codes = append(codes, BlockerOf(blocker.Check).Code)
+		}
 	}
 	return codes
+}
+
+// isPassing reports whether a protection of a pod ends by itself within minutes, so that it keeps no node.
+func (o *Overview) isPassing(pod *corev1.Pod, code report.Code) bool {
+	if code == report.PodDoNotDisrupt {
+		return o.cluster.IsNewJob(pod)
+	}
+	budgets := o.cluster.Matching.Matching(pod)
+	return code == report.PDBBlocks && len(budgets) == 1 && o.cluster.Recovering(budgets[0])
+}
+
+// IsNewlyPending reports whether a pod without a node is younger than it usually takes to get one.
+func (o *Overview) IsNewlyPending(created time.Time) bool {
+	usual := passing.Scheduling
+	if len(o.cluster.Unlaunched) > 0 || slices.ContainsFunc(o.cluster.Nodes, o.cluster.Launching) {
+		usual = passing.Join
+	}
+	return o.cluster.IsPassing(usual, created)
 }
 
 // declaredProtections returns those of Cluster Autoscaler that a pod's owner has asked for, with an annotation or a PodDisruptionBudget.
@@ -171,7 +192,7 @@ func (o *Overview) autoscalerProtections(pod *corev1.Pod, counts func(placement.
 		objects.PDBs = c.Matching.Matching
 	}
 	for _, hold := range placement.HoldsOf(pod, c.Autoscaler().Settings, objects, c.At) {
-		if code := BlockerOf(hold.Reason).Code; code != "" && counts(hold) {
+		if code := BlockerOf(hold.Reason).Code; code != "" && counts(hold) && !o.isPassing(pod, code) {
 			codes = append(codes, code)
 		}
 	}
