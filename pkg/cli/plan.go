@@ -28,6 +28,7 @@ type planOptions struct {
 	history   historyOptions
 	manifests manifestOptions
 	change    changeOptions
+	drain     drainOptions
 	// printed is set once the report is being written.
 	printed bool
 	// namespaceFlag is the default for objects in the files that have no namespace.
@@ -40,7 +41,7 @@ func NewCmdPlan(streams genericiooptions.IOStreams) *cobra.Command {
 	o.cluster = &clusterOptions{}
 	cmd := &cobra.Command{
 		Use:   "plan [NODEPOOL... | nodepool/NODEPOOL...]",
-		Short: "Simulate consolidation and list the changes that free nodes",
+		Short: "Simulate consolidation, a change or a drain",
 		Long: templates.LongDesc(`
 			The plan shows where each NodePool or node group settles if nobody acts, which changes free
 			the most nodes, and what each saves and risks. With -f, it simulates your own changes
@@ -49,7 +50,10 @@ func NewCmdPlan(streams genericiooptions.IOStreams) *cobra.Command {
 			With -f, the files are compared with --base, or else with the cluster, and only what differs
 			is checked. For --fail-on, a saving is info. A change is a warning if it drifts or deletes
 			nodes, raises the cost, leaves pods Pending, or adds a problem such as a blocker or a limit
-			below usage. What could not be checked exits with 1. --accept lets any of these pass.`),
+			below usage. What could not be checked exits with 1. --accept lets any of these pass.
+
+			--drain and --drain-each say what kubectl drain would do, and need no autoscaler. A pod that is
+			blocked, stays Pending or is lost is a warning, and one that is interrupted is info.`),
 		Example: templates.Examples(`
 			# What would free nodes, and what would it save? (built-in recording)
 			kubectl noderes plan --from demo/fleet
@@ -57,11 +61,17 @@ func NewCmdPlan(streams genericiooptions.IOStreams) *cobra.Command {
 			# Show the commands for one NodePool, and size requests by a week's peaks
 			kubectl noderes plan general --since 7d -o wide
 
+			# Before an upgrade: can each node be drained?
+			kubectl noderes plan --drain-each --from demo/fleet
+
 			# Check a pull request, and write the comment for it
 			kubectl noderes plan -k overlays/prod --base ../main/overlays/prod --fail-on warning -o markdown`),
 		ValidArgsFunction: completeNodePools(&o.sourceOptions),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			err := o.completeAndValidate(args)
+			if err == nil && o.drain.isAsked() {
+				return o.runDrain(cmd.Context())
+			}
 			if err == nil {
 				err = o.run(cmd.Context())
 			}
@@ -81,6 +91,7 @@ func NewCmdPlan(streams genericiooptions.IOStreams) *cobra.Command {
 	o.karpenter.addPriceFlags(cmd)
 	o.manifests.addFlags(cmd, "string", "Manifests to check before they are applied: NodePools, NodeClasses, PodDisruptionBudgets, workloads and HPAs")
 	o.change.addFlags(cmd)
+	o.drain.addFlags(cmd, &o.sourceOptions)
 	o.history.addFlags(cmd)
 	cmd.Flags().StringArrayVar(&o.windows, "window", nil, "Schedule of the disruption budget to open if windows block a NodePool at all times, such as '0 20 * * *'. Default: the shortest. Can be repeated")
 	mustRegisterCompletion(cmd, "window", cobra.NoFileCompletions)
@@ -92,6 +103,9 @@ func NewCmdPlan(streams genericiooptions.IOStreams) *cobra.Command {
 func (o *planOptions) completeAndValidate(args []string) (err error) {
 	if err := errors.Join(o.explainOptions.complete(), o.history.complete()); err != nil {
 		return err
+	}
+	if o.drain.isAsked() {
+		return errors.Join(o.validateDrain(args), o.explainOptions.validate(), o.values.validate(), o.karpenter.validate())
 	}
 	o.names, err = resourceNames(kindNodePool, args)
 	if err != nil {

@@ -25,7 +25,8 @@ func (o *changeOptions) addFlags(cmd *cobra.Command) {
 	cmd.Flags().StringArrayVar(&o.bases, "base", nil,
 		"The input of --filename or --kustomize at the base revision: a directory or a rendered file. Only what differs from it is checked, deletions included. Can be repeated")
 	cmd.Flags().StringSliceVar(&o.accept, "accept", nil,
-		"Consequences of the files that are reported but do not count for --fail-on: "+strings.Join(consequenceNames(), ", ")+", or a finding's code")
+		"Consequences of the files that are reported but do not count for --fail-on: "+strings.Join(consequenceNames(), ", ")+", or a finding's code. For a drain: "+
+			strings.Join(acceptableOutcomes, ", "))
 	mustRegisterCompletion(cmd, "accept", cobra.FixedCompletions(consequenceNames(), cobra.ShellCompDirectiveNoFileComp))
 }
 
@@ -39,7 +40,7 @@ func consequenceNames() (names []string) {
 // validate checks the flags against the files of -f and the bundle of --from.
 func (o *changeOptions) validate(files, from []string) error {
 	if len(files) == 0 && len(o.bases)+len(o.accept) > 0 {
-		return errors.New("--base and --accept need --filename or --kustomize")
+		return errors.New("--base and --accept need --filename or --kustomize; --accept also applies to --drain and --drain-each")
 	}
 	if slices.Contains(o.bases, "") {
 		return errors.New("--base needs a path")

@@ -29,8 +29,8 @@ const (
 	// budgets are counted over. It does not grow with the rest of the cluster.
 	BudgetsOnly
 	// WholeCluster has besides what tells where pods could go: every node and
-	// pod. Where neither Karpenter nor the autoscaler is there, only the
-	// budgets of pods are read, which a drain asks too.
+	// pod. Where neither Karpenter nor the autoscaler is there, only what
+	// a drain asks is read.
 	WholeCluster
 )
 
@@ -69,7 +69,7 @@ var nodesAndPods = cluster[:2]
 
 // forPlan are the lists that Request.Plan adds.
 var forPlan = []struct{ resource, path string }{
-	{"statefulsets", "/apis/apps/v1/statefulsets"},
+	statefulSetList,
 	{"limitranges", "/api/v1/limitranges"},
 	{kubeletstats.PodMetrics, "/apis/metrics.k8s.io/v1beta1/pods"},
 }
@@ -105,8 +105,11 @@ func (c *collector) removal(ctx context.Context, want Request) {
 	autoscaled := autoscaler()
 	old := version == provisionersAPIPath
 	comparesFiles := want.Plan && want.Compared != nil // the part about pods needs no autoscaler
-	if !served && !old && !autoscaled && !comparesFiles {
+	if !served && !old && !autoscaled && !comparesFiles && !want.Drain {
 		c.counting.setKeepAll(false)
+		if len(want.Nodes) > 0 || want.NodeLabels != nil {
+			part.Go(func() { c.readWhereDrainedPodsGo(ctx) })
+		}
 		_ = c.whole(ctx, "poddisruptionbudgets", "/apis/policy/v1/poddisruptionbudgets", "") // a drain asks them too
 		return
 	}
@@ -124,8 +127,13 @@ func (c *collector) removal(ctx context.Context, want Request) {
 	}
 	if want.Plan {
 		for _, list := range forPlan {
-			part.Go(func() { _ = c.whole(ctx, list.resource, list.path, "") })
+			if !want.Drain || list.resource != kubeletstats.PodMetrics {
+				part.Go(func() { _ = c.whole(ctx, list.resource, list.path, "") })
+			}
 		}
+	}
+	if want.Drain {
+		part.Go(func() { c.readDrainInputs(ctx) })
 	}
 	if comparesFiles && !slices.Contains(want.Compared, "ResourceQuota") {
 		part.Go(func() { c.readAllQuotas(ctx) })

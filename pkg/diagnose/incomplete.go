@@ -104,6 +104,8 @@ type readDependencies struct {
 	watchComplete bool
 	// onlyEvents is true if a watch saw nodes go. It cannot run without the nodes and pods, and events show which pods moved.
 	onlyEvents bool
+	// onlyDrain is true for a simulated drain, which needs neither usage nor prices.
+	onlyDrain bool
 	// onlyManifests is true for a manifest, which depends on nothing of a cluster.
 	onlyManifests bool
 	// pricesOptional is true for plan -f, which reports the pods that it cannot place without Karpenter's metrics.
@@ -116,7 +118,7 @@ type readDependencies struct {
 func readDependenciesOf(r report.Report) readDependencies {
 	var d readDependencies
 	// Quotas, LimitRanges and the like matter only for a plan, or for a problem whose fix is checked against them.
-	d.needsFixData = r.Plan != nil || slices.ContainsFunc(r.Findings, func(f report.Finding) bool {
+	d.needsFixData = r.Plan != nil || r.Drain != nil || slices.ContainsFunc(r.Findings, func(f report.Finding) bool {
 		return f.Severity != report.Info && slices.ContainsFunc(f.Remedies, func(fix report.Remedy) bool { return fix.Check != nil })
 	})
 	d.pricesOptional = r.Plan != nil && r.Plan.Applied != nil
@@ -146,6 +148,10 @@ func readDependenciesOf(r report.Report) readDependencies {
 		d.settingsOptional = true
 		d.anyNode = true
 		d.usageMeasured = r.Scan.Pods.Total > 0 && r.Scan.Pods.Measured >= r.Scan.Pods.Total
+	case report.DrainReport:
+		d.onlyDrain = true
+		d.needsBudgets = true
+		d.needsScaleDown = true
 	case report.BudgetReport:
 		d.needsBudgets = true
 	default:
@@ -166,6 +172,8 @@ func (d readDependencies) includes(read snapshot.FailedRead) bool {
 	switch {
 	case d.onlyManifests:
 		return read.Path == inputs.NamedManifests
+	case d.onlyDrain && (purpose == forUsage || read.Path == scaledown.MetricsFile || read.Path == "cluster/events.json"):
+		return false
 	case d.onlyEvents:
 		return read.Path == "cluster/events.json"
 	case read.Node != "" && !d.anyNode && !slices.Contains(d.nodes, read.Node):

@@ -498,6 +498,8 @@ var catalogue = []Entry{
 	{Code: "ca-removal-failed", Group: GroupShrinking, Severity: Warning, Role: RoleCause, State: "stays", Traits: Blocker,
 		Title: "Cluster Autoscaler tried to remove the node and failed", ShortFix: "check the autoscaler log",
 		Reasons: "ScaleDownFailed"},
+	{Code: "drain-simulated", Group: GroupNode, Severity: Warning, Role: RoleCause, State: "would hang",
+		Title: "what a drain would do to the pods of its nodes", Heading: "Drain would hang"},
 	{Code: "node-healthy", Group: GroupNode, Severity: Info, Role: RoleHealthy, State: "no fault found", Traits: Coverage,
 		Title: "the checks of the node found no fault"},
 	{Code: "nothing-happened", Group: GroupEvidence, Severity: Info, Role: RoleHealthy, State: "was well",

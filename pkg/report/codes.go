@@ -230,6 +230,7 @@ const (
 	NodeCordoned            Code = "node-cordoned"
 	NodePodsRemoved         Code = "node-pods-removed"
 	NodeRemoved             Code = "node-removed"
+	DrainSimulated          Code = "drain-simulated"
 	NodeHealthy             Code = "node-healthy"
 )
 

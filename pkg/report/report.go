@@ -62,6 +62,7 @@ type Report struct {
 	Consolidation *NodeVerdict `json:"consolidation,omitempty"`
 	Pool          *PoolSummary `json:"pool,omitempty"`
 	Plan          *Plan        `json:"plan,omitempty"`
+	Drain         *Drain       `json:"drain,omitempty"`
 	Scan          *Scan        `json:"scan,omitempty"`
 	Gaps          []Gap        `json:"gaps,omitempty"`
 	// Incomplete lists the reads that failed and could have changed the answer. A report that has any is no all-clear.

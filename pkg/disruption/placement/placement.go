@@ -45,6 +45,9 @@ type Known struct {
 	// in between. A longer timer never elapses there, and any other counts as elapsed.
 	LongestTimers map[string]time.Duration
 
+	// EndlessDrains are the deleting nodes that a settlement keeps, because a pod of theirs is never evicted.
+	EndlessDrains map[string]bool
+
 	// Record makes a settlement keep a [Record] of each command.
 	Record bool
 	// Not known, or not all of them.

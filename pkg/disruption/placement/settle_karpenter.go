@@ -32,7 +32,7 @@ func (s *settler) provision() {
 	s.movePods(t, launched)
 	for _, h := range s.hosts {
 		stillHasPods := slices.ContainsFunc(h.residents, func(r *resident) bool { return r.reschedulable && r.on == h })
-		if !h.gone && h.node.MarkedForDeletion() && !stillHasPods {
+		if !h.gone && h.node.MarkedForDeletion() && !stillHasPods && !s.known.EndlessDrains[h.node.Name()] {
 			s.removeBy(&command, h)
 		}
 	}

@@ -5,6 +5,7 @@
 package podfit
 
 import (
+	"maps"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -12,7 +13,7 @@ import (
 
 // Cluster is what was read of the nodes, their pods and the volumes.
 type Cluster struct {
-	// Hosts may be replaced, but not added or reordered.
+	// Hosts may be replaced, but not reordered. [Cluster.AddHost] adds one.
 	Hosts   []Host
 	Storage Storage
 	// Partial is set if the cluster may have more nodes or pods.
@@ -35,6 +36,20 @@ func (c *Cluster) Clone() *Cluster {
 	clone := *c
 	clone.Hosts = slices.Clone(c.Hosts)
 	return &clone
+}
+
+// AddHost adds a node, and returns its index. Earlier pointers to hosts become invalid.
+func (c *Cluster) AddHost(host Host) int {
+	c.indexByName = maps.Clone(c.indexByName) // clones share it
+	c.indexByName[host.Node.Name] = len(c.Hosts)
+	c.Hosts = append(c.Hosts, host)
+	return len(c.Hosts) - 1
+}
+
+// Index returns the position of a node in Hosts.
+func (c *Cluster) Index(name string) (index int, found bool) {
+	index, found = c.indexByName[name]
+	return index, found
 }
 
 // Host returns the named node, or nil if it was not read.

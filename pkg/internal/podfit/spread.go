@@ -17,7 +17,8 @@ type Spread struct {
 
 	pod      *corev1.Pod
 	selector labels.Selector
-	included map[*corev1.Node]bool
+	// included has the names of the nodes that count.
+	included map[string]bool
 	// fewest caches the smallest count.
 	fewest *int
 }
@@ -26,7 +27,7 @@ func spreadsOf(cluster *Cluster, pod *corev1.Pod) (spreads []*Spread) {
 	for i := range pod.Spec.TopologySpreadConstraints {
 		if constraint := &pod.Spec.TopologySpreadConstraints[i]; constraint.WhenUnsatisfiable == corev1.DoNotSchedule {
 			spreads = append(spreads, &Spread{
-				TopologySpreadConstraint: constraint, Pods: map[string]int{}, pod: pod, included: map[*corev1.Node]bool{},
+				TopologySpreadConstraint: constraint, Pods: map[string]int{}, pod: pod, included: map[string]bool{},
 				selector: selectorOf(pod, constraint.LabelSelector, constraint.MatchLabelKeys, nil),
 			})
 		}
@@ -34,7 +35,7 @@ func spreadsOf(cluster *Cluster, pod *corev1.Pod) (spreads []*Spread) {
 	for _, spread := range spreads {
 		for i := range cluster.Hosts {
 			if node := cluster.Hosts[i].Node; hasAllKeys(node, spreads) && spread.includes(node) {
-				spread.included[node] = true
+				spread.included[node.Name] = true
 				spread.Pods[node.Labels[spread.TopologyKey]] = 0
 			}
 		}
@@ -55,13 +56,16 @@ func (s *Spread) includes(node *corev1.Node) bool {
 	if ptr.Deref(s.NodeAffinityPolicy, honor) == honor && !MatchesNodeAffinity(s.pod, node) {
 		return false
 	}
+	if ptr.Deref(s.NodeTaintsPolicy, corev1.NodeInclusionPolicyIgnore) != honor {
+		return true
+	}
 	_, untolerated := UntoleratedTaint(s.pod, node)
-	return !untolerated || ptr.Deref(s.NodeTaintsPolicy, corev1.NodeInclusionPolicyIgnore) != honor
+	return !untolerated
 }
 
 func (s *Spread) count(other *corev1.Pod, node *corev1.Node, delta int) {
 	isPeer := other.Namespace == s.pod.Namespace && other.DeletionTimestamp == nil
-	if isPeer && s.included[node] && !s.selector.Empty() && s.selector.Matches(labels.Set(other.Labels)) {
+	if isPeer && s.included[node.Name] && !s.selector.Empty() && s.selector.Matches(labels.Set(other.Labels)) {
 		s.Pods[node.Labels[s.TopologyKey]] += delta
 		s.fewest = nil
 	}

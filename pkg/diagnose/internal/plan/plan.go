@@ -219,10 +219,10 @@ func (s *search) describeFixes(fixes []*candidateFix) (described report.PlanStep
 }
 
 // withSimulatedResult returns the step with its summary, resulting size, saving and eviction warnings. Evicting a pod that nothing
-// recreates raises its risk to downtime.
+// recreates, or the only replica of a store, raises its risk to downtime.
 func withSimulatedResult(described report.PlanStep, before, after *forecast) report.PlanStep {
 	lost := evictionWarnings(before, after)
-	if lost.Has(report.CautionDataLoss) {
+	if lost.Has(report.CautionDataLoss, report.CautionAvailability) {
 		described.Risk = scaledown.HigherRisk(described.Risk, report.Downtime)
 	}
 	described.Summary = strings.Join(described.Changes, "; ")
@@ -233,10 +233,11 @@ func withSimulatedResult(described report.PlanStep, before, after *forecast) rep
 	return described
 }
 
-// evictionWarnings warns of Job pods and pods without a controller on the nodes that are removed in after but not in before.
+// evictionWarnings warns of Job pods, pods without a controller and single replicas with a volume, on the nodes that are removed in after
+// but not in before.
 func evictionWarnings(before, after *forecast) (cautions report.Cautions) {
 	earlier := before.removedNodes()
-	var bare, jobs []string
+	var bare, jobs, stores []string
 	for name, n := range after.removedNodes() {
 		for _, pod := range n.Pods {
 			if earlier[name] != nil || !facts.IsActivePod(pod) {
@@ -246,12 +247,18 @@ func evictionWarnings(before, after *forecast) (cautions report.Cautions) {
 				bare = append(bare, pod.Namespace+"/"+pod.Name)
 			} else if ref.Kind.Kind == workload.Job.Kind {
 				jobs = append(jobs, pod.Namespace+"/"+pod.Name)
+			} else if store, isDown := after.cluster.InterruptedStore(pod); isDown {
+				stores = append(stores, store)
 			}
 		}
 	}
 	slices.Sort(bare)
 	if len(bare) > 0 {
 		cautions = cautions.Warn(report.CautionDataLoss, fmt.Sprintf("Evicts %s without a controller, which nothing recreates: %s.", check.Plural(len(bare), "pod"), scaledown.JoinFirstFew(bare)))
+	}
+	if len(stores) > 0 {
+		slices.Sort(stores)
+		cautions = cautions.Warn(report.CautionAvailability, "Stops the only replica of "+scaledown.JoinFirstFew(slices.Compact(stores))+" until its volume has moved.")
 	}
 	slices.Sort(jobs)
 	if len(jobs) > 0 {

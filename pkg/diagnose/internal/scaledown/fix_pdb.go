@@ -80,7 +80,7 @@ func (o *Overlay) isPDBEditable(pdb *policyv1.PodDisruptionBudget, selected []*c
 	if len(pdb.OwnerReferences) > 0 || len(selected) == 0 {
 		return false
 	}
-	return o.allReplaceable(selected) && !slices.ContainsFunc(selected, func(pod *corev1.Pod) bool { return !hasScalableController(pod) })
+	return o.allReplaceable(selected) && !slices.ContainsFunc(selected, func(pod *corev1.Pod) bool { return !facts.HasScalableController(pod) })
 }
 
 // addReplica returns the fix that scales a PodDisruptionBudget's only workload to one more than its integer minAvailable, or nil if that
@@ -152,8 +152,8 @@ func preconditionForExtraReplica(w *facts.Workload, pod *corev1.Pod, replicas in
 // pkg/controller/disruption: getExpectedPodCount).
 func (o *Overlay) allowOneUnavailable(pdb *policyv1.PodDisruptionBudget, blockedPods []*corev1.Pod) []FixOption {
 	s := pdb.Status
-	scalable := len(blockedPods) == 0 || slices.ContainsFunc(blockedPods, hasScalableController)
-	if syncFailedCondition(pdb) != nil { // its status has no numbers
+	scalable := len(blockedPods) == 0 || slices.ContainsFunc(blockedPods, facts.HasScalableController)
+	if facts.SyncFailedCondition(pdb) != nil { // its status has no numbers
 		s.ExpectedPods, s.CurrentHealthy, _ = o.countSelected(pdb)
 		scalable = false
 	}

@@ -122,6 +122,7 @@ func RecordedForecast(o Overlay, effort *Effort) *Settlement {
 // InputsWithGroups returns o's simulator inputs with Cluster Autoscaler's node groups added, using the flags that o's edits have set.
 func InputsWithGroups(o *Overlay) placement.Known {
 	known := o.Known
+	known.EndlessDrains = o.endlessDrains()
 	if len(o.origin.Autoscaler().Status.Groups) == 0 {
 		return known
 	}

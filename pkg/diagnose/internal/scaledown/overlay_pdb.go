@@ -179,14 +179,14 @@ func (o *Overlay) updatePDBStatus(pdb *policyv1.PodDisruptionBudget, replicas in
 	healthy := pdb.Status.CurrentHealthy
 	scalable := true
 	// Count the pods only if the disruption controller has left no usable counts in the status.
-	if expected == 0 || syncFailedCondition(pdb) != nil {
+	if expected == 0 || facts.SyncFailedCondition(pdb) != nil {
 		expected, healthy, scalable = o.countSelected(pdb)
 	}
 	if replicas > expected {
 		healthy = healthy + replicas - expected
 		expected = replicas
 	}
-	pdb.Status = computePDBStatus(pdb, expected, healthy, scalable)
+	pdb.Status = facts.PDBStatus(pdb, expected, healthy, scalable)
 }
 
 // Selected returns the active pods that match a PodDisruptionBudget's selector.
@@ -209,7 +209,7 @@ func (o *Overlay) countSelected(pdb *policyv1.PodDisruptionBudget) (expected, he
 	scalable = true
 	for _, pod := range o.Selected(pdb) {
 		expected++
-		scalable = scalable && hasScalableController(pod)
+		scalable = scalable && facts.HasScalableController(pod)
 		if o.isHealthy(pod) {
 			healthy++
 		}
@@ -221,28 +221,6 @@ func (o *Overlay) countSelected(pdb *policyv1.PodDisruptionBudget) (expected, he
 func (o *Overlay) isHealthy(pod *corev1.Pod) bool {
 	simulated := len(pod.Status.Conditions) == 0 && pod.Status.Phase == corev1.PodRunning
 	return HasReadyStatus(pod, corev1.ConditionTrue) || simulated || slices.Contains(o.addedPods, pod)
-}
-
-// computePDBStatus returns the status that the disruption controller would write (Kubernetes 1.37, pkg/controller/disruption).
-// maxUnavailable and percentages allow no disruption unless scalable is true, which means that the pods' controllers have a replica count.
-func computePDBStatus(pdb *policyv1.PodDisruptionBudget, expected, healthy int32, scalable bool) policyv1.PodDisruptionBudgetStatus {
-	status := policyv1.PodDisruptionBudgetStatus{ObservedGeneration: max(1, pdb.Generation), ExpectedPods: expected, CurrentHealthy: healthy}
-	value := cmp.Or(pdb.Spec.MaxUnavailable, pdb.Spec.MinAvailable)
-	n, err := intstr.GetScaledValueFromIntOrPercent(value, int(expected), true)
-	if err != nil || expected <= 0 {
-		return status
-	}
-	if needsScale := pdb.Spec.MaxUnavailable != nil || value.Type == intstr.String; needsScale && !scalable {
-		return status
-	}
-	pods := int32(min(max(n, 0), math.MaxInt32))
-	if pdb.Spec.MaxUnavailable != nil {
-		status.DesiredHealthy = max(0, expected-pods)
-	} else {
-		status.DesiredHealthy = pods
-	}
-	status.DisruptionsAllowed = max(0, healthy-status.DesiredHealthy)
-	return status
 }
 
 // IsAddedReplica reports whether a pod exists only because an edit has raised its workload's replicas.

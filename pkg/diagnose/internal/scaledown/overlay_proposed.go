@@ -8,6 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 )
@@ -62,7 +63,7 @@ func countPDBPods(overlay *Overlay) map[types.NamespacedName]podCount {
 		for _, pdb := range overlay.Cluster.PDBs.Matching(pod) {
 			count := counts[pdbName(pdb)]
 			count.expected++
-			count.unscalable = count.unscalable || !hasScalableController(pod)
+			count.unscalable = count.unscalable || !facts.HasScalableController(pod)
 			if overlay.isHealthy(pod) {
 				count.healthy++
 			}
@@ -104,7 +105,7 @@ func ReplacePDBs(before, after *Overlay, pdbs []policyv1.PodDisruptionBudget) (e
 			count.expected += old.Status.ExpectedPods - oldCount.expected
 			count.healthy += old.Status.CurrentHealthy - oldCount.healthy
 		}
-		pdb.Status = computePDBStatus(pdb, count.expected, count.healthy, !count.unscalable)
+		pdb.Status = facts.PDBStatus(pdb, count.expected, count.healthy, !count.unscalable)
 	}
 	return nil
 }

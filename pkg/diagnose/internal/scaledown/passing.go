@@ -61,7 +61,7 @@ func (c *Cluster) computeRecovering(pdb *policyv1.PodDisruptionBudget) bool {
 	s := pdb.Status
 	blocked := meta.FindStatusCondition(s.Conditions, policyv1.DisruptionAllowedCondition)
 	blocksEvenIfAllHealthy := s.DesiredHealthy >= s.ExpectedPods
-	if s.DisruptionsAllowed > 0 || blocksEvenIfAllHealthy || syncFailedCondition(pdb) != nil {
+	if s.DisruptionsAllowed > 0 || blocksEvenIfAllHealthy || facts.SyncFailedCondition(pdb) != nil {
 		return false
 	}
 	if blocked == nil || !c.IsPassing(passing.Rollout, blocked.LastTransitionTime.Time) {
@@ -82,13 +82,7 @@ func (c *Cluster) failsToStart(pod *corev1.Pod) bool {
 	if !facts.IsActivePod(pod) || pod.DeletionTimestamp != nil || HasReadyStatus(pod, corev1.ConditionTrue) {
 		return false
 	}
-	failed := func(s corev1.ContainerStatus) bool {
-		w := s.State.Waiting
-		waitsOnFailure := w != nil && w.Reason != "ContainerCreating" && w.Reason != "PodInitializing"
-		return s.RestartCount > 0 || waitsOnFailure
-	}
-	return slices.ContainsFunc(slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses), failed) ||
-		!c.IsPassing(passing.PodStart, pod.CreationTimestamp.Time)
+	return facts.HasFailingContainer(pod) || !c.IsPassing(passing.PodStart, pod.CreationTimestamp.Time)
 }
 
 // IsNewJob reports whether a pod belongs to a Job, and is younger than a Job usually takes.

@@ -28,7 +28,7 @@ func (n *Node) PDBFinding(pdb *policyv1.PodDisruptionBudget, pods []string, suff
 	f.Because = PDBEvidence(pdb)
 	f.Key = pdb.Namespace + "/" + pdb.Name
 	switch {
-	case syncFailedCondition(pdb) != nil:
+	case facts.SyncFailedCondition(pdb) != nil:
 		f.Reason = policyv1.SyncFailedReason
 	case s.CurrentHealthy < s.ExpectedPods && s.DesiredHealthy < s.ExpectedPods:
 		f.Reason = "UnhealthyPods"
@@ -70,7 +70,7 @@ func (n *Node) addPDBHeadlineAndFigures(f *check.Finding, pdb *policyv1.PodDisru
 	if text := n.unreadyPodText(pdb); text != "" {
 		f.Figures = append(f.Figures, report.FigureCause.Row(text))
 	}
-	if failed := syncFailedCondition(pdb); failed != nil {
+	if failed := facts.SyncFailedCondition(pdb); failed != nil {
 		f.Headline = fmt.Sprintf("PodDisruptionBudget %s/%s allows 0 disruptions (SyncFailed)", pdb.Namespace, pdb.Name)
 		f.Figures = append(f.Figures, report.FigureMessage.Row(check.Clip(failed.Message)))
 	}
@@ -106,8 +106,8 @@ func (n *Node) unscheduledPodOf(pdb *policyv1.PodDisruptionBudget) *corev1.Pod {
 func pdbOutlook(pdb *policyv1.PodDisruptionBudget) (string, report.Confidence) {
 	s := pdb.Status
 	switch {
-	case syncFailedCondition(pdb) != nil:
-		return fmt.Sprintf("the disruption controller cannot compute its status, and allows no eviction until it can (%s)", cmp.Or(check.Truncate(syncFailedCondition(pdb).Message, 200), "SyncFailed")), report.Proven
+	case facts.SyncFailedCondition(pdb) != nil:
+		return fmt.Sprintf("the disruption controller cannot compute its status, and allows no eviction until it can (%s)", cmp.Or(check.Truncate(facts.SyncFailedCondition(pdb).Message, 200), "SyncFailed")), report.Proven
 	case s.ObservedGeneration == 0 && s.ExpectedPods == 0 && s.DesiredHealthy == 0:
 		return "its status was never populated, so the 0 may only mean that no controller has counted the pods", report.Likely
 	case pdb.Generation > s.ObservedGeneration && s.ObservedGeneration > 0:
@@ -120,18 +120,6 @@ func pdbOutlook(pdb *policyv1.PodDisruptionBudget) (string, report.Confidence) {
 		return fmt.Sprintf("it allows an eviction once %s", moreHealthyText(int64(s.DesiredHealthy)+1-int64(s.CurrentHealthy))), report.Proven
 	}
 	return "it allows an eviction once the evictions in progress complete", report.Proven
-}
-
-// syncFailedCondition returns the DisruptionAllowed=False condition with reason SyncFailed, or nil. The disruption controller sets it
-// when it cannot compute the budget's status (Kubernetes 1.37, pkg/controller/disruption: failSafe).
-func syncFailedCondition(pdb *policyv1.PodDisruptionBudget) *metav1.Condition {
-	i := slices.IndexFunc(pdb.Status.Conditions, func(c metav1.Condition) bool {
-		return c.Type == policyv1.DisruptionAllowedCondition && c.Status == metav1.ConditionFalse && c.Reason == policyv1.SyncFailedReason
-	})
-	if i < 0 {
-		return nil
-	}
-	return &pdb.Status.Conditions[i]
 }
 
 func moreHealthyText(n int64) string {
@@ -217,12 +205,6 @@ func AlwaysAllowsUnhealthyEviction(pdb *policyv1.PodDisruptionBudget) bool {
 // PDBObject returns a reference to the PodDisruptionBudget, for use as the target of an edit or command.
 func PDBObject(pdb *policyv1.PodDisruptionBudget) change.Object {
 	return change.PodDisruptionBudget(pdb.Namespace, pdb.Name)
-}
-
-// hasScalableController reports whether the pod's controller can have a scale subresource.
-func hasScalableController(pod *corev1.Pod) bool {
-	owner := metav1.GetControllerOfNoCopy(pod)
-	return owner != nil && !slices.Contains([]string{"DaemonSet", "Job", "Node"}, owner.Kind)
 }
 
 // PDBName returns the display name of the PodDisruptionBudget whose namespace/name is key. Budgets that have an owner share a name that

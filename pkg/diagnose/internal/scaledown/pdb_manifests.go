@@ -40,7 +40,7 @@ var readManifestPDBs = facts.MemoizePerSnapshot(func(s *snapshot.Snapshot) manif
 			sum := all.selected[pdb]
 			sum.count += int32(replicas)
 			sum.uncounted = sum.uncounted || !counted
-			sum.unscalable = sum.unscalable || !hasScalableController(&pod)
+			sum.unscalable = sum.unscalable || !facts.HasScalableController(&pod)
 			all.selected[pdb] = sum
 		}
 	}
@@ -72,7 +72,7 @@ func BlockingPDBsOfManifest(pod *facts.Pod) (names []string, replicas int) {
 		return names, 0
 	}
 	selected := all.selected[matching[0]]
-	status := computePDBStatus(matching[0], selected.count, selected.count, !selected.unscalable)
+	status := facts.PDBStatus(matching[0], selected.count, selected.count, !selected.unscalable)
 	if selected.uncounted || selected.count == 0 || status.DisruptionsAllowed > 0 {
 		return nil, 0
 	}

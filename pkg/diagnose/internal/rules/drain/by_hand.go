@@ -2,11 +2,13 @@ package drain
 
 import (
 	"fmt"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/drains"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/drain"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -94,79 +96,29 @@ func namesOf(pods []*corev1.Pod) []string {
 	return out
 }
 
-// Effect describes what the drain command does with the node's pods: which it evicts, leaves, waits for or fails on.
-func (n *Node) Effect(p drain.Plan) string {
-	text := fmt.Sprintf("evicts %s", check.Plural(len(p.Evicted), "pod"))
+// drainAdvice says what a drain of the node would do. If that is any harm, the action is a closer look.
+func drainAdvice(n *Node) check.Remedy {
+	result := drains.Of(n.Snap).Simulate(drains.Request{Nodes: []string{n.State.Name()}, At: n.At})
+	advice := check.NoChange("To remove the node, drain it first.")
+	if obstacles := result.Obstacles(); len(obstacles) > 0 {
+		advice = check.Next("Do not drain the node yet. "+obstacles.String(), PlanCommand(n.State.Name()))
+		advice.NoChange = true
+	} else if result.Outcome() == report.DrainUnknown {
+		advice.Summary += " Whether all its pods can move is not known."
+	}
+	advice.Effect = effectOf(result.Plan)
+	advice.Cautions = result.Losses()
+	return advice
+}
+
+// effectOf names the pods that the drain command evicts, and those that it leaves.
+func effectOf(p drain.Plan) string {
+	text := "evicts " + check.Plural(len(p.Evicted), "pod")
 	if len(p.Evicted) > 0 {
 		text += ": " + scaledown.JoinFirstFew(namesOf(p.Evicted))
 	}
-	if kept := append(append([]*corev1.Pod{}, p.KeptDaemonSet...), p.KeptStatic...); len(kept) > 0 {
+	if kept := slices.Concat(p.KeptDaemonSet, p.KeptStatic); len(kept) > 0 {
 		text += fmt.Sprintf("; leaves %d DaemonSet and %d static pods on the node: %s", len(p.KeptDaemonSet), len(p.KeptStatic), scaledown.JoinFirstFew(namesOf(kept)))
 	}
-	var waiting, rejected []string
-	for _, h := range p.Held {
-		name := h.Pod.Namespace + "/" + h.Pod.Name + " (" + scaledown.JoinFirstFew(pdbNames(h.PDBs)) + ")"
-		if h.Several() {
-			rejected = append(rejected, name)
-		} else {
-			waiting = append(waiting, name)
-		}
-	}
-	if len(waiting) > 0 {
-		text += fmt.Sprintf("; waits until --timeout for %s whose PodDisruptionBudget allows no eviction: %s", check.Plural(len(waiting), "pod"), scaledown.JoinFirstFew(waiting))
-	}
-	if len(rejected) > 0 {
-		text += fmt.Sprintf("; fails on %s with multiple PodDisruptionBudgets: %s", check.Plural(len(rejected), "pod"), scaledown.JoinFirstFew(rejected))
-	}
-	for _, pdbText := range n.slowingPDBs(p) {
-		text += "; " + pdbText
-	}
-	if n.PDBsErr != nil {
-		text += "; PodDisruptionBudgets were not checked"
-	}
 	return text
-}
-
-// slowingPDBs describes the PodDisruptionBudgets that allow some of the node's pods to be evicted, but not all at once.
-func (n *Node) slowingPDBs(p drain.Plan) []string {
-	if n.PDBsErr != nil {
-		return nil
-	}
-	count := map[*policyv1.PodDisruptionBudget]int{}
-	for _, pod := range p.Evicted {
-		if pod.Status.Phase != corev1.PodRunning || pod.DeletionTimestamp != nil {
-			continue
-		}
-		if pdbs := n.Matching.Matching(pod); len(pdbs) == 1 {
-			count[pdbs[0]]++
-		}
-	}
-	var out []string
-	for i := range n.PDBs {
-		pdb := &n.PDBs[i]
-		if allowed := int(pdb.Status.DisruptionsAllowed); allowed > 0 && count[pdb] > allowed && len(out) < scaledown.MaxNamed {
-			out = append(out, fmt.Sprintf("PodDisruptionBudget %s/%s allows %d of its %d pods on the node; the others wait for replacements", pdb.Namespace, pdb.Name, allowed, count[pdb]))
-		}
-	}
-	return out
-}
-
-// Warnings returns a warning for each flag of the drain command about what it deletes or skips.
-func Warnings(p drain.Plan) report.Cautions {
-	var out report.Cautions
-	for _, flag := range p.Flags {
-		switch flag {
-		case drain.IgnoreDaemonSets:
-			out = out.Warn(report.CautionNote, fmt.Sprintf("%s loses nothing: DaemonSets keep %s on the node until it is removed.", flag, check.Plural(len(p.KeptDaemonSet), "pod")))
-		case p.EmptyDirFlag:
-			var texts []string
-			for _, pod := range p.Emptied {
-				texts = append(texts, pod.Namespace+"/"+pod.Name+" ("+scaledown.JoinFirstFew(truncateAll(drain.EmptyDirs(pod)))+")")
-			}
-			out = out.Warn(report.CautionDataLoss, fmt.Sprintf("A drain with %s deletes the emptyDir data of %s: %s.", flag, check.Plural(len(p.Emptied), "pod"), scaledown.JoinFirstFew(texts)))
-		case drain.Force:
-			out = out.Warn(report.CautionDataLoss, fmt.Sprintf("A drain with %s permanently deletes %s without a controller: %s.", flag, check.Plural(len(p.Lost), "pod"), scaledown.JoinFirstFew(namesOf(p.Lost))))
-		}
-	}
-	return out
 }

@@ -29,7 +29,7 @@ func Find(c *scaledown.Cluster, n *scaledown.Node) []check.Finding {
 
 // Codes returns the finding codes of all rules.
 func Codes() []report.Code {
-	var out []report.Code
+	out := []report.Code{report.DrainSimulated}
 	for _, r := range rules {
 		out = append(out, r.Codes...)
 	}

@@ -86,7 +86,7 @@ func notManaged(n *Node) []check.Finding {
 func addManualRemovalAdvice(n *Node, f *check.Finding, plan drain.Plan) {
 	f.Because = append(f.Because, Evidence(plan)...)
 	f.Arithmetic = fmt.Sprintf("%s = %d evicted + %d of DaemonSets + %d static", check.Plural(len(n.State.Pods), "pod"), len(plan.Evicted), len(plan.KeptDaemonSet), len(plan.KeptStatic))
-	f.Remedies = append(f.Remedies, check.Remedy{Summary: "To remove the node, drain it first.", NoChange: true, Effect: n.Effect(plan), Cautions: Warnings(plan)})
+	f.Remedies = append(f.Remedies, drainAdvice(n))
 	if resource, namespace, machine, ok := machineOf(n.State.Node); ok {
 		f.Headline = "the node is removed only together with Machine " + check.Truncate(machine, 80)
 		f.Reason = "Machine"

@@ -55,14 +55,20 @@ func severalPDBsFinding(n *Node, pod *corev1.Pod, pdbs []*policyv1.PodDisruption
 		fmt.Sprintf("%s cannot be drained of pod %s: %d PodDisruptionBudgets select it, %s, and the eviction API always rejects such a pod.", n.Title(), name, len(pdbs), scaledown.JoinFirstFew(names)), because...)
 	f.Headline = fmt.Sprintf("%d PodDisruptionBudgets select the pod, so it cannot be evicted", len(pdbs))
 	f.Key = strings.Join(names, ",")
-	f.Remedies = []check.Remedy{{Action: report.ActionFix, Summary: "Make only one PodDisruptionBudget select the pod: narrow the selectors of " + scaledown.JoinFirstFew(names) + ".",
-		Steps: change.Inspect(pod.Namespace, "get", "poddisruptionbudgets"), Effect: "the remaining PodDisruptionBudget then decides"}, check.Instead("If they are duplicates, delete all but one.")}
+	f.Remedies = []check.Remedy{narrowSelectors(pod, pdbs), check.Instead("If they are duplicates, delete all but one.")}
 	if n.Considered() != nil { // under Cluster Autoscaler this blocks the node's scale-down, so the fix is simulated
 		f.Subject = n.Subject()
 		f.Headline = check.Headline(fmt.Sprintf("%d PodDisruptionBudgets select pod %s, so it cannot be evicted", len(pdbs), name))
 		f.Remedies = append(scaledown.Remedies(scaledown.BaseOverlay(n.Cluster).DropDuplicates(pdbs)...), f.Remedies...)
 	}
 	return f
+}
+
+func narrowSelectors(pod *corev1.Pod, pdbs []*policyv1.PodDisruptionBudget) check.Remedy {
+	return check.Remedy{
+		Action: report.ActionFix, Summary: "Make only one PodDisruptionBudget select the pod: narrow the selectors of " + scaledown.JoinFirstFew(pdbNames(pdbs)) + ".",
+		Steps: change.Inspect(pod.Namespace, "get", "poddisruptionbudgets"), Effect: "the remaining PodDisruptionBudget then decides",
+	}
 }
 
 // unhealthyPolicyIgnoredText returns a clause that says that Cluster Autoscaler ignores unhealthyPodEvictionPolicy, if it manages the node

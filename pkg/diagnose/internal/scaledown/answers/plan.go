@@ -21,9 +21,9 @@ func (c *Cluster) Plan(options plan.Options) (report.Report, error) {
 	pools := slices.Concat(c.NodePools(), c.NodeGroups())
 	if len(pools) == 0 {
 		if err := c.NodePoolsError(); err != nil {
-			return report.Report{}, noNodePoolsError(c.Snap, err)
+			return report.Report{}, fmt.Errorf("%w; %s", noNodePoolsError(c.Snap, err), drainHint)
 		}
-		return report.Report{}, errors.New("the cluster has no Karpenter NodePool and no Cluster Autoscaler node group")
+		return report.Report{}, errors.New("the cluster has no Karpenter NodePool and no Cluster Autoscaler node group; " + drainHint)
 	}
 	asked := options.NodePools
 	options.NodePools = nil

@@ -1,0 +1,123 @@
+package drains
+
+import (
+	"cmp"
+	"sync"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/rollout"
+	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/drain"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+// Cluster is a snapshot, indexed for any number of drains.
+type Cluster struct {
+	snap *snapshot.Snapshot
+	// mu guards the parts that are built at their first use.
+	mu sync.Mutex
+
+	podsByNode map[string][]*corev1.Pod
+	// notServing has the active pods that are not Ready or are terminating, by namespace.
+	notServing map[string][]*corev1.Pod
+	// serving counts the other active pods.
+	serving map[workload.Subject]int
+
+	pdbs      disruption.PDBs
+	pdbsErr   error
+	lookup    drain.Lookup
+	workloads facts.Workloads
+	quotas    map[string][]corev1.ResourceQuota
+	ranges    map[string][]corev1.LimitRange
+	kubelets  rollout.Kubelets
+
+	scheduling func() *scheduling
+}
+
+type clusterKey struct{}
+
+// Of returns the model of a snapshot's drains.
+func Of(s *snapshot.Snapshot) *Cluster {
+	return s.Derived(clusterKey{}, func() any { return read(s) }).(*Cluster)
+}
+
+func read(s *snapshot.Snapshot) *Cluster {
+	c := &Cluster{snap: s, workloads: facts.ReadWorkloads(s), kubelets: rollout.ReadKubelets(s)}
+	c.scheduling = sync.OnceValue(func() *scheduling { return newScheduling(facts.SchedulerView(s)) })
+	c.indexPods()
+
+	pdbs, listErr := s.PodDisruptionBudgets()
+	c.pdbs, c.pdbsErr = disruption.NewPDBs(pdbs)
+	c.pdbsErr = cmp.Or(listErr, s.Partial("cluster/poddisruptionbudgets.json"), c.pdbsErr)
+	c.lookup = lookupOf(s)
+	c.quotas = byNamespace(s.ResourceQuotas)
+	c.ranges = byNamespace(s.LimitRanges)
+	return c
+}
+
+func (c *Cluster) indexPods() {
+	c.podsByNode = map[string][]*corev1.Pod{}
+	c.notServing = map[string][]*corev1.Pod{}
+	c.serving = map[workload.Subject]int{}
+	pods, _ := c.snap.Pods() // the scheduler's view knows which nodes lack their pods
+	for i := range pods {
+		pod := &pods[i]
+		c.podsByNode[pod.Spec.NodeName] = append(c.podsByNode[pod.Spec.NodeName], pod)
+		if isServing(pod) {
+			c.serving[workload.SubjectOf(&pod.ObjectMeta)]++
+		} else if facts.IsActivePod(pod) {
+			c.notServing[pod.Namespace] = append(c.notServing[pod.Namespace], pod)
+		}
+	}
+}
+
+// lookupOf returns what kubectl would ask the API server, apart from the PodDisruptionBudgets.
+func lookupOf(s *snapshot.Snapshot) drain.Lookup {
+	lookup := drain.Lookup{Minor: drain.MinorOf(s.Manifest().Server)}
+	sets, err := s.DaemonSets()
+	if err != nil || s.Partial("cluster/daemonsets.json") != nil {
+		return lookup
+	}
+	exists := map[types.NamespacedName]bool{}
+	for i := range sets {
+		exists[types.NamespacedName{Namespace: sets[i].Namespace, Name: sets[i].Name}] = true
+	}
+	lookup.HasDaemonSet = func(namespace, name string) bool {
+		return exists[types.NamespacedName{Namespace: namespace, Name: name}]
+	}
+	return lookup
+}
+
+// byNamespace groups a list of the snapshot. One that was not read is empty.
+func byNamespace[T any, P interface {
+	*T
+	GetNamespace() string
+}](list func() ([]T, error)) map[string][]T {
+	items, _ := list()
+	grouped := map[string][]T{}
+	for i := range items {
+		namespace := P(&items[i]).GetNamespace()
+		grouped[namespace] = append(grouped[namespace], items[i])
+	}
+	return grouped
+}
+
+func isServing(pod *corev1.Pod) bool {
+	return facts.IsActivePod(pod) && pod.DeletionTimestamp == nil && facts.PodReady(pod)
+}
+
+// IsOnlyReplica reports whether a workload has no Ready pod while a drain moves this one.
+func (c *Cluster) IsOnlyReplica(pod *corev1.Pod) bool {
+	return isServing(pod) && !podfit.IsDaemon(pod) && !runsOnce(pod) && c.serving[workload.SubjectOf(&pod.ObjectMeta)] == 1
+}
+
+// runsOnce reports whether a pod has a task to finish, instead of serving.
+func runsOnce(pod *corev1.Pod) bool {
+	policy := pod.Spec.RestartPolicy
+	return policy == corev1.RestartPolicyNever || policy == corev1.RestartPolicyOnFailure || controllerKind(pod) == workload.Job.Kind
+}

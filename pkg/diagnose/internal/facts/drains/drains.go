@@ -1,0 +1,183 @@
+// Package drains is the one model of a drain. It proceeds as the real one does: it cordons the nodes, evicts what the PodDisruptionBudgets
+// allow, lets the controllers create pods from their present templates, schedules those, and repeats until nothing changes.
+//
+// The rules of eviction are those of disruption/drain, the scheduler's filters those of podfit, and new nodes come from rollout.Supply.
+package drains
+
+import (
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/drain"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+// Request is one drain.
+type Request struct {
+	// Nodes are cordoned together, and drained in this order.
+	Nodes []string
+	// Karpenter is set if Karpenter drains the one node. Otherwise kubectl does, which ignores do-not-disrupt and has no deadline.
+	Karpenter *disruption.Drain
+	// At replaces the time of the snapshot, unless it is zero.
+	At time.Time
+	// Edited is set to try a fix.
+	Edited *Edited
+}
+
+// Edited is what a fix has changed.
+type Edited struct {
+	// PDBs replace those of the snapshot.
+	PDBs disruption.PDBs
+	// Added are new replicas without a node, which PDBs count as healthy.
+	Added []*corev1.Pod
+}
+
+// Reasons of an outcome.
+const (
+	PDBAllowsNone      report.Reason = "PDBAllowsNone"
+	SeveralPDBs        report.Reason = "SeveralPDBs"
+	ReplacementPending report.Reason = "ReplacementPending" // a PDB waits for a pod that gets no node
+	ReplacementUnready report.Reason = "ReplacementUnready" // a PDB waits for the replacement of a failing pod
+	DoNotDisrupt       report.Reason = "DoNotDisrupt"
+	NodeSilent         report.Reason = "NodeSilent"
+	StuckTerminating   report.Reason = "StuckTerminating"
+
+	Unschedulable  report.Reason = "Unschedulable"
+	NotCreated     report.Reason = "NotCreated"
+	KubeletRejects report.Reason = "KubeletRejects"
+
+	NoController report.Reason = "NoController"
+	JobFails     report.Reason = "JobFails"
+
+	NoReadyPod   report.Reason = "NoReadyPod"
+	JobRestarts  report.Reason = "JobRestarts"
+	EmptyDirLost report.Reason = "EmptyDirLost"
+
+	Returns   report.Reason = "Returns"
+	OnNewNode report.Reason = "OnNewNode"
+	NotRead   report.Reason = "NotRead"
+)
+
+// Pod is what a drain does to one pod.
+type Pod struct {
+	Pod      *corev1.Pod
+	Workload workload.Subject
+	Outcome  report.DrainOutcome
+	Reason   report.Reason
+	// Why is a short clause, such as "no other node has room for 3 CPUs".
+	Why string
+	// PDBs refuse its eviction. Until is when Karpenter's deadline, or the end of a do-not-disrupt, lets the drain go on.
+	PDBs  []*policyv1.PodDisruptionBudget
+	Until time.Time
+	// To is the existing node of its replacement.
+	To string
+	// PreemptedBy is set for a pod of another node, which makes room for a replacement.
+	PreemptedBy *corev1.Pod
+	// Room is set if it is Unschedulable.
+	Room *MissingRoom
+	// NoReadyPod is set if its workload had a Ready pod, and has none for a while.
+	NoReadyPod bool
+	// NotReplayed is set if it may get exclusive CPUs, and the files of its destination were not read.
+	NotReplayed bool
+	// Possible is set if its workload is not harmed in some order of the scheduler.
+	Possible bool
+}
+
+// MissingRoom says why a replacement finds no node.
+type MissingRoom struct {
+	// Closest is the verdict of the node that comes closest. Its Host is nil if there is no other node.
+	Closest podfit.Verdict
+	// FullPool and FullGroup could add a node, but are at their limit.
+	FullPool, FullGroup string
+}
+
+// Name returns the namespace and name of the pod's workload.
+func (p Pod) Name() string { return p.Workload.Namespace + "/" + p.Workload.Name }
+
+// IsHarmed reports whether the pod is blocked, pending or lost.
+func (p Pod) IsHarmed() bool { return p.Outcome.Severity() == report.Warning }
+
+// Result is a simulated drain. If it depends on the scheduler's order, it is the worst one.
+type Result struct {
+	// Pods are those of the nodes that have not finished, and those that are preempted.
+	Pods []Pod
+	// Plan has the flags that kubectl needs.
+	Plan drain.Plan
+	// NewNodes names the pool of each node that an autoscaler adds.
+	NewNodes []string
+	// DependsOnOrder is set if the drain does no harm in some order.
+	DependsOnOrder bool
+	// NeedsCluster is set if the nodes, pods or PodDisruptionBudgets were read only in part.
+	NeedsCluster bool
+	// PodsUnread is set if the nodes may have further pods.
+	PodsUnread bool
+}
+
+// Outcome returns the worst outcome of the pods.
+func (r Result) Outcome() report.DrainOutcome {
+	worst := report.DrainStays
+	if r.PodsUnread {
+		worst = report.DrainUnknown
+	}
+	for _, pod := range r.Pods {
+		if pod.Outcome.Rank() < worst.Rank() {
+			worst = pod.Outcome
+		}
+	}
+	return worst
+}
+
+// With returns the pods that have one of the outcomes.
+func (r Result) With(outcomes ...report.DrainOutcome) []Pod {
+	return r.where(func(pod Pod) bool { return slices.Contains(outcomes, pod.Outcome) })
+}
+
+// Has reports whether a pod has one of the outcomes.
+func (r Result) Has(outcomes ...report.DrainOutcome) bool { return len(r.With(outcomes...)) > 0 }
+
+func (r Result) where(keep func(Pod) bool) (pods []Pod) {
+	for _, pod := range r.Pods {
+		if keep(pod) {
+			pods = append(pods, pod)
+		}
+	}
+	return pods
+}
+
+// Simulate drains nodes in a copy of the cluster. Where room is scarce, it tries several orders of the scheduler.
+func (c *Cluster) Simulate(request Request) Result {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	first := c.newTrial(request, orders[0])
+	results := []Result{first.run()}
+	if first.isTight {
+		for _, other := range ordersFor(len(first.cluster.Hosts), len(results[0].Pods))[1:] {
+			results = append(results, c.newTrial(request, other).run())
+		}
+	}
+	return worstOf(results)
+}
+
+// worstOf returns the first result with the worst outcome, and marks the harm that other orders avoid.
+func worstOf(results []Result) Result {
+	worst := slices.MinFunc(results, func(left, right Result) int { return left.Outcome().Rank() - right.Outcome().Rank() })
+	for _, result := range results {
+		harmed := map[workload.Subject]bool{}
+		for _, pod := range result.where(Pod.IsHarmed) {
+			harmed[pod.Workload] = true
+		}
+		for i, pod := range worst.Pods {
+			if pod.IsHarmed() && !harmed[pod.Workload] {
+				worst.Pods[i].Possible = true
+				worst.DependsOnOrder = worst.DependsOnOrder || len(harmed) == 0
+			}
+		}
+	}
+	return worst
+}

@@ -1,0 +1,105 @@
+package drains
+
+import (
+	"fmt"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// explainWaiting gives its outcome to a replica that has no running pod at the end.
+func (t *trial) explainWaiting(r *replica) {
+	switch {
+	case !r.isCreated:
+		r.end(report.DrainPending, NotCreated, t.whyNotCreated(r))
+	case r.rejection != "":
+		r.end(report.DrainPending, KubeletRejects, r.rejection)
+	default:
+		filter := t.filterFor(r.now)
+		r.Room = &MissingRoom{Closest: t.closestNode(r.now, filter)}
+		if !filter.HasLocalVolume() {
+			offer := t.offerFor(r)
+			r.Room.FullPool = offer.FullPool
+			r.Room.FullGroup = offer.FullGroup
+		}
+		r.end(report.DrainPending, Unschedulable, r.Room.describe())
+	}
+}
+
+// closestNode looks at some of the nodes that are not drained, first those that the pod may use.
+func (t *trial) closestNode(pod *corev1.Pod, filter *podfit.Filter) (closest podfit.Verdict) {
+	const maxChecked = 24
+	checked := 0
+	consider := func(index int) {
+		if host := &t.cluster.Hosts[index]; checked < maxChecked && !t.drained[host.Node.Name] {
+			checked++
+			closest = closest.Or(filter.Check(host))
+		}
+	}
+	for _, index := range t.eligibleFor(pod) {
+		consider(index)
+	}
+	if checked == 0 {
+		for index := range t.cluster.Hosts {
+			consider(index)
+		}
+	}
+	if closest.Host != nil {
+		closest.Host = new(*closest.Host) // so that the result does not keep the trial's nodes
+	}
+	return closest
+}
+
+func (m MissingRoom) describe() string {
+	why := describeMisfit(m.Closest.Reason())
+	switch {
+	case m.FullPool != "":
+		return why + ", and NodePool " + m.FullPool + " is at its limit"
+	case m.FullGroup != "":
+		return why + ", and node group " + m.FullGroup + " is at its maximum size"
+	}
+	return why
+}
+
+func describeMisfit(misfit podfit.Misfit) string {
+	switch misfit.Predicate {
+	case podfit.NodeResources:
+		return "no other node has room for " + Amount(misfit.Insufficient)
+	case podfit.NodePorts:
+		return "its host port is in use on the other nodes"
+	case podfit.PodAntiAffinity:
+		return "pod anti-affinity excludes the other nodes"
+	case podfit.PodAffinity:
+		return "no other node meets its pod affinity"
+	case podfit.TopologySpread:
+		return "its topology spread excludes the other nodes"
+	case podfit.VolumeAffinity, podfit.VolumeInUse:
+		return "no other node can use its volume"
+	case podfit.TaintToleration:
+		return "the other nodes that it selects are tainted or cordoned"
+	case podfit.NodeAffinity:
+		return "no other node matches its node selector or affinity"
+	default:
+		return "there is no other node"
+	}
+}
+
+// Amount words what a pod requests of a resource that a node lacks, such as "3 CPUs".
+func Amount(shortage podfit.Insufficient) string {
+	switch shortage.Resource {
+	case corev1.ResourceCPU:
+		if shortage.Requested%1000 != 0 {
+			return fmt.Sprintf("%dm of CPU", shortage.Requested)
+		}
+		return check.Cores(float64(shortage.Requested) / 1000)
+	case corev1.ResourceMemory, corev1.ResourceEphemeralStorage:
+		return check.Bytes(uint64(max(shortage.Requested, 0))) + " of " + string(shortage.Resource)
+	case corev1.ResourcePods:
+		return "another pod"
+	default:
+		return fmt.Sprintf("%d %s", shortage.Requested, shortage.Resource)
+	}
+}

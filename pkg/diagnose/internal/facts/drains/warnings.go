@@ -1,0 +1,84 @@
+package drains
+
+import (
+	"slices"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/drain"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// Obstacles warns of what blocks the drain, and of what stays Pending.
+func (r Result) Obstacles() (warnings report.Cautions) {
+	would := "would"
+	if r.DependsOnOrder {
+		would = "may"
+	}
+	if pods := r.With(report.DrainBlocked); len(pods) > 0 {
+		warnings = warnings.Warn(report.CautionAvailability, "The drain "+would+" hang on "+withCause(pods)+".")
+	}
+	if pods := r.With(report.DrainPending); len(pods) > 0 {
+		warnings = warnings.Warn(report.CautionAvailability, "The drain "+would+" leave no running replacement for "+withCause(pods)+".")
+	}
+	return warnings
+}
+
+// Losses warns of the pods, data, work and uptime that a drain costs.
+func (r Result) Losses() (warnings report.Cautions) {
+	add := func(kind report.CautionKind, before string, concerns func(Pod) bool, after string) {
+		if pods := r.where(concerns); len(pods) > 0 {
+			warnings = warnings.Warn(kind, before+Names(pods)+after)
+		}
+	}
+	losesEmptyDir := func(pod Pod) bool { return pod.Outcome != report.DrainStays && len(drain.EmptyDirs(pod.Pod)) > 0 }
+	add(report.CautionDataLoss, "The drain needs "+drain.Force+", and deletes ", hasReason(NoController), " for good: no controller recreates it.")
+	add(report.CautionDataLoss, "The eviction fails Job ", hasReason(JobFails), ".")
+	add(report.CautionDataLoss, "The drain deletes the emptyDir data of ", losesEmptyDir, ".")
+	add(report.CautionAvailability, "No replica of ", func(pod Pod) bool { return pod.NoReadyPod }, " is Ready during the move.")
+	add(report.CautionRestart, "The work of ", hasReason(JobRestarts), " is interrupted.")
+	add(report.CautionPrecondition, "A kubelet that pins CPUs may reject ", func(pod Pod) bool { return pod.NotReplayed }, ": that was not replayed.")
+	return warnings
+}
+
+// Warnings has the obstacles, the losses and what is not known. It is empty if every pod is known to move.
+func (r Result) Warnings() report.Cautions {
+	warnings := r.Obstacles().And(r.Losses())
+	if pods := r.With(report.DrainUnknown); len(pods) > 0 {
+		warnings = warnings.Warn(report.CautionPrecondition, "The outcome is not known for "+withCause(pods)+".")
+	}
+	if r.PodsUnread {
+		warnings = warnings.Warn(report.CautionPrecondition, "The pods that the drain evicts were not read.")
+	}
+	return warnings
+}
+
+func hasReason(reason report.Reason) func(Pod) bool {
+	return func(pod Pod) bool { return pod.Reason == reason }
+}
+
+// Names lists the first workloads of some pods, and counts the others.
+func Names(pods []Pod) string { return screen.FirstNames(distinctNames(pods)) }
+
+func distinctNames(pods []Pod) (names []string) {
+	seen := map[string]bool{}
+	for _, pod := range pods {
+		if name := pod.Name(); !seen[name] {
+			seen[name] = true
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// withCause names the workloads that have the cause of the first pod, that cause, and then the other workloads.
+func withCause(pods []Pod) string {
+	isAlike := func(pod Pod) bool { return pod.Why == pods[0].Why }
+	alike := distinctNames(slices.DeleteFunc(slices.Clone(pods), func(pod Pod) bool { return !isAlike(pod) }))
+	others := slices.DeleteFunc(distinctNames(pods), func(name string) bool { return slices.Contains(alike, name) })
+	text := screen.FirstNames(alike) + " (" + check.Clip(pods[0].Why) + ")"
+	if len(others) > 0 {
+		text += ", and " + screen.FirstNames(others)
+	}
+	return text
+}

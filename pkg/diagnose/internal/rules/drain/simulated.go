@@ -1,0 +1,297 @@
+package drain
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/drains"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+// Simulation is what plan --drain and plan --drain-each ask.
+type Simulation struct {
+	*scaledown.Cluster
+	Nodes []string
+	// Selector is set if it chose the nodes.
+	Selector string
+	// Accept are the outcomes that do not count as harm.
+	Accept []report.DrainOutcome
+}
+
+// Simulated is the result of a [Simulation].
+type Simulated struct {
+	Findings []check.Finding
+	Drain    *report.Drain
+	// Describe turns the leading finding into the answer about the whole drain.
+	Describe func(*check.Draft)
+}
+
+// maxFindings bounds the workloads or causes that get a finding. The table and the JSON have all.
+const maxFindings = 10
+
+// wordings are the state and the title of each outcome, and its word in a table.
+var wordings = map[report.DrainOutcome]struct{ state, title, short string }{
+	report.DrainBlocked:     {"would hang", "Drain would hang", "hangs"},
+	report.DrainPending:     {"would leave pods pending", "Pods would stay Pending", "Pending"},
+	report.DrainLost:        {"would lose pods", "Pods would be lost", "lost"},
+	report.DrainUnknown:     {"not known", "Drain not checked", "not known"},
+	report.DrainInterrupted: {"would finish", "Drain would finish", "interrupts"},
+	report.DrainMoves:       {"would finish", "Drain would finish", "finishes"},
+	report.DrainStays:       {"would finish", "Drain would finish", "finishes"},
+}
+
+// Together simulates one drain of all nodes.
+func (s Simulation) Together() Simulated {
+	result := s.simulate(s.Nodes, nil)
+	groups := byWorkload(result)
+	out := Simulated{Drain: s.newDrain(), Describe: func(d *check.Draft) { describeDrain(result, groups, d) }}
+	s.addRun(out.Drain, s.Nodes, result)
+	for i, group := range groups {
+		if s.isObstacle(group.outcome()) && len(out.Findings) < maxFindings {
+			f := s.obstacleFinding(result, group)
+			f.Harm = float64(len(groups) - i)
+			out.Findings = append(out.Findings, f)
+		}
+	}
+	if len(out.Findings) == 0 {
+		out.Findings = []check.Finding{s.finishingFinding(result)}
+	}
+	return out
+}
+
+func (s Simulation) simulate(nodes []string, edited *drains.Edited) drains.Result {
+	return drains.Of(s.Snap).Simulate(drains.Request{Nodes: nodes, At: s.At, Edited: edited})
+}
+
+// isObstacle reports whether an outcome withholds the command. A drain that hangs has none, even if that is accepted.
+func (s Simulation) isObstacle(outcome report.DrainOutcome) bool {
+	return outcome == report.DrainBlocked || (outcome.Rank() <= report.DrainUnknown.Rank() && !slices.Contains(s.Accept, outcome))
+}
+
+func (s Simulation) newDrain() *report.Drain { return &report.Drain{Accepted: s.Accept} }
+
+// addRun adds a drain to the report, and to what --fail-on compares.
+func (s Simulation) addRun(drain *report.Drain, nodes []string, result drains.Result) {
+	run := report.DrainRun{Nodes: nodes, Outcome: result.Outcome(), DependsOnOrder: result.DependsOnOrder, NewNodes: result.NewNodes}
+	count := func(outcome report.DrainOutcome) {
+		if slices.Contains(s.Accept, outcome) {
+			return
+		}
+		drain.Undecided = drain.Undecided || outcome == report.DrainUnknown
+		if outcome.Severity().Rank() < drain.Severity.Rank() {
+			drain.Severity = outcome.Severity()
+		}
+	}
+	count(run.Outcome)
+	for _, pod := range result.Pods {
+		count(pod.Outcome)
+		if drain.Each && pod.Outcome.Rank() >= report.DrainMoves.Rank() {
+			continue
+		}
+		run.Pods = append(run.Pods, report.DrainPod{
+			Namespace: pod.Pod.Namespace, Name: pod.Pod.Name, Node: pod.Pod.Spec.NodeName, Workload: subjectOf(pod.Workload),
+			Outcome: pod.Outcome, Reason: pod.Reason, Detail: pod.Why, PDBs: pdbNames(pod.PDBs), To: pod.To, NotReplayed: pod.NotReplayed,
+		})
+	}
+	drain.Runs = append(drain.Runs, run)
+}
+
+func subjectOf(w workload.Subject) report.Subject {
+	return report.Subject{Kind: w.Kind, Namespace: w.Namespace, Name: w.Name}
+}
+
+// workloadPods are the pods of one workload, the worst first.
+type workloadPods []drains.Pod
+
+func (w workloadPods) outcome() report.DrainOutcome { return w[0].Outcome }
+
+// byWorkload groups the pods that leave their node. Certain harm comes before harm that depends on the order, and then the worst.
+func byWorkload(result drains.Result) (groups []workloadPods) {
+	pods := slices.DeleteFunc(slices.Clone(result.Pods), func(pod drains.Pod) bool { return pod.Outcome == report.DrainStays })
+	rank := func(pod drains.Pod) int {
+		if pod.IsHarmed() && !pod.Possible {
+			return pod.Outcome.Rank() - report.DrainStays.Rank()
+		}
+		return pod.Outcome.Rank()
+	}
+	slices.SortStableFunc(pods, func(left, right drains.Pod) int {
+		return cmp.Or(rank(left)-rank(right), strings.Compare(left.Name(), right.Name()))
+	})
+	index := map[workload.Subject]int{}
+	for _, pod := range pods {
+		if _, known := index[pod.Workload]; !known {
+			index[pod.Workload] = len(groups)
+			groups = append(groups, nil)
+		}
+		groups[index[pod.Workload]] = append(groups[index[pod.Workload]], pod)
+	}
+	return groups
+}
+
+// newFinding returns a finding about an outcome.
+func (s Simulation) newFinding(subject report.Subject, outcome report.DrainOutcome, possible bool, headline string) check.Finding {
+	confidence := report.Likely
+	if possible {
+		confidence = report.Possible
+	}
+	words := wordings[outcome]
+	f := check.NewFinding(report.DrainSimulated, confidence, subject, check.Capitalize(headline)+".")
+	f.State = words.state
+	f.Title = words.title
+	f.Headline = headline
+	if outcome.Severity() != report.Warning || slices.Contains(s.Accept, outcome) {
+		f.Severity = report.Info
+	}
+	if outcome == report.DrainUnknown {
+		f.Role = report.RoleUnknown
+	} else if outcome.Severity() != report.Warning {
+		f.Role = report.RoleHealthy
+	}
+	return f
+}
+
+func (s Simulation) subject() report.Subject {
+	return report.Subject{Kind: "Node", Name: s.Nodes[0]}
+}
+
+func (s Simulation) obstacleFinding(result drains.Result, group workloadPods) check.Finding {
+	pod := group[0]
+	f := s.newFinding(s.subject(), pod.Outcome, pod.Possible, causeOf(pod))
+	f.Summary = fmt.Sprintf("%s %s: %s.", pod.Workload.Kind, pod.Name(), outcomeText(group))
+	f.Reason = pod.Reason
+	f.Key = pod.Name()
+	root := rootCause(result, pod)
+	f.Because = evidenceOf(pod, root)
+	f.Remedies = s.remediesFor(group, root)
+	return f
+}
+
+// rootCause returns the Pending pod for which a blocked one waits, or else that pod itself.
+func rootCause(result drains.Result, pod drains.Pod) drains.Pod {
+	pending := result.With(report.DrainPending)
+	if pod.Reason != drains.ReplacementPending || len(pending) == 0 {
+		return pod
+	}
+	return pending[max(slices.IndexFunc(pending, func(other drains.Pod) bool { return other.Workload == pod.Workload }), 0)]
+}
+
+func evidenceOf(pod, root drains.Pod) []report.Evidence {
+	because := []report.Evidence{scaledown.PodFieldEvidence(pod.Pod, "spec.nodeName", pod.Pod.Spec.NodeName, pod.Why)}
+	for _, pdb := range pod.PDBs[:min(len(pod.PDBs), scaledown.MaxNamed)] {
+		because = append(because, scaledown.PDBEvidence(pdb)...)
+	}
+	if room := root.Room; room != nil && room.Closest.Host != nil {
+		because = append(because, report.Evidence{
+			Source: "api:nodes/" + room.Closest.Host.Node.Name, Field: "filter", Value: string(room.Closest.Reason().Predicate),
+			Means: "the closest node " + room.Closest.Reason().String(),
+		})
+	}
+	return because
+}
+
+// finishingFinding is about a drain without an obstacle.
+func (s Simulation) finishingFinding(result drains.Result) check.Finding {
+	if result.PodsUnread && s.isObstacle(report.DrainUnknown) {
+		f := s.newFinding(s.subject(), report.DrainUnknown, false, "the pods that it evicts were not read")
+		f.Reason = drains.NotRead
+		f.Remedies = []check.Remedy{readMore()}
+		return f
+	}
+	moving := len(result.With(report.DrainMoves, report.DrainInterrupted))
+	headline := fmt.Sprintf("%s %s", check.Plural(moving, "pod"), check.Verb(moving, "moves", "move"))
+	if moving == 0 {
+		headline = "no pod moves"
+	}
+	if added := len(result.NewNodes); added > 0 {
+		headline += ", and the autoscaler adds " + check.Plural(added, "node")
+	}
+	f := s.newFinding(s.subject(), report.DrainMoves, result.DependsOnOrder, headline)
+	f.Remedies = []check.Remedy{s.drainCommand(result)}
+	return f
+}
+
+// describeDrain adds a row for each workload that does more than move.
+func describeDrain(result drains.Result, groups []workloadPods, d *check.Draft) {
+	const maxLines = 8
+	table := &screen.Table{Columns: []screen.Column{{Head: "WORKLOAD"}, {Head: "PODS", Right: true}, {Head: "OUTCOME"}}, Noun: "workload", MaxLines: maxLines, Essential: true}
+	moving := 0
+	for _, group := range groups {
+		isNotable := func(pod drains.Pod) bool {
+			return pod.Outcome != report.DrainMoves || pod.Reason == drains.Returns || pod.PreemptedBy != nil
+		}
+		if !slices.ContainsFunc(group, isNotable) {
+			moving++
+			continue
+		}
+		table.Add(group[0].Name(), fmt.Sprint(len(group)), outcomeText(group))
+	}
+	if moving > 0 {
+		table.Legend = fmt.Sprintf("and %s that %s", check.Plural(moving, "workload"), check.Verb(moving, "moves", "move"))
+	}
+	if len(table.Rows) > 0 {
+		d.Table = table
+	}
+	if result.DependsOnOrder {
+		d.Figures = []report.Figure{report.FigureNote.Row("This is the worst case. In another order of scheduling, every pod moves.")}
+	}
+}
+
+// causeOf words the outcome of a pod for a headline.
+func causeOf(pod drains.Pod) string {
+	switch pod.Reason {
+	case drains.PDBAllowsNone, drains.SeveralPDBs, drains.ReplacementPending, drains.ReplacementUnready:
+		return pod.Why
+	case drains.NodeSilent:
+		return "the kubelet does not answer, so pods stay Terminating"
+	default:
+		return "for " + pod.Name() + ", " + pod.Why
+	}
+}
+
+// outcomeText words what happens to the pods of a workload, the cause before the blocked eviction that follows from it.
+func outcomeText(group workloadPods) string {
+	var clauses []string
+	counts := map[string]int{}
+	for _, pod := range group {
+		clause := clauseOf(pod)
+		if counts[clause] == 0 && (pod.Outcome != report.DrainMoves || len(clauses) == 0) {
+			clauses = append(clauses, clause)
+		}
+		counts[clause]++
+	}
+	if group[0].Reason == drains.ReplacementPending {
+		slices.Reverse(clauses)
+	}
+	for i, clause := range clauses {
+		if counts[clause] < len(group) {
+			clauses[i] = fmt.Sprint(counts[clause], " ", clause)
+		}
+	}
+	return strings.Join(clauses, "; ")
+}
+
+func clauseOf(pod drains.Pod) string {
+	clause := "moved"
+	switch {
+	case pod.Reason == drains.ReplacementPending:
+		clause = "blocked meanwhile by PDB " + screen.FirstNames(pdbNames(pod.PDBs))
+	case pod.Reason == drains.NotCreated:
+		clause = "not recreated: " + pod.Why
+	case pod.Outcome == report.DrainBlocked:
+		clause = "blocked: " + pod.Why
+	case pod.Outcome == report.DrainInterrupted, pod.Reason == drains.Returns:
+		clause = "moved, but " + pod.Why
+	case pod.Outcome != report.DrainMoves:
+		clause = wordings[pod.Outcome].short + ": " + pod.Why
+	}
+	if pod.PreemptedBy != nil {
+		return "preempted on another node, and " + clause
+	}
+	return clause
+}

@@ -1,0 +1,67 @@
+package answers
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/drain"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
+)
+
+const drainHint = "plan --drain NODE and plan --drain-each need no autoscaler"
+
+// DrainQuestion returns the pipeline steps that turn a simulated drain into an answer.
+func (c *Cluster) DrainQuestion(asked drain.Simulation, simulated drain.Simulated) check.Question {
+	unread := c.noteDrainGaps()
+	return check.Question{
+		Run:        func() []check.Finding { return c.redirectManagedFixes(simulated.Findings) },
+		CheckFixes: func([]check.Finding) {}, // the simulation has tried them
+		Describe: func(findings []check.Finding, lead int, d *check.Draft) {
+			if len(asked.Nodes) > 1 {
+				d.SubjectText = check.Plural(len(asked.Nodes), "node")
+			}
+			d.Proof = "a simulation of kubectl drain" + c.drainRemarks(asked)
+			if len(unread) > 0 {
+				d.Unread = screen.FirstNames(unread) + ", which were not read"
+			}
+			simulated.Describe(d)
+			for i := range findings {
+				findings[i].Repeats = i != lead // the table has them
+			}
+		},
+	}
+}
+
+func (c *Cluster) drainRemarks(asked drain.Simulation) (remarks string) {
+	if len(c.NodePools())+len(c.NodeGroups()) == 0 {
+		remarks = "; no autoscaler found"
+	}
+	var accepted []string
+	for _, outcome := range asked.Accept {
+		accepted = append(accepted, string(outcome))
+	}
+	if len(accepted) > 0 {
+		remarks += "; accepted: " + strings.Join(accepted, ", ")
+	}
+	return remarks
+}
+
+// noteDrainGaps records the lists whose absence no pod's outcome shows, and returns their kinds.
+func (c *Cluster) noteDrainGaps() (unread []string) {
+	note := func(kind string, err error, costs string) {
+		if err == nil {
+			return
+		}
+		resource := strings.ToLower(kind)
+		c.Gaps.AddError("cluster/"+resource+".json", err, costs, fmt.Sprintf("collect %s (list) of all namespaces", resource))
+		unread = append(unread, kind)
+	}
+	_, err := c.Snap.ResourceQuotas()
+	note("ResourceQuotas", err, "a quota may refuse a replacement")
+	_, err = c.Snap.LimitRanges()
+	note("LimitRanges", err, "a LimitRange may refuse a replacement")
+	_, err = c.Snap.StatefulSets()
+	note("StatefulSets", err, "a replacement may come from a changed template, or wait for another pod")
+	return unread
+}

@@ -1,0 +1,59 @@
+package scaledown
+
+import (
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/drains"
+	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+// ForDrain returns the part of the edits that a simulated drain follows.
+func (o *Overlay) ForDrain() *drains.Edited {
+	return &drains.Edited{PDBs: o.Cluster.PDBs, Added: o.addedPods}
+}
+
+// InterruptedStore returns the workload of a pod with a volume, if no other replica is Ready while a drain moves that pod.
+func (o *Overlay) InterruptedStore(pod *corev1.Pod) (name string, isDown bool) {
+	if len(podfit.ClaimNames(pod)) == 0 || !drains.Of(o.origin.Snap).IsOnlyReplica(pod) {
+		return "", false
+	}
+	owner := workload.SubjectOf(&pod.ObjectMeta)
+	getsReplica := slices.ContainsFunc(o.addedPods, func(added *corev1.Pod) bool { return workload.SubjectOf(&added.ObjectMeta) == owner })
+	return owner.Namespace + "/" + owner.Name, !getsReplica
+}
+
+// BlockedInDrain returns the pods that Karpenter cannot evict from a node that it is deleting, however long it waits for replacements.
+func (o *Overlay) BlockedInDrain(node *disruption.Node, drain disruption.Drain) []drains.Pod {
+	mayBlock := func(waiting disruption.WaitingPod) bool {
+		return len(waiting.Holds) > 0 || len(o.Cluster.PDBs.Matching(waiting.Pod)) > 0
+	}
+	if !slices.ContainsFunc(drain.Waiting, mayBlock) {
+		return nil
+	}
+	request := drains.Request{Nodes: []string{node.Name()}, Karpenter: &drain, At: o.origin.At, Edited: o.ForDrain()}
+	return drains.Of(o.origin.Snap).Simulate(request).With(report.DrainBlocked)
+}
+
+// IsBlocked reports whether a pod is among some blocked ones.
+func IsBlocked(blocked []drains.Pod, pod *corev1.Pod) bool {
+	return slices.ContainsFunc(blocked, func(other drains.Pod) bool { return other.Pod == pod })
+}
+
+// endlessDrains returns the deleting nodes that a PodDisruptionBudget keeps without a deadline, by name. Whether a replacement gets a node
+// is left to the simulator, which has Karpenter's own scheduling.
+func (o *Overlay) endlessDrains() map[string]bool {
+	endless := map[string]bool{}
+	holdsForGood := func(pod drains.Pod) bool { return len(pod.PDBs) > 0 && pod.Reason != drains.ReplacementPending }
+	for _, node := range o.Cluster.Nodes {
+		drain, isDeleting := o.Cluster.DrainOf(node, o.Known.Now)
+		if isDeleting && drain.Ends.IsZero() && slices.ContainsFunc(o.BlockedInDrain(node, drain), holdsForGood) {
+			endless[node.Name()] = true
+		}
+	}
+	return endless
+}
