@@ -66,7 +66,7 @@ func (s *Supply) Offer(pod *corev1.Pod, from podfit.Host) (offer Offer) {
 		return cmp.Or(cmp.Compare(ptr.Deref(right.Spec.Weight, 0), ptr.Deref(left.Spec.Weight, 0)), cmp.Compare(left.Name, right.Name))
 	})
 	for _, pool := range pools {
-		if !pool.IsStatic() && mayTake(pool, pod) {
+		if launchesForPods(pool) && mayTake(pool, pod) {
 			s.offerFromPool(&offer, pool, pod, from)
 		}
 	}
@@ -146,19 +146,21 @@ func (s *Supply) offerInZones(offer *Offer, pool *karpenter.NodePool, model podf
 
 func (s *Supply) offerFromGroups(offer *Offer, pod *corev1.Pod) {
 	for _, group := range s.growth.Groups {
-		isFull := group.Max > 0 && group.Size()+s.added[group.Name] >= group.Max
 		models := s.models.byGroup[group.Name]
-		if len(models) == 0 && !isFull {
-			offer.Unknown = cmp.Or(offer.Unknown, "no node shows what node group "+group.Name+" would add")
+		if isFull := group.Max > 0 && group.Size()+s.added[group.Name] >= group.Max; isFull {
+			if slices.ContainsFunc(models, func(model podfit.Host) bool { return podfit.IsNodeEligible(pod, model.Node) }) {
+				offer.FullGroup = cmp.Or(offer.FullGroup, group.Name)
+			}
+			continue
+		}
+		adds := s.growth.groupAdds(group, pod)
+		if adds == facts.Unknown {
+			offer.Unknown = cmp.Or(offer.Unknown, "it is not known what node group "+group.Name+" would add")
+		}
+		if adds != facts.Yes {
+			continue
 		}
 		for _, model := range models {
-			if !podfit.IsNodeEligible(pod, model.Node) {
-				continue
-			}
-			if isFull {
-				offer.FullGroup = cmp.Or(offer.FullGroup, group.Name)
-				continue
-			}
 			node := s.newNode(model, model.Node.Labels, group.Name)
 			node.OfGroup = true
 			offer.Nodes = append(offer.Nodes, node)

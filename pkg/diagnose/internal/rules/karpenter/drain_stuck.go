@@ -34,13 +34,14 @@ func drainStuck(n *nodeCase) []check.Finding {
 		return nil
 	}
 	age := n.At.Sub(drain.Started)
+	blocked := scaledown.BaseOverlay(n.Cluster.Cluster).BlockedInDrain(n.State, drain)
 	var texts, held []string
 	var because []report.Evidence
 	var annotated, budgeted []*corev1.Pod
 	var pdbs []types.NamespacedName
 	for _, w := range drain.Waiting {
 		for _, b := range w.Holds {
-			if !w.Turn || n.passes(b) && age < passing.PodStart || n.evictable(w.Pod, b) {
+			if !w.Turn || n.passes(b) && age < passing.PodStart || !scaledown.IsBlocked(blocked, w.Pod) {
 				continue
 			}
 			// From then on nothing holds it.
@@ -113,25 +114,6 @@ func (n *nodeCase) passes(b disruption.Blocker) bool {
 	}
 	pdb := n.pdbNamed(b.PDBs[0].Namespace, b.PDBs[0].Name)
 	return pdb != nil && !disruption.FullyBlocks(pdb) && pdb.Status.DesiredHealthy < pdb.Status.ExpectedPods
-}
-
-// evictable: the API evicts the pod all the same. It asks no budget for one that
-// has not started, and lets one that is not ready go while as many others are
-// healthy as the budget wants (Kubernetes 1.37,
-// pkg/registry/core/pod/storage/eviction.go).
-func (n *nodeCase) evictable(pod *corev1.Pod, b disruption.Blocker) bool {
-	if b.Check == disruption.CheckPodDoNotDisrupt {
-		return false
-	}
-	if pod.Status.Phase == corev1.PodPending {
-		return true
-	}
-	ready := scaledown.HasReadyStatus(pod, corev1.ConditionTrue)
-	pdb := n.pdbNamed(b.PDBs[0].Namespace, b.PDBs[0].Name)
-	if ready || pdb == nil || len(n.Karpenter.PDBs.Matching(pod)) > 1 {
-		return false
-	}
-	return scaledown.AlwaysAllowsUnhealthyEviction(pdb) || pdb.Status.DesiredHealthy > 0 && pdb.Status.CurrentHealthy >= pdb.Status.DesiredHealthy
 }
 
 // hold says what holds a pod that should be evicted.
