@@ -18,10 +18,14 @@ type Assertion struct {
 
 // matchers has a function for each kind of assertion, which reports whether one value matches.
 var matchers = map[string]func(r *result, value string) bool{
-	"code":     (*result).hasFinding,
-	"first":    func(r *result, code string) bool { return slices.Index(r.report().codes(), code) == 0 },
-	"state":    func(r *result, state string) bool { return r.report().answer()["state"] == state },
-	"reason":   func(r *result, reason string) bool { return r.report().answer()["reason"] == reason },
+	"code":   (*result).hasFinding,
+	"first":  func(r *result, code string) bool { return slices.Index(r.report().codes(), code) == 0 },
+	"state":  func(r *result, state string) bool { return r.report().answer()["state"] == state },
+	"reason": func(r *result, reason string) bool { return r.report().answer()["reason"] == reason },
+	"actor":  func(r *result, actor string) bool { return hasField(r.tree(), "actor", actor) },
+	"cause": func(r *result, cause string) bool {
+		return hasField(r.tree(), "cause", cause) || hasField(r.tree(), "emptiedBy", cause)
+	},
 	"report":   func(r *result, text string) bool { return treeContains(r.tree(), text) },
 	"answer":   func(r *result, text string) bool { return treeContains(r.report().answer(), text) },
 	"fix":      func(r *result, text string) bool { return treeContains(r.report().answer()["fix"], text) },

@@ -3,6 +3,7 @@ package cases
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -84,6 +85,21 @@ func (r *result) hasFinding(value string) bool {
 	return slices.ContainsFunc(r.report().findings(), func(f finding) bool {
 		return f.Code == code && slices.Contains([]string{"", f.Subject.Container, f.Subject.Name}, name)
 	})
+}
+
+// hasField reports whether any object in a JSON value has a field with this text.
+func hasField(tree any, field, text string) bool {
+	var children []any
+	switch tree := tree.(type) {
+	case map[string]any:
+		if value, isText := tree[field].(string); isText && value == text {
+			return true
+		}
+		children = slices.Collect(maps.Values(tree))
+	case []any:
+		children = tree
+	}
+	return slices.ContainsFunc(children, func(child any) bool { return hasField(child, field, text) })
 }
 
 func (r *result) fitsRows(value string) bool {

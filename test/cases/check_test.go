@@ -42,6 +42,7 @@ func TestEveryAssertionCanFail(t *testing.T) {
 			return Output{Stdout: "web's limit\n  is 2 GiB\n", Stderr: "a warning", Status: 2}
 		}
 		return Output{Stdout: `{"items": [{"findings": [{"code": "oom"}, {"code": "slow", "subject": {"container": "app"}}], "kills": 14,
+			"removals": [{"actor": "Karpenter", "cause": "Drifted"}],
 			"answer": {"state": "killed", "reason": "Leak", "fix": {"command": "memory=4Gi", "undo": "memory=2Gi"}}}]}`}
 	}
 	values := map[string]struct{ right, wrong string }{
@@ -49,6 +50,8 @@ func TestEveryAssertionCanFail(t *testing.T) {
 		"first":    {"oom", "slow"},
 		"state":    {"killed", "ok"},
 		"reason":   {"Leak", "Spike"},
+		"actor":    {"Karpenter", "Drifted"},
+		"cause":    {"Drifted", "Karpenter"},
 		"report":   {"14", "1"},
 		"answer":   {"killed", "14"},
 		"fix":      {"4Gi", "2Gi"},
