@@ -53,7 +53,7 @@ func Top(w io.Writer, top report.Top, o TopOptions, s Style) error {
 	}
 	leastImportant := []string{"WAIT", "RESTARTS", "MEM-REQ", "CPU-REQ", "MEMORY", "CPU"}
 	if len(top.Nodes) > 0 {
-		leastImportant = []string{"AVAILABLE", "PSI-CPU", "PODS", "MEMORY", "CPU"}
+		leastImportant = []string{"CPU-LIM", "AVAILABLE", "PSI-CPU", "PODS", "MEM-LIM", "MEMORY", "CPU"}
 	}
 	dropped := writeTopTable(p, &t, o, leastImportant...)
 	if legend := topLegend(top, t); legend != "" && o.Legend && top.Since.IsZero() {
@@ -196,9 +196,9 @@ func pastPods(rows []report.TopPod) table {
 }
 
 func topNodes(rows []report.TopNode, colors *palette) table {
-	t := table{columns: []column{{head: "NAME"}, {head: "CPU", figure: true}, {head: "CPU-REQ", figure: true}, {head: "PSI-CPU", figure: true},
+	t := table{columns: []column{{head: "NAME"}, {head: "CPU", figure: true}, {head: "CPU-REQ", figure: true}, {head: "CPU-LIM", figure: true, sparse: true}, {head: "PSI-CPU", figure: true},
 		{head: "PSI-MEMORY", figure: true, wide: "psi-memory"}, {head: "PSI-IO", figure: true, wide: "psi-io"},
-		{head: "MEMORY", figure: true}, {head: "MEM-REQ", figure: true}, {head: "AVAILABLE", figure: true}, {head: "OOM-KILLS", figure: true},
+		{head: "MEMORY", figure: true}, {head: "MEM-REQ", figure: true}, {head: "MEM-LIM", figure: true, sparse: true}, {head: "AVAILABLE", figure: true}, {head: "OOM-KILLS", figure: true},
 		{head: "PODS", figure: true}, {head: "CPUS", wide: "cpus"}, {head: "SHARED-CPUS", wide: "shared-cpus"}}}
 	resources := map[string]report.ResourceAccount{}
 	for _, r := range rows {
@@ -208,8 +208,8 @@ func topNodes(rows []report.TopNode, colors *palette) table {
 		}
 		maps.Copy(resources, valueOrZero(r.Account).Resources)
 		t.add(topName(r.Name), pair(cpusOver(r.CPU.Used, windowOf(r.CPU.Over, r.CPU.Source)), count(r.CPU.Online)), colors.requestedCell(r.Account, resourceCPU),
-			colors.waitingCell(r.Pressure.CPU), colors.waitingCell(r.Pressure.Memory), colors.waitingCell(r.Pressure.IO),
-			mebibytes(r.Memory.WorkingSet), colors.requestedCell(r.Account, resourceMemory), mebibytes(r.Memory.Available),
+			limitsCell(r.Account, resourceCPU), colors.waitingCell(r.Pressure.CPU), colors.waitingCell(r.Pressure.Memory), colors.waitingCell(r.Pressure.IO),
+			mebibytes(r.Memory.WorkingSet), colors.requestedCell(r.Account, resourceMemory), limitsCell(r.Account, resourceMemory), mebibytes(r.Memory.Available),
 			colors.harm(count(r.OOMKills), valueOrZero(r.OOMKills) > 0), pods, cpuList(r.Exclusive), cpuList(r.Shared))
 	}
 	b := tableBuilder[report.TopNode]{table: t, of: rows}

@@ -245,14 +245,18 @@ func nodesByReason[R ~string](resources map[string]report.ResourceAccount, textO
 // freeNote names the largest request that fits. It never rounds up, because that request would stay Pending.
 func (v accountView) freeNote() string {
 	const mebibyte = 1 << 20
-	largest := valueOrZero(v.Resources[v.lead].Room).LargestRequest
-	switch {
-	case largest == 0:
+	room := valueOrZero(v.Resources[v.lead].Room)
+	if room.LargestRequest == 0 {
 		return ""
-	case v.lead == resourceCPU:
-		return "a pod can request " + resource.NewMilliQuantity(largest, resource.DecimalSI).String() + " CPU"
 	}
-	return "a pod can request " + resource.NewQuantity(largest/mebibyte*mebibyte, resource.BinarySI).String()
+	amount := resource.NewQuantity(room.LargestRequest/mebibyte*mebibyte, resource.BinarySI).String()
+	if v.lead == resourceCPU {
+		amount = resource.NewMilliQuantity(room.LargestRequest, resource.DecimalSI).String() + " CPU"
+	}
+	if room.LargestRequest > room.Available { // the scheduler ignores usage, and what is stranded
+		return "yet a pod can request " + amount
+	}
+	return "a pod can request " + amount
 }
 
 // outsideTheSum returns a row for each fact about pods that is no part of the capacity.

@@ -134,6 +134,18 @@ func (p *palette) requestedCell(account *report.Account, name string) string {
 	return p.attention(text, requestedShare(own) >= report.FullShare)
 }
 
+// limitsCell formats the sum of a node's limits as a percentage. account may be nil.
+func limitsCell(account *report.Account, name string) string {
+	if account == nil {
+		return absent
+	}
+	own := account.Resources[name]
+	if own.SumOfLimits == 0 && !account.AtLeast {
+		return none
+	}
+	return shareOf(&own.SumOfLimits, own.Allocatable, account.AtLeast)
+}
+
 // attention colors a cell that needs it.
 func (p *palette) attention(cell string, needed bool) string {
 	if !needed {

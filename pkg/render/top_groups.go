@@ -113,7 +113,7 @@ func poolsTable(top report.Top, colors *palette) table {
 			return shareOf(row.Resources[name].Usage, row.Resources[name].Allocatable, isUsagePartial(row.PodCounts))
 		})
 		b.addColumn(column{head: measured.prefix + "-STRANDED", figure: true, wide: "stranded"}, func(row *pool) string { return optional(row.Resources[name].Stranded, format) })
-		b.addColumn(column{head: measured.prefix + "-FREE", figure: true, wide: "free"}, func(row *pool) string { return optional(row.Resources[name].Free, format) })
+		b.addColumn(column{head: measured.prefix + "-FREE", figure: true, wide: "free"}, func(row *pool) string { return optional(freeOf(row.Resources[name]), format) })
 	}
 	b.addColumn(column{head: "PODS", figure: true, sparse: true}, func(row *pool) string { return colors.requestedCell(&row.Account, resourcePods) })
 	extended := extendedResources(top.Account.Resources)

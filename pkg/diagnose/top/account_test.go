@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"reflect"
 	"slices"
 	"testing"
 	"time"
@@ -58,6 +59,7 @@ type generatedCluster struct {
 	pods    []corev1.Pod
 	metrics []any
 	cpu     struct{ requested, daemonSets, used, idle, above, stranded, free int64 }
+	room    report.Room
 }
 
 func (g *generatedCluster) oneIn(n int) bool { return g.IntN(n) == 0 }
@@ -75,8 +77,11 @@ func (g *generatedCluster) addNode(name string) {
 	node.Status.Allocatable = amountsOf(allocatable, allocatable)
 	node.Status.Allocatable["pods"] = *resource.NewQuantity(maxPods, resource.DecimalSI)
 	node.Status.Allocatable[gpu] = *resource.NewQuantity(g.Int64N(3), resource.DecimalSI)
+	taint := generatedTaints[g.IntN(len(generatedTaints))]
+	node.Spec.Taints = taint.taints
 	g.nodes = append(g.nodes, node)
 
+	aboveBefore := g.cpu.above
 	var cpu, memory int64
 	pods := 1 + g.IntN(maxPods)
 	for range pods {
@@ -88,6 +93,10 @@ func (g *generatedCluster) addNode(name string) {
 		g.cpu.stranded += max(0, allocatable-cpu)
 	} else {
 		g.cpu.free += max(0, allocatable-cpu)
+		g.divideFree(max(0, allocatable-cpu), g.cpu.above-aboveBefore, taint)
+	}
+	if !notReady && !node.Spec.Unschedulable && pods < maxPods && !taint.repels {
+		g.room.LargestRequest = max(g.room.LargestRequest, allocatable-cpu)
 	}
 	// Neither a finished nor an unscheduled pod holds anything.
 	other := *g.pods[len(g.pods)-1].DeepCopy()
@@ -98,6 +107,35 @@ func (g *generatedCluster) addNode(name string) {
 		other.Spec.NodeName = ""
 	}
 	g.pods = append(g.pods, other)
+}
+
+// generatedTaint is the taints of a node, with their effect on a pod without tolerations.
+type generatedTaint struct {
+	taints         []corev1.Taint
+	repels, closes bool
+}
+
+var generatedTaints = []generatedTaint{
+	{}, {}, {},
+	{[]corev1.Taint{{Key: "DeletionCandidateOfClusterAutoscaler", Effect: corev1.TaintEffectPreferNoSchedule}}, false, false},
+	{[]corev1.Taint{{Key: "node-role.kubernetes.io/control-plane", Effect: corev1.TaintEffectPreferNoSchedule}}, false, false},
+	{[]corev1.Taint{{Key: "dedicated", Effect: corev1.TaintEffectNoExecute}}, true, false},
+	{[]corev1.Taint{{Key: "node-role.kubernetes.io/control-plane", Effect: corev1.TaintEffectNoSchedule}}, true, true},
+	{[]corev1.Taint{{Key: corev1.TaintNodeDiskPressure, Effect: corev1.TaintEffectNoSchedule}}, true, true},
+	{[]corev1.Taint{{Key: "dedicated", Effect: corev1.TaintEffectNoSchedule}, {Key: karpenter.DisruptedTaint, Effect: corev1.TaintEffectNoSchedule}}, true, true},
+}
+
+func (g *generatedCluster) divideFree(free, aboveRequests int64, taint generatedTaint) {
+	if taint.closes {
+		g.room.Closed += free
+		return
+	}
+	available := max(0, free-aboveRequests)
+	g.room.InUse += free - available
+	g.room.Available += available
+	if taint.repels {
+		g.room.Tainted += available
+	}
 }
 
 // addPod returns the new pod's CPU request.
@@ -182,6 +220,9 @@ func checkedRequests(t *testing.T, accounts ...report.Account) map[string]int64 
 			if least < 0 || ofPods != own.Requested || own.Reserved+ofPods+*own.Stranded+*own.Free-own.Overbooked != own.Capacity {
 				t.Errorf("%s does not add up: %+v", name, own)
 			}
+			if room := own.Room; room.Closed+room.InUse+room.Available != *own.Free || room.Tainted > room.Available {
+				t.Errorf("%s: %+v does not divide %d", name, room, *own.Free)
+			}
 			requests[name] += own.Requested
 		}
 	}
@@ -200,7 +241,8 @@ func requestsOfOwners(rows []report.TopOwner) map[string]int64 {
 
 func TestAccountAddsUpInEveryView(t *testing.T) {
 	reasons := map[report.StrandedReason]int{}
-	var overbooked int64
+	closed := map[report.ClosedReason]int{}
+	var overbooked, inUse, tainted int64
 	for seed := range uint64(200) {
 		g, s := generateCluster(t, seed)
 		pools := tableOf(t, NodePools, s, Options{})
@@ -209,6 +251,14 @@ func TestAccountAddsUpInEveryView(t *testing.T) {
 		if !slices.Equal(got, []int64{g.cpu.requested, g.cpu.daemonSets, g.cpu.used, g.cpu.idle, g.cpu.above, g.cpu.stranded, g.cpu.free}) {
 			t.Errorf("got %v, want %+v", got, g.cpu)
 		}
+		room := *cpu.Room
+		maps.Copy(closed, room.ClosedNodes)
+		room.ClosedNodes = nil
+		if !reflect.DeepEqual(room, g.room) {
+			t.Errorf("got %+v, want %+v", room, g.room)
+		}
+		inUse += room.InUse
+		tainted += room.Tainted
 		maps.Copy(reasons, cpu.StrandedNodes)
 		overbooked += cpu.Overbooked
 
@@ -240,8 +290,8 @@ func TestAccountAddsUpInEveryView(t *testing.T) {
 			t.Fatalf("seed %d", seed)
 		}
 	}
-	if len(reasons) != 4 || overbooked == 0 {
-		t.Errorf("the clusters are too alike: stranded by %v, %d overbooked", reasons, overbooked)
+	if len(reasons) != 4 || len(closed) != 3 || min(overbooked, inUse, tainted) == 0 {
+		t.Errorf("the clusters are too alike: stranded by %v, closed by %v, %d overbooked, %d in use, %d tainted", reasons, closed, overbooked, inUse, tainted)
 	}
 }
 
@@ -281,6 +331,37 @@ func TestWorkloadKeepsOnlyAutoscaledNodes(t *testing.T) {
 		got := ptr.Deref(tableOf(t, Workloads, snapshotOfLists(t, test.lists), Options{}).Workloads[0].Blocks, report.KeptNodes{})
 		if got.Nodes != test.nodes || got.Confirmed != test.confirmed {
 			t.Errorf("%s: got %+v", name, got)
+		}
+	}
+}
+
+func TestJobsOfACronJobShareARow(t *testing.T) {
+	created := time.Date(2026, 7, 14, 11, 0, 0, 0, time.UTC)
+	first := fmt.Sprint("report-", created.Unix()/60)
+	var pods []corev1.Pod
+	for _, job := range []string{first, fmt.Sprint("report-", created.Unix()/60-5), "backup-20260714"} {
+		pods = append(pods, corev1.Pod{Spec: corev1.PodSpec{NodeName: "a"}, ObjectMeta: metav1.ObjectMeta{
+			Namespace: "shop", Name: job + "-x7k2p", CreationTimestamp: metav1.NewTime(created),
+			OwnerReferences: []metav1.OwnerReference{{APIVersion: "batch/v1", Kind: "Job", Name: job, Controller: new(true)}},
+		}})
+	}
+	s := snapshotOfLists(t, map[string]any{"pods": pods})
+	for name, test := range map[string]struct {
+		options Options
+		kinds   []string
+	}{
+		"joined":      {Options{JoinJobs: true}, []string{"Job", "CronJob"}},
+		"for scripts": {Options{}, []string{"Job", "Job", "Job"}},
+		"only Jobs":   {Options{JoinJobs: true, Kind: "Job"}, []string{"Job", "Job", "Job"}},
+		"one run":     {Options{JoinJobs: true, Names: []string{first}}, []string{"Job"}},
+		"its name":    {Options{JoinJobs: true, Names: []string{"cronjob/report"}}, []string{"CronJob"}},
+	} {
+		var kinds []string
+		for _, row := range tableOf(t, Workloads, s, test.options).Workloads {
+			kinds = append(kinds, row.Kind)
+		}
+		if !slices.Equal(kinds, test.kinds) {
+			t.Errorf("%s: got %v, want %v", name, kinds, test.kinds)
 		}
 	}
 }

@@ -7,12 +7,14 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -93,8 +95,13 @@ func (c *cluster) saveBundle() string {
 }
 
 // schedules reports whether the scheduler puts a pod with this request on the node.
-func (c *cluster) schedules(node string, milliCPU int64) (bound bool) {
-	probe := c.addPod(fmt.Sprintf("{metadata: {namespace: shop, name: probe-%s-%d}, spec: {nodeSelector: {name: %[1]s}, %[3]s}}", node, milliCPU, appOf(fmt.Sprint(milliCPU, "m"))))
+func (c *cluster) schedules(node string, milliCPU int64) bool {
+	return c.binds(fmt.Sprintf("{metadata: {namespace: shop, name: probe-%s-%d}, spec: {nodeSelector: {name: %[1]s}, %[3]s}}", node, milliCPU, appOf(fmt.Sprint(milliCPU, "m"))))
+}
+
+// binds reports whether the scheduler finds a node with enough CPU for a pod.
+func (c *cluster) binds(pod string) (bound bool) {
+	probe := c.addPod(pod)
 	defer c.deletePods(probe)
 	c.await(probe, func(pod *corev1.Pod) bool {
 		bound = pod.Spec.NodeName != ""
@@ -141,5 +148,38 @@ func TestAccountAgreesWithTheScheduler(t *testing.T) {
 		if live.schedules(node.Name, *cpu.Free+1) || !live.schedules(node.Name, *cpu.Free) {
 			t.Errorf("%s: the scheduler does not find exactly %dm free", node.Name, *cpu.Free)
 		}
+	}
+}
+
+func TestLargestRoomAgreesWithTheScheduler(t *testing.T) {
+	plugin, err := plane.BuildPlugin(t.Context(), "../../..", t.TempDir())
+	require(t, err)
+	live := startCluster(t)
+	// Only the two smallest remainders are open to a pod without tolerations.
+	for name, node := range map[string]struct{ spec, requested string }{
+		"control-plane": {"taints: [{key: node-role.kubernetes.io/control-plane, effect: NoSchedule}]", "100m"},
+		"pressure":      {"taints: [{key: node.kubernetes.io/disk-pressure, effect: NoSchedule}]", "200m"},
+		"leaving":       {"taints: [{key: karpenter.sh/disrupted, effect: NoSchedule}]", "300m"},
+		"dedicated":     {"taints: [{key: dedicated, value: ml, effect: NoSchedule}]", "400m"},
+		"cordoned":      {"unschedulable: true", "500m"},
+		"avoided":       {"taints: [{key: spare, effect: PreferNoSchedule}]", "6214m"},
+		"busy":          {"", "7500m"},
+	} {
+		added := live.addNode(fmt.Sprintf("{metadata: {name: %s, labels: {agentpool: main}}, spec: {%s}, status: {capacity: {%s}, allocatable: {%[3]s}}}",
+			name, node.spec, "cpu: 10, memory: 40Gi, pods: 110"))
+		live.addPod(fmt.Sprintf("{metadata: {namespace: shop, name: on-%s}, spec: {nodeName: %[1]s, %s}}", name, appOf(node.requested)))
+		live.awaitNode(added)
+	}
+	out, errs, err := plane.Noderes(t.Context(), plugin, t.TempDir(), live.kubeconfig, "top", "nodepools")
+	match := regexp.MustCompile(`a pod can request (\S+) CPU`).FindSubmatch(out)
+	if err != nil || match == nil {
+		t.Fatalf("%v\n%s%s", err, out, errs)
+	}
+	offered := resource.MustParse(string(match[1]))
+	binds := func(milliCPU int64) bool {
+		return live.binds(fmt.Sprintf("{metadata: {namespace: shop, name: probe-%d}, spec: {%s}}", milliCPU, appOf(fmt.Sprint(milliCPU, "m"))))
+	}
+	if binds(offered.MilliValue()+1) || !binds(offered.MilliValue()) {
+		t.Errorf("the scheduler does not find exactly %s:\n%s", &offered, out)
 	}
 }
