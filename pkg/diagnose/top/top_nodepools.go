@@ -172,7 +172,7 @@ func (l *ledger) addPodsOfNoPool(account *report.Account) {
 	for name, totals := range unscheduled.Resources() {
 		own, counted := account.Resources[name]
 		if !counted && !account.AtLeast {
-			own = report.ResourceAccount{Free: new(int64), Stranded: new(int64)}
+			own = report.ResourceAccount{Free: new(int64), Stranded: new(int64), Room: &report.Room{}}
 		}
 		own.Unscheduled = totals.Requested
 		account.Resources[name] = own
