@@ -14,5 +14,5 @@ rules:
   resources: [applications]
   verbs: [get, list]
 - apiGroups: [argoproj.io]
-  resources: [applicationsets]
+  resources: [applicationsets, rollouts]
   verbs: [get]

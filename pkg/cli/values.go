@@ -65,15 +65,24 @@ func (o *valuesOptions) read(in io.Reader) error {
 		return nil
 	}
 	trees := map[string]values.Tree{}
+	var sources []values.Source
 	for _, arg := range o.args {
 		release, file := splitValuesArg(arg)
-		tree, err := readValues(in, file)
+		data, err := readValuesFile(in, file)
 		if err != nil {
 			return fmt.Errorf("--values=%s: %w", arg, err)
 		}
-		trees[release] = values.Merge(trees[release], tree)
+		tree, err := values.Parse(data)
+		if err == nil {
+			trees[release] = values.Merge(trees[release], tree)
+			continue
+		}
+		deployer, isDeployer := values.ParseDeployer(data)
+		if !isDeployer {
+			return fmt.Errorf("--values=%s: %w", arg, err)
+		}
+		sources = append(sources, deployer)
 	}
-	var sources []values.Source
 	for _, release := range slices.Sorted(maps.Keys(trees)) {
 		outline, err := values.Reduce(trees[release])
 		if err != nil {
@@ -85,8 +94,8 @@ func (o *valuesOptions) read(in io.Reader) error {
 	return nil
 }
 
-// readValues parses a Helm values file. If file is "-", it reads from in.
-func readValues(in io.Reader, file string) (values.Tree, error) {
+// readValuesFile reads a Helm values file, or the manifest of a deployer. If file is "-", it reads from in.
+func readValuesFile(in io.Reader, file string) ([]byte, error) {
 	if file != "-" {
 		f, err := os.Open(file)
 		if err != nil {
@@ -102,7 +111,7 @@ func readValues(in io.Reader, file string) (values.Tree, error) {
 	case file == "-" && len(bytes.TrimSpace(data)) == 0:
 		return nil, errors.New("standard input is empty: did the command before it fail?")
 	}
-	return values.Parse(data)
+	return data, nil
 }
 
 // addToSnapshot returns the snapshot with its Helm values replaced by those of --values. Without that flag, it returns s unchanged.

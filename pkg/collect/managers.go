@@ -1,13 +1,17 @@
 package collect
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
+	"slices"
+	"strconv"
 	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -40,6 +44,64 @@ func (c *collector) readWatchedManagers(ctx context.Context, ref workload.Ref) {
 	if json.Unmarshal(data, &object) == nil {
 		c.followManagers(ctx, &object.ObjectMeta, 0)
 	}
+}
+
+// maxBlockerManagers limits the requests that a large cluster adds to a question about scale-down.
+const maxBlockerManagers = 50
+
+// editedByScaleDown are the resources that scale-down fixes edit, the likeliest first.
+var editedByScaleDown = []string{NodePools, pdbs, hpas, workload.StatefulSet.Resource, workload.Deployment.Resource}
+
+// readManagersOfBlockers reads the managers of the objects that Argo CD or Flux applies, and that a scale-down fix may edit.
+func (c *collector) readManagersOfBlockers(ctx context.Context, want Request) {
+	if want.Removal != WholeCluster || !want.Plan || want.Compared != nil {
+		return
+	}
+	namespaces := c.namespacesOnNodes(want.Nodes)
+	managers := map[objectref.Object]bool{}
+	for _, resource := range editedByScaleDown {
+		for _, object := range c.deployedObjects(resource) {
+			if len(want.Nodes) > 0 && object.Namespace != "" && !namespaces[object.Namespace] {
+				continue
+			}
+			for _, ref := range values.References(object) {
+				managers[ref] = true
+			}
+			if len(managers) > maxBlockerManagers {
+				return
+			}
+			c.readManagers(ctx, object)
+		}
+	}
+}
+
+// namespacesOnNodes returns the namespaces of the stored pods that run on any of the nodes.
+func (c *collector) namespacesOnNodes(nodes []string) map[string]bool {
+	namespaces := map[string]bool{}
+	for _, node := range nodes {
+		onNode := []byte(`"nodeName":` + strconv.Quote(node))
+		for key, pod := range c.store.all("pods") {
+			if bytes.Contains(pod.object, onNode) {
+				namespace, _, _ := strings.Cut(key, "/")
+				namespaces[namespace] = true
+			}
+		}
+	}
+	return namespaces
+}
+
+// deployedObjects returns the metadata of the stored objects of a resource that have a mark of Argo CD or Flux, in the order of their names.
+func (c *collector) deployedObjects(resource string) (objects []*metav1.ObjectMeta) {
+	stored := maps.Collect(c.store.all(resource))
+	for _, key := range slices.Sorted(maps.Keys(stored)) {
+		data := stored[key].object
+		var object metav1.PartialObjectMetadata
+		isMarked := bytes.Contains(data, []byte("argocd")) || bytes.Contains(data, []byte(".fluxcd.io/"))
+		if isMarked && json.Unmarshal(data, &object) == nil {
+			objects = append(objects, &object.ObjectMeta)
+		}
+	}
+	return objects
 }
 
 // followManagers fetches, in the background, each custom resource that manages an object, and then its managers, up to maxManagerDepth.

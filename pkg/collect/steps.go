@@ -172,6 +172,7 @@ func (c *collector) readNodesAndWait(ctx context.Context, want Request, nodes ma
 		c.startNodeUsageReads(ctx, want.Nodes)
 	}
 	c.startKarpenterReads(ctx)
+	c.readManagersOfBlockers(ctx, want)
 	c.readDRAObjects(ctx, nodes)
 	c.work.Wait()
 }

@@ -270,6 +270,10 @@ func watchQuestion(s *snapshot.Snapshot, pod *facts.Pod, q check.Question, verdi
 		if verdict.State == report.StateWorse {
 			d.Remedies, verification.Undo = undoOfWatchedFix(s, pod, verdict)
 		}
+		if verdict.Regression != nil {
+			undo, _ := undoOfWatchedFix(s, pod, verdict.Regression)
+			d.Remedies = slices.Concat(d.Remedies, verdict.AsAlternatives(undo))
+		}
 	}
 	return q
 }

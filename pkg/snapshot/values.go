@@ -3,7 +3,6 @@ package snapshot
 import (
 	"bytes"
 	"maps"
-	"slices"
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/dryrun"
@@ -52,10 +51,7 @@ func (o *savedObjects) addManagingResource(item objectstream.Item) bool {
 		return false
 	}
 	source, err := values.FromObject(item.JSON)
-	hasResources := func(p values.Part) bool {
-		return slices.ContainsFunc(p.Outline, func(e values.Entry) bool { return e.Kind == values.Resources })
-	}
-	if err != nil || !(source.IsDeployer() || slices.ContainsFunc(source.Parts, hasResources)) {
+	if err != nil || !(source.IsDeployer() || source.Template != nil || source.HasResources()) {
 		return false
 	}
 	o.managers = append(o.managers, source)

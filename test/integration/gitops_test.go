@@ -55,7 +55,7 @@ func TestInlineValues(t *testing.T) {
 		crd                             upstreamCRD
 		object, resource, marker, field string
 	}{
-		"argocd": {crd: applicationCRD, resource: "applications.argoproj.io", field: "spec.source.helm.valuesObject", marker: "annotate deploy --all argocd.argoproj.io/tracking-id=store:apps/Deployment:argocd/store",
+		"argocd": {crd: applicationCRD, resource: "applications.argoproj.io", field: "spec.source.helm.valuesObject", marker: "annotate deploy --all argocd.argoproj.io/instance=store",
 			object: `{apiVersion: argoproj.io/v1alpha1, kind: Application, metadata: {name: store}, spec: {project: default, destination: {name: in-cluster},
  source: {repoURL: "https://charts.invalid", chart: store, targetRevision: 1.4.2, helm: {valuesObject: ` + inline + `}}}}`},
 		"flux": {crd: helmReleaseCRD, resource: "helmreleases.helm.toolkit.fluxcd.io", field: "spec.values", marker: "label deploy --all helm.toolkit.fluxcd.io/name=store helm.toolkit.fluxcd.io/namespace=flux",

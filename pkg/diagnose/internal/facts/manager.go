@@ -98,7 +98,7 @@ func (m Manager) Release() string { return m.release }
 
 // withDeployerDetails returns the manager with details from the Flux or Argo CD object that deploys it: its repository and, for Flux, its
 // namespace.
-func (m Manager) withDeployerDetails(deployer *values.Source) Manager {
+func (m Manager) withDeployerDetails(deployer *values.Source, layers []values.Layer) Manager {
 	isApplication := deployer.Object.Kind == values.Application
 	isOfTool := (m.Tool == ArgoCD && isApplication) || (m.Tool == Flux && !isApplication)
 	if !isOfTool {
@@ -107,11 +107,30 @@ func (m Manager) withDeployerDetails(deployer *values.Source) Manager {
 	if m.Tool == Flux && deployer.Object.Namespace != "" {
 		m.release = Flux + " " + KindAndName(deployer.Object.Kind, deployer.Object.Namespace+"/"+deployer.Object.Name)
 	}
-	m.repository = deployer.Sync.Repository
-	if directory := deployer.Sync.Directory; directory != "" && m.repository != "" {
-		m.repository = directory + " of " + m.repository
+	if deployer.Sync.Repository != "" { // an older bundle
+		layers = []values.Layer{{Kind: values.ManifestsLayer, Repository: deployer.Sync.Repository, Path: deployer.Sync.Directory}}
+	}
+	if layer, known := FileLayer(layers); known {
+		m.repository = layer.Location()
+	} else if len(layers) > 0 && !slices.ContainsFunc(layers, func(l values.Layer) bool { return l.Kind == values.ChartLayer }) {
+		m.repository = directoriesOf(layers)
 	}
 	return m
+}
+
+// directoriesOf names the first directories of an Application with several sources of manifests.
+func directoriesOf(layers []values.Layer) string {
+	const maxNamed = 3
+	var locations []string
+	for _, layer := range layers {
+		if layer.Kind == values.ManifestsLayer || layer.Kind == values.KustomizeLayer {
+			locations = append(locations, layer.Location())
+		}
+	}
+	if len(locations) > maxNamed {
+		return ""
+	}
+	return strings.Join(locations, ", or ")
 }
 
 // InRepository returns place, followed by the manager's repository in parentheses if that is known.

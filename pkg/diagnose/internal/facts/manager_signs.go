@@ -37,7 +37,7 @@ type toolSignature struct {
 var (
 	chartKeys       = []string{"helm.sh/chart", releaseNameAnnotation, managedByLabel + "=Helm", "heritage=Helm", "heritage=Tiller"}
 	releaseNameKeys = []string{releaseNameAnnotation, instanceLabel, "release"}
-	argoKeys        = []string{"argocd.argoproj.io/tracking-id", "argocd.argoproj.io/instance"}
+	argoKeys        = []string{values.TrackingID, "argocd.argoproj.io/instance"}
 
 	terraformWriters = []string{"Terraform", "HashiCorp", "terraform-provider-*"}
 	pulumiWriters    = []string{"pulumi-kubernetes*", "pulumi-resource-kubernetes*"}
@@ -191,6 +191,9 @@ func (metadata markers) metas() []*metav1.ObjectMeta {
 // values returns the values of a label or annotation on the object and on its pod.
 func (metadata markers) values(key string) (out []string) {
 	for _, m := range metadata.metas() {
+		if slices.Contains(argoKeys, key) && values.HasCopiedTrackingID(m) {
+			continue
+		}
 		for _, marks := range []map[string]string{m.Labels, m.Annotations} {
 			if value, ok := marks[key]; ok {
 				out = append(out, check.Truncate(value, 80))

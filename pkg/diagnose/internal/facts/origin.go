@@ -56,7 +56,7 @@ func (all Sources) traceOrigin(object *metav1.ObjectMeta, pod *corev1.Pod, visit
 		return o
 	}
 	o.Charts = o.Deployer.ChartsOf(o.Labels, o.releaseNameFromLabels(pod))
-	o.Manager = o.Manager.withDeployerDetails(o.Deployer)
+	o.Manager = o.Manager.withDeployerDetails(o.Deployer, o.ownLayers())
 	if visited[o.Deployer] || !o.Deployer.MayTakeFix() {
 		return o
 	}

@@ -98,12 +98,3 @@ func (o Origin) SizingPatch(t values.Target) *values.Patch {
 	}
 	return nil
 }
-
-// PatchLocation describes where to edit one of the deployer's patches.
-func (o Origin) PatchLocation(patch *values.Patch) string {
-	place := patch.Path.String() + " of " + o.Manager.Release()
-	if o.PatchParent != nil {
-		place += ", in " + o.PatchParent.EditLocation()
-	}
-	return place
-}

@@ -1,6 +1,8 @@
 package facts
 
 import (
+	"slices"
+
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -22,7 +24,17 @@ func ReadSources(s *snapshot.Snapshot) Sources {
 		sources, _ := values.Decode(data)
 		return sources
 	}
-	return Sources{ValuesFiles: read(values.GivenFile), Managers: read(values.ManagersFile)}
+	all := Sources{Managers: read(values.ManagersFile)}
+	for _, given := range read(values.GivenFile) {
+		if !given.IsDeployer() {
+			all.ValuesFiles = append(all.ValuesFiles, given)
+			continue
+		}
+		// The manifest of a deployer stands in for one that was not read, for example because it is in another cluster.
+		all.Managers = slices.DeleteFunc(all.Managers, func(s values.Source) bool { return s.Unread != "" && given.Is(s.Object) })
+		all.Managers = append(all.Managers, given)
+	}
+	return all
 }
 
 // ValuesFor returns the --values given for a release. For "" it returns those given without a release name.

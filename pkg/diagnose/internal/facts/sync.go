@@ -7,7 +7,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
+	"github.com/noderes/kubectl-noderes/pkg/internal/records/writers"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
 // OriginOf returns what manages the pod's workload.
@@ -33,22 +35,44 @@ func (o Origin) Sync() values.Sync {
 }
 
 // SyncFor returns the state of the deployer as it affects a fix of a workload. owner is nil for any other object.
-func (o Origin) SyncFor(owner *Workload) values.Sync {
+func (o Origin) SyncFor(s *snapshot.Snapshot, owner *Workload) values.Sync {
 	if owner == nil {
 		return o.Sync()
 	}
-	return o.Sync().For(owner.Kind, owner.Namespace, owner.Name)
+	sync := o.Sync().For(owner.Kind, owner.Namespace, owner.Name)
+	if sync.Awaits(owner.Kind, owner.Name) && hasFailingPod(s, owner) {
+		sync.State = values.AwaitsWorkload
+	}
+	return sync
+}
+
+// hasFailingPod reports whether a pod of the workload is not Ready because it restarts or finds no node, and not because it is new.
+func hasFailingPod(s *snapshot.Snapshot, owner *Workload) bool {
+	hasFailed := func(status corev1.ContainerStatus) bool {
+		return status.RestartCount > 0 || status.LastTerminationState.Terminated != nil
+	}
+	isUnschedulable := func(c corev1.PodCondition) bool { return c.Reason == corev1.PodReasonUnschedulable }
+	return slices.ContainsFunc(s.Replicas(workload.Subject{Kind: owner.Kind, Namespace: owner.Namespace, Name: owner.Name}), func(pod *corev1.Pod) bool {
+		statuses := slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses)
+		return !PodReady(pod) && (slices.ContainsFunc(statuses, hasFailed) || slices.ContainsFunc(pod.Status.Conditions, isUnschedulable))
+	})
 }
 
 // Troubled returns the first origin in the sync chain whose state stops a fix of owner, or else the first that reports any abnormal state.
 // It returns false if there is none.
-func (o Origin) Troubled(owner *Workload) (Origin, bool) {
+func (o Origin) Troubled(s *snapshot.Snapshot, owner *Workload) (Origin, bool) {
 	route := o.Route()
-	i := slices.IndexFunc(route, func(step Origin) bool { return step.SyncFor(owner).State.Stops() })
+	i := slices.IndexFunc(route, func(step Origin) bool { return step.SyncFor(s, owner).State.Stops() })
 	if i < 0 {
-		i = slices.IndexFunc(route, func(step Origin) bool { return step.Sync().State != "" })
+		i = slices.IndexFunc(route, func(step Origin) bool { return step.SyncFor(s, owner).State != "" })
 	}
 	return route[max(i, 0)], i >= 0
+}
+
+// HasPendingChange reports whether Git has a version of the workload that the deployer has not applied. An edit with kubectl makes a
+// workload differ from Git too, so it returns false after one.
+func (o Origin) HasPendingChange(owner *Workload) bool {
+	return o.Sync().IsPending(owner.Kind, owner.Namespace, owner.Name) && len(writers.KubectlEdits(owner.Meta.ManagedFields)) == 0
 }
 
 // SyncTimeout returns how long a commit can take to reach the object. Each tool in the sync chain may need its whole interval. The margin

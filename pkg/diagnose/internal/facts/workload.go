@@ -17,6 +17,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/internal/objectref"
+	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -269,14 +270,7 @@ func cronJobOf(pod *corev1.Pod, job *Workload) string {
 }
 
 // ArgoRolloutOf returns the name of the Argo Rollout that a pod's ReplicaSet belongs to, or "".
-func ArgoRolloutOf(pod *metav1.ObjectMeta) string {
-	if o := metav1.GetControllerOfNoCopy(pod); o != nil && o.Kind == "ReplicaSet" {
-		if name, ok := strings.CutSuffix(o.Name, "-"+pod.Labels["rollouts-pod-template-hash"]); ok {
-			return name
-		}
-	}
-	return ""
-}
+func ArgoRolloutOf(pod *metav1.ObjectMeta) string { return values.RolloutOf(pod) }
 
 // ReplicasOf are the pods of the same workload that the snapshot has and that have not ended, this one included.
 var ReplicasOf = MemoizePerPod(func(pod *Pod) []*corev1.Pod {

@@ -195,7 +195,7 @@ func (in intent) planUnappliedFix(w *facts.Workload, origin facts.Origin) plan {
 	trouble, _ := SyncTroubleOf(in.pod.Snap, origin, w, in.want.Container)
 	pendingText := fmt.Sprintf("Its %s already has %s, which is not applied yet.", unapplied.Key, describeLimits(unapplied))
 	// If trouble.State is about another deployer, "Its" would refer to the wrong one.
-	if troubled, _ := origin.Troubled(w); troubled.Deployer != origin.Deployer {
+	if troubled, _ := origin.Troubled(in.pod.Snap, w); troubled.Deployer != origin.Deployer {
 		pendingText = fmt.Sprintf("%s already has %s, which is not applied yet.", origin.Manager.Release(), describeLimits(unapplied))
 	}
 	p := plan{alreadyInTemplate: true, cautions: report.Warn(report.CautionSideEffect, trouble.RollsOut), short: trouble.Short}
@@ -221,7 +221,7 @@ func (in intent) planUnappliedFix(w *facts.Workload, origin facts.Origin) plan {
 	default:
 		after, cautions := in.stepsAfterSource(w, origin)
 		p.summary = fmt.Sprintf("%s already has %s in %s, but has not applied it yet.", origin.Manager.Release(), describeLimits(unapplied), unapplied.Key)
-		p.steps = ManualSyncSteps(origin).Then(after)
+		p.steps = SyncSteps(in.pod.Snap, origin, w).Then(after)
 		p.cautions = p.cautions.And(cautions)
 		p.short = "wait for the sync"
 		if len(p.steps) == 0 {
@@ -229,15 +229,4 @@ func (in intent) planUnappliedFix(w *facts.Workload, origin facts.Origin) plan {
 		}
 	}
 	return p
-}
-
-// ManualSyncSteps returns a manual step for each Argo CD Application between Git and the object that has no automated sync, starting with
-// the one that reads Git.
-func ManualSyncSteps(origin facts.Origin) (steps change.Steps) {
-	for _, step := range slices.Backward(origin.Route()) {
-		if step.Sync().Manual {
-			steps = steps.Then(change.ByHand("Sync " + step.Manager.Release() + " as you usually do. It has no automated sync."))
-		}
-	}
-	return steps
 }

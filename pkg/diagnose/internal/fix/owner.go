@@ -10,6 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -25,7 +26,8 @@ func (in intent) planCustomOwner(controller *metav1.OwnerReference) plan {
 	p := plan{summary: in.summaryWithPlaceAndValues(where), unchecked: unknownOwnerCheck(controller)}
 	sources := facts.ReadSources(pod.Snap)
 	owner := sources.OriginOf(&pod.Object.ObjectMeta, nil).Generator
-	ownerRead := owner != nil && owner.Unread == ""
+	// A Rollout without resources of its own may refer to a Deployment for its template.
+	ownerRead := owner != nil && owner.Unread == "" && (owner.Object.Kind != values.Rollout || owner.HasResources())
 	hasValues := pod.Manager().InValues && len(sources.ValuesFiles) > 0
 	if !runsOnce[controller.Kind] && (ownerRead || hasValues) {
 		p.summary = in.summary

@@ -28,11 +28,11 @@ type SyncTrouble struct {
 // SyncTroubleOf returns the problem that Flux or Argo CD reports between the source of an object and the cluster, or false if there is
 // none. owner is nil if the object is not a workload, and container may be empty.
 func SyncTroubleOf(s *snapshot.Snapshot, origin facts.Origin, owner *facts.Workload, container string) (SyncTrouble, bool) {
-	troubled, found := origin.Troubled(owner)
+	troubled, found := origin.Troubled(s, owner)
 	if !found {
 		return SyncTrouble{}, false
 	}
-	sync := troubled.SyncFor(owner)
+	sync := troubled.SyncFor(s, owner)
 	name := troubled.Manager.Release()
 	trouble := SyncTrouble{Blocks: sync.State.Stops(), Inspect: change.Describe(troubled.Deployer.Object), Short: "repair the sync"}
 	switch sync.State {
@@ -53,6 +53,8 @@ func SyncTroubleOf(s *snapshot.Snapshot, origin facts.Origin, owner *facts.Workl
 	case values.Stuck:
 		trouble.State = "A sync of " + name + " does not end, and no other starts until it does."
 		trouble.Advice = "Find out what it waits for."
+	case values.AwaitsWorkload:
+		trouble.State = fmt.Sprintf("A sync of %s waits for this %s, so no commit arrives until you terminate it.", name, owner.Kind)
 	case values.Unhealthy:
 		trouble.State = fmt.Sprintf("The last sync of %s failed (%s).", name, sync.Reason)
 	default:
@@ -72,6 +74,20 @@ func SyncTroubleOf(s *snapshot.Snapshot, origin facts.Origin, owner *facts.Workl
 		trouble.RollsOut = "The next sync also rolls out " + check.Join(changes) + "."
 	}
 	return trouble, true
+}
+
+// SyncSteps returns the manual steps without which Argo CD does not apply a commit: a sync of each Application between Git and the object
+// that has no automated one, starting with the one that reads Git, and the end of a sync that waits for owner, which may be nil.
+func SyncSteps(s *snapshot.Snapshot, origin facts.Origin, owner *facts.Workload) (steps change.Steps) {
+	for _, step := range slices.Backward(origin.Route()) {
+		if step.SyncFor(s, owner).State == values.AwaitsWorkload {
+			steps = steps.Then(change.ByHand("Terminate the running sync, in Argo CD or with argocd app terminate-op."))
+		}
+		if step.Sync().Manual {
+			steps = steps.Then(change.ByHand("Sync " + step.Manager.Release() + " as you usually do. It has no automated sync."))
+		}
+	}
+	return steps
 }
 
 // unsyncedChanges describes the changes that a deployer has not applied yet, according to its status.

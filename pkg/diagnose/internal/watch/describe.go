@@ -51,6 +51,9 @@ func (v *Verdict) headline() string {
 	case StillRunning:
 		return "still running after " + v.coveredTimeText() + ", without a failure"
 	case NotSynced:
+		if !v.log.isFixUnapplied() {
+			return "still fails, but Git has a change of it that is not applied yet"
+		}
 		return v.log.origin.Manager.Release() + " has the fix, but has not applied it"
 	case NotRunYet:
 		return "no Job has run with the present template"

@@ -102,6 +102,7 @@ func (v *Verdict) ApplyFindings(pod *facts.Pod, findings []check.Finding) bool {
 	if reason == FindingRemains && p.Revision == v.log.Rollout.Revision {
 		v.failIfOutOfMemoryLogged(pod, p) // a logged out-of-memory error can link the finding to a lowered memory limit
 	}
+	v.deferToSync()
 	return true
 }
 

@@ -15,6 +15,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -75,6 +76,8 @@ type Log struct {
 	// origin is what applies the workload, if that is a GitOps tool, and trouble the state of that tool.
 	origin  facts.Origin
 	trouble fix.SyncTrouble
+	// syncSteps are what a person must do before that tool applies a commit.
+	syncSteps change.Steps
 	// closed: the watch is over, so a further snapshot adds failures and peaks, but no time.
 	closed bool
 	// resizing: the latest snapshot or the one before it shows a resize that has not reached the containers.

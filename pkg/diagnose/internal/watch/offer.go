@@ -165,6 +165,9 @@ func objectToVerify(pod *facts.Pod, r check.Remedy) (workload.Ref, bool) {
 	if i := slices.IndexFunc(edits, func(e change.Edit) bool { return e.CopyOf != "" || e.Subresource == "resize" }); i >= 0 {
 		return refOf(edits[i].Object), true
 	}
+	if name := facts.ArgoRolloutOf(&pod.Object.ObjectMeta); name != "" {
+		return workload.Ref{Kind: workload.Custom("rollout"), Namespace: pod.Object.Namespace, Name: name}, len(edits) > 0
+	}
 	if owner == nil { // only a pod without a controller keeps its name
 		editsPod := slices.ContainsFunc(edits, func(e change.Edit) bool { return e.Kind == "Pod" && e.Type == change.TypeStrategic })
 		return ref, (editsPod || len(r.Settings) > 0) && metav1.GetControllerOfNoCopy(pod.Object) == nil

@@ -53,6 +53,8 @@ type Verdict struct {
 	// Pod and Container are those that decide, nil if none does.
 	Pod       *Pod
 	Container *Container
+	// Regression is the verdict that the last change made things worse, if a further change that is on its way overrules it.
+	Regression *Verdict
 	// Watched since the rollout and HistorySpan before the watch count toward Needed.
 	Watched, HistorySpan, Needed, Remaining time.Duration
 	// uptime is how long the containers had run with the fix before the watch. It counts instead of HistorySpan if it is longer.

@@ -6,34 +6,125 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strings"
 )
 
-// addApplication adds the Helm values and Kustomize patches of each source of an Argo CD Application.
-func (s *Source) addApplication(spec, status Tree) error {
-	sources, _ := spec["sources"].([]any)
-	if len(sources) == 0 {
-		return s.addChart(Path{"spec", "source"}, spec["source"], textAt(status, "sourceType") == "Helm")
+// applicationSource is one source of an Argo CD Application.
+type applicationSource struct {
+	index int
+	field Path
+	spec  any
+	// sourceType is what the status says of it, such as Helm. A manifest has none.
+	sourceType string
+}
+
+// sourcesOf returns the sources of an Application, or of an ApplicationSet's template.
+func sourcesOf(spec, status any) []applicationSource {
+	listed, _ := valueAt(spec, "sources").([]any)
+	if len(listed) == 0 {
+		return []applicationSource{{field: Path{"spec", "source"}, spec: valueAt(spec, "source"), sourceType: textAt(status, "sourceType")}}
 	}
-	types, _ := status["sourceTypes"].([]any)
+	types, _ := valueAt(status, "sourceTypes").([]any)
+	sources := make([]applicationSource, len(listed))
+	for i, source := range listed {
+		sources[i] = applicationSource{index: i, field: Path{"spec", "sources", listItemKey(i)}, spec: source}
+		if len(types) == len(listed) {
+			sources[i].sourceType, _ = types[i].(string)
+		}
+	}
+	return sources
+}
+
+// repository returns a layer that has only the source's repository and revision.
+func (source applicationSource) repository() Layer {
+	if textAt(source.spec, "chart") != "" { // not in Git
+		return Layer{Source: source.index}
+	}
+	return Layer{Source: source.index, Repository: RepositoryName(textAt(source.spec, "repoURL"))}.at(textAt(source.spec, "targetRevision"))
+}
+
+func (source applicationSource) isChart() bool {
+	_, configured := valueAt(source.spec, "helm").(Tree)
+	return configured || source.sourceType == "Helm" || textAt(source.spec, "chart") != ""
+}
+
+// addApplication adds the layers, Helm values and Kustomize patches of each source of an Argo CD Application.
+func (s *Source) addApplication(spec, status Tree) error {
+	sources := sourcesOf(spec, status)
 	var errs []error
-	for i, source := range sources {
-		rendersChart := len(types) == len(sources) && types[i] == "Helm"
-		errs = append(errs, s.addChart(Path{"spec", "sources", listItemKey(i)}, source, rendersChart))
+	for _, source := range sources {
+		switch {
+		case source.isChart():
+			s.addChartFiles(source, sources)
+			errs = append(errs, s.addInlineValues(source))
+		case textAt(source.spec, "path") != "": // a source without a path only supplies values files
+			s.Manifests = true
+			s.addDirectory(source, textAt(spec, "destination", "namespace"))
+		}
+		s.addPatches(source.index, source.field.Child("kustomize"), valueAt(source.spec, "kustomize"))
 	}
 	return errors.Join(errs...)
 }
 
-// addChart adds the patches of one Application source and, if it is a Helm chart, its inline values. rendersChart is true if the status
-// says that it is one. As in Argo CD, parameters take precedence, and valuesObject replaces values instead of merging with it.
-func (s *Source) addChart(field Path, source any, rendersChart bool) error {
-	s.addPatches(field.Child("kustomize"), valueAt(source, "kustomize"))
-	helm, configured := valueAt(source, "helm").(Tree)
-	chart := textAt(source, "chart")
-	directory := textAt(source, "path")
-	if !configured && !rendersChart && chart == "" {
-		s.Manifests = s.Manifests || directory != "" // a source without a path only supplies values files
-		return nil
+// addDirectory adds the layers of a source that is no chart.
+func (s *Source) addDirectory(source applicationSource, namespace string) {
+	directory := source.repository().with(ManifestsLayer, pathInRepository(textAt(source.spec, "path")))
+	kustomize := valueAt(source.spec, "kustomize")
+	if kustomize != nil || source.sourceType == "Kustomize" {
+		directory.Kind = KustomizeLayer
 	}
+	options := valueAt(source.spec, "directory")
+	directory.Build = Build{
+		Recursive:        valueAt(options, "recurse") == true,
+		Filtered:         textAt(options, "include")+textAt(options, "exclude") != "",
+		Plugin:           valueAt(source.spec, "plugin") != nil || source.sourceType == "Plugin",
+		NamePrefix:       textAt(kustomize, "namePrefix"),
+		NameSuffix:       textAt(kustomize, "nameSuffix"),
+		Namespace:        textAt(kustomize, "namespace"),
+		DefaultNamespace: namespace,
+	}
+	s.addWithComponents(directory, kustomize)
+}
+
+// addWithComponents adds a directory, and the components that the kustomize options of its deployer list.
+func (s *Source) addWithComponents(directory Layer, kustomize any) {
+	s.Layers = append(s.Layers, directory)
+	for _, component := range textsAt(kustomize, "components") {
+		s.Layers = append(s.Layers, directory.with(ComponentLayer, pathInRepository(directory.Path, component)))
+	}
+}
+
+// addChartFiles adds the layers of a chart and of its values files, which can be in the repository of any of the sources.
+func (s *Source) addChartFiles(source applicationSource, sources []applicationSource) {
+	chart := source.repository().with(ChartLayer, "")
+	if textAt(source.spec, "chart") == "" {
+		chart.Path = pathInRepository(textAt(source.spec, "path"))
+	}
+	s.Layers = append(s.Layers, chart)
+	for _, name := range textsAt(source.spec, "helm", "valueFiles") {
+		first, rest, _ := strings.Cut(name, "/")
+		referenced := slices.IndexFunc(sources, func(other applicationSource) bool { return "$"+textAt(other.spec, "ref") == first })
+		file := Layer{Kind: ValuesFileLayer}
+		switch {
+		case referenced >= 0:
+			file = sources[referenced].repository().with(ValuesFileLayer, pathInRepository(rest))
+		case chart.Path != "" && first == "":
+			file = chart.with(ValuesFileLayer, pathInRepository(rest))
+		case chart.Path != "" && !strings.Contains(name, "://"):
+			file = chart.with(ValuesFileLayer, pathInRepository(chart.Path, name))
+		}
+		file.Source = source.index
+		file.Optional = valueAt(source.spec, "helm", "ignoreMissingValueFiles") == true
+		s.Layers = append(s.Layers, file)
+	}
+}
+
+// addInlineValues adds the inline values and the parameters of a chart. As in Argo CD, parameters take precedence, and valuesObject
+// replaces values instead of merging with it.
+func (s *Source) addInlineValues(source applicationSource) error {
+	field := source.field
+	helm, _ := valueAt(source.spec, "helm").(Tree)
+	chart := textAt(source.spec, "chart")
 	inline, isObject := helm["valuesObject"].(Tree)
 	key := "valuesObject"
 	if text := textAt(helm, "values"); text != "" && !isObject {
@@ -45,10 +136,17 @@ func (s *Source) addChart(field Path, source any, rendersChart bool) error {
 		key = "values"
 	}
 	inline = Merge(inline) // a copy, because the parameters are merged into it
-	paths := mergeHelmParameters(inline, helm)
-	err := s.add(field.Child("helm", key), inline, paths)
+	parameters := mergeHelmParameters(inline, source)
+	err := s.add(field.Child("helm", key), inline, parameters)
 	part := &s.Parts[len(s.Parts)-1]
-	part.Chart = fingerprint(path.Base(cmp.Or(chart, directory)))
+	s.Layers = append(s.Layers, Layer{Kind: InlineValuesLayer, Source: source.index, Object: s.Object, Field: part.Field})
+	for _, parameter := range parameters {
+		if slices.ContainsFunc(part.Outline, func(e Entry) bool { return e.Kind != Subchart && parameter.Key.hasPrefix(e.Path) }) { // no fix changes any other
+			parameter.Object = s.Object
+			s.Layers = append(s.Layers, parameter)
+		}
+	}
+	part.Chart = fingerprint(path.Base(cmp.Or(chart, textAt(source.spec, "path"))))
 	part.InGit = chart == ""
 	part.Release = fingerprint(cmp.Or(textAt(helm, "releaseName"), s.Object.Name))
 	part.OnlyInline = !part.InGit && !isNonEmptyList(helm["valueFiles"])
@@ -56,17 +154,18 @@ func (s *Source) addChart(field Path, source any, rendersChart bool) error {
 	return err
 }
 
-// mergeHelmParameters sets the values of an Application's Helm parameters in inline, and returns their paths.
-func mergeHelmParameters(inline, helm Tree) []Path {
-	var paths []Path
-	parameters, _ := helm["parameters"].([]any)
-	for _, parameter := range parameters {
-		if p := splitKey(textAt(parameter, "name")); len(p) <= maxDepth {
-			mergeInto(inline, p.Nest(valueAt(parameter, "value")))
-			paths = append(paths, p)
+// mergeHelmParameters sets the values of a source's Helm parameters in inline, and returns their layers.
+func mergeHelmParameters(inline Tree, source applicationSource) []Layer {
+	var layers []Layer
+	parameters, _ := valueAt(source.spec, "helm", "parameters").([]any)
+	for i, parameter := range parameters {
+		if key := splitKey(textAt(parameter, "name")); len(key) <= maxDepth {
+			mergeInto(inline, key.Nest(valueAt(parameter, "value")))
+			field := source.field.Child("helm", "parameters", listItemKey(i), "value")
+			layers = append(layers, Layer{Kind: ParameterLayer, Source: source.index, Field: field, Key: key})
 		}
 	}
-	return paths
+	return layers
 }
 
 // ChartsOf returns the parts that may have rendered an object with these labels. There are none for a plain manifest.

@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"k8s.io/apimachinery/pkg/util/validation"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/objectref"
 )
 
 // Override is an item of a HelmRelease's valuesFrom with a targetPath. It overrides the inline values.
@@ -28,7 +30,11 @@ func (s *Source) addHelmRelease(spec Tree) error {
 	references, _ := spec["valuesFrom"].([]any)
 	s.External = len(references) > 0 || isNonEmptyList(valueAt(spec, "chart", "spec", "valuesFiles"))
 	s.StorageNamespace = validNamespace(textAt(spec, "storageNamespace"))
+	s.addChartOfRelease(valueAt(spec, "chart", "spec"))
 	for _, ref := range references {
+		if textAt(ref, "targetPath") == "" {
+			s.Layers = append(s.Layers, s.valuesFromLayer(textAt(ref, "kind"), textAt(ref, "name"), cmp.Or(textAt(ref, "valuesKey"), "values.yaml"), nil))
+		}
 		o := Override{
 			Path: splitKey(textAt(ref, "targetPath")),
 			Kind: textAt(ref, "kind"),
@@ -44,11 +50,36 @@ func (s *Source) addHelmRelease(spec Tree) error {
 		s.Overrides = slices.DeleteFunc(s.Overrides, func(earlier Override) bool { return slices.Equal(earlier.Path, o.Path) })
 		s.Overrides = append(s.Overrides, o)
 	}
+	s.Layers = append(s.Layers, Layer{Kind: InlineValuesLayer, Object: s.Object, Field: Path{"spec", "values"}})
+	for _, o := range s.Overrides {
+		s.Layers = append(s.Layers, s.valuesFromLayer(o.Kind, o.Name, o.Key, o.Path))
+	}
 	renderers, _ := spec["postRenderers"].([]any)
 	for i, renderer := range renderers {
-		s.addPatches(Path{"spec", "postRenderers", listItemKey(i), "kustomize"}, valueAt(renderer, "kustomize"))
+		s.addPatches(0, Path{"spec", "postRenderers", listItemKey(i), "kustomize"}, valueAt(renderer, "kustomize"))
 	}
 	return s.add(Path{"spec", "values"}, inline, nil)
+}
+
+// addChartOfRelease adds the layers of a HelmRelease's chart and of its valuesFiles, which have a path only in a GitRepository.
+func (s *Source) addChartOfRelease(chart any) {
+	source := valueAt(chart, "sourceRef")
+	if textAt(source, "kind") != gitRepository {
+		s.Layers = append(s.Layers, Layer{Kind: ChartLayer})
+		return
+	}
+	repository := Layer{Repository: fluxSourceName(source, s.Object.Namespace)}
+	s.Layers = append(s.Layers, repository.with(ChartLayer, pathInRepository(textAt(chart, "chart"))))
+	for _, file := range textsAt(chart, "valuesFiles") {
+		layer := repository.with(ValuesFileLayer, pathInRepository(file))
+		layer.Optional = valueAt(chart, "ignoreMissingValuesFiles") == true
+		s.Layers = append(s.Layers, layer)
+	}
+}
+
+func (s *Source) valuesFromLayer(kind, name, dataKey string, targetPath Path) Layer {
+	object := objectref.Object{APIVersion: "v1", Kind: kind, Namespace: s.Object.Namespace, Name: name}
+	return Layer{Kind: ValuesFromLayer, Object: object, Field: Path{"data", dataKey}, Key: targetPath}
 }
 
 // validNamespace returns name if it is a valid namespace, and otherwise "". The check matters because the name becomes an argument of a

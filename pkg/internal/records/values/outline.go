@@ -118,6 +118,27 @@ func Reduce(tree Tree) (Outline, error) {
 	return r.entries, nil
 }
 
+// Overlaid returns the outline of the values that result if those of over are merged into those of o.
+func (o Outline) Overlaid(over Outline) Outline {
+	merged := slices.Clone(o)
+	for _, e := range over {
+		i := slices.IndexFunc(merged, func(base Entry) bool { return base.Kind == e.Kind && slices.Equal(base.Path, e.Path) })
+		if i < 0 {
+			merged = append(merged, e)
+			continue
+		}
+		base := merged[i]
+		e.Requests = Amounts(overlaid(corev1.ResourceList(base.Requests), corev1.ResourceList(e.Requests)))
+		e.Limits = Amounts(overlaid(corev1.ResourceList(base.Limits), corev1.ResourceList(e.Limits)))
+		e.Preset = e.Preset || base.Preset
+		e.Name = cmp.Or(e.Name, base.Name)
+		e.Image = cmp.Or(e.Image, base.Image)
+		e.Tag = cmp.Or(e.Tag, base.Tag)
+		merged[i] = e
+	}
+	return merged
+}
+
 const globalKey = "global"
 
 type reducer struct {

@@ -44,13 +44,13 @@ func (p Patch) Sizes(t Target) bool {
 		matched, _ := regexp.MatchString("^(?:"+cmp.Or(pattern, ".*")+")$", text)
 		return matched
 	}
-	named := slices.Contains(p.Containers, fingerprint(t.Container)) || slices.Contains(p.Positions, t.position())
+	named := slices.Contains(p.Containers, fingerprint(t.Container)) || slices.Contains(p.Positions, t.Position())
 	return named && matches(p.Kind, t.Kind) && matches(p.Name, t.Name)
 }
 
 // LimitsOf returns the limits that the patch gives the container of a target.
 func (p Patch) LimitsOf(t Target) corev1.ResourceList {
-	return overlaid(corev1.ResourceList(p.Limits[t.position()]), corev1.ResourceList(p.Limits[fingerprintKey(t.Container)]))
+	return overlaid(corev1.ResourceList(p.Limits[t.Position()]), corev1.ResourceList(p.Limits[fingerprintKey(t.Container)]))
 }
 
 func fingerprintKey(container string) string { return strconv.Itoa(int(fingerprint(container))) }
@@ -67,8 +67,8 @@ func (p *Patch) addLimits(container string, block any) {
 	p.Limits[container] = Amounts(overlaid(corev1.ResourceList(p.Limits[container]), limits))
 }
 
-// position returns the container's position in the pod spec as a JSON patch names it, such as "containers/0", or "" if it is not found.
-func (t Target) position() string {
+// Position returns the container's position in the pod spec as a JSON patch names it, such as "containers/0", or "" if it is not found.
+func (t Target) Position() string {
 	before := map[bool]int{} // how many containers precede it, by whether they are init containers
 	for _, container := range t.Containers {
 		if container.Name != t.Container {
@@ -83,7 +83,7 @@ func (t Target) position() string {
 }
 
 // addPatches reads the patches below a field. Flux's earlier API versions have two more lists of them.
-func (s *Source) addPatches(field Path, kustomize any) {
+func (s *Source) addPatches(source int, field Path, kustomize any) {
 	for _, list := range []string{"patches", "patchesStrategicMerge", "patchesJson6902"} {
 		entries, _ := valueAt(kustomize, list).([]any)
 		for i, entry := range entries {
@@ -91,6 +91,7 @@ func (s *Source) addPatches(field Path, kustomize any) {
 			p.Path = field.Child(list, listItemKey(i))
 			if len(p.Containers)+len(p.Positions) > 0 && !p.invalid() && len(s.Patches) < maxPatches {
 				s.Patches = append(s.Patches, p)
+				s.Layers = append(s.Layers, Layer{Kind: PatchLayer, Source: source, Object: s.Object, Field: p.Path})
 			}
 		}
 	}

@@ -19,6 +19,9 @@ func References(m *metav1.ObjectMeta) (refs []objectref.Object) {
 			refs = append(refs, objectref.Object{APIVersion: owner.APIVersion, Kind: owner.Kind, Namespace: m.Namespace, Name: owner.Name})
 		}
 	}
+	if name := RolloutOf(m); name != "" {
+		refs = append(refs, objectref.Object{APIVersion: applicationGroup + "/v1alpha1", Kind: Rollout, Namespace: m.Namespace, Name: name})
+	}
 	application := trackingApplicationName(m)
 	if application != "" {
 		ref := objectref.Object{APIVersion: applicationGroup + "/", Kind: Application, Name: application}
@@ -39,11 +42,45 @@ func References(m *metav1.ObjectMeta) (refs []objectref.Object) {
 	return refs
 }
 
+// Rollout is the kind of Argo Rollouts, which owns its pods through ReplicaSets.
+const Rollout = "Rollout"
+
+// RolloutOf returns the name of the Argo Rollout that a pod's ReplicaSet belongs to, or "".
+func RolloutOf(pod *metav1.ObjectMeta) string {
+	if o := metav1.GetControllerOfNoCopy(pod); o != nil && o.Kind == "ReplicaSet" {
+		if name, ok := strings.CutSuffix(o.Name, "-"+pod.Labels["rollouts-pod-template-hash"]); ok {
+			return name
+		}
+	}
+	return ""
+}
+
+// TrackingID is the annotation with which Argo CD marks an object as its own, as APPLICATION:GROUP/KIND:NAMESPACE/NAME.
+const TrackingID = "argocd.argoproj.io/tracking-id"
+
+// HasCopiedTrackingID reports whether an object's tracking ID names another object, from which a controller has copied it. Argo CD ignores
+// such an ID too.
+func HasCopiedTrackingID(m *metav1.ObjectMeta) bool {
+	parts := strings.SplitN(m.Annotations[TrackingID], ":", 3)
+	if len(parts) < 3 || m.Name == "" {
+		return false
+	}
+	_, kind, _ := strings.Cut(parts[1], "/")
+	namespace, name, _ := strings.Cut(parts[2], "/")
+	// The ID of a cluster-scoped object has the namespace of the Application's destination.
+	otherNamespace := namespace != "" && m.Namespace != "" && namespace != m.Namespace
+	namesOwner := slices.ContainsFunc(m.OwnerReferences, func(owner metav1.OwnerReference) bool { return owner.Kind == kind && owner.Name == name })
+	return name != m.Name || otherNamespace || namesOwner
+}
+
 // trackingApplicationName returns the name of the Argo CD Application that tracks an object, or "". The label app.kubernetes.io/instance
 // counts only if Argo CD has written the object.
 func trackingApplicationName(m *metav1.ObjectMeta) string {
 	marker := func(key string) string { return cmp.Or(m.Annotations[key], m.Labels[key]) }
-	application, _, _ := strings.Cut(cmp.Or(marker("argocd.argoproj.io/tracking-id"), marker("argocd.argoproj.io/instance")), ":")
+	if HasCopiedTrackingID(m) {
+		return ""
+	}
+	application, _, _ := strings.Cut(cmp.Or(marker(TrackingID), marker("argocd.argoproj.io/instance")), ":")
 	if slices.ContainsFunc(m.ManagedFields, func(e metav1.ManagedFieldsEntry) bool { return strings.HasPrefix(e.Manager, "argocd-") }) {
 		application = cmp.Or(application, m.Labels["app.kubernetes.io/instance"])
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/allowlist"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/intake"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/mask"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/safeyaml"
 	"github.com/noderes/kubectl-noderes/pkg/internal/objectref"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/writers"
 )
@@ -31,6 +32,8 @@ const (
 	Application   = "Application"
 	HelmRelease   = "HelmRelease"
 	Kustomization = "Kustomization"
+	// ApplicationSet generates Applications from a template.
+	ApplicationSet = "ApplicationSet"
 
 	applicationGroup   = "argoproj.io"
 	helmReleaseGroup   = "helm.toolkit.fluxcd.io"
@@ -60,6 +63,12 @@ type Source struct {
 	// Patches and Sync are those of a deployer. Older bundles lack Sync.
 	Patches []Patch `json:"patches,omitempty"`
 	Sync    Sync    `json:"sync,omitzero"`
+	// Layers are those of all sources of a deployer. Older bundles lack them.
+	Layers []Layer `json:"layers,omitempty"`
+	// Ignored are the fields in the ignoreDifferences of an Application.
+	Ignored []IgnoredField `json:"ignored,omitempty"`
+	// Template is that of an ApplicationSet. Older bundles lack it.
+	Template *Template `json:"template,omitempty"`
 }
 
 // Part is one tree of a source. An Application can have several charts.
@@ -80,6 +89,13 @@ func (s Source) IsDeployer() bool {
 	groups := map[string]string{Application: applicationGroup, HelmRelease: helmReleaseGroup, Kustomization: kustomizationGroup}
 	group, known := groups[s.Object.Kind]
 	return known && group == s.Object.GroupResource().Group
+}
+
+// HasResources reports whether the source has a block of requests and limits, which may be empty.
+func (s Source) HasResources() bool {
+	return slices.ContainsFunc(s.Parts, func(p Part) bool {
+		return slices.ContainsFunc(p.Outline, func(e Entry) bool { return e.Kind == Resources })
+	})
 }
 
 // MayTakeFix reports whether a fix can be an edit of the object itself, so that it matters what applies the object. Plain manifests are
@@ -103,6 +119,8 @@ func FromObject(data []byte) (Source, error) {
 	}
 	var err error
 	switch {
+	case object.Kind == ApplicationSet && s.Object.GroupResource().Group == applicationGroup:
+		s.Template = templateOf(object.Spec)
 	case !s.IsDeployer():
 		if _, set := object.Spec["resources"]; !set && s.Object.GroupResource().Group == "monitoring.coreos.com" && slices.Contains(prometheusKinds, object.Kind) {
 			object.Spec = Merge(object.Spec, Tree{"resources": nil})
@@ -112,14 +130,38 @@ func FromObject(data []byte) (Source, error) {
 		s.Sync = helmReleaseSync(object.Metadata.Generation, object.Spec, object.Status)
 		err = s.addHelmRelease(object.Spec)
 	case object.Kind == Kustomization:
-		s.Sync = kustomizationSync(s.Object.Namespace, object.Metadata.Generation, object.Spec, object.Status)
-		s.addPatches(Path{"spec"}, object.Spec)
+		s.Sync = kustomizationSync(object.Metadata.Generation, object.Spec, object.Status)
+		s.addKustomization(object.Spec, object.Status)
 	default:
 		s.Sync = applicationSync(annotations, object.Spec, object.Status)
+		s.Ignored = ignoredFields(object.Spec)
 		err = s.addApplication(object.Spec, object.Status)
 	}
-	s.Sync = s.Sync.validated()
+	s.validate()
 	return s, err
+}
+
+// ParseDeployer returns the Source for the manifest of an Application or HelmRelease, in YAML or JSON. It returns false for any other text.
+func ParseDeployer(text []byte) (Source, bool) {
+	if len(text) > MaxBytes {
+		return Source{}, false
+	}
+	data, err := safeyaml.ToJSON(text)
+	if err != nil {
+		return Source{}, false
+	}
+	s, err := FromObject(data)
+	return s, err == nil && s.IsDeployer() && s.Object.Kind != Kustomization && s.Object.Name != ""
+}
+
+// validate removes what the object cannot have had from the fields that name places.
+func (s *Source) validate() {
+	s.Sync = s.Sync.validated()
+	s.Layers = validLayers(s.Layers)
+	s.Ignored = slices.DeleteFunc(s.Ignored, IgnoredField.invalid)
+	if s.Template != nil {
+		s.Template.validate()
+	}
 }
 
 // prometheusKinds have spec.resources in their schema, which an object without resources does not show.
@@ -143,11 +185,11 @@ func managerMetadata(m metav1.ObjectMeta) metav1.ObjectMeta {
 
 // add reduces a tree to its outline, and appends that to the source as the part at field. It marks the entries that one of the parameters
 // overrides.
-func (s *Source) add(field Path, tree Tree, parameters []Path) error {
+func (s *Source) add(field Path, tree Tree, parameters []Layer) error {
 	outline, err := Reduce(tree)
 	outline = slices.DeleteFunc(outline, Entry.isLongNumber) // only a helm command needs them
 	for i, e := range outline {
-		outline[i].Parameter = slices.ContainsFunc(parameters, func(p Path) bool { return p.hasPrefix(e.Path) })
+		outline[i].Parameter = slices.ContainsFunc(parameters, func(l Layer) bool { return l.Key.hasPrefix(e.Path) })
 	}
 	s.Parts = append(s.Parts, Part{Field: field, Outline: outline})
 	return err
@@ -182,7 +224,7 @@ func Decode(data []byte) ([]Source, error) {
 		sources[i].Metadata = managerMetadata(s.Metadata)
 		sources[i].StorageNamespace = validNamespace(s.StorageNamespace)
 		sources[i].Overrides = slices.DeleteFunc(s.Overrides, Override.invalid)
-		sources[i].Sync = s.Sync.validated()
+		sources[i].validate()
 		sources[i].Patches = slices.DeleteFunc(s.Patches, Patch.invalid)
 		for _, part := range s.Parts {
 			if len(part.Outline) > maxEntries || !part.Field.valid() || slices.ContainsFunc(part.Outline, Entry.invalid) {

@@ -23,6 +23,8 @@ const (
 	Blocked SyncState = "blocked"
 	// Stuck: a sync does not end, and the tool starts no other until it does.
 	Stuck SyncState = "stuck"
+	// AwaitsWorkload: a sync waits for the very workload that is to be fixed, and no other starts until someone terminates it.
+	AwaitsWorkload SyncState = "awaitsWorkload"
 	// Unhealthy: the last attempt applied everything, and then failed a health check, a hook or a test.
 	Unhealthy SyncState = "unhealthy"
 	// Behind: there are changes that the tool has not applied yet.
@@ -51,6 +53,12 @@ type Sync struct {
 	// OutOfSync names the first objects that an Application would change, as "Deployment web". More counts the rest.
 	OutOfSync []string `json:"outOfSync,omitempty"`
 	More      int      `json:"more,omitempty"`
+	// Pending names the workloads of which Git may have a newer version, as "Deployment shop/web".
+	Pending []string `json:"pending,omitempty"`
+	// Awaited names the objects whose health the running sync waits for, as "StatefulSet db".
+	Awaited []string `json:"awaited,omitempty"`
+	// KeepsIgnored is set if a sync leaves the fields in ignoreDifferences as they are.
+	KeepsIgnored bool `json:"keepsIgnored,omitempty"`
 
 	// Manual is set if an Application syncs only when someone asks it to.
 	Manual   bool          `json:"manual,omitempty"`
@@ -59,10 +67,11 @@ type Sync struct {
 	AwaitsPods  bool        `json:"awaitsPods,omitempty"`
 	Remediation Remediation `json:"remediation,omitempty"`
 
-	// Repository and Directory are where it reads manifests or values files. Kustomize is set if it builds them with kustomize.
+	// Kustomize is set if it builds manifests with kustomize.
+	Kustomize bool `json:"kustomize,omitempty"`
+	// Repository and Directory are all that older bundles have of the layers.
 	Repository string `json:"repository,omitempty"`
 	Directory  string `json:"directory,omitempty"`
-	Kustomize  bool   `json:"kustomize,omitempty"`
 }
 
 // DependencyNotReady is Flux's reason while an object in dependsOn has not applied the latest revision.
@@ -77,6 +86,16 @@ func (s Sync) For(kind, namespace, name string) Sync {
 	return s
 }
 
+// Awaits reports whether the running sync waits for a workload to become healthy.
+func (s Sync) Awaits(kind, name string) bool {
+	return s.State != Suspended && slices.Contains(s.Awaited, kind+" "+name)
+}
+
+// IsPending reports whether a workload differs from Git, and no sync has shown that the difference has another cause.
+func (s Sync) IsPending(kind, namespace, name string) bool {
+	return slices.Contains(s.Pending, objectName(kind, namespace, name))
+}
+
 func objectName(kind, namespace, name string) string { return kind + " " + namespace + "/" + name }
 
 // Stops reports whether a new change does not arrive, or arrives together with one that has failed.
@@ -86,6 +105,7 @@ func (s SyncState) Stops() bool {
 
 const (
 	maxOutOfSync = 3
+	maxWorkloads = 500
 	maxInterval  = 24 * time.Hour
 )
 
@@ -114,12 +134,18 @@ func (s Sync) validated() Sync {
 			*text = ""
 		}
 	}
-	names := slices.DeleteFunc(slices.Clone(s.OutOfSync), func(name string) bool { return !isPlainName(name) })
+	s.Pending = plainNames(s.Pending)
+	s.Awaited = plainNames(s.Awaited)
+	names := plainNames(s.OutOfSync)
 	kept := min(len(names), maxOutOfSync)
 	s.More = max(s.More, 0) + len(s.OutOfSync) - kept
 	s.OutOfSync = names[:kept]
 	s.Interval = min(max(s.Interval, 0), maxInterval)
 	return s
+}
+
+func plainNames(names []string) []string {
+	return slices.DeleteFunc(slices.Clone(names[:min(len(names), maxWorkloads)]), func(name string) bool { return !isPlainName(name) })
 }
 
 func isPlainName(text string) bool { return plainName().MatchString(text) && mask.Text(text) == text }
@@ -154,8 +180,8 @@ func shortRevision(revision string) string {
 
 var longHash = lazyregexp.New(`^[0-9a-f]{40,128}$`)
 
-// repositoryName returns the host and path of a repository's address, which can also hold credentials.
-func repositoryName(address string) string {
+// RepositoryName returns the host and path of a repository's address, which can also hold credentials.
+func RepositoryName(address string) string {
 	if !strings.Contains(address, "://") { // git@host:org/repo
 		address = "ssh://" + strings.Replace(address[strings.LastIndexByte(address, '@')+1:], ":", "/", 1)
 	}
@@ -164,14 +190,6 @@ func repositoryName(address string) string {
 		return ""
 	}
 	return u.Hostname() + strings.TrimSuffix(u.Path, ".git")
-}
-
-// directoryName returns the path without a leading "./" and surrounding slashes. It returns "" for the root of a repository.
-func directoryName(path string) string {
-	if name := strings.Trim(strings.TrimPrefix(path, "./"), "/"); name != "." {
-		return name
-	}
-	return ""
 }
 
 func numberAt(value any, path ...string) float64 {

@@ -1,9 +1,12 @@
 package values
 
 import (
+	"reflect"
 	"slices"
 	"strconv"
 	"time"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
 // The rules in this file are those of Argo CD 3.6: autoSync, processRequestedAppOperation and canProcessApp in
@@ -20,7 +23,7 @@ const longestSync = 10 * time.Minute
 func applicationSync(annotations map[string]string, spec, status Tree) Sync {
 	automated := valueAt(spec, "syncPolicy", "automated")
 	sync := Sync{Interval: argoInterval, Manual: automated == nil || valueAt(automated, "enabled") == false}
-	sync.Repository, sync.Directory = applicationRepository(spec)
+	sync.KeepsIgnored = slices.Contains(textsAt(spec, "syncPolicy", "syncOptions"), "RespectIgnoreDifferences=true")
 	types, _ := status["sourceTypes"].([]any)
 	sync.Kustomize = slices.Contains(append(types, status["sourceType"]), any("Kustomize"))
 
@@ -28,6 +31,10 @@ func applicationSync(annotations map[string]string, spec, status Tree) Sync {
 	sync.OutOfSync = changed
 	skipped, _ := strconv.ParseBool(annotations["argocd.argoproj.io/skip-reconcile"])
 	operation := status["operationState"]
+	sync.Awaited = awaitedObjects(operation)
+	if sync.Manual || !hasAppliedLatest(spec, status) {
+		sync.Pending = outOfSyncWorkloads(status)
+	}
 	phase := textAt(operation, "phase")
 	syncFailed := phase == "Failed" || phase == "Error" || isRetrying(operation)
 	switch renderError := renderErrorOf(status); {
@@ -125,15 +132,51 @@ func objectsToSync(status Tree) (changed, obsolete []string) {
 	return changed, obsolete
 }
 
-// applicationRepository returns the Git source of an Application, if it has exactly one.
-func applicationRepository(spec Tree) (repository, directory string) {
-	sources, _ := spec["sources"].([]any)
-	if len(sources) == 0 {
-		sources = []any{spec["source"]}
+// outOfSyncWorkloads names the workloads that differ from Git, and that Git still has.
+func outOfSyncWorkloads(status Tree) (names []string) {
+	resources, _ := status["resources"].([]any)
+	for _, resource := range resources {
+		differs := textAt(resource, "status") == "OutOfSync" && valueAt(resource, "requiresPruning") != true
+		if differs && slices.Contains([]string{"apps", "batch", applicationGroup}, textAt(resource, "group")) {
+			names = append(names, objectName(textAt(resource, "kind"), textAt(resource, "namespace"), textAt(resource, "name")))
+		}
 	}
-	inGit := slices.DeleteFunc(slices.Clone(sources), func(source any) bool { return textAt(source, "chart") != "" })
-	if len(inGit) != 1 {
-		return "", ""
+	return names
+}
+
+// hasAppliedLatest reports whether the last sync applied all of the present sources at their latest revisions. An object that is OutOfSync
+// nevertheless was changed in the cluster, for example by an autoscaler or a webhook.
+func hasAppliedLatest(spec, status Tree) bool {
+	result := valueAt(status, "operationState", "syncResult")
+	if textAt(status, "operationState", "phase") != "Succeeded" || result == nil {
+		return false
 	}
-	return repositoryName(textAt(inGit[0], "repoURL")), directoryName(textAt(inGit[0], "path"))
+	source := "source"
+	revision := "revision"
+	if isNonEmptyList(spec["sources"]) {
+		source = "sources"
+		revision = "revisions"
+	}
+	return reflect.DeepEqual(spec[source], valueAt(result, source)) && reflect.DeepEqual(valueAt(status, "sync", revision), valueAt(result, revision))
+}
+
+var waitMessage = lazyregexp.New(`^waiting for healthy state of [^/ ]*/([^/ ]+)/([^/ ]+)( and [0-9]+ more)?`)
+
+// awaitedObjects names the objects whose health a running sync waits for. Its message has only the first of them.
+func awaitedObjects(operation any) []string {
+	match := waitMessage().FindStringSubmatch(textAt(operation, "message"))
+	if match == nil || textAt(operation, "phase") != "Running" {
+		return nil
+	}
+	names := []string{match[1] + " " + match[2]}
+	if match[3] == "" {
+		return names
+	}
+	results, _ := valueAt(operation, "syncResult", "resources").([]any)
+	for _, result := range results {
+		if textAt(result, "hookPhase") == "Running" && textAt(result, "hookType") == "" {
+			names = append(names, textAt(result, "kind")+" "+textAt(result, "name"))
+		}
+	}
+	return names
 }

@@ -1,7 +1,6 @@
 package values
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -37,13 +36,9 @@ func fluxSync(generation int64, spec, status Tree) Sync {
 }
 
 // kustomizationSync derives the sync state of a Flux Kustomization from its spec and status.
-func kustomizationSync(namespace string, generation int64, spec, status Tree) Sync {
+func kustomizationSync(generation int64, spec, status Tree) Sync {
 	sync := fluxSync(generation, spec, status)
 	sync.Kustomize = true
-	sync.Directory = directoryName(textAt(spec, "path"))
-	if source := valueAt(spec, "sourceRef"); source != nil {
-		sync.Repository = textAt(source, "kind") + " " + cmp.Or(textAt(source, "namespace"), namespace) + "/" + textAt(source, "name")
-	}
 	// Record the revision that Flux has fetched but not applied. A differing lastAppliedRevision alone does not prove that, because it also
 	// stays behind if only a health check fails. So the state must be one in which changes do not arrive.
 	attempted := textAt(status, "lastAttemptedRevision")

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -232,6 +233,17 @@ func textAt(value any, path ...string) string {
 	return text
 }
 
+// textsAt returns the strings of the list below the given keys.
+func textsAt(value any, path ...string) (texts []string) {
+	items, _ := valueAt(value, path...).([]any)
+	for _, item := range items {
+		if text, isText := item.(string); isText {
+			texts = append(texts, text)
+		}
+	}
+	return texts
+}
+
 // scalarText formats a string or number as text. It returns false for any other value.
 func scalarText(value any) (string, bool) {
 	switch v := value.(type) {
@@ -276,4 +288,57 @@ func WithoutNulls(tree Tree) (rest Tree, removed []string) {
 		}
 	}
 	return rest, removed
+}
+
+// In returns the value at the path, or nil.
+func (p Path) In(tree Tree) any { return valueAt(tree, p...) }
+
+// Split returns a tree with only the value at the path, and one with the rest. An empty path takes all.
+func (p Path) Split(tree Tree) (taken, rest Tree) {
+	if len(p) == 0 {
+		return tree, nil
+	}
+	value, rest, found := p.Take(tree)
+	if !found {
+		return nil, rest
+	}
+	return p.Nest(value), rest
+}
+
+// Differences returns both trees with only those keys of updated whose values differ in old.
+func Differences(updated, old Tree) (changed, before Tree) {
+	changed = Tree{}
+	before = Tree{}
+	for key, value := range updated {
+		below, isMapping := value.(Tree)
+		oldBelow, _ := old[key].(Tree)
+		changedBelow, beforeBelow := Differences(below, oldBelow)
+		switch {
+		case len(changedBelow) > 0:
+			changed[key] = changedBelow
+			before[key] = beforeBelow
+		case !isMapping && !reflect.DeepEqual(value, old[key]):
+			changed[key] = value
+			before[key] = old[key]
+		}
+	}
+	return changed, before
+}
+
+// Assignments lists the values of a tree as helm --set takes them.
+func Assignments(tree Tree) (all []string) {
+	for _, key := range slices.Sorted(maps.Keys(tree)) {
+		name := Path{key}.String()
+		switch value := tree[key].(type) {
+		case Tree:
+			for _, assignment := range Assignments(value) {
+				all = append(all, name+"."+assignment)
+			}
+		case nil:
+			all = append(all, name+"=null")
+		default:
+			all = append(all, fmt.Sprintf("%s=%v", name, value))
+		}
+	}
+	return all
 }

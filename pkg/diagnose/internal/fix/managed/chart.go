@@ -24,6 +24,9 @@ type releaseChange struct {
 	// field is the place of the keys in the Application or HelmRelease, if they were found there.
 	field values.Path
 
+	// override is the last layer above the values that takes a part of the change, if any.
+	override values.Layer
+
 	keys                         []values.Path
 	uncertain                    bool
 	newValues, oldValues         values.Tree
@@ -85,6 +88,7 @@ func (r *routing) routeToValues(step change.Step, o *managedObject, parts editPa
 		locator.addManualStep("Make the change to %s in %s. The key depends on the chart.", o.Kind+" "+o.Name, release.valuesLocation())
 	}
 	locator.extractTargetPathKeys()
+	locator.extractParameters()
 	locator.reportKubectlEdits()
 	release.newValues = values.Merge(release.newValues, locator.newValues)
 	release.oldValues = values.Merge(locator.oldValues, release.oldValues)
@@ -112,8 +116,15 @@ func (l *keyLocator) instructionSteps(step change.Step, first bool) change.Steps
 	step.Instruction = sentences[0]
 	steps := change.Steps{step}
 	for _, sentence := range sentences[1:] {
-		steps = steps.Then(change.ByHand(sentence))
+		steps = steps.Then(byHandInSource(sentence))
 	}
+	return steps
+}
+
+// byHandInSource returns a manual step that describes a further part of an edit in its source.
+func byHandInSource(instruction string) change.Steps {
+	steps := change.ByHand(instruction)
+	steps[0].InSource = true
 	return steps
 }
 

@@ -43,17 +43,30 @@ func (l *keyLocator) setValue(key values.Path, value, old any) {
 	l.oldValues = values.Merge(key.Nest(old), l.oldValues)
 }
 
-// findKey searches the inline Helm values, which take precedence, and then those from --values. Inline values lack the chart's defaults,
-// so only a key with the current value matches there. searched is false if --values is needed but was not given.
+// findKey searches the inline Helm values, which take precedence, and then those from --values with the inline ones on top. Inline values
+// lack the chart's defaults, so only a key with the current value matches there. searched is false if --values is needed but was not given.
 func (l *keyLocator) findKey(find func(values.Outline) values.Match) (_ values.Match, searched bool) {
+	var inline values.Part
 	if charts := l.object.Charts; len(charts) == 1 { // With several charts, a matching value does not prove which one renders the object.
-		if m := find(charts[0].Outline); m.Sure && m.Entries[0].HasValue() {
-			l.release.field = charts[0].Field
-			return m, true
-		}
+		inline = charts[0]
 	}
-	l.needsValues = l.needsValues || !l.release.hasUserValues
-	return find(l.release.userValues), l.release.hasUserValues
+	if m := find(inline.Outline); m.Sure && m.Entries[0].HasValue() {
+		l.release.field = inline.Field
+		return m, true
+	}
+	if !l.release.hasUserValues {
+		l.needsValues = true
+		return values.Match{}, false
+	}
+	all := l.release.userValues
+	if isApplied := l.object.Sync().State == ""; isApplied || !l.object.hasRelease() { // a release has the values that were applied
+		all = all.Overlaid(inline.Outline)
+	}
+	m := find(all)
+	if m.Sure && inline.Outline.Has(m.Entries[0].Path) {
+		l.release.field = inline.Field
+	}
+	return m, true
 }
 
 // recordMatch records the Helm values keys that may set the named field, and reports whether the match is certain. If it is not,
@@ -96,7 +109,7 @@ func (l *keyLocator) setResources(r containerResize) {
 	sharedWith := check.Noun(len(m.Shared), "container") + " " + check.Join(m.Shared)
 	workloads := l.sharingWorkloads(r.container)
 	switch {
-	case m.Entries[0].Parameter:
+	case m.Entries[0].Parameter && len(l.object.layers) == 0: // an older bundle does not say which parameters
 		l.addManualStep("Change the parameters below %s in %s, which override its values.", key, l.object.Manager.Release())
 	case key.InList():
 		l.addManualStep("%s", l.wholeValueInstruction(key, "change "+key.String()))
@@ -174,7 +187,8 @@ func (l *keyLocator) routeToPostRenderer(target values.Target, r containerResize
 		l.warnAboutPatchSelector(l.object, patch.Path.String())
 		return false
 	}
-	l.addManualStep("Change the resources of container %s in %s, which overrides the values.", r.container, l.object.PatchLocation(patch))
+	l.addManualStep("Change the resources of container %s in %s, which overrides the values.", r.container, l.patchLocation(l.object, patch))
+	l.release.override = l.object.layerAt(patch.Path)
 	return true
 }
 
@@ -239,7 +253,7 @@ func (l *keyLocator) setCounts(changes []countChange) {
 		return found[:len(found)-1].Child(string(c.kind))
 	}
 	lacksKey := func(c countChange) bool { return c != changes[i] && !l.release.userValues.Has(keyOf(c)) }
-	if found.InList() || m.Entries[0].Parameter || slices.ContainsFunc(changes, lacksKey) {
+	if found.InList() || (m.Entries[0].Parameter && len(l.object.layers) == 0) || slices.ContainsFunc(changes, lacksKey) {
 		l.release.uncertain = true
 		l.addManualStep("Change %s in %s. The values do not show that the chart accepts the new form.", found, l.release.valuesLocation())
 		return
@@ -253,12 +267,15 @@ func (l *keyLocator) setCounts(changes []countChange) {
 	}
 }
 
-// valueOrNil returns *v, or an untyped nil, which becomes a null in Helm values.
+// valueOrNil returns the number or percentage, or an untyped nil, which becomes a null in Helm values.
 func valueOrNil(value *intstr.IntOrString) any {
 	if value == nil {
 		return nil
 	}
-	return *value
+	if value.Type == intstr.String {
+		return value.StrVal
+	}
+	return value.IntVal
 }
 
 // setPodAnnotations writes changed pod annotations to their key in the Helm values, or adds a manual step if the key is uncertain or in a

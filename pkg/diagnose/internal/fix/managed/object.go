@@ -28,6 +28,10 @@ type managedObject struct {
 	facts.Origin
 	// kubectlEdits are the fields that kubectl has set in what the tool applies.
 	kubectlEdits []writers.Edit
+	// layers are the places that can set the object's fields.
+	layers []values.Layer
+	// startsNoSync is set if the deployer ignores every field that the fix changes.
+	startsNoSync bool
 }
 
 // objectFields are the fields that a fix may change, decoded from an object of any kind.
@@ -110,8 +114,17 @@ func (r *Router) loadObject(target change.Object, pod *facts.Pod) *managedObject
 		podObject = &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Labels: o.template.Labels}}
 	}
 	o.Origin = r.sources().OriginOf(meta, podObject)
+	o.layers = o.Layers()
 	o.kubectlEdits = writers.KubectlEdits(o.Applied.ManagedFields)
 	return o
+}
+
+// sourceObjectOf returns the pod's workload, or the pod itself if it has no built-in one.
+func sourceObjectOf(pod *facts.Pod) change.Object {
+	if w := pod.Workload(); w != nil {
+		return w.Object
+	}
+	return change.Pod(pod.Object.Namespace, pod.Object.Name)
 }
 
 // templateFromPod converts a pod to a template, without the defaults of a LimitRange, which no chart has set.

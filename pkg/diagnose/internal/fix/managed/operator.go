@@ -37,6 +37,9 @@ func (r *routing) routeToOperator(step change.Step, o *managedObject, edit editP
 		return manual("Make the change in %s.", o.Manager.Source(title))
 	}
 	if len(edit.resizes) != 1 || len(owner.Parts) != 1 {
+		if o.Manager.SyncsManifests() {
+			return manual("Make the change in %s.", o.manifestLocation(owner.Object))
+		}
 		return manual("Make the change in the spec of %s.", title)
 	}
 	resize := edit.resizes[0]
@@ -67,25 +70,32 @@ func (r *routing) routeToOperator(step change.Step, o *managedObject, edit editP
 	steps := patchResourcesAt(owner.Object, field, resize.old, resize.new)
 	undo := patchResourcesAt(owner.Object, field, resize.new, match.Entries[0].Block())
 	if o.Manager.Known() {
-		steps = r.routeToOperatorSource(o, steps.InSource().UndoneBy(undo.Manual()), field, title)
+		steps = r.routeToOperatorSource(o, steps.InSource().UndoneBy(undo.Manual()), field, values.Replacing(resize.old, resize.new))
 	} else {
 		steps = steps.UndoneBy(undo)
 		r.remedy.Summary = check.Sentences(r.remedy.Summary, title+" sets it in "+field.String()+".")
 	}
 	if len(edit.settings)+len(edit.annotations) > 0 || edit.hasOtherChanges {
-		steps = change.ByHand("Make the other changes in the spec of " + title + ".").Then(steps)
+		steps = byHandInSource("Make the other changes in the spec of " + title + ".").Then(steps)
 	}
 	return steps
 }
 
 // routeToOperatorSource makes the steps tell the user to change an operator's custom resource in its source, because the tool that manages
 // it would revert a patch.
-func (r *routing) routeToOperatorSource(o *managedObject, steps change.Steps, field values.Path, title string) change.Steps {
-	if o.Manager.SyncsManifests() && !field.InList() {
-		return steps.In(manifestLocation(o.Manager, o.Generator.Object))
+func (r *routing) routeToOperatorSource(o *managedObject, steps change.Steps, field values.Path, block values.Tree) change.Steps {
+	title := o.title()
+	if !o.Manager.SyncsManifests() {
+		steps[0].Instruction = fmt.Sprintf("Change %s in %s.", field, o.Manager.Source(title))
+		return steps
 	}
-	steps[0].Instruction = fmt.Sprintf("Change %s in %s.", field, o.Manager.Source(title))
-	return steps
+	place := o.manifestLocation(o.Generator.Object)
+	if field.InList() { // its JSON patch has no form that can be merged into the whole manifest
+		steps[0].Instruction = fmt.Sprintf("Merge this into %s in %s:", field, place)
+		steps[0].YAML = change.ValuesYAML(block)
+	}
+	edited, _ := facts.FileLayer(o.layers)
+	return steps.In(place).Then(r.stepsAfterCommit(o, edited))
 }
 
 // patchResourcesAt returns the patch that changes the requests and limits at a field of o. A merge patch would replace a list, so a field

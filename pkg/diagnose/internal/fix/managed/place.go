@@ -2,6 +2,8 @@ package managed
 
 import (
 	"fmt"
+	"path"
+	"slices"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
@@ -46,11 +48,11 @@ func (c *releaseChange) findInlineValues() inlineValues {
 		return inline
 	}
 	inline.appliedFrom = o.Parent.EditLocation()
-	if owner := facts.CustomResourceOwner(&o.Deployer.Metadata); owner != nil && owner.Kind == "ApplicationSet" {
+	if owner := facts.CustomResourceOwner(&o.Deployer.Metadata); owner != nil && owner.Kind == values.ApplicationSet {
 		inline.object = &change.Object{APIVersion: owner.APIVersion, Kind: owner.Kind, Namespace: o.Deployer.Object.Namespace, Name: owner.Name}
 		inline.title = facts.KindAndName(owner.Kind, owner.Name)
 		inline.field = values.Path{"spec", "template"}.Child(inline.field...)
-		inline.cautions = report.Warn(report.CautionSideEffect, fmt.Sprintf("%s reverts an edit of the Application. Its template also serves its other Applications.", inline.title))
+		inline.cautions = c.templateCautions(inline.title)
 		if inline.appliedFrom == inline.title { // Nothing else applies the ApplicationSet, so an edit of it persists.
 			inline.appliedFrom = ""
 			return inline
@@ -64,10 +66,99 @@ func (c *releaseChange) findInlineValues() inlineValues {
 	return inline
 }
 
+// templateCautions returns the warning for a change in the template of an ApplicationSet, which has that title.
+func (c *releaseChange) templateCautions(title string) report.Cautions {
+	if c.override.Kind == values.ElementLayer { // the template stays as it is
+		return nil
+	}
+	text := title + " reverts an edit of the Application. Its template also serves its other Applications."
+	if mayHaveParameter := c.object.Parent.Generator == nil || c.object.Parent.Generator.Template == nil || len(c.keys) == 0; mayHaveParameter {
+		text += " If it has a parameter there, change the generator's element instead."
+	}
+	return report.Warn(report.CautionSideEffect, text)
+}
+
+// editedLayer returns the layer that takes the change. It is the zero value if that is not known.
+func (c *releaseChange) editedLayer() values.Layer {
+	if c.override.Kind != "" {
+		return c.override
+	}
+	if field := c.inlineField(); field != nil {
+		return c.object.layerAt(field)
+	}
+	file, _ := facts.FileLayer(c.object.layers)
+	return file
+}
+
+// layerAt returns the layer for a field of the deployer, or the zero value.
+func (o *managedObject) layerAt(field values.Path) values.Layer {
+	inTemplate := values.Path{"spec", "template"}.Child(field...)
+	for _, layer := range o.layers {
+		if slices.Equal(layer.Field, field) || slices.Equal(layer.Field, inTemplate) {
+			return layer
+		}
+	}
+	return values.Layer{}
+}
+
+// fieldLocation describes a place in the object of a layer, and where that object is applied from.
+func (o *managedObject) fieldLocation(place string, layer values.Layer) string {
+	title := o.Manager.Release()
+	if layer.Object.Kind == values.ApplicationSet {
+		title = facts.KindAndName(layer.Object.Kind, layer.Object.Name)
+	}
+	place += " of " + title
+	if o.PatchParent != nil && o.PatchParent.EditLocation() != title {
+		place += ", in " + o.PatchParent.EditLocation()
+	}
+	return place
+}
+
+// manifestLocation describes the manifest of the object, or of its generator, as the place to edit.
+func (o *managedObject) manifestLocation(edited change.Object) string {
+	title := edited.Kind + " " + edited.Name
+	place := "the manifest of " + title + " in " + o.Manager.EditedIn(title)
+	if layer, _ := facts.FileLayer(o.layers); layer.Kind == values.KustomizeLayer {
+		place += ", or a patch there if that is an overlay"
+	}
+	return place
+}
+
+// valuesFileLocation describes the file in Git that overrides all others of an Application's chart.
+func (o *managedObject) valuesFileLocation() string {
+	switch layer, _ := facts.FileLayer(o.layers); {
+	case layer.Path == "":
+		return o.Manager.InRepository("the values file in Git of " + o.Manager.Release())
+	case layer.Kind == values.ChartLayer:
+		layer.Path = path.Join(layer.Path, "values.yaml")
+		return "the chart's defaults (" + layer.Location() + "), if only " + o.Manager.Release() + " uses that chart"
+	default:
+		return "the last values file of " + o.Manager.Release() + " (" + layer.Location() + ")"
+	}
+}
+
+// patchLocation describes where to edit one of the deployer's patches. It warns if that is in the template of an ApplicationSet.
+func (r *routing) patchLocation(o *managedObject, patch *values.Patch) string {
+	layer := o.layerAt(patch.Path)
+	if layer.Kind == "" { // an older bundle
+		layer.Field = patch.Path
+	}
+	if element, generated := o.elementAfter(layer); generated {
+		return o.elementLocation(element) + ", so that it reaches " + layer.Field.String()
+	}
+	if layer.Shared {
+		r.remedy.Warn(report.CautionSideEffect, "The template of "+facts.KindAndName(layer.Object.Kind, layer.Object.Name)+" also serves its other Applications.")
+	}
+	return o.fieldLocation(layer.Field.String(), layer)
+}
+
 // valuesLocation describes where the user changes the release's values, such as a field of a HelmRelease or a file in Git.
 func (c *releaseChange) valuesLocation() string {
 	o := c.object
 	in := c.findInlineValues()
+	if len(c.keys) == 0 && in.field != nil && slices.ContainsFunc(o.layers, func(l values.Layer) bool { return l.Kind == values.ParameterLayer }) {
+		in.field = in.field[:len(in.field)-1] // either the values or a parameter can have the key
+	}
 	switch {
 	case in.appliedFrom != "":
 		return in.field.String() + " of " + in.title + ", in " + in.appliedFrom
@@ -76,7 +167,7 @@ func (c *releaseChange) valuesLocation() string {
 	case len(o.Charts) > 1:
 		return "the values of the source of " + in.title + " that renders " + o.title()
 	case o.ValuesInGit():
-		return o.Manager.InRepository("the values file in Git of " + in.title)
+		return o.valuesFileLocation()
 	}
 	return "the values of " + c.object.Manager.Release()
 }

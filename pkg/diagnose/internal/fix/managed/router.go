@@ -11,7 +11,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -165,8 +164,17 @@ func (r *routing) routeStep(step change.Step, o *managedObject) change.Steps {
 	if o == nil {
 		return change.Steps{step}
 	}
-	r.addSyncState(o)
 	parts := o.splitEdit(step.Edits[0])
+	direct, done := r.routeIgnoredFields(step, o, parts)
+	if done {
+		return direct
+	}
+	r.addSyncState(o)
+	return direct.Then(r.routeToSource(step, o, parts))
+}
+
+// routeToSource returns the steps that make an edit in the source of its object.
+func (r *routing) routeToSource(step change.Step, o *managedObject, parts editParts) change.Steps {
 	if o.FromChart() {
 		r.editsPods = r.editsPods || len(o.template.Spec.Containers) > 0
 		return r.routeToValues(step, o, parts)
@@ -182,23 +190,15 @@ func (r *routing) routeStep(step change.Step, o *managedObject) change.Steps {
 		// YAML for the workload's container would not fit the operator's resource.
 		step.Instruction = fmt.Sprintf(unknownFieldMessage, facts.KindAndName(o.Manager.Owner.Kind, o.Manager.Owner.Name), "it was not read")
 	case o.Manager.SyncsManifests():
-		return r.routeToManifest(step, o, parts).Then(fix.ManualSyncSteps(o.Origin))
+		return r.routeToManifest(step, o, parts)
 	}
 	return change.Steps{step}
-}
-
-// manifestLocation describes the object's manifest as the place to edit.
-func manifestLocation(m facts.Manager, o change.Object) string {
-	return "the manifest of " + o.Kind + " " + o.Name + " in " + m.EditedIn(o.Kind+" "+o.Name)
 }
 
 // routeSettings redirects the remedy's program settings, such as a heap size, to the source of the pod's workload. It returns steps only
 // if that source is a Helm chart.
 func (r *routing) routeSettings(pod *facts.Pod) change.Steps {
-	target := change.Pod(pod.Object.Namespace, pod.Object.Name)
-	if w := pod.Workload(); w != nil {
-		target = w.Object
-	}
+	target := sourceObjectOf(pod)
 	o := r.loadObject(target, pod)
 	r.addSyncState(o)
 	switch {

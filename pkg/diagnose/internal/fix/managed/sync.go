@@ -7,6 +7,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
+	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -21,11 +22,11 @@ func (r *routing) addSyncState(o *managedObject) {
 	if !found || slices.Contains(r.notedSyncStates, trouble.State) {
 		return
 	}
-	r.notedSyncStates = append(r.notedSyncStates, trouble.State)
-	if trouble.Blocks || r.subject.Kind == "" { // A blocking state is shown as a separate fix, and a plan step has no summary.
+	if trouble.Blocks { // It is also shown as a separate fix.
+		r.notedSyncStates = append(r.notedSyncStates, trouble.State)
 		r.remedy.Warn(report.CautionPrecondition, check.Sentences(trouble.State, trouble.Advice))
 	} else {
-		r.remedy.Summary = check.Sentences(trouble.State, r.remedy.Summary)
+		r.sayFirst(trouble.State)
 	}
 	r.remedy.Warn(report.CautionSideEffect, trouble.RollsOut)
 }
@@ -34,10 +35,11 @@ func (r *routing) addSyncState(o *managedObject) {
 // or failing. It returns false if there is no such deployer.
 func (r *Router) SyncPrerequisite(subject report.Subject, delivered check.Remedy) (check.Remedy, bool) {
 	pod := r.subjectPod(subject)
-	if pod == nil || pod.Workload() == nil || !delivered.Routed || delivered.Alternative {
+	needsNoSync := delivered.Steps.Runnable() && !delivered.Steps.HasManual() && len(delivered.Settings) == 0
+	if pod == nil || !delivered.Routed || delivered.Alternative || needsNoSync {
 		return check.Remedy{}, false
 	}
-	o := r.loadObject(pod.Workload().Object, pod)
+	o := r.loadObject(sourceObjectOf(pod), pod)
 	for _, step := range delivered.Steps {
 		if edited := r.objectToRoute(step, pod); edited != nil && edited.Object == o.Object {
 			o = edited
@@ -63,7 +65,8 @@ func deferredFixText(changes []change.FieldChange) string {
 
 // routeToManifest returns the steps for an object whose manifest a GitOps tool applies. A patch in the deployer overrides that manifest.
 func (r *routing) routeToManifest(step change.Step, o *managedObject, parts editParts) change.Steps {
-	place := manifestLocation(o.Manager, step.Edits[0].Object)
+	place := o.manifestLocation(step.Edits[0].Object)
+	edited, _ := facts.FileLayer(o.layers)
 	step.Kustomize = o.Sync().Kustomize || o.Manager.Tool == facts.Flux
 	for _, resize := range parts.resizes {
 		switch patch := o.SizingPatch(o.searchTarget(resize.container)); {
@@ -72,11 +75,15 @@ func (r *routing) routeToManifest(step change.Step, o *managedObject, parts edit
 		case patch.BySelector:
 			r.warnAboutPatchSelector(o, patch.Path.String())
 		default:
-			place = o.PatchLocation(patch) + ", which overrides the manifest"
+			edited = o.layerAt(patch.Path)
+			place = r.patchLocation(o, patch) + ", which overrides the manifest"
 			r.remedy.Warn(report.CautionNote, "An item from -o kustomize takes effect only as the last item of that list.")
 		}
 	}
-	return change.Steps{step}.In(place)
+	if edited.Kind == values.KustomizeLayer {
+		r.remedy.Warn(report.CautionNote, "A patch names the object without the namePrefix and nameSuffix of its own kustomization.")
+	}
+	return change.Steps{step}.In(place).Then(r.stepsAfterCommit(o, edited))
 }
 
 func (r *routing) warnAboutPatchSelector(o *managedObject, patch string) {

@@ -11,7 +11,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -59,15 +58,17 @@ func (o *managedObject) helmApplyMethods() (applied, patched bool) {
 }
 
 // upgradeSteps returns the steps that apply a release's new values, usually a preview and helm upgrade, and adds their warnings to the
-// remedy. There are none if a key is uncertain, or a tool applies the values automatically.
+// remedy. Unless a GitOps tool needs some, there are none if a key is uncertain or Helm does not apply the values.
 func (r *routing) upgradeSteps(c *releaseChange) change.Steps {
 	switch {
+	case c.object.Manager.SyncsManifests():
+		return r.stepsAfterCommit(c.object, c.editedLayer())
 	case c.uncertain || len(c.keys) == 0:
 		return nil
 	case c.object.Manager.Tool == facts.Rendered:
 		return change.ByHand("Render and apply the chart as you did before. No Helm release owns " + c.object.title() + ".")
 	case !c.isManagedByHelm():
-		return fix.ManualSyncSteps(c.object.Origin)
+		return nil
 	case c.upgradeMayRevertEdits():
 		if len(c.driftedImages) > 0 {
 			r.remedy.Warn(report.CautionOverwrite, "The values may lack "+check.Join(c.driftedImages)+". An upgrade without it replaces the image or fails with a conflict.")

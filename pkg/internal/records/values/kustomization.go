@@ -1,0 +1,38 @@
+package values
+
+import (
+	"cmp"
+	"strings"
+)
+
+const gitRepository = "GitRepository"
+
+// addKustomization adds the layers and patches of a Flux Kustomization.
+func (s *Source) addKustomization(spec, status Tree) {
+	source := spec["sourceRef"]
+	repository := Layer{Repository: fluxSourceName(source, s.Object.Namespace)}
+	if textAt(source, "kind") == gitRepository {
+		repository = repository.at(followedRevision(cmp.Or(textAt(status, "lastAttemptedRevision"), textAt(status, "lastAppliedRevision"))))
+	}
+	directory := repository.with(KustomizeLayer, pathInRepository(textAt(spec, "path")))
+	directory.Build = Build{Recursive: true, NamePrefix: textAt(spec, "namePrefix"), NameSuffix: textAt(spec, "nameSuffix"), Namespace: textAt(spec, "targetNamespace")}
+	s.addWithComponents(directory, spec)
+	s.addPatches(0, Path{"spec"}, spec)
+}
+
+// fluxSourceName names the source in a sourceRef, such as "GitRepository flux-system/fleet". namespace is that of the referring object.
+func fluxSourceName(ref any, namespace string) string {
+	if ref == nil {
+		return ""
+	}
+	return textAt(ref, "kind") + " " + cmp.Or(textAt(ref, "namespace"), namespace) + "/" + textAt(ref, "name")
+}
+
+// followedRevision returns the branch or tag in a revision such as main@sha1:HASH. A revision without one is that of a pinned commit.
+func followedRevision(revision string) string {
+	if i := strings.LastIndexByte(revision, '@'); i >= 0 {
+		return strings.TrimPrefix(revision[:i], "refs/heads/")
+	}
+	_, commit, _ := strings.Cut(revision, ":")
+	return commit
+}
