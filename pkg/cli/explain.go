@@ -35,7 +35,10 @@ func (o *explainOptions) validate() error {
 		return err
 	}
 	o.cluster.output = o.outputOptions
-	return errors.Join(o.sourceOptions.validate(), o.rejectHTMLOnTerminal(o.Out))
+	if err := errors.Join(o.sourceOptions.validate(), o.rejectHTMLOnTerminal(o.Out)); err != nil {
+		return err
+	}
+	return o.repo.open(o.output)
 }
 
 // explain reports each of the subjects named. Those that cannot be explained do
@@ -94,6 +97,7 @@ func (o *explainOptions) explainIn(ctx context.Context, s *snapshot.Snapshot, ki
 		return err
 	}
 	if len(reports) > 0 {
+		o.addDiffs(s, reports, nil)
 		o.addressCommandsOfAll(reports, o.output)
 		if err := o.write(o.Out, kind, reports, len(names) > 1); err != nil {
 			return err
@@ -191,6 +195,7 @@ func NewCmdExplain(streams genericiooptions.IOStreams) *cobra.Command {
 	shared.sourceOptions.addFlags(cmd)
 	shared.addFilenameFlag(cmd)
 	shared.values.addFlag(cmd)
+	shared.repo.addFlag(cmd)
 	shared.cluster.addFlags(cmd)
 	shared.cluster.check.addFlag(cmd)
 	shared.outputOptions.addFlags(cmd)

@@ -32,6 +32,7 @@ const (
 	formatPatch     = "patch"
 	formatKustomize = "kustomize"
 	formatValues    = "values"
+	formatDiff      = "diff"
 	formatPrices    = "prices"
 	formatJUnit     = "junit"
 	formatCSV       = "csv"
@@ -82,6 +83,9 @@ func (o *outputOptions) addReportFlags(cmd *cobra.Command) {
 	fixes := []string{formatPatch, formatKustomize}
 	if cmd.PersistentFlags().Lookup("values") != nil {
 		fixes = append(fixes, formatValues)
+	}
+	if cmd.PersistentFlags().Lookup("repo") != nil {
+		fixes = append(fixes, formatDiff)
 	}
 	o.addFormatFlags(cmd, "text, wide (all evidence), markdown, html, name, "+strings.Join(fixes, ", ")+", junit, json, yaml",
 		slices.Concat([]string{formatText, formatWide, formatMarkdown, formatHTML, formatName}, fixes, []string{formatJUnit, formatJSON, formatYAML, formatJSONPath})...)
@@ -178,7 +182,7 @@ func validateFormat(output string, allowed ...string) error {
 
 // forPrograms says whether the output is read by a program.
 func (o *outputOptions) forPrograms() bool {
-	return isTemplateFormat(o.output) || slices.Contains([]string{formatJSON, formatYAML, formatName, formatPatch, formatKustomize, formatValues, formatPrices, formatJUnit, formatCSV, formatJSONL, formatMetrics}, o.output)
+	return isTemplateFormat(o.output) || slices.Contains([]string{formatJSON, formatYAML, formatName, formatPatch, formatKustomize, formatValues, formatDiff, formatPrices, formatJUnit, formatCSV, formatJSONL, formatMetrics}, o.output)
 }
 
 // write shows reports of one kind as one document: the bare report if one
@@ -206,6 +210,8 @@ func (o *outputOptions) reports(w io.Writer, reports []report.Report) error {
 		return o.writePatches(w, reports)
 	case formatValues:
 		return render.Values(w, reports)
+	case formatDiff:
+		return o.writeDiff(w, reports)
 	case formatJUnit:
 		return render.JUnit(w, o.withIgnoredReads(reports))
 	}

@@ -169,6 +169,7 @@ func (o *ExplainPodOptions) runSelection(ctx context.Context) (err error) {
 	if err := o.values.checkOneRelease(reports); err != nil {
 		return err
 	}
+	o.addDiffs(s, reports, sel.Workloads)
 	o.addressCommandsOfAll(reports, o.output)
 	list := report.NewList(report.PodReport, reports)
 	list.Selection = &report.Selection{

@@ -33,6 +33,7 @@ type sourceOptions struct {
 	toSave  *snapshot.Snapshot
 	cluster *clusterOptions
 	values  valuesOptions
+	repo    repoOptions
 	// readCluster replaces the single reading of a cluster, if it is set.
 	readCluster func(context.Context, collect.Request) (*snapshot.Snapshot, map[string]error, *collect.Client, error)
 	// input is the command's; sound says that the command line is, for who completes a word reads nothing that is typed.
@@ -114,7 +115,7 @@ func (o *sourceOptions) read(ctx context.Context, want collect.Request) (*snapsh
 	}
 	if o.from == "" {
 		want.Bundle = o.saved != "" || o.cluster.output.embedsBundle()
-		want.Releases = len(o.values.args) > 0
+		want.Releases = len(o.values.args) > 0 || o.repo.dir != ""
 		onlyPlans := want.Plan && !o.cluster.answerFirst // a plan from a part of the cluster is of no use
 		want.KeepInterrupted = !onlyPlans && o.saved == ""
 		s, failed, client, err := o.readLive(ctx, want)

@@ -12,10 +12,20 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
+// releaseOf identifies an object's Helm release, or the Application that renders its chart without one. It is "" for any other object.
+func releaseOf(object *metav1.ObjectMeta) string {
+	for _, ref := range values.References(object) {
+		if ref.Kind == values.Application && values.HasChartLabels(object.Labels) {
+			return ref.String()
+		}
+	}
+	return values.ReleaseOf(object)
+}
+
 // readReleaseWorkloads reads, in the background, the other workloads of an object's Helm release in its namespace.
 // Errors are ignored: a fix does not claim to know all that the chart renders, and its preview command shows these workloads too.
 func (c *collector) readReleaseWorkloads(ctx context.Context, object *metav1.ObjectMeta) {
-	release := values.ReleaseOf(object)
+	release := releaseOf(object)
 	if !c.readsReleases || release == "" || apiclient.ValidatePathSegments(object.Namespace) != nil || !c.firstTime("release "+release+" in "+object.Namespace) {
 		return
 	}
@@ -24,7 +34,7 @@ func (c *collector) readReleaseWorkloads(ctx context.Context, object *metav1.Obj
 		c.work.Go(func() {
 			_ = c.client.api.Each(ctx, resourcePath(kind, object.Namespace), query, apiclient.WholeObjects, func(l apiclient.ListItem) error {
 				var other metav1.PartialObjectMetadata
-				if json.Unmarshal(l.Data, &other) != nil || values.ReleaseOf(&other.ObjectMeta) != release || other.UID == object.UID {
+				if json.Unmarshal(l.Data, &other) != nil || releaseOf(&other.ObjectMeta) != release || other.UID == object.UID {
 					return nil
 				}
 				return c.store.redactAndPut(kind.Resource, l.Data)

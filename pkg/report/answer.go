@@ -92,7 +92,9 @@ type Fix struct {
 	Values *Values `json:"values,omitempty"`
 	// YAML has the changed fields of a managed object. In a chart they go below a key that only Values names.
 	YAML string `json:"yaml,omitempty"`
-	Undo *Undo  `json:"undo,omitempty"`
+	// Diff is set with --repo, if the fix edits an object.
+	Diff *Diff `json:"diff,omitempty"`
+	Undo *Undo `json:"undo,omitempty"`
 	// Verify is the command that checks whether the applied fix worked.
 	Verify string `json:"verify,omitempty"`
 	// VerifyWhen says when to run it, if not at once.

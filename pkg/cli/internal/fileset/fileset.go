@@ -90,6 +90,8 @@ type session struct {
 	configurations int
 	// confined is set for a [Folder].
 	confined bool
+	// edited has the texts that a [Checkout] builds in place of those on disk, by real path.
+	edited map[string][]byte
 }
 
 // reader reads one argument.

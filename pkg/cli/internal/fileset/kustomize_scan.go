@@ -249,7 +249,7 @@ func (s *scan) load(what, name string) (data []byte, loaded bool) {
 	}
 	s.reader.used[realPath(path)] = true
 	s.reader.covered[realPath(path)] = true
-	data, err := readFile(path)
+	data, err := s.reader.readEdited(path)
 	if err != nil {
 		s.definition[name] = fileDigest(path)
 		s.fail(fmt.Errorf("%s: %s: %w", s.shown, what, err))

@@ -33,7 +33,7 @@ func Answer(answer report.Answer, severity report.Severity) screen.Screen {
 		Title: answer.Heading(), Subject: answer.Subject, Headline: brief.Headline, Tone: toneOf(answer, severity),
 		Facts: brief.Facts, Table: brief.Table,
 		Action: []screen.Row{brief.Advice},
-		Notes:  withoutEmpty(append([]screen.Row{brief.Note}, brief.Also...)),
+		Notes:  withoutEmpty(append([]screen.Row{declinedRow(answer.Fix), brief.Note}, brief.Also...)),
 		Code:   Code(answer),
 	}
 	var form fixLayout

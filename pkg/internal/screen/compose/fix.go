@@ -68,7 +68,7 @@ func layOutFixWithSteps(fix report.Fix, label screen.Label, form fixForm) fixLay
 	if fix.Verify != "" {
 		rows = append(rows, screen.Row{Label: screen.Verify, Text: fix.VerifyWhen, Command: fix.Verify})
 	}
-	return fixLayout{rows: rows, checked: checkedText(fix.Check), omitted: steps.omitted}
+	return fixLayout{rows: rows, checked: joinParts("; ", checkedText(fix.Check), diffCheckedText(fix)), omitted: steps.omitted}
 }
 
 // withLeadIn adds the words that introduce a command. It appends them to the action's text if that is the only row, and otherwise adds a

@@ -40,6 +40,9 @@ func IsLong(fix report.Fix) bool {
 
 // stepsOf returns the step rows that the default screen shows of a fix. Commands that are too many or too hard to read are left to -o wide.
 func stepsOf(fix report.Fix) shownSteps {
+	if hasDiff(fix) && len(fix.Steps) == 0 {
+		return allStepsOf(fix)
+	}
 	if isShorterAsDiff(fix) {
 		return shownSteps{omitted: "the whole list"}
 	}

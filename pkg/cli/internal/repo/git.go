@@ -1,0 +1,105 @@
+package repo
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
+	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
+)
+
+// gitState is what the files of .git say about a checkout. It is empty for a folder that is not the root of one.
+type gitState struct {
+	// dir has the configuration and the branches.
+	dir string
+	// remotes are hosts and paths, without credentials.
+	remotes []string
+	// branch is "" for a detached HEAD, which is then in commit.
+	branch, commit string
+}
+
+var remoteAddress = lazyregexp.New(`(?m)^\s*\[remote "[^\[]*?^\s*url\s*=\s*(\S+)`)
+
+func readGit(root string) gitState {
+	dir := filepath.Join(root, ".git")
+	if linked, isWorktree := strings.CutPrefix(readText(dir), "gitdir: "); isWorktree {
+		dir = fromDir(root, linked)
+	}
+	git := gitState{dir: fromDir(dir, readText(filepath.Join(dir, "commondir")))}
+	for _, match := range remoteAddress().FindAllStringSubmatch(readText(filepath.Join(git.dir, "config")), -1) {
+		isLocal := filepath.IsAbs(match[1]) || strings.HasPrefix(match[1], ".") // a clone of a clone says nothing of its origin
+		if !isLocal {
+			git.remotes = append(git.remotes, values.RepositoryName(match[1]))
+		}
+	}
+	git.commit = readText(filepath.Join(dir, "HEAD"))
+	if branch, isBranch := strings.CutPrefix(git.commit, "ref: refs/heads/"); isBranch {
+		git.branch = branch
+		git.commit = git.ref("heads/" + branch)
+	}
+	return git
+}
+
+func fromDir(dir, name string) string {
+	if filepath.IsAbs(name) {
+		return name
+	}
+	return filepath.Join(dir, name)
+}
+
+// readText returns "" unless the file is regular and of a sane size.
+func readText(name string) string {
+	const maxBytes = 16 << 20
+	if info, err := os.Stat(name); err != nil || !info.Mode().IsRegular() || info.Size() > maxBytes {
+		return ""
+	}
+	text, _ := os.ReadFile(name) // a file that cannot be read says nothing
+	return strings.TrimSpace(string(text))
+}
+
+// ref returns the content of a reference below refs, or "".
+func (g gitState) ref(name string) string {
+	if !filepath.IsLocal(name) {
+		return ""
+	}
+	if loose := readText(filepath.Join(g.dir, "refs", name)); loose != "" {
+		return loose
+	}
+	for line := range strings.Lines(readText(filepath.Join(g.dir, "packed-refs"))) {
+		if commit, found := strings.CutSuffix(strings.TrimSpace(line), " refs/"+name); found {
+			return commit
+		}
+	}
+	return ""
+}
+
+// isCloneOf reports whether the checkout may be one of a repository. Hosts have aliases, so only the owner and the name count.
+func (g gitState) isCloneOf(repository string) bool {
+	ownerAndName := func(address string) string {
+		parts := strings.Split(strings.ToLower(strings.TrimSuffix(strings.TrimSuffix(address, "/"), ".git")), "/")[1:]
+		parts = slices.DeleteFunc(parts, func(part string) bool { return part == "_git" }) // only the HTTPS address of Azure Repos has it
+		return strings.Join(parts[max(len(parts)-2, 0):], "/")
+	}
+	isSame := func(remote string) bool { return ownerAndName(remote) == ownerAndName(repository) }
+	return len(g.remotes) == 0 || strings.Contains(repository, wildcard) || slices.ContainsFunc(g.remotes, isSame)
+}
+
+// checkBranch returns an error if the checkout is on another shared branch than the one that a layer follows. That branch may be another
+// environment's. A branch that was never pushed is taken for the start of a pull request.
+func (g gitState) checkBranch(layer values.Layer) error {
+	const remoteBranches = "remotes/origin/"
+	followed := cmp.Or(strings.TrimPrefix(layer.Revision, "refs/heads/"), strings.TrimPrefix(g.ref(remoteBranches+"HEAD"), "ref: refs/"+remoteBranches))
+	if layer.Pinned || followed == "" || g.branch == "" || g.branch == followed {
+		return nil
+	}
+	tips := []string{g.ref(remoteBranches + followed), g.ref("heads/" + followed)}
+	isTopic := g.ref(remoteBranches+g.branch) == "" && cmp.Or(tips...) != ""
+	if isTopic {
+		return nil
+	}
+	return fmt.Errorf("the checkout is on branch %s, but the cluster follows %s", g.branch, followed)
+}

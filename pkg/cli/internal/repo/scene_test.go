@@ -1,0 +1,86 @@
+package repo
+
+import (
+	"bytes"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"sigs.k8s.io/yaml"
+
+	"github.com/noderes/kubectl-noderes/pkg/cli/internal/dump"
+	"github.com/noderes/kubectl-noderes/pkg/internal/revision"
+)
+
+// files are the texts of a checkout, by path.
+type files map[string]string
+
+func (f files) save(t *testing.T) (dir string) {
+	t.Helper()
+	dir = t.TempDir()
+	for name, text := range f {
+		file := filepath.Join(dir, name)
+		noError(t, os.MkdirAll(filepath.Dir(file), 0o700))
+		noError(t, os.WriteFile(file, []byte(text), 0o600))
+	}
+	return dir
+}
+
+func noError(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func decode(t *testing.T, text string) (object document) {
+	t.Helper()
+	noError(t, yaml.Unmarshal([]byte(text), &object))
+	return object
+}
+
+// diffOf asks for the diff of a fix in a checkout. stored are the objects of the cluster.
+func diffOf(t *testing.T, dir string, fix Fix, stored ...document) (Diff, error) {
+	t.Helper()
+	var items []any
+	for _, object := range stored {
+		uid := revision.TextAt(object, "kind") + revision.TextAt(object, "metadata", "name")
+		items = append(items, withValue(withValue(object, []string{"metadata", "uid"}, uid), []string{"status", "observedGeneration"}, 1))
+	}
+	list := revision.Encode(document{"apiVersion": "v1", "kind": "List", "items": items})
+	snap, _, err := dump.Read(bytes.NewReader(list), "cluster.json", time.Time{})
+	noError(t, err)
+	checkout, err := Open(dir)
+	noError(t, err)
+	return checkout.In(snap).Diff(fix)
+}
+
+// gitApply lets the real git apply a diff.
+func gitApply(t *testing.T, dir string, diff Diff) {
+	t.Helper()
+	cmd := exec.Command("git", "-C", dir, "apply", "--whitespace=nowarn")
+	cmd.Env = append(os.Environ(), "GIT_CONFIG_GLOBAL="+os.DevNull, "GIT_CEILING_DIRECTORIES="+filepath.Dir(dir))
+	cmd.Stdin = strings.NewReader(diff.Patch())
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("git apply: %v: %s\n%s", err, out, diff.Patch())
+	}
+}
+
+const repositoryURL = "https://git.example.com/acme/gitops.git"
+
+// application is one of Argo CD, which deploys to the namespace of its own name.
+func application(name, source string) string {
+	return "apiVersion: argoproj.io/v1alpha1\nkind: Application\nmetadata: {name: " + name + ", namespace: argocd}\nspec:\n  destination: {namespace: " + name +
+		"}\n  source: {repoURL: '" + repositoryURL + "', " + source + "}\n"
+}
+
+// trackedBy returns an object as an Application has applied it.
+func trackedBy(name string, object document) document {
+	group, _, _ := strings.Cut(revision.TextAt(object, "apiVersion"), "/")
+	id := name + ":" + group + "/" + revision.TextAt(object, "kind") + ":" + name + "/" + revision.TextAt(object, "metadata", "name")
+	annotated := withValue(object, []string{"metadata", "annotations", "argocd.argoproj.io/tracking-id"}, id)
+	return revision.MapAt(withValue(annotated, []string{"metadata", "namespace"}, name))
+}

@@ -1,0 +1,269 @@
+package repo
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
+	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
+	"github.com/noderes/kubectl-noderes/pkg/internal/revision"
+)
+
+// unit is one deployment of files: a source of an Application, an ApplicationSet, a Kustomization, a HelmRelease, or else an overlay or
+// file that none of these reads. Units form trees, because a unit can deploy the deployers of others.
+type unit struct {
+	// parent deploys deployer. A root has no deployer, or has one that only the cluster shows, which is live.
+	parent   *unit
+	deployer change.Object
+	live     *values.Source
+	// source is the index of the Application's source. layers are those of this source, and allLayers those of the deployer.
+	source            int
+	layers, allLayers []values.Layer
+
+	isChart bool
+	// dir has the unit's kustomization. Without one, the unit has files and kustomizations.
+	dir                               string
+	files, kustomizations, components []string
+	build                             values.Build
+
+	// inputs are the files that it reads.
+	inputs []string
+	// isVague is set if the unit stands for any number of deployments, and cannot be rendered. Each has its own files among ownInputs.
+	isVague   bool
+	ownInputs []string
+}
+
+const (
+	maxUnits = 50_000
+	maxDepth = 10
+)
+
+func (u *unit) isPlainRoot() bool { return u.deployer.Kind == "" }
+
+// name is the deployer, overlay or file.
+func (u *unit) name() string {
+	if u.isPlainRoot() {
+		return cmp.Or(u.dir, strings.Join(u.files, ""))
+	}
+	return strings.ReplaceAll(title(u.deployer), wildcard, "*")
+}
+
+// entry is the file that a plain root starts from.
+func (c *Cluster) entry(root *unit) string {
+	return cmp.Or(c.checkout.Kustomization(root.dir), root.name())
+}
+
+// chain returns the unit and those above it.
+func (u *unit) chain() (units []*unit) {
+	for ; u != nil; u = u.parent {
+		units = append(units, u)
+	}
+	return units
+}
+
+func (u *unit) root() *unit {
+	for u.parent != nil {
+		u = u.parent
+	}
+	return u
+}
+
+// findUnits takes every overlay and loose file for a root, adds the deployers that only the cluster has, and then drops the roots that a
+// deployer reads.
+func (c *Cluster) findUnits() {
+	var roots []*unit
+	for _, dir := range c.checkout.Overlays {
+		inputs, _ := c.checkout.Inputs(dir)
+		roots = append(roots, &unit{dir: dir, inputs: inputs})
+	}
+	for _, name := range c.checkout.Files {
+		if c.manifests[name] && !c.checkout.IsKustomized(name) {
+			roots = append(roots, &unit{files: []string{name}, inputs: []string{name}})
+		}
+	}
+	for _, root := range roots {
+		c.noteGitRepositories(root)
+	}
+	for _, root := range roots {
+		c.addTree(root)
+	}
+	visited := map[*values.Source]bool{}
+	for i := range c.sources {
+		c.addLiveRoot(&c.sources[i], visited)
+	}
+	dropped := map[*unit]bool{}
+	for _, root := range roots {
+		dropped[root] = slices.ContainsFunc(c.readers[c.entry(root)], func(reader *unit) bool {
+			return !reader.isVague && reader.root() != root && !dropped[reader.root()]
+		})
+	}
+	isDropped := func(u *unit) bool { return dropped[u.root()] }
+	c.units = slices.DeleteFunc(c.units, isDropped)
+	for name, readers := range c.readers {
+		c.readers[name] = slices.DeleteFunc(readers, isDropped)
+	}
+}
+
+func (c *Cluster) noteGitRepositories(root *unit) {
+	for _, o := range c.mentionedObjects(root) {
+		if o.Kind == "GitRepository" {
+			address := revision.TextAt(revision.Decode(o.json), "spec", "url")
+			c.gitRepositories[o.Name] = append(c.gitRepositories[o.Name], values.RepositoryName(variable().ReplaceAllString(address, wildcard)))
+		}
+	}
+}
+
+// mentionedObjects returns the unbuilt objects in those of a unit's files that may hold a deployer.
+func (c *Cluster) mentionedObjects(u *unit) (objects []object) {
+	for _, name := range u.inputs {
+		if c.mayHoldDeployer(name) {
+			objects = append(objects, c.unedited.parse(name).objects...)
+		}
+	}
+	return objects
+}
+
+var deployerKind = lazyregexp.New(`kind"?:\s*["']?(?:Application|HelmRelease|Kustomization|GitRepository)`)
+
+func (r *Repo) mayHoldDeployer(name string) bool {
+	mentions, known := r.mentionsDeployer[name]
+	if !known {
+		text, _ := r.checkout.Read(name) // a build that needs the file reports the error
+		hasGroup := bytes.Contains(text, []byte("argoproj.io/v")) || bytes.Contains(text, []byte("toolkit.fluxcd.io/v"))
+		mentions = hasGroup && deployerKind().Match(text)
+		r.mentionsDeployer[name] = mentions
+	}
+	return mentions
+}
+
+// addTree adds a unit, and those of the deployers that it deploys.
+func (c *Cluster) addTree(u *unit) {
+	if len(c.units) == maxUnits+len(c.manifests) {
+		c.err = fmt.Errorf("the checkout has more than %d deployments", maxUnits)
+		return
+	}
+	c.units = append(c.units, u)
+	for _, name := range u.inputs {
+		if readers := c.readers[name]; len(readers) == 0 || readers[len(readers)-1] != u {
+			c.readers[name] = append(readers, u)
+		}
+	}
+	mayDeploy := u.deployer.Kind == values.ApplicationSet || (!u.isChart && slices.ContainsFunc(u.inputs, c.mayHoldDeployer))
+	if u.isVague || !mayDeploy || len(u.chain()) > maxDepth {
+		return
+	}
+	rendered := c.unedited.render(u)
+	objects := rendered.objects
+	if rendered.err != nil { // its deployers still read files
+		objects = c.mentionedObjects(u)
+	}
+	for _, o := range objects {
+		appliesItself := slices.ContainsFunc(u.chain(), func(above *unit) bool { return isSameObject(above.deployer, o.Object) })
+		if appliesItself {
+			continue
+		}
+		for _, child := range c.unitsOfManifest(o) {
+			child.parent = u
+			c.addTree(child)
+		}
+	}
+}
+
+// unitsOfManifest returns nil for an object that is no deployer.
+func (c *Cluster) unitsOfManifest(o object) []*unit {
+	if o.Kind == values.ApplicationSet {
+		return []*unit{{deployer: o.Object, inputs: c.unedited.generatorFiles(revision.Decode(o.json)["spec"])}}
+	}
+	if !(values.Source{Object: o.Object}).IsDeployer() {
+		return nil
+	}
+	deployer := revision.Decode(variable().ReplaceAll(o.json, []byte(wildcard)))
+	deployer = revision.MapAt(withValue(deployer, []string{"metadata", "namespace"}, o.Namespace))
+	source, _ := values.FromObject(revision.Encode(deployer)) // it has the layers up to any invalid one
+	units := c.unitsOf(o.Object, source.Layers, deployer)
+	for _, u := range units {
+		u.isVague = u.isVague || strings.Contains(source.Object.Name, wildcard)
+	}
+	return units
+}
+
+// unitsOf returns a unit for each source of a deployer.
+func (c *Cluster) unitsOf(id change.Object, layers []values.Layer, deployer document) (units []*unit) {
+	for _, layer := range layers {
+		if len(units) == 0 || units[len(units)-1].source != layer.Source {
+			units = append(units, &unit{deployer: id, source: layer.Source, allLayers: layers})
+		}
+		u := units[len(units)-1]
+		u.layers = append(u.layers, layer)
+		u.isChart = u.isChart || layer.Kind == values.ChartLayer
+		u.build = cmp.Or(u.build, layer.Build)
+		switch {
+		case !c.isLocal(layer):
+			continue
+		case strings.Contains(layer.Path, wildcard):
+			c.addVagueLayer(u, layer)
+		default:
+			c.addLayer(u, layer, optionsOf(u, deployer))
+		}
+	}
+	return units
+}
+
+// isLocal reports whether a layer is a file or directory of this checkout.
+func (c *Cluster) isLocal(layer values.Layer) bool {
+	if !layer.InRepository() || layer.Path == "" {
+		return false
+	}
+	if _, source, isOfFlux := strings.Cut(layer.Repository, " "); isOfFlux {
+		addresses := c.gitRepositories[path.Base(source)]
+		return len(addresses) == 0 || slices.ContainsFunc(addresses, c.git.isCloneOf)
+	}
+	return c.git.isCloneOf(layer.Repository)
+}
+
+// addLayer adds the files of a layer to a unit.
+func (c *Cluster) addLayer(u *unit, layer values.Layer, options document) {
+	inputs, _ := c.checkout.Inputs(layer.Path)
+	isFlux := u.deployer.Kind == values.Kustomization
+	switch {
+	case layer.Kind == values.ValuesFileLayer:
+		inputs = []string{layer.Path}
+	case layer.Kind == values.ComponentLayer:
+		u.components = append(u.components, layer.Path)
+	case layer.Kind == values.ChartLayer:
+		inputs = []string{path.Join(layer.Path, chartDefaults)}
+	case !isFlux && c.checkout.IsChart(layer.Path): // an Application need not say that it is one
+		u.isChart = true
+		u.layers[len(u.layers)-1].Kind = values.ChartLayer
+		inputs = []string{path.Join(layer.Path, chartDefaults)}
+	case c.checkout.Kustomization(layer.Path) != "":
+		u.dir = layer.Path
+	default:
+		u.files, u.kustomizations = c.checkout.Entries(layer.Path, layer.Build.Recursive, isFlux)
+		u.files = slices.DeleteFunc(u.files, func(name string) bool { return !c.manifests[name] || !isIncluded(name, options) })
+		inputs = slices.Clone(u.files)
+		for _, dir := range u.kustomizations {
+			ofDir, _ := c.checkout.Inputs(dir)
+			inputs = append(inputs, ofDir...)
+		}
+	}
+	u.inputs = append(u.inputs, inputs...)
+}
+
+// addVagueLayer adds the files of every path that a layer may have. Only the last such layer is taken to differ for each deployment.
+func (c *Cluster) addVagueLayer(u *unit, layer values.Layer) {
+	u.isVague = true
+	u.ownInputs = nil
+	for _, match := range c.checkout.Glob(strings.ReplaceAll(layer.Path, wildcard, "*")) {
+		layer.Path = match
+		one := &unit{deployer: u.deployer, layers: []values.Layer{layer}}
+		c.addLayer(one, layer, nil)
+		u.ownInputs = append(u.ownInputs, one.inputs...)
+	}
+	u.inputs = append(u.inputs, u.ownInputs...)
+}

@@ -1,0 +1,43 @@
+package compose
+
+import (
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// hasDiff reports whether the form of a fix is a diff of the user's checkout.
+func hasDiff(fix report.Fix) bool { return fix.Diff != nil && fix.Diff.Patch != "" }
+
+// diffRows returns the changed lines of the checkout. If these are too many, it only names their places, above the changed fields.
+func diffRows(fix report.Fix, form fixForm) []screen.Row {
+	lines := 0
+	places := ""
+	for _, row := range fix.Diff.Rows {
+		lines += len(row.Diff)
+		places = joinParts(", ", places, row.Text)
+	}
+	if isWhole := form.maxFields == 0; isWhole || lines <= maxYAMLLines {
+		return fix.Diff.Rows
+	}
+	fields := truncateFields(fieldsRow(withoutDuplicatePodChanges(fix.Changes), false).Fields, form.maxFields)
+	return []screen.Row{{Label: screen.Changes, Text: places + " (-o wide has the lines)", Fields: fields}}
+}
+
+// declinedRow says why a fix has no diff, if one was asked for.
+func declinedRow(fix *report.Fix) screen.Row {
+	if fix == nil || fix.Diff == nil || fix.Diff.Declined == "" {
+		return screen.Row{}
+	}
+	return screen.Note.Row("No diff: " + fix.Diff.Declined + ".")
+}
+
+// diffCheckedText says how far a diff was checked, or "" without one.
+func diffCheckedText(fix report.Fix) string {
+	switch {
+	case !hasDiff(fix):
+		return ""
+	case fix.Diff.InChart:
+		return "chart not rendered"
+	}
+	return "files rebuilt"
+}

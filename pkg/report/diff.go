@@ -1,0 +1,16 @@
+package report
+
+import "github.com/noderes/kubectl-noderes/pkg/internal/screen"
+
+// Diff is a fix as a change of the checkout that --repo names. It has either Patch or Declined.
+type Diff struct {
+	// Patch is a unified diff, and Files are the paths that it changes, from the root of the checkout.
+	Patch string   `json:"patch,omitempty"`
+	Files []string `json:"files,omitempty"`
+	// InChart is set if it changes the values of a chart, which was not rendered.
+	InChart bool `json:"inChart,omitempty"`
+	// Declined says why there is no diff.
+	Declined string `json:"declined,omitempty"`
+	// Rows have each changed place with its lines, for a screen.
+	Rows []screen.Row `json:"-"`
+}
