@@ -243,7 +243,7 @@ conformance-plan: build conformance-karpenter-build
 
 ## integration: run the plugin and its fixes on a real control plane
 integration: integration-scheduler
-	cd test/integration && $(GO) test -count=1 -timeout 65m -skip '^TestFlux$$'
+	cd test/integration && $(GO) test -count=1 -timeout 65m -skip '^Test(Flux|ArgoCD)$$'
 
 integration-build:
 	cd test/integration && $(GO) run .
@@ -270,6 +270,12 @@ integration-terminals: integration-build
 ## integration-flux: follow the fixes under Flux's real controllers
 integration-flux:
 	cd test/integration && $(GO) run . -timeout 60m flux && $(GO) test -count=1 -timeout 20m -parallel 6 -run '^TestFlux$$'
+
+## integration-argocd: follow the fixes of 23 set-ups under a real Argo CD, and verify them
+.PHONY: integration-argocd
+integration-argocd: integration-build build
+	cd / && $(GO) mod download github.com/argoproj/argo-cd/v3@v3.4.3
+	cd test/integration && NODERES_PLUGIN='$(abspath $(BIN))' $(GO) test -count=1 -timeout 45m -parallel 23 -v -exec '$(abspath hack/without-network)' -run '^TestArgoCD$$'
 
 ## integration-karpenter: compare verdicts with what a running Karpenter does
 integration-karpenter: integration-karpenter-build

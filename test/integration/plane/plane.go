@@ -276,7 +276,7 @@ func (p *Plane) startAPI(ctx context.Context) error {
 	p.apiArgs = []string{
 		"--etcd-servers=https://127.0.0.1:" + p.ports["etcd"], "--etcd-cafile=" + p.path("ca.crt"),
 		"--etcd-certfile=" + p.path("api.crt"), "--etcd-keyfile=" + p.path("api.key"),
-		"--bind-address=127.0.0.1", "--secure-port=" + p.ports["api"], "--endpoint-reconciler-type=none",
+		"--bind-address=127.0.0.1", "--advertise-address=127.0.0.1", "--secure-port=" + p.ports["api"], "--endpoint-reconciler-type=none",
 		"--tls-cert-file=" + p.path("api.crt"), "--tls-private-key-file=" + p.path("api.key"), "--client-ca-file=" + p.path("ca.crt"),
 		p.authorization, "--anonymous-auth=false", "--allow-privileged", "--service-cluster-ip-range=10.96.0.0/16",
 		"--service-account-issuer=https://kubernetes.default.svc", "--service-account-key-file=" + p.path("sa.pub"),

@@ -1,0 +1,230 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"sigs.k8s.io/yaml"
+
+	"github.com/noderes/kubectl-noderes/test/integration/plane"
+	"github.com/noderes/kubectl-noderes/test/integration/prerequisite"
+)
+
+// argoCRDs are those of the version that .ci/weekly installs. The Makefile downloads the module, because the test has no network.
+var argoCRDs = upstreamCRD{"github.com/argoproj/argo-cd/v3@v3.4.3", "h1:JiVWV6WfA0SlLhN+9ppMMutKDBEnf283YLmZEQq1ivc=", "manifests/crds"}
+
+const argoSettings = `
+{apiVersion: v1, kind: ConfigMap, metadata: {name: argocd-cm, labels: {app.kubernetes.io/part-of: argocd}}}
+---
+{apiVersion: v1, kind: Secret, metadata: {name: argocd-secret, labels: {app.kubernetes.io/part-of: argocd}}, stringData: {server.secretkey: test}}
+---
+{apiVersion: argoproj.io/v1alpha1, kind: AppProject, metadata: {name: default}, spec: {sourceRepos: ['*'], destinations: [{server: '*', namespace: '*'}]}}
+`
+
+// argoPatience allows for a slow machine on which all set-ups sync at once.
+const argoPatience = 8 * time.Minute
+
+// withArgoCD is a hungry control plane with a real Argo CD, and a Helm repository that has the chart web.
+type withArgoCD struct {
+	*hungry
+	charts string
+}
+
+func startArgoCD(t *testing.T) *withArgoCD {
+	t.Helper()
+	if err := plane.CheckIsolated(); err != nil {
+		prerequisite.Missing(t, "%v: run make integration-argocd", err)
+	}
+	a := &withArgoCD{hungry: startHungry(t)}
+	admin := a.terminalWithTools(t, "admin", "system:masters")
+	for _, kind := range []string{"application", "applicationset", "appproject"} {
+		admin.installCRD(t, filepath.Join(argoCRDs.file(t), kind+"-crd.yaml"))
+	}
+	a.serveMetricsAPI(t)
+	roles, err := filepath.Abs("../../docs/rbac")
+	noError(t, err)
+	admin.write(t, "settings.yaml", "---"+argoSettings)
+	admin.must(t, "kubectl create namespace argocd && kubectl -n argocd create -f settings.yaml")
+	for _, role := range []string{"read-only", "gitops"} {
+		admin.must(t, fmt.Sprintf("kubectl apply -f '%s/%s.yaml' && kubectl create clusterrolebinding %[2]s --clusterrole noderes-%[2]s --user sre", roles, role))
+	}
+	server := httptest.NewServer(http.FileServer(http.Dir(filepath.Join(admin.dir, "charts"))))
+	t.Cleanup(server.Close)
+	a.charts = server.URL
+	writeTree(t, admin.dir, webChart("web"))
+	admin.must(t, "helm package web -d charts && helm repo index charts --url "+a.charts)
+	noError(t, a.StartArgoCD())
+	var running sync.WaitGroup
+	t.Cleanup(running.Wait)
+	running.Go(func() { wait.UntilWithContext(t.Context(), a.reportSteadyUsage, 15*time.Second) })
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Log(a.Logs())
+		}
+	})
+	return a
+}
+
+// terminalWithTools returns a terminal that also has the programs with which a user changes a repository.
+func (a *withArgoCD) terminalWithTools(t *testing.T, user string, groups ...string) terminal {
+	t.Helper()
+	for _, name := range []string{"argocd", "redis-server", "kustomize", "helm", "git"} {
+		if _, err := exec.LookPath(name); err != nil {
+			prerequisite.Missing(t, "there is no %s", name)
+		}
+	}
+	shell := a.terminalOf(t, user, groups...)
+	shell.env = append(slices.Clone(shell.env), "PATH="+filepath.Join(shell.dir, "programs")+":"+os.Getenv("PATH"),
+		"GIT_AUTHOR_NAME=test", "GIT_AUTHOR_EMAIL=test@example.com", "GIT_COMMITTER_NAME=test", "GIT_COMMITTER_EMAIL=test@example.com")
+	return shell
+}
+
+// reportSteadyUsage plays the metrics server. A failed request is repeated at the next tick.
+func (h *hungry) reportSteadyUsage(ctx context.Context) {
+	list, err := h.admin.CoreV1().Pods("").List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return
+	}
+	for _, pod := range slices.DeleteFunc(list.Items, func(pod corev1.Pod) bool { return !isReady(&pod) }) {
+		metrics := fmt.Appendf(nil, `{"apiVersion":"metrics.k8s.io/v1beta1","kind":"PodMetrics","metadata":{"name":%q,"labels":{"app":%q}},
+			"timestamp":%q,"window":"15s","containers":[{"name":"app","usage":{"cpu":"5m","memory":"240Mi"}}]}`, pod.Name, pod.Labels["app"], time.Now().UTC().Format(time.RFC3339))
+		_ = h.admin.CoreV1().RESTClient().Patch(types.ApplyPatchType).AbsPath(podMetricsPath(pod.Namespace), pod.Name).Param("fieldManager", "load").Body(metrics).Do(ctx).Error()
+	}
+}
+
+// writeTree writes files below dir. One in flow style is written as people write YAML.
+func writeTree(t *testing.T, dir string, files map[string]string) {
+	t.Helper()
+	for name, text := range files {
+		data := []byte(text)
+		if strings.HasPrefix(text, "{") {
+			var document any
+			noError(t, yaml.Unmarshal(data, &document))
+			var err error
+			data, err = yaml.Marshal(document)
+			noError(t, err)
+		}
+		noError(t, os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o700))
+		noError(t, os.WriteFile(filepath.Join(dir, name), data, 0o600))
+	}
+}
+
+// argoScene is one set-up in a cluster. It has its own repository, whose folder apps a root Application syncs.
+type argoScene struct {
+	*withArgoCD
+	argoSetup
+	t *testing.T
+	// operator may change the cluster and has the checkout. reader has only the documented roles.
+	operator, reader terminal
+	// namespace has the failing workload, and otherNamespace another environment.
+	namespace, otherNamespace, checkout string
+}
+
+func (a *withArgoCD) deploy(t *testing.T, namespace string, setup argoSetup) *argoScene {
+	t.Helper()
+	s := &argoScene{withArgoCD: a, argoSetup: setup, t: t, namespace: namespace, otherNamespace: namespace + "-dev",
+		operator: a.terminalWithTools(t, "admin", "system:masters"), reader: a.terminalOf(t, "sre")}
+	s.checkout = filepath.Join(s.operator.dir, "gitops")
+	a.addNode(t, namespace, namespace, "16Gi")
+	a.ensureNamespace(t.Context(), t, s.namespace)
+	a.ensureNamespace(t.Context(), t, s.otherNamespace)
+	s.shell("git init -q --bare -b main origin.git && git init -q -b main gitops && git -C gitops remote add origin " + s.expand("REPO"))
+	s.write(setup.files)
+	s.shell("cd gitops && git add . && git commit -qm 'Deploy' && git tag v1.0.0 && git branch production && git push -qu origin main production v1.0.0")
+	s.operator.write(t, "root.yaml", "---\n"+s.expand(argoApplication("NAMESPACE-root", "argocd", inGit("apps", ""), automatedSync)))
+	s.shell("kubectl create -f root.yaml")
+	return s
+}
+
+func (s *argoScene) expand(text string) string {
+	return strings.NewReplacer("NAMESPACE", s.namespace, "REPO", "file://"+filepath.Join(s.operator.dir, "origin.git"), "CHARTS", s.charts).Replace(text)
+}
+
+// write writes files to the checkout.
+func (s *argoScene) write(files map[string]string) {
+	s.t.Helper()
+	for name, text := range files {
+		writeTree(s.t, s.checkout, map[string]string{name: s.expand(text)})
+	}
+}
+
+func (s *argoScene) read(name string) string {
+	s.t.Helper()
+	data, err := os.ReadFile(filepath.Join(s.checkout, name))
+	noError(s.t, err)
+	return string(data)
+}
+
+// try runs a command that may take long, and returns its standard output.
+func (s *argoScene) try(user terminal, command string) (string, error) {
+	ctx, cancel := context.WithTimeout(s.t.Context(), 2*argoPatience)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, "/bin/bash", "-e", "-o", "pipefail", "-c", command)
+	cmd.Dir = user.dir
+	cmd.Env = user.env
+	var stderr strings.Builder
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		err = fmt.Errorf("%s: %w: %s", command, err, &stderr)
+	}
+	return string(out), err
+}
+
+// shell runs a command as the operator.
+func (s *argoScene) shell(command string) string {
+	s.t.Helper()
+	out, err := s.try(s.operator, command)
+	noError(s.t, err)
+	return out
+}
+
+// push commits the checkout, and has Argo CD fetch it as a webhook would.
+func (s *argoScene) push() {
+	s.t.Helper()
+	s.shell("cd gitops && git add . && git commit -q --allow-empty -m 'Change' && git push -q origin HEAD")
+	s.shell("kubectl -n argocd annotate applications --overwrite -l scene=" + s.namespace + " argocd.argoproj.io/refresh=normal")
+}
+
+func (s *argoScene) patchApplication(patch string) {
+	s.t.Helper()
+	s.shell("kubectl -n argocd patch application " + s.namespace + " --type=merge -p '" + patch + "'")
+}
+
+// syncByHand starts a sync of the Application, once that exists.
+func (s *argoScene) syncByHand() {
+	s.t.Helper()
+	s.shell(fmt.Sprintf("kubectl -n argocd wait application/%s --for=create --timeout=%s", s.namespace, argoPatience))
+	s.patchApplication(`{"operation":{"sync":{}}}`)
+}
+
+func (s *argoScene) awaitPods(namespace, what string, done func([]corev1.Pod) bool) {
+	s.t.Helper()
+	err := wait.PollUntilContextTimeout(s.t.Context(), 3*time.Second, argoPatience, true, func(ctx context.Context) (bool, error) {
+		list, err := s.admin.CoreV1().Pods(namespace).List(ctx, metav1.ListOptions{})
+		return err == nil && done(list.Items), nil
+	})
+	if err != nil {
+		s.t.Fatalf("waiting until %s: %v\n%s", what, err, s.shell("kubectl -n argocd get applications -o yaml -l scene="+s.namespace))
+	}
+}
+
+// otherWorkloads returns the generations of the workloads in the other environment.
+func (s *argoScene) otherWorkloads() string {
+	s.t.Helper()
+	return s.shell("kubectl -n " + s.otherNamespace + " get deployments,statefulsets -o custom-columns=NAME:.metadata.name,GENERATION:.metadata.generation")
+}
