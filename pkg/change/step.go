@@ -54,6 +54,8 @@ type Step struct {
 	Barred string
 	// Optional marks a step that the user's own pipeline can replace, such as helm upgrade. The default screen leaves it to -o wide.
 	Optional bool
+	// Intent says what the step does to a node, for the package that adds the steps and warnings which that needs.
+	Intent any
 }
 
 // Steps are run in order. Every constructor returns Steps, so that results join with Then.

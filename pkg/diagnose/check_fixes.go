@@ -44,7 +44,7 @@ func deliverFixes(s *snapshot.Snapshot, router *managed.Router, findings []check
 	for i := range findings {
 		remedies := slices.Clone(findings[i].Remedies) // several findings can share this slice
 		for j, r := range remedies {
-			r = nodefix.WithKubeletSteps(s, r)
+			r = nodefix.Complete(s, r)
 			r = nodefix.RestrictToPlatform(s, r)
 			r = fix.CheckReplicas(s, r)
 			r = fix.CheckRollouts(s, r)

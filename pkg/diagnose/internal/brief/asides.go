@@ -190,6 +190,9 @@ func withHarm(summary string, r report.Report) string {
 		if !remedy.Alternative || remedy.Summary != summary {
 			continue
 		}
+		if check.IsAdvice(check.RemedyFromReport(remedy)) && len(remedy.Steps) > 1 && check.HasNodeStep(remedy.Steps, check.Drains) {
+			return "Only with the drain and steps in -o wide: " + summary // the drain is its harm
+		}
 		if isUnsafeAlone(remedy) {
 			text = "Only with the steps in -o wide: " + summary
 		}

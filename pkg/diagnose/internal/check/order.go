@@ -161,7 +161,7 @@ func sameCause(earlier, f *Finding) bool {
 	if earlier.Subject != f.Subject || f.Severity == report.Info {
 		return false
 	}
-	if len(f.Remedies) > 0 && len(f.Remedies[0].Steps) > 0 {
+	if len(f.Remedies) > 0 && !IsAdvice(f.Remedies[0]) {
 		return len(earlier.Remedies) > 0 && earlier.Remedies[0].Steps.Equal(f.Remedies[0].Steps)
 	}
 	distinctKills := isProvenKillOnNode(earlier) && isProvenKillOnNode(f) // one kill has only one proven cause

@@ -58,7 +58,7 @@ func ChangesKubelet(r Remedy) bool {
 }
 
 // isActionable reports whether a remedy has steps or settings, and is not only advice.
-func isActionable(r Remedy) bool { return len(r.Steps)+len(r.Settings) > 0 }
+func isActionable(r Remedy) bool { return !IsAdvice(r) || len(r.Settings) > 0 }
 
 // rankFixes sorts a finding's fixes by the outcome of their checks, with alternatives and failed fixes last. A fix without a check keeps
 // the position that its rule gave it. If all fixes failed, a note that says so comes first.
@@ -193,7 +193,7 @@ func SelectFix(remedies []Remedy) *report.Fix {
 // FirstFixCheck returns the check result of the finding's first fix that has steps and has not failed, or nil.
 func FirstFixCheck(f Finding) *report.Check {
 	for _, r := range f.Remedies {
-		if len(r.Steps) > 0 && !Failed(r) {
+		if !IsAdvice(r) && !Failed(r) {
 			return r.Check
 		}
 	}

@@ -37,7 +37,7 @@ func (c Cause) ApplyTo(f *check.Finding) {
 // CauseOf converts a matched error signature into a Cause, with the fix that applies on this node.
 func CauseOf(n *facts.Node, m signatures.Match) Cause {
 	return Cause{Reason: m.Reason, Key: m.Key, Headline: m.Headline, ShortFix: m.ShortFix, Confidence: m.Confidence,
-		Remedy: nodefix.FixFor(n, m), Alternatives: check.Alternatives(m.Instead)}
+		Remedy: nodefix.FixFor(n, m), Alternatives: nodefix.AlternativesFor(n, m)}
 }
 
 // Recognize returns the cause of an error message, from the first signature table that matches it. It returns false if none does.

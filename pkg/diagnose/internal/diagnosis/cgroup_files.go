@@ -10,6 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cgroupfiles"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -102,6 +103,7 @@ func addFileMismatchRemedy(f *check.Finding, n *facts.Node, g cgroup.Group, file
 			f.Because = append(f.Because, e)
 			f.Remedies = []check.Remedy{{
 				Summary: "Set a longer cpuCFSQuotaPeriod. The kernel's timer could not keep up, and doubled the period and the quota.",
+				Steps:   nodefix.SetKubelet(n.Name, "cpuCFSQuotaPeriod"),
 				Effect:  "The limit in CPUs is the same; only the periods are longer.",
 			}}
 		}

@@ -13,7 +13,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/alloc/topologymanager"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -96,7 +95,7 @@ func (p Placed) SharedCPUsAdvice(cpuStep int) []check.Remedy {
 	var steps []string
 	caveat := ""
 	if main.SharedBecause == string(alloc.PolicyNone) {
-		caveat = nodefix.NeedsSteps
+		caveat = "That can need a drain and new checkpoints: placement NODE --set shows the steps."
 		steps = append(steps, "set cpuManagerPolicy: static and reservedSystemCPUs on the kubelet")
 	}
 	byContainers := *p.Pod

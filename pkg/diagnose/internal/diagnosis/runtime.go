@@ -10,6 +10,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
 )
 
@@ -50,7 +51,8 @@ func refineRuntimeCause(pod *facts.Pod, cause Cause) Cause {
 		if period := pod.Config.CPUCFSQuotaPeriod; pod.ConfigErr == nil && period != 0 && period != 100*time.Millisecond {
 			cause.Headline = fmt.Sprintf("the kernel rejects the kubelet's cpuCFSQuotaPeriod of %s", period)
 			cause.ShortFix = "reset cpuCFSQuotaPeriod"
-			cause.Remedy = check.Remedy{Summary: "Reset cpuCFSQuotaPeriod to 100ms, update runc on the node, or remove limits.cpu."}
+			cause.Remedy = check.Remedy{Summary: "Reset cpuCFSQuotaPeriod to 100ms, update runc on the node, or remove limits.cpu.", Steps: nodefix.SetKubelet(pod.Node.Name, "cpuCFSQuotaPeriod")}
+			cause.Alternatives = nil
 		}
 	case "RuntimeBusy", "RuntimeTimeout":
 		if relabelsVolumes(pod) {

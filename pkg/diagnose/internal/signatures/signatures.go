@@ -33,8 +33,10 @@ type Signature struct {
 	Caution report.Caution `json:"caution,omitzero"`
 	// Confidence is the most that the match supports. It is set where the message only suggests the cause.
 	Confidence report.Confidence `json:"confidence,omitempty"`
-	// Step names the command for the fix. Its user maps the name to a command.
-	Step string `json:"step,omitempty"`
+	// Step names the step of the fix, and InsteadStep that of the alternative. Its user maps the name to a step. The kubelet settings that
+	// the step changes follow the name, as in "SetKubelet resolvConf".
+	Step        string `json:"step,omitempty"`
+	InsteadStep string `json:"insteadStep,omitempty"`
 	// Values are further data that only one table needs.
 	Values map[string]string `json:"values,omitempty"`
 	// Examples are messages for which this is the first match of its table.

@@ -36,19 +36,37 @@ type Kubelet struct {
 	Unit string
 	// Settings and Arguments are where its configuration and its flags are edited. Some distributions regenerate the file at each start.
 	Settings, Arguments string
+	// Rollout is how a change in those places reaches the kubelet.
+	Rollout Rollout
 }
 
-const microK8s = "microk8s.io/cluster"
+// Rollout is how new settings reach a kubelet.
+type Rollout int
+
+// Kinds of rollout.
+const (
+	ByRestart     Rollout = iota // the user restarts the kubelet
+	ReplacesNodes                // the platform replaces every node of the pool
+	RebootsNodes                 // the platform drains and reboots every node of the pool
+	NewNodesOnly                 // running nodes keep their settings
+)
+
+const (
+	microK8s = "microk8s.io/cluster"
+	aks      = "kubernetes.azure.com/cluster"
+)
 
 // distributions are tried in order. arguments defaults to settings.
 var distributions = []struct {
 	is                  func(*corev1.Node) bool
 	settings, arguments string
+	rollout             Rollout
 	// server and agent are the units of a single-binary distribution on control plane nodes and on others.
 	server, agent string
 }{
 	{is: func(n *corev1.Node) bool { return Of(n).Login == TalosAPI },
 		settings: "machine.kubelet.extraConfig of its Talos machine config", arguments: "machine.kubelet.extraArgs of its Talos machine config"},
+	{is: isKarpenterCloudNode, settings: "spec.kubelet or the user data of its Karpenter node class", rollout: ReplacesNodes},
 	{is: func(n *corev1.Node) bool { return Of(n).Login == Sheltie }, settings: "settings.kubernetes of Bottlerocket (apiclient set, or the user data)"},
 	{is: IsRKE, settings: "services.kubelet.extra_args of RKE's cluster.yml"},
 	{is: func(n *corev1.Node) bool { return IsK3s(n.Status.NodeInfo.KubeletVersion) },
@@ -58,13 +76,13 @@ var distributions = []struct {
 	{is: func(n *corev1.Node) bool { return hasLabel(microK8s)(n) && kubeletVersionContains("v1.1", "v1.20.")(n) },
 		settings: "/var/snap/microk8s/current/args/kubelet", server: "snap.microk8s.daemon-kubelet", agent: "snap.microk8s.daemon-kubelet"},
 	{is: hasLabel(microK8s), settings: "/var/snap/microk8s/current/args/kubelet", server: "snap.microk8s.daemon-kubelite", agent: "snap.microk8s.daemon-kubelite"},
-	{is: func(n *corev1.Node) bool { return Of(n).Name == OpenShift }, settings: "a KubeletConfig object for its MachineConfigPool"},
-	{is: hasLabel("kubernetes.azure.com/cluster"), settings: "the node pool's custom kubelet configuration (az aks nodepool add --kubelet-config)"},
-	{is: kubeletVersionContains("-gke."), settings: "the node pool's system configuration (gcloud container node-pools update --system-config-from-file)"},
+	{is: func(n *corev1.Node) bool { return Of(n).Name == OpenShift }, settings: "a KubeletConfig object for its MachineConfigPool", rollout: RebootsNodes},
+	{is: hasLabel(aks), settings: "the node pool's custom kubelet configuration (az aks nodepool add --kubelet-config)", rollout: NewNodesOnly},
+	{is: kubeletVersionContains("-gke."), settings: "the node pool's system configuration (gcloud container node-pools update --system-config-from-file)", rollout: ReplacesNodes},
 	{is: func(n *corev1.Node) bool {
 		return kubeletVersionContains("-eks-")(n) && strings.Contains(n.Status.NodeInfo.OSImage, "2023")
-	}, settings: "spec.kubelet.config of the NodeConfig in its user data", arguments: "spec.kubelet.flags of the NodeConfig in its user data"},
-	{is: kubeletVersionContains("-eks-"), settings: "--kubelet-extra-args of bootstrap.sh in its user data"},
+	}, settings: "spec.kubelet.config of the NodeConfig in its user data", arguments: "spec.kubelet.flags of the NodeConfig in its user data", rollout: NewNodesOnly},
+	{is: kubeletVersionContains("-eks-"), settings: "--kubelet-extra-args of bootstrap.sh in its user data", rollout: NewNodesOnly},
 }
 
 // KubeletOf returns the kubelet's systemd unit and configuration locations for a node's distribution. It returns those of kubeadm if the
@@ -76,6 +94,7 @@ func KubeletOf(node *corev1.Node) Kubelet {
 			continue
 		}
 		out.Settings = d.settings
+		out.Rollout = d.rollout
 		out.Arguments = d.arguments
 		if d.arguments == "" {
 			out.Arguments = d.settings
@@ -93,6 +112,11 @@ func KubeletOf(node *corev1.Node) Kubelet {
 		out.Arguments = out.Settings
 	}
 	return out
+}
+
+// isKarpenterCloudNode recognizes a node that Karpenter launched on EKS or AKS. It drifts when its node class changes.
+func isKarpenterCloudNode(node *corev1.Node) bool {
+	return hasLabel("karpenter.sh/nodepool")(node) && (kubeletVersionContains("-eks-")(node) || hasLabel(aks)(node))
 }
 
 // IsRKE recognizes a node of RKE 1, which may be nil.

@@ -46,7 +46,10 @@ func CheckpointFixes(n *managers.Node, file string) []check.Remedy {
 			Cautions: cautions,
 		}}
 	}
-	return []check.Remedy{WhileDrained(n.Node, fmt.Sprintf("Delete %s on the drained node, so that the kubelet writes a new checkpoint.", path), DeleteCheckpoint(n.Node, path))}
+	return []check.Remedy{{
+		Summary: fmt.Sprintf("Delete %s on the drained node, so that the kubelet writes a new checkpoint.", path),
+		Steps:   WhileDrained(n.Node, DeleteCheckpoint(n.Node, path)),
+	}}
 }
 
 // DeleteCheckpoint returns the command that deletes the file and restarts the kubelet, or a manual step on a node without a shell.
@@ -54,7 +57,7 @@ func DeleteCheckpoint(n *facts.Node, file string) change.Steps {
 	if steps := DeleteAndRestart(n, file); steps != nil && steps.Barred() == "" {
 		return steps
 	}
-	return change.ByHand("Delete " + file + " on the node, and restart the kubelet.").Destructive(ReadFile(n, file))
+	return byHand("Delete "+file+" on the node, and restart the kubelet.", check.RestartsKubelet, n.Name).Destructive(ReadFile(n, file))
 }
 
 // kubeletDown reports whether the node is known not to be Ready.

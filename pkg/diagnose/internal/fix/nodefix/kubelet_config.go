@@ -69,11 +69,11 @@ func faultFixes(n *managers.Node, fault managers.StartFault, isDown bool) []chec
 	case len(n.Supposed) > 0: // the steps depend on all of the new settings
 		r.Warn(report.CautionPrecondition, "Simulate the corrected settings too, because they can need a drain.")
 	case len(r.Steps) > 0:
-		r = withProcedure(r, kubeletProcedure(n, r.Steps, isDown))
-	case isDown:
-		r.Steps = RestartKubelet(n.Node)
+		r = withProcedure(r, 0, editProcedure(n, r.Steps, isDown))
+	case isDown && !isManaged(n.Node):
+		r.Steps = StartKubelet(n.Node)
 	default:
-		r = ChangeByHand(n.Node, r)
+		r.Steps = SetKubelet(n.Name)
 	}
 	return []check.Remedy{r}
 }

@@ -1,11 +1,9 @@
 package nodefix
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -14,115 +12,75 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
 	"github.com/noderes/kubectl-noderes/pkg/report"
-	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// NeedsSteps follows advice that names a kubelet setting without an edit, because the setting alone can stop the kubelet or its pods.
-const NeedsSteps = "That can need a drain and new checkpoints: placement NODE --set shows the steps."
-
-// ReservationAdvice adds [NeedsSteps] to advice about reserved memory or its eviction threshold, if reservedMemory has to follow.
-func ReservationAdvice(n *facts.Node, advice string) string {
-	if n.Config.MemoryManagerPolicy != "Static" {
-		return advice
-	}
-	return check.Sentences(advice, NeedsSteps)
-}
-
-// kubeletChangeKey identifies an edit in a snapshot. Many pods of a node can need the same one.
-type kubeletChangeKey struct{ node, patch string }
-
-// WithKubeletSteps completes a remedy whose first step edits the kubelet's configuration. From the simulated restart, it adds the drain,
-// the deletion of checkpoints, the restart and their warnings. The remedy's other steps follow those.
-//
-// A remedy that already names the file is returned unchanged.
-func WithKubeletSteps(s *snapshot.Snapshot, r check.Remedy) check.Remedy {
-	if s == nil || len(r.Steps) == 0 || r.Steps[0].Place != "" {
-		return r
-	}
-	edit, ok := ConfigEdit(r.Steps[:1])
-	if !ok {
-		return r
-	}
-	procedure := s.Derived(kubeletChangeKey{edit.Name, string(edit.Patch)}, func() any {
-		n := managers.Of(facts.NewNode(s, edit.Name, time.Time{}))
-		return kubeletProcedure(n, r.Steps[:1], kubeletDown(n))
-	})
-	return withProcedure(r, procedure.(check.Remedy))
-}
-
-// withProcedure replaces the first step of a remedy.
-func withProcedure(r, procedure check.Remedy) check.Remedy {
-	r.Steps = procedure.Steps.Then(r.Steps[1:])
-	r.Cautions = r.Cautions.And(procedure.Cautions)
-	r.Check = cmp.Or(procedure.Check, r.Check)
-	return r
-}
-
-// kubeletProcedure returns the steps and warnings for one edit, or a failed check if the edit stops the kubelet. The steps for a running
-// kubelet are manual, because a user could run commands without making the edit.
-func kubeletProcedure(n *managers.Node, editStep change.Steps, isDown bool) (r check.Remedy) {
-	configPath, _ := n.KubeletSettings()
-	editStep = withOptionGate(n, editStep).In(configPath + " on node " + n.Name)
+// editProcedure returns the steps and warnings for one edit, from the simulated restart, or a failed check if the edit stops the kubelet.
+func editProcedure(n *managers.Node, editStep change.Steps, isDown bool) check.Remedy {
+	editStep = withOptionGate(n, editStep).In(settingsPlace(n.Node))
 	edit, _ := ConfigEdit(editStep)
 	plan := planRestart(n, edit)
-	switch {
-	case plan.newFault != "":
-		r.Check = &report.Check{Outcome: report.Fails, Reason: KubeletWouldNotStart, Detail: "The kubelet would not start with this edit alone: " + check.Clip(plan.newFault) + "."}
-		return r
-	case isDown:
-		r = startProcedure(n.Node, editStep, plan)
-	case plan.needsDrain():
-		r = drainedProcedure(n.Node, editStep, slices.Concat(plan.stale, plan.mayBeStale))
-	default:
-		r.Steps = editStep.Then(manualRestart(nil))
+	if plan.newFault != "" {
+		detail := "The kubelet would not start with this edit alone: " + check.Clip(plan.newFault) + "."
+		return check.Remedy{Check: &report.Check{Outcome: report.Fails, Reason: KubeletWouldNotStart, Detail: detail}}
 	}
+	r := kubeletProcedure(n.Node, editStep, plan, isDown)
 	if len(plan.lockedOut) > 0 {
 		r.Warn(report.CautionAvailability, "The kubelet then rejects "+podNames(plan.lockedOut)+", at the latest when recreated.")
 	}
 	return r
 }
 
-// ChangeByHand adds the steps to a remedy whose summary changes the kubelet without an edit. That cannot be simulated, so it drains.
-func ChangeByHand(n *facts.Node, r check.Remedy) check.Remedy {
-	r.Steps = change.ByHand("Make the change.")
-	if kubeletDown(managers.Of(n)) {
-		return withProcedure(r, startProcedure(n, r.Steps, restartPlan{}))
+// kubeletProcedure returns the steps and warnings that bring a changed setting to the kubelet. The steps for a running kubelet are manual,
+// because a user could run commands without making the change.
+func kubeletProcedure(n *facts.Node, step change.Steps, plan restartPlan, isDown bool) check.Remedy {
+	switch {
+	case isManaged(n):
+		return check.Remedy{Steps: step, Cautions: rolloutWarnings(n)}
+	case isDown:
+		return startProcedure(n, step, plan)
+	case plan.needsDrain():
+		return drainedProcedure(n, step, slices.Concat(plan.stale, plan.mayBeStale))
 	}
-	return withProcedure(r, drainedProcedure(n, r.Steps, nil))
+	return check.Remedy{Steps: step.Then(manualRestart(n, nil))}
 }
 
-// AfterMemoryChange returns the steps and warnings for a change of the machine's memory, which invalidates the Memory Manager's checkpoint.
+// AfterMemoryChange returns the steps for a change of the machine's memory, which invalidates the Memory Manager's checkpoint.
 func AfterMemoryChange(n *facts.Node, step change.Steps) check.Remedy {
 	return drainedProcedure(n, step, []string{"/" + n.OnNode(facts.MemoryStatePath)})
 }
 
+// AfterRecount returns the steps with which a kubelet counts the machine's CPUs and memory again. Its checkpoints may then no longer fit.
+func AfterRecount(n *facts.Node) change.Steps {
+	var stale []string
+	if n.Config.CPUManagerPolicy == "static" {
+		stale = append(stale, "/"+n.OnNode(facts.CPUStatePath))
+	}
+	if n.Config.MemoryManagerPolicy == "Static" {
+		stale = append(stale, "/"+n.OnNode(facts.MemoryStatePath))
+	}
+	if len(stale) == 0 {
+		return RestartKubelet(n)
+	}
+	return drainedProcedure(n, nil, stale).Steps
+}
+
 // ForSimulatedSettings returns the steps and warnings for settings with which the kubelet rejects some checkpoints.
 func ForSimulatedSettings(n *facts.Node, run *managers.Restart) check.Remedy {
-	var stale []string
+	var plan restartPlan
 	for _, file := range run.Removed {
-		stale = append(stale, "/"+n.OnNode(strings.TrimPrefix(file, "/")))
+		plan.stale = append(plan.stale, "/"+n.OnNode(strings.TrimPrefix(file, "/")))
 	}
-	return drainedProcedure(n, change.ByHand("Apply the settings."), stale)
+	return Complete(n.Snap, kubeletProcedure(n, byHand("Apply the settings.", check.SetsKubelet, n.Name), plan, false))
 }
 
-// WithRestart gives a remedy the steps that restart a running kubelet as it is. They drain the node if the simulated restart rejects a pod.
-func WithRestart(n *facts.Node, r check.Remedy) check.Remedy {
-	r.Steps = RestartKubelet(n)
-	if run, err := managers.Of(n).Restart(); err == nil && len(run.Rejections) > 0 {
-		return withProcedure(r, drainedProcedure(n, nil, nil))
-	}
-	return r
-}
-
+// drainedProcedure returns the steps that make a change and restart the kubelet, on the drained node.
 func drainedProcedure(n *facts.Node, step change.Steps, staleFiles []string) check.Remedy {
-	r := check.Remedy{Steps: change.ByHand("Drain the node.").Then(step, manualRestart(staleFiles))}
-	if n.Object == nil || !n.Object.Spec.Unschedulable {
-		r.Steps = r.Steps.Then(change.ByHand("Uncordon the node."))
+	work := step.Then(manualRestart(n, staleFiles))
+	if n.IsTalos() && len(staleFiles) > 0 { // a debug pod needs the old kubelet, because the new one rejects the files
+		deletion := change.ByHand("Delete " + check.Join(staleFiles) + " from a pod of kubectl debug, because Talos has no shell.")
+		work = deletion.Then(step, manualRestart(n, nil))
 	}
-	if lost := drainPlan(n).Lost; len(lost) > 0 {
-		r.Warn(report.CautionDataLoss, "The drain deletes "+podNames(lost)+", which nothing recreates.")
-	}
-	return r
+	return check.Remedy{Steps: whileDrained(n, drainByHand(n), work)}
 }
 
 // startProcedure is for a kubelet that is down, for which a drain would wait forever.
@@ -134,19 +92,18 @@ func startProcedure(n *facts.Node, editStep change.Steps, plan restartPlan) chec
 	if len(plan.stale) > 0 {
 		r.Warn(report.CautionPrecondition, "Running containers lose their assignments, so delete their pods afterwards. A reboot avoids this.")
 	}
-	restart := RestartKubelet(n)
+	restart := StartKubelet(n)
 	if len(plan.stale) > 0 || restart.Barred() != "" {
-		restart = manualRestart(plan.stale)
+		restart = manualRestart(n, plan.stale)
 	}
-	r.Steps = r.Steps.Then(restart)
-	return r
+	return r.With(restart)
 }
 
-func manualRestart(staleFiles []string) change.Steps {
+func manualRestart(n *facts.Node, staleFiles []string) change.Steps {
 	if len(staleFiles) == 0 {
-		return change.ByHand("Restart the kubelet.")
+		return byHand("Restart the kubelet.", check.RestartsKubelet, n.Name)
 	}
-	return change.ByHand("Delete " + check.Join(staleFiles) + ", and restart the kubelet.")
+	return byHand("Delete "+check.Join(staleFiles)+", and restart the kubelet.", check.RestartsKubelet, n.Name)
 }
 
 // podNames names the first pods, as in "pods shop/a, shop/b, shop/c and 2 more".

@@ -40,7 +40,7 @@ func TestStepsFollowTheSimulatedRestart(t *testing.T) {
 		if c.edit != nil {
 			c.edit(b)
 		}
-		r := WithKubeletSteps(b.Open(), check.Remedy{Steps: change.KubeletConfig(b.Node, change.Field(c.value, c.field))})
+		r := Complete(b.Open(), check.Remedy{Steps: change.KubeletConfig(b.Node, change.Field(c.value, c.field))})
 		got := result{
 			drains:            len(r.Steps) > 0 && len(r.Steps[0].Edits) == 0,
 			deletesCheckpoint: slices.ContainsFunc(r.Steps, func(step change.Step) bool { return strings.Contains(step.Instruction, facts.CPUStatePath) }),
@@ -49,7 +49,7 @@ func TestStepsFollowTheSimulatedRestart(t *testing.T) {
 		if got != c.want || r.Cautions.Has(report.CautionDataLoss) != c.want.drains {
 			t.Errorf("%s: got %+v with the warning %q, want %+v", name, got, r.Cautions, c.want)
 		}
-		if again := WithKubeletSteps(b.Open(), r); !again.Steps.Equal(r.Steps) {
+		if again := Complete(b.Open(), r); !again.Steps.Equal(r.Steps) {
 			t.Errorf("%s: a second pass changes the steps", name)
 		}
 	}
@@ -61,7 +61,7 @@ func TestRestartDrainsOnlyIfItRejectsAPod(t *testing.T) {
 		config := map[string]any{"topologyManagerPolicy": policy}
 		b := bundletest.OnMachine(bundletest.AdjacentThreads(8, 1, 4, 4), config, "0-2,5-7", bundletest.CPUAssignments("a app 3-4"), bundletest.GuaranteedPod("a", 1, "2"))(t)
 		node := facts.NewNode(b.Open(), b.Node, time.Time{})
-		r := WithRestart(node, check.Remedy{})
+		r := Complete(node.Snap, check.Remedy{Steps: RestartKubelet(node)})
 		onlyRestarts := r.Steps.Equal(RestartKubelet(node))
 		if onlyRestarts == wantDrain || r.Cautions.Has(report.CautionDataLoss) != wantDrain {
 			t.Errorf("%s: got the steps %v and the warning %q, want a drain: %t", policy, r.Steps, r.Cautions, wantDrain)

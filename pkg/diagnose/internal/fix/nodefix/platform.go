@@ -41,13 +41,12 @@ func Shell(n *facts.Node, effect change.Effect, scripts ...string) change.Steps 
 // input lacks the object names that a command needs.
 func RestrictToPlatform(s *snapshot.Snapshot, r check.Remedy) check.Remedy {
 	why := r.Steps.Barred()
-	edits := r.Steps.Edits()
-	if i := slices.IndexFunc(edits, func(e change.Edit) bool { return e.Kind == change.KubeletKind }); i >= 0 {
-		if node, err := s.NodeNamed(edits[i].Name); err == nil && platform.Of(node).FixedKubelet {
+	if name := reconfiguredNode(r.Steps); name != "" {
+		if node, err := s.NodeNamed(name); err == nil && platform.Of(node).FixedKubelet {
 			why = platform.Of(node).Name + " manages the kubelet's configuration, so this needs another kind of node."
 		}
 	}
-	needsNames := len(r.Steps) > 0 && !r.Steps.Runs("kubectl", "noderes", "collect", "nodepools")
+	needsNames := !check.IsAdvice(r) && !r.Steps.Runs("kubectl", "noderes", "collect", "nodepools")
 	if needsNames && (s.Unnamed() || hasPlaceholderName(r.Steps)) {
 		if r.Steps.Runs("sudo") && !r.Steps.Runs("kubectl") { // A command that runs on the node needs no names.
 			r.Warn(report.CautionPrecondition, "Run this on the node.")
@@ -59,6 +58,19 @@ func RestrictToPlatform(s *snapshot.Snapshot, r check.Remedy) check.Remedy {
 		return r
 	}
 	return check.Remedy{Action: r.Action, Summary: r.Summary, Short: r.Short, Alternative: r.Alternative, Effect: r.Effect, Cautions: report.Warn(report.CautionPrecondition, why)}
+}
+
+// reconfiguredNode returns the node whose kubelet settings the steps change, or "".
+func reconfiguredNode(steps change.Steps) string {
+	if edit, isEdit := ConfigEdit(steps); isEdit {
+		return edit.Name
+	}
+	for _, step := range steps {
+		if intent := check.NodeStepOf(step); intent.Does == check.SetsKubelet {
+			return intent.Node
+		}
+	}
+	return ""
 }
 
 // hasPlaceholderName reports whether a step uses a placeholder for a name or namespace that the input did not show.

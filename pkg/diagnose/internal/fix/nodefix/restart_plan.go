@@ -38,10 +38,10 @@ type restartPlan struct {
 
 func (p restartPlan) needsDrain() bool { return !p.podsSurvive || len(p.stale)+len(p.mayBeStale) > 0 }
 
-// NeedsDrain reports whether [WithKubeletSteps] drains the node for the edit in steps, which recreates the pods that have a controller.
+// NeedsDrain reports whether the edit in steps empties the node, which recreates the pods that have a controller.
 func NeedsDrain(n *managers.Node, steps change.Steps) bool {
 	edit, found := ConfigEdit(withOptionGate(n, steps))
-	return found && planRestart(n, edit).needsDrain()
+	return found && (isManaged(n.Node) || planRestart(n, edit).needsDrain())
 }
 
 // planRestart simulates the restart with all of the node's pods.

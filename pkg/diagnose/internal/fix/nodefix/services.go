@@ -1,4 +1,5 @@
-// Package nodefix builds the fixes that are made on a node, in the commands that its platform and distribution offer.
+// Package nodefix builds the fixes that are made on a node, in the commands that its platform and distribution offer. A rule states a
+// kubelet setting, a restart, a drain or a pod's removal as one step, and [Complete] adds the other steps and the warnings.
 package nodefix
 
 import (
@@ -13,8 +14,17 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// RestartKubelet returns the command that restarts a node's kubelet.
+// RestartKubelet returns the command that restarts a node's kubelet. [Complete] drains the node first if the restart would reject a pod.
 func RestartKubelet(n *facts.Node) change.Steps {
+	return withIntent(restartCommand(n), check.NodeStep{Does: check.RestartsKubelet, Node: n.Name})
+}
+
+// StartKubelet is [RestartKubelet] for a kubelet that is known to be down, whatever the Node object says.
+func StartKubelet(n *facts.Node) change.Steps {
+	return withIntent(restartCommand(n), check.NodeStep{Does: check.RestartsKubelet, Node: n.Name, Completed: true})
+}
+
+func restartCommand(n *facts.Node) change.Steps {
 	if n.IsTalos() {
 		return talosctl(n, change.Modifies, "service", "kubelet", "restart").Transient()
 	}
@@ -46,7 +56,8 @@ func DeleteAndRestart(n *facts.Node, file string) change.Steps {
 	if n.IsTalos() {
 		return nil
 	}
-	return Shell(n, change.Deletes, change.Line("rm", file), restartKubeletScript(n)).Destructive(ReadFile(n, file))
+	steps := Shell(n, change.Deletes, change.Line("rm", file), restartKubeletScript(n)).Destructive(ReadFile(n, file))
+	return withIntent(steps, check.NodeStep{Does: check.RestartsKubelet, Node: n.Name, Completed: true})
 }
 
 // DeleteWithDebugPod returns the kubectl debug command that deletes a file on a Talos node, which has no shell. The command needs a running

@@ -1,6 +1,8 @@
 package nodefix
 
 import (
+	"strings"
+
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
@@ -23,6 +25,8 @@ var nodeSteps = map[string]func(*facts.Node) check.Remedy{
 	"DeleteNetworkPod":         deleteNetworkPod,
 	"ReadNetworkLog":           readNetworkLog,
 	"ReadUnreadKills":          readOOMKillsFix,
+	"Reboot":                   func(n *facts.Node) check.Remedy { return check.Remedy{Steps: Reboot(n.Name)} },
+	"Recount":                  func(n *facts.Node) check.Remedy { return check.Remedy{Steps: AfterRecount(n)} },
 	"ListCSRs":                 func(*facts.Node) check.Remedy { return check.Remedy{Steps: change.Inspect("", "get", "csr")} },
 	"CreateJoinToken": func(*facts.Node) check.Remedy {
 		return check.Remedy{Steps: change.Run(change.Modifies, "kubeadm", "token", "create", "--print-join-command").Transient()} // the token expires
@@ -36,6 +40,13 @@ var nodeSteps = map[string]func(*facts.Node) check.Remedy{
 	"ReadKills": func(n *facts.Node) check.Remedy { return check.Remedy{Steps: ReadOOMKills(n)} },
 }
 
+// settingSteps are the steps of a signature that take the names of kubelet settings.
+var settingSteps = map[string]func(node string, fields ...string) change.Steps{
+	"SetKubelet":     SetKubelet,
+	"RelaxKubelet":   RelaxKubelet,
+	"UpgradeKubelet": UpgradeKubelet,
+}
+
 // readOOMKillsFix returns a remedy that shows the kernel's OOM kill reports, or an empty one if the snapshot already has some.
 func readOOMKillsFix(n *facts.Node) check.Remedy {
 	if log, err := n.KernelLog(); err == nil && len(log.Kills) > 0 {
@@ -46,12 +57,30 @@ func readOOMKillsFix(n *facts.Node) check.Remedy {
 
 // FixFor returns the fix for a recognized error message, with the commands and wording for this node's distribution.
 func FixFor(n *facts.Node, m signatures.Match) check.Remedy {
-	var r check.Remedy
-	if step := nodeSteps[m.Step]; step != nil && n.Name != "" {
-		r = step(n)
-	}
-	r.Summary = expandPlaceholders(n, m.Fix)
+	r := namedFix(n, m.Step, m.Fix)
 	r.Warn(m.Caution.Kind, m.Caution.Text)
+	return r
+}
+
+// AlternativesFor returns the alternative to [FixFor], if the message has one.
+func AlternativesFor(n *facts.Node, m signatures.Match) []check.Remedy {
+	if m.Instead == "" {
+		return nil
+	}
+	r := namedFix(n, m.InsteadStep, m.Instead)
+	r.Alternative = true
+	return []check.Remedy{r}
+}
+
+// namedFix returns a fix with the step that a signature names.
+func namedFix(n *facts.Node, step, summary string) (r check.Remedy) {
+	name, fields, _ := strings.Cut(step, " ")
+	if build := nodeSteps[name]; build != nil && n.Name != "" {
+		r = build(n)
+	} else if state := settingSteps[name]; state != nil {
+		r.Steps = state(n.Name, strings.Fields(fields)...)
+	}
+	r.Summary = expandPlaceholders(n, summary)
 	return r
 }
 

@@ -85,8 +85,8 @@ func isReplica(pod *corev1.Pod) bool {
 
 // isProtected reports whether a pod is critical, or an annotation or a PodDisruptionBudget that was read forbids its eviction.
 func isProtected(pod *facts.Pod) bool {
-	annotations := pod.Object.Annotations
-	if managers.IsCritical(pod.Object) || annotations[karpenter.DoNotDisruptAnnotation] == "true" || annotations[autoscaler.SafeToEvict] == "false" {
+	doNotDisrupt := disruption.DoNotDisruptOf(pod.Object, karpenter.DefaultRules()).Holds(pod.At)
+	if managers.IsCritical(pod.Object) || doNotDisrupt || pod.Object.Annotations[autoscaler.SafeToEvict] == "false" {
 		return true
 	}
 	objects, _ := pod.Snap.PodDisruptionBudgets()

@@ -38,7 +38,8 @@ func nodeWouldHang(n *nodeView) []check.Finding {
 		f.Because = append(f.Because, n.ConfigEvidence(field, value, ""))
 		f.Headline = "the kubelet hangs at startup while choosing its reserved CPUs"
 		f.Remedies = []check.Remedy{{Summary: "Remove the policy option distribute-cpus-across-numa.", Effect: fmt.Sprintf("Kubelet 1.%d then has no CPUs to distribute at startup.", n.Rules.Minor),
-			Steps: change.KubeletConfig(n.Name, change.Field(nil, "cpuManagerPolicyOptions", "distribute-cpus-across-numa"))}, check.Instead("To keep the option, list the reserved CPUs in reservedSystemCPUs. " + nodefix.NeedsSteps)}
+			Steps: change.KubeletConfig(n.Name, change.Field(nil, "cpuManagerPolicyOptions", "distribute-cpus-across-numa"))},
+			check.Instead("To keep the option, list the reserved CPUs in reservedSystemCPUs.").With(nodefix.SetKubelet(n.Name, "reservedSystemCPUs"))}
 		nodefix.CheckStart(n.managers, &f.Remedies[0], fault)
 		f.Reason = "ReservedCPUDistribution"
 		f.ShortFix = "set reservedSystemCPUs"
@@ -156,6 +157,7 @@ func (n *nodeView) crashFinding(p *corev1.Pod, crash error) check.Finding {
 	f.Headline = fmt.Sprintf("the kubelet's next start would fail on pod %s/%s", p.Namespace, p.Name)
 	f.Reason = "Readmission"
 	f.ShortFix = "move the pod"
-	f.Remedies = []check.Remedy{{Summary: "Cordon the node and move the pod before the kubelet restarts.", Steps: change.Cordon(n.Name)}, check.Instead("Remove the policy option that triggers the bug. " + nodefix.NeedsSteps)}
+	f.Remedies = []check.Remedy{{Summary: "Cordon the node and move the pod before the kubelet restarts.", Steps: change.Cordon(n.Name).Then(nodefix.RemovePod(p))},
+		check.Instead("Remove the policy option that triggers the bug.").With(nodefix.SetKubelet(n.Name))}
 	return f
 }

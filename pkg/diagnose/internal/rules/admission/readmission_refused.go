@@ -10,6 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -170,9 +171,10 @@ func readmissionRefused(c *podView) []check.Finding {
 	if c.smtCheckedFirst() {
 		f.Remedies = append(f.Remedies, check.Remedy{
 			Summary: "Drain the node before restarting the kubelet. Kubelet 1.37 fixes this.",
+			Steps:   nodefix.Drain(c.Node.Name),
 		}, check.Instead("To restart the kubelet without a drain, keep enough whole cores free for the largest exclusive container."))
 	} else {
-		f.Remedies = append(f.Remedies, check.Remedy{Summary: "Drain the node before restarting the kubelet with different policies, options, reservations, labels or version."})
+		f.Remedies = append(f.Remedies, check.Remedy{Summary: "Drain the node before restarting the kubelet with different policies, options, reservations, labels or version.", Steps: nodefix.Drain(c.Node.Name)})
 	}
 	return []check.Finding{f}
 }

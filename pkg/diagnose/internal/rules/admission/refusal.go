@@ -21,6 +21,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -290,7 +291,7 @@ func (n *nodeView) neverAnswered(a *admissionReplay, subject report.Subject) che
 		f.Remedies = f.Remedies[0].WithInstead("Request a huge page size that the node has.")
 	}
 	if a.answeredBy("1.38") {
-		f.Remedies = append(f.Remedies, check.Instead("Upgrade the kubelet to 1.38, which fixes this bug."))
+		f.Remedies = append(f.Remedies, check.Instead("Upgrade the kubelet to 1.38, which fixes this bug.").With(nodefix.UpgradeKubelet(n.Name)))
 	}
 	return f
 }

@@ -53,9 +53,6 @@ func (n *nodeView) smtRefused(a *admissionReplay, smt cpumanager.SMTAlignmentErr
 				f.Remedies[i].Summary = fmt.Sprintf("Rounding up to %s (whole cores) would also be rejected. %s", check.Plural(more, "CPU"), f.Remedies[i].Summary)
 			}
 		}
-		if len(f.Remedies) == 0 {
-			f.Remedies = a.removeOtherPodFixes(n)
-		}
 		if len(a.offered) > 0 {
 			f.Remedies = append(f.Remedies, a.partialCoreFixes(n)...)
 		}
@@ -83,7 +80,7 @@ func (n *nodeView) smtRefused(a *admissionReplay, smt cpumanager.SMTAlignmentErr
 	}
 	f.Figures = a.figures(a.cpuWish(smt.Requested), report.FigureCause.Row(rule))
 	f.Arithmetic = fmt.Sprintf("shared pool %s without cores %s = %s: %d < %d", pool, reserved, setOrNone(free), free.Size(), smt.Requested)
-	f.Remedies = slices.Concat(a.cpuCountFixes(n, container, min(free.Size(), smt.Requested-1)/per*per, -per), a.removeOtherPodFixes(n), a.partialCoreFixes(n))
+	f.Remedies = slices.Concat(a.cpuCountFixes(n, container, min(free.Size(), smt.Requested-1)/per*per, -per), a.partialCoreFixes(n))
 	return f
 }
 
@@ -100,7 +97,7 @@ func (n *nodeView) cpusExhausted(a *admissionReplay, container string, subject r
 	f.Headline = fmt.Sprintf("requests %s, but %s on %s", check.Plural(need, "CPU"), onlyFreeText(fmt.Sprint(all.Size())), nodeName(n.Name))
 	f.Figures = a.figures(a.cpuWish(need), report.FigureCause.Row("a Guaranteed pod with an integer CPU request needs exclusive CPUs"))
 	f.Arithmetic = fmt.Sprintf("shared pool %s without the reserved %s = %s: %d < %d", a.node.CPU.State.Default, a.node.CPU.Reserved, setOrNone(free), all.Size(), need)
-	f.Remedies = append(a.cpuCountFixes(n, container, min(all.Size(), need-1), -1), a.removeOtherPodFixes(n)...)
+	f.Remedies = a.cpuCountFixes(n, container, min(all.Size(), need-1), -1)
 	n.heldForInit(&f, need-all.Size())
 	return f
 }

@@ -272,9 +272,10 @@ func (p *podView) deviceRejectionFixes(d deviceRejection, s deviceState) []check
 		return []check.Remedy{recreate}
 	case d.cause == insufficientDevices && s.unhealthy == 0 && s.hasEnoughFor(d) && p.PodsErr == nil:
 		recreate.Summary += " If new pods are also rejected, read the device plugin's log."
-		return []check.Remedy{recreate, nodefix.WithRestart(p.Pod.Node, check.Remedy{
+		return []check.Remedy{recreate, {
 			Summary: "Recreate the pod. If new pods are also rejected, restart the kubelet to release devices of deleted pods.",
-		})}
+			Steps:   nodefix.RestartKubelet(p.Pod.Node),
+		}}
 	case d.cause == insufficientDevices && s.unhealthy == 0:
 		return p.retryOnOtherNodeFixes(freeCapacityAdvice)
 	}

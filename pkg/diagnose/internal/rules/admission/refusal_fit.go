@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -63,7 +64,7 @@ func (p *podView) explainFitRejection() []check.Finding {
 		f.Remedies = largerNodeFixes(p.Pod)
 	}
 	if s.Reason == "OutOfpods" {
-		f.Remedies = append(f.Remedies, check.Instead("Raise maxPods on this node."))
+		f.Remedies = append(f.Remedies, check.Instead("Raise maxPods on this node.").With(nodefix.RelaxKubelet(p.Node.Name, "maxPods")))
 	}
 	if s.Reason == "PodOSNotSupported" {
 		f.Remedies = p.host.failedPredicateFixes(fitFailure{reason: s.Reason}, pod)

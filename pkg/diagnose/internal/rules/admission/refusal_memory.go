@@ -69,7 +69,7 @@ func (n *nodeView) memoryRefused(a *admissionReplay, container string, subject r
 
 // memoryFixes returns the fixes for memory or huge pages that no usable set of NUMA nodes has free.
 func (a *admissionReplay) memoryFixes(n *nodeView, container string) []check.Remedy {
-	return slices.Concat(a.reorderContainersFixes(n, container), a.moreHugePagesFixes(n, container), a.lessMemoryFixes(n, container), a.removeOtherPodFixes(n))
+	return slices.Concat(a.reorderContainersFixes(n, container), a.moreHugePagesFixes(n, container), a.lessMemoryFixes(n, container))
 }
 
 // needsGroup: no NUMA node alone has as much for containers as this one asks

@@ -151,9 +151,6 @@ func TestEndedPodsFreeDevices(t *testing.T) {
 	if !slices.ContainsFunc(r.WhatIf[0].Nearest, func(n report.Nearest) bool { return n.Change == "the removal of pod shop/excl-a" }) {
 		t.Errorf("%s: %+v", r.Findings[0].Summary, r.WhatIf[0].Nearest)
 	}
-	if f := finding(r, report.TopologyAffinityRefused); !slices.ContainsFunc(f.Remedies, func(r report.Remedy) bool { return r.Summary == "Delete or move pod shop/excl-a." }) {
-		t.Errorf("%+v", f.Remedies)
-	}
 }
 
 // Fewer CPUs of an init container are tried too.

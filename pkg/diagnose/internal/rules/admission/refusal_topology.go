@@ -79,8 +79,8 @@ func (n *nodeView) topologyRefused(a *admissionReplay, subject report.Subject) [
 		sizes = a.changeRequestFixes(n, container, corev1.ResourceCPU, milliQuantity(int64(cpus)*1000-1))
 	}
 	sizes = append(a.reorderContainersFixes(n, container), sizes...)
-	room, policies := a.removeOtherPodFixes(n), a.topologyPolicyFixes(n)
-	f.Remedies = slices.Concat(sizes, a.moreHugePagesFixes(n, container), a.lessMemoryFixes(n, container), room, policies)
+	policies := a.topologyPolicyFixes(n)
+	f.Remedies = slices.Concat(sizes, a.moreHugePagesFixes(n, container), a.lessMemoryFixes(n, container), policies)
 	out := append(n.hiddenPoolRefusal(a, subject), f)
 	for _, w := range wishes {
 		if w.name == "cpu" && w.sum() < w.need {
@@ -91,7 +91,7 @@ func (n *nodeView) topologyRefused(a *admissionReplay, subject report.Subject) [
 		out = append(out, n.groupConflict(a, container, subject))
 	}
 	return oneVoice(append(out, n.initTrap(a, container, subject)...), map[report.Code][]check.Remedy{
-		report.InitContainerNUMATrap: slices.Concat(sizes, room),
+		report.InitContainerNUMATrap: slices.Clone(sizes),
 		report.MemoryGroupConflict:   slices.Concat(sizes, policies),
 		report.PodPoolEmpty:          f.Remedies,
 		report.CPUsExhausted:         policies,

@@ -16,6 +16,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -117,6 +118,9 @@ func (c *podView) resizeRule(cond corev1.PodCondition) (resizeRule, bool) {
 	r := resizeRule{
 		reason: m.Reason, key: m.Key, shortFix: m.ShortFix, headline: m.Headline, why: check.Clip(m.Values["why"]),
 		never: known, recreate: m.Fix == "", remedies: []check.Remedy{{Summary: cmp.Or(m.Fix, recreate)}},
+	}
+	if m.Step != "" {
+		r.remedies = []check.Remedy{nodefix.FixFor(c.Pod.Node, m)}
 	}
 	switch m.Reason {
 	case "":

@@ -14,6 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -147,7 +148,7 @@ func (p *podView) explainStuckOldResize(f *check.Finding, cond corev1.PodConditi
 	if cond.Type == "resize" && len(f.Remedies) == 0 && len(outdated) == 0 {
 		f.Headline = "the resize was accepted, but the kubelet does not complete it"
 		f.Summary += " Before 1.33, a resize can stay in progress forever if only requests change or a limit is missing, because the runtime does not report requests."
-		f.Remedies = []check.Remedy{{Summary: "Recreate the pod with the new resources. Before 1.33, a resize can get stuck if only requests change or a limit is missing."}, check.Instead("To resize in place, upgrade the kubelet.")}
+		f.Remedies = []check.Remedy{{Summary: "Recreate the pod with the new resources. Before 1.33, a resize can get stuck if only requests change or a limit is missing."}, check.Instead("To resize in place, upgrade the kubelet.").With(nodefix.UpgradeKubelet(p.Node.Name))}
 	}
 }
 

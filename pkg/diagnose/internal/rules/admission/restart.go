@@ -109,8 +109,10 @@ func (n *nodeView) wouldRefuse(r readmit, supposed string) check.Finding {
 		f.Because = append(f.Because, n.ConfigEvidence("cpuManagerPolicyOptions[full-pcpus-only]", n.Config.CPUManagerPolicyOptions["full-pcpus-only"],
 			fmt.Sprintf("kubelet 1.%d checks for free whole cores even if the container already has its CPUs", n.Rules.Minor)))
 	}
-	f.Remedies = nodefix.WhileDrained(n.Node, "Drain the node before the kubelet restarts.", change.ByHand("Restart the kubelet when you need to.")).
-		WithInstead("Move only this pod to another node before the kubelet restarts.")
+	f.Remedies = []check.Remedy{
+		{Summary: "Drain the node before the kubelet restarts.", Steps: nodefix.WhileDrained(n.Node, change.ByHand("Restart the kubelet when you need to."))},
+		check.Instead("Move only this pod to another node before the kubelet restarts.").With(nodefix.RemovePod(r.pod)),
+	}
 	return f
 }
 

@@ -27,6 +27,8 @@ func adaptFixesToSimulatedSettings(n *nodeView, f *check.Finding) {
 		case check.ChangesKubelet(*r):
 			r.Summary = "In the new settings: " + r.Summary
 			r.Steps = kubeletEdits(r.Steps).In("the settings that you plan to apply")
+		case check.IsAdvice(*r):
+			r.Steps = nil
 		case r.Steps.Runnable() && r.Steps.Effect() != change.Reads && r.Intent == nil:
 			*r = check.Remedy{Summary: "When you apply these settings: " + r.Summary, Alternative: r.Alternative}
 		}

@@ -49,8 +49,8 @@ func (p *podView) markPredicted(f *check.Finding) {
 	}
 }
 
-// actsOnPod reports whether a remedy has steps and does not change the kubelet's configuration.
-func actsOnPod(r check.Remedy) bool { return len(r.Steps) > 0 && !check.ChangesKubelet(r) }
+// actsOnPod reports whether a remedy is more than advice, and does not change the kubelet's configuration.
+func actsOnPod(r check.Remedy) bool { return !check.IsAdvice(r) && !check.ChangesKubelet(r) }
 
 // predictingRules returns the rules that report [predictedCodes].
 func (sim Simulator) predictingRules() []check.Rule[*facts.Pod] {

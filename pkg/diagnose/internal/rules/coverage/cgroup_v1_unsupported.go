@@ -10,6 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -43,10 +44,12 @@ func cgroupV1Findings(n *facts.Node, subject report.Subject) []check.Finding {
 	}
 	f.Remedies = []check.Remedy{{
 		Summary: "Switch the node to cgroup v2: boot it with the kernel parameter systemd.unified_cgroup_hierarchy=1.",
+		Steps:   nodefix.Reboot(n.Name),
 		Effect:  "Since 1.35, the kubelet does not start on cgroup v1 unless failCgroupV1 is false.",
 	}}
 	if v, err := version.ParseGeneric(n.Versions().Kubelet); err == nil && v.Minor() < 25 {
 		f.Remedies[0].Summary += " Upgrade the kubelet to 1.25 or later first."
+		f.Remedies[0].Steps = nodefix.UpgradeKubelet(n.Name)
 	}
 	return []check.Finding{f}
 }

@@ -119,8 +119,10 @@ func (p *Pod) limitsNotEnforced() []check.Finding {
 			f.Arithmetic = fmt.Sprintf("%d µs / %d µs = %s", total.Max.Quota, total.Max.Period, check.Cores(quota/period))
 			f.Remedies = []check.Remedy{{Action: report.ActionNext, Summary: "Find what else writes cpu.cfs_quota_us: systemd, a node agent or a manual change."}}
 			if total.Max.Period != cgroup.DefaultPeriodUsec {
-				f.Remedies[0].Summary = "Enable the kubelet feature gate CustomCPUCFSQuotaPeriod. Without it, the quota does not follow the period."
-				f.Remedies = f.Remedies[0].WithInstead("Set cpuCFSQuotaPeriod back to 100ms.")
+				f.Remedies = []check.Remedy{{
+					Summary: "Enable the kubelet feature gate CustomCPUCFSQuotaPeriod. Without it, the quota does not follow the period.",
+					Steps:   nodefix.SetKubelet(p.Pod.Node.Name, "featureGates.CustomCPUCFSQuotaPeriod"),
+				}, check.Instead("Set cpuCFSQuotaPeriod back to 100ms.").With(nodefix.SetKubelet(p.Pod.Node.Name, "cpuCFSQuotaPeriod"))}
 			}
 		default:
 			continue

@@ -9,6 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/cpulimit"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -73,7 +74,8 @@ func (p *Pod) addRemoveQuotaFix(f *check.Finding) {
 		f.Remedies = minimumQuotaBugFixes()
 	case p.RulesKnown && p.Rules.Before(33):
 		f.Because = append(f.Because, p.APIEvidence("status.nodeInfo.kubeletVersion", p.Versions().Kubelet, "kubelets before 1.33 set the quota of exclusive CPUs"))
-		f.Remedies = []check.Remedy{{Summary: "Upgrade the kubelet to 1.33 or later, then recreate the pod.", Effect: "Exclusive CPUs then get no quota, at container and pod level."}}
+		f.Remedies = []check.Remedy{{Summary: "Upgrade the kubelet to 1.33 or later, then recreate the pod.", Steps: nodefix.UpgradeKubelet(p.Node.Name),
+			Effect: "Exclusive CPUs then get no quota, at container and pod level."}}
 	case p.ConfigErr == nil && !p.Gate(noQuotaGate):
 		f.Because = append(f.Because, p.ConfigEvidence("featureGates."+noQuotaGate, "false", "the kubelet sets a quota on exclusive CPUs"))
 		f.Remedies = []check.Remedy{{Summary: "Enable the kubelet's feature gate " + noQuotaGate + ", then recreate the pod.",

@@ -10,6 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/nodepressure"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -43,6 +44,7 @@ func diskExhausted(n *facts.Node) []check.Finding {
 	}
 	f.Remedies = append(diskWithoutThresholdFixes(n, s.CountsInodes()), check.Remedy{
 		Summary: fmt.Sprintf("Set an evictionHard threshold for %s, so that the kubelet deletes unused images and evicts pods in time.", s.Name),
+		Steps:   nodefix.SetKubelet(n.Name, "evictionHard."+s.Name),
 		Effect:  "Setting evictionHard replaces all defaults, so list every signal that you need.",
 	})
 	return []check.Finding{f}
@@ -61,7 +63,7 @@ func pidsExhausted(n *facts.Node) []check.Finding {
 		f := check.NewFinding(report.PIDsLimitReached, report.Proven, n.Subject(), fmt.Sprintf(
 			"The node has %d of %d PIDs available. Starting a process or thread on it fails.", max(s.Available, 0), s.Capacity), s.Evidence...)
 		f.Headline = fmt.Sprintf("only %d of %d PIDs are available", max(s.Available, 0), s.Capacity)
-		f.Remedies = []check.Remedy{findProcessLeakFix}
+		f.Remedies = []check.Remedy{findProcessLeakFix(n, "")}
 		if podName, count, ok := podWithMostProcesses(n); ok {
 			f.Figures = []report.Figure{{Name: "largest", Text: fmt.Sprintf("%d processes in pod %s", count, podName)}}
 		}

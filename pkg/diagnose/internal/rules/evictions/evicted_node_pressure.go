@@ -19,6 +19,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/nodepressure"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -95,18 +96,19 @@ func evictedFinding(pod *facts.Pod, evicted nodepressure.Eviction) check.Finding
 	nodeMemoryWasLow := evicted.Resource == string(corev1.ResourceMemory) && signal != nodepressure.SignalAllocatable
 	stayedWithinRequests := len(evicted.Consumers) == 0 && evicted.Threshold != "" // the message names no container above its request
 	if nodeMemoryWasLow && stayedWithinRequests && alloc.QOSClass(pod.Object, pod.Rules) == corev1.PodQOSGuaranteed {
-		f.Remedies = []check.Remedy{{Summary: "Free memory on the node. A Guaranteed pod is evicted only because of other usage, such as system services."}, check.Instead("To have other pods evicted first, raise the pod's priority."), check.Instead("If the eviction threshold is higher than the node needs, lower it.")}
+		f.Remedies = []check.Remedy{{Summary: "Free memory on the node. A Guaranteed pod is evicted only because of other usage, such as system services."}, check.Instead("To have other pods evicted first, raise the pod's priority."),
+			check.Instead("If the eviction threshold is higher than the node needs, lower it.").With(nodefix.RelaxKubelet(pod.Node.Name, nodefix.MemoryThreshold))}
 	}
 	noteClearedPressure(pod, evicted, &f)
 	if _, stillUnderPressure := nodepressure.ConditionEvidence(pod.Node, nodepressure.SignalMemory); stillUnderPressure && nodeMemoryWasLow {
 		if outside, ok := memoryOutsidePods(pod.Node); ok {
 			f.Figures = append(f.Figures, outside.figure)
 			f.Because = append(f.Because, outside.evidence)
-			f.Remedies = append([]check.Remedy{outside.remedy}, f.Remedies...)
+			f.Remedies = append(outside.fixes(), f.Remedies...)
 		}
 	}
 	preferLowerThreshold(pod, evicted, &f)
-	if culpritFixes, ok := fixesForCulpritPod(evicted); ok {
+	if culpritFixes, ok := fixesForCulpritPod(pod.Node, evicted); ok {
 		f.Remedies = culpritFixes
 	}
 	f.Remedies = withRequestFix(pod, evicted, f.Remedies)
@@ -167,7 +169,7 @@ func withRequestFix(pod *facts.Pod, eviction nodepressure.Eviction, remedies []c
 		return remedies
 	case !eviction.IsForDisk():
 		// The request replaces the general advice. Commands and alternatives stay.
-		remedies = slices.DeleteFunc(remedies, func(r check.Remedy) bool { return len(r.Steps) == 0 && !r.Alternative })
+		remedies = slices.DeleteFunc(remedies, func(r check.Remedy) bool { return check.IsAdvice(r) && !r.Alternative })
 	case !eviction.PodCausedPressure() && (eviction.Threshold != "" || !usedMuchDisk(pod, eviction)):
 		return append(remedies, diskRequestAlternative(pod, eviction)...)
 	}
@@ -273,7 +275,14 @@ func lacksMemoryLimit(pod *facts.Pod, container string) bool {
 }
 
 // findProcessLeakFix is the fix for a node that runs out of PIDs.
-var findProcessLeakFix = check.Remedy{Action: report.ActionNext, Summary: "Find the pod that leaks processes or threads. Set podPidsLimit in the kubelet configuration so that one pod cannot use all PIDs."}
+// culprit names the container or pod that uses them, or is empty.
+func findProcessLeakFix(n *facts.Node, culprit string) check.Remedy {
+	search := "Find the pod that leaks processes or threads."
+	if culprit != "" {
+		search = "Find what starts so many processes or threads in " + culprit + "."
+	}
+	return check.Next(search+" Set podPidsLimit so that one pod cannot use all PIDs.", nodefix.SetKubelet(n.Name, "podPidsLimit"))
+}
 
 // evictionFixes returns the general fixes for an eviction or rejection under node pressure, depending on the resource that was low.
 func evictionFixes(n *facts.Node, evicted nodepressure.Eviction) []check.Remedy {
@@ -313,7 +322,7 @@ func evictionFixes(n *facts.Node, evicted nodepressure.Eviction) []check.Remedy 
 		return fullDiskFixes(n, evicted.Resource == "inodes")
 	}
 	if evicted.Resource == "pids" {
-		return []check.Remedy{findProcessLeakFix}
+		return []check.Remedy{findProcessLeakFix(n, "")}
 	}
 	return []check.Remedy{{Action: report.ActionNext, Summary: "Find what uses the resource on the node, and raise the priority of pods that must not be evicted."}}
 }
@@ -328,14 +337,14 @@ func podWithoutCgroups(n *facts.Node, pod *corev1.Pod) *facts.Pod {
 const evictionGrace = 30 * time.Second
 
 // fixesForCulpritPod returns the fixes for a pod that itself caused a shortage of PIDs or inodes, which cannot be requested.
-func fixesForCulpritPod(eviction nodepressure.Eviction) ([]check.Remedy, bool) {
+func fixesForCulpritPod(n *facts.Node, eviction nodepressure.Eviction) ([]check.Remedy, bool) {
 	consumer, ok := eviction.LargestConsumer()
 	if !ok || !eviction.PodCausedPressure() {
 		return nil, false
 	}
 	switch eviction.Resource {
 	case "pids":
-		return []check.Remedy{{Action: report.ActionNext, Summary: fmt.Sprintf("Find what starts so many processes or threads in %s. Set podPidsLimit in the kubelet configuration so that one pod cannot use all PIDs.", consumer.Name)}}, true
+		return []check.Remedy{findProcessLeakFix(n, consumer.Name)}, true
 	case "inodes":
 		return check.Remedy{Summary: fmt.Sprintf("Make %s keep fewer files on the node's disk.", consumer.Name)}.WithInstead("Move the files to a dedicated volume."), true
 	}

@@ -121,9 +121,9 @@ func addNextEvictionFixes(n *facts.Node, f *check.Finding, p nodepressure.Pressu
 		f.Figures = append(f.Figures, breakdown)
 	}
 	if p.Name == nodepressure.SignalPIDs {
-		f.Remedies = append([]check.Remedy{findProcessLeakFix}, f.Remedies...)
+		f.Remedies = append([]check.Remedy{findProcessLeakFix(n, "")}, f.Remedies...)
 		if next.Usage > p.Capacity/4 { // this pod alone uses over a quarter of the node's PIDs
-			f.Remedies[0].Summary = fmt.Sprintf("Find what starts so many processes or threads in pod %s/%s. Set podPidsLimit in the kubelet configuration so that one pod cannot use all PIDs.", pod.Namespace, pod.Name)
+			f.Remedies[0] = findProcessLeakFix(n, "pod "+pod.Namespace+"/"+pod.Name)
 		}
 	}
 	if thresholdFix, because, ok := lowerThresholdFix(n, p.Name); ok && p.ThresholdMet() && p.Available > p.Capacity/5 { // met with over 20% free
@@ -133,7 +133,7 @@ func addNextEvictionFixes(n *facts.Node, f *check.Finding, p nodepressure.Pressu
 	if outside, ok := memoryOutsidePods(n); ok && p.ThresholdMet() && nodepressure.ConditionOf(p.Name) == corev1.NodeMemoryPressure {
 		f.Figures = append(f.Figures, outside.figure)
 		f.Because = append(f.Because, outside.evidence)
-		f.Remedies = append([]check.Remedy{outside.remedy}, f.Remedies...)
+		f.Remedies = append(outside.fixes(), f.Remedies...)
 	}
 	if !next.Known {
 		f.Remedies[len(f.Remedies)-1].Summary = "Get one of the pod's containers running. A pod with no running container is evicted first, regardless of request and priority."

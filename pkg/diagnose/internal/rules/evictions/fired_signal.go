@@ -94,5 +94,5 @@ func lowerReservationFix(n *facts.Node) (check.Remedy, bool) {
 		return check.Remedy{}, false
 	}
 	advice := fmt.Sprintf("Lower kubeReserved and systemReserved: %s of the reserved memory is unused now.", check.Bytes(uint64(unused)))
-	return check.Instead(nodefix.ReservationAdvice(n, advice)), true
+	return check.Instead(advice).With(nodefix.RelaxKubelet(n.Name, nodefix.KubeReservedMemory, nodefix.SystemReservedMemory)), true
 }

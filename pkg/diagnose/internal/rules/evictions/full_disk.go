@@ -142,12 +142,15 @@ func lowerThresholdFix(n *facts.Node, signals ...string) (check.Remedy, report.E
 		if tooHigh == 0 || float64(t.Of(capacity)) < tooHigh {
 			continue
 		}
-		settings, _ := n.KubeletSettings()
 		if t.Signal == nodepressure.SignalAllocatable {
 			t.Signal = nodepressure.SignalMemory // the allocatable threshold is a copy of this setting
 		}
-		return check.Remedy{Summary: fmt.Sprintf("Lower the %s eviction threshold: %s evicts much earlier than the default of %s (%s).", t.Signal, t.Text, defaultText, settings)},
-			n.ConfigEvidence(t.Field, t.Text, "the default is "+defaultText), true
+		setting := "evictionHard."
+		if t.Soft {
+			setting = "evictionSoft."
+		}
+		summary := fmt.Sprintf("Lower the %s eviction threshold: %s evicts much earlier than the default of %s.", t.Signal, t.Text, defaultText)
+		return check.Remedy{Summary: summary, Steps: nodefix.RelaxKubelet(n.Name, setting+t.Signal)}, n.ConfigEvidence(t.Field, t.Text, "the default is "+defaultText), true
 	}
 	return check.Remedy{}, report.Evidence{}, false
 }

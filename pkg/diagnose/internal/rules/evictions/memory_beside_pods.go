@@ -14,9 +14,14 @@ import (
 
 // hostMemoryUse describes node memory that evicting pods does not free.
 type hostMemoryUse struct {
-	figure   report.Figure
-	evidence report.Evidence
-	remedy   check.Remedy
+	figure       report.Figure
+	evidence     report.Evidence
+	remedy       check.Remedy
+	alternatives []check.Remedy
+}
+
+func (u hostMemoryUse) fixes() []check.Remedy {
+	return append([]check.Remedy{u.remedy}, u.alternatives...)
 }
 
 // onlyAllocatableIsLow reports whether allocatableMemory.available is near its threshold while memory.available is not. Freeing host memory
@@ -55,10 +60,11 @@ func memoryOutsidePods(n *facts.Node) (hostMemoryUse, bool) {
 			figure:   report.Figure{Name: "usage", Text: fmt.Sprintf("%s, of which processes use %s; the rest is page cache or kernel memory", check.Bytes(used), check.Bytes(*m.RSS))},
 			evidence: report.Evidence{Source: nodepressure.StatsSource, Field: "node.memory.rssBytes", Value: fmt.Sprint(*m.RSS), Means: "process memory; active page cache also counts as used, although the kernel can reclaim it"},
 			remedy: check.Remedy{
-				Summary: "Drop the node's page cache; no pod causes the pressure. If that frees little, the kernel holds the memory: reboot the node and update its kernel.",
+				Summary: "Drop the node's page cache; no pod causes the pressure.",
 				Steps:   nodefix.Shell(n, change.Modifies, "sysctl -w vm.drop_caches=3").Transient(),
 				Effect:  "Reads are slower until the cache fills again.",
 			},
+			alternatives: []check.Remedy{check.Instead("If that frees little, the kernel holds the memory: reboot the node and update its kernel.").With(nodefix.Reboot(n.Name))},
 		}, true
 	}
 	return hostMemoryUse{

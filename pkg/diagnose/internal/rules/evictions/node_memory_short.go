@@ -39,12 +39,12 @@ func nodeMemoryShort(n *facts.Node) []check.Finding {
 		f.Figures = append(f.Figures, load)
 		f.Because = append(f.Because, e)
 	}
-	settings, _ := n.KubeletSettings()
 	f.Remedies = []check.Remedy{{
 		Summary: "Stop or move the largest memory consumer, and set a limit on it.",
 		Steps:   nodefix.TopMemory(n),
 	}, {
-		Summary: fmt.Sprintf("Set evictionHard memory.available to 5%% so that the kubelet evicts earlier (%s).", settings),
+		Summary: "Set evictionHard memory.available to 5% so that the kubelet evicts earlier.",
+		Steps:   nodefix.SetKubelet(n.Name, nodefix.MemoryThreshold),
 		Effect:  "Setting evictionHard replaces all defaults, so include the disk thresholds too.",
 	}}
 	return []check.Finding{f}

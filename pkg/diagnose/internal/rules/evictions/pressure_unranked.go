@@ -43,7 +43,7 @@ func pressureWithoutRanking(n *facts.Node) []check.Finding {
 			describeUnrankedDiskPressure(n, &f)
 		case corev1.NodePIDPressure:
 			f.Headline = "PIDPressure: almost all PIDs are in use, so the kubelet evicts pods"
-			f.Remedies = []check.Remedy{findProcessLeakFix}
+			f.Remedies = []check.Remedy{findProcessLeakFix(n, "")}
 		default:
 			describeUnrankedMemoryPressure(n, &f)
 		}
@@ -87,7 +87,8 @@ func describeUnrankedMemoryPressure(n *facts.Node, f *check.Finding) {
 		f.Headline = "false MemoryPressure: the kubelet logs negative available memory"
 		f.Summary = "The node reports MemoryPressure and evicts pods based on an impossible value for available memory. This is a kubelet bug, not a memory shortage."
 		f.Because = append(f.Because, e)
-		f.Remedies = []check.Remedy{nodefix.WithRestart(n, check.Remedy{Summary: "Restart the kubelet. If the problem returns, upgrade the kubelet."})}
+		f.Remedies = []check.Remedy{{Summary: "Restart the kubelet.", Steps: nodefix.RestartKubelet(n)},
+			check.Instead("If the problem returns, upgrade the kubelet.").With(nodefix.UpgradeKubelet(n.Name))}
 		return
 	}
 	f.Headline = "MemoryPressure: available memory crossed the kubelet's eviction threshold"
@@ -101,7 +102,7 @@ func describeUnrankedMemoryPressure(n *facts.Node, f *check.Finding) {
 	if outside, ok := memoryOutsidePods(n); ok {
 		f.Figures = append(f.Figures, outside.figure)
 		f.Because = append(f.Because, outside.evidence)
-		f.Remedies = []check.Remedy{outside.remedy}
+		f.Remedies = outside.fixes()
 	}
 }
 

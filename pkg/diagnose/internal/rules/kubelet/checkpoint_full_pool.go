@@ -4,16 +4,35 @@ import (
 	"fmt"
 	"slices"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/noderes/kubectl-noderes/pkg/alloc/checkpoint"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/cpuset"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 func (n *nodeView) strictReservation() bool {
 	return n.ConfigErr == nil && n.Config.CPUManagerPolicyOptions["strict-cpu-reservation"] == "true"
+}
+
+// podsWithCPUs returns the active pods to which the checkpoint assigns one of the CPUs.
+func (n *nodeView) podsWithCPUs(state checkpoint.CPUState, cpus cpuset.Set) (pods []*corev1.Pod) {
+	hasCPUs := map[string]bool{}
+	for _, assignment := range state.Assignments() {
+		if !assignment.CPUs.Intersection(cpus).IsEmpty() {
+			hasCPUs[assignment.PodUID] = true
+		}
+	}
+	for i := range n.Pods {
+		if pod := &n.Pods[i]; facts.IsActivePod(pod) && hasCPUs[string(managers.KubeletPod(pod).UID)] {
+			pods = append(pods, pod)
+		}
+	}
+	return pods
 }
 
 // explainFullPool says how a shared pool gets empty: with strict-cpu-reservation
@@ -52,6 +71,7 @@ func (n *nodeView) explainFullPool(f *check.Finding, state checkpoint.CPUState) 
 		}
 		f.Remedies = append([]check.Remedy{{
 			Summary:  fmt.Sprintf("Delete %s while the kubelet is running. Its CPUs return to the shared pool, which makes the checkpoint valid.", which),
+			Steps:    nodefix.RemovePod(n.podsWithCPUs(state, owned)...),
 			Cautions: report.Warn(report.CautionPrecondition, "Keep at least one CPU in the shared pool. A new exclusive pod of the same size would empty it again."),
 		}}, f.Remedies...)
 		return

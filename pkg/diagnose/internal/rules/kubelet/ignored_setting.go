@@ -35,7 +35,7 @@ func ignoredSetting(n *nodeView) []check.Finding {
 			r.Summary = fmt.Sprintf("Pass the setting as a kubelet flag (%s). It has no configuration field.", arguments)
 		}
 		if len(r.Steps) == 0 {
-			r = nodefix.ChangeByHand(n.Node, r)
+			r.Steps = nodefix.SetKubelet(n.Name)
 		}
 		f.Remedies = []check.Remedy{r}
 		out = append(out, f)

@@ -146,7 +146,8 @@ func (n *nodeView) reservedFinding(r reservedPool, subject report.Subject, summa
 	}
 	f.Because = append(f.Because, n.ConfigEvidence("cpuManagerPolicyOptions["+strictReservation+"]", option, "would remove the reserved CPUs from the shared pool"))
 	if !cpumanager.HasOption(strictReservation, n.Rules) {
-		f.Remedies = []check.Remedy{{Summary: "Upgrade the kubelet to 1.33 or later, and set the CPU Manager option strict-cpu-reservation=true to keep pods off the reserved CPUs. " + nodefix.NeedsSteps}}
+		f.Remedies = []check.Remedy{{Summary: "Upgrade the kubelet to 1.33 or later, and set the CPU Manager option strict-cpu-reservation=true to keep pods off the reserved CPUs.",
+			Steps: nodefix.UpgradeKubelet(n.Name, "cpuManagerPolicyOptions."+strictReservation)}}
 		return f
 	}
 	f.Remedies = []check.Remedy{{

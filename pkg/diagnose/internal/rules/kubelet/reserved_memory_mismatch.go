@@ -102,7 +102,8 @@ func (n *nodeView) reservedMemoryRemedies(wrong []managers.MemorySum) []check.Re
 		n.mendReservation(fixed, u)
 	}
 	if len(wrong) == 0 {
-		return []check.Remedy{{Summary: "Reserve memory in systemReserved or kubeReserved, and set the same total in reservedMemory."}}
+		return []check.Remedy{{Summary: "Reserve memory in systemReserved or kubeReserved, and set the same total in reservedMemory.",
+			Steps: nodefix.SetKubelet(n.Name, "systemReserved", "reservedMemory")}}
 	}
 	r := check.Remedy{Summary: "Make reservedMemory add up to the node's reservation: " + n.mendedText(fixed) + ".",
 		Steps: change.KubeletConfig(n.Name, change.Field(managers.ReservedMemoryPatch(fixed), "reservedMemory")), Effect: "The totals match, and the Memory Manager starts."}

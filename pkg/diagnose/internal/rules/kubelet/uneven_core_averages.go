@@ -132,16 +132,23 @@ func (n *nodeView) unevenCoreFixes(f *check.Finding, cpusByCoreSize map[int]cpus
 		out = append(out, check.Remedy{Summary: "Run pods with exclusive CPUs only on nodes with uniform cores.", Steps: change.Cordon(n.Name)})
 	}
 	if usesAverage {
-		out = append(out, check.Remedy{Alternative: true, Summary: "Upgrade the kubelet to 1.38, which uses each core's actual size.",
+		out = append(out, check.Remedy{Alternative: true, Summary: "Upgrade the kubelet to 1.38, which uses each core's actual size.", Steps: nodefix.UpgradeKubelet(n.Name),
 			Effect: "Existing assignments remain: a CPU stays assigned twice until one of its pods is recreated."})
 	}
 	if hasLeak {
 		out = append(out, nodefix.CheckpointFixes(n.managers, "/"+facts.CPUStatePath)...)
 	}
 	if len(out) == 0 { // the kubelet counts correctly, but an earlier double assignment remains
-		out = append(out, check.Remedy{Summary: "Delete one of the pods that share the CPUs. Its replacement gets different CPUs."})
+		out = append(out, check.Remedy{Summary: "Delete one of the pods that share the CPUs. Its replacement gets different CPUs.", Steps: nodefix.RemovePod(n.podsThatShareCPUs()...)})
 	}
 	return out
+}
+
+// podsThatShareCPUs returns the pods that have a CPU which is assigned twice.
+func (n *nodeView) podsThatShareCPUs() []*corev1.Pod {
+	state, _ := n.CPUState()
+	overlap, _ := n.doublyAssignedCPUs()
+	return n.podsWithCPUs(state, overlap)
 }
 
 // reservedCores returns the cores that contain reserved CPUs. split is set if the kubelet underestimates the size of such a core, so that

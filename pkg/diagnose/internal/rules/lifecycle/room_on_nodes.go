@@ -198,21 +198,19 @@ func raiseMaxPodsFixes(pod *facts.Pod, n *corev1.Node) []check.Remedy {
 	has := func(label string) bool { _, ok := n.Labels[label]; return ok }
 	version := n.Status.NodeInfo.KubeletVersion
 	freeSlots := fmt.Sprintf("Remove pods from %s, or add a node.", n.Name)
-	raise := "Raise maxPods in the kubelet's configuration. Drain the node first if it has pinned pods."
+	raise := check.Instead("Raise maxPods.").With(nodefix.RelaxKubelet(n.Name, "maxPods"))
 	if owner := metav1.GetControllerOfNoCopy(pod.Object); owner != nil && owner.Kind == "DaemonSet" {
 		freeSlots = fmt.Sprintf("Remove pods from %s, the only node that this pod can use.", n.Name)
 	}
 	switch {
-	case has("microk8s.io/cluster"):
-		raise = "Set --max-pods in /var/snap/microk8s/current/args/kubelet, and restart MicroK8s."
-	case strings.Contains(version, "+k3s"), strings.Contains(version, "+rke2"):
-		raise = "Start the node's agent with --kubelet-arg=max-pods=N."
+	case has("microk8s.io/cluster"), strings.Contains(version, "+k3s"), strings.Contains(version, "+rke2"):
+		raise.Summary = "Raise the kubelet's argument max-pods."
 	case strings.Contains(version, "-eks"), has("eks.amazonaws.com/nodegroup"):
-		raise = "Raise maxPods on new nodes, with prefix delegation (ENABLE_PREFIX_DELEGATION of the VPC CNI) or larger instances."
+		raise.Summary = "Raise maxPods, with prefix delegation (ENABLE_PREFIX_DELEGATION of the VPC CNI) or larger instances."
 	case strings.Contains(version, "-gke."), has("kubernetes.azure.com/agentpool"), has("agentpool"):
-		raise = "Create a node pool with a higher maxPods; that of an existing pool cannot be changed."
+		raise = check.Instead("Create a node pool with a higher maxPods; that of an existing pool cannot be changed.")
 	}
-	return check.Remedy{Summary: freeSlots}.WithInstead(raise)
+	return []check.Remedy{{Summary: freeSlots}, raise}
 }
 
 // verifiableFromNodes reports whether every reason of the scheduler can be checked again from the nodes' resources, labels and taints.

@@ -75,7 +75,8 @@ func volumeAffinityConflict(pod *facts.Pod, message string) (explanation, bool) 
 		return explanation{}, false
 	}
 	e := explanation{reason: "VolumeNodeAffinityConflict", shortFix: "reschedule the pod", because: []report.Evidence{{Source: "api:persistentvolumes/" + volume.persistentVolume.Name, Field: "spec.nodeAffinity", Value: key + "=" + check.Join(values), Means: "where the volume is"}},
-		remedy: check.Remedy{Summary: "Delete the pod, so that the scheduler puts it where the volume is. If nodeName or a DaemonSet pins it to this node, remove nodeName or use a volume that all nodes can reach."}}
+		remedy: check.Remedy{Summary: "Delete the pod, so that the scheduler puts it where the volume is. If nodeName or a DaemonSet pins it to this node, remove nodeName or use a volume that all nodes can reach.",
+			Steps: nodefix.RemovePod(pod.Object)}}
 	nodeValue := topologyLabelValue(pod.Node.Object, key)
 	switch {
 	case key == corev1.LabelHostname:

@@ -14,6 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memcg"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -60,7 +61,8 @@ func highOriginOf(c *facts.Pod, m memcg.Group, high cgroup.Limit, highErr error)
 	}
 	raise.Effect = effect + " Demand is unknown because memory.high caps current usage."
 	unset := check.Remedy{
-		Summary: "Raise or remove memoryThrottlingFactor in the kubelet configuration (in 1.37, unset means no memory.high), then recreate the pods.",
+		Summary: "Raise or remove memoryThrottlingFactor (in 1.37, unset means no memory.high), then recreate the pods.",
+		Steps:   nodefix.SetKubelet(c.Node.Name, "memoryThrottlingFactor"),
 		Effect:  "The container can then use its whole limit, and is OOM-killed above it.",
 	}
 	switch want, stale, ok := highValue(c, m, high); {

@@ -89,8 +89,8 @@ func allocatableFinding(n *facts.Node, events memcg.Events, kills []nodeKill) ch
 	f.Remedies = []check.Remedy{{
 		Summary: "Raise the memory requests of this node's pods to their peak usage, so that the scheduler puts fewer of them on one node.",
 		Effect:  "The limit is capacity minus kubeReserved and systemReserved. The hard eviction threshold also applies to it (allocatableMemory.available).",
-	}, check.Instead(nodefix.ReservationAdvice(n, "To evict pods before the kernel kills them, raise the eviction threshold.")),
-		check.Instead(nodefix.ReservationAdvice(n, "If the system needs less, lower systemReserved."))}
+	}, check.Instead("To evict pods before the kernel kills them, raise the eviction threshold.").With(nodefix.SetKubelet(n.Name, nodefix.MemoryThreshold)),
+		check.Instead("If the system needs less, lower systemReserved.").With(nodefix.RelaxKubelet(n.Name, nodefix.SystemReservedMemory))}
 	return f
 }
 

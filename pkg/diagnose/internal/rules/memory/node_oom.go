@@ -402,7 +402,8 @@ func globalOOMFromLog(n *facts.Node, kills []nodeKill, events []corev1.Event) ch
 		}}, f.Remedies...)
 	}
 	if needsFullOOMReport(n, last.Kill, largest.Kill) {
-		f.Remedies = slices.Insert(f.Remedies, 0, check.Remedy{Summary: "Find the largest consumer in the kernel's full OOM report and limit it.", Steps: nodefix.ReadOOMKills(n)}, check.Instead(nodefix.ReservationAdvice(n, "If no process is too large, add node memory and set systemReserved.")))
+		f.Remedies = slices.Insert(f.Remedies, 0, check.Remedy{Summary: "Find the largest consumer in the kernel's full OOM report and limit it.", Steps: nodefix.ReadOOMKills(n)},
+			check.Instead("If no process is too large, add node memory and set systemReserved.").With(nodefix.SetKubelet(n.Name, nodefix.SystemReservedMemory)))
 	}
 	describeNonProcessMemory(n, last.Kill, &f)
 	return f
@@ -514,9 +515,14 @@ func explainVictimChoice(n *facts.Node, f *check.Finding, kills []nodeKill) []re
 
 func nodeOOMFixes(n *facts.Node) []check.Remedy {
 	return append(evictionThresholdFixes(n), check.Remedy{
-		Summary: "Set limits on the largest consumers and requests close to actual usage. Raise systemReserved, kubeReserved or evictionHard memory.available.",
+		Summary: "Set limits on the largest consumers and requests close to actual usage.",
 		Effect:  "The kubelet checks every 10s and does not count kernel memory. Faster growth, or growth in the kernel, causes an OOM kill instead of an eviction.",
-	})
+	}, raiseReservationFix(n))
+}
+
+// raiseReservationFix returns the alternative that leaves more of a node's memory to the system.
+func raiseReservationFix(n *facts.Node) check.Remedy {
+	return check.Instead("To keep more memory for the system, raise systemReserved.").With(nodefix.SetKubelet(n.Name, nodefix.SystemReservedMemory))
 }
 
 // evictionThresholdFixes proposes a memory eviction threshold for a kubelet that has none. evictionHard replaces all defaults, and K3s sets
@@ -525,9 +531,9 @@ func evictionThresholdFixes(n *facts.Node) []check.Remedy {
 	if nodepressure.MayEvictOn(n, nodepressure.SignalMemory) {
 		return nil
 	}
-	settings, _ := n.KubeletSettings()
 	return []check.Remedy{{
-		Summary: fmt.Sprintf("Set a memory eviction threshold, such as evictionHard memory.available: 500Mi (%s). Without one, the kubelet evicts nothing before an OOM kill.", settings),
+		Summary: "Set a memory eviction threshold, such as evictionHard memory.available: 500Mi. Without one, the kubelet evicts nothing before an OOM kill.",
+		Steps:   nodefix.SetKubelet(n.Name, nodefix.MemoryThreshold),
 		Effect:  "Setting evictionHard replaces all defaults, so include the disk thresholds too.",
 	}}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -116,6 +117,7 @@ func nodeContainerLimitFixes(n *facts.Node, l nodeContainerLimit) []check.Remedy
 	if capacity := uint64(max(n.Object.Status.Capacity.Memory().Value(), 0)); capacity > l.bytes {
 		out = append(out, check.Remedy{
 			Summary: fmt.Sprintf("Set systemReserved memory: %dMi, so that allocatable memory matches what the node can use.", (capacity-l.bytes)>>20),
+			Steps:   nodefix.SetKubelet(n.Name, nodefix.SystemReservedMemory),
 			Effect:  fmt.Sprintf("The kubelet reports the host's %s as capacity, so the node is overcommitted and evicts too late.", check.Bytes(capacity)),
 		})
 	}

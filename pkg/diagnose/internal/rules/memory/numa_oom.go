@@ -8,6 +8,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cgroup/kernlog"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -70,13 +71,14 @@ func (o numaOOM) cause() string {
 	return text
 }
 
-func (o numaOOM) fixes() []check.Remedy {
+func (o numaOOM) fixes(n *facts.Node) []check.Remedy {
 	switch o.reason {
 	case reasonPinnedNeighbor:
 		return []check.Remedy{{
 			Summary: "Keep pods that use much memory and are not Guaranteed off this node, for example with a taint. The Memory Manager does not count their usage.",
 			Short:   "separate pinned and other pods",
-		}, check.Instead("Make those pods Guaranteed, or leave room for them on each NUMA node with the kubelet's reservedMemory.")}
+		}, check.Instead("Make those pods Guaranteed."),
+			check.Instead("Leave room for those pods on each NUMA node with the kubelet's reservedMemory.").With(nodefix.SetKubelet(n.Name, nodefix.SystemReservedMemory))}
 	case reasonMemoryPolicy:
 		return []check.Remedy{{Summary: "Let that process use more NUMA nodes, for example with numactl --preferred instead of --membind."}}
 	}
@@ -97,7 +99,7 @@ func numaOOMOfNode(n *facts.Node, kills []nodeKill) []check.Finding {
 	f := check.NewFinding(report.NUMAConstrainedOOM, confidenceOf(kills), n.Subject(), summary, killEvidence(podKill{Kill: last.Kill}, o.headline()))
 	f.Reason = o.reason
 	f.Headline = o.headline()
-	f.Remedies = o.fixes()
+	f.Remedies = o.fixes(n)
 	f.Figures = []report.Figure{report.FigureCause.Row(o.cause()), {Name: "victim", Text: last.victimText()}}
 	return []check.Finding{f}
 }

@@ -145,7 +145,7 @@ func addOOMKillFixes(pod *facts.Pod, v oomVerdict, f *check.Finding) {
 	case v.limit == limitNUMA:
 		o := numaOOMOf(pod.Node, v.lastLoggedKill())
 		f.Figures = append(report.Figures{report.FigureCause.Row(o.cause())}, f.Figures...).Top(report.MaxFigures)
-		f.Remedies = o.fixes()
+		f.Remedies = o.fixes(pod.Node)
 	default:
 		demand := workloadDemand(pod, v)
 		f.Because = append(f.Because, demand.Because...)
@@ -337,9 +337,9 @@ func fixesForKillAbovePod(pod *facts.Pod, v oomVerdict, used uint64) []check.Rem
 			return slices.Concat(unlimitedContainerFixes(pod, v), nodeContainerLimitFixes(pod.Node, l))
 		}
 		return append(slices.Concat(raiseRequestFixes(pod, v, used), unlimitedContainerFixes(pod, v), evictionThresholdFixes(pod.Node)), check.Remedy{
-			Summary: "Set requests.memory close to actual usage. On the node, raise systemReserved, kubeReserved or evictionHard memory.available.",
+			Summary: "Set requests.memory close to actual usage.",
 			Effect:  "The kernel picks the victim by usage above the request, so an accurate request protects the pod.",
-		})
+		}, raiseReservationFix(pod.Node))
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -38,7 +39,8 @@ func oomGroupKill(pod *facts.Pod) []check.Finding {
 		}
 	}
 	f.Remedies = []check.Remedy{{
-		Summary:  "To kill only one process per OOM, set singleProcessOOMKill: true in the kubelet configuration (1.32 and later).",
+		Summary:  "To kill only one process per OOM, set singleProcessOOMKill: true (kubelet 1.32 and later).",
+		Steps:    nodefix.SetKubelet(pod.Node.Name, "singleProcessOOMKill"),
 		Cautions: report.Warn(report.CautionSideEffect, "This affects every container on the node, and a container keeps running after it loses a process."),
 	}}
 	return []check.Finding{f}

@@ -9,6 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/inuse"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memcg"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -57,7 +58,7 @@ func childKillFinding(pod *facts.Pod, e oomEvidence, container facts.Container, 
 	f.Remedies = []check.Remedy{{
 		Summary: "Make the main process handle a child's SIGKILL.",
 		Effect:  "With memory.oom.group, the whole container is killed and restarted, and its status shows OOMKilled.",
-	}, check.Instead("Set singleProcessOOMKill: false, so that the kubelet enables memory.oom.group.")}
+	}, check.Instead("Set singleProcessOOMKill: false, so that the kubelet enables memory.oom.group.").With(nodefix.SetKubelet(pod.Node.Name, "singleProcessOOMKill"))}
 	return f
 }
 

@@ -139,7 +139,8 @@ func reservationEnforcedOn(n *facts.Node, group string) (enforcedReservation, bo
 // raiseFix returns the fix that doubles the reservation. The size is a guess, because demand above a limit is unknown.
 func (e enforcedReservation) raiseFix(node string, limit uint64) check.Remedy {
 	out := check.Remedy{
-		Summary:  fmt.Sprintf("Raise %s.memory in the kubelet configuration. %s", e.field, nodefix.NeedsSteps),
+		Summary:  fmt.Sprintf("Raise %s.memory in the kubelet configuration.", e.field),
+		Steps:    nodefix.SetKubelet(node, e.field+".memory"),
 		Effect:   fmt.Sprintf("Without %s in enforceNodeAllocatable, the reservation only reduces allocatable memory and is not a limit.", e.enforce),
 		Cautions: report.Warn(report.CautionSideEffect, "The node's allocatable memory shrinks by the same amount."),
 	}

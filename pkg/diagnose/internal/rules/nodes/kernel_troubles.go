@@ -26,9 +26,24 @@ var kernelMemoryMessages = map[kernlog.NoteKind]struct {
 	kernlog.SlabRefused: {"SlabAllocationFailed", "its kernel finds no memory for its own objects of a container",
 		"Upgrade the kernel, or boot with cgroup.memory=nokmem. Old kernels leak memory cgroups until no container can be created. A reboot helps temporarily."},
 	kernlog.NoLargeBlock: {"PageAllocationFailed", "its kernel found no large block of free memory, so a call failed",
-		"Compact memory (sysctl vm.compact_memory=1) and raise vm.min_free_kbytes. If it recurs, drain and reboot the node."},
+		"Compact memory (sysctl vm.compact_memory=1) and raise vm.min_free_kbytes."},
 	kernlog.ZoneUsedUp: {"MemoryExhausted", "its memory was used up, with hardly any cache left to drop",
 		"Check the full kernel log for an OOM kill and the largest process. Limit it, or add memory to the node."},
+}
+
+// kernelMemoryFixes returns the fixes for a kind of message, with the steps that interrupt the node's pods.
+func kernelMemoryFixes(n *Node, kind kernlog.NoteKind) []check.Remedy {
+	r := check.Remedy{Summary: kernelMemoryMessages[kind].fix}
+	switch kind {
+	case kernlog.MemoryFailure:
+		return []check.Remedy{r.With(nodefix.Drain(n.Name))}
+	case kernlog.SlabRefused:
+		return []check.Remedy{r.With(nodefix.Reboot(n.Name))}
+	case kernlog.NoLargeBlock:
+		return []check.Remedy{r, check.Instead("If it recurs, reboot the node.").With(nodefix.Reboot(n.Name))}
+	default:
+		return []check.Remedy{r}
+	}
 }
 
 // nodeKernelMemory reports memory problems other than OOM kills from the node's kernel log, using the last message of each kind.
@@ -56,7 +71,7 @@ func nodeKernelMemory(n *Node) []check.Finding {
 		f.Reason = trouble.reason
 		f.Headline = trouble.headline
 		f.Figures = []report.Figure{report.FigureMessage.Row(check.Truncate(note.Text, 140))}
-		f.Remedies = []check.Remedy{{Summary: trouble.fix}}
+		f.Remedies = kernelMemoryFixes(n, kind)
 		out = append(out, f)
 	}
 	if len(log.NoKillable) > 0 {

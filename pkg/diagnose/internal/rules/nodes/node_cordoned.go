@@ -119,7 +119,7 @@ func nodeCordoned(n *Node) []check.Finding {
 	drainedByHand := program == "" && !n.isSingleNodeCluster()
 	if blockers := n.drainBlockers(); blockers != "" && n.PodsErr == nil && drainedByHand {
 		f.Figures = append(f.Figures, report.Figure{Name: "drain", Text: blockers})
-		f.Remedies = append(f.Remedies, nodefix.Drain(n.Node, "To empty the node, drain it with the flags that its pods need.", ""))
+		f.Remedies = append(f.Remedies, check.Remedy{Summary: "To empty the node, drain it with the flags that its pods need.", Steps: nodefix.DrainCommand(n.Node)})
 	}
 	if !n.NoClock && passing.Within(passing.Drain, n.cordonedAt(), n.At) {
 		passing.Mark(&f)

@@ -30,7 +30,7 @@ var problemConditions = map[corev1.NodeConditionType]struct{ headline, fix strin
 	"ReadonlyFilesystem":          {"one of its disks can no longer be written", "Check the kernel log, repair or replace the disk, and reboot the node."},
 	"KernelDeadlock":              {"its kernel hangs in part", "Check the kernel log for the hung task, and reboot the node."},
 	"XfsShutdown":                 {"the kernel has shut down one of its file systems", "Check the kernel log, repair or replace the disk, and reboot the node."},
-	"CperHardwareErrorFatal":      {"its hardware reports a fatal error", "Replace the machine."},
+	"CperHardwareErrorFatal":      {"its hardware reports a fatal error", "Drain the node, and replace the machine."},
 	"CorruptDockerOverlay2":       {"its container runtime's files are broken", "Drain the node and delete the runtime's images and containers, or replace it."},
 	"FrequentKubeletRestart":      {"its kubelet restarts repeatedly", "Check the kubelet's log for why it exits."},
 	"FrequentDockerRestart":       {"its container runtime restarts repeatedly", "Check the runtime's log for why it exits."},
@@ -40,6 +40,17 @@ var problemConditions = map[corev1.NodeConditionType]struct{ headline, fix strin
 	"ContainerRuntimeProblem":     {"its container runtime does not answer its health check", "Restart the container runtime."},
 	"FilesystemCorruptionProblem": {"one of its file systems is damaged", "Drain the node, and check the disk or replace the machine."},
 	corev1.NodeNetworkUnavailable: {"it has no route to the pod network", "Check whether the network plugin's pod runs there, and whether the cloud controller can create a route for the node."},
+}
+
+// problemSteps are the steps of those fixes that interrupt the node's pods.
+var problemSteps = map[corev1.NodeConditionType]func(node string) change.Steps{
+	"ReadonlyFilesystem":          nodefix.Reboot,
+	"KernelDeadlock":              nodefix.Reboot,
+	"XfsShutdown":                 nodefix.Reboot,
+	"FrequentUnregisterNetDevice": nodefix.Reboot,
+	"CperHardwareErrorFatal":      nodefix.Drain,
+	"CorruptDockerOverlay2":       nodefix.Drain,
+	"FilesystemCorruptionProblem": nodefix.Drain,
 }
 
 // nodeImpaired reports the problems of a Ready node: problem conditions and the uninitialized taint if they last longer than a node takes
@@ -65,6 +76,9 @@ func nodeImpaired(n *Node) []check.Finding {
 		e := n.APIEvidence(fmt.Sprintf("status.conditions[%s]", cond.Type), string(cond.Status), cond.Message)
 		e.At = cond.LastTransitionTime
 		r := check.Remedy{Summary: fault.fix}
+		if steps := problemSteps[cond.Type]; steps != nil {
+			r.Steps = steps(n.Name)
+		}
 		if cond.Type == corev1.NodeNetworkUnavailable {
 			r.Steps = nodefix.ListPodsFix(n.Node).Steps
 		}
@@ -154,10 +168,7 @@ func (n *Node) undercountedCapacityFindings() []check.Finding {
 		// Only informational: a node that runs in a container is expected to see only part of the machine.
 		f.Headline = headline
 		f.Severity = report.Info
-		f.Remedies = []check.Remedy{nodefix.WithRestart(n.Node, check.Remedy{Summary: "Restart the kubelet, which counts only at its start. If it stays so, see in its log what it cannot read, and update it."})}
-		if n.Config.CPUManagerPolicy == "static" || n.Config.MemoryManagerPolicy == "Static" {
-			f.Remedies[0].Warn(report.CautionPrecondition, "Its checkpoints may no longer fit: drain the node and delete them first.")
-		}
+		f.Remedies = []check.Remedy{{Summary: "Restart the kubelet, which counts only at its start. If it stays so, see in its log what it cannot read, and update it.", Steps: nodefix.AfterRecount(n.Node)}}
 		return []check.Finding{f}
 	}
 	if topo, err := n.Topology(); err == nil && capacity.Cpu().Sign() > 0 && capacity.Cpu().Value() < int64(topo.NumCPUs) {

@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -75,7 +76,7 @@ func sharedLimitFinding(n *facts.Node, p cgroup.PIDs) check.Finding {
 	g := p.Group
 	headlineSubject := "the node's pods"
 	summarySubject := "The node's pods together"
-	remedy := check.Remedy{Action: report.ActionNext, Summary: "Find the pod with the highest pids.current, and set podPidsLimit so that one pod cannot use all PIDs."}
+	remedy := check.Next("Find the pod with the highest pids.current, and set podPidsLimit so that one pod cannot use all PIDs.", nodefix.SetKubelet(n.Name, "podPidsLimit"))
 	means := "task limit for all pods: the node's limit minus reserved PIDs"
 	if g.Path != n.Tree.Kubepods {
 		headlineSubject = "the node"
@@ -125,6 +126,7 @@ func kernelLimitReached(n *facts.Node, subject report.Subject) []check.Finding {
 	f.Arithmetic = fmt.Sprintf("%d / %d = %s", tasks, limit, check.Percent(float64(tasks)/float64(limit)))
 	f.Remedies = []check.Remedy{{
 		Summary: "Set podPidsLimit and reserve PIDs for the system (systemReserved pid), or raise kernel.pid_max and kernel.threads-max.",
+		Steps:   nodefix.SetKubelet(n.Name, "podPidsLimit", "systemReserved.pid"),
 		Effect:  "The kubelet evicts on pid.available only if that threshold is set.",
 	}}
 	return []check.Finding{f}

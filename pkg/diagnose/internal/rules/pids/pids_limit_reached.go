@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cgroup/kernlog"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -295,7 +296,7 @@ func pidsOrigin(c *facts.Pod, l pidsLevel) (origin string, remedies []check.Reme
 		}
 		return "the runtime or systemd (DefaultTasksMax) sets this limit, because the kubelet sets none on containers", []check.Remedy{remedy}, nil
 	case l.Group.Path == c.Groups.Pod.Path:
-		remedy := check.Remedy{Summary: "Raise podPidsLimit in the kubelet configuration, then recreate the pod."}
+		remedy := check.Remedy{Summary: "Raise podPidsLimit, then recreate the pod.", Steps: nodefix.SetKubelet(c.Node.Name, "podPidsLimit")}
 		if c.ConfigErr != nil {
 			return "the kubelet sets this limit from podPidsLimit", []check.Remedy{remedy}, nil
 		}
@@ -307,9 +308,11 @@ func pidsOrigin(c *facts.Pod, l pidsLevel) (origin string, remedies []check.Reme
 	case isNodeContainer(l.Group):
 		return "the node runs inside that cgroup, and no kubelet setting raises its limit", []check.Remedy{nodeContainerPIDsFix(c.Node)}, nil
 	default:
-		return "all pods in that cgroup share the limit", check.Remedy{
-			Summary: "Set podPidsLimit so that one pod cannot use all PIDs.",
-		}.WithInstead("Reserve fewer PIDs in systemReserved and kubeReserved.", "Raise kernel.pid_max and kernel.threads-max."), nil
+		return "all pods in that cgroup share the limit", []check.Remedy{
+			{Summary: "Set podPidsLimit so that one pod cannot use all PIDs.", Steps: nodefix.SetKubelet(c.Node.Name, "podPidsLimit")},
+			check.Instead("Reserve fewer PIDs in systemReserved and kubeReserved.").With(nodefix.RelaxKubelet(c.Node.Name, "systemReserved.pid", "kubeReserved.pid")),
+			check.Instead("Raise kernel.pid_max and kernel.threads-max."),
+		}, nil
 	}
 }
 
@@ -380,8 +383,8 @@ func forkRejectedInLog(c *facts.Pod) []check.Finding {
 		f.Headline = fmt.Sprintf("most likely hit podPidsLimit of %s processes and threads", limit)
 		f.Summary += "; the kubelet's podPidsLimit is " + limit
 		f.Because = append(f.Because, c.ConfigEvidence("podPidsLimit", limit, "maximum tasks per pod on this node"))
-		settings, _ := c.KubeletSettings()
-		f.Remedies = append([]check.Remedy{{Action: report.ActionNext, Summary: fmt.Sprintf("Find what starts so many processes or threads, or raise podPidsLimit (%s) and recreate the pod.", settings)}}, f.Remedies...)
+		next := check.Next("Find what starts so many processes or threads, or raise podPidsLimit and recreate the pod.", nodefix.SetKubelet(c.Node.Name, "podPidsLimit"))
+		f.Remedies = append([]check.Remedy{next}, f.Remedies...)
 	}
 	f.Summary += "."
 	if c.GroupsErr == nil {

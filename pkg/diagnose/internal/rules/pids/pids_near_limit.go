@@ -5,6 +5,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -62,6 +63,6 @@ func aboveNewLimitFinding(pod *facts.Pod, l pidsLevel) check.Finding {
 		"The pod has %s, but the kubelet's podPidsLimit is now %d. The pod predates that setting, so forks will fail in its replacement.", check.Plural(*l.Current, "task"), limit))
 	f.Headline = fmt.Sprintf("uses %d processes and threads, but a replacement pod is limited to %d", *l.Current, limit)
 	f.Because = append(pidsFiles(pod, l), pod.ConfigEvidence("podPidsLimit", fmt.Sprint(limit), "applied to a pod's cgroup when it is created"))
-	f.Remedies = []check.Remedy{{Summary: "Raise podPidsLimit in the kubelet configuration above the pod's usage before the pod is recreated."}}
+	f.Remedies = []check.Remedy{{Summary: "Raise podPidsLimit above the pod's usage before the pod is recreated.", Steps: nodefix.SetKubelet(pod.Node.Name, "podPidsLimit")}}
 	return f
 }

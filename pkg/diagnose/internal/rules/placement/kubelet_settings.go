@@ -28,6 +28,8 @@ func (p *podView) thenRecreate(edit change.Steps) change.Steps {
 		return edit
 	case facts.IsBare(p.Object), podfit.IsDaemon(p.Object):
 		return edit.Then(change.ByHand("Recreate the pod."))
+	case nodefix.SetsWholePool(p.Node):
+		return edit
 	case !nodefix.NeedsDrain(p.managers, edit):
 		edit = edit.Then(change.ByHand("Delete the pod, and keep the node cordoned until it is gone."))
 	}

@@ -216,7 +216,7 @@ func (p *podView) localMemoryFixes() []check.Remedy {
 		Cautions: report.Warn(report.CautionPrecondition, "Existing pages do not migrate, so restart the pod."),
 	}
 	if len(r.Steps) == 0 {
-		r.Warn(report.CautionPrecondition, nodefix.NeedsSteps)
+		r.Steps = nodefix.SetKubelet(p.Node.Name, "memoryManagerPolicy", "reservedMemory")
 	}
 	return []check.Remedy{r}
 }

@@ -193,7 +193,7 @@ func (p *podView) deviceNodeFullFixes(topo *topology.Topology, pinned managers.P
 // maxCPUs.
 func (p *podView) fewerCPUsFixes(pinned managers.Pinned, maxCPUs int) []check.Remedy {
 	if maxCPUs == 0 {
-		return []check.Remedy{{Summary: "Reserve fewer CPUs. No NUMA node has an unreserved CPU. " + nodefix.NeedsSteps}}
+		return []check.Remedy{{Summary: "Reserve fewer CPUs. No NUMA node has an unreserved CPU.", Steps: nodefix.SetKubelet(p.Node.Name, "reservedSystemCPUs")}}
 	}
 	larger := p.largerNUMANodeFix(check.Plural(pinned.CPUs.Size(), "CPU"))
 	maxCPUs = p.mostCPUsWith(managers.Aligned, pinned.Name, maxCPUs)

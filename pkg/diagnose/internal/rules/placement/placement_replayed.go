@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -160,7 +161,9 @@ func (c *podView) differsFinding(s history.Step) check.Finding {
 	again := fix.Restart(c.Pod, "Recreate the pod, so that the kubelet places it with the current settings.")
 	again.Effect = "Checkpointed assignments do not change when the policy, an option, the reservation or the version changes, or when CPUs go offline."
 	if why := c.whyLost(); why != "" && s.Verdict == history.Never && len(s.Recorded) == 0 {
-		again.Summary = fmt.Sprintf("Recreate the pod and upgrade the kubelet: %s.", why)
+		again.Summary = fmt.Sprintf("Recreate the pod: %s.", why)
+		f.Remedies = []check.Remedy{again, {Summary: "Upgrade the kubelet, or the problem recurs.", Steps: nodefix.UpgradeKubelet(c.Node.Name)}}
+		return f
 	}
 	f.Remedies = []check.Remedy{again}
 	return f

@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -73,7 +74,8 @@ func (p *podView) sharedCacheFixes(container string) []check.Remedy {
 	case options[preferUncore] == "true" && ignoresRequest:
 		return []check.Remedy{p.requestCPUsFix(container, cpus, "Before kubelet 1.34, "+preferUncore+" ignores an odd number.")}
 	case !cpumanager.HasOption(preferUncore, p.Rules):
-		return []check.Remedy{{Summary: "Upgrade the kubelet to 1.34 or later, and set the CPU Manager option " + preferUncore + "=true."}}
+		return []check.Remedy{{Summary: "Upgrade the kubelet to 1.34 or later, and set the CPU Manager option " + preferUncore + "=true.",
+			Steps: nodefix.UpgradeKubelet(p.Node.Name, "cpuManagerPolicyOptions."+preferUncore)}}
 	case options[preferUncore] != "true" && ignoresRequest:
 		return []check.Remedy{p.requestCPUsFix(container, cpus, "Before kubelet 1.34, only such a request can be aligned to a cache. Then run this again.")}
 	case options[preferUncore] != "true":

@@ -29,7 +29,7 @@ func TestOptionComesWithItsDrainAndThePodsThatItRejects(t *testing.T) {
 	b := bundletest.OnMachine(bundletest.AdjacentThreads(16, 2, 16, 16), reservesOneCore, "0-1,3,5,9-15", bundletest.CPUAssignments("a app 2,4", "b app 6-8"),
 		bundletest.GuaranteedPod("a", 1, "2"), bundletest.GuaranteedPod("b", 2, "3"))(t)
 	bundletest.WithVersion("v1.34.3")(b) // it checks running pods for whole cores too
-	r := nodefix.WithKubeletSteps(b.Open(), found(t, b, report.SMTSiblingShared).Remedies[0])
+	r := nodefix.Complete(b.Open(), found(t, b, report.SMTSiblingShared).Remedies[0])
 	if !check.ChangesKubelet(r) || r.Steps[0].Instruction != "Drain the node." {
 		t.Errorf("got %+v, want a drain, and then the option", r.Steps)
 	}

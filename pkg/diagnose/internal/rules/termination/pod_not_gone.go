@@ -160,7 +160,8 @@ func explainKubeletDelay(pod *facts.Pod, f *check.Finding) {
 	if !anyRunning(pod) {
 		f.Headline = "the containers have exited, but the kubelet has not finished cleanup"
 	}
-	f.Remedies = []check.Remedy{{Summary: "Check the kubelet log for a stuck container, network teardown or volume unmount. If the log never mentions the pod, restart the kubelet.", Steps: nodefix.ReadKubeletLog(pod.Node)}}
+	f.Remedies = []check.Remedy{{Summary: "Check the kubelet log for a stuck container, network teardown or volume unmount.", Steps: nodefix.ReadKubeletLog(pod.Node)},
+		check.Instead("If the log never mentions the pod, restart the kubelet.").With(nodefix.RestartKubelet(pod.Node))}
 }
 
 // citeTeardownError returns the kubelet's latest error in stopping the pod, from the events or else the kubelet log, and adds it to the

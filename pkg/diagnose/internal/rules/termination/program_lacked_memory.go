@@ -14,6 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/program"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -69,6 +70,7 @@ func addExhaustedResourceFix(pod *facts.Pod, container facts.Container, logged r
 		return
 	}
 	advice := logged.Fix
+	var alternatives []check.Remedy
 	if volume, ok := memoryVolumeAt(pod, container, memsize.DevShm); ok && logged.Reason == "SharedMemoryFull" {
 		advice = fmt.Sprintf("Raise limits.memory, which also limits volume %s at /dev/shm.", volume)
 	}
@@ -76,9 +78,10 @@ func addExhaustedResourceFix(pod *facts.Pod, container facts.Container, logged r
 		limit := fmt.Sprint(pod.Config.PodPidsLimit)
 		f.Because = append(f.Because, pod.ConfigEvidence("podPidsLimit", limit, "maximum processes and threads per pod on this node"))
 		f.Figures = append(f.Figures, report.Figure{Name: "limit", Text: limit + " processes and threads per pod (the kubelet's podPidsLimit)"})
-		advice = "Raise podPidsLimit in the kubelet configuration, or start fewer threads. The container runtime may enforce an even lower limit."
+		advice = "Start fewer threads. The container runtime may enforce an even lower limit than podPidsLimit."
+		alternatives = []check.Remedy{check.Instead("Raise podPidsLimit.").With(nodefix.SetKubelet(pod.Node.Name, "podPidsLimit"))}
 	}
-	f.Remedies = []check.Remedy{fix.ShowLastLog(pod, container.Name, advice)}
+	f.Remedies = append([]check.Remedy{fix.ShowLastLog(pod, container.Name, advice)}, alternatives...)
 	if limit := memsize.Bytes(container.Resources.Limits); logged.Reason == "ChildKilled" && limit > 0 {
 		want := memsize.ResourcesForLimit(container.Resources, memsize.NextLimitOnNode(pod, limit))
 		f.Remedies = []check.Remedy{fix.Change(pod, container.Name, fmt.Sprintf("Raise limits.memory to %s, or start fewer processes at once. The kernel kills one of them when the limit is reached.", want.Limits.Memory()), want.Requests, want.Limits)}

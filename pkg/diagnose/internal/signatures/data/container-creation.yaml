@@ -24,7 +24,9 @@
   pattern: '^\w*PreStart\w*: .*(?i:updat)'
   confidence: likely
   headline: the runtime rejects the static CPU Manager's update before the start
-  fix: 'Update the kubelet or the runtime, use another RuntimeClass, or set cpuManagerPolicy to none: some runtimes, such as Kata, only update running containers.'
+  fix: 'Update the runtime, or use another RuntimeClass: some runtimes, such as Kata, only update running containers.'
   shortFix: update the runtime
+  instead: Set cpuManagerPolicy to none.
+  insteadStep: SetKubelet cpuManagerPolicy
   examples:
     - 'PreStartHookError: failed to update container resources'

@@ -220,8 +220,10 @@
 - reason: PullQPSExceeded
   pattern: 'pull QPS exceeded'
   headline: the kubelet's image pull QPS limit is exceeded
-  fix: The kubelet retries. If this recurs, raise registryPullQPS and registryBurst in {kubeletConfig}.
+  fix: The kubelet retries.
   shortFix: raise registryPullQPS
+  instead: If this recurs, raise registryPullQPS and registryBurst.
+  insteadStep: SetKubelet registryPullQPS registryBurst
   examples:
     - pull QPS exceeded
 - reason: RegistryProtocolMismatch

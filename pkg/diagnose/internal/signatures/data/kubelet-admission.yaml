@@ -25,6 +25,7 @@
   headline: the node does not allow the sysctl $1
   fix: Add $1 to the kubelet's allowedUnsafeSysctls, or remove it from securityContext.sysctls. The kubelet reports only the first forbidden sysctl.
   shortFix: allow the sysctl
+  step: RelaxKubelet allowedUnsafeSysctls
   examples:
     - 'SysctlForbidden: forbidden sysctl: "net.core.somaxconn" not allowlisted'
 - reason: AppArmorProfileNotLoaded
@@ -59,8 +60,10 @@
 - reason: PodLevelResourcesNotSupported
   pattern: '^PodLevelResources'
   headline: the kubelet does not support pod-level resources
-  fix: Upgrade the kubelet, enable its PodLevelResources feature gate, or set resources on the containers instead.
+  fix: Set resources on the containers instead of the pod.
   shortFix: upgrade the kubelet
+  instead: Upgrade the kubelet, or enable its PodLevelResources feature gate.
+  insteadStep: UpgradeKubelet
   examples:
     - 'PodLevelResourcesNotAdmitted: pod-level resources are not supported on the node'
 - reason: PerPodPIDLimitNeedsCgroupV2
@@ -75,6 +78,7 @@
   headline: the kubelet does not support per-pod PID limits
   fix: Enable the kubelet's PerPodPIDLimit feature gate, or remove spec.resources.limits.pids.
   shortFix: enable the feature gate
+  step: RelaxKubelet featureGates.PerPodPIDLimit
   examples:
     - 'PerPodPIDLimitNotSupported: pod a specifies spec.resources.limits.pids, but the PerPodPIDLimit feature gate is disabled on this node'
 - reason: SecurityProfileOCIUnsupported
@@ -89,6 +93,7 @@
   headline: the kubelet is too old for sidecar containers
   fix: Upgrade the kubelet to 1.29 or later, or move the sidecar to spec.containers.
   shortFix: upgrade the kubelet
+  step: UpgradeKubelet
   examples:
     - 'InitContainerRestartPolicyForbidden: Init container "proxy" may not have a non-default restartPolicy'
 - reason: NoNewPrivs
@@ -111,6 +116,7 @@
   headline: the kubelet lacks a feature that the pod requires
   fix: Upgrade the kubelet, or schedule the pod on newer nodes. The pod requires $1.
   shortFix: upgrade the kubelet
+  step: UpgradeKubelet
   examples:
     - 'PodFeatureUnsupported: Pod requires node features that are not available: GuaranteedQoSPodCPUResize'
 - reason: VolumeAttachmentLimitExceeded

@@ -39,15 +39,19 @@
 - reason: AllocatableExceeded
   pattern: 'Node Allocatable Limits.*(?:unable to set memory limit|device or resource busy)'
   headline: pods use more memory than allocatable, so the kubepods limit is not set
-  fix: Move pods to other nodes, or reserve less. The kubelet retries every minute.
+  fix: Move pods to other nodes. The kubelet retries every minute.
   shortFix: move pods off the node
+  instead: Lower systemReserved or kubeReserved.
+  insteadStep: RelaxKubelet systemReserved.memory kubeReserved.memory
   examples:
     - 'Failed to update Node Allocatable Limits ["kubepods"]: unable to set memory limit to 6000000000'
 - reason: FailedNodeAllocatableEnforcement
   pattern: 'Node Allocatable Limits'
   headline: the kubelet cannot set the limits of the kubepods cgroup
-  fix: Fix the error in the message, or update the kubelet. Until then pods can use reserved resources.
+  fix: Fix the error in the message. Until then pods can use reserved resources.
   shortFix: check the kubelet's log
+  instead: Upgrade the kubelet.
+  insteadStep: UpgradeKubelet
   examples:
     - 'Failed to update Node Allocatable Limits ["kubepods"]: invalid argument'
 - reason: CPUManagerReconcileFailed
@@ -68,14 +72,18 @@
 - reason: SlowHousekeeping
   pattern: 'Housekeeping took longer'
   headline: the kubelet's housekeeping is slow
-  fix: Check the node's CPU, memory and disk latency, and raise kubeReserved.
+  fix: Check the node's CPU, memory and disk latency.
   shortFix: reserve more for kubelet
+  instead: If the kubelet lacks CPU or memory, raise kubeReserved.
+  insteadStep: SetKubelet kubeReserved.cpu kubeReserved.memory
   examples:
     - '"Housekeeping took longer than expected"'
 - reason: SystemStatsFailed
   pattern: 'Failed to get system container stats'
   headline: the kubelet cannot measure a system service, which does not affect pods
-  fix: Set CPUAccounting and MemoryAccounting for that unit, or correct kubeletCgroups and --runtime-cgroups.
+  fix: Set CPUAccounting and MemoryAccounting for that unit.
   shortFix: enable unit accounting
+  instead: Correct kubeletCgroups and --runtime-cgroups.
+  insteadStep: SetKubelet kubeletCgroups
   examples:
     - '"Failed to get system container stats"'

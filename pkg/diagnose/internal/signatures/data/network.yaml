@@ -153,8 +153,10 @@
   pattern: 'could not add "\w+": operation not supported|netlink handle: protocol not supported'
   confidence: likely
   headline: the node's kernel lacks a module that the network plugin needs
-  fix: Load the kernel modules (bridge, veth, vxlan). After a kernel update, reboot the node.
+  fix: Load the kernel modules (bridge, veth, vxlan).
   shortFix: load kernel modules
+  instead: After a kernel update, reboot the node.
+  insteadStep: Reboot
   examples:
     - 'failed to create bridge "cni0": could not add "cni0": operation not supported'
 - reason: IPTablesLocked
@@ -241,9 +243,10 @@
   pattern: 'open (/\S*resolv\.conf): no such file'
   key: $1
   headline: the node has no $1
-  fix: 'Start systemd-resolved on the node, or set resolvConf: /etc/resolv.conf in {kubeletConfig} and restart the kubelet.'
+  fix: Start systemd-resolved on the node.
   shortFix: correct resolvConf
-  step: RestartKubelet
+  instead: 'Set resolvConf: /etc/resolv.conf for the kubelet.'
+  insteadStep: SetKubelet resolvConf
   examples:
     - 'open /run/systemd/resolve/resolv.conf: no such file or directory'
 - reason: RuntimeHandlerMissing

@@ -60,5 +60,6 @@
   shortFix: enable the feature gate
   values:
     why: the kubelet's feature gate $1 is off
+  step: RelaxKubelet featureGates
   examples:
     - InPlacePodVerticalScaling is disabled

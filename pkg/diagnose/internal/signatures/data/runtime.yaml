@@ -202,6 +202,7 @@
   headline: the $1 cgroup controller is disabled on the node
   fix: Enable it on the kernel command line, or with Delegate=yes in the systemd unit of a rootless runtime.
   shortFix: enable the controller
+  step: Reboot
   examples:
     - 'container create failed: the requested cgroup controller `pids` is not available: Operation not permitted'
 - reason: MountNotShared
@@ -234,8 +235,10 @@
   pattern: '(?i)unable to start unit|error creating systemd unit|Failed to start transient scope|/run/systemd/private|message bus|org\.freedesktop\.systemd1|dbus: connection closed|waiting for systemd to create|active connections for UID|pod container exists.*Argument list too long'
   confidence: likely
   headline: systemd on the node does not create the container's unit
-  fix: Run systemctl daemon-reexec on the node. If that does not help, reboot the node.
+  fix: Run systemctl daemon-reexec on the node.
   shortFix: check systemd on the node
+  instead: If that does not help, reboot the node.
+  insteadStep: Reboot
   examples:
     - 'failed to create containerd task: failed to create shim task: OCI runtime create failed: runc create failed: unable to start container process: unable to apply cgroup configuration: error creating systemd unit `cri-containerd-0d1f.scope`: got `failed`: unknown'
 - reason: StaleMount
@@ -298,8 +301,10 @@
   pattern: 'failed to setup netns: no space left'
   confidence: likely
   headline: the node reached its limit of network namespaces or mounts
-  fix: Raise the sysctl user.max_net_namespaces or fs.mount-max. If they leak, reboot the node.
+  fix: Raise the sysctl user.max_net_namespaces or fs.mount-max.
   shortFix: raise namespace limits
+  instead: If they leak, reboot the node.
+  insteadStep: Reboot
   examples:
     - 'failed to setup netns: no space left on device'
 - reason: RootCgroupHasProcesses
@@ -328,15 +333,19 @@
   pattern: 'open \S*cpu\.cfs_(?:period|quota)_us: permission denied'
   confidence: likely
   headline: the kernel has no CPU quota support (CONFIG_CFS_BANDWIDTH)
-  fix: 'Use a kernel that supports it, or set cpuCFSQuota: false for the kubelet.'
+  fix: Use a kernel that supports it.
   shortFix: 'set cpuCFSQuota: false'
+  instead: 'Set cpuCFSQuota: false for the kubelet.'
+  insteadStep: SetKubelet cpuCFSQuota
   examples:
     - 'open /sys/fs/cgroup/cpu/kubepods/pod5b/0d1f/cpu.cfs_period_us: permission denied'
 - reason: CPUPeriodRejected
   pattern: 'cpu\.cfs_period_us: invalid argument'
   headline: the kernel rejects the container's CFS period
-  fix: 'Recreate the pod: an old kernel may have changed its cgroup''s period. If the new pod fails too, reset cpuCFSQuotaPeriod to 100ms.'
+  fix: 'Recreate the pod: an old kernel may have changed its cgroup''s period.'
   shortFix: recreate the pod
+  instead: If the new pod fails too, reset cpuCFSQuotaPeriod to 100ms.
+  insteadStep: SetKubelet cpuCFSQuotaPeriod
   examples:
     - 'failed to write 100000: write /sys/fs/cgroup/cpu,cpuacct/kubepods/burstable/pod5b/0d1f/cpu.cfs_period_us: invalid argument'
 - reason: CPUQuotaRejected
@@ -349,24 +358,30 @@
 - reason: CPUWeightTooHigh
   pattern: '(?i)maximum allowed cpu-shares|cpu\.weight\S*: numerical result out of range'
   headline: requests.cpu gives a CPU weight above the kernel's maximum
-  fix: Request 256 CPUs at most, or update the kubelet, which then caps the weight.
+  fix: Request 256 CPUs at most.
   shortFix: lower requests.cpu
+  instead: Upgrade the kubelet, which then caps the weight.
+  insteadStep: UpgradeKubelet
   examples:
     - 'failed to create containerd task: failed to create shim task: OCI runtime create failed: runc create failed: unable to start container process: The maximum allowed cpu-shares is 262144'
 - reason: CpusetOutsideParent
   pattern: 'cpuset\.cpus\S*: permission denied'
   confidence: likely
   headline: the container's cpuset has CPUs that a parent cgroup lacks
-  fix: On the node, find what narrowed cpuset.cpus of the kubepods cgroup and its children, and restore all online CPUs. To keep pods off reserved CPUs, use the option strict-cpu-reservation.
+  fix: On the node, find what narrowed cpuset.cpus of the kubepods cgroup and its children, and restore all online CPUs.
   shortFix: restore the cpuset
+  instead: To keep pods off reserved CPUs, use the option strict-cpu-reservation.
+  insteadStep: SetKubelet cpuManagerPolicyOptions.strict-cpu-reservation
   examples:
     - 'write /sys/fs/cgroup/cpuset/kubepods/pod5b/0d1f/cpuset.cpus: permission denied'
 - reason: CpusetUnavailable
   pattern: 'Requested CPUs are not available|cpuset\.cpus\S*: (?:invalid argument|numerical result out of range|no such device)'
   headline: the container's cpuset has CPUs that are offline or do not exist
-  fix: Bring offline CPUs back online. If they were removed, delete /var/lib/kubelet/cpu_manager_state and restart the kubelet.
+  fix: Bring offline CPUs back online.
   shortFix: bring CPUs online
   step: ExplainNode
+  instead: If they were removed, delete cpu_manager_state and restart the kubelet.
+  insteadStep: Recount
   examples:
     - 'failed to create containerd task: failed to create shim task: OCI runtime create failed: runc create failed: unable to start container process: Requested CPUs are not available - requested 0-3,5,7, available: 0,2,4,6'
     - 'failed to write "0-111": write /sys/fs/cgroup/cpuset/kubepods/pod5b/0d1f/cpuset.cpus: numerical result out of range'
@@ -389,9 +404,9 @@
 - reason: CgroupDriverMismatch
   pattern: 'expected cgroupsPath to be of format "slice:prefix:name"|cgroup-parent for systemd cgroup should be a valid slice'
   headline: the container runtime has the cgroup driver systemd, the kubelet has cgroupfs
-  fix: 'Set cgroupDriver: systemd in {kubeletConfig}, then restart the kubelet.'
+  fix: 'Set cgroupDriver: systemd for the kubelet.'
   shortFix: align the cgroup drivers
-  step: RestartKubelet
+  step: SetKubelet cgroupDriver
   examples:
     - expected cgroupsPath to be of format "slice:prefix:name" for systemd cgroups, got "/kubepods/burstable/pod5b/0d1f" instead
 - reason: CgroupLimitReached
@@ -400,14 +415,17 @@
   headline: the node's kernel cannot create more cgroups
   fix: 'Reboot the node and update its kernel: old kernels leak the memory cgroups of deleted containers.'
   shortFix: reboot the node
+  step: Reboot
   examples:
     - 'failed to create containerd task: failed to create shim task: OCI runtime create failed: runc create failed: unable to start container process: unable to apply cgroup configuration: mkdir /sys/fs/cgroup/memory/kubepods/burstable/pod5b/0d1f: no space left on device: unknown'
 - reason: MountLimitReached
   pattern: 'mounting shm tmpfs: no space left on device|bind mount [^\n]*no space left on device|to rootfs .*(?:caused\W+|flags: 0x[0-9a-f]+: )no space left on device'
   confidence: likely
   headline: the node has too many mounts
-  fix: Find what leaks mounts on the node (/proc/self/mounts), or reboot it. The limit is fs.mount-max.
+  fix: Find what leaks mounts on the node (/proc/self/mounts). The limit is fs.mount-max.
   shortFix: find leaked mounts
+  instead: Reboot the node.
+  insteadStep: Reboot
   examples:
     - 'Error response from daemon: mounting shm tmpfs: no space left on device'
     - 'failed to create containerd task: failed to create shim task: OCI runtime create failed: runc create failed: unable to start container process: container init caused: rootfs_linux.go:59: mounting "/run/a/shm" to rootfs at "/run/b/rootfs/dev/shm" caused: no space left on device: unknown'
@@ -459,6 +477,7 @@
   headline: the loaded NVIDIA driver does not match its libraries
   fix: Reboot the node to load the new driver.
   shortFix: reboot the node
+  step: Reboot
   examples:
     - 'nvidia-container-cli: initialization error: nvml error: driver/library version mismatch'
 - reason: NVIDIADriverNotLoaded
@@ -482,6 +501,7 @@
   headline: the node no longer has GPU $1
   fix: 'Reboot the node: the driver lost or renamed the GPU.'
   shortFix: reboot the node
+  step: Reboot
   examples:
     - 'nvidia-container-cli: device error: GPU-1: unknown device'
 - reason: HostDeviceMissing
@@ -571,9 +591,11 @@
 - reason: ContainerUnkillable
   pattern: 'did not receive an exit event|(?:cannot|could not|unable to) (?:kill|stop) container|an error occurs during waiting for container \S+ to be killed'
   headline: a process in the container cannot be killed
-  fix: Look for processes in state D on the node, usually blocked on a disk or NFS server. If the storage does not recover, reboot the node.
+  fix: Look for processes in state D on the node, usually blocked on a disk or NFS server.
   shortFix: check for blocked I/O
   step: ExplainNode
+  instead: If the storage does not recover, reboot the node.
+  insteadStep: Reboot
   examples:
     - 'cannot stop container: 0d1f: tried to kill container, but did not receive an exit event'
 - reason: RuntimeBusy

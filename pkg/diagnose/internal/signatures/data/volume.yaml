@@ -204,9 +204,11 @@
 - reason: AttachmentMissing
   pattern: 'volumeattachments\.storage\.k8s\.io "[^"]*" not found|is not attached for volume attachment|GET error for volume attachment'
   confidence: likely
-  fix: The VolumeAttachment may be gone. Recreate the pod to attach the volume again. If that fails, restart the kubelet.
+  fix: The VolumeAttachment may be gone. Recreate the pod to attach the volume again.
   shortFix: recreate the pod
   step: DescribeAttachments
+  instead: If that fails, restart the kubelet.
+  insteadStep: RestartKubelet
   examples:
     - 'failed to fetch publishContext: volumeattachments.storage.k8s.io "csi-1" not found'
 - reason: VolumeLimitExceeded
