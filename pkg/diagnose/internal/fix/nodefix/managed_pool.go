@@ -32,16 +32,10 @@ func settingsPlace(n *facts.Node) string {
 func rolloutWarnings(n *facts.Node) report.Cautions {
 	switch platform.KubeletOf(n.Described()).Rollout {
 	case platform.ReplacesNodes:
-		return poolWarnings(n, "That replaces every node of the pool, and evicts their pods.")
+		return poolWarnings(n.Snap, n.Name, "That replaces every node of the pool, and evicts their pods.")
 	case platform.RebootsNodes:
-		return poolWarnings(n, "That drains and reboots every node of the pool.")
+		return poolWarnings(n.Snap, n.Name, "That drains and reboots every node of the pool.")
 	default:
 		return report.Warn(report.CautionRestart, "The setting reaches only new nodes, so this node has to be replaced.")
 	}
-}
-
-// poolWarnings adds to a warning about a pool what this node's drain would hang on or lose. The platform may add nodes first, so the
-// room for the pods is not judged.
-func poolWarnings(n *facts.Node, warning string) report.Cautions {
-	return report.Warn(report.CautionRestart, warning).And(removalWarnings(n.Snap, drainPlan(n).Evicted))
 }

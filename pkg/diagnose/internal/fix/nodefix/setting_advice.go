@@ -33,7 +33,7 @@ func settingProcedure(n *managers.Node, intent check.NodeStep) check.Remedy {
 	}
 	step := withIntent(change.ByHand(instruction), intent)
 	if intent.Does == check.UpgradesKubelet && isManaged(n.Node) {
-		return check.Remedy{Steps: step, Cautions: poolWarnings(n.Node, "That replaces or reboots every node of the pool, and evicts their pods.")}
+		return check.Remedy{Steps: step, Cautions: poolWarnings(n.Snap, n.Name, "That replaces or reboots every node of the pool, and evicts their pods.")}
 	}
 	r := kubeletProcedure(n.Node, step, plan, kubeletDown(n))
 	if reservesMemory && n.ConfigErr != nil {
