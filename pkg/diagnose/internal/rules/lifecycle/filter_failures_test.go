@@ -51,8 +51,12 @@ func TestTablesNameKnownSteps(t *testing.T) {
 	pod := facts.NewPod(facts.NewNode(b.Open(), b.Node, time.Time{}), b.Pod())
 	for _, table := range []*signatures.Table{schedulerMessages, claimErrors, volumeErrors, volumeTimeouts, genericVolumeErrors, imagePullErrors, deviceClaimErrors, diagnosis.RuntimeErrors, diagnosis.NetworkErrors} {
 		for _, s := range table.Signatures() {
-			if s.Step != "" && !explainSignature(pod, signatures.Match{Signature: s}).remedy.Steps.Runnable() {
-				t.Errorf("%s: no command for step %s", s.Reason, s.Step)
+			e := explainSignature(pod, signatures.Match{Signature: s})
+			if s.Step != "" && len(e.remedy.Steps) == 0 {
+				t.Errorf("%s: unknown step %s", s.Reason, s.Step)
+			}
+			if s.InsteadStep != "" && len(e.alternatives[0].Steps) == 0 {
+				t.Errorf("%s: unknown step %s", s.Reason, s.InsteadStep)
 			}
 			if name := s.Values["detail"]; name != "" && explainers[name] == nil {
 				t.Errorf("%s: no detail %s", s.Reason, name)
