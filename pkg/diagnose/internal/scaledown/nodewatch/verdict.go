@@ -87,10 +87,12 @@ func (w *Watch) Judge() Verdict {
 	} else if !w.isWithin(w.target.Expected) {
 		v.Reason, v.due = v.judgeOutlook(w.outlook())
 	}
-	if v.State() == report.StateFixed && len(v.waitingPods) > 0 {
+	// Harm to a moved pod outranks the target, reached or missed. A pod that is down may well be what keeps the next node.
+	awaitsPods := v.State() == report.StateFixed || v.Reason == StillKept
+	switch {
+	case awaitsPods && len(v.waitingPods) > 0, slices.ContainsFunc(v.waitingPods, keepsCrashing):
 		v.Reason = PodsNotReady
-	}
-	if v.State() == report.StateFixed && len(v.shortWorkloads) > 0 {
+	case awaitsPods && len(v.shortWorkloads) > 0:
 		v.Reason = PodsMissing
 	}
 	return v
