@@ -8,7 +8,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
@@ -16,6 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown/turnover"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -98,11 +98,38 @@ func (n *nodeCase) isNominated() bool {
 	e, reported := n.events.nominatedEvent()
 	repeatedForLong := e.Count >= minRepeats && !e.FirstTimestamp.IsZero() && facts.LastSeen(e).Sub(e.FirstTimestamp.Time) >= maxReactionTime
 	stillRepeating := repeatedForLong && n.At.Sub(facts.LastSeen(e)) <= maxEventAge
-	if reported && (stillRepeating || n.events.withinNomination(e)) {
+	if reported && (n.events.withinNomination(e) || (stillRepeating && !n.onlyReceivesMovedPods(e))) {
 		return true
 	}
 	// The events of pending pods also name the nominated node.
 	return slices.ContainsFunc(n.nominations()[n.State.Node.Name], n.events.withinNomination)
+}
+
+// onlyReceivesMovedPods reports whether a drain explains the last nomination, and no pod waits for the node now. Karpenter nominates the
+// destinations of its own moves, in any pool.
+func (n *nodeCase) onlyReceivesMovedPods(nomination corev1.Event) bool {
+	wasDraining := func(departure scaledown.Departure) bool {
+		movedPods := departure.Stage != report.StageQueued && departure.Reason != turnover.Empty
+		return movedPods && passing.Within(passing.Drain, departure.At.Time, facts.LastSeen(nomination))
+	}
+	for pool := range n.Karpenter.Pools {
+		if slices.ContainsFunc(scaledown.ActivityOf(n.Cluster.Cluster, pool).Departures, wasDraining) {
+			return !slices.ContainsFunc(n.Planner().Nominees(n.State), n.hasWaitedLong)
+		}
+	}
+	return false
+}
+
+// hasWaitedLong reports whether a pod has been Pending, or on a node that is being deleted, for longer than a nomination explains.
+func (n *nodeCase) hasWaitedLong(pod *corev1.Pod) bool {
+	since := &pod.CreationTimestamp
+	if from := n.NodeNamed(pod.Spec.NodeName); from != nil {
+		if from.State.NodeClaim == nil {
+			return false
+		}
+		since = from.State.NodeClaim.DeletionTimestamp
+	}
+	return since != nil && n.At.Sub(since.Time) > passing.Nomination
 }
 
 func (events nodeEvents) withinNomination(e corev1.Event) bool {
@@ -142,19 +169,14 @@ func (n *nodeCase) addNominee(f *check.Finding) {
 	name := scaledown.PodName(pod)
 	cause := "Karpenter plans Pending pod " + name + " onto this node."
 	next := check.Remedy{Summary: "Find out why the pod stays Pending, then fix or delete it.", Steps: change.Describe(change.Pod(pod.Namespace, pod.Name))}
-	waitsSince := pod.CreationTimestamp
-	if from := n.NodeNamed(pod.Spec.NodeName); from != nil {
+	if n.NodeNamed(pod.Spec.NodeName) != nil {
 		cause = fmt.Sprintf("Karpenter plans pod %s onto this node, because its node %s is being deleted.", name, pod.Spec.NodeName)
 		next = check.Remedy{Summary: "The nominations end with the drain of " + pod.Spec.NodeName + ". See what delays it:", Steps: change.ExplainNode(pod.Spec.NodeName)}
-		waitsSince = metav1.NewTime(n.At)
-		if claim := from.State.NodeClaim; claim != nil && claim.DeletionTimestamp != nil {
-			waitsSince = *claim.DeletionTimestamp
-		}
 	}
 	f.Summary += " " + cause
 	f.Figures = append(f.Figures, report.FigureCause.Row(cause))
 	f.Because = append(f.Because, scaledown.PodFieldEvidence(pod, "spec.nodeName", cmp.Or(pod.Spec.NodeName, "(absent)"), "the simulation plans the pod onto node "+n.State.Name()))
-	if n.At.Sub(waitsSince.Time) > passing.Nomination {
+	if n.hasWaitedLong(pod) {
 		f.Key = name
 		f.Reason = "RepeatedlyNominated"
 		f.Remedies = []check.Remedy{next}
