@@ -121,6 +121,9 @@ func (c *Cluster) KarpenterStopped() bool {
 // ProvisionerLabel is on the nodes of Karpenter before 0.32, which had Provisioners in place of NodePools.
 const ProvisionerLabel = "karpenter.sh/provisioner-name"
 
+// DoNotEvictAnnotation is the name of do-not-disrupt before Karpenter 0.32. Karpenter ignores it since 1.0.
+const DoNotEvictAnnotation = "karpenter.sh/do-not-evict"
+
 // Stated reports whether the user supplied the named NodePool in a file, so that it does not come from the cluster.
 func (c *Cluster) Stated(pool string) bool {
 	return slices.ContainsFunc(c.options.NodePools, func(p karpenter.NodePool) bool { return p.Name == pool })

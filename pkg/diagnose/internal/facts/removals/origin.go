@@ -216,6 +216,20 @@ func (l *Log) ReplacementMissedByVPA(evictions []Record) *corev1.Pod {
 	return newest
 }
 
+// ObsoleteAnnotation returns where the pod's workload has an annotation that nothing reads any more, and lacks its successor. It returns ""
+// otherwise.
+func (l *Log) ObsoleteAnnotation(r Record, key, successor string) (place string, evidence report.Evidence) {
+	for _, subject := range []workload.Subject{keyOf(r.Workload), r.Controller} {
+		object, wasRead := l.workloads[subject]
+		if wasRead && object.Template.Annotations[key] == "true" && object.Template.Annotations[successor] == "" {
+			const field = "the pod template"
+			return field + " of " + facts.KindAndName(object.Kind, object.Name),
+				report.Evidence{Source: evidenceSource(object), Field: field, Value: key + ": true", Means: successor + " has replaced it"}
+		}
+	}
+	return "", report.Evidence{}
+}
+
 // MisplacedAnnotation returns where the pod's workload sets an annotation that has an effect only on the pod itself, or "" if it is not
 // misplaced.
 func (l *Log) MisplacedAnnotation(r Record, key, value string) (place string, evidence report.Evidence) {

@@ -18,9 +18,6 @@ func init() {
 	nodeRule(provisionerNodeFindings, report.NotManaged, report.ConsolidationNever, report.PolicyWhenEmpty, report.PodDoNotDisrupt)
 }
 
-// doNotEvictAnnotation is the name of do-not-disrupt before Karpenter 0.32.
-const doNotEvictAnnotation = "karpenter.sh/do-not-evict"
-
 // provisioner has the fields of a Provisioner that control node removal (karpenter-core 0.31, pkg/apis/v1alpha5/provisioner.go).
 type provisioner struct {
 	Metadata struct{ Name string }
@@ -92,7 +89,7 @@ func (n *nodeCase) doNotEvictFinding() (check.Finding, bool) {
 	var marked []*corev1.Pod
 	var names []string
 	for _, p := range n.State.Pods {
-		if p.Annotations[doNotEvictAnnotation] == "true" && facts.IsActivePod(p) {
+		if p.Annotations[scaledown.DoNotEvictAnnotation] == "true" && facts.IsActivePod(p) {
 			marked = append(marked, p)
 			names = append(names, p.Namespace+"/"+p.Name)
 		}
@@ -100,16 +97,16 @@ func (n *nodeCase) doNotEvictFinding() (check.Finding, bool) {
 	if len(marked) == 0 {
 		return check.Finding{}, false
 	}
-	f := check.NewFinding(report.PodDoNotDisrupt, report.Proven, n.Subject(), fmt.Sprintf("%s is blocked by pods annotated %s: %s.", n.Title(), doNotEvictAnnotation, scaledown.JoinFirstFew(names)))
+	f := check.NewFinding(report.PodDoNotDisrupt, report.Proven, n.Subject(), fmt.Sprintf("%s is blocked by pods annotated %s: %s.", n.Title(), scaledown.DoNotEvictAnnotation, scaledown.JoinFirstFew(names)))
 	for i, p := range marked {
 		if i < scaledown.MaxQuotedPods {
-			f.Because = append(f.Because, scaledown.PodFieldEvidence(p, "metadata.annotations["+doNotEvictAnnotation+"]", "true", "Karpenter removes no node with such a pod"))
+			f.Because = append(f.Because, scaledown.PodFieldEvidence(p, "metadata.annotations["+scaledown.DoNotEvictAnnotation+"]", "true", "Karpenter removes no node with such a pod"))
 		}
 	}
 	f.Headline = scaledown.PodsClause(names, "is annotated karpenter.sh/do-not-evict", "are annotated karpenter.sh/do-not-evict")
 	f.Reason = "DoNotEvict"
 	f.Key = scaledown.WorkloadName(marked[0])
-	f.Remedies = []check.Remedy{n.AnnotatePods(scaledown.Annotations(marked, doNotEvictAnnotation, ""), check.Remedy{Summary: "Once the pod is safe to move, remove the annotation from the pod and its template."})}
+	f.Remedies = []check.Remedy{n.AnnotatePods(scaledown.Annotations(marked, scaledown.DoNotEvictAnnotation, ""), check.Remedy{Summary: "Once the pod is safe to move, remove the annotation from the pod and its template."})}
 	return f, true
 }
 

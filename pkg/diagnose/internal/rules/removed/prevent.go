@@ -9,6 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/removals"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -34,10 +35,15 @@ func addPreventionFixes(f *check.Finding, n *facts.Node, group removals.Group) (
 		}
 	}
 	measures := measuresFor(last, group.Harm)
-	if misplaced, ok := misplacedAnnotation(log, last, measures); ok {
-		link = misplaced
-	}
 	needsFix := group.Harm >= removals.Harmful || last.Routine()
+	for i, measure := range measures {
+		if attempt, wasTried := ineffectiveAnnotation(log, last, measure); wasTried { // the owner has already chosen this measure
+			link = attempt
+			measures = slices.Concat(measures[i:i+1], measures[:i], measures[i+1:])
+			needsFix = true
+			break
+		}
+	}
 	f.Remedies = newFixBuilder(n, last).fixes(measures, needsFix)
 	f.Because = append(f.Because, link.Because...)
 	return link.Text
@@ -95,18 +101,21 @@ func (b fixBuilder) applicableAlternatives(measures []trace.Measure) []check.Rem
 	return all
 }
 
-// misplacedAnnotation finds the annotation of a measure on an object where the autoscaler does not look for it.
-func misplacedAnnotation(log *removals.Log, r removals.Record, measures []trace.Measure) (removals.Origin, bool) {
-	for _, measure := range measures {
-		annotation, isProtection := protections[measure.Edit]
-		if !isProtection {
-			continue
-		}
-		if place, evidence := log.MisplacedAnnotation(r, annotation.key, annotation.value); place != "" {
-			return removals.Origin{Text: fmt.Sprintf("%s is in %s, where it has no effect", annotation.short, place), Because: []report.Evidence{evidence}}, true
-		}
+// ineffectiveAnnotation finds the annotation of a measure on an object where the autoscaler does not look for it, or under its old name.
+func ineffectiveAnnotation(log *removals.Log, r removals.Record, measure trace.Measure) (removals.Origin, bool) {
+	annotation, isProtection := protections[measure.Edit]
+	if !isProtection {
+		return removals.Origin{}, false
 	}
-	return removals.Origin{}, false
+	if place, evidence := log.MisplacedAnnotation(r, annotation.key, annotation.value); place != "" {
+		return removals.Origin{Text: fmt.Sprintf("%s is in %s, where it has no effect", annotation.short, place), Because: []report.Evidence{evidence}}, true
+	}
+	if measure.Edit != trace.DoNotDisrupt {
+		return removals.Origin{}, false
+	}
+	place, evidence := log.ObsoleteAnnotation(r, scaledown.DoNotEvictAnnotation, annotation.key)
+	text := fmt.Sprintf("%s in %s has no effect since Karpenter 1.0", scaledown.DoNotEvictAnnotation, place)
+	return removals.Origin{Text: text, Because: []report.Evidence{evidence}}, place != ""
 }
 
 // unappliedRequests returns the explanation and evidence for repeated VPA evictions whose replacement pods keep the old requests.
