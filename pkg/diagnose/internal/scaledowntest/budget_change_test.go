@@ -85,7 +85,7 @@ func TestBudgetPatches(t *testing.T) {
 		{"one at a time", []karpenter.Budget{{Nodes: "1"}}, report.BudgetOneBarsMultiNode, "Underutilized 2"},
 		{"a Sunday of 7, and seconds", []karpenter.Budget{{Nodes: "1", Schedule: &sunday, Duration: &hour}, {Nodes: "2", Schedule: &seconds, Duration: &hour}}, report.BudgetInvalid, `"0 0 * * 0" and "0 6 * * *"`},
 		{"a window that keeps empty nodes", []karpenter.Budget{{Nodes: "0", Schedule: &window, Duration: &metav1.Duration{Duration: 4 * time.Hour}}, {Nodes: "3"}}, report.BudgetWithoutReasons, "Empty is blocked for 0 of 24 hours"},
-		{"no limit outside of a window", []karpenter.Budget{{Nodes: "1", Schedule: &window, Duration: &hour}}, report.BudgetDefaultReplaced, "Underutilized 1"},
+		{"no limit outside of a window", []karpenter.Budget{{Nodes: "1", Schedule: &window, Duration: &hour}}, report.BudgetDefaultReplaced, "Underutilized 0"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			w := newWorld().pool("a", func(p *karpenter.NodePool) { p.Spec.Disruption.Budgets = c.budgets }).node("a", "n1").node("a", "n2").node("a", "n3").node("a", "n4")
@@ -122,7 +122,7 @@ func TestOnlyWithin(t *testing.T) {
 	}{
 		{"each week", karpenter.Budget{Nodes: "1", Reasons: []karpenter.Reason{karpenter.Drifted}, Schedule: &saturday, Duration: &hours}, `"schedule":"0 5 * * 6","duration":"166h"`},
 		{"each night", karpenter.Budget{Nodes: "20%", Reasons: []karpenter.Reason{karpenter.Drifted}, Schedule: &night, Duration: &hours}, `"schedule":"30 1 * * *","duration":"22h"`},
-		{"for every reason, which may only set a pace", karpenter.Budget{Nodes: "1", Schedule: &night, Duration: &hours}, `{"nodes":"10%"}`},
+		{"for every reason", karpenter.Budget{Nodes: "1", Schedule: &night, Duration: &hours}, `"schedule":"30 1 * * *","duration":"22h"`},
 		{"on working days", karpenter.Budget{Nodes: "10%", Reasons: []karpenter.Reason{karpenter.Underutilized}, Schedule: &working, Duration: &metav1.Duration{Duration: 8 * time.Hour}},
 			`"schedule":"0 16 * * 1-4","duration":"16h"}},{"op":"add","path":"/spec/disruption/budgets/-","value":{"nodes":"0","reasons":["Underutilized"],"schedule":"0 16 * * 5","duration":"64h"`},
 		{"a quarter of each hour", karpenter.Budget{Nodes: "80%", Reasons: []karpenter.Reason{karpenter.Drifted}, Schedule: &hourly, Duration: &metav1.Duration{Duration: 15 * time.Minute}}, `"schedule":"15 * * * *","duration":"45m"`},

@@ -138,7 +138,7 @@ func TestAFreezeNamesExpirationIfNodesExpire(t *testing.T) {
 		for _, expires := range []bool{true, false} {
 			w := budgeted(7, window(nodes, "0 3 * * *", 18*time.Hour))
 			w.Pools[0].Spec.Template.Spec.ExpireAfter = karpenter.NillableDuration{Duration: 12 * time.Hour, Set: expires, Text: "12h"}
-			want := expires && nodes != "2"
+			want := expires // the fix of a lone window of 2 freezes the other hours
 			if got := slices.ContainsFunc(compose.Report(budgetsOfFile(t, w)).Notes, isNote); got != want {
 				t.Errorf("a window of %s, nodes expire: %t; the screen has the note: %t", nodes, expires, got)
 			}

@@ -170,12 +170,15 @@ func limitFor(w week.Week, reason karpenter.Reason) (value week.Value, ok bool) 
 	return week.Zero, false
 }
 
-// hasOwnWindow reports whether the only budget for a reason is a window that allows some nodes and lists no other unlimited reason. Users
-// write such a budget to mean "only during this window".
+// hasOwnWindow reports whether the only budget for a reason is a window that allows some nodes, and that is the pool's only budget or lists no
+// other unlimited reason. Users write such a budget to mean "only during this window".
 func hasOwnWindow(w week.Week, reason karpenter.Reason, unlimited []karpenter.Reason) bool {
 	applying := slices.DeleteFunc(slices.Clone(w.Entries), func(e week.Entry) bool { return !e.AppliesTo(reason) })
-	if len(applying) != 1 || !applying[0].IsWindow() || applying[0].Value == week.Zero || applying[0].Reasons == nil {
+	if len(applying) != 1 || !applying[0].IsWindow() || applying[0].Value == week.Zero {
 		return false
+	}
+	if applying[0].Reasons == nil {
+		return len(w.Entries) == 1
 	}
 	return !slices.ContainsFunc(unlimited, func(other karpenter.Reason) bool { return other != reason && applying[0].AppliesTo(other) })
 }
