@@ -40,7 +40,7 @@ func explainDeletedNode(s *snapshot.Snapshot, name string, o Options) (report.Re
 	if !ok || (removal.Unconfirmed && !isKnownAbsent(s, name)) {
 		return report.Report{}, false
 	}
-	return deletedObjectReport(n, report.NodeReport, removed.NodeFinding(n, removal, pods), name), true
+	return withBudgetMistakes(s, deletedObjectReport(n, report.NodeReport, removed.NodeFinding(n, removal, pods), name), o), true
 }
 
 // isKnownAbsent reports whether a node that the snapshot lacks certainly does not exist: all nodes were listed, or its GET returned

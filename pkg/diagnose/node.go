@@ -93,7 +93,7 @@ func Node(s *snapshot.Snapshot, name string, o Options) (report.Report, error) {
 		resources = nil // they would show the default reservation
 	}
 	findings, answer := withFinalizedFixes(s, assumed.Apply(q)).Answer()
-	return withFailedReads(s, withoutPlaceholderNames(report.Report{
+	r := withFailedReads(s, withoutPlaceholderNames(report.Report{
 		APIVersion:    report.APIVersion,
 		Kind:          report.NodeReport,
 		Metadata:      nodeMetadata(n),
@@ -107,7 +107,8 @@ func Node(s *snapshot.Snapshot, name string, o Options) (report.Report, error) {
 		NodeResources: resources,
 		Gaps:          assumed.Gaps(gaps),
 		Assumptions:   assumed.Report,
-	})), nil
+	}))
+	return withBudgetMistakes(s, r, o), nil
 }
 
 // nodeQuestion asks what is wrong with a node itself, for explain and for scan.

@@ -44,7 +44,7 @@ func Pod(s *snapshot.Snapshot, namespace, name string, o Options) (report.Report
 	pod, err := facts.FindPod(pods, namespace, name)
 	if missing := (*facts.NotFoundError)(nil); errors.As(err, &missing) {
 		if r, ok := explainDeletedPod(s, pods, namespace, name, o); ok {
-			return r, nil
+			return withBudgetMistakes(s, r, o), nil
 		}
 	}
 	if err != nil {
@@ -87,7 +87,7 @@ func explainPod(s *snapshot.Snapshot, pod *corev1.Pod, o Options) (report.Report
 	if c.IsFragment() {
 		addMissingFieldsGap(c, &r)
 	}
-	return withFailedReads(s, withoutPlaceholderNames(r)), nil
+	return withBudgetMistakes(s, withFailedReads(s, withoutPlaceholderNames(r)), o), nil
 }
 
 // workloadSubject returns the workload that a fix of the pod edits, such as the CronJob of its Job, or else its controller or the pod.

@@ -71,10 +71,16 @@ func (j *Judged) rows(at time.Time) []*row {
 		ofManifest := j.Report.Kind == report.PodReport && j.Pods == 0 && f.Code.Has(report.Minor) && f.Confidence != report.Possible
 		leftPodsBehind := i == lead && f.Past && f.Code.Group() == report.GroupAdmission
 		notable := f.Severity != report.Info || keepsNode || leftPodsBehind || (i == lead && ofManifest) || (i == lead && wastesMuch(j.Report.Pool, checkFindings[i]))
-		if !notable || len(f.Folded) > 0 || (i != lead && redundant(findings, i, lead)) {
+		// That the nodes are needed makes a mistake in the budgets less urgent, so its row fails no check.
+		setAside := f.Repeats && f.Code.Has(report.Budgeted) && f.Code.Role() == report.RoleContext && findings[lead].Code.Has(report.Need)
+		if !notable || len(f.Folded) > 0 || (i != lead && !setAside && redundant(findings, i, lead)) {
 			continue
 		}
 		r := j.rowOf(checkFindings, i)
+		if setAside {
+			r.Severity = report.Info
+			r.finding.Severity = report.Info
+		}
 		if j.Pods > 0 && j.Down == 0 && isEvent(f) && !r.Last.IsZero() && r.Restarts > 0 {
 			r.idle = max(at.Sub(r.Last.Time), 0)
 		}

@@ -33,6 +33,9 @@ func chooseFurtherProblems(brief *screen.Brief, r report.Report) {
 			texts = append(texts, headlineWithSubject(finding, r))
 		}
 	}
+	for _, finding := range warningsBehindReassurance(r) {
+		texts = append(texts, headlineWithSubject(finding, r))
+	}
 	texts = slices.Compact(texts) // such as the same wrong limit in the cgroups of a container and of its pod
 	shown := min(len(texts), screen.MaxAlso)
 	for _, text := range texts[:shown] {
@@ -42,6 +45,54 @@ func chooseFurtherProblems(brief *screen.Brief, r report.Report) {
 		brief.Also = append(brief.Also, screen.Also.Row(compose.Protection(*r.Protected)))
 	}
 	brief.MoreFindings = len(texts) - shown
+}
+
+// Reassures reports whether the answer of a report asks for no action, or reaches no conclusion.
+func Reassures(r report.Report) bool {
+	if r.Answer == nil || len(r.Findings) == 0 {
+		return false
+	}
+	return r.Answer.Action == report.ActionOK || r.Answer.Action == report.ActionWait || r.Answer.Role == report.RoleUnknown
+}
+
+// warningsBehindReassurance returns the warnings about scale-down that were set aside as beside the point, if the answer reassures. Each
+// code counts once. The answer itself lists needs, and blockers in its table or beside a node's need.
+func warningsBehindReassurance(r report.Report) (hidden []report.Finding) {
+	if !Reassures(r) {
+		return nil
+	}
+	listsBlockers := r.Answer.Table != nil || (r.Kind == report.NodeReport && leadOf(r).Code.Has(report.Need))
+	for _, finding := range r.Findings {
+		isListed := finding.Code.Has(report.Need) || (listsBlockers && finding.Code.Has(report.Blocker))
+		isWarning := finding.Severity != report.Info && finding.Code.Group() == report.GroupShrinking
+		if isWarning && !isListed && !namesCode(r, finding.Code) && !hasCode(hidden, finding.Code) {
+			hidden = append(hidden, finding)
+		}
+	}
+	return hidden
+}
+
+// namesCode reports whether the answer or a further problem has a code.
+func namesCode(r report.Report, code report.Code) bool {
+	return leadOf(r).Code == code || hasCode(furtherFindings(r), code)
+}
+
+func hasCode(findings []report.Finding, code report.Code) bool {
+	return slices.ContainsFunc(findings, func(finding report.Finding) bool { return finding.Code == code })
+}
+
+// WithWarningsOfPool returns the report of a pod or node with rows for warnings that only the report of its pool has.
+func WithWarningsOfPool(r report.Report, warnings []report.Finding) report.Report {
+	brief := *r.Answer.Brief
+	for _, warning := range warnings {
+		if len(brief.Also) < screen.MaxAlso && !hasCode(r.Findings, warning.Code) {
+			text := check.SubjectText(warning.Subject) + ": " + headlineOf(warning) + "; see " + change.Plugin("budgets", warning.Subject.Name).String()
+			brief.Also = append(slices.Clip(brief.Also), screen.Also.Row(text))
+		}
+	}
+	r.Answer = new(*r.Answer)
+	r.Answer.Brief = &brief
+	return r
 }
 
 // isPendingRejection reports whether a finding names a running pod that the node's kubelet would reject if it restarted as it is.

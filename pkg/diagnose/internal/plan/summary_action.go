@@ -86,8 +86,7 @@ func (s summary) onlyWaits() bool {
 
 // isWorthExplaining reports whether explain may offer a fix for the cause. It does not for nodes that pods or a minimum size require.
 func isWorthExplaining(cause report.PlanKept) bool {
-	code := scaledown.BlockerOf(cause.Reason).Code
-	return !code.Has(report.Need) && code != report.CAMinSize
+	return !isNeed(scaledown.BlockerOf(cause.Reason).Code)
 }
 
 // poolsToExplain returns the names for explain nodepool. Without any, it explains all pools.

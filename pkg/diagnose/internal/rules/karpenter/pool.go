@@ -41,6 +41,17 @@ func (c *Cluster) Settings(name string) []check.Finding {
 	return nil
 }
 
+// BudgetFindings applies only the rules of a pool's disruption budgets, as [Cluster.NodePool] does.
+func (c *Cluster) BudgetFindings(name string) []check.Finding {
+	pool := c.Karpenter.Pools[name]
+	if pool == nil {
+		return nil
+	}
+	p := c.poolOf(pool)
+	p.BudgetsOnly = false
+	return check.Apply(budgetRules, p)
+}
+
 // Activity returns the findings on what is happening to a pool that a forecast does not explain: pods that its limits keep Pending, many
 // nodes that leave at once, launches for a taint that is not declared, and announcements. It simulates nothing.
 func (c *Cluster) Activity(name string) []check.Finding {

@@ -44,6 +44,9 @@ func (c *Cluster) Plan(options plan.Options) (report.Report, error) {
 	made.Forecast = c.completeSteps(made.Forecast)
 	r := c.PlanReport(made, options.NodePools)
 	plan.Summarize(c.Cluster, made, asked, options.NodePools, r.Gaps, c.poolActivity(options.NodePools))
+	if made.Action == report.ActionOK || made.Action == report.ActionWait {
+		plan.NameWarnings(made, c.poolWarnings(options.NodePools))
+	}
 	r.Metadata.Name = strings.Join(asked, ",")
 	return r, nil
 }
