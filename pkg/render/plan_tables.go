@@ -18,7 +18,8 @@ func planPoolsTable(plan *report.Plan) table {
 		t.columns[0].head = "POOL"
 	}
 	forecastDiffers := slices.ContainsFunc(plan.Pools, func(p report.PlanPool) bool {
-		return p.Settled != nil && planSizeText(*p.Settled) != planSizeText(p.Now)
+		unchanged := cmp.Or(p.Baseline, p.Settled)
+		return unchanged != nil && planSizeText(*unchanged) != planSizeText(p.Now)
 	})
 	if forecastDiffers {
 		t.columns = append(t.columns, column{head: "NODES", figure: true}, column{head: "NO CHANGE", figure: true})
@@ -28,10 +29,11 @@ func planPoolsTable(plan *report.Plan) table {
 	}
 	for _, pool := range plan.Pools {
 		row := []string{Escape(pool.Name)}
+		unchanged := cmp.Or(pool.Baseline, pool.Settled)
 		if !forecastDiffers { // the forecast would repeat the present size
-			pool.Settled = nil
+			unchanged = nil
 		}
-		for _, size := range []*report.PlanSize{&pool.Now, pool.Settled, pool.After} {
+		for _, size := range []*report.PlanSize{&pool.Now, unchanged, pool.After} {
 			if size != nil {
 				row = append(row, strconv.Itoa(size.Nodes), compose.Cost(*size))
 			}

@@ -19,6 +19,9 @@ type Plan struct {
 	Now     PlanSize   `json:"now"`
 	Settled *PlanSize  `json:"settled,omitempty"`
 	Pools   []PlanPool `json:"pools"`
+	// Baseline is the size without a change from which the savings count: once the running consolidateAfter timers have elapsed. It equals
+	// Settled if the step only shortens that wait.
+	Baseline *PlanSize `json:"baseline,omitempty"`
 	// Later is what budget windows and timers add to Settled.
 	Later []PlanLater `json:"later,omitempty"`
 	// Forecast are the removals that lead to Settled and Later. It is absent with -f.
@@ -27,7 +30,7 @@ type Plan struct {
 	Prices []PriceSource `json:"prices,omitempty"`
 	// Steps are cumulative. With -f there is one, for the files.
 	Steps []PlanStep `json:"steps"`
-	// Saves is what all steps save together, and SavesShare its part of Settled: of the cost, or of the CPUs without prices. Both are
+	// Saves is what all steps save together, and SavesShare its part of Baseline: of the cost, or of the CPUs without prices. Both are
 	// negative if the files add to it.
 	Saves      *PlanSize `json:"saves,omitempty"`
 	SavesShare *float64  `json:"savesShare,omitempty"`
@@ -65,12 +68,14 @@ type PlanSize struct {
 	Unpriced   int      `json:"unpriced,omitempty"`
 }
 
-// PlanPool is one NodePool or node group. Settled is its size without changes at the current time, and After its size after all steps.
+// PlanPool is one NodePool or node group. Settled is its size without changes at the current time, Baseline its part of
+// [Plan.Baseline], and After its size after all steps.
 type PlanPool struct {
 	Name      string    `json:"name"`
 	NodeGroup bool      `json:"nodeGroup,omitempty"`
 	Now       PlanSize  `json:"now"`
 	Settled   *PlanSize `json:"settled,omitempty"`
+	Baseline  *PlanSize `json:"baseline,omitempty"`
 	After     *PlanSize `json:"after,omitempty"`
 }
 
@@ -111,8 +116,10 @@ type PlanStep struct {
 	Risk Risk `json:"risk"`
 	// NeedsOwner is set if the step, or one before it, changes more than NodePool and autoscaler settings or can lose data.
 	NeedsOwner bool `json:"needsOwner,omitempty"`
-	// From is set if the step frees nodes only once a budget window or a timed annotation has ended.
+	// From is set if the step frees nodes only once a budget window, a timer or a timed annotation has ended.
 	From *metav1.Time `json:"from,omitempty"`
+	// Due is set if running timers delay the saving, or a part of it. It is when the last of them ends.
+	Due *metav1.Time `json:"due,omitempty"`
 	// Requests are those that the step lowers. Only one step has any.
 	Requests []PlanRequest `json:"requests,omitempty"`
 	// Warnings are the risks of the step, and Cautions their texts.

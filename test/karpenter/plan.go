@@ -12,6 +12,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	v1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 )
 
 // Bounds of comparePlans.
@@ -24,7 +26,7 @@ const (
 
 // planned is what is read of a PlanReport.
 type planned struct {
-	Settled  struct{ HourlyCost float64 }
+	Baseline struct{ HourlyCost float64 }
 	Forecast []forecastStep
 	Steps    []struct {
 		Summary string
@@ -61,14 +63,14 @@ func comparePlans(plugin string, seed int64, n int, out io.Writer) (failed bool,
 		}
 		if last := len(p.Steps) - 1; last >= 0 {
 			plans++
-			promised := p.Settled.HourlyCost - p.Steps[last].After.HourlyCost
+			promised := p.Baseline.HourlyCost - p.Steps[last].After.HourlyCost
 			if math.Abs(saved-promised) <= promised/10 {
 				kept++
 			} else {
 				if saved > promised {
 					more++
 				}
-				fmt.Fprintf(out, "%d-%d: promised $%.3f an hour of $%.3f, saved $%.3f: %s\n", seed, i, promised, p.Settled.HourlyCost, saved, p)
+				fmt.Fprintf(out, "%d-%d: promised $%.3f an hour of $%.3f, saved $%.3f: %s\n", seed, i, promised, p.Baseline.HourlyCost, saved, p)
 			}
 		}
 		if i < searched {
@@ -212,6 +214,18 @@ func (f *fleet) settled() (*fleet, error) {
 	return copied, err
 }
 
+// endTimers lets every running consolidateAfter elapse, and reports whether there was one.
+func (f *fleet) endTimers() (ended bool) {
+	for _, claim := range all[*v1.NodeClaim](f.store) {
+		if !claim.Status.LastPodEventTime.IsZero() {
+			claim.Status.LastPodEventTime = metav1.Time{}
+			claim.Status.Conditions = append(claim.Status.Conditions, f.holding(v1.ConditionTypeConsolidatable)...)
+			ended = true
+		}
+	}
+	return ended
+}
+
 func (f *fleet) pods() (pods []corev1.Pod) {
 	for _, pod := range all[*corev1.Pod](f.store) {
 		pods = append(pods, *pod)
@@ -219,8 +233,12 @@ func (f *fleet) pods() (pods []corev1.Pod) {
 	return pods
 }
 
+// settledCost lets the real code settle a copy while the timers run, and again once they have elapsed.
 func (f *fleet) settledCost() (cost float64, err error) {
 	copied, err := f.settled()
+	if err == nil && copied.endTimers() {
+		copied, err = copied.settled()
+	}
 	for _, size := range copied.sizes() {
 		cost += size.Price
 	}

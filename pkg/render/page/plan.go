@@ -1,6 +1,7 @@
 package page
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -109,8 +110,8 @@ type stage struct {
 // writeCostChart draws a bar for the cost now, without a change, and after each step. Without prices, the bars are CPUs.
 func (w *writer) writeCostChart(plan *report.Plan) {
 	stages := []stage{{"now", plan.Now}}
-	if plan.Settled != nil && compose.Cost(*plan.Settled) != compose.Cost(plan.Now) {
-		stages = append(stages, stage{"no change", *plan.Settled})
+	if unchanged := cmp.Or(plan.Baseline, plan.Settled); unchanged != nil && compose.Cost(*unchanged) != compose.Cost(plan.Now) {
+		stages = append(stages, stage{"no change", *unchanged})
 	}
 	for i, step := range plan.Steps {
 		stages = append(stages, stage{fmt.Sprint("step ", i+1), step.After})

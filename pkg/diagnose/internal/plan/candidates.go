@@ -39,6 +39,8 @@ type candidateFix struct {
 	setting bool
 	// irreplaceable marks one that lets the autoscaler evict a pod with data, of a Job, of an operator or without a controller.
 	irreplaceable bool
+	// onlySooner marks one that only shortens the wait for running timers.
+	onlySooner bool
 	// steps are built for the world that they apply to, since an earlier fix may have changed the same list; none where there is
 	// nothing to change.
 	steps func(*editedCluster) change.Steps
@@ -151,6 +153,7 @@ func (c *candidates) newCandidateFix(option scaledown.FixOption) *candidateFix {
 		candidate.target = edits[0].Object.String()
 	}
 	candidate.irreplaceable = !option.Planned && (c.fixer.ExposesIrreplaceable(edits) || r.Cautions.Has(report.CautionDataLoss))
+	candidate.onlySooner = option.OnlySooner
 	candidate.tier = tierOfFix(option, candidate)
 	return candidate
 }

@@ -126,7 +126,7 @@ type fixSetCollector struct {
 	budgetSets []*fixSet
 	// protections are the routine fixes that lift one. The value says whether a node that it protects also waits for a time.
 	protections map[*candidateFix]bool
-	// waiting has the time until which a window or a timer holds a node. postponed are those nodes that need a fix as well.
+	// waiting has the time until which a window or a timed annotation holds a node. postponed are those nodes that need a fix as well.
 	waiting   map[string]time.Time
 	postponed []string
 }

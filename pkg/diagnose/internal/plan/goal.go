@@ -10,16 +10,18 @@ import (
 
 // goal is what one run of the search has to reach. The search's question says for which pools or node.
 type goal struct {
-	// before is the forecast without any change: now, or at the end of the wait.
+	// before is the forecast without any change: after the running timers, or at the end of the wait.
 	before *forecast
 	wait   blockerExpiry
 	// minSaving is what a step has to save, and maxTier which changes it may make.
 	minSaving float64
 	maxTier   tier
+	// onlySooner is the goal to reach now what the running timers would bring anyway. before then has those timers.
+	onlySooner bool
 }
 
-// goals yields the goals to search for, the most desirable first: routine fixes before last resorts, now before later, and a large saving
-// before any saving. The caller stops at the first goal for which it finds a plan step.
+// goals yields the goals to search for, the most desirable first: routine fixes before last resorts, now before a later budget window, a large
+// saving before any saving, and last a shorter wait for the timers. The caller stops at the first goal for which it finds a plan step.
 func (s *search) goals(yield func(goal) bool) {
 	anySaving := scaledown.MinSaving(s.baseline.initialSize())
 	if s.node != "" {
@@ -28,7 +30,7 @@ func (s *search) goals(yield func(goal) bool) {
 	}
 	for _, maxTier := range []tier{unusual, lastResort} {
 		noWait := blockerExpiry{}
-		for _, wait := range append([]blockerExpiry{noWait}, s.nextBlockerExpiries()...) {
+		for _, wait := range append([]blockerExpiry{noWait}, s.baseline.nextBlockerExpiries()...) {
 			if !wait.at.IsZero() && (s.shouldStop() || !s.sizeUnchangedUntil(wait)) {
 				break
 			}
@@ -38,6 +40,9 @@ func (s *search) goals(yield func(goal) bool) {
 				}
 			}
 		}
+	}
+	if s.saving(s.present, s.baseline) >= s.minStepSaving {
+		yield(goal{before: s.present, minSaving: s.minStepSaving, maxTier: lastResort, onlySooner: true})
 	}
 }
 
@@ -60,7 +65,7 @@ func (s *search) sizeUnchangedUntil(wait blockerExpiry) bool {
 	return e.Known && math.Abs(e.Saving) < s.minDifference
 }
 
-// nodeWaitTimes yields the later times at which to retry freeing the target node: when its budget windows and timers stop blocking it, and
+// nodeWaitTimes yields the later times at which to retry freeing the target node: when budget windows and annotations stop blocking it, and
 // the start time of each pool plan that has to wait.
 func (s *search) nodeWaitTimes(yield func(blockerExpiry) bool) {
 	if until := s.candidateFixSets(s.baseline).waiting[s.node]; !until.IsZero() && !yield(blockerExpiry{at: until.UTC()}) {
@@ -83,6 +88,9 @@ func (s *search) reachesGoal(before *forecast, set *fixSet, after *forecast) boo
 	if s.node != "" {
 		return s.freesTargetNode(before, set, after, effect)
 	}
+	if s.goal.onlySooner && s.saving(after, s.baseline) >= s.minDifference { // the plan would end larger than no change does
+		return false
+	}
 	// A saving on other nodes than the target nodes can depend on the order in which the autoscaler acts. It does not justify
 	// removing a protection, and if it is small and removes no node, it may only be a different bin packing.
 	mustFreeTargetNode := set.removesProtection() || (effect.Saving < s.minStepSaving && effect.Saves.Nodes == 0)
@@ -96,7 +104,7 @@ func (s *search) freesTargetNode(before *forecast, set *fixSet, after *forecast,
 	case after.Removed(s.node) && scaledown.HasDrifted(s.cluster, s.node): // a drifted node is replaced whatever its replacement costs
 		return true
 	case set.onlyUnblocks: // it is enough that the node becomes removable, even if the autoscaler picks another one first
-		return effect.EndsSmaller() && (after.Removed(s.node) || s.removableAlone(after))
+		return effect.EndsSmaller() && (after.Removed(s.node) || s.removableAlone(after, s.node))
 	}
 	return after.Removed(s.node) && s.savesEnough(before, after)
 }
@@ -112,12 +120,12 @@ func (s *search) helpsAskedPools(effect scaledown.Effect) bool {
 	return len(s.pools) == 0 || effect.Helps(s.cluster, s.pools)
 }
 
-// removableAlone reports whether the autoscaler would remove the target node in f if that were its only candidate. The full forecast may
+// removableAlone reports whether the autoscaler would remove a node in f if that were its only candidate. The full forecast may
 // keep the node because it removes other nodes first.
-func (s *search) removableAlone(f *forecast) bool {
+func (p *Planner) removableAlone(f *forecast, name string) bool {
 	edited := f.cluster.Overlay
 	edited.Known.Now = f.Until
-	node := s.cluster.With(edited).NodeNamed(s.node)
+	node := p.cluster.With(edited).NodeNamed(name)
 	if node == nil {
 		return false
 	}
@@ -129,7 +137,7 @@ func (s *search) removableAlone(f *forecast) bool {
 		return false
 	}
 	needsEmptyNode := slices.ContainsFunc(verdict.Moves, func(move placement.Move) bool { // the autoscaler removes an empty node first
-		to := s.cluster.NodeNamed(move.To.Name())
+		to := p.cluster.NodeNamed(move.To.Name())
 		return to != nil && to.Empty() && f.Removed(move.To.Name())
 	})
 	return !needsEmptyNode && (verdict.Decision == placement.Delete || verdict.Decision == placement.Replace)

@@ -25,8 +25,8 @@ type blockerExpiry struct {
 
 // nextBlockerExpiries returns the next few times at which blockers end by themselves: when a disruption budget opens, and when the last
 // consolidateAfter timer and the last timed do-not-disrupt annotation expire.
-func (p *Planner) nextBlockerExpiries() []blockerExpiry {
-	now := p.baseline.cluster.Known.Now
+func (f *forecast) nextBlockerExpiries() []blockerExpiry {
+	now := f.cluster.Known.Now
 	moments := map[time.Time]blockerExpiry{}
 	lastEndByCheck := map[disruption.Check]time.Time{}
 	// add keeps the first expiry for each future time.
@@ -37,12 +37,12 @@ func (p *Planner) nextBlockerExpiries() []blockerExpiry {
 		}
 	}
 	seenPoolAndReason := map[[2]string]bool{}
-	verdicts, _ := p.baseline.verdicts()
+	verdicts, _ := f.verdicts()
 	for _, v := range verdicts {
 		name, _ := v.Node.NodePool()
 		if key := [2]string{name, string(v.Reason)}; v.NoBudget && !seenPoolAndReason[key] {
 			seenPoolAndReason[key] = true
-			at, _ := scaledown.NextAllowedDisruption(p.baseline.cluster.Cluster.Pools[name], v.Reason, 1, now)
+			at, _ := scaledown.NextAllowedDisruption(f.cluster.Cluster.Pools[name], v.Reason, 1, now)
 			add(blockerExpiry{at: at, summary: "the budget window of NodePool " + name + " ends"})
 		}
 		for _, b := range v.Blockers {
@@ -78,11 +78,11 @@ func (p *Planner) LaterSettlement() *placement.Settlement {
 		if later != nil {
 			return later.Continue(at)
 		}
-		// Other questions share the baseline, so its clock must not move.
-		cluster := p.baseline.cluster
+		// Other questions share the forecast, so its clock must not move.
+		cluster := p.present.cluster
 		cluster.Known.Now = at
 		cluster.Known.Record = true
-		later = p.baseline.ResumeWith(cluster.Known)
+		later = p.present.ResumeWith(cluster.Known)
 		return later
 	})
 	return last
@@ -90,10 +90,10 @@ func (p *Planner) LaterSettlement() *placement.Settlement {
 
 // passTime continues the forecast at each time when a blocker ends. It returns the last forecast, and the times by which the cluster has shrunk.
 func (p *Planner) passTime(continueAt func(time.Time) *placement.Settlement) (last *placement.Settlement, savings []report.PlanLater) {
-	last = p.baseline.Settlement.Settlement
-	size := p.baseline.size
+	last = p.present.Settlement.Settlement
+	size := p.present.size
 	timers := p.firstTimerEnds()
-	for _, expiry := range p.nextBlockerExpiries() {
+	for _, expiry := range p.present.nextBlockerExpiries() {
 		for ; len(timers) > 0 && timers[0].Before(expiry.at); timers = timers[1:] {
 			continueAt(timers[0])
 		}
@@ -108,7 +108,7 @@ func (p *Planner) passTime(continueAt func(time.Time) *placement.Settlement) (la
 
 // firstTimerEnds returns the next times at which the timer or timed annotation of a single node ends.
 func (p *Planner) firstTimerEnds() (ends []time.Time) {
-	verdicts, _ := p.baseline.verdicts()
+	verdicts, _ := p.present.verdicts()
 	for _, v := range verdicts {
 		for _, b := range v.Blockers {
 			if b.Until.After(p.cluster.At) {
@@ -120,6 +120,24 @@ func (p *Planner) firstTimerEnds() (ends []time.Time) {
 	return ends[:min(len(ends), p.limits.timers)]
 }
 
-func (s *search) waitWarning(expiry blockerExpiry) report.Cautions {
-	return report.Warn(report.CautionNote, fmt.Sprintf("The saving starts at %s, when %s.", s.cluster.Clock(expiry.at), expiry.summary))
+// addTiming records in a step when it takes effect, with a note on what it waits for. opens is the start of a budget window that the
+// step opens, before which no timer matters.
+func (s *search) addTiming(step *report.PlanStep, timing Timing, opens time.Time) {
+	wait := s.goal.wait
+	var notes report.Cautions
+	if !wait.at.IsZero() {
+		notes = notes.Warn(report.CautionNote, fmt.Sprintf("The saving starts at %s, when %s.", s.cluster.Clock(wait.at), wait.summary))
+	}
+	if timing.Starts.After(opens) {
+		step.From = new(metav1.NewTime(timing.Starts))
+	}
+	if timing.Due.After(opens) && timing.Due.After(wait.at) {
+		step.Due = new(metav1.NewTime(timing.Due))
+		notes = notes.Warn(report.CautionNote, dueText(s.cluster, timing.Due))
+	}
+	step.Warnings = notes.And(step.Warnings)
+}
+
+func dueText(cluster *scaledown.Cluster, due time.Time) string {
+	return "consolidateAfter delays the full saving until " + cluster.Clock(due) + "."
 }

@@ -22,7 +22,7 @@ func (r *result) protectionsWithoutSaving(last *forecast) (targets []string) {
 }
 
 // recordOmittedFixes notes for the report which fixes explain node offers but the plan omits: those with small savings, last resorts, and
-// fixes for nodes that must first wait for a timer or budget window.
+// fixes for nodes that must first wait for a budget window or a timed annotation.
 func (r *result) recordOmittedFixes(last *forecast) {
 	const leftOut = "left out"
 	sets := r.candidateFixSets(last)
@@ -36,11 +36,11 @@ func (r *result) recordOmittedFixes(last *forecast) {
 	}
 	if nodes := r.nodesFreedBy(last, slices.Concat(groupByLevel(sets.fixSets, lastResort)...)); len(nodes) > 0 {
 		gaps.AddText("fixes of last resort", leftOut,
-			"the plan leaves out fixes that only shorten a timer, or that lift a protection which may have a good reason; explain node shows them for "+scaledown.JoinFirstFew(nodes), "")
+			"the plan leaves out fixes that lift a protection which may have a good reason; explain node shows them for "+scaledown.JoinFirstFew(nodes), "")
 	}
 	if nodes := slices.Sorted(slices.Values(sets.postponed)); len(nodes) > 0 {
 		gaps.AddText("fixes of nodes that wait for a time", leftOut,
-			"the plan leaves out fixes for nodes that a budget window, a timer or a timed annotation protects now; explain node shows them for "+scaledown.JoinFirstFew(nodes), "")
+			"the plan leaves out fixes for nodes that a budget window or a timed annotation protects now; explain node shows them for "+scaledown.JoinFirstFew(nodes), "")
 	}
 }
 

@@ -20,7 +20,9 @@ type Outlook struct {
 // OutlookOf forecasts two overlays of a cluster, which may be the same one. It records missing data in the cluster's gaps.
 func OutlookOf(cluster *scaledown.Cluster, options Options, before, after *scaledown.Overlay) (*Outlook, error) {
 	recordGroupGaps(cluster)
-	s := newPlanSearch(cluster, options, before)
+	planner := newPlanPlanner(cluster, options)
+	unchanged := scaledown.RecordedForecast(*before, planner.effort)
+	s := planner.newPlanSearch(unchanged, unchanged) // the caller has set the clock of its overlays
 	s.baseline.cluster = editedClusterOf(before)
 	plan := s.newPlan()
 	last := s.baseline

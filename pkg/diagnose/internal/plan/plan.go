@@ -15,8 +15,6 @@ import (
 	"strings"
 	"time"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
@@ -56,16 +54,22 @@ func Make(c *scaledown.Cluster, o Options) (*report.Plan, error) {
 		return nil, err
 	}
 	recordGroupGaps(c)
-	s := newPlanSearch(c, o, new(scaledown.OverlayOf(c)))
+	planner := newPlanPlanner(c, o)
+	present := scaledown.RecordedForecast(scaledown.OverlayOf(c), planner.effort)
+	s := planner.newPlanSearch(present, scaledown.ForecastAfterTimers(scaledown.OverlayOf(c), present, planner.effort))
+	found := s.solve()
+	if found.goal.onlySooner {
+		s.baseline = s.present
+	}
 	out := s.newPlan()
 	last := s.baseline
 	if s.baseline.Simulated {
-		last = s.solve().fillPlan(out)
+		last = found.fillPlan(out)
 	}
 	s.finishPlan(out, last)
 	if s.baseline.Simulated {
 		var later *placement.Settlement
-		later, out.Later = s.passTime(s.baseline.Continue) // last, because it moves the start's clock
+		later, out.Later = s.passTime(s.present.Continue) // last, because it moves the start's clock
 		out.Forecast = scaledown.ForecastSteps(c, later.Commands)
 	}
 	out.Prices = scaledown.PriceSources(c)
@@ -77,7 +81,8 @@ func Make(c *scaledown.Cluster, o Options) (*report.Plan, error) {
 func (s *search) newPlan() *report.Plan {
 	plan := &report.Plan{Now: scaledown.ToPlanSize(s.baseline.initialSize()), Steps: []report.PlanStep{}}
 	if s.baseline.Simulated {
-		plan.Settled = new(scaledown.ToPlanSize(s.baseline.size))
+		plan.Settled = new(scaledown.ToPlanSize(s.present.size))
+		plan.Baseline = new(scaledown.ToPlanSize(s.baseline.size))
 	}
 	return plan
 }
@@ -96,18 +101,20 @@ func (s *search) finishPlan(plan *report.Plan, last *forecast) {
 		plan.Kept = s.keptNodesByCause(last)
 		plan.Estimated = s.baseline.usesEstimatedSizes() || last.usesEstimatedSizes()
 	}
-	plan.Pools = poolRows(s.baseline, last)
+	plan.Pools = poolRows(s.present, s.baseline, last)
 	plan.Bounded = last.Bounded
 	s.recordDataGaps(s.baseline.initialSize(), last, plan)
 }
 
-// newPlanSearch returns the search for the plan command, which starts from the forecast of an overlay. It has its own limit on simulation
-// work, which is not shared with the diagnostic rules.
-func newPlanSearch(c *scaledown.Cluster, o Options, start *scaledown.Overlay) *search {
-	effort := &scaledown.Effort{Limit: max(minEffort, effortPerPod*len(c.Pods))}
-	p := newPlanner(c, o, effort)
-	p.startFrom(scaledown.RecordedForecast(*start, effort))
-	return p.newSearch(question{pools: strings.Join(o.NodePools, "\n")}, effort.Limit)
+// newPlanPlanner returns the planner of the plan command. Its limit on simulation work is not shared with the diagnostic rules.
+func newPlanPlanner(c *scaledown.Cluster, o Options) *Planner {
+	return newPlanner(c, o, &scaledown.Effort{Limit: max(minEffort, effortPerPod*len(c.Pods))})
+}
+
+// newPlanSearch returns the search of the plan command, which starts from the forecasts without a change.
+func (p *Planner) newPlanSearch(present, afterTimers *scaledown.Settlement) *search {
+	p.startFrom(present, afterTimers)
+	return p.newSearch(question{pools: strings.Join(p.NodePools, "\n")}, p.effort.Limit)
 }
 
 // fillPlan writes the result's steps, commands and savings to out, and returns the forecast after the last step.
@@ -138,17 +145,14 @@ func (r *result) fillPlan(out *report.Plan) *forecast {
 		described.Warnings = routed.Cautions
 		described.Undo = routed.Undo
 		described.Command = st.steps.String()
-		described.Verify = scaledown.VerifyPool(r.cluster, r.effect(current, st.forecast), "", cmp.Or(st.cluster.Starts(), r.goal.wait.at))
+		effect := r.effect(current, st.forecast)
+		timing := r.timingOfStep(st, effect)
+		r.addTiming(&described, timing, st.cluster.Starts())
+		described.Verify = scaledown.VerifyPool(r.cluster, effect, "", timing.notBefore(st.cluster.Starts()).Due)
 		described.YAML = st.steps.Snippet()
 		described.Edits = st.steps.Edits()
 		described.Budgets = r.changedBudgets(current, st.forecast)
 		described.NeedsOwner = i >= settingSteps
-		if wait := r.goal.wait; !wait.at.IsZero() {
-			described.From = new(metav1.NewTime(wait.at))
-			described.Warnings = r.waitWarning(wait).And(described.Warnings)
-		} else if at := st.cluster.FirstTimerEnd(r.effect(current, st.forecast).Frees); !at.IsZero() {
-			described.From = new(metav1.NewTime(at))
-		}
 		out.Steps = append(out.Steps, withSimulatedResult(described, current, st.forecast))
 		out.Severity = report.Info
 		current = st.forecast
@@ -285,24 +289,21 @@ func (f *forecast) usesEstimatedSizes() bool {
 	})
 }
 
-// poolRows returns the size of each NodePool and node group: now, as forecast without any change, and after the plan. start and last are
-// the forecasts before and after the plan. The pools are taken from last, so that those added by a manifest are included.
-func poolRows(start, last *forecast) []report.PlanPool {
+// poolRows returns the size of each NodePool and node group: now, in the two forecasts without any change, and after the plan, which
+// is last. The pools are taken from last, so that those added by a manifest are included.
+func poolRows(present, start, last *forecast) []report.PlanPool {
 	out := []report.PlanPool{}
 	for i, pool := range slices.Concat(last.Pools, last.Groups) {
 		p := report.PlanPool{Name: pool.Name, NodeGroup: i >= len(last.Pools), Now: scaledown.ToPlanSize(pool.Now)}
-		before := start.Pools
-		if p.NodeGroup {
-			before = start.Groups
-		}
 		if start.Simulated {
-			p.Settled = new(scaledown.ToPlanSize(settledSizeOfPool(before, pool.Name)))
+			p.Settled = new(scaledown.ToPlanSize(present.sizeOfPool(p)))
+			p.Baseline = new(scaledown.ToPlanSize(start.sizeOfPool(p)))
 		}
 		if last != start {
 			p.After = new(scaledown.ToPlanSize(pool.Settled))
 		}
 		if noPriceKnown := start.size.Unpriced > 0 && start.size.Cost == 0; noPriceKnown {
-			for _, size := range []*report.PlanSize{&p.Now, p.Settled, p.After} {
+			for _, size := range []*report.PlanSize{&p.Now, p.Settled, p.Baseline, p.After} {
 				if size != nil && size.Nodes == 0 {
 					size.HourlyCost = nil // "$0" among CPUs would read as a price
 				}
@@ -313,9 +314,13 @@ func poolRows(start, last *forecast) []report.PlanPool {
 	return out
 }
 
-// settledSizeOfPool returns the forecast size of the named pool, or an empty size if it is not among the pools.
-func settledSizeOfPool(pools []placement.PoolSizes, name string) placement.Size {
-	if i := slices.IndexFunc(pools, func(pool placement.PoolSizes) bool { return pool.Name == name }); i >= 0 {
+// sizeOfPool returns the forecast size of a pool, or an empty size if the forecast does not have it.
+func (f *forecast) sizeOfPool(row report.PlanPool) placement.Size {
+	pools := f.Pools
+	if row.NodeGroup {
+		pools = f.Groups
+	}
+	if i := slices.IndexFunc(pools, func(pool placement.PoolSizes) bool { return pool.Name == row.Name }); i >= 0 {
 		return pools[i].Settled
 	}
 	return placement.Size{}

@@ -262,7 +262,9 @@ func TestSearchIsComplete(t *testing.T) {
 
 func TestSearchStopsAtItsLimitAndSaysSo(t *testing.T) {
 	cluster := blocked(4).read(t)
-	s := newPlanSearch(cluster, Options{}, new(scaledown.OverlayOf(cluster)))
+	planner := newPlanPlanner(cluster, Options{})
+	unchanged := scaledown.RecordedForecast(scaledown.OverlayOf(cluster), planner.effort)
+	s := planner.newPlanSearch(unchanged, unchanged)
 	s.limit = 0
 	r := s.solve()
 	if useless := r.protectionsWithoutSaving(s.baseline); !s.bounded || len(r.steps)+len(useless) > 0 {

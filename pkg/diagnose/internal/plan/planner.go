@@ -46,8 +46,9 @@ type Planner struct {
 	cluster *scaledown.Cluster
 	effort  *scaledown.Effort
 	limits  limits
-	// baseline is the forecast without any change. It is nil until a question needs it.
-	baseline *forecast
+	// baseline is the forecast without any change once the running timers have elapsed, against which savings are judged. present is the
+	// one with the timers as they are. Both are nil until a question needs them.
+	baseline, present *forecast
 	// measure returns the cost of a size, and minDifference is the smallest difference in cost that counts. A step has to save
 	// minStepSaving, which is higher in a large cluster, because any change there shifts the cost by a fraction of a node.
 	measure                      func(placement.Size) float64
@@ -91,12 +92,12 @@ func newPlanner(c *scaledown.Cluster, o Options, effort *scaledown.Effort) *Plan
 // prepare makes the cluster's own forecast the start of all questions, unless the planner has a start already.
 func (p *Planner) prepare() {
 	if p.baseline == nil {
-		p.startFrom(p.cluster.Settlement())
+		p.startFrom(p.cluster.Settlement(), p.cluster.SettlementAfterTimers())
 	}
 }
 
-// startFrom sets the forecast without a change, derives the thresholds for savings from it, and indexes the workloads.
-func (p *Planner) startFrom(settlement *scaledown.Settlement) {
+// startFrom sets the forecasts without a change, derives the thresholds for savings from them, and indexes the workloads.
+func (p *Planner) startFrom(present, afterTimers *scaledown.Settlement) {
 	cluster := editedClusterOf(new(scaledown.OverlayOf(p.cluster)))
 	p.workloads = readWorkloads(p.cluster.Snap)
 	for pod := range cluster.Pods {
@@ -104,7 +105,12 @@ func (p *Planner) startFrom(settlement *scaledown.Settlement) {
 			p.podsOf[workloadName(ref)] = append(p.podsOf[workloadName(ref)], pod)
 		}
 	}
-	p.baseline = p.newForecast(cluster, settlement)
+	p.present = p.newForecast(cluster, present)
+	p.baseline = new(*p.present) // shares the verdicts
+	if afterTimers != present {
+		p.baseline = p.newForecast(cluster, afterTimers)
+	}
+	p.baseline.cluster = editedCluster{cluster.AfterTimers()}
 	now := p.baseline.initialSize()
 	p.measure = scaledown.SizeScorer(now)
 	averageNodeCost := p.measure(now) / float64(max(now.Nodes, 1))
@@ -167,8 +173,10 @@ func (p *Planner) StepFor(node string) (step *Step, bounded bool) {
 	switch found := p.solve(question{node: node}); {
 	case len(found.steps) > 0:
 		return new(found.toStep(found.goal.before, found.steps[0])), false
-	case found.goal.before != p.baseline && found.goal.before.Removed(node): // the node is removed at a later time without any change
-		return &Step{Starts: found.goal.wait.at}, false
+	case found.goal.before.Removed(node) && !p.present.Removed(node): // the node is removed at a later time without any change
+		later := found.goal.before
+		timing := p.timingOf(later.cluster, p.effect(later, later), node)
+		return &Step{Timing: timing.notBefore(found.goal.wait.at).notBefore(p.present.Until)}, false
 	default:
 		return nil, found.bounded
 	}

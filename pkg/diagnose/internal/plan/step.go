@@ -3,7 +3,6 @@ package plan
 import (
 	"cmp"
 	"strings"
-	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
@@ -15,21 +14,15 @@ type Step struct {
 	Effect scaledown.Effect
 	// Resolves are the causes that the step removes, blockers before needs.
 	Resolves []scaledown.Cause
-	// Starts is when a budget window opens or a timer ends that the step waits for; zero if there is none.
-	Starts time.Time
+	Timing
 }
 
 // toStep converts a step of the search into a [Step], with its summary and its effect compared with from.
 func (r *result) toStep(from *forecast, st planStep) Step {
 	described, _ := r.describeFixes(st.fixes)
 	described = withSimulatedResult(described, from, st.forecast)
-	out := Step{Remedy: check.Remedy{Steps: st.steps, Risk: described.Risk, Cautions: described.Warnings}, Effect: r.effect(from, st.forecast),
-		Starts: cmp.Or(st.cluster.Starts(), r.goal.wait.at)}
-	freed := out.Effect.Frees
-	if r.node != "" {
-		freed = []string{r.node}
-	}
-	out.Starts = cmp.Or(out.Starts, st.cluster.FirstTimerEnd(freed))
+	out := Step{Remedy: check.Remedy{Steps: st.steps, Risk: described.Risk, Cautions: described.Warnings}, Effect: r.effect(from, st.forecast)}
+	out.Timing = r.timingOfStep(st, out.Effect).notBefore(st.cluster.Starts())
 	if first := st.fixes[0]; len(described.Changes) > 1 {
 		targets := describeByTarget(st.fixes)
 		intro := "Make these changes together: "
@@ -43,6 +36,15 @@ func (r *result) toStep(from *forecast, st planStep) Step {
 	}
 	out.Resolves = causesRemovedBy(st.fixes)
 	return out
+}
+
+// timingOfStep returns when a step takes effect, apart from a budget window that it opens itself.
+func (r *result) timingOfStep(st planStep, effect scaledown.Effect) Timing {
+	freed := effect.Frees
+	if r.node != "" {
+		freed = []string{r.node}
+	}
+	return r.timingOf(st.cluster, effect, r.node).notBefore(r.goal.wait.at).notBefore(st.cluster.FirstTimerEnd(freed))
 }
 
 // causesRemovedBy returns the causes that the fixes remove: first the blockers, then the needs.

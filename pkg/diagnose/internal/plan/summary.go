@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
@@ -121,6 +122,8 @@ func (s summary) facts() []screen.Row {
 	switch {
 	case activity != nil && len(s.plan.Steps) == 0:
 		return append(facts, screen.Detail.Row(activity.Summary))
+	case !lastDue(s.plan.Steps).IsZero():
+		return append(facts, screen.When.Row(dueText(s.cluster, lastDue(s.plan.Steps))))
 	case len(s.plan.Later) > 0 && !s.onlyWaits():
 		return append(facts, screen.When.Row(s.laterText()))
 	case s.leadsWithForecast() && !s.onlyWaits() && len(s.plan.Kept) > 0:
@@ -129,6 +132,16 @@ func (s summary) facts() []screen.Row {
 		return append(facts, screen.Usage.Row(usage))
 	}
 	return facts
+}
+
+// lastDue returns the time until which timers delay any of the steps, or the zero time.
+func lastDue(steps []report.PlanStep) (last time.Time) {
+	for _, step := range steps {
+		if step.Due != nil && step.Due.After(last) {
+			last = step.Due.Time
+		}
+	}
+	return last
 }
 
 // sizesText gives the nodes now, without a change, and after the steps. It counts all pools, even if the user named some.
@@ -147,6 +160,8 @@ func (s summary) sizesText() string {
 	switch {
 	case plan.Settled == nil:
 		return now
+	case len(plan.Steps) > 0 && sizeText(*plan.Baseline) != sizeText(*plan.Settled): // the savings count from there
+		parts = append(parts, sizeText(*plan.Baseline)+" with no change")
 	case len(plan.Later) > 0 && plan.Settled.Nodes != plan.Now.Nodes:
 		later := plan.Later[len(plan.Later)-1]
 		parts = append(parts, fmt.Sprintf("with no change, %d %s and %d from %s", plan.Settled.Nodes, first, later.Settled.Nodes, s.cluster.Clock(later.At.Time)))
@@ -231,7 +246,7 @@ func keptTable(kept []report.PlanKept) *screen.Table {
 
 // stayText says how many nodes stay once the others have gone, and gives their most common cause.
 func stayText(plan *report.Plan) string {
-	remaining := plan.Settled.Nodes
+	remaining := plan.Baseline.Nodes
 	if steps := len(plan.Steps); steps > 0 {
 		remaining = plan.Steps[steps-1].After.Nodes
 	}

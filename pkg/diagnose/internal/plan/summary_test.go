@@ -30,7 +30,7 @@ func TestFirstStepsFitAndCountTheRest(t *testing.T) {
 }
 
 func TestStayTextCountsAllRemainingNodes(t *testing.T) {
-	plan := &report.Plan{Settled: &report.PlanSize{Nodes: 5}, Kept: []report.PlanKept{{Nodes: 3}, {Nodes: 2}}}
+	plan := &report.Plan{Baseline: &report.PlanSize{Nodes: 5}, Kept: []report.PlanKept{{Nodes: 3}, {Nodes: 2}}}
 	if got := stayText(plan); !strings.HasPrefix(got, "5 ") || !strings.Contains(got, " 3 ") {
 		t.Errorf("got %q, want 5 nodes, and 3 for the first cause", got)
 	}

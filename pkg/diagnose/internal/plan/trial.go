@@ -2,7 +2,6 @@ package plan
 
 import (
 	"errors"
-	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
@@ -17,6 +16,7 @@ type Trial struct {
 	// can judge many fixes.
 	Cluster *scaledown.Cluster
 	planner *Planner
+	timings map[string]Timing // by node
 }
 
 // Try applies the edits of a fix to a copy of the cluster. The edits must only remove blockers. Many nodes have the same fix, so equal
@@ -31,23 +31,45 @@ func (p *Planner) Try(edits []change.Edit) (*Trial, error) {
 	}
 	edited, err := scaledown.AfterFix(p.cluster, edits, func(overlay scaledown.Overlay) *scaledown.Settlement {
 		p.prepare()
-		return p.forecastAfter(p.baseline, editedCluster{overlay}).Settlement
+		from := p.present
+		if overlay.IsAfterTimers() {
+			from = p.baseline
+		}
+		return p.forecastAfter(from, editedCluster{overlay}).Settlement
 	})
 	if err != nil {
 		return nil, err
 	}
-	p.trials[key] = &Trial{Cluster: edited, planner: p}
+	p.trials[key] = &Trial{Cluster: edited, planner: p, timings: map[string]Timing{}}
 	return p.trials[key], nil
 }
 
-// Effect returns the nodes that the fix frees, and what it saves.
+// Effect returns the nodes that the fix frees, and what it saves once the running timers have elapsed. For a fix that only shortens
+// that wait, it returns what comes sooner.
 func (t *Trial) Effect() scaledown.Effect {
 	unedited := t.planner.cluster
-	return scaledown.Judge(unedited, unedited.Settlement(), t.Cluster.Settlement())
+	effect := scaledown.Judge(unedited, unedited.SettlementAfterTimers(), t.Cluster.SettlementAfterTimers())
+	if !effect.Worthwhile && scaledown.ShortensTimer(t.Cluster) {
+		return scaledown.Judge(unedited, unedited.Settlement(), t.Cluster.Settlement())
+	}
+	return effect
 }
 
 // HasDoubts reports whether the forecast with the fix may be inaccurate.
-func (t *Trial) HasDoubts() bool { return len(t.Cluster.Settlement().Doubts) > 0 }
+func (t *Trial) HasDoubts() bool { return len(t.Cluster.SettlementAfterTimers().Doubts) > 0 }
 
-// Starts returns when the fix takes effect, if it opens a later budget window. Otherwise, it returns the zero time.
-func (t *Trial) Starts() time.Time { return scaledown.BaseOverlay(t.Cluster).Starts() }
+// Opening returns the timing of a fix that frees no node: the start of a later budget window that it opens, if any.
+func (t *Trial) Opening() Timing {
+	return Timing{}.notBefore(scaledown.BaseOverlay(t.Cluster).Starts())
+}
+
+// Timing returns when the fix frees a node, or the nodes of its effect if node is "".
+func (t *Trial) Timing(node string) Timing {
+	timing, known := t.timings[node]
+	if !known {
+		t.planner.prepare()
+		timing = t.planner.timingOf(editedCluster{scaledown.OverlayOf(t.Cluster)}, t.Effect(), node).notBefore(t.Opening().Starts)
+		t.timings[node] = timing
+	}
+	return timing
+}

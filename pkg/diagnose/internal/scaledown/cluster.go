@@ -73,7 +73,7 @@ type Cluster struct {
 	planner                  *placement.Planner
 	topology                 *floor.Topology
 	constraintChecks         int // pairs of a pod and a node that Constrained tried
-	settlement               *Settlement
+	settlement, afterTimers  *Settlement
 	effort                   *Effort                                // shared with the variants
 	volumes                  map[[2]string]*corev1.PersistentVolume // by the namespace and name of the claim
 	overlay                  *Overlay

@@ -87,9 +87,11 @@ const LargeCluster = 50
 func Forecast(o *Overlay, before *Settlement, effort *Effort) *Settlement {
 	known := InputsWithGroups(o)
 	out := &Settlement{Removes: map[string]int{}, cluster: withReplacementsStarted(o)}
-	times := forecastTimes(out.cluster, known.Now)
+	times := []time.Time{known.Now}
+	if !o.timersElapsed {
+		times = forecastTimes(out.cluster, known.Now)
+	}
 	known.Now = times[0]
-	out.Until = times[len(times)-1]
 	switch {
 	case before != nil && before.Complete() && len(o.Cluster.Nodes) > LargeCluster:
 		out.Settlement = before.Resume(out.cluster, known)
@@ -98,19 +100,34 @@ func Forecast(o *Overlay, before *Settlement, effort *Effort) *Settlement {
 	default:
 		out.Settlement = o.origin.Planner().SettleVariant(out.cluster, known)
 	}
-	effort.Spent += out.Effort
+	out.account(times[0], effort)
 	for _, at := range times[1:] {
-		if out.Complete() {
-			out.Settlement = out.Continue(at)
-			effort.Spent += out.Effort
-		}
-	}
-	for i, command := range out.Commands {
-		for _, n := range command.Removed {
-			out.Removes[n.Name()] = i
-		}
+		out.AdvanceTo(at, effort)
 	}
 	return out
+}
+
+// AdvanceTo continues a complete forecast at a later time, and adds the work done to effort.
+func (s *Settlement) AdvanceTo(at time.Time, effort *Effort) {
+	if s.Complete() {
+		s.Settlement = s.Continue(at)
+		s.account(at, effort)
+	}
+}
+
+// account records the time, the work and the removals of the last run of the simulator.
+func (s *Settlement) account(at time.Time, effort *Effort) {
+	s.Until = at
+	effort.Spent += s.Effort
+	for i, command := range s.Commands {
+		for _, n := range command.Removed {
+			s.Removes[n.Name()] = i
+		}
+	}
+}
+
+func boundedSettlement() *Settlement {
+	return &Settlement{Settlement: &placement.Settlement{Bounded: true}}
 }
 
 // RecordedForecast is a [Forecast] whose commands have the records that [ForecastSteps] needs.
@@ -149,7 +166,7 @@ func (c *Cluster) Settlement() *Settlement {
 	case c.settlement != nil:
 		return c.settlement
 	case c.base != nil && effort.Spent >= effort.Limit:
-		c.settlement = &Settlement{Settlement: &placement.Settlement{Bounded: true}}
+		c.settlement = boundedSettlement()
 	case c.forecast != nil:
 		c.settlement = c.forecast(OverlayOf(c))
 	default:

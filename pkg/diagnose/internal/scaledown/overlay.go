@@ -49,6 +49,8 @@ type Overlay struct {
 	pdbsEdited bool
 	// scalesUp is true if a forecast adds nodes to Cluster Autoscaler's groups.
 	scalesUp bool
+	// timersElapsed is set by [Overlay.AfterTimers].
+	timersElapsed bool
 }
 
 // OverlayOf returns a copy of the simulator's view of c, to which edits can be applied with [Overlay.With].

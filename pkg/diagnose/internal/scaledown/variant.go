@@ -55,6 +55,7 @@ func (c *Cluster) copyWithOverlay(o *Overlay) *Cluster {
 	after.overlay = o
 	after.planner = nil
 	after.settlement = nil
+	after.afterTimers = nil
 	after.topology = nil
 	after.groups = nil
 	after.fixer = nil

@@ -200,8 +200,12 @@ func TestBrakeCost(t *testing.T) {
 		cpus("1")(&w.Pods[i])
 	}
 	for _, r := range codesOf(w.explainPool(t).Findings, report.HighTurnover)[0].Remedies {
-		if *r.Check.HourlyCost != 0.2 {
-			t.Errorf("%s keeps a node that can be removed now, but costs %v", r.Summary, *r.Check.HourlyCost)
+		want := 0.2 // the fix keeps a node that can be removed now
+		if strings.Contains(string(r.Edits[0].Patch), "consolidateAfter") {
+			want = 0.061538 // a timer only delays that
+		}
+		if *r.Check.HourlyCost != want {
+			t.Errorf("%s costs %v, want %v", r.Summary, *r.Check.HourlyCost, want)
 		}
 	}
 }

@@ -36,8 +36,8 @@ func (p replacedPool) checkFix(r check.Remedy, idle float64) []check.Remedy {
 // estimateCost returns a check with the extra cost of a fix. It takes the larger of two overlapping estimates: the nodes that the forecast
 // keeps only after the fix, and the idle nodes expected at the recent rate.
 func (p replacedPool) estimateCost(after *scaledown.Cluster, idle float64) *report.Check {
-	withoutFix := p.cluster.Settlement()
-	withFix := after.Settlement()
+	withoutFix := p.cluster.SettlementAfterTimers()
+	withFix := after.SettlementAfterTimers()
 	if !withoutFix.Complete() || !withFix.Complete() {
 		why := "The cluster is too large to simulate the cost."
 		if !withoutFix.Bounded && !withFix.Bounded {

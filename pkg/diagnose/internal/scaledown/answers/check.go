@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -98,8 +97,19 @@ func (c *Cluster) tryFix(about report.Subject, f check.Finding, edits []change.E
 	if goal == forPool && out.Outcome == report.Clears {
 		c.recordPoolOutcome(trial, c.poolsOfSubject(about), out)
 	}
-	c.addAssumptions(out, edits, trial.Starts())
+	c.addAssumptions(out, edits, timingOfTrial(trial, about, out, goal))
 	return out
+}
+
+// timingOfTrial returns when a tried fix takes effect. It simulates nothing for a fix whose outcome frees no node.
+func timingOfTrial(trial *plan.Trial, about report.Subject, outcome *report.Check, goal fixGoal) plan.Timing {
+	switch {
+	case len(outcome.Frees) == 0:
+		return trial.Opening()
+	case about.Kind == "Node" && goal == forSubject:
+		return trial.Timing(about.Name)
+	}
+	return trial.Timing("")
 }
 
 // rerunRulesAfterFix returns the ordered findings about a node or NodePool in the edited cluster. For a NodePool, it runs only the rules
@@ -127,19 +137,30 @@ func (c *Cluster) rulesAfter(trial *plan.Trial) *Cluster {
 	return c.afterTrial[trial]
 }
 
-// addAssumptions prefixes the check's detail with what the simulation assumed: a later start time if starts is set, and that the new
+// addAssumptions prefixes the check's detail with what the simulation assumed: a later time if the effect has to wait, and that the new
 // replica is ready if the edits scale a workload.
-func (c *Cluster) addAssumptions(out *report.Check, edits []change.Edit, starts time.Time) {
+func (c *Cluster) addAssumptions(out *report.Check, edits []change.Edit, timing plan.Timing) {
 	text := "Simulated"
-	if !starts.IsZero() {
+	if starts := timing.Starts; !starts.IsZero() {
 		out.From = new(metav1.NewTime(starts))
 		text += " from " + c.Clock(starts)
-		out.Effect = check.Sentences(out.Effect, "It takes effect at "+c.Clock(starts)+".")
 	}
+	out.Effect = check.Sentences(out.Effect, c.timingText(timing))
 	if slices.ContainsFunc(edits, scaledown.SetsReplicas) {
 		text += " with the new replica ready"
 	}
 	out.Detail = text + ": " + out.Detail
+}
+
+// timingText returns the sentence that says when a fix takes effect, or "" if it does at once.
+func (c *Cluster) timingText(timing plan.Timing) string {
+	switch {
+	case timing.Due.After(timing.Starts):
+		return "It takes full effect at " + c.Clock(timing.Due) + ", after consolidateAfter."
+	case timing.Starts.IsZero():
+		return ""
+	}
+	return "It takes effect at " + c.Clock(timing.Starts) + "."
 }
 
 // checkResolved returns a check that says whether f is absent from the findings after a fix, and which other blockers remain.

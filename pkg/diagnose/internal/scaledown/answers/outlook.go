@@ -7,6 +7,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/turnover"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -74,7 +75,7 @@ func (c *Cluster) PoolOutlook(name string, now scaledown.PoolState, target scale
 		removals = max(value-target.Accepted, 1)
 	}
 	out := c.outlookOfSteps(removals, func(node report.ForecastRemoval) bool { return slices.Contains(names, node.Pool) && counts(node.Name) })
-	out.Reaches = out.Moves && (target.Measure == "" || target.Measure.IsWithin(c.finalState(names), target.Accepted))
+	out.Reaches = out.Moves && (target.Measure == "" || c.mayEndWithin(names, target))
 	out.Moves = out.Moves || len(c.motionOf(name).begun) > 0
 	for _, verdict := range pool.Summary.Nodes {
 		if counts(verdict.Name) && c.NodeNamed(verdict.Name) != nil {
@@ -125,8 +126,22 @@ func (c *Cluster) outlookOfSteps(removals int, counts func(report.ForecastRemova
 }
 
 // finalState returns the combined state of some pools once the next timers and budget windows have ended.
-func (c *Cluster) finalState(names []string) (sum scaledown.PoolState) {
-	states := scaledown.SettledStates(c.Cluster, c.laterSettlement())
+func (c *Cluster) finalState(names []string) scaledown.PoolState {
+	return c.stateIn(c.laterSettlement(), names)
+}
+
+// mayEndWithin reports whether some pools reach a target. The order in which timers end can cost a node, so the forecast from which
+// targets are taken counts too.
+func (c *Cluster) mayEndWithin(names []string, target scaledown.Target) bool {
+	if target.Measure.IsWithin(c.finalState(names), target.Accepted) {
+		return true
+	}
+	afterTimers := c.SettlementAfterTimers()
+	return afterTimers.Complete() && target.Measure.IsWithin(c.stateIn(afterTimers.Settlement, names), target.Accepted)
+}
+
+func (c *Cluster) stateIn(forecast *placement.Settlement, names []string) (sum scaledown.PoolState) {
+	states := scaledown.SettledStates(c.Cluster, forecast)
 	for _, name := range names {
 		sum.Size = sum.Plus(states[name].Size)
 		sum.Drifted += states[name].Drifted

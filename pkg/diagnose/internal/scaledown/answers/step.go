@@ -46,12 +46,12 @@ func (c *Cluster) attachPlanFix(pool string, summary *report.PoolSummary, findin
 	fix := first.Remedy
 	fix.Check = &report.Check{Outcome: report.Clears, Reason: scaledown.ReasonPlanStep}
 	c.recordSaving(fix.Check, first.Effect)
-	c.addAssumptions(fix.Check, first.Steps.Edits(), first.Starts)
+	c.addAssumptions(fix.Check, first.Steps.Edits(), first.Timing)
 	further := furtherStepsText(steps[1:])
 	fix.Check.Effect = check.Sentences(fix.Check.Effect, further)
 	fix.Check.Detail = check.Sentences(fix.Check.Detail, further)
 	helped := slices.IndexFunc(names, func(name string) bool { return first.Effect.Helps(c.Cluster, []string{name}) })
-	fix.Verify = scaledown.VerifyPool(c.Cluster, first.Effect, names[max(helped, 0)], first.Starts)
+	fix.Verify = scaledown.VerifyPool(c.Cluster, first.Effect, names[max(helped, 0)], first.Due)
 	prependFixes(&findings[i], fix)
 	return findings
 }
@@ -106,7 +106,7 @@ func (c *Cluster) fixFromStep(node string, step plan.Step) check.Remedy {
 		fix.Check.Reason = scaledown.ReasonAllBlockers
 	}
 	c.recordFreedNode(fix.Check, node, nil, step.Effect)
-	c.addAssumptions(fix.Check, step.Steps.Edits(), step.Starts)
+	c.addAssumptions(fix.Check, step.Steps.Edits(), step.Timing)
 	fix.Verify = c.verifyFreedNode(node, fix.Check, step.Effect, step.Starts)
 	return fix
 }

@@ -27,15 +27,18 @@ func (c *Cluster) verifyTriedFix(about report.Subject, f check.Finding, fix chec
 		return c.verifyLaterGain(cmp.Or(scaledown.PoolOf(c.Cluster, about.Name), about.Name), c.rulesAfter(trial))
 	case len(fix.Check.Frees) == 0:
 		return ""
-	case about.Kind != "Node":
-		return scaledown.VerifyPool(c.Cluster, trial.Effect(), about.Name, trial.Starts())
-	case goal == forPool && trial.Effect().Known && !fix.Check.ShrinksAnyway:
-		return scaledown.VerifyPool(c.Cluster, trial.Effect(), scaledown.PoolOf(c.Cluster, about.Name), trial.Starts())
 	}
-	return c.verifyFreedNode(about.Name, fix.Check, trial.Effect(), trial.Starts())
+	due := timingOfTrial(trial, about, fix.Check, goal).Due
+	switch {
+	case about.Kind != "Node":
+		return scaledown.VerifyPool(c.Cluster, trial.Effect(), about.Name, due)
+	case goal == forPool && trial.Effect().Known && !fix.Check.ShrinksAnyway:
+		return scaledown.VerifyPool(c.Cluster, trial.Effect(), scaledown.PoolOf(c.Cluster, about.Name), due)
+	}
+	return c.verifyFreedNode(about.Name, fix.Check, trial.Effect(), due)
 }
 
-// verifyLaterGain returns the verify command for a fix whose gain is not in the forecast for now, or "". It may start a long timer, or
+// verifyLaterGain returns the verify command for a fix whose gain is not in the forecast, or "". It may wait for a budget window, or
 // release drifted nodes whose replacements cannot be simulated without prices.
 func (c *Cluster) verifyLaterGain(pool string, after *Cluster) string {
 	defer c.NoteIn(c.Gaps)
