@@ -1,7 +1,7 @@
 //go:build linux
 
-// Benchmanifests measures scan -f on generated repositories. It compares 5,000 manifests with an earlier build, and a repository with one
-// that has ten times its overlays.
+// Benchmanifests measures scan -f on generated repositories. It compares 5,000 manifests with an earlier build and with explain --repo, and a
+// repository with one that has ten times its overlays.
 package main
 
 import (
@@ -13,6 +13,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -57,23 +58,24 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	if err := errors.Join(run(root, *binary, *earlier), os.RemoveAll(root)); err != nil {
+	if err := errors.Join(compareAll(root, *binary, *earlier), os.RemoveAll(root)); err != nil {
 		log.Fatal(err)
 	}
 }
 
-func run(root, binary, earlier string) error {
+func compareAll(root, binary, earlier string) error {
 	flat := scan{binary, filepath.Join(root, "flat"), manifests}
 	few := scan{binary, filepath.Join(root, "few"), overlays}
 	many := scan{binary, filepath.Join(root, "many"), 10 * overlays}
 	if err := errors.Join(flat.writeManifests(), few.writeOverlays(), many.writeOverlays()); err != nil {
 		return err
 	}
-	err := compare("ten times the overlays", few, many, maxGrowth)
+	diff, err := diffIn(flat)
+	err = errors.Join(err, compare("ten times the overlays", few.run(), many.run(), maxGrowth), compare("--repo against scan -f", flat.run(), diff, 1))
 	if earlier == "" {
 		return err
 	}
-	return errors.Join(err, compare("against the earlier build", scan{earlier, flat.folder, manifests}, flat, maxSlowdown))
+	return errors.Join(err, compare("against the earlier build", scan{earlier, flat.folder, manifests}.run(), flat.run(), maxSlowdown))
 }
 
 // scan is a run of a binary on a folder with some workloads.
@@ -108,24 +110,35 @@ func (s scan) writeOverlays() error {
 
 type cost struct{ cpu, memory float64 }
 
-// measure runs the scan, and lowers least to its cost.
-func (s scan) measure(least *cost) error {
-	cmd := exec.Command(s.binary, "scan", "-f", s.folder, "-o", "jsonpath={.scan.manifests}")
+// run is a command, and a line that it prints if it has done its work.
+type run struct {
+	binary string
+	args   []string
+	prints string
+}
+
+func (s scan) run() run {
+	return run{binary: s.binary, args: []string{"scan", "-f", s.folder, "-o", "jsonpath={.scan.manifests}"}, prints: strconv.Itoa(s.workloads)}
+}
+
+// measure runs the command, and lowers least to its cost.
+func (r run) measure(least *cost) error {
+	cmd := exec.Command(r.binary, r.args...)
 	cmd.Env = []string{} // without GOGC and GOMEMLIMIT
-	counted, err := cmd.Output()
+	out, err := cmd.Output()
 	if err != nil {
-		return fmt.Errorf("%s: %w", s.binary, err)
+		return fmt.Errorf("%s: %w", r.binary, err)
 	}
 	usage, ok := cmd.ProcessState.SysUsage().(*syscall.Rusage)
-	if !ok || strings.TrimSpace(string(counted)) != strconv.Itoa(s.workloads) {
-		return fmt.Errorf("%s counts %q of %d workloads", s.binary, counted, s.workloads)
+	if !ok || !slices.Contains(strings.Split(string(out), "\n"), r.prints) {
+		return fmt.Errorf("%s prints %q, and not %q", r.binary, out, r.prints)
 	}
 	least.cpu = min(least.cpu, (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds())
 	least.memory = min(least.memory, float64(usage.Maxrss))
 	return nil
 }
 
-func compare(title string, base, other scan, bound float64) error {
+func compare(title string, base, other run, bound float64) error {
 	baseCost := cost{math.Inf(1), math.Inf(1)}
 	otherCost := baseCost
 	for range rounds {

@@ -87,11 +87,7 @@ func (f *withFlux) scene(t *testing.T, namespace string) *fluxScene {
 	f.ensureNamespace(t.Context(), t, namespace)
 	s := &fluxScene{withFlux: f, terminal: f.terminalOf(t, "admin", "system:masters"), t: t, namespace: namespace, git: map[string]string{}}
 	s.env = append(slices.Clone(s.env), "NAMESPACE="+namespace)
-	helm, err := exec.LookPath("helm")
-	if err != nil {
-		prerequisite.Missing(t, "there is no helm")
-	}
-	noError(t, os.Symlink(helm, filepath.Join(s.dir, "programs", "helm")))
+	s.linkProgram("helm")
 	t.Cleanup(func() {
 		if t.Failed() {
 			out, _ := exec.Command("kubectl", "--kubeconfig", s.kubeconfig, "get", "helmreleases,kustomizations,pods", "-n", namespace).CombinedOutput()
@@ -99,6 +95,16 @@ func (f *withFlux) scene(t *testing.T, namespace string) *fluxScene {
 		}
 	})
 	return s
+}
+
+// linkProgram lets the scene's terminal run a program of this machine.
+func (s *fluxScene) linkProgram(name string) {
+	s.t.Helper()
+	program, err := exec.LookPath(name)
+	if err != nil {
+		prerequisite.Missing(s.t, "there is no %s", name)
+	}
+	noError(s.t, os.Symlink(program, filepath.Join(s.dir, "programs", name)))
 }
 
 func (s *fluxScene) apply(manifest string) {

@@ -32,6 +32,9 @@ func TestFlux(t *testing.T) {
 		"sts-kustomization":      deletesAfterSync,
 		"patches":                fixesKustomizationPatch,
 		"overlay":                patchBuildsInOverlay,
+		"diff-manifest":          appliesDiffOfManifest,
+		"diff-overlay":           appliesDiffOfOverlay,
+		"diff-release":           appliesDiffOfRelease,
 		"broken-build":           leadsWithBrokenBuild,
 	}
 	for name, scene := range scenes {
