@@ -77,14 +77,16 @@ type Cluster struct {
 	readers map[string][]*unit
 	// gitRepositories has the addresses of Flux's sources, by name.
 	gitRepositories map[string][]string
-	unedited        *revised
+	// vagueInputs has the files that each path with a wildcard can lead to.
+	vagueInputs map[string][]string
+	unedited    *revised
 	// err is why the units are not all known.
 	err error
 }
 
 // In finds what is deployed from the checkout, to this cluster and to others.
 func (r *Repo) In(snap *snapshot.Snapshot) *Cluster {
-	c := &Cluster{Repo: r, snap: snap, readers: map[string][]*unit{}, gitRepositories: map[string][]string{}}
+	c := &Cluster{Repo: r, snap: snap, readers: map[string][]*unit{}, gitRepositories: map[string][]string{}, vagueInputs: map[string][]string{}}
 	if data, err := snap.File(values.ManagersFile); err == nil {
 		c.sources, c.err = values.Decode(data)
 	}

@@ -2,7 +2,6 @@ package repo
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -44,7 +43,7 @@ func (e *editor) findUnit() error {
 	}
 	for _, u := range units {
 		if u.parent != units[0].parent {
-			return fmt.Errorf("%s is defined in both %s and %s", title(u.deployer), e.fileOf(units[0]), e.fileOf(u))
+			return fmt.Errorf("both %s and %s define %s", holderOf(units[0]), holderOf(u), title(u.deployer))
 		}
 	}
 	if err := e.findAmongSources(units); err != nil {
@@ -53,17 +52,15 @@ func (e *editor) findUnit() error {
 	return e.checkDeployers(deployer)
 }
 
-// fileOf names the place of a unit's deployer.
-func (e *editor) fileOf(u *unit) string {
-	if u.parent == nil {
+// holderOf names what deploys the deployer of a unit, with its path.
+func holderOf(u *unit) string {
+	switch {
+	case u.parent == nil:
 		return "the cluster"
+	case len(u.parent.layers) == 0:
+		return u.parent.name()
 	}
-	for _, o := range e.unedited.render(u.parent).find(u.deployer) {
-		if len(o.inputs) > 0 {
-			return cmp.Or(o.dir, o.inputs[0])
-		}
-	}
-	return u.parent.name()
+	return u.parent.name() + " (" + u.parent.layers[0].Path + ")"
 }
 
 // findAmongSources prefers a source that has the object's manifest to one that may get it from a chart or a remote base.

@@ -220,6 +220,9 @@ func (c *Cluster) isLocal(layer values.Layer) bool {
 		return false
 	}
 	if _, source, isOfFlux := strings.Cut(layer.Repository, " "); isOfFlux {
+		if !strings.HasPrefix(layer.Repository, "GitRepository ") { // an artifact may be packed from the checkout, which only a path suggests
+			return layer.Path != "."
+		}
 		addresses := c.gitRepositories[path.Base(source)]
 		return len(addresses) == 0 || slices.ContainsFunc(addresses, c.git.isCloneOf)
 	}
@@ -258,12 +261,19 @@ func (c *Cluster) addLayer(u *unit, layer values.Layer, options document) {
 // addVagueLayer adds the files of every path that a layer may have. Only the last such layer is taken to differ for each deployment.
 func (c *Cluster) addVagueLayer(u *unit, layer values.Layer) {
 	u.isVague = true
-	u.ownInputs = nil
-	for _, match := range c.checkout.Glob(strings.ReplaceAll(layer.Path, wildcard, "*")) {
-		layer.Path = match
-		one := &unit{deployer: u.deployer, layers: []values.Layer{layer}}
-		c.addLayer(one, layer, nil)
-		u.ownInputs = append(u.ownInputs, one.inputs...)
+	key := fmt.Sprint(u.deployer.Kind, layer.Kind, layer.Build.Recursive, layer.Path) // many ApplicationSets have the same pattern
+	inputs, isKnown := c.vagueInputs[key]
+	if !isKnown {
+		for _, match := range c.checkout.Glob(strings.ReplaceAll(layer.Path, wildcard, "*")) {
+			layer.Path = match
+			one := &unit{deployer: u.deployer, layers: []values.Layer{layer}}
+			c.addLayer(one, layer, nil)
+			inputs = append(inputs, one.inputs...)
+		}
+		slices.Sort(inputs)
+		inputs = slices.Compact(inputs)
+		c.vagueInputs[key] = inputs
 	}
-	u.inputs = append(u.inputs, u.ownInputs...)
+	u.ownInputs = inputs
+	u.inputs = append(u.inputs, inputs...)
 }

@@ -28,12 +28,12 @@ func inFile(name string, r report.Report) string {
 
 // Answer returns the screen of an answer. severity is that of the answer's lead finding.
 func Answer(answer report.Answer, severity report.Severity) screen.Screen {
-	brief := briefOf(answer)
+	brief := withDeclinedDiff(briefOf(answer), answer.Fix)
 	s := screen.Screen{
 		Title: answer.Heading(), Subject: answer.Subject, Headline: brief.Headline, Tone: toneOf(answer, severity),
 		Facts: brief.Facts, Table: brief.Table,
 		Action: []screen.Row{brief.Advice},
-		Notes:  withoutEmpty(append([]screen.Row{declinedRow(answer.Fix), brief.Note}, brief.Also...)),
+		Notes:  withoutEmpty(append([]screen.Row{brief.Note}, brief.Also...)),
 		Code:   Code(answer),
 	}
 	var form fixLayout

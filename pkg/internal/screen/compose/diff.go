@@ -23,12 +23,18 @@ func diffRows(fix report.Fix, form fixForm) []screen.Row {
 	return []screen.Row{{Label: screen.Changes, Text: places + " (-o wide has the lines)", Fields: fields}}
 }
 
-// declinedRow says why a fix has no diff, if one was asked for.
-func declinedRow(fix *report.Fix) screen.Row {
+// withDeclinedDiff says why a fix has no diff, if one was asked for. That takes the place of another aside, which -o wide still has.
+func withDeclinedDiff(brief screen.Brief, fix *report.Fix) screen.Brief {
 	if fix == nil || fix.Diff == nil || fix.Diff.Declined == "" {
-		return screen.Row{}
+		return brief
 	}
-	return screen.Note.Row("No diff: " + fix.Diff.Declined + ".")
+	if HasAside(*fix) && brief.Instead != "" {
+		brief.Instead = ""
+		brief.HasMore = true
+	}
+	brief.HasMore = brief.HasMore || !brief.Note.IsEmpty()
+	brief.Note = screen.Note.Row("No diff: " + fix.Diff.Declined + ".")
+	return brief
 }
 
 // diffCheckedText says how far a diff was checked, or "" without one.
