@@ -95,7 +95,7 @@ func withoutValues(object document) document {
 				delete(fields, key)
 			}
 			remove(nested)
-			if key == "helm" && len(revision.MapAt(nested)) == 0 {
+			if (key == "helm" || key == "kustomize") && len(revision.MapAt(nested)) == 0 {
 				delete(fields, key)
 			}
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/cli/internal/yamledit"
+	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
 	"github.com/noderes/kubectl-noderes/pkg/internal/revision"
 )
 
@@ -141,12 +142,48 @@ func (e *editor) proposalsForObject(holder *unit, found []object, key revision.K
 	}
 	sequences := deepestFirst(places)
 	if f, isOwn := e.openOwn(e.checkout.Kustomization(built.dir)); isOwn && len(f.parsed.Documents) > 0 {
-		root := f.parsed.Documents[0]
-		name := strings.TrimPrefix(built.Name, cmp.Or(holder.build.NamePrefix, root.TextAt("namePrefix")))
-		name = strings.TrimSuffix(name, cmp.Or(holder.build.NameSuffix, root.TextAt("nameSuffix")))
-		sequences = append(sequences, only(propose(f)(root.Append([]string{"patches"}, newPatch(built, name, key)))))
+		patch := newPatch(built, e.nameInPatch(holder, built), key)
+		sequences = append(sequences, only(propose(f)(f.parsed.Documents[0].Append([]string{"patches"}, patch))))
 	}
-	return concat(sequences)
+	return concat(append(sequences, e.proposalsForDeployer(holder, built, key)...))
+}
+
+// proposalsForDeployer adds a patch to the Kustomization or Application of a unit, for a directory that other deployers read too. A patch
+// would turn an Application of plain manifests into one of kustomize, so that gets none.
+func (e *editor) proposalsForDeployer(holder *unit, built object, key revision.Key) (sequences []iter.Seq[proposal]) {
+	var field []string
+	switch {
+	case holder.deployer.Kind == values.Kustomization:
+		field = []string{"spec", "patches"}
+	case holder.deployer.Kind == values.Application && holder.dir != "":
+		field = []string{"spec", "source", "kustomize", "patches"}
+	default:
+		return nil
+	}
+	for _, name := range e.filesOf(holder, object{}) {
+		f, isOwn := e.openOwn(name)
+		if !isOwn {
+			continue
+		}
+		for _, root := range f.parsed.Documents {
+			isDeployer := root.TextAt("kind") == holder.deployer.Kind && root.TextAt("metadata", "name") == holder.deployer.Name
+			if _, rest := root.Descend([]string{"spec", "sources"}); isDeployer && len(rest) > 0 {
+				sequences = append(sequences, only(propose(f)(root.Append(field, newPatch(built, e.nameInPatch(holder, built), key)))))
+			}
+		}
+	}
+	return sequences
+}
+
+// nameInPatch returns the name of an object before the top of its build renames it.
+func (e *editor) nameInPatch(holder *unit, built object) string {
+	prefix := holder.build.NamePrefix
+	suffix := holder.build.NameSuffix
+	if f, isRead := e.open(e.checkout.Kustomization(built.dir)); isRead && len(f.parsed.Documents) > 0 {
+		prefix = cmp.Or(prefix, f.parsed.Documents[0].TextAt("namePrefix"))
+		suffix = cmp.Or(suffix, f.parsed.Documents[0].TextAt("nameSuffix"))
+	}
+	return strings.TrimSuffix(strings.TrimPrefix(built.Name, prefix), suffix)
 }
 
 // filesOf returns the files that may have a manifest or patch of an object: those of its build, and those of its deployer.

@@ -295,7 +295,8 @@ func escaped(text string) string {
 }
 
 var (
-	kindKey    = lazyregexp.New(`(?m)^(?:\x{feff}|[\s{]*")?kind"?\s*:`)
+	// kindKey is at the top level of a block, or anywhere after a line that opens a flow mapping.
+	kindKey    = lazyregexp.New(`(?m)^\x{feff}?(?:(?:--- *)?\{(?s:.*?)\b|"?)kind"?\s*:`)
 	sizingKeys = lazyregexp.New(`(?m)^\s*(?:resources|replicaCount):`)
 )
 

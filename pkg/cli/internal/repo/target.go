@@ -180,11 +180,14 @@ func mayBecome(source, built change.Object) bool {
 }
 
 // differingField returns a field by which a built object shows that it is not the source of a stored one, or nil. It compares labels,
-// images, sizes and the variables whose values a snapshot keeps whole. An object without pods is compared in its spec.
+// replicas, images, resources and the names of variables. An object without pods is compared in its spec.
 func differingField(built, stored document) revision.Path {
 	var paths []revision.Path
 	for label := range revision.MapAt(built, "metadata", "labels") {
 		paths = append(paths, revision.Path{"metadata", "labels", label})
+	}
+	if revision.At(built, "spec", "replicas") != nil {
+		paths = append(paths, revision.Path{"spec", "replicas"})
 	}
 	containers := slices.Concat(containerPaths(built), containerPaths(stored))
 	for _, container := range containers {
