@@ -261,7 +261,7 @@ func (t nodeTree) keepShown(readings []reader.Reading, kubelet nodepod.Kubelet) 
 }
 
 // moment is at.json: the middle of the reading, by the node's clock and since its
-// boot, and by the clock of this end. Nil where the node does not tell it.
+// boot, and by the clock of this end, and its length. Nil where the node does not tell it.
 func moment(s reader.Sample) []byte {
 	if !s.Begin.HasUptime {
 		return nil
@@ -275,6 +275,7 @@ func moment(s reader.Sample) []byte {
 	data, err := json.Marshal(map[string]any{
 		"time":          wallAt(middle, s.Begin, end).Format(time.RFC3339Nano),
 		"uptimeSeconds": math.Round(middle.Seconds()*1000) / 1000,
+		"lengthSeconds": math.Round((end.Uptime-s.Begin.Uptime).Seconds()*1000) / 1000,
 		"received":      s.Begin.Received.Add(end.Received.Sub(s.Begin.Received) / 2).UTC().Format(time.RFC3339Nano),
 	})
 	if err != nil {

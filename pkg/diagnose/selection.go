@@ -171,12 +171,12 @@ func Select(s *snapshot.Snapshot, sel workload.Selection) (Selected, error) {
 	return out, errors.Join(errs...)
 }
 
-// add stores pods with their health. If some are to be explained, one rejected pod stands for all of its workload that are history.
+// add stores pods with their health. If some are to be explained, one rejected pod stands for all of its workload that are left over.
 func (s *Selected) add(snap *snapshot.Snapshot, pods []*corev1.Pod, most int) {
 	s.ranked = make(map[types.NamespacedName]workload.PodHealth, len(pods))
 	node := &facts.Node{Snap: snap}
 	for i, health := range workload.HealthOfAll(pods, most) {
-		if most > 0 && health.Well() && admission.IsHistory(facts.NewPodWithoutCgroups(node, pods[i])) {
+		if most > 0 && health.Well() && admission.IsLeftOver(facts.NewPodWithoutCgroups(node, pods[i])) {
 			continue
 		}
 		s.ranked[nameOf(pods[i])] = health

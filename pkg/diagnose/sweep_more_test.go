@@ -26,7 +26,7 @@ func TestSweepMoreCulpritsKeepTheFix(t *testing.T) {
 	t.Parallel()
 	const mostPods = 200 // larger clusters only repeat their workloads
 	selected := regexp.MustCompile(*onlyBundles)
-	names := slices.DeleteFunc(slices.Clone(cases.Bundles()), func(name string) bool { return !selected.MatchString(name) })
+	names := slices.DeleteFunc(slices.Clone(cases.Bundles()), func(name string) bool { return !selected.MatchString(name) || moreExemptions[name] != "" })
 	var counts moreCounts
 	inParallel(len(names), func(i int) {
 		s, err := bundletest.CaseSnapshot(names[i])
@@ -44,6 +44,19 @@ func TestSweepMoreCulpritsKeepTheFix(t *testing.T) {
 	atLeast(t, int(counts.replicas.Load()), 40, "workloads with another replica")
 	atLeast(t, int(counts.blockers.Load()), 20, "copied PDBs and workloads")
 }
+
+// moreExemptions are the bundles in which one more culprit changes the fix, each with the reason.
+var moreExemptions = map[string]string{
+	"scale-down/group-is-already-scaling-down/bundle":                    "the fix is a second replica, which the copy provides",
+	"scale-down/pdb-single-replica/bundle":                               "the only node is needed anyway, and several fixes are joined only if they free one",
+	"recordings/karpenter-do-not-disrupt-values/bundle":                  "the pool's search then finds that another node is freed by fewer edits",
+	"scale-down/threshold-does-not-free-the-node/bundle":                 "the pool's search then finds that another node is freed by fewer edits",
+	"removals/scale-down-after-an-unrelated-rollout/bundle":              twoNeeds,
+	"scale-down/csi-controller-has-nowhere-else-to-run/bundle":           twoNeeds,
+	"scale-down/csi-controller-has-nowhere-else-to-run/bundle-one-group": twoNeeds,
+}
+
+const twoNeeds = "a known limit: Cluster Autoscaler names one pod without a place, and the constraints of two workloads are not lifted together"
 
 type moreCounts struct{ rejected, replicas, blockers atomic.Int64 }
 

@@ -38,6 +38,7 @@ func Verdicts(reports []report.Report) []report.Verdict {
 		groups[i].weight = slices.MinFunc([][]int{groups[i].weight, weigh(r)}, slices.Compare)
 	}
 	slices.SortStableFunc(groups, func(a, b group) int { return slices.Compare(a.weight, b.weight) })
+	moveFixesAhead(groups, func(g group) report.Report { return g.reports[0] })
 	verdicts := make([]report.Verdict, 0, len(groups))
 	n := 0
 	for _, g := range groups {

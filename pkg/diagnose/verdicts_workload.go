@@ -9,7 +9,9 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/lifecycle"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -68,4 +70,49 @@ func allHave(reports []report.Report, code report.Code) bool {
 	return !slices.ContainsFunc(reports, func(r report.Report) bool {
 		return !slices.ContainsFunc(r.Findings, func(f report.Finding) bool { return f.Code == code })
 	})
+}
+
+// moveFixesAhead lets a replica whose data show a fix lead over one for which the same failure only gets a look or a guess. Replicas differ
+// in what was read of them, so the lead would otherwise depend on their number. A replica that cannot start also leads over the
+// placement of one that runs. first returns the report that stands for a group.
+func moveFixesAhead[Group any](groups []Group, first func(Group) report.Report) {
+	for i, group := range groups {
+		known := first(group)
+		if !hasCertainFix(known) {
+			continue
+		}
+		yields := func(other Group) bool {
+			knowsLess := !hasCertainFix(first(other)) && failsAlike(known, first(other))
+			return knowsLess || waitsBesidePlaced(known, first(other))
+		}
+		if j := slices.IndexFunc(groups[:i], yields); j >= 0 {
+			copy(groups[j+1:i+1], groups[j:i])
+			groups[j] = group
+		}
+	}
+}
+
+// waitsBesidePlaced reports whether one replica of a workload does not start, and the other only has a finding about its placement.
+func waitsBesidePlaced(waiting, placed report.Report) bool {
+	if waiting.Workload.Kind == "" || waiting.Workload != placed.Workload || placed.Answer == nil {
+		return false
+	}
+	return lifecycle.Waiting(check.Finding{Finding: waiting.Findings[waiting.LeadIndex()]}) && placed.Answer.Code.Group() == report.GroupPlacement
+}
+
+func hasCertainFix(r report.Report) bool {
+	return r.Answer != nil && r.Answer.Action == report.ActionFix && r.Answer.Fix != nil && !r.Answer.Fix.Guessed
+}
+
+// failsAlike reports whether two reports are about the exits of one container in replicas of one workload.
+func failsAlike(left, right report.Report) bool {
+	if workloadCauseKey(left) == "" || workloadCauseKey(right) == "" || left.Workload != right.Workload {
+		return false
+	}
+	one := left.Findings[left.LeadIndex()]
+	other := right.Findings[right.LeadIndex()]
+	isExit := func(f report.Finding) bool {
+		return !f.Past && (f.Category() == report.CategoryTerminated || f.Code.Group() == report.GroupMemory)
+	}
+	return one.Subject.Container == other.Subject.Container && isExit(one) && isExit(other)
 }

@@ -20,6 +20,8 @@ type Sample struct {
 	// sets: differences of it are what rates are made of.
 	Time   time.Time
 	Uptime time.Duration
+	// Length is how long the reading took. Time is its middle. It is 0 if that was not stored.
+	Length time.Duration
 	// HasTime is false where at.json is absent, broken or gives only one of the
 	// two; both are zero then.
 	HasTime bool
@@ -45,6 +47,7 @@ func (n *Node) readSamples() []Sample {
 		if data, err := n.s.File(path.Dir(root) + "/at.json"); err == nil {
 			if at, uptime, err := parseAt(data); err == nil {
 				sample.Time, sample.Uptime, sample.HasTime = at, uptime, true
+				sample.Length = parseLength(data)
 			}
 		}
 		samples = append(samples, sample)
@@ -96,4 +99,16 @@ func parseAt(data []byte) (time.Time, time.Duration, error) {
 		return time.Time{}, 0, fmt.Errorf("uptimeSeconds %v is not a valid uptime", *at.Uptime)
 	}
 	return *at.Time, time.Duration(ns), nil
+}
+
+// parseLength reads the optional lengthSeconds of at.json. An invalid one counts as absent.
+func parseLength(data []byte) time.Duration {
+	const longest = 365 * 24 * time.Hour
+	var at struct {
+		Length float64 `json:"lengthSeconds"`
+	}
+	if kjson.UnmarshalCaseSensitivePreserveInts(data, &at) != nil {
+		return 0
+	}
+	return time.Duration(min(max(at.Length, 0), longest.Seconds()) * float64(time.Second))
 }

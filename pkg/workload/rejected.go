@@ -4,51 +4,90 @@ import (
 	"cmp"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/rejection"
 )
 
 // HealthOfAll is [HealthOf] for the pods of a selection, of which the worst are explained, up to most. A controller can leave hundreds of
-// rejected pods. If it also has a running pod, the newest of them stands for all with its reason, and the others rank last.
+// rejected pods. If it also has a running pod or a pod of another template, the newest of them stands for all with its template and reason,
+// and the others rank last.
 func HealthOfAll(pods []*corev1.Pod, most int) []PodHealth {
-	type rejection struct {
-		workload Subject
-		reason   string
-	}
-	newestRunning := map[Subject]*corev1.Pod{}
-	newestRejected := map[rejection]*corev1.Pod{}
-	firstRejected := map[rejection]time.Time{}
+	histories := map[Subject]*history{}
 	for _, pod := range pods {
 		subject := SubjectOf(&pod.ObjectMeta)
-		if key := (rejection{subject, pod.Status.Reason}); wasRejected(pod) {
-			newestRejected[key] = newer(newestRejected[key], pod)
-			if first, found := firstRejected[key]; !found || pod.CreationTimestamp.Time.Before(first) {
-				firstRejected[key] = pod.CreationTimestamp.Time
-			}
-		} else if pod.Status.Phase == corev1.PodRunning {
-			newestRunning[subject] = newer(newestRunning[subject], pod)
+		if histories[subject] == nil {
+			histories[subject] = &history{firstOfTemplate: map[string]time.Time{}, rejected: map[rejectionKey]rejectedPods{}}
 		}
+		histories[subject].add(pod)
 	}
 	all := make([]PodHealth, len(pods))
 	for i, pod := range pods {
 		all[i] = HealthOf(pod)
-		subject := SubjectOf(&pod.ObjectMeta)
-		current := newestRunning[subject]
-		if current == nil || !wasRejected(pod) {
-			continue
-		}
-		key := rejection{subject, pod.Status.Reason}
-		hidesSuccessor := most == 1 && current.CreationTimestamp.After(firstRejected[key])
-		if hidesSuccessor || pod.Name != newestRejected[key].Name {
+		if rejection.BeforeStart(pod) && histories[SubjectOf(&pod.ObjectMeta)].ranksLast(pod, most) {
 			all[i].grave = leftOver
 		}
 	}
 	return all
 }
 
-// wasRejected reports whether a pod failed before the kubelet reported on any container.
-func wasRejected(pod *corev1.Pod) bool {
-	status := pod.Status
-	return status.Phase == corev1.PodFailed && status.Reason != "" && status.Reason != "Evicted" && len(status.ContainerStatuses) == 0
+// history is what the pods of one workload show about its templates and rejections.
+type history struct {
+	newestRunning   *corev1.Pod
+	firstOfTemplate map[string]time.Time
+	rejected        map[rejectionKey]rejectedPods
+}
+
+type rejectionKey struct{ template, reason string }
+
+type rejectedPods struct {
+	first  time.Time
+	newest *corev1.Pod
+}
+
+func rejectionKeyOf(pod *corev1.Pod) rejectionKey {
+	return rejectionKey{pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey] + pod.Labels[appsv1.ControllerRevisionHashLabelKey], pod.Status.Reason}
+}
+
+func (h *history) add(pod *corev1.Pod) {
+	key := rejectionKeyOf(pod)
+	created := pod.CreationTimestamp.Time
+	if first, found := h.firstOfTemplate[key.template]; !found || created.Before(first) {
+		h.firstOfTemplate[key.template] = created
+	}
+	if pod.Status.Phase == corev1.PodRunning {
+		h.newestRunning = newer(h.newestRunning, pod)
+	}
+	if !rejection.BeforeStart(pod) {
+		return
+	}
+	group := h.rejected[key]
+	if group.newest == nil || created.Before(group.first) {
+		group.first = created
+	}
+	group.newest = newer(group.newest, pod)
+	h.rejected[key] = group
+}
+
+// ranksLast reports whether a rejected pod leaves its place to others. The only place goes to what came after its rejection.
+func (h *history) ranksLast(pod *corev1.Pod, most int) bool {
+	key := rejectionKeyOf(pod)
+	group := h.rejected[key]
+	switch {
+	case h.newestRunning == nil && len(h.firstOfTemplate) == 1:
+		return false
+	case pod.Name != group.newest.Name:
+		return true
+	case most != 1:
+		return false
+	}
+	for _, first := range h.firstOfTemplate {
+		if first.After(h.firstOfTemplate[key.template]) {
+			return true
+		}
+	}
+	return h.newestRunning != nil && h.newestRunning.CreationTimestamp.After(group.first)
 }
 
 // newer returns the pod that was created later. known may be nil.

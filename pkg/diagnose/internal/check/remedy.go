@@ -23,6 +23,8 @@ type Remedy struct {
 	Budgets, OldBudgets            []report.BudgetEntry
 	Week                           []report.WeekChange
 	Verify, VerifyWhen             string
+	// CutsCPU is set if Cut is of a CPU request, which slows a program and kills none.
+	CutsCPU bool
 	// Relocates is set if the fix only moves pods, and changes no spec or setting.
 	Relocates bool
 	// Intent is the change that a rule requested from package fix. The check consumes it.

@@ -198,6 +198,10 @@ func (n *Node) readSamples() {
 		n.Gaps.AddText(fmt.Sprintf("nodes/%s/samples/*/at.json", n.Name), "the last sample is not later than the first", "rates cannot be computed from the counters", "")
 		return
 	}
+	if longest := max(first.Length, last.Length); IsStalled(longest, interval) {
+		n.noteStalledRead(longest, interval)
+		return
+	}
 	n.First = &first
 	n.Last = &last
 	n.WallUsec = uint64(interval.Microseconds())

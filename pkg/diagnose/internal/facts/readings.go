@@ -1,6 +1,7 @@
 package facts
 
 import (
+	"fmt"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -18,6 +19,16 @@ const (
 	// maxReadingInterval: older counts do not describe the present. It equals the kernel's longest PSI average.
 	maxReadingInterval = 5 * time.Minute
 )
+
+// IsStalled reports whether a reading of this length is too long for a rate over an interval. A counter can have been read at any moment
+// of it.
+func IsStalled(length, interval time.Duration) bool { return length > interval/2 }
+
+// noteStalledRead records that a reading gives no rate.
+func (n *Node) noteStalledRead(length, interval time.Duration) {
+	reason := fmt.Sprintf("reading the node took %s, for an interval of %s", check.Duration(length), check.Duration(interval))
+	n.Gaps.AddText(fmt.Sprintf("nodes/%s/samples/*/at.json", n.Name), reason, "rates cannot be computed from the counters", "a longer --sample")
+}
 
 // Readings are the two times at which a cgroup's counters were read: two samples, or one sample and the kubelet's reading. They differ per
 // cgroup, because the kubelet reads each one on its own schedule, every 10 to 60 seconds.
@@ -47,6 +58,10 @@ func (n *Node) ReadingsOf(path string) (Readings, bool) {
 	interval := n.Only.Time.Sub(counters.At)
 	predatesBoot := interval >= n.Only.Uptime
 	if interval.Abs() < minReadingInterval || interval.Abs() > maxReadingInterval || predatesBoot {
+		return Readings{}, false
+	}
+	if IsStalled(n.Only.Length, interval.Abs()) {
+		n.noteStalledRead(n.Only.Length, interval.Abs())
 		return Readings{}, false
 	}
 	r := Readings{Usec: uint64(interval.Abs().Microseconds()), From: counters.At, Kubelet: &counters}

@@ -1,29 +1,18 @@
 package facts
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
+	"github.com/noderes/kubectl-noderes/pkg/internal/rejection"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// RejectedByKubelet reports whether the kubelet rejected the pod at admission, by the status reason or the message's prefix.
-func RejectedByKubelet(s corev1.PodStatus) bool {
-	switch s.Reason {
-	case "TopologyAffinityError", "SMTAlignmentError", "EmptyPodSharedPoolError", "UnexpectedAdmissionError", "NodeAffinity", "NodeName", "NodePorts", "TaintToleration", "UnexpectedPredicateFailureType", "PodOSNotSupported", "AppArmor", "NodeShutdown",
-		"SysctlForbidden", "NoNewPrivs", "InvalidNodeInfo", "PodOSSelectorNodeLabelDoesNotMatch", "SupplementalGroupsPolicyNotSupported",
-		"InitContainerRestartPolicyForbidden", "PodLevelResourcesNotSupported", "PerPodPIDLimitNotSupported", "SecurityProfileOCIUnsupported", "PodFeatureUnsupported", "SysctlUnsupported", "UnknownReason":
-		return true
-	}
-	if isLegacyRejection := RejectionReason(s) != s.Reason; isLegacyRejection {
-		return true
-	}
-	return strings.HasPrefix(s.Reason, "OutOf") || (s.Reason != "" && strings.HasPrefix(s.Message, "Pod was rejected"))
-}
+// RejectedByKubelet is [rejection.ByKubelet].
+func RejectedByKubelet(s corev1.PodStatus) bool { return rejection.ByKubelet(s) }
 
 // RejectedForManagerShortage reports whether the CPU or Memory Manager rejected a pod for lack of resources. Before 1.38 the reason was
 // UnexpectedAdmissionError. Since then it is OutOfcpu or OutOfmemory, and only the message distinguishes it from the fit check.
@@ -34,25 +23,11 @@ func RejectedForManagerShortage(s corev1.PodStatus) bool {
 	return slices.Contains([]report.Reason{InsufficientCPUs, cpuAllocationFailed}, ManagerErrorReason(s.Message)) || IsMemoryManagerError(s.Message)
 }
 
-// legacyReasons maps the reasons of kubelets before 1.20 and 1.2 to their current names.
-var legacyReasons = map[string]string{
-	"MatchNodeSelector": "NodeAffinity", "HostName": "NodeName", "PodFitsHostPorts": "NodePorts", "PodToleratesNodeTaints": "TaintToleration",
-	"Topology Affinity Error": "TopologyAffinityError",
-	"HostPortConflict":        "NodePorts", "NodeSelectorMismatching": "NodeAffinity", "InsufficientFreeCPU": "OutOfcpu", "InsufficientFreeMemory": "OutOfmemory",
-}
+// OutOfCapacity is [rejection.OutOfCapacity].
+const OutOfCapacity = rejection.OutOfCapacity
 
-// OutOfCapacity is kubelet 1.0's reason for too little CPU or memory, without saying which.
-const OutOfCapacity = "OutOfcapacity"
-
-// legacyMessages are the messages of kubelets up to 1.0, most of which give no reason.
-var legacyMessages = map[string]string{
-	"Pod cannot be started due to host port conflict": "NodePorts", "Pod cannot be started due to node selector mismatch": "NodeAffinity", "Pod cannot be started due to exceeded capacity": OutOfCapacity,
-}
-
-// RejectionReason returns status.reason, with the rejections of kubelets before 1.20 translated to their current names.
-func RejectionReason(s corev1.PodStatus) string {
-	return cmp.Or(legacyReasons[s.Reason], legacyMessages[strings.TrimSuffix(s.Message, ".")], s.Reason)
-}
+// RejectionReason is [rejection.Reason].
+func RejectionReason(s corev1.PodStatus) string { return rejection.Reason(s) }
 
 // Reasons of [ManagerErrorReason].
 const (

@@ -163,7 +163,7 @@ func (e evaluation) checkResult(byRule *report.Check) *report.Check {
 		out = *notChecked(report.NotSimulated, "Whether the application works with less is not known.")
 	}
 	out.Passed = e.passedChecks
-	out.NeedsAllNodes = e.needsAllNodes
+	out.NeedsAllNodes = e.needsAllNodes || (byRule != nil && byRule.NeedsAllNodes)
 	out.DryRun = e.server.state()
 	if passed := e.server.passedCheck(); passed != "" {
 		out.Passed = slices.Concat([]report.CheckName{passed}, e.passedChecks)

@@ -73,6 +73,22 @@ func Recreate(pod *facts.Pod, container, summary string, requests, limits corev1
 	return intent{pod: pod, want: containerChange(pod, container, requests, limits), summary: summary, needsNewPod: true}.buildFix()
 }
 
+// RecreateTogether joins fixes of [Recreate] for different containers of one pod.
+func RecreateTogether(fixes []check.Remedy, summary string) check.Remedy {
+	together := intent{summary: summary, needsNewPod: true}
+	var parts []change.Resources
+	for _, r := range fixes {
+		in, ok := r.Intent.(*intent)
+		if !ok {
+			return check.Remedy{Summary: summary}
+		}
+		together.pod = in.pod
+		parts = append(parts, in.want)
+	}
+	together.want = joinContainers(parts)
+	return together.buildFix()
+}
+
 // Shrink returns a fix that recreates a healthy pod with a container's requests and limits lowered to amounts. Nothing can verify that
 // the application works with less, so the fix is never reported as checked, and keeps the position that its rule gives it.
 func Shrink(pod *facts.Pod, container, summary string, amounts corev1.ResourceList) check.Remedy {

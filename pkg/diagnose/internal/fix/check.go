@@ -69,7 +69,7 @@ type evaluation struct {
 // If only its surge keeps the rollout from finishing, the result is that of a rollout without one.
 func (in intent) evaluate() evaluation {
 	e := in.evaluateAvoiding(nil)
-	if e.obstacle == nil || !e.obstacle.Known || !e.obstacle.OfSurge {
+	if !e.obstacle.NeedsOldPodsFirst() {
 		return e
 	}
 	if failing := rollout.FailingTemplate(in.pod); failing != nil {
@@ -127,7 +127,7 @@ func (in intent) evaluateAvoiding(obstacle *rollout.Obstacle) evaluation {
 func checkSchedulerAndKubelet(e *evaluation) {
 	if e.placementChanges() {
 		e.checkNewPlacement()
-	} else if e.needsMoreRoom() || e.replacesScheduledPods() {
+	} else if e.needsMoreRoom() || e.replacesScheduledPods() || e.strategy().Absent > 0 {
 		e.checkRollout()
 	}
 	if e.rejection == nil && e.noFit == nil {

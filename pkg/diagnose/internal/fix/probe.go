@@ -63,3 +63,17 @@ func RaiseLivenessTimeout(pod *facts.Pod, container facts.Container) check.Remed
 	r.Warn(report.CautionSideEffect, fmt.Sprintf("A container that hangs is then restarted only after about %s.", check.Duration(timeToRestart)))
 	return r
 }
+
+// AllowSlowResponse returns the alternative for a liveness probe that timed out: a timeout that outlasts a burst of work.
+func AllowSlowResponse(pod *facts.Pod, container facts.Container) check.Remedy {
+	const (
+		minTimeout    = 5
+		maxValue      = 3600 // keeps the product from overflowing
+		timeoutFactor = 3
+	)
+	timeout := max(timeoutFactor*min(container.LivenessProbe.TimeoutSeconds, maxValue), minTimeout)
+	summary := fmt.Sprintf("If it was only slow, raise livenessProbe.timeoutSeconds to %d.", timeout)
+	r := Configure(pod, summary, change.Resources{Container: container.Name, LivenessProbe: &corev1.Probe{TimeoutSeconds: timeout}})
+	r.Alternative = true
+	return r
+}

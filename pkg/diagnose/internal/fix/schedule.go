@@ -37,7 +37,7 @@ func (e evaluation) strategy() rollout.Strategy {
 	if e.plan.delivery != deliverByRollout {
 		return rollout.Strategy{}
 	}
-	strategy := rollout.StrategyOf(facts.WorkloadOf(e.intent.pod))
+	strategy := rollout.StrategyFor(e.intent.pod)
 	strategy.Surges = strategy.Surges && e.avoided == nil
 	return strategy
 }
@@ -65,12 +65,12 @@ func (e *evaluation) checkRollout() {
 	question := e.asRollout()
 	outcome := question.Check()
 	obstacle := outcome.Obstacle()
-	isKnown := obstacle != nil && obstacle.Known
+	matters := obstacle != nil && (obstacle.Known || obstacle.WhileRejected)
 	e.needsAllNodes = outcome.NeedsAllNodes
 	switch {
 	case outcome == rollout.Outcome{}:
 		e.passedChecks = append(e.passedChecks, report.CheckScheduler)
-	case !isKnown && !e.needsMoreRoom():
+	case !matters && !e.needsMoreRoom():
 		e.needsAllNodes = e.needsAllNodes && !question.Growth.MayAdd(e.predictedPod)
 		if obstacle != nil && obstacle.NeedsNewZone {
 			e.obstacle = obstacle
@@ -96,7 +96,7 @@ func (e *evaluation) recordObstacle(obstacle *rollout.Obstacle) {
 		return
 	}
 	// After a cordon ends, the edit is right as it is.
-	if obstacle.OnOneNode && e.needsMoreRoom() && obstacle.Reason != rollout.SchedulingConstraint {
+	if obstacle.OnOneNode && e.needsMoreRoom() && obstacle.Reason != rollout.SchedulingConstraint && !obstacle.OfAdded {
 		e.rejection = &obstacle.Violation
 		return
 	}
@@ -108,16 +108,21 @@ func (e *evaluation) recordObstacle(obstacle *rollout.Obstacle) {
 // not checked.
 func (e *evaluation) withRolloutOutcome(r check.Remedy) check.Remedy {
 	pod := e.intent.pod
-	withheld := e.obstacle != nil && e.obstacle.Known
+	withheld := e.obstacle.StopsReplacement()
 	switch {
 	case e.noFit != nil:
 		nodeKind := "another"
 		if e.tooLarge {
 			nodeKind = "a larger"
 		}
-		r.Summary = check.Sentences(r.Summary, fmt.Sprintf("The new pod needs %s node: %s.", nodeKind, e.noFit), e.obstacle.UnknownCapacityText())
+		ofAdded := e.obstacle != nil && e.obstacle.OfAdded
+		waiting := "The new pod"
+		if ofAdded {
+			waiting = "A further replica"
+		}
+		r.Summary = check.Sentences(r.Summary, fmt.Sprintf("%s needs %s node: %s.", waiting, nodeKind, e.noFit), e.obstacle.UnknownCapacityText())
 		e.unchecked = notChecked(NeedsAnotherNode, "The new pod fits on none of the nodes that were read.")
-		harmful := !e.oldPodSurvives || e.tooLarge
+		harmful := (!e.oldPodSurvives && !ofAdded) || e.tooLarge
 		withheld = withheld || (harmful && !canProvisionNode(pod, e.predictedPod))
 		if withheld && !e.intent.want.Empty() {
 			r.Summary = check.Sentences(r.Summary, fmt.Sprintf("Once there is one, set %s.", e.intent.want))
@@ -140,6 +145,28 @@ func (e *evaluation) withRolloutOutcome(r check.Remedy) check.Remedy {
 	}
 	r.RolloutChecked = true
 	return r
+}
+
+// RoomForReplicas answers whether all replicas of a workload with several start after a fix that sizes its pods. why explains any other
+// answer than Yes. A fix that needs no such check gets Yes.
+func RoomForReplicas(r check.Remedy) (answer facts.Answer, why string) {
+	in, ok := r.Intent.(*intent)
+	if !ok || in.pod.Snap == nil {
+		return facts.Yes, ""
+	}
+	if wanted, _ := in.pod.Replicas(); wanted < 2 {
+		return facts.Yes, ""
+	}
+	switch e := in.evaluate(); {
+	case e.rejection != nil && (e.rejection.Reason == KubeletRejects || e.rejection.Reason == rollout.NodeAllocatable):
+		return facts.No, e.rejection.String()
+	case e.noFit == nil || canProvisionNode(in.pod, e.predictedPod):
+		return facts.Yes, ""
+	case e.obstacle != nil && e.obstacle.Known:
+		return facts.No, e.noFit.String()
+	default:
+		return facts.Unknown, e.noFit.String()
+	}
 }
 
 // withFitWarning adds to the warning about a deleted pod that its replacement may find no node.

@@ -49,7 +49,15 @@ func withOldPodsFirst(r check.Remedy, index int, editing change.Steps, w *facts.
 		remark = rejectedMeanwhile
 	}
 	r.Steps = slices.Insert(slices.Clone(r.Steps), index, step...)
-	r.Warn(report.CautionAvailability, check.Sentences(fmt.Sprintf("The rollout needs %s, because %s.", setting, obstacle), downtimeText(w), remark))
+	need := "needs"
+	if !obstacle.Known {
+		need = "may need"
+	}
+	downtime := downtimeText(w)
+	if obstacle.WhileRejected {
+		downtime = "No more pods are down meanwhile than now."
+	}
+	r.Warn(report.CautionAvailability, check.Sentences(fmt.Sprintf("The rollout %s %s, because %s.", need, setting, obstacle), downtime, remark))
 	return r
 }
 

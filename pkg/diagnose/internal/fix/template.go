@@ -12,6 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/internal/rejection"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -271,7 +272,7 @@ func planNotRolledOut(pod *facts.Pod, w *facts.Workload, alreadyFixed string) pl
 			return plan{summary: check.Sentences(alreadyFixed, followUp.explanation), short: "delete the failing Job", cautions: followUp.cautions, steps: followUp.steps, delivery: deliverFromTemplate}
 		}
 		return plan{summary: alreadyFixed + " Its next Job gets that.", short: "wait for the next Job", delivery: deliverFromTemplate}
-	case pod.Ended():
+	case pod.Ended() && !isRetriedWithOldTemplate(pod, w):
 		return planDeleteOldPod(pod, alreadyFixed)
 	case pod.Revision(w) == facts.CurrentRevision:
 		return plan{summary: alreadyFixed + " The pod is of that revision, so an admission webhook or an in-place resize changed it: correct the value there.",
@@ -285,6 +286,12 @@ func planNotRolledOut(pod *facts.Pod, w *facts.Workload, alreadyFixed string) pl
 	p := planStalledRollout(pod, w)
 	p.summary = check.Sentences(alreadyFixed, p.summary)
 	return p
+}
+
+// isRetriedWithOldTemplate reports whether deleting a rejected pod achieves nothing, because its old ReplicaSet creates the next like it.
+func isRetriedWithOldTemplate(pod *facts.Pod, w *facts.Workload) bool {
+	isOld := w.Deployment != nil && pod.Revision(w) == facts.OutdatedRevision
+	return isOld && pod.Replaced() && rejection.BeforeStart(pod.Object)
 }
 
 // podHasValues reports whether the fix changes only requests and limits, and the pod's spec already has those values.

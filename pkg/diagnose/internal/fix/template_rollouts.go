@@ -50,7 +50,9 @@ func checkRollback(pod *facts.Pod, w *facts.Workload, edits []change.Edit, r che
 	if obstacle != nil && obstacle.OfSurge {
 		r = withOldPodsFirst(r, 0, r.Steps, w, obstacle)
 	} else if obstacle != nil {
-		r.Steps = r.Steps.Manual()
+		if obstacle.StopsReplacement() {
+			r.Steps = r.Steps.Manual()
+		}
 		r.Warn(report.CautionAvailability, hangWarning(w.Title(), obstacle))
 	}
 	return r
@@ -81,7 +83,7 @@ func obstacleAfter(pod *facts.Pod, o change.Object, edits []change.Edit) *rollou
 		return nil
 	}
 	next.Status.QOSClass = alloc.QOSClass(next, pod.Rules)
-	strategy := rollout.StrategyOf(owner)
+	strategy := rollout.StrategyFor(pod)
 	obstacles := []*rollout.Obstacle{strategy.QuotaObstacle(pod.Object, next, quotas)}
 	question := rollout.Rollout{
 		Cluster: facts.SchedulerView(pod.Snap), Strategy: strategy, Old: facts.ReplicasOf(pod), New: next, NewRevision: true,
@@ -135,7 +137,7 @@ func withObstacleHandled(r check.Remedy, o change.Object, pod *facts.Pod, obstac
 		return r
 	}
 	for i := range r.Steps {
-		if startsRollout(r.Steps[i]) {
+		if startsRollout(r.Steps[i]) && obstacle.StopsReplacement() {
 			r.Steps[i].Pipeline = nil
 		}
 	}

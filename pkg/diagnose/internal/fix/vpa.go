@@ -241,7 +241,8 @@ func (in intent) planVPAChange(owner *facts.Workload) (p plan, ok bool) {
 		return p, false
 	}
 	p = plan{steps: v.patchBounds(container.Name, bounds).Manual(), delivery: deliverFromPodSpec, overrides: overrides, summary: fmt.Sprintf(
-		"%s To apply it, set %s for container %s in the containerPolicies of %s %s, which overrides the template, then recreate the pod.", in.summary, check.Join(settings), container.Name, vpaKind, check.Truncate(v.Name, 80))}
+		"%s To apply it, set %s for container %s in the containerPolicies of %s %s, which %s, then recreate the pod.",
+		in.summary, check.Join(settings), container.Name, vpaKind, check.Truncate(v.Name, 80), in.describeVPAOverride(v, owner))}
 	if where := facts.ReadSources(in.pod.Snap).OriginOf(&v.meta, nil).DescribeSourceOfTruth(facts.KindAndName(vpaKind, v.Name)); where != "" {
 		p.steps = p.steps.InSource().In(where)
 	}
@@ -257,6 +258,22 @@ func (in intent) planVPAChange(owner *facts.Workload) (p plan, ok bool) {
 		p.cautions = report.Warn(report.CautionOverwrite, "Keep the other containerPolicies, which the edit in -o patch would replace, and keep minAllowed below maxAllowed.")
 	}
 	return p, true
+}
+
+// describeVPAOverride says what a VPA does to the template: it has lowered a limit that the fix raises, or it overrides it in some way.
+func (in intent) describeVPAOverride(v *vpa, owner *facts.Workload) string {
+	const overrides = "overrides the template"
+	if owner == nil || owner.Spec == nil || in.pod.Revision(owner) == facts.OutdatedRevision {
+		return overrides
+	}
+	for _, name := range slices.Sorted(maps.Keys(in.want.Own.Limits)) {
+		inTemplate := facts.EffectiveLimits(owner.Spec, in.want.Container)[name]
+		inPod := facts.EffectiveLimits(&in.pod.Object.Spec, in.want.Container)[name]
+		if _, setsLimit := v.controls(name); setsLimit && inPod.Sign() > 0 && inPod.Cmp(inTemplate) < 0 {
+			return fmt.Sprintf("lowered the template's limit of %s to %s", &inTemplate, &inPod)
+		}
+	}
+	return overrides
 }
 
 // requestToReach returns the request that the VPA must set so that a container with the current resources gets the wanted amounts of the

@@ -17,6 +17,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/internal/revision"
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
 // This file reports the rollouts that hang because of the change. An obstacle that a restart of the workload would meet too does not count.
@@ -88,6 +89,10 @@ func (c rolloutCheck) report(changed *Rollout) {
 	before := c.question(changed, changed.Before, changed.oldStrategy, c.before.Cluster.Pools)
 	after := c.question(changed, changed.After, changed.nextStrategy, c.nextPools)
 	after.Strategy.Desired = changed.replicas
+	if !changed.isScaled && changed.replicas == len(changed.pods) {
+		after.Strategy.Desired += changed.absent
+	}
+	after.Strategy.Absent = max(after.Strategy.Desired-len(changed.pods), 0)
 	if changed.Kind == "Deployment" {
 		after.Strategy = after.Strategy.OfDeployment(changed.nextStrategy)
 	}
@@ -96,10 +101,15 @@ func (c rolloutCheck) report(changed *Rollout) {
 	}
 }
 
+// absentReplicas returns how many replicas a workload with pods lacks now.
+func absentReplicas(s *snapshot.Snapshot, current *Rollout) int {
+	return rollout.AbsentReplicas(current.stored, current.pods, rollout.LastRejected(s, current.newestPod) != nil)
+}
+
 func (c rolloutCheck) question(changed *Rollout, pod *corev1.Pod, settings appsv1.DeploymentStrategy, pools map[string]*karpenter.NodePool) rollout.Rollout {
 	question := rollout.Rollout{
 		Cluster: c.cluster, Old: changed.keptPods(), New: pod, NewRevision: true, Pinned: changed.Kind == "DaemonSet",
-		Strategy: rollout.Strategy{Desired: len(changed.pods), Current: len(changed.pods)},
+		Strategy: rollout.Strategy{Desired: len(changed.pods) + changed.absent, Current: len(changed.pods), Absent: changed.absent},
 		Growth:   rollout.Growth{Snap: c.Cluster.Snap, Pools: pools, Groups: c.Cluster.Autoscaler().Status.Groups},
 	}
 	if changed.Kind == "Deployment" {
@@ -168,7 +178,18 @@ func (c rolloutCheck) ofAddedPods(changed *Rollout, before, after rollout.Rollou
 	if changed.isResized() { // the old pods do not show what their successors leave
 		return nil
 	}
-	return c.askKubelets(changed, after)
+	obstacle := c.askKubelets(changed, after)
+	if wanted, _ := changed.stored.Replicas(); obstacle == nil || changed.Before == nil || wanted <= len(changed.pods) {
+		return obstacle
+	}
+	// The workload lacks replicas already, so their rejection may be none of the change's.
+	before.KeepsOld = true
+	before.Strategy.Surges = false
+	before.New = changed.newReplica(changed.Before, len(changed.pods), c.now())
+	if !isNew(before.AskKubelets(c.kubelets).Obstacle, obstacle) {
+		return nil
+	}
+	return obstacle
 }
 
 func (c rolloutCheck) askKubelets(changed *Rollout, question rollout.Rollout) *rollout.Obstacle {

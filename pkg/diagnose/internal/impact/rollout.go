@@ -35,6 +35,10 @@ type Rollout struct {
 	// stored is nil if the cluster has no such object.
 	stored   *facts.Workload
 	replicas int
+	// absent are the further replicas that the workload wants without the change, and has no pod for. isScaled is set if the change sets
+	// another number.
+	absent   int
+	isScaled bool
 	// oldStrategy and nextStrategy are those of an edited Deployment.
 	oldStrategy, nextStrategy appsv1.DeploymentStrategy
 	editsStrategy             bool
@@ -107,8 +111,11 @@ func (a *assessment) editedRollout(all *workloads, change edit[workloadSpec]) *R
 	rollout.oldStrategy = diff.StrategyIn(change.Before)
 	rollout.nextStrategy = diff.StrategyIn(change.After)
 	rollout.editsStrategy = slices.ContainsFunc(change.Keys, diff.IsStrategy)
-	isScaled := change.Before == nil || slices.ContainsFunc(change.Keys, isReplicas)
-	if isScaled && change.next.replicas != nil {
+	if rollout.newestPod != nil {
+		rollout.absent = absentReplicas(a.Cluster.Snap, rollout)
+	}
+	rollout.isScaled = change.Before == nil || slices.ContainsFunc(change.Keys, isReplicas)
+	if rollout.isScaled && change.next.replicas != nil {
 		rollout.replicas = int(*change.next.replicas)
 	} else if rollout.stored == nil {
 		rollout.replicas = max(rollout.replicas, 1) // the default for a new workload

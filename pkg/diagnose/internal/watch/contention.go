@@ -81,13 +81,19 @@ func spansReplacement(from, until Sample) bool {
 	return from.DebugPod != until.DebugPod && until.At.Sub(from.At) < longInterval
 }
 
+// spansStalledRead reports whether one of two samples took too long for a rate between them. Over many intervals, the errors cancel out.
+func spansStalledRead(from, until Sample) bool {
+	longest := time.Duration(max(from.ReadMillis, until.ReadMillis)) * time.Millisecond
+	return facts.IsStalled(longest, time.Duration(until.Millis-from.Millis)*time.Millisecond)
+}
+
 // peakCPU returns the highest average CPU usage between two consecutive samples.
 func peakCPU(series []Sample) (peak float64, measured bool) {
 	for i, s := range series {
 		if s.Source == FromMetrics {
 			peak = max(peak, s.CPUs)
 			measured = true
-		} else if c, ok := contentionOf(series[max(i-1, 0) : i+1]); ok {
+		} else if c, ok := contentionOf(series[max(i-1, 0) : i+1]); ok && !spansStalledRead(series[i-1], s) {
 			peak = max(peak, c.UsedCPUs)
 			measured = true
 		}

@@ -27,7 +27,8 @@ func AddTargets(s *snapshot.Snapshot, f *check.Finding) {
 	}
 	pod := facts.NewPodWithoutCgroups(&facts.Node{Snap: s}, object)
 	if wasAdmitted := facts.IsActivePod(object) && !rollout.AwaitsAdmission(object); group == report.GroupAdmission && wasAdmitted {
-		return // a resize, or a restart that has not happened
+		addFullWatch(pod, f)
+		return
 	}
 	target := targetOf(f, pod)
 	noWatchNotices := target == "" && f.Severity == report.Info
@@ -38,6 +39,20 @@ func AddTargets(s *snapshot.Snapshot, f *check.Finding) {
 	for i, r := range f.Remedies {
 		if ref, found := objectToPlace(pod, r); found && r.Does() == report.ActionFix && !check.Failed(r) {
 			f.Remedies[i].Verify = target.command(ref, 0).String()
+		}
+	}
+}
+
+// addFullWatch gives a verify command to the fixes of a resize that recreate its pods. The pod is admitted already, so no target shows
+// the difference. Nothing shows it for a restart of the kubelet that has not happened.
+func addFullWatch(pod *facts.Pod, f *check.Finding) {
+	if f.Code != report.ResizeInfeasible && f.Code != report.ResizePending {
+		return
+	}
+	f.Remedies = slices.Clone(f.Remedies)
+	for i, r := range f.Remedies {
+		if ref, found := objectToPlace(pod, r); found && len(r.Steps) > 0 && !r.Alternative && r.Does() == report.ActionFix && !check.Failed(r) {
+			f.Remedies[i].Verify = Command(ref, 0).String()
 		}
 	}
 }

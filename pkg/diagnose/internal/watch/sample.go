@@ -35,7 +35,9 @@ type Sample struct {
 	Held  uint64 `json:"held"`
 	Total uint64 `json:"total,omitempty"`
 	// Millis is when the counters were read, by the clock of their source. It is 0 without counters.
-	Millis        int64  `json:"millis,omitempty"`
+	Millis int64 `json:"millis,omitempty"`
+	// ReadMillis is how long that reading took.
+	ReadMillis    int64  `json:"readMillis,omitempty"`
 	UsageUsec     uint64 `json:"usageUsec,omitempty"`
 	Periods       int64  `json:"periods,omitempty"`
 	Throttled     int64  `json:"throttled,omitempty"`
@@ -190,6 +192,7 @@ func (r *reading) readCgroup(pod *facts.Pod, container facts.Container, g cgroup
 	millis := pod.At.UnixMilli()
 	if all := pod.Files.Samples(); len(all) > 0 && all[len(all)-1].HasTime {
 		millis = all[len(all)-1].Uptime.Milliseconds()
+		r.ReadMillis = all[len(all)-1].Length.Milliseconds()
 	}
 	quota, _ := pod.QuotaGroup(container.Name)
 	if stat, err := quota.CPUStat(); err == nil {

@@ -40,7 +40,7 @@ func Selection(list report.List) (screens []GroupScreen) {
 		case anyGroupHasProblem && hasNoProblem(group.first) && !hasFurtherProblem:
 			s = screen.Screen{Title: s.Title, Subject: group.names(), Headline: s.Headline, Tone: s.Tone}
 		case len(group.others) > 0:
-			s = withPodCount(s, group, list.Selection.Pods)
+			s = withPodCount(s, group, list.Selection.Pods, mayHaveMorePods(group, groups, list.Selection))
 		}
 		screens = append(screens, GroupScreen{Screen: s, Report: group.first, Others: group.others})
 	}
@@ -147,10 +147,21 @@ func removedPodsHaveAnswers(r report.Report, list report.List) bool {
 	})
 }
 
+// mayHaveMorePods reports whether pods that were not explained can belong to a group. They look no worse than those that were, so they have
+// no problem if one of these has none.
+func mayHaveMorePods(group podGroup, groups []podGroup, selection *report.Selection) bool {
+	anyIsWell := slices.ContainsFunc(groups, func(other podGroup) bool { return hasNoProblem(other.first) })
+	return len(selection.NotExplained) > 0 && (hasNoProblem(group.first) || !anyIsWell)
+}
+
 // withPodCount adds to the subject how many pods have the same answer. -o wide names them.
-func withPodCount(s screen.Screen, group podGroup, totalPods int) screen.Screen {
+func withPodCount(s screen.Screen, group podGroup, totalPods int, isLowerBound bool) screen.Screen {
 	affected := len(group.others) + 1
-	s.Subject += fmt.Sprintf(" (%d of %d pods)", affected, max(affected, totalPods))
+	count := fmt.Sprintf("%d of %d pods", affected, max(affected, totalPods))
+	if isLowerBound {
+		count = "at least " + count
+	}
+	s.Subject += " (" + count + ")"
 	s.More = cmp.Or(s.More, "more in -o wide")
 	// That makes a fact that counts the other pods redundant.
 	for _, figure := range group.first.Answer.Figures {

@@ -65,6 +65,16 @@ func FindProbeKill(pod *facts.Pod, container facts.Container) (ProbeKill, bool) 
 	return inferProbeKill(pod, container)
 }
 
+// FindProbeKillInEvents returns the probe for which the kubelet restarted a container whose status has no last run. That is so once the
+// kubelet has removed the old container.
+func FindProbeKillInEvents(pod *facts.Pod, container facts.Container) (ProbeFailure, bool) {
+	if container.Status == nil || container.Status.RestartCount == 0 || container.End() != nil {
+		return ProbeFailure{}, false
+	}
+	failure, recorded := FindProbeFailure(pod, container, runUntilNow(pod, container))
+	return failure, recorded && failure.KillingEvent != nil
+}
+
 // stopsEveryRun reports whether a probe has failed often enough for two restarts, and the last run fits another.
 func (p ProbeFailure) stopsEveryRun(pod *facts.Pod, container facts.Container) bool {
 	if p.UnhealthyEvent == nil || p.Probe == nil || container.Status.RestartCount < 2 {

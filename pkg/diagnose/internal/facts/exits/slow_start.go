@@ -10,12 +10,11 @@ import (
 )
 
 // FindNeverPassedProbe returns the failure of a probe that has not passed since the container started, and that restarted it or is about
-// to. It examines the running container if current is set, and otherwise the last run.
+// to. It examines the running container if current is set or the status has no last run, and otherwise that run.
 func FindNeverPassedProbe(pod *facts.Pod, container facts.Container, current bool) (ProbeFailure, bool) {
 	end := container.End()
-	if current && container.Running() { // treat the current run as if it ended now
-		end = &corev1.ContainerStateTerminated{StartedAt: container.Status.State.Running.StartedAt}
-		end.FinishedAt.Time = pod.At
+	if (current || end == nil) && container.Running() {
+		end = runUntilNow(pod, container)
 	}
 	if end == nil {
 		return ProbeFailure{}, false
@@ -28,6 +27,17 @@ func FindNeverPassedProbe(pod *facts.Pod, container facts.Container, current boo
 	shortRun := container.StartupProbe == nil && !p.RespondedTooSlowly() && endedWithinProbeBudget(pod, container, p.Probe, end)
 	neverPassed := p.Reason == StartupProbeFailed || p.stoppedEarly || p.refusedAtStartup
 	return p, neverPassed || shortRun
+}
+
+// runUntilNow returns the current run of a container as if it ended now. It has no length unless the container is running.
+func runUntilNow(pod *facts.Pod, container facts.Container) *corev1.ContainerStateTerminated {
+	run := &corev1.ContainerStateTerminated{}
+	run.StartedAt.Time = pod.At
+	run.FinishedAt.Time = pod.At
+	if container.Running() {
+		run.StartedAt = container.Status.State.Running.StartedAt
+	}
+	return run
 }
 
 // endedWithinProbeBudget reports whether a run was no longer than it takes a probe that fails from the start to stop the container,

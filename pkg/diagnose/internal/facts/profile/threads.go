@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 )
 
 // Thread holds the scheduler statistics of one thread between two readings.
@@ -59,7 +61,7 @@ func (p *Profile) threadSamples() (first func(file string) ([]byte, error), last
 	data, _ := first("proc/uptime")
 	seconds, _, _ := strings.Cut(string(data), " ")
 	uptime, err := time.ParseDuration(seconds + "s")
-	if err != nil || uptime <= 0 {
+	if err != nil || uptime <= 0 || facts.IsStalled(n.Only.Length, n.Only.Uptime-uptime) {
 		return nil, nil, 0
 	}
 	return first, n.Only.Files, n.Only.Uptime - uptime

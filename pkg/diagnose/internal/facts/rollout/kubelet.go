@@ -97,11 +97,10 @@ func (r Rollout) candidateNodes() (names []string) {
 	if !r.KeepsOld {
 		t.removeOld()
 	}
-	hasOwnClaims := isControlledBy(r.New, "StatefulSet") && len(podfit.ClaimNames(r.New)) > 0
 	for i := range t.Cluster.Hosts {
 		host := &t.Cluster.Hosts[i]
 		name := host.Node.Name
-		keepsItsReplica := hasOldPod[name] && !r.KeepsOld && (r.Pinned || hasOwnClaims)
+		keepsItsReplica := hasOldPod[name] && !r.KeepsOld && (r.Pinned || hasOwnClaims(r.New))
 		switch {
 		case name == r.New.Spec.NodeName && t.hasRoom(t.filter, host):
 			names = slices.Insert(names, 0, name)
@@ -138,7 +137,7 @@ func (r Rollout) askKubelet(kubelet *managers.Node, nodeCount int, admission *Ad
 		return
 	}
 	newFirst := r.startReplay(kubelet)
-	newFirst.replaceNewFirst()
+	newFirst.replaceNewFirst(nodeCount)
 	if newFirst.rejection == "" {
 		if newFirst.err == nil && newFirst.kubelet.Unaligned > 0 && oldFirst.kubelet.Unaligned == 0 {
 			admission.SplitsOn = kubelet.Name
@@ -185,26 +184,29 @@ func (r Rollout) startReplay(kubelet *managers.Node) *nodeReplay {
 	return replay
 }
 
-// replaceOldFirst deletes each old pod before its successor arrives. A node without old pods gets one of another node's successors.
+// replaceOldFirst deletes each old pod before its successor arrives. In a rolling update, the replicas without a pod come before that.
 func (n *nodeReplay) replaceOldFirst(nodeCount int) {
-	missing := n.Strategy.Desired - max(len(n.Old), n.Strategy.Current)
 	if n.KeepsOld {
-		for range max((missing+nodeCount-1)/nodeCount, 1) {
-			n.create(n.New)
-		}
+		missing := n.Strategy.Desired - max(len(n.Old), n.Strategy.Current)
+		n.createFurther(max(evenShare(missing, nodeCount), 1))
 		return
+	}
+	if n.Strategy.Overlaps {
+		n.createFurther(n.furtherPods(nodeCount))
 	}
 	for _, old := range n.own {
 		n.remove(old)
 		n.create(old)
 	}
-	if len(n.own) == 0 || (missing > 0 && nodeCount == 1 && !n.Pinned) {
-		n.create(n.New)
+	if !n.Strategy.Overlaps {
+		n.createFurther(n.furtherPods(nodeCount))
 	}
 }
 
 // replaceNewFirst creates each successor beside the old pod. The extra pod for a replica of another node can follow.
-func (n *nodeReplay) replaceNewFirst() {
+func (n *nodeReplay) replaceNewFirst(nodeCount int) {
+	further := n.furtherPods(nodeCount)
+	n.createFurther(further)
 	for _, old := range n.own {
 		created := n.create(old)
 		n.remove(old)
@@ -212,8 +214,30 @@ func (n *nodeReplay) replaceNewFirst() {
 			n.create(old)
 		}
 	}
-	if n.Strategy.Desired > len(n.own) && !n.Pinned {
+	if n.Strategy.Desired > len(n.own)+further && !n.Pinned {
 		n.create(n.New)
+	}
+}
+
+// furtherPods returns how many pods the node gets beyond the successors of its own: its share of the replicas without a pod. A node without
+// old pods gets at least one of another node's successors.
+func (n *nodeReplay) furtherPods(nodeCount int) int {
+	share := evenShare(n.withoutPredecessor, nodeCount)
+	if len(n.own) == 0 {
+		return max(share, 1)
+	}
+	if nodeCount == 1 || n.host.Node.Name == n.New.Spec.NodeName {
+		return share
+	}
+	return 0
+}
+
+// createFurther sends new pods to the kubelet until the scheduler would not.
+func (n *nodeReplay) createFurther(count int) {
+	for range count {
+		if !n.create(n.New) {
+			return
+		}
 	}
 }
 

@@ -19,6 +19,10 @@ type trial struct {
 	Rollout
 	filter   *podfit.Filter
 	replicas []*replica
+	// added are the further replicas that the workload wants, whose predecessors hold no place.
+	added []*replica
+	// withoutPredecessor counts those, and the only replica if none has a predecessor.
+	withoutPredecessor int
 	// nextHost is where the search continues, so that it does not try the full nodes again for each replica.
 	nextHost int
 	// unknown says why the fit of a replica is not known.
@@ -30,6 +34,7 @@ type replica struct {
 	pod *corev1.Pod
 	// mayPreempt is set for the other pods of a DaemonSet, so that one full node does not limit the size on all.
 	mayPreempt bool
+	isAdded    bool
 	// closest is its best verdict so far, and outOfReach that of a node that only a volume or a cordon rules out.
 	closest, outOfReach podfit.Verdict
 }
@@ -52,14 +57,77 @@ func (r Rollout) newTrial() *trial {
 			t.filter.Remove(old)
 		}
 	}
+	t.withoutPredecessor = r.unplacedReplicas()
+	toAdd := t.withoutPredecessor
 	if len(t.replicas) == 0 {
 		t.replicas = []*replica{{pod: &template}}
+		toAdd--
+	}
+	if toAdd > maxAdded {
+		t.unknown = fmt.Sprintf("only %d of %d missing replicas were tried", maxAdded, toAdd)
+	}
+	for i := range min(toAdd, maxAdded) {
+		t.added = append(t.added, &replica{pod: namedCopy(template, "added", i), isAdded: true})
 	}
 	// Replicas with volumes of their own cannot stand in for each other.
-	if isControlledBy(r.New, "StatefulSet") && len(podfit.ClaimNames(r.New)) > 0 && r.Strategy.Desired > len(t.replicas) {
+	if hasOwnClaims(r.New) && r.Strategy.Desired > len(t.replicas) {
 		t.unknown = fmt.Sprintf("the nodes of only %d of %d replicas were read", len(t.replicas), r.Strategy.Desired)
 	}
 	return t
+}
+
+// maxAdded bounds the work for a workload that wants very many more replicas than it has.
+const maxAdded = 500
+
+// namedCopy returns a pod whose name no real pod has.
+func namedCopy(pod corev1.Pod, role string, index int) *corev1.Pod {
+	pod.Name = fmt.Sprintf("%s/%s-%d", pod.Name, role, index)
+	return &pod
+}
+
+func hasOwnClaims(pod *corev1.Pod) bool {
+	return isControlledBy(pod, "StatefulSet") && len(podfit.ClaimNames(pod)) > 0
+}
+
+// unplacedReplicas returns how many wanted replicas need a place without giving one up. Those that are Pending already do not count if the
+// rollout goes on without them, because that shortage is none of the change's.
+func (r Rollout) unplacedReplicas() int {
+	if r.KeepsOld || podfit.IsDaemon(r.New) || hasOwnClaims(r.New) {
+		return 0
+	}
+	pending := 0
+	placed := 0
+	for _, old := range r.Old {
+		isStateful := isControlledBy(old, "StatefulSet") // each has a successor
+		if isStateful || (old.DeletionTimestamp == nil && old.Spec.NodeName != "") {
+			placed++
+		} else if old.DeletionTimestamp == nil {
+			pending++
+		}
+	}
+	if r.New.Spec.NodeName != "" && r.Strategy.GoesOnWithout(pending) {
+		pending = 0
+	}
+	return max(min(r.Strategy.Absent+pending, r.Strategy.Desired-placed), 0)
+}
+
+// holdRoomForRejected puts the pods that the old template keeps creating on their node, and reports whether any fits. Each holds its
+// requests until it is rejected, and the next one follows at once.
+func (t *trial) holdRoomForRejected() (holds bool) {
+	rejected := t.Strategy.Rejected
+	if rejected == nil {
+		return false
+	}
+	host := t.Cluster.Host(rejected.Spec.NodeName)
+	for i := range min(t.Strategy.Absent, maxAdded) {
+		pod := namedCopy(corev1.Pod{ObjectMeta: rejected.ObjectMeta, Spec: rejected.Spec}, "rejected", i)
+		if host == nil || host.Unread || len(host.Insufficient(pod)) > 0 {
+			break
+		}
+		host.Add(pod)
+		holds = true
+	}
+	return holds
 }
 
 // surplus returns the extra pods of an unfinished rollout. A Deployment deletes those that are not Ready without waiting for new ones.
@@ -129,6 +197,16 @@ func (t *trial) placeAll() *replica {
 			return waiting[max(slices.IndexFunc(waiting, lacksRoom), 0)]
 		}
 		waiting = append(waiting, next)
+	}
+	return nil
+}
+
+// placeAdded places the added replicas, and returns one that finds no node, or nil.
+func (t *trial) placeAdded() *replica {
+	for _, next := range t.added {
+		if !t.placeOnOwnNode(next) && (t.Pinned || !t.placeAnywhere(next)) {
+			return next
+		}
 	}
 	return nil
 }

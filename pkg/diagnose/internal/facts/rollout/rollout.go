@@ -36,6 +36,10 @@ type Obstacle struct {
 	Known bool
 	// OfSurge is set if the rollout finishes once old pods go first.
 	OfSurge bool
+	// OfAdded is set if each pod that holds a place gets a successor, but a further wanted replica finds no node.
+	OfAdded bool
+	// WhileRejected is set if a replica is down because its pods are rejected, and no autoscaler adds room.
+	WhileRejected bool
 	// OnOneNode is set if no other node can run the pod. TooLarge is set if the pod would not fit even beside DaemonSet pods alone.
 	OnOneNode, TooLarge bool
 	// Elsewhere is set if the rejecting kubelet runs no pod of the workload.
@@ -45,6 +49,15 @@ type Obstacle struct {
 	// UnknownCapacity has the node groups that may remove it with a new node, if no other is known to.
 	UnknownCapacity []string
 }
+
+// NeedsOldPodsFirst reports whether a fix has to change the strategy. While a replica is rejected, that takes no further pod down, so it
+// need not wait for the nodes that were not read. o may be nil.
+func (o *Obstacle) NeedsOldPodsFirst() bool {
+	return o != nil && o.OfSurge && (o.Known || o.WhileRejected)
+}
+
+// StopsReplacement reports whether a pod that runs now is known to get no successor. o may be nil.
+func (o *Obstacle) StopsReplacement() bool { return o != nil && o.Known && !o.OfAdded }
 
 // UnknownCapacityText names the capacity on which the end of the obstacle depends, in a sentence. It is "" if there is none.
 func (o *Obstacle) UnknownCapacityText() string {

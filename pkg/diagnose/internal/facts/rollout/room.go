@@ -36,6 +36,9 @@ func (r Rollout) checkRoom() Outcome {
 	if failed := end.placeAll(); failed != nil {
 		return end.outcomeOf(failed, false)
 	}
+	if failed := end.placeAdded(); failed != nil {
+		return end.outcomeOf(failed, false)
+	}
 	if !r.Strategy.Surges {
 		return Outcome{Unknown: end.unknown}
 	}
@@ -49,13 +52,37 @@ func (r Rollout) checkRoom() Outcome {
 	if failed := end.placeBesideLastOldPod(); failed != nil {
 		return end.outcomeOf(failed, true)
 	}
+	if outcome := r.besideRejectedPods(); outcome.Room != nil {
+		return outcome
+	}
 	return Outcome{Unknown: cmp.Or(end.unknown, start.unknown)}
+}
+
+// besideRejectedPods places the first new pod while the old template's pods are still being created and rejected.
+func (r Rollout) besideRejectedPods() Outcome {
+	if r.Strategy.Rejected == nil {
+		return Outcome{}
+	}
+	t := r.newTrial()
+	t.replicas = t.replicas[:1]
+	if !t.holdRoomForRejected() {
+		return Outcome{}
+	}
+	failed := t.placeAll()
+	if failed == nil {
+		return Outcome{}
+	}
+	outcome := t.outcomeOf(failed, true)
+	if outcome.Room != nil {
+		outcome.Room.Detail += " while the old pods keep coming"
+	}
+	return outcome
 }
 
 // placeBesideLastOldPod returns a new pod that finds no node while the last old pod runs, or nil. The trial must have placed all new pods.
 // Any old pod can be the last, and if it has no room beside the new pods on its node, one of those needs another place.
 func (t *trial) placeBesideLastOldPod() *replica {
-	if len(t.replicas) < 2 { // the last pod is the first
+	if len(t.replicas)+len(t.added) < 2 { // the last pod is the first
 		return nil
 	}
 	displaces := func(old *corev1.Pod) bool {
@@ -95,6 +122,7 @@ func (t *trial) outcomeOf(failed *replica, ofSurge bool) Outcome {
 	obstacle := &Obstacle{
 		Violation: failed.violation(), Known: onEveryNode && !preempts && !assumesSurge, OfSurge: ofSurge,
 		OnOneNode: onOneNode, TooLarge: t.exceedsEmptyNodes(failed.pod), NeedsNewZone: added == inUnknownZone,
+		OfAdded: failed.isAdded, WhileRejected: t.Strategy.Rejected != nil && !mayGrow,
 	}
 	if mayGrow && !onEveryNode {
 		obstacle.UnknownCapacity = t.Growth.UnknownCapacity(failed.pod)

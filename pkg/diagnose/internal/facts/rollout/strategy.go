@@ -16,6 +16,9 @@ import (
 type Strategy struct {
 	// Desired pods take the place of Current ones.
 	Desired, Current int
+	// Absent of the desired replicas have no pod. Rejected is set if that is because their pods are rejected, and is one of those.
+	Absent   int
+	Rejected *corev1.Pod
 	// Surges is set if no old pod is deleted until a new one is ready.
 	Surges bool
 	// Overlaps is set if a new pod can be created while an old one still terminates.
@@ -63,6 +66,12 @@ func (s Strategy) OfDeployment(settings appsv1.DeploymentStrategy) Strategy {
 	s.Overlaps = settings.Type != appsv1.RecreateDeploymentStrategyType
 	s.Surges = s.Overlaps && unavailable == 0 && s.allowsExtraPod()
 	return s
+}
+
+// GoesOnWithout reports whether the rollout replaces pods while this many replicas are unavailable.
+func (s Strategy) GoesOnWithout(replicas int) bool {
+	unavailable, _ := intstr.GetScaledValueFromIntOrPercent(&s.MaxUnavailable, s.Desired, false)
+	return !s.Overlaps || unavailable > replicas
 }
 
 func (s Strategy) allowsExtraPod() bool {

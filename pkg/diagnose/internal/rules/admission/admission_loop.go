@@ -14,6 +14,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/rollout"
+	"github.com/noderes/kubectl-noderes/pkg/internal/rejection"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -63,7 +65,7 @@ func (n *nodeView) refusedGroups(pods []corev1.Pod) []refusedGroup {
 	for i := range pods {
 		p := &pods[i]
 		k, owner := key(p)
-		if owner == nil || !refusedByKubelet(p) {
+		if owner == nil || !rejection.BeforeStart(p) {
 			continue
 		}
 		if groups[k] == nil {
@@ -95,7 +97,7 @@ func (n *nodeView) refusedGroups(pods []corev1.Pod) []refusedGroup {
 // newer one is Ready.
 func (g *refusedGroup) endsWith(pod *corev1.Pod) bool {
 	first := g.pods[0]
-	started := pod.Spec.NodeName != "" && pod.Status.Phase != corev1.PodPending && !refusedByKubelet(pod)
+	started := pod.Spec.NodeName != "" && pod.Status.Phase != corev1.PodPending && !rejection.BeforeStart(pod)
 	if !started || pod.Namespace != g.namespace || workload.SubjectOf(&pod.ObjectMeta) != workload.SubjectOf(&first.ObjectMeta) {
 		return false
 	}
@@ -162,11 +164,6 @@ func isNamedAfter(pod, controller string) bool {
 	return found && !strings.Contains(suffix, "-")
 }
 
-// refusedByKubelet says whether the kubelet refused the pod before it ran.
-func refusedByKubelet(p *corev1.Pod) bool {
-	return p.Status.Phase == corev1.PodFailed && p.Status.Reason != facts.ReasonEvicted && facts.RejectedByKubelet(p.Status) && !everStarted(p)
-}
-
 // admissionLoop speaks of a controller that keeps creating pods which the
 // kubelet of this node refuses.
 func admissionLoop(n *nodeView) []check.Finding {
@@ -182,7 +179,7 @@ func admissionLoop(n *nodeView) []check.Finding {
 // podAdmissionLoop says it of one of these pods; its fellows can be on other
 // nodes.
 func podAdmissionLoop(c *podView) []check.Finding {
-	if !refusedByKubelet(c.Object) {
+	if !rejection.BeforeStart(c.Object) {
 		return nil
 	}
 	pods, err := c.Snap.Pods()
@@ -306,7 +303,7 @@ func (n *nodeView) stopLoop(g refusedGroup) []check.Remedy {
 
 // mayServe reports whether the workload of a rejected pod has an admitted pod, or may have one that was not read.
 func (n *nodeView) mayServe(rejected *corev1.Pod, owner *facts.Workload) bool {
-	if owner == nil || slices.ContainsFunc(n.Snap.Replicas(workload.SubjectOf(&rejected.ObjectMeta)), isAdmitted) {
+	if owner == nil || slices.ContainsFunc(n.Snap.Replicas(workload.SubjectOf(&rejected.ObjectMeta)), rollout.IsAdmitted) {
 		return true
 	}
 	ready, known := owner.ReadyPods()

@@ -6,10 +6,8 @@ import (
 	"strconv"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc/node"
-	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
@@ -82,26 +80,12 @@ func (p *podView) wholeCoreFixes(pod *corev1.Pod, threadsPerCore int64, roundUp 
 	case len(perContainer) == 1:
 		return []candidateFix{{perContainer[0], pod}}
 	}
-	combined := combineRequestFixes(p, perContainer, sizes)
-	return []candidateFix{{combined, pod}}
-}
-
-// combineRequestFixes merges the fixes that each resize one container of the pod. sizes describes their new requests. For a pod without a
-// controller, the result has no steps.
-func combineRequestFixes(p *podView, perContainer []check.Remedy, sizes []string) check.Remedy {
-	combined := check.Remedy{Summary: "Request " + check.Join(sizes) + ".", Cut: perContainer[0].Cut}
-	if metav1.GetControllerOfNoCopy(p.Object) != nil { // the steps for a bare pod cannot be combined, because each recreates it
-		var steps change.Steps
-		for _, r := range perContainer {
-			steps = steps.Then(r.Steps)
-		}
-		combined.Steps = steps
-		combined.Cautions = perContainer[0].Cautions
-		if len(steps) > 0 {
-			combined.Cautions = combined.Cautions.And(p.Manager().Warning("the pod's workload"))
-		}
+	combined := fix.RecreateTogether(perContainer, "Request "+check.Join(sizes)+".")
+	for _, r := range perContainer {
+		combined.Cut = max(combined.Cut, r.Cut)
+		combined.CutsCPU = combined.CutsCPU || r.CutsCPU
 	}
-	return combined
+	return []candidateFix{{combined, pod}}
 }
 
 // uncheckedFixes returns the remedies of the candidates, without simulating them.
@@ -120,6 +104,7 @@ func (a *admissionReplay) checkedFixes(n *nodeView, candidates []candidateFix) (
 		case facts.Yes:
 			candidate.Effect = replayedEffect
 			candidate.Check = a.admittedCheck()
+			candidate.Remedy = forAllReplicas(candidate.Remedy)
 		case facts.No:
 			candidate.Remedy = check.Remedy{Summary: candidate.Summary, Check: &report.Check{Outcome: report.Fails, Reason: nodefix.PodWouldBeRejected,
 				Detail: fmt.Sprintf("Node %s would reject that pod now: %s.", n.Name, rejection)}}

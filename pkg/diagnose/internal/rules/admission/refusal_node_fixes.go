@@ -58,10 +58,10 @@ func (a *admissionReplay) settingFixes(n *nodeView, purpose, value string, path 
 		config.CPUManagerPolicyOptions = maps.Clone(config.CPUManagerPolicyOptions)
 		config.CPUManagerPolicyOptions[field] = value
 	}
-	if !n.wouldAdmit(input, a.pod) {
+	if !n.wouldAdmit(input, a.pod) || !a.admitsAbsentReplicas(n, input) {
 		return nil
 	}
-	r := check.Remedy{Summary: fmt.Sprintf("Set %s=%s, which %s.", field, value, purpose), Short: "set " + field, Effect: replayedEffect,
+	r := check.Remedy{Summary: fmt.Sprintf("Set %s=%s, which %s.", field, value, purpose), Short: shortSetting(field, value), Effect: replayedEffect,
 		Steps: change.KubeletConfig(n.Name, change.Field(value, path...)).Then(a.recreateStep()), Check: admittedWithSetting()}
 	if a.assumesEmptyNode() {
 		r.Check = a.admittedCheck()
@@ -71,6 +71,14 @@ func (a *admissionReplay) settingFixes(n *nodeView, purpose, value string, path 
 	}
 	r.Cautions = report.Cautions{{Kind: report.CautionSideEffect, Text: "This affects all pods on the node.", Implied: field != "topologyManagerScope"}}
 	return []check.Remedy{r}
+}
+
+// shortSetting is the short form of a fix that sets a field. A switch is named with its direction.
+func shortSetting(field, value string) string {
+	if value == "false" {
+		return "turn " + field + " off"
+	}
+	return "set " + field
 }
 
 // recreateStep returns the step for a rejected pod that no controller retries.

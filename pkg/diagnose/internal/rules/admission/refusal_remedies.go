@@ -93,6 +93,10 @@ func (a *admissionReplay) changeRequestFixes(n *nodeView, container string, name
 	r.Alternative = q.Value() > int64(nextCore) && a.explainLargerRequest(container, name, q) != "" // it grows only in order to be split
 	if r.Intent != nil {
 		r.Check = a.admittedCheck()
+		r = forAllReplicas(r)
+	}
+	if check.Failed(r) {
+		return nil
 	}
 	if name == corev1.ResourceCPU && q.MilliValue()%1000 != 0 {
 		r.Summary = fmt.Sprintf("Request %s in container %s, which then runs in the shared pool.", sizeText(name, q), container)

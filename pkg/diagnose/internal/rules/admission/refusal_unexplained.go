@@ -8,21 +8,12 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/internal/rejection"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// everStarted reports whether any container of the pod ever ran.
-func everStarted(pod *corev1.Pod) bool {
-	for _, container := range facts.ContainersOf(pod) {
-		if container.Status == nil {
-			continue
-		}
-		if container.Running() || container.Status.RestartCount > 0 || (container.End() != nil && container.End().Reason != "ContainerStatusUnknown") {
-			return true
-		}
-	}
-	return false
-}
+// everStarted is [rejection.EverStarted].
+func everStarted(pod *corev1.Pod) bool { return rejection.EverStarted(pod) }
 
 // rejectionIdentity returns the reason and the key that identify a finding about a rejected pod.
 func rejectionIdentity(s corev1.PodStatus) (report.Reason, string) {

@@ -15,6 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/rollout"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/podscope"
+	"github.com/noderes/kubectl-noderes/pkg/internal/rejection"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -32,13 +33,17 @@ func inWorkload(pod *facts.Pod, findings []check.Finding) []check.Finding {
 		findings[slices.IndexFunc(findings, isRejection)].Title = next.event.Reason
 	} else if IsHistory(pod) && !check.Has(findings, report.ReadmissionRefused) {
 		return asHistory(pod, findings)
+	} else if current := successorOfTemplate(pod); current != nil && !check.Has(findings, report.ReadmissionRefused) {
+		return asSuperseded(current, findings)
+	} else if loop, found := oldLoopInTheWay(pod); found {
+		return append(slices.DeleteFunc(findings, listsRejections), loop)
 	}
 	if i := slices.IndexFunc(findings, listsRejections); i >= 0 && rollout.Settled(pod.Snap, pod.Workload()) {
 		findings[i].Severity = report.Info
 		findings[i].Role = report.RoleContext
 		findings[i].Remedies = nil
 	}
-	if !refusedByKubelet(pod.Object) || !slices.ContainsFunc(findings, isRejection) {
+	if !rejection.BeforeStart(pod.Object) || !slices.ContainsFunc(findings, isRejection) {
 		return findings
 	}
 	if successor := startingSuccessor(pod); successor != nil {
@@ -76,7 +81,7 @@ func startingSuccessor(pod *facts.Pod) (successor *corev1.Pod) {
 	rejected, _ := rejectedReplicas(pod)
 	rejected = append(rejected, pod.Object)
 	for _, replica := range facts.ReplicasOf(pod) {
-		if !isAdmitted(replica) || replica.DeletionTimestamp != nil {
+		if !rollout.IsAdmitted(replica) || replica.DeletionTimestamp != nil {
 			continue
 		}
 		wanted--
@@ -89,10 +94,6 @@ func startingSuccessor(pod *facts.Pod) (successor *corev1.Pod) {
 		return nil
 	}
 	return successor
-}
-
-func isAdmitted(pod *corev1.Pod) bool {
-	return facts.IsActivePod(pod) && pod.Spec.NodeName != "" && !rollout.AwaitsAdmission(pod)
 }
 
 func isRejection(f check.Finding) bool {
@@ -120,7 +121,7 @@ func withoutScaleDownBesideFix(pod *facts.Pod, findings []check.Finding) []check
 
 // IsHistory reports whether a pod was rejected before it ran, and all wanted replicas of its workload are now updated and Ready.
 func IsHistory(pod *facts.Pod) bool {
-	return refusedByKubelet(pod.Object) && rollout.Settled(pod.Snap, pod.Workload())
+	return rejection.BeforeStart(pod.Object) && rollout.Settled(pod.Snap, pod.Workload())
 }
 
 // asHistory keeps the cause of a rejection, and replaces its fixes by the removal of the rejected pods. Beside the workload's running pods,
@@ -132,13 +133,8 @@ func asHistory(pod *facts.Pod, findings []check.Finding) []check.Finding {
 	}
 	rejected, all := rejectedReplicas(pod)
 	count := check.Plural(len(rejected), "rejected pod")
-	f := findings[i]
-	f.Severity = report.Info
-	f.Past = true
-	f.Title = "Rejected earlier"
-	f.Explains = nil
+	f := asPast(findings[i], "All replicas of "+pod.Workload().Title()+" are now updated and Ready.")
 	f.ShortFix = "delete the rejected pods"
-	f.Summary = check.Sentences(f.Summary, "All replicas of "+pod.Workload().Title()+" are now updated and Ready.")
 	f.Remedies = []check.Remedy{{Summary: "All replicas are Ready now, so delete the " + count + ".", Short: f.ShortFix, Steps: deleteRejected(pod, rejected, all)}}
 	if pod.OfWorkload {
 		f.Figures = nil
@@ -153,7 +149,7 @@ func rejectedReplicas(pod *facts.Pod) (rejected []*corev1.Pod, all bool) {
 	ref, _ := workload.Of(&pod.Object.ObjectMeta)
 	record, _ := pod.Snap.File(podscope.File)
 	all = pod.Snap.Partial("cluster/pods.json") == nil || podscope.Decode(record).Has(podscope.OfWorkload(ref))
-	return slices.DeleteFunc(replicas, func(replica *corev1.Pod) bool { return !refusedByKubelet(replica) }), all
+	return slices.DeleteFunc(replicas, func(replica *corev1.Pod) bool { return !rejection.BeforeStart(replica) }), all
 }
 
 // deleteRejected returns a command that deletes these pods of one workload, and no other. It names them, unless a selector is known to match

@@ -27,6 +27,7 @@ func withRequestCut(r check.Remedy, pod *corev1.Pod, container string, name core
 			continue
 		}
 		r.Cut = 1 - q.AsApproximateFloat64()/current.AsApproximateFloat64()
+		r.CutsCPU = name == corev1.ResourceCPU
 		if r.Cut > largeCut {
 			r.Summary = check.Sentences(r.Summary, fmt.Sprintf("That is %.0f%% less than %s.", 100*r.Cut, &current))
 			r.Warn(report.CautionSideEffect, fmt.Sprintf("Container %s may not work with so much less.", container))
@@ -35,12 +36,14 @@ func withRequestCut(r check.Remedy, pod *corev1.Pod, container string, name core
 	return r
 }
 
-// fixCost orders the fixes of a rejected pod by what its workload gives up.
+// fixCost orders the fixes of a rejected pod by what its workload gives up. A change of the kubelet reaches every pod of the node, so it
+// follows each fix for the pod alone that is likely to cure it.
 type fixCost int
 
 const (
 	podKeepsSize fixCost = iota
 	podsMove
+	smallCPUCut
 	kubeletSetting
 	smallRequestCut
 	adviceOnly
@@ -53,6 +56,10 @@ func costOf(r check.Remedy) fixCost {
 	switch {
 	case r.Cut > largeCut:
 		return largeRequestCut
+	case needsAnotherNode(r):
+		return anotherNode
+	case r.Cut > 0 && r.CutsCPU:
+		return smallCPUCut
 	case r.Cut > 0:
 		return smallRequestCut
 	case check.ChangesKubelet(r), addsHugePages(r):
@@ -89,7 +96,7 @@ func rankByCost(remedies []check.Remedy) []check.Remedy {
 			ranked[i].Alternative = true
 		}
 	}
-	return ranked
+	return withUnreadNodesNoted(ranked)
 }
 
 // reorderContainersFixes proposes to list the rejected container first, if the node then admits the pod.

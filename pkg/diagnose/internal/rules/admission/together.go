@@ -30,14 +30,14 @@ type together struct {
 	admissions []report.PodAdmission
 	findings   []check.Finding
 	// firstRejection has the pod that the answer is about. It is nil if no pod is rejected.
-	firstRejection *rejection
+	firstRejection *rejectedInOrder
 	// stopped says why the remaining pods cannot be simulated.
 	stopped    error
 	fitUnknown bool
 }
 
-// rejection is a rejected pod, with the requests that would be admitted in its place.
-type rejection struct {
+// rejectedInOrder is a rejected pod, with the requests that would be admitted in its place.
+type rejectedInOrder struct {
 	index   int
 	changes []nearChange
 }
@@ -230,7 +230,7 @@ func (t *together) addRejection(findings []check.Finding, changes []nearChange) 
 		f.Remedies = nil // they would treat the earlier pods as running
 		t.findings = append(t.findings, f)
 	}
-	t.firstRejection = cmp.Or(t.firstRejection, &rejection{len(t.admissions), changes})
+	t.firstRejection = cmp.Or(t.firstRejection, &rejectedInOrder{len(t.admissions), changes})
 }
 
 // drawbacks returns each kind of poor placement, for the first pod that has it.

@@ -39,11 +39,26 @@ func recheckAllClear(pod *facts.Pod, findings []check.Finding) []check.Finding {
 		} else if share, when, evidence := podFacts.recentWait(container); share >= longWait {
 			f := &findings[i]
 			f.Headline = fmt.Sprintf("not throttled, but waited for a CPU %.0f%% of %s", 100*share, when)
-			f.Summary += fmt.Sprintf(" A thread waited for a CPU %.0f%% of %s, and the data do not show why.", 100*share, when)
+			f.Summary += fmt.Sprintf(" A thread waited for a CPU %.0f%% of %s.", 100*share, when)
 			podFacts.markInconclusive(f, reasonUnexplainedWait, evidence)
+			podFacts.referToBusyNode(f)
 		}
 	}
 	return findings
+}
+
+// referToBusyNode leads from the wait of a container to its node, if that has no idle CPU time.
+func (p *Pod) referToBusyNode(f *check.Finding) {
+	usage, known := p.Host.Usage()
+	if !known || usage.used < busyShare*usage.cpus {
+		f.Summary += " The data do not show why."
+		return
+	}
+	text := fmt.Sprintf("node %s is busy: %.1f of its %.3g CPUs are in use", p.Node.Name, usage.used, usage.cpus)
+	f.Summary += " Its " + text + "."
+	f.Figures = append(f.Figures, report.FigureCause.Row(text))
+	f.Because = append(f.Because, usage.evidence...)
+	f.Remedies = []check.Remedy{check.Next("See which pods use the node's CPUs, and which wait for them.", change.ExplainNode(p.Node.Name))}
 }
 
 // longWait is the share of waiting that rules out an all-clear even without a cause. A program's own threads account for some.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -115,6 +116,10 @@ func whyUnschedulable(pod *facts.Pod, w Wait, fs filterFailures, scaleUp scaleUp
 		return e.withIdentity("WaitingForPreemption", "", "wait for the preemption"), nil
 	}
 	e, remedies := explainWithCapacity(pod, w, fs, scaleUp)
+	if room := roomOfOldPods(pod, w); room != nil {
+		remedies = append([]check.Remedy{*room}, remedies...)
+		e.shortFix = room.Short
+	}
 	if selects := selectedLabels(pod); selects != "" && len(remedies) == 0 && fs.leadsWith(nodeAffinityMismatch) {
 		e.key = selects
 		e.figures = append(e.figures, report.Figure{Name: "selector", Text: check.Truncate(selects, maxReasonLength/2)})
@@ -124,6 +129,27 @@ func whyUnschedulable(pod *facts.Pod, w Wait, fs filterFailures, scaleUp scaleUp
 		e.shortFix = cmp.Or(scaleUp.shortFix, "check the autoscaler")
 	}
 	return e, remedies
+}
+
+// roomOfOldPods returns the fix for a pod that lacks only the resources of its workload's old pods, or nil.
+func roomOfOldPods(pod *facts.Pod, w Wait) *check.Remedy {
+	if !strings.Contains(w.message, "Insufficient ") {
+		return nil
+	}
+	return fix.MakeRoomFor(pod)
+}
+
+// waitsForOldPods reports whether a rollout hangs: its new pod needs the place of an old one, and nothing else is about to make room.
+func waitsForOldPods(pod *facts.Pod, w Wait) bool {
+	if roomOfOldPods(pod, w) == nil || autoscalerMayAddNode(pod) {
+		return false
+	}
+	for other := range facts.SchedulerView(pod.Snap).Pods {
+		if other.DeletionTimestamp != nil {
+			return false
+		}
+	}
+	return true
 }
 
 // explainWithCapacity explains the scheduler's reasons with what the nodes' capacity and the API objects show. It also returns the specific

@@ -60,7 +60,7 @@ func (w Wait) isPermanent(pod *facts.Pod) bool {
 	case report.ImageNotPulled:
 		return w.reason == "InvalidImageName" || whyNotPulled(pod, w, imageOf(pod, w.Container)).reason == imageNotFound
 	case report.PodUnschedulable:
-		return canNeverFit(pod, w)
+		return canNeverFit(pod, w) || waitsForOldPods(pod, w)
 	case report.ContainerNotCreated, report.SandboxNotCreated:
 		return diagnosis.LimitTooSmall(pod, w.Container, w.message, &check.Finding{})
 	default:

@@ -2,9 +2,11 @@ package termination
 
 import (
 	"fmt"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
@@ -19,6 +21,9 @@ func init() { podRule(restartedByProbe, report.RestartedByProbe) }
 func restartedByProbe(pod *facts.Pod) []check.Finding {
 	var out []check.Finding
 	for _, container := range pod.Containers() {
+		if failure, found := exits.FindProbeKillInEvents(pod, container); found {
+			out = append(out, restartedInEventsFinding(pod, container, failure))
+		}
 		end := container.End()
 		if end == nil || wasKilled(end) || exits.StartFailed(pod, container) {
 			continue
@@ -89,6 +94,21 @@ func stoppedByProbeFinding(pod *facts.Pod, container facts.Container, end *corev
 	f.Figures = append(exits.TerminationFigures(pod, container, "stopped", ""), p.Figures()...)
 	f.Remedies = []check.Remedy{fix.ShowLastLog(pod, container.Name, p.Fix())}
 	f.Because = append(p.Because, pod.EndEvidence(container, "the resulting exit"))
+	return f
+}
+
+// restartedInEventsFinding builds the finding for restarts of which only events are left. They may have had other causes too.
+func restartedInEventsFinding(pod *facts.Pod, container facts.Container, p exits.ProbeFailure) check.Finding {
+	last := facts.LastSeen(*p.KillingEvent)
+	f := check.NewFinding(report.RestartedByProbe, report.Likely, pod.Subject(container.Name), fmt.Sprintf(
+		"The kubelet stopped container %s because its %s failed, last at %s. The status has no record of the exit.", container.Name, p.Name(), check.UTC(last)),
+		p.Evidence()...)
+	f.Reason = p.Reason
+	f.Headline = "the " + p.Name() + " failed, last at " + pod.Clocks([]time.Time{last})
+	f.Figures = p.Figures()
+	f.Remedies = []check.Remedy{{
+		Summary: p.Fix(), Steps: change.Inspect(pod.Object.Namespace, "logs", pod.Object.Name, "-c", container.Name, "--tail=50"),
+	}}
 	return f
 }
 

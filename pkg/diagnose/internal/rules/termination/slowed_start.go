@@ -44,12 +44,24 @@ func slowedStart(pod *facts.Pod, findings []check.Finding) []check.Finding {
 		if !explained && shortage != nil {
 			explainProbeByCPUShortage(pod, pod.Containers()[containerIndex], f, shortage)
 		}
+		if !explained {
+			offerLongerTimeout(pod, pod.Containers()[containerIndex], f, shortage)
+		}
 		starved := shortage != nil && isStarved(*shortage)
 		if !starved && check.Has(findings, report.NodeCPUBusy) && len(f.Remedies) > 0 {
 			f.Remedies[0].Summary += " The node is busy, so a higher requests.cpu may also help."
 		}
 	}
 	return findings
+}
+
+// offerLongerTimeout adds an edit of timeoutSeconds to the finding of a liveness probe that timed out, unless it has one. shortage may be nil.
+func offerLongerTimeout(pod *facts.Pod, container facts.Container, f, shortage *check.Finding) {
+	p, _ := exits.FindNeverPassedProbe(pod, container, f.Code == report.ProbeFailing)
+	timedOut := f.Reason != exits.ReadinessProbeFailed && p.Reason == exits.LivenessProbeFailed && p.Probe != nil && p.RespondedTooSlowly()
+	if timedOut && (shortage == nil || !p.IsExpensiveExecProbe()) {
+		f.Remedies = append(slices.Clip(f.Remedies), fix.AllowSlowResponse(pod, container))
+	}
 }
 
 // failsRestartingProbe reports whether a finding says that the container's liveness or startup probe fails in its current run.

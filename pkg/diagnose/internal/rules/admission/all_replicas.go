@@ -1,0 +1,72 @@
+package admission
+
+import (
+	"fmt"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/noderes/kubectl-noderes/pkg/alloc/node"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/rollout"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// This file holds the fix of a rejected pod to all replicas of its workload.
+
+// forAllReplicas returns a fix that sizes a pod as a failed one if not all replicas start with that size. If that depends on nodes that
+// were not read, its check says so.
+func forAllReplicas(r check.Remedy) check.Remedy {
+	switch answer, why := fix.RoomForReplicas(r); answer {
+	case facts.No:
+		failed := &report.Check{Outcome: report.Fails, Reason: nodefix.PodWouldBeRejected, Detail: "Not all replicas would start: " + why + "."}
+		return check.Remedy{Summary: r.Summary, Check: failed}
+	case facts.Unknown:
+		r.Check = nodefix.NotChecked(fix.NeedsAnotherNode, "Not all replicas fit on the nodes that were read.")
+		r.Check.NeedsAllNodes = true
+	}
+	return r
+}
+
+func needsAnotherNode(r check.Remedy) bool {
+	return r.Check != nil && r.Check.Reason == fix.NeedsAnotherNode
+}
+
+// withUnreadNodesNoted marks the first fix as depending on the other nodes, if they may have room for a fix that costs less.
+func withUnreadNodesNoted(ranked []check.Remedy) []check.Remedy {
+	if len(ranked) > 0 && ranked[0].Check != nil && slices.ContainsFunc(ranked[1:], needsAnotherNode) {
+		ranked[0].Check = new(*ranked[0].Check)
+		ranked[0].Check.NeedsAllNodes = true
+	}
+	return ranked
+}
+
+// admitsAbsentReplicas reports whether the managers, started from input, admit all replicas that the rejected pod's node is due to get.
+func (a *admissionReplay) admitsAbsentReplicas(n *nodeView, input managers.ReplayInput) bool {
+	if !a.past || a.object == nil {
+		return true
+	}
+	count := rollout.AbsentOnNode(a.object)
+	if count <= 1 {
+		return true
+	}
+	kubelet, err := input.Start()
+	if err != nil {
+		return false
+	}
+	for i := range count {
+		pod := n.managers.AsNewlyCreatedPod(a.pod.Pod)
+		pod.UID += types.UID(fmt.Sprint("/", i))
+		if !input.Budget.TrySpend(input.Config) {
+			return false
+		}
+		if result, admitErr := kubelet.Admit(n.managers.WithCurrentDeviceHints(node.Pod{Pod: pod}), nil); admitErr != nil || !result.Admit {
+			return false
+		}
+	}
+	return true
+}
