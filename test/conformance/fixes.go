@@ -16,11 +16,13 @@ import (
 
 // The outcomes of a state's first fix.
 const (
-	cured      = "cured"
-	cutRequest = "cut"
-	notCured   = "not cured"
-	noFix      = "no fix"
-	harmful    = "harmful"
+	cured = "cured"
+	// curedWithLess is a cure with up to a quarter less CPU, which the plugin prefers to a change of the kubelet.
+	curedWithLess = "cured with less CPU"
+	cutRequest    = "cut"
+	notCured      = "not cured"
+	noFix         = "no fix"
+	harmful       = "harmful"
 )
 
 // fixScore counts the outcomes, the fixes that drain, and the drains after which a neighbor's replacement does not run.
@@ -75,11 +77,11 @@ func (s *fixScore) add(c *cluster, folder, name string) error {
 	s.outcomes[c.problem][outcome]++
 	if slices.Contains(first.instructions(), drainStep) || strings.Contains(first.Command, "kubectl drain") {
 		s.drains++
-		if slices.ContainsFunc(c.apps, func(a *app) bool { return a != c.subject && a.kind != barePod && !a.isRunning() }) {
+		if slices.ContainsFunc(c.apps, func(a *app) bool { return a != c.subject && !a.isReplica && a.kind != barePod && !a.isRunning() }) {
 			s.displaces++
 		}
 	}
-	if outcome != cured && (outcome != noFix || *keep != "") {
+	if outcome != cured && outcome != curedWithLess && (outcome != noFix || *keep != "") {
 		fmt.Printf("%s, %s pod, %s: %s %s\n", name, c.problem, outcome, first.Summary, strings.Join(c.harm, "; "))
 	}
 	return err
@@ -107,20 +109,25 @@ func (c *cluster) judge(first printedFix, folder string) (string, error) {
 
 // outcomeSince compares the subject with its goal. before are the earlier requests of its main container.
 func (c *cluster) outcomeSince(before corev1.ResourceList) string {
-	if !c.subject.isRunning() {
+	if !c.allReplicasRun() {
 		return notCured
 	}
 	pod := c.subject.pod
 	now := mainContainer(&pod.Spec).Resources.Requests
+	cure := cured
 	for name, amount := range before {
-		if amount.Cmp(now[name]) > 0 {
+		if amount.Cmp(now[name]) <= 0 {
+			continue
+		}
+		if name != corev1.ResourceCPU || 4*now.Cpu().MilliValue() < 3*amount.MilliValue() {
 			return cutRequest
 		}
+		cure = curedWithLess
 	}
 	span := c.workerNamed(pod.Spec.NodeName).numaSpan(pod)
-	reached := map[problem]bool{rejectedPod: true, splitPod: span == 1, unpinnedPod: span > 0, killedPod: span > 0 && now.Memory().Cmp(*before.Memory()) > 0}
+	reached := map[problem]bool{rejectedPod: true, rejectedReplica: true, splitPod: span == 1, unpinnedPod: span > 0, killedPod: span > 0 && now.Memory().Cmp(*before.Memory()) > 0}
 	if reached[c.problem] {
-		return cured
+		return cure
 	}
 	return notCured
 }
@@ -170,16 +177,17 @@ func (s *fixScore) report() error {
 	total := map[string]int{}
 	for _, one := range problems {
 		fmt.Printf("%-11s", one)
-		for _, outcome := range []string{cured, cutRequest, notCured, harmful, noFix} {
+		for _, outcome := range []string{cured, curedWithLess, cutRequest, notCured, harmful, noFix} {
 			fmt.Printf(" %4d %s", s.outcomes[one][outcome], outcome)
 			total[outcome] += s.outcomes[one][outcome]
 		}
 		fmt.Println()
 	}
 	fixes := *count - total[noFix]
-	fmt.Printf("fixes, seed %d: %d of %d first fixes cure, and %d do harm; %d states have none; %d drain, of which %d leave a neighbor without a place\n",
-		*seed, total[cured], fixes, total[harmful], total[noFix], s.drains, s.displaces)
-	if total[harmful] > 0 || 100*total[cured] < minPercent*fixes || 2*fixes < *count {
+	cures := total[cured] + total[curedWithLess]
+	fmt.Printf("fixes, seed %d: %d of %d first fixes cure, %d of them with less CPU, and %d do harm; %d states have none; %d drain, of which %d leave a neighbor without a place\n",
+		*seed, cures, fixes, total[curedWithLess], total[harmful], total[noFix], s.drains, s.displaces)
+	if total[harmful] > 0 || 100*cures < minPercent*fixes || 2*fixes < *count {
 		return fmt.Errorf("fixes do harm, or too few cure; to repeat: -seed %d", *seed)
 	}
 	return nil

@@ -34,9 +34,12 @@ func (c *cluster) writeBundle(folder string, killed *corev1.Pod) error {
 		if a.pod != nil {
 			lists["pods"] = append(lists["pods"], withContainerStatuses(a.pod, a.pod == killed, now))
 		}
-		if a.kind == deployment {
+		if a.kind == deployment && !a.isReplica {
 			lists["deployments"] = append(lists["deployments"], a.deploymentObject())
 		}
+	}
+	if c.subject.isReplica {
+		lists["deployments"] = append(lists["deployments"], c.replicatedDeployment())
 	}
 	for name, items := range lists {
 		files["cluster/"+name+".json"] = object{"apiVersion": "v1", "kind": "List", "items": items}

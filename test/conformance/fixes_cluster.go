@@ -26,13 +26,15 @@ const (
 	daemonSet  = "DaemonSet"
 )
 
-// app is a workload with one replica, or a pod without a controller.
+// app is one replica of a workload, or a pod without a controller.
 type app struct {
 	name, kind string
 	spec       corev1.PodSpec
 	revision   int
 	// oldPodFirst is set once its strategy has no surge.
 	oldPodFirst bool
+	// isReplica is set if its Deployment has others.
+	isReplica bool
 	// pod is the latest that a kubelet has answered. It is nil while the app is deleted or Pending.
 	pod *corev1.Pod
 }
@@ -58,8 +60,11 @@ type cluster struct {
 	apps    []*app
 	// subject has the problem, on the first worker.
 	subject *app
-	problem problem
-	created int
+	// peers are its other replicas.
+	peers        []*app
+	rolloutHangs bool
+	problem      problem
+	created      int
 	// harm lists what no step announced.
 	harm []string
 }
@@ -94,9 +99,9 @@ func (c *cluster) newPodOf(a *app) *corev1.Pod {
 	return pod
 }
 
-// schedule creates a pod on the first worker with room, so the subject returns to its node if it can. It returns nil if there is none.
+// schedule creates a pod on the first preferred worker with room, so the subject returns to its node if it can. It returns nil if there is none.
 func (c *cluster) schedule(a *app) *corev1.Pod {
-	for _, w := range c.workers {
+	for _, w := range c.workersFor(a) {
 		if !w.cordoned && w.hasRoom(a.spec) {
 			return c.bind(a, w)
 		}
@@ -150,6 +155,10 @@ func (c *cluster) deletePod(a *app) {
 
 // rollOut replaces the pod of a Deployment. With a surge, the old pod stays unless the new one runs.
 func (c *cluster) rollOut(a *app) {
+	if a.isReplica {
+		c.rollOutReplicas()
+		return
+	}
 	a.revision++
 	if a.oldPodFirst || !a.isRunning() {
 		c.terminate(a)
@@ -262,8 +271,13 @@ func (w *worker) amounts() (capacity, allocatable corev1.ResourceList) {
 	return capacity, allocatable
 }
 
-func (w *worker) hasRoom(spec corev1.PodSpec) bool {
+func (w *worker) hasRoom(spec corev1.PodSpec) bool { return w.hasRoomFor(1, spec) }
+
+func (w *worker) hasRoomFor(count int, spec corev1.PodSpec) bool {
 	total := milliRequests(spec)
+	for name := range total {
+		total[name] *= int64(count)
+	}
 	for _, pod := range w.node.pods {
 		for name, amount := range milliRequests(pod.Spec) {
 			total[name] += amount

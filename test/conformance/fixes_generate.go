@@ -22,9 +22,11 @@ const (
 	splitPod    problem = "split"
 	unpinnedPod problem = "unpinned"
 	killedPod   problem = "OOM-killed"
+	// rejectedReplica is a rejected pod of a Deployment with several replicas, of which others may run.
+	rejectedReplica problem = "replicated"
 )
 
-var problems = []problem{rejectedPod, splitPod, unpinnedPod, killedPod}
+var problems = []problem{rejectedPod, splitPod, unpinnedPod, killedPod, rejectedReplica}
 
 const hugePages2Mi = "hugepages-2Mi"
 
@@ -51,6 +53,12 @@ func (k *Kubelet) generateCluster(random *rand.Rand, want problem, folder string
 		}
 		c.workers = append(c.workers, w)
 		c.addNeighbors(w)
+	}
+	if want == rejectedReplica {
+		if !c.addReplicas() {
+			return nil, nil
+		}
+		return c, nil
 	}
 	c.subject = &app{name: "subject", kind: pick(random, deployment, deployment, barePod), spec: c.randomSpec(true)}
 	c.subject.pod = c.bind(c.subject, c.workers[0])
