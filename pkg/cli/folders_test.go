@@ -27,6 +27,18 @@ func (r repoFiles) write(tb testing.TB) string {
 	return root
 }
 
+func (r repoFiles) below(folder string) repoFiles {
+	moved := repoFiles{}
+	for name, text := range r {
+		moved[folder+name] = text
+	}
+	return moved
+}
+
+func limitRangeWith(bounds string) string {
+	return "apiVersion: v1\nkind: LimitRange\nmetadata: {name: sizes}\nspec: {limits: [{type: Container, " + bounds + "}]}\n"
+}
+
 func deploymentWith(name, limit, fields string) string {
 	return fmt.Sprintf("apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: %s}\nspec:\n  template:\n    spec:\n"+
 		"      containers:\n      - {name: app, resources: {limits: {memory: %s}}, %s}\n", name, limit, fields)
@@ -57,11 +69,30 @@ func randomRepository(random *rand.Rand, name, limit string) repoFiles {
 		{here + "/app.yaml": subject, here + "/kustomization.yaml": "resources: [app.yaml, missing.yaml]"},
 		{here + "/patch.yaml": subject, here + "/kustomization.yaml": "resources: [https://example.invalid/base]\npatches: [{path: patch.yaml}]"},
 		overlayFiles(name, here, limit),
+		{ // one environment is the base of another
+			"eu/app.yaml": subject, "eu/kustomization.yaml": "namespace: eu\nresources: [app.yaml]",
+			"us/size.yaml": deploymentWith(name, "5Gi", ""), "us/kustomization.yaml": "namespace: us\nresources: [../eu]\npatches: [{path: size.yaml}]",
+		},
+		{ // a base has a placeholder
+			"base/app.yaml": javaDeployment(name, "64Mi"), "base/kustomization.yaml": "namespace: shop\nresources: [app.yaml]",
+			"site/size.yaml": deploymentWith(name, limit, ""), "site/kustomization.yaml": "resources: [../base]\npatches: [{path: size.yaml}]",
+		},
+		{name + "/app.yaml": strings.Replace(subject, "memory: "+limit, "cpu: 1", 1), name + "/limits.yaml": limitRangeWith("default: {memory: " + limit + "}")},
 	}
 	files := layouts[random.IntN(len(layouts))]
+	if random.IntN(2) == 0 {
+		files = files.below("k8s/apps/team/one/")
+	}
 	for _, neighbor := range []repoFiles{
 		{"prod/app.yaml": twin},
-		overlayFiles(name, "qa", "5Gi"),
+		overlayFiles(name, "qa", "5Gi").below("others/"),
+		{"sandbox/limits.yaml": limitRangeWith("max: {memory: 64Mi}")},
+		{"charts/db/Chart.yaml": "name: db", "charts/db/templates/db.yaml": javaDeployment("db", "4Gi") + "---\n{{ include \"db\" . }}: ["},
+		repoFiles{
+			"broken.yaml": subject + "---\n\t}", "variable.yaml": javaDeployment("other", "'${LIMIT}'"), "failing/kustomization.yaml": "resources: [missing.yaml]",
+			"node.yaml": "{apiVersion: v1, kind: Node, metadata: {name: one}}", "job.yaml": strings.Replace(javaDeployment("job", "much"), "apps/v1\nkind: Deployment", "batch/v1\nkind: Job", 1),
+		}.below("test/e2e/data/bad/"),
+		{"vendor/example.com/a/b/app.yaml": javaDeployment("theirs", "64Mi"), "node_modules/a/app.yaml": javaDeployment("theirs", "64Mi")},
 		{"pools/a.yaml": kubelet + "maxPods: 58", "pools/b.yaml": kubelet + "maxPods: {{ pods }"},
 		{"pools/50.conf": kubelet + "cpuManagerPolicy: static"},
 		{"lscpu.txt": "# CPU,Core,Socket\n0,0,0\n1,"},
@@ -135,7 +166,7 @@ func TestFilesThatAreNotReadAreListed(t *testing.T) {
 		"repo/kustomization.yaml":         "resources: [app.yaml]\nsecretGenerator: [{name: keys, files: [k=keys.yaml], envs: [absent.env]}]",
 		"repo/escapes/kustomization.yaml": "resources: [../../outside/app.yaml]",
 		"repo/linked/kustomization.yaml":  "resources: [../link]",
-		"repo/a/b/c/d/deep.yaml":          faulty, "repo/.k8s/app.yaml": faulty, "repo/app.yaml.j2": faulty,
+		"repo/a/b/c/d/deep.yaml":          faulty + "\t}", "repo/.k8s/app.yaml": faulty, "repo/app.yaml.j2": faulty,
 		"repo/broken.yaml": faulty + "\t}", "repo/chart/Chart.yaml": "name: x",
 		"repo/secret.yaml": "kind: Secret\nstringData: {password: *hunter2}", "repo/.github/ci.yaml": "on: push", "repo/package.json": "{}",
 	}.write(t) + "/repo/"

@@ -64,6 +64,12 @@ func HoldsPod(kind string) bool { return admission.HasPodTemplate(kind) }
 
 // WhatIf simulates kubelet admission of a pod on the nodes. The report says which nodes would admit it, and with which CPUs and memory.
 func WhatIf(s *snapshot.Snapshot, t Template, nodes []string, o WhatIfOptions) (report.Report, error) {
+	return askDespiteOmissions(s, o, func(s *snapshot.Snapshot, o WhatIfOptions) (report.Report, error) {
+		return whatIfReport(s, t, nodes, o)
+	})
+}
+
+func whatIfReport(s *snapshot.Snapshot, t Template, nodes []string, o WhatIfOptions) (report.Report, error) {
 	r, q, err := simulator.WhatIf(s, t, nodes, o)
 	if err != nil {
 		return r, err

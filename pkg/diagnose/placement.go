@@ -88,6 +88,12 @@ func Placement(s *snapshot.Snapshot, name string, o Options) (report.Report, err
 // PlacePods admits the pods of templates to a node in order, each beside those before it. o.Args are the arguments of the placement
 // command that asks the same question. Errors: *NotFoundError, or settings that the node's configuration cannot take.
 func PlacePods(s *snapshot.Snapshot, name string, templates []Template, o WhatIfOptions) (report.Report, error) {
+	return askDespiteOmissions(s, o, func(s *snapshot.Snapshot, o WhatIfOptions) (report.Report, error) {
+		return podsPlacementReport(s, name, templates, o)
+	})
+}
+
+func podsPlacementReport(s *snapshot.Snapshot, name string, templates []Template, o WhatIfOptions) (report.Report, error) {
 	if known := s.NodeNames(); !slices.Contains(known, name) {
 		return report.Report{}, &facts.NotFoundError{What: "nodes", Name: name, Known: known}
 	}

@@ -27,17 +27,14 @@ type companionIndex map[[2]string][]companion
 func indexCompanions(all map[objectName][]*filedManifest) companionIndex {
 	index := companionIndex{}
 	for _, name := range sortedNames(all) {
-		byPlace := companion{}
+		if isLocalPolicy(name) {
+			index.addLocalPolicy(all[name])
+			continue
+		}
+		byPlace := newCompanion(all[name])
 		words := map[string]bool{}
 		for _, one := range all[name] {
 			words[linkingWord(name, one.json)] = true
-			for _, place := range placesOf(one.file) {
-				if other, taken := byPlace[place]; !taken {
-					byPlace[place] = one
-				} else if other != nil && !bytes.Equal(other.json, one.json) {
-					byPlace[place] = nil
-				}
-			}
 		}
 		for word := range words {
 			key := [2]string{name.namespace, word}
@@ -45,6 +42,20 @@ func indexCompanions(all map[objectName][]*filedManifest) companionIndex {
 		}
 	}
 	return index
+}
+
+func newCompanion(copies []*filedManifest) companion {
+	byPlace := companion{}
+	for _, one := range copies {
+		for _, place := range placesOf(one.file) {
+			if other, taken := byPlace[place]; !taken {
+				byPlace[place] = one
+			} else if other != nil && !bytes.Equal(other.json, one.json) {
+				byPlace[place] = nil
+			}
+		}
+	}
+	return byPlace
 }
 
 // linkingWord returns a string that every workload contains to which a companion applies.
@@ -82,7 +93,7 @@ func (c companionIndex) distinctCopies(namespace string, copies []*filedManifest
 	for _, one := range copies {
 		whole := *one
 		whole.json = withSortedKeys(one.json)
-		for _, candidate := range c.linkedTo(namespace, one.json) {
+		for _, candidate := range c.linkedTo(namespace, one) {
 			whole.json = append(whole.json, candidate.nearestTo(placesOf(one.file), copiesIn)...)
 		}
 		if !seen[string(whole.json)] {
@@ -104,14 +115,14 @@ func (c companionIndex) besideEachConfigMap(namespace string, copies []*filedMan
 	if len(copies) > 1 {
 		return copies
 	}
-	for _, candidate := range c.linkedTo(namespace, copies[0].json) {
+	for _, candidate := range c.linkedTo(namespace, copies[0]) {
 		hasNearest := slices.ContainsFunc(placesOf(copies[0].file), func(place string) bool { return candidate[place] != nil })
 		if hasNearest {
 			continue
 		}
 		var repeated []*filedManifest
 		for _, file := range candidate.filesWithOwnSettings() {
-			repeated = append(repeated, &filedManifest{objectCopy: copies[0].objectCopy, file: file, json: copies[0].json})
+			repeated = append(repeated, &filedManifest{objectCopy: copies[0].objectCopy, file: file, folder: copies[0].folder, json: copies[0].json})
 		}
 		if len(repeated) > 1 {
 			return repeated
@@ -138,14 +149,14 @@ func (c companion) filesWithOwnSettings() (files []string) {
 }
 
 // linkedTo returns the companions that may apply to a workload.
-func (c companionIndex) linkedTo(namespace string, workload []byte) (linked []companion) {
+func (c companionIndex) linkedTo(namespace string, workload *filedManifest) (linked []companion) {
 	if len(c) == 0 {
 		return nil
 	}
-	for _, word := range slices.Compact(slices.Sorted(strings.SplitSeq(string(workload), `"`))) {
+	for _, word := range slices.Compact(slices.Sorted(strings.SplitSeq(string(workload.json), `"`))) {
 		linked = append(linked, c[[2]string{namespace, word}]...)
 	}
-	return linked
+	return append(linked, c.policiesOf(namespace, workload.folder)...)
 }
 
 // nearestTo returns the JSON of the copy nearest to a workload, unless that is ambiguous, or nearer to another workload of the same name.

@@ -28,14 +28,17 @@ type objectName struct{ kind, namespace, name string }
 type filedManifest struct {
 	objectCopy
 	file string
-	line int
-	json []byte
+	// folder is that of [Builder.InFolder].
+	folder string
+	line   int
+	json   []byte
 }
 
 // manifestLog has every copy of the input's manifests.
 type manifestLog struct {
 	subjects, companions map[objectName][]*filedManifest
 	companionBytes       int
+	folder               string
 	// hasCluster is set by a node or a live pod. liveCalls are the calls of AddObjects that brought any live object.
 	hasCluster bool
 	liveCalls  map[int]bool
@@ -70,7 +73,7 @@ func (l *manifestLog) record(file, listKind string, item objectstream.Item, stat
 	}
 	name := objectName{item.Kind, item.Namespace, item.Name}
 	object := prependMissingField(prependMissingField(item.JSON, "kind", item.Kind), "apiVersion", item.APIVersion)
-	into[name] = append(into[name], &filedManifest{objectCopy: state, file: file, line: item.Line, json: bytes.Clone(object)})
+	into[name] = append(into[name], &filedManifest{objectCopy: state, file: file, folder: l.folder, line: item.Line, json: bytes.Clone(object)})
 }
 
 func sortedNames(copies map[objectName][]*filedManifest) []objectName {
@@ -117,9 +120,10 @@ func (o *savedObjects) liveNames() map[string]bool {
 func (b *Builder) addVariants() error {
 	log := b.objects.manifests
 	b.objects.manifests = manifestLog{}
+	hasLocalPolicies := b.objects.withdrawLocalPolicies(log)
 	if log.hasCluster {
 		log.dropClusterState()
-	} else if !hasSharedName(log.subjects) && !hasSharedName(log.companions) {
+	} else if !hasLocalPolicies && !hasSharedName(log.subjects) && !hasSharedName(log.companions) {
 		return nil
 	}
 	if len(log.subjects) == 0 {
@@ -132,7 +136,8 @@ func (b *Builder) addVariants() error {
 		distinct := companions.distinctCopies(name.namespace, companions.besideEachConfigMap(name.namespace, newestStates(log.subjects[name])))
 		hasLiveNamesake := log.hasCluster && liveNames[name.name]
 		if len(distinct) == 1 && !hasLiveNamesake {
-			if !log.hasCluster && !slices.ContainsFunc(companions.linkedTo(name.namespace, distinct[0].json), companion.hasDifferingCopies) {
+			needsPolicies := hasLocalPolicies && len(companions.policiesOf(name.namespace, distinct[0].folder)) > 0
+			if !log.hasCluster && !needsPolicies && !slices.ContainsFunc(companions.linkedTo(name.namespace, &distinct[0]), companion.hasDifferingCopies) {
 				continue
 			}
 			distinct[0].file = ""

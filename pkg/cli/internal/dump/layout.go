@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"io"
 	"path"
-	"slices"
 	"strings"
+	"sync"
 
 	"github.com/noderes/kubectl-noderes/pkg/cli/internal/fileset"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -24,7 +24,7 @@ type layout struct {
 
 // rule reads the files that a pattern matches.
 type rule struct {
-	// pattern is matched folder by folder as by path.Match, below at most maxPrefix other folders. A last ** is one name or more.
+	// pattern is matched folder by folder with the wildcard *, below at most maxPrefix other folders. A last ** is one name or more.
 	pattern string
 	// wants narrows the pattern, if it is set.
 	wants func(parts []string) bool
@@ -45,11 +45,29 @@ type file struct {
 // collectors are the layouts that can be recognized by their paths.
 var collectors = []*layout{&troubleshoot, &mustGather, &insights, &sosreport}
 
+// layoutTops has the first name of each collector's pattern, none of which has a wildcard. It is true for a folder.
+var layoutTops = sync.OnceValue(func() map[string]bool {
+	tops := map[string]bool{}
+	for _, collector := range collectors {
+		for _, rule := range collector.rules {
+			top, _, isFolder := strings.Cut(rule.pattern, "/")
+			tops[top] = isFolder
+		}
+	}
+	return tops
+})
+
 // isLayoutTopFolder reports whether any known collector's dump has a top-level folder of this name.
-func isLayoutTopFolder(folder string) bool {
-	return slices.ContainsFunc(collectors, func(l *layout) bool {
-		return slices.ContainsFunc(l.rules, func(r rule) bool { return strings.HasPrefix(r.pattern, folder+"/") })
-	})
+func isLayoutTopFolder(folder string) bool { return layoutTops()[folder] }
+
+// collectorsFor returns the layouts that may want a file. It spares the many other files of a repository the patterns.
+func collectorsFor(name string) []*layout {
+	for part := range strings.SplitSeq(name, "/") {
+		if _, isTop := layoutTops()[part]; isTop {
+			return collectors
+		}
+	}
+	return nil
 }
 
 // match reports whether the rule matches a path, given as its elements, after skipping at most maxPrefix leading folders.
@@ -71,11 +89,19 @@ func matchPattern(pattern string, parts []string) bool {
 		if first == "**" {
 			return true
 		}
-		if ok, _ := path.Match(first, part); !ok {
+		if !matchName(first, part) {
 			return false
 		}
 	}
 	return pattern == ""
+}
+
+func matchName(pattern, name string) bool {
+	if pattern == "*" || !strings.Contains(pattern, "*") {
+		return pattern == "*" || pattern == name
+	}
+	matches, _ := path.Match(pattern, name)
+	return matches
 }
 
 const manifestName = "bundle.json"
@@ -94,7 +120,7 @@ func readFiles(in folder) (*snapshot.Snapshot, Summary, error) {
 	repo := newRepository(in)
 	err := in.walk(func(e entry) error {
 		repo.note(e)
-		return r.visitEntry(collectors, e)
+		return r.visitEntry(collectorsFor(e.path), e)
 	})
 	if err == nil && r.layout == nil {
 		r = newReading()
@@ -103,7 +129,7 @@ func readFiles(in folder) (*snapshot.Snapshot, Summary, error) {
 	if err != nil {
 		return nil, Summary{}, err
 	}
-	if r.machine.Found() || len(r.unread) > 0 {
+	if r.machine.Found() || len(r.unread)+len(r.postponed) > 0 {
 		r.layout = &savedFiles
 	}
 	if r.layout == nil {

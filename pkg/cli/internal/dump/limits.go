@@ -13,6 +13,10 @@ const (
 
 	// maxPrefix is how many folders may stand above a layout.
 	maxPrefix = 3
+	// maxDeepBytes bounds a manifest below that, which is held in memory.
+	maxDeepBytes = 16 << 20
+	// maxEagerTexts is how many of a folder's other texts are searched for a machine before a question needs one.
+	maxEagerTexts = 200
 
 	// Node files are held in memory. These leave room for the lists within a snapshot's limits.
 	maxNodeFiles    = 150_000

@@ -6,13 +6,17 @@ import (
 	"errors"
 	"io"
 	"maps"
+	"os"
 	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/alloc/kubeletconfig"
+	"github.com/noderes/kubectl-noderes/pkg/cli/internal/fileset"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/machinefile"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -34,15 +38,53 @@ func mayDescribeMachine(name string) bool {
 // extractMachine reads the start of a file, and returns it without the description of a machine, which only a small file can have.
 // A read error is left to the next reader.
 func (r *reading) extractMachine(f file) (start []byte, found bool) {
-	start, err := io.ReadAll(io.LimitReader(f, maxMachineBytes))
-	name := r.repo.Shown(f.path)
+	return extractMachine(&r.machine, r.repo.Shown(f.path), f)
+}
+
+func extractMachine(into *machinefile.Files, name string, in io.Reader) (start []byte, found bool) {
+	start, err := io.ReadAll(io.LimitReader(in, maxMachineBytes))
 	switch {
 	case len(start) == maxMachineBytes, path.Ext(name) == ".md", path.Ext(name) == ".log":
-		r.machine.Mention(name, start)
+		into.Mention(name, start)
 	case err == nil:
-		return r.machine.Extract(name, start)
+		return into.Extract(name, start)
 	}
 	return start, false
+}
+
+// folderText is a file of a directory, whose path is as the user wrote it.
+type folderText struct{ folder, name string }
+
+// postponeText reports whether a file can only describe a machine, and is left for later because the directory has many such files.
+func (r *reading) postponeText(name string) bool {
+	base := path.Base(name)
+	mayHoldMore := fileset.IsYAMLOrJSON(base) || fileset.NeedsRendering(base) || strings.Contains(base, "dump")
+	isOfNode := strings.Contains(name, "nodes/") || strings.Contains(name, "kubelet/")
+	if r.repo.root == nil || isDeep(name) || mayHoldMore || isOfNode || !isOtherFileOfInterest([]string{base}) {
+		return false
+	}
+	r.otherTexts++
+	if r.otherTexts <= maxEagerTexts {
+		return false
+	}
+	r.postponed = append(r.postponed, folderText{r.repo.path, name})
+	r.summary.Skipped++
+	return true
+}
+
+// searchTexts searches files for a machine. It skips one that cannot be opened, as the search of a directory does.
+func searchTexts(into *machinefile.Files, texts []folderText) {
+	for _, text := range texts {
+		root, err := os.OpenRoot(text.folder)
+		if err != nil {
+			continue
+		}
+		if in, err := fileset.Opener(root, text.name)(); err == nil {
+			extractMachine(into, filepath.Join(text.folder, text.name), in)
+			_ = in.Close()
+		}
+		_ = root.Close()
+	}
 }
 
 // isClusterInfoDump reports whether a text is that dump. What its containers have logged about a machine does not count.
@@ -67,6 +109,12 @@ type machine struct {
 	// nodes are those that the rest names.
 	nodes []string
 	rest  *snapshot.Snapshot
+	// postponed may have more of the description.
+	postponed []folderText
+}
+
+func (r *reading) newMachine(rest *snapshot.Snapshot) *machine {
+	return &machine{files: r.machine, nodes: slices.Compact(slices.Concat(r.builder.NodeNames(), r.logNodes)), rest: rest, postponed: r.postponed}
 }
 
 // hasOnlyMachine reports whether the input describes a machine, and nothing else that a question can be about.
@@ -81,7 +129,7 @@ func (r *reading) hasWorkloads() bool {
 // addMachine returns the snapshot for a question that is not about a machine. Beside workloads, the machine's files only explain why its
 // kubelet rejected a pod.
 func (r *reading) addMachine(s *snapshot.Snapshot) (*snapshot.Snapshot, error) {
-	found := &machine{files: r.machine, nodes: slices.Compact(slices.Concat(r.builder.NodeNames(), r.logNodes)), rest: s}
+	found := r.newMachine(s)
 	r.summary.machine = found
 	r.summary.OnlyMachine = r.hasOnlyMachine()
 	if len(found.nodes) > 1 {
@@ -111,6 +159,10 @@ func (s Summary) WithMachine(opened *snapshot.Snapshot, others map[string][]byte
 		return opened, nil
 	}
 	own := *s.machine
+	searchTexts(&own.files, own.postponed)
+	if !own.files.Found() {
+		return opened, nil
+	}
 	for _, name := range slices.Sorted(maps.Keys(others)) {
 		own.files.Mention(name, others[name])
 	}
@@ -125,7 +177,8 @@ func (m *machine) snapshot() (*snapshot.Snapshot, error) {
 		return nil, err
 	}
 	notes := machinefile.DecodeNotes(nodeFiles[machinefile.NotesPath])
-	if isPartial := notes.Reserves || len(notes.Unknown) > 0; isPartial && len(m.nodes) > 0 { // nothing is assumed about a kubelet that runs
+	config, _ := kubeletconfig.Decode(nodeFiles[machinefile.ConfigPath])                                     // an invalid one is a finding
+	if isPartial := len(notes.Unknown)+len(notes.NeededToStart(config)) > 0; isPartial && len(m.nodes) > 0 { // nothing is assumed about a kubelet that runs
 		delete(nodeFiles, machinefile.ConfigPath)
 	}
 	files := map[string][]byte{}

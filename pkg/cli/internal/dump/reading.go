@@ -25,6 +25,9 @@ type reading struct {
 	// machine has the description of a machine, and logNodes are the nodes of pasted logs.
 	machine  machinefile.Files
 	logNodes []string
+	// otherTexts counts the files that can only describe a machine, and postponed has those that were not searched yet.
+	otherTexts int
+	postponed  []folderText
 	// repo is the folder of saved files that is being read.
 	repo   *repository
 	unread []report.UnreadFile
@@ -199,6 +202,10 @@ func (r *reading) nodeOfHost(host string) string {
 
 // build returns the finished snapshot and a summary of what was read. It fails if the input had no objects and no node files.
 func (r *reading) build() (*snapshot.Snapshot, Summary, error) {
+	if onlyManifests := r.hasWorkloads() && !r.builder.HasCluster() && !r.listed["Event"]; !onlyManifests {
+		searchTexts(&r.machine, r.postponed)
+		r.postponed = nil
+	}
 	if err := r.storeUnread(); err != nil {
 		return nil, Summary{}, err
 	}
@@ -216,6 +223,8 @@ func (r *reading) build() (*snapshot.Snapshot, Summary, error) {
 	s, err := r.builder.Build(r.manifest)
 	if err == nil && r.machine.Found() {
 		s, err = r.addMachine(s)
+	} else if len(r.postponed) > 0 {
+		r.summary.machine = r.newMachine(s)
 	}
 	return s, r.summary, err
 }

@@ -8,8 +8,9 @@ import (
 	"io"
 	"maps"
 	"os"
+	"path"
 	"slices"
-	"strings"
+	"sync"
 
 	"github.com/noderes/kubectl-noderes/pkg/cli/internal/fileset"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/inputs"
@@ -28,24 +29,33 @@ type folder struct {
 }
 
 func directory(path string, root *os.Root) folder {
-	return folder{path: path, root: root, walk: func(visit visitor) error { return walkFolder(root, visit) }}
+	list := sync.OnceValues(func() ([]entry, error) { return listFolder(root) })
+	return folder{path: path, root: root, walk: func(visit visitor) error {
+		entries, err := list()
+		for i := 0; err == nil && i < len(entries); i++ {
+			e := entries[i]
+			e.open = fileset.Opener(root, e.path)
+			err = visit(e)
+		}
+		return err
+	}}
 }
 
 // repository is a folder with what fileset knows about its manifests.
 type repository struct {
 	*fileset.Folder
-	walk func(visitor) error
+	folder
 }
 
 func newRepository(in folder) *repository {
-	return &repository{Folder: fileset.NewFolder(in.path, in.root, maxPrefix), walk: in.walk}
+	return &repository{Folder: fileset.NewFolder(in.path, in.root), folder: in}
 }
 
 func (r *repository) note(e entry) {
 	switch {
 	case errors.Is(e.err, errNotEntered):
-		r.NoteUnentered(e.path)
-	case e.err == nil:
+		r.Search(e.path)
+	case e.err == nil && !(isDeep(e.path) && fileset.IsExcluded(e.path)):
 		r.NoteFile(e.path)
 	}
 }
@@ -53,27 +63,60 @@ func (r *repository) note(e entry) {
 // addRepository reads the overlays and the saved files of a folder, whose entries repo has noted.
 func (r *reading) addRepository(repo *repository) error {
 	r.repo = repo
-	outputs, unread, err := repo.Build()
+	contents, err := repo.Build()
 	if err != nil {
 		return err
 	}
-	r.unread = append(r.unread, unread...)
-	for _, output := range outputs {
-		r.layout = &savedFiles
-		r.summary.Files++
-		if _, err := r.addManifests(bytes.NewReader(output.Objects), output.Name, output.Objects); err != nil && !errors.Is(err, snapshot.ErrNoObjects) {
+	defer r.builder.InFolder("")
+	r.unread = append(r.unread, contents.Unread...)
+	for _, output := range contents.Outputs {
+		if err := r.addOutput(output); err != nil {
 			return fmt.Errorf("%s: %w", output.Name, err)
 		}
 	}
-	return repo.walk(func(e entry) error {
-		if repo.IsSecret(e.path) || errors.Is(e.err, errNotEntered) {
-			return nil
+	if err := repo.walk(r.addEntry); err != nil || r.isClusterInfoDump() {
+		return err
+	}
+	for _, name := range contents.Files {
+		if err := r.addEntry(entry{path: name, open: fileset.Opener(repo.root, name)}); err != nil {
+			return err
 		}
-		if isTooDeep := strings.Count(e.path, "/") > maxPrefix; isTooDeep || e.err != nil {
-			r.unread = append(r.unread, repo.LeftOut(e.path, e.open, e.err)...)
-		}
-		return r.visitEntry([]*layout{&savedFiles}, e)
-	})
+	}
+	return nil
+}
+
+func (r *reading) addOutput(output fileset.Output) error {
+	r.builder.InFolder(r.repo.Shown(output.Dir) + "/kustomization")
+	if isDeep(output.Dir + "/") {
+		return r.addIfValid(output.Name, output.Objects)
+	}
+	r.layout = &savedFiles
+	r.summary.Files++
+	_, err := r.addManifests(bytes.NewReader(output.Objects), output.Name, output.Objects)
+	if errors.Is(err, snapshot.ErrNoObjects) {
+		return nil
+	}
+	return err
+}
+
+// addEntry reads one file of the repository.
+func (r *reading) addEntry(e entry) error {
+	if r.repo.IsSecret(e.path) || errors.Is(e.err, errNotEntered) {
+		return nil
+	}
+	if fileset.IsYAMLOrJSON(e.path) {
+		r.builder.InFolder(r.repo.Shown(path.Dir(e.path)))
+	}
+	isExcluded := isDeep(e.path) && fileset.IsExcluded(e.path)
+	switch {
+	case e.err != nil, isExcluded:
+		r.unread = append(r.unread, r.repo.LeftOut(e.path, e.open, e.err)...)
+	case isDeep(e.path) && (fileset.IsYAMLOrJSON(e.path) || fileset.NeedsRendering(e.path)):
+		return r.addDeepFile(e)
+	case r.postponeText(e.path):
+		return nil
+	}
+	return r.visitEntry([]*layout{&savedFiles}, e)
 }
 
 // addManifests adds the objects of a file, and lists it as not read if it may hold more. start is its beginning, or nil not to list it.
@@ -82,13 +125,18 @@ func (r *reading) addManifests(in io.Reader, name string, start []byte) (snapsho
 	for kind := range added.Kept {
 		r.listed[kind] = true
 	}
-	if start == nil {
-		return added, err
+	if start != nil {
+		r.noteUnreadParts(name, start, added)
 	}
+	return added, err
+}
+
+// noteUnreadParts lists a file as not read if it may stand for more than was added.
+func (r *reading) noteUnreadParts(name string, start []byte, added snapshot.Added) {
 	// Beside an object that is kept, the snapshot itself reports an unreadable part.
 	if len(added.Kept) == 0 && added.Unreadable > 0 {
 		r.addUnread(name, fileset.WhyUnread(name, start))
-		return added, err
+		return
 	}
 	found := slices.Concat(slices.Sorted(maps.Keys(added.Kept)), slices.Sorted(maps.Keys(added.Other)))
 	// A release that was saved from a cluster is evidence about its pods, and needs no rendering.
@@ -97,7 +145,6 @@ func (r *reading) addManifests(in io.Reader, name string, start []byte) (snapsho
 	} else if i < 0 && added.Unchecked != "" {
 		r.unread = append(r.unread, fileset.UnreadPath(name, "its "+added.Unchecked+" is checked only alone"))
 	}
-	return added, err
 }
 
 // addUnread lists a file as not read, unless there is no reason.

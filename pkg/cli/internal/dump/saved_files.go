@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/cli/internal/fileset"
-	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
@@ -45,12 +44,16 @@ func readScrapedSummary(r *reading, f file) error {
 	return err
 }
 
-// confidential matches the names of the files that are not opened, unless they can hold objects.
-var confidential = lazyregexp.New(`(?i)secret|kubeconfig|credential|token|^\.`)
+// isConfidential reports whether a file of this name is not opened, unless it can hold objects.
+func isConfidential(name string) bool {
+	name = strings.ToLower(name)
+	has := func(word string) bool { return strings.Contains(name, word) }
+	return strings.HasPrefix(name, ".") || slices.ContainsFunc([]string{"secret", "kubeconfig", "credential", "token"}, has)
+}
 
 func isOtherFileOfInterest(parts []string) bool {
 	name := parts[0]
-	return (mayDescribeMachine(name) || fileset.NeedsRendering(name)) && !confidential().MatchString(name)
+	return (mayDescribeMachine(name) || fileset.NeedsRendering(name)) && !isConfidential(name)
 }
 
 // readOtherFile searches a file that cannot hold objects for a machine, and for workloads that a tool would render.
@@ -83,6 +86,10 @@ func readSavedObjects(r *reading, f file) error {
 	}
 	start, hasMachine := r.extractMachine(f)
 	if r.repo.IsConsumed(f.path) {
+		return nil
+	}
+	if r.repo.IsChartTemplate(f.path) && bytes.Contains(start, []byte("{{")) { // Helm renders any other file as it stands
+		r.countSkipped()
 		return nil
 	}
 	whole := io.MultiReader(bytes.NewReader(start), f)

@@ -145,7 +145,7 @@ func (s *fileSet) addFolder(in folder) error {
 	repo := newRepository(in)
 	err := in.walk(func(e entry) error {
 		repo.note(e)
-		err := probe.visitEntry(collectors, e)
+		err := probe.visitEntry(collectorsFor(e.path), e)
 		if probe.layout != nil || errors.As(err, new(*bundleError)) {
 			return errStandalone
 		}

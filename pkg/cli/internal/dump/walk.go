@@ -5,7 +5,6 @@ import (
 	"archive/zip"
 	"bufio"
 	"bytes"
-	"cmp"
 	"compress/gzip"
 	"errors"
 	"fmt"
@@ -164,26 +163,30 @@ func checkRegularFile(mode fs.FileMode) error {
 	return nil
 }
 
-// walkFolder calls visit for each file below root. It skips hidden folders, and descends more than maxPrefix levels only into the
-// folders of a known collector's layout.
-func walkFolder(root *os.Root, visit visitor) error {
+// listFolder returns the files below root. It enters no hidden folder and none of a tool, and descends more than maxPrefix levels only
+// into the folders of a known collector's layout. Its entries cannot be opened yet.
+func listFolder(root *os.Root) (entries []entry, err error) {
 	n := 0
-	return fs.WalkDir(root.FS(), ".", func(name string, d fs.DirEntry, err error) error {
+	err = fs.WalkDir(fileset.Listing(root), ".", func(name string, d fs.DirEntry, err error) error {
 		n++
 		switch {
 		case err != nil && name == ".":
 			return err
 		case err != nil:
-			return visit(entry{path: name, err: fmt.Errorf("%w: %w", fileset.ErrUnlisted, err)})
+			entries = append(entries, entry{path: name, err: fmt.Errorf("%w: %w", fileset.ErrUnlisted, err)})
 		case n > maxEntries:
 			return errTooManyEntries
 		case !d.IsDir():
-			return visit(entry{path: name, err: checkRegularFile(d.Type()), open: fileset.Opener(root, name)})
-		case name != "." && strings.HasPrefix(d.Name(), "."), isTooDeepOutsideLayouts(name):
-			return cmp.Or(visit(entry{path: name, err: errNotEntered}), fs.SkipDir)
+			entries = append(entries, entry{path: name, err: checkRegularFile(d.Type())})
+		case name == ".":
+			return nil
+		case strings.HasPrefix(d.Name(), "."), fileset.IsToolDirectory(d.Name()), isTooDeepOutsideLayouts(name):
+			entries = append(entries, entry{path: name, err: errNotEntered})
+			return fs.SkipDir
 		}
 		return nil
 	})
+	return entries, err
 }
 
 // isTooDeepOutsideLayouts reports whether a folder is more than maxPrefix levels deep, and is not part of a known collector's layout.

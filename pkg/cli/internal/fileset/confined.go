@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"sigs.k8s.io/kustomize/api/types"
 
@@ -32,7 +33,9 @@ type builds struct {
 
 // Output has objects as YAML or JSON. Name is their kustomization or file, as the user would write it.
 type Output struct {
-	Name    string
+	Name string
+	// Dir is the directory of the kustomization, relative to the folder.
+	Dir     string
 	Objects []byte
 }
 
@@ -46,7 +49,11 @@ var (
 func buildFolder(folder string, wanted, others []string) (*builds, error) {
 	at := location{dir: realPath(folder), shownDir: folder}
 	at.root = at.dir
-	s := &session{watchdog: &watchdog{bounds: defaultBounds}, covered: map[string]bool{}, confined: true}
+	// Each build ends within the limits by itself, so that the others go on. The watchdog's time is for what else may hang.
+	outer := defaultBounds
+	outer.stepTime += defaultBounds.stepTime
+	outer.totalTime += defaultBounds.stepTime
+	s := &session{watchdog: &watchdog{bounds: outer}, covered: map[string]bool{}, confined: true}
 	r := newReader(s, &Files{}, at)
 	for _, name := range slices.Concat(wanted, others) {
 		path := resolve(at.dir, name)
@@ -76,10 +83,11 @@ func buildFolder(folder string, wanted, others []string) (*builds, error) {
 const notBuilt = "the kustomize build failed, so its files were checked one by one: "
 
 func (r *reader) buildAll(dirs []string, into *builds) {
+	deadline := time.Now().Add(defaultBounds.totalTime)
 	overlays, unusedComponents := r.scanOverlays(dirs)
 	var unapplied []string
-	for _, overlay := range overlays {
-		unapplied = append(unapplied, r.buildOne(overlay, into)...)
+	for _, overlay := range append(overlays, r.environmentsAmong(dirs)...) {
+		unapplied = append(unapplied, r.buildOne(overlay, min(defaultBounds.stepTime, time.Until(deadline)), into)...)
 	}
 	for _, path := range unapplied {
 		delete(into.consumed, r.relative(path))
@@ -90,11 +98,11 @@ func (r *reader) buildAll(dirs []string, into *builds) {
 }
 
 // buildOne adds the output of an overlay, and returns those of its files that the output does not reflect.
-func (r *reader) buildOne(overlay *kustomization, into *builds) (unapplied []string) {
+func (r *reader) buildOne(overlay *kustomization, timeLimit time.Duration, into *builds) (unapplied []string) {
 	shown := r.displayPath(overlay.dir)
 	r.watchdog.begin("kustomization " + shown)
 	b := r.newBuild(overlay)
-	outputs, err := r.outputsOf(b)
+	outputs, err := r.outputsOf(b, timeLimit)
 	into.outputs = append(into.outputs, outputs...)
 	local := b.localObjects()
 	for _, k := range b.graph {
@@ -120,19 +128,20 @@ func (r *reader) buildOne(overlay *kustomization, into *builds) (unapplied []str
 	return unapplied
 }
 
-func (r *reader) outputsOf(b *build) (outputs []Output, err error) {
+func (r *reader) outputsOf(b *build, timeLimit time.Duration) (outputs []Output, err error) {
+	dir := r.relative(b.top.dir)
 	if b.top.isLongPlainList() {
 		for _, name := range b.top.spec.Resources {
 			path := resolve(b.top.dir, name)
-			outputs = append(outputs, Output{Name: r.displayPath(path), Objects: b.top.files[path]})
+			outputs = append(outputs, Output{Name: r.displayPath(path), Dir: dir, Objects: b.top.files[path]})
 		}
 		return outputs, nil
 	}
-	objects, err := b.run()
+	objects, err := b.runWithin(timeLimit)
 	if len(objects) == 0 {
 		return nil, err
 	}
-	return []Output{{Name: r.displayPath(b.top.dir), Objects: bytes.Join(objects, []byte("\n"))}}, nil
+	return []Output{{Name: r.displayPath(b.top.dir), Dir: dir, Objects: bytes.Join(objects, []byte("\n"))}}, nil
 }
 
 // isLongPlainList reports whether a kustomization only lists many files. Kustomize would take quadratic time to return them unchanged.

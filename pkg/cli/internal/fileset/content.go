@@ -117,7 +117,7 @@ func (r *reader) directoryContent(dir string) map[string]any {
 		switch {
 		case err != nil:
 			files[name] = "unreadable"
-		case entry.IsDir() && isToolDirectory(entry.Name()):
+		case entry.IsDir() && IsToolDirectory(entry.Name()):
 			return fs.SkipDir
 		case entry.IsDir() || strings.EqualFold(filepath.Ext(name), ".md"):
 			return nil

@@ -54,7 +54,7 @@ func (r *reader) list(dir string, found *listing) error {
 // enterDirectory decides whether a walk descends into dir, and returns fs.SkipDir if not. A Helm chart is added to found instead of being
 // entered. isRoot is true for the directory at which the walk started.
 func (r *reader) enterDirectory(dir string, isRoot bool, found *listing) error {
-	if !isRoot && (!r.Recursive || isToolDirectory(filepath.Base(dir))) {
+	if !isRoot && (!r.Recursive || IsToolDirectory(filepath.Base(dir))) {
 		return fs.SkipDir
 	}
 	r.covered[dir] = true

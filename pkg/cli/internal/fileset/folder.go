@@ -16,26 +16,34 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Folder finds, builds and classifies the manifests in a directory or archive of --from. The caller supplies the entries, because it also
-// searches them for dumps. Their names are relative and have slashes.
+// Folder finds, builds and classifies the manifests in a directory or archive. A caller that also searches it for dumps notes the entries
+// that it has seen, and leaves the other directories to [Folder.Search]. Names are relative and have slashes.
 type Folder struct {
-	shown    string
-	root     *os.Root
-	maxDepth int
+	shown string
+	root  *os.Root
 
 	kustomizations []string
 	charts         map[string]bool
-	// unentered are the directories that the caller leaves out.
+	// unentered are the directories to search.
 	unentered        []string
 	consumed, secret map[string]bool
+}
+
+// Contents are what [Folder.Build] has found.
+type Contents struct {
+	// Files are the manifests, kustomizations and templates of the searched directories.
+	Files   []string
+	Outputs []Output
+	// Unread has failed builds, charts, links, and the manifests of excluded directories.
+	Unread []report.UnreadFile
 }
 
 // ErrUnlisted is the error of an entry that is a directory whose files are unknown.
 var ErrUnlisted = errors.New("the folder cannot be listed")
 
-// NewFolder returns a Folder whose files are read maxDepth directories deep. For an archive, shown is empty and root is nil.
-func NewFolder(shown string, root *os.Root, maxDepth int) *Folder {
-	return &Folder{shown: shown, root: root, maxDepth: maxDepth, charts: map[string]bool{}}
+// NewFolder returns a Folder without entries. For an archive, shown is empty and root is nil.
+func NewFolder(shown string, root *os.Root) *Folder {
+	return &Folder{shown: shown, root: root, charts: map[string]bool{}}
 }
 
 // Shown returns the path of a file as the user would write it.
@@ -51,8 +59,8 @@ func (f *Folder) NoteFile(name string) {
 	}
 }
 
-// NoteUnentered records a directory that is hidden or too deep.
-func (f *Folder) NoteUnentered(name string) { f.unentered = append(f.unentered, name) }
+// Search leaves a directory to [Folder.Build], which lists it to any depth. "." is the whole folder.
+func (f *Folder) Search(name string) { f.unentered = append(f.unentered, name) }
 
 // IsConsumed reports whether an output of [Folder.Build] stands for a file.
 func (f *Folder) IsConsumed(name string) bool { return f.consumed[name] }
@@ -71,27 +79,39 @@ func (f *Folder) IsInChart(name string) bool {
 	return false
 }
 
-// Build builds the overlays, after all entries are noted. It also lists what is not read: failed builds, charts, and the manifests of
-// unentered directories.
-func (f *Folder) Build() ([]Output, []report.UnreadFile, error) {
-	leftOut, unread := f.listUnentered()
-	built, err := f.buildOverlays(leftOut)
+// IsChartTemplate reports whether a file is below the templates directory of a chart.
+func (f *Folder) IsChartTemplate(name string) bool {
+	for ; name != path.Dir(name); name = path.Dir(name) {
+		if path.Base(name) == "templates" && f.charts[path.Dir(name)] {
+			return true
+		}
+	}
+	return false
+}
+
+// Build searches the directories and builds the overlays, after all other entries are noted.
+func (f *Folder) Build() (Contents, error) {
+	found := f.searchUnentered()
+	built, err := f.buildOverlays(found.excluded)
 	if err != nil {
-		return nil, nil, err
+		return Contents{}, err
 	}
 	f.consumed = built.consumed
 	f.secret = built.secret
-	unread = append(unread, built.unread...)
+	unread := built.unread
 	for _, chart := range slices.Sorted(maps.Keys(f.charts)) {
 		if !f.IsInChart(chart) {
 			dir := f.Shown(chart)
 			unread = append(unread, report.UnreadFile{File: dir, Reason: "a Helm chart", Command: chartCommand(dir) + pipeToExplain})
 		}
 	}
-	for _, name := range leftOut {
+	for _, name := range found.excluded {
 		unread = append(unread, f.LeftOut(name, Opener(f.root, name), nil)...)
 	}
-	return built.outputs, unread, nil
+	for _, entry := range found.failed {
+		unread = append(unread, f.LeftOut(entry.name, nil, entry.err)...)
+	}
+	return Contents{Files: found.files, Outputs: built.outputs, Unread: unread}, nil
 }
 
 // buildOverlays builds the noted kustomizations. Those among leftOut are built only as bases.
@@ -113,33 +133,59 @@ func Opener(root *os.Root, name string) func() (io.ReadCloser, error) {
 	return func() (io.ReadCloser, error) { return root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0) }
 }
 
-// listUnentered returns the files of the hidden and the deep directories, and the directories that it could not search to the end.
-func (f *Folder) listUnentered() (files []string, unsearched []report.UnreadFile) {
-	left := maxUnenteredEntries
+// searchResult has the entries of the searched directories that can bear on workloads.
+type searchResult struct {
+	// excluded are the files of directories that are not read.
+	files, excluded []string
+	failed          []failedEntry
+}
+
+type failedEntry struct {
+	name string
+	err  error
+}
+
+var errTooManyEntries = fmt.Errorf("%w: more than %d files and folders", ErrUnlisted, maxSearchedEntries)
+
+// searchUnentered lists the directories of [Folder.Search]. It opens no file, and follows no link.
+func (f *Folder) searchUnentered() (found searchResult) {
+	left := maxSearchedEntries
 	for _, top := range f.unentered {
-		_ = fs.WalkDir(f.root.FS(), top, func(name string, d fs.DirEntry, err error) error {
+		_ = fs.WalkDir(Listing(f.root), top, func(name string, d fs.DirEntry, err error) error {
 			left--
 			switch {
-			case isInToolDirectory(name):
-				return fs.SkipDir
-			case err != nil || left < 0:
-				unsearched = append(unsearched, UnreadPath(f.Shown(top), f.leftOutReason(top)))
+			case left < 0:
+				found.failed = append(found.failed, failedEntry{top, errTooManyEntries})
 				return fs.SkipAll
-			case d.Type().IsRegular():
-				files = append(files, name)
+			case err != nil:
+				found.failed = append(found.failed, failedEntry{name, fmt.Errorf("%w: %w", ErrUnlisted, withoutPath(err))})
+			case d.IsDir() && IsToolDirectory(d.Name()):
+				return fs.SkipDir
+			case !d.IsDir():
+				f.noteSearched(name, d.Type(), &found)
 			}
 			return nil
 		})
 	}
-	return files, unsearched
+	return found
 }
 
-func (f *Folder) leftOutReason(name string) string {
-	if isHidden(name) {
-		return "hidden folders are left out"
+func (f *Folder) noteSearched(name string, mode fs.FileMode, into *searchResult) {
+	isLink := mode&fs.ModeSymlink != 0
+	isOfInterest := mode.IsRegular() && roleOf(name) != roleOther
+	switch {
+	case isLink && !IsExcluded(name):
+		into.failed = append(into.failed, failedEntry{name, errLink})
+	case isOfInterest && IsExcluded(name):
+		into.excluded = append(into.excluded, name)
+	case isOfInterest:
+		f.NoteFile(name)
+		into.files = append(into.files, name)
 	}
-	return fmt.Sprintf("more than %d folders deep", f.maxDepth)
 }
+
+// Listing returns a view of root that is only for listing directories. That of root itself would look up every file.
+func Listing(root *os.Root) fs.FS { return os.DirFS(root.Name()) }
 
 // LeftOut lists an entry that the caller does not read, if it may hold a workload. openErr is set if it cannot be opened.
 func (f *Folder) LeftOut(name string, open func() (io.ReadCloser, error), openErr error) []report.UnreadFile {
@@ -149,14 +195,14 @@ func (f *Folder) LeftOut(name string, open func() (io.ReadCloser, error), openEr
 	}
 	mayBeFolder := path.Ext(name) == "" || errors.Is(openErr, ErrUnlisted)
 	mayBeToolState := isHidden(name) && path.Ext(name) == ".json"
-	unread := UnreadPath(f.Shown(name), f.leftOutReason(name))
+	unread := UnreadPath(f.Shown(name), "hidden and vendor folders are left out")
 	switch {
 	case openErr != nil && (mayBeFolder || IsYAMLOrJSON(name)):
 		unread.Reason = openErr.Error()
 	case openErr != nil, mayBeToolState:
 		return nil
 	case IsKustomization(name), IsYAMLOrJSON(name) && fileMayHoldWorkload(open):
-		unread.Command = explainCommand(f.Shown(f.directoryThatReaches(name)))
+		unread.Command = explainCommand(f.Shown(excludedDirectoryOf(name)))
 	default:
 		return nil
 	}
@@ -166,17 +212,14 @@ func (f *Folder) LeftOut(name string, open func() (io.ReadCloser, error), openEr
 	return []report.UnreadFile{unread}
 }
 
-// directoryThatReaches returns the directory to name so that a left-out file is read with its neighbors. The file alone may be a sound
+// excludedDirectoryOf returns the directory to name so that an excluded file is read with its neighbors. The file alone may be a sound
 // base, whose overlay has the mistake.
-func (f *Folder) directoryThatReaches(name string) string {
+func excludedDirectoryOf(name string) string {
 	parts := strings.Split(path.Dir(name), "/")
 	kept := 0
-	if len(parts) > f.maxDepth {
-		kept = max(f.maxDepth, len(parts)-f.maxDepth)
-	}
 	for i, part := range parts {
-		if isHidden(part) {
-			kept = max(kept, i+1)
+		if IsExcluded(part + "/") {
+			kept = i + 1
 		}
 	}
 	return path.Join(parts[:kept]...)

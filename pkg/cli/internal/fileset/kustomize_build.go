@@ -6,12 +6,14 @@ import (
 	"io/fs"
 	"log"
 	"maps"
+	"math"
 	"os"
 	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	jsonpatch "gopkg.in/evanphx/json-patch.v4"
 	"sigs.k8s.io/kustomize/api/konfig"
@@ -55,26 +57,24 @@ func (r *reader) newBuild(top *kustomization) *build {
 
 // run runs kustomize on the scanned files and returns the built objects as JSON. If the build fails, it returns the first syntax error in
 // those files, or else a description of the failure that quotes no values.
-func (b *build) run() ([][]byte, error) {
+func (b *build) run() ([][]byte, error) { return b.runWithin(noTimeLimit) }
+
+// runWithin is like run, but gives up after some time.
+func (b *build) runWithin(timeLimit time.Duration) ([][]byte, error) {
 	if b.top.err != nil {
 		return nil, b.top.err
 	}
 	options := krusty.MakeDefaultOptions()
 	options.LoadRestrictions = types.LoadRestrictionsNone // the scan has applied them
-	objects, err := callKustomize(func() (resmap.ResMap, error) {
-		if slices.ContainsFunc(b.graph, func(k *kustomization) bool { return len(k.spec.OpenAPI) > 0 }) {
-			// The schema is global, and decides how the patches of every build merge.
-			openapi.ResetOpenAPI()
-			defer openapi.ResetOpenAPI()
-		}
-		if slices.ContainsFunc(b.graph, func(k *kustomization) bool { return len(*k.spec.CheckDeprecatedFields()) > 0 }) {
-			restoreStderr := discardStderr() // hides the warnings about deprecated fields
-			defer restoreStderr()
-		}
-		return krusty.MakeKustomizer(options).Run(b.files, b.top.dir)
-	})
-	if err == nil {
-		return objects, nil
+	call := kustomizeCall{
+		run:       func() (resmap.ResMap, error) { return krusty.MakeKustomizer(options).Run(b.files, b.top.dir) },
+		timeLimit: timeLimit,
+		hasSchema: slices.ContainsFunc(b.graph, func(k *kustomization) bool { return len(k.spec.OpenAPI) > 0 }),
+		warns:     slices.ContainsFunc(b.graph, func(k *kustomization) bool { return len(*k.spec.CheckDeprecatedFields()) > 0 }),
+	}
+	objects, err := call.do()
+	if err == nil || errors.Is(err, errOutOfTime) {
+		return objects, err
 	}
 	var texts []namedText
 	for _, k := range b.graph {
@@ -107,24 +107,73 @@ func (s scannedFiles) setKustomization(dir string, spec types.Kustomization) {
 	s.files[filepath.Join(dir, konfig.DefaultKustomizationFileName())] = toJSON(spec)
 }
 
-// kustomizeLock guards the settings of the process that callKustomize changes, and kustomize's own schema.
+// kustomizeLock guards the settings of the process that a [kustomizeCall] changes, and kustomize's own schema.
 var kustomizeLock sync.Mutex
 
-var errCrashed = errors.New("kustomize crashed")
+var (
+	errCrashed   = errors.New("kustomize crashed")
+	errOutOfTime = errors.New("it did not end within the time limit")
+)
 
-// callKustomize runs a kustomize call and returns its objects as JSON. It suppresses kustomize's log, which would quote the files
-// unescaped, and turns a panic or log.Fatal into an error.
-func callKustomize(call func() (resmap.ResMap, error)) (objects [][]byte, err error) {
+const noTimeLimit = time.Duration(math.MaxInt64)
+
+// kustomizeCall is one use of the library.
+type kustomizeCall struct {
+	run       func() (resmap.ResMap, error)
+	timeLimit time.Duration
+	// hasSchema is set if it brings its own OpenAPI schema, and warns if it has deprecated fields.
+	hasSchema, warns bool
+}
+
+// callKustomize runs a call that needs no settings.
+func callKustomize(run func() (resmap.ResMap, error)) ([][]byte, error) {
+	return kustomizeCall{run: run, timeLimit: noTimeLimit}.do()
+}
+
+// do returns the call's objects as JSON. It suppresses kustomize's log, which would quote the files unescaped. Kustomize cannot be
+// interrupted, so a call that takes too long is left running.
+func (c kustomizeCall) do() ([][]byte, error) {
+	if c.timeLimit <= 0 {
+		return nil, errOutOfTime
+	}
 	kustomizeLock.Lock()
 	defer kustomizeLock.Unlock()
-	defer log.SetOutput(log.Writer())
+	if c.hasSchema { // the schema is global, and decides how the patches of every build merge
+		openapi.ResetOpenAPI()
+		defer openapi.ResetOpenAPI()
+	}
+	if c.warns {
+		restoreStderr := discardStderr()
+		defer restoreStderr()
+	}
+	if jsonpatch.AccumulatedCopySizeLimit != maxCopiedBytes { // an abandoned call may be reading it
+		jsonpatch.AccumulatedCopySizeLimit = maxCopiedBytes
+	}
+	logWriter := log.Writer()
 	log.SetOutput(fatalTrap{})
+	var objects [][]byte
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		objects, err = builtObjects(c.run)
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		log.SetOutput(logWriter)
+		return objects, err
+	case <-time.After(c.timeLimit): // the trap stays, because the call may still log
+		return nil, errOutOfTime
+	}
+}
+
+// builtObjects turns a panic or log.Fatal of kustomize into an error.
+func builtObjects(call func() (resmap.ResMap, error)) (objects [][]byte, err error) {
 	defer func() {
 		if recover() != nil {
 			err = errCrashed
 		}
 	}()
-	jsonpatch.AccumulatedCopySizeLimit = maxCopiedBytes
 	built, err := call()
 	if err != nil {
 		return nil, err

@@ -14,9 +14,9 @@ const (
 	maxFileBytes = 16 << 20
 	maxObjects   = 200_000
 
-	// These bound the search of the deep and hidden directories of a [Folder], and of each file in them.
-	maxUnenteredEntries = 50_000
-	maxSearchedBytes    = 4 << 20
+	// These bound the search of a [Folder], and of each file that it excludes.
+	maxSearchedEntries = 1_000_000
+	maxSearchedBytes   = 4 << 20
 
 	// A kustomization that is used twice counts twice.
 	maxBuildKustomizations = 2_000

@@ -48,13 +48,19 @@ func NeedsRendering(path string) bool {
 	return slices.Contains([]role{roleTerraform, roleTemplate, roleTextTemplate}, roleOf(path))
 }
 
-// isToolDirectory reports whether a directory of this name holds what a tool has downloaded or keeps for itself.
-func isToolDirectory(name string) bool {
+// IsToolDirectory reports whether a directory of this name holds what a tool has downloaded or keeps for itself.
+func IsToolDirectory(name string) bool {
 	return slices.Contains([]string{".git", ".terraform", ".terragrunt-cache", "node_modules"}, name)
 }
 
 func isInToolDirectory(relativePath string) bool {
-	return slices.ContainsFunc(strings.Split(relativePath, "/"), isToolDirectory)
+	return slices.ContainsFunc(strings.Split(relativePath, "/"), IsToolDirectory)
 }
 
 func isHidden(relativePath string) bool { return strings.Contains("/"+relativePath, "/.") }
+
+// IsExcluded reports whether a search leaves out a file, because it is in a hidden directory or in one with the code of others.
+func IsExcluded(relativePath string) bool {
+	dir := "/" + relativePath[:strings.LastIndex(relativePath, "/")+1]
+	return strings.Contains(dir, "/.") || strings.Contains(dir, "/vendor/") || strings.Contains(dir, "/node_modules/")
+}

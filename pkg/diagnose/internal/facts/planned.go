@@ -1,6 +1,7 @@
 package facts
 
 import (
+	"cmp"
 	"fmt"
 	"io/fs"
 	"slices"
@@ -88,30 +89,45 @@ const (
 	numactlCommand = "numactl -H"
 )
 
-// SettingsNotes say how the configuration of a planned node was put together.
+// SettingsNotes say how the configuration of a planned node was put together. The fields of --set are not missing from it.
 func (n *Node) SettingsNotes() machinefile.Notes {
 	if !n.Planned {
 		return machinefile.Notes{}
 	}
 	data, _ := n.Files.File(machinefile.NotesPath) // a plain configuration has none
-	return machinefile.DecodeNotes(data)
-}
-
-// UnknownSettings returns a [MissingOutputError] if the user's files have settings that were not read, and that --set does not replace.
-func (n *Node) UnknownSettings() error {
-	notes := n.SettingsNotes()
-	unknown := notes.Unknown
+	notes := machinefile.DecodeNotes(data)
 	for _, setting := range n.Supposed {
 		name := setting.Field + "." + setting.Key
 		reservesCPU := strings.HasSuffix(name, "Reserved.cpu")
-		unknown = slices.DeleteFunc(unknown, func(field string) bool {
+		isGiven := func(field string) bool {
 			return field == setting.Field || field == name || (reservesCPU && field == "reservedSystemCPUs")
-		})
+		}
+		notes.Unknown = slices.DeleteFunc(notes.Unknown, isGiven)
+		notes.Omitted = slices.DeleteFunc(notes.Omitted, isGiven)
+	}
+	return notes
+}
+
+// UnknownSettings returns a [MissingOutputError] if the user's files have settings that were not read, or omit some without which the
+// kubelet may not start.
+func (n *Node) UnknownSettings() error {
+	notes := n.SettingsNotes()
+	unknown := notes.Unknown
+	if len(unknown) == 0 {
+		unknown = notes.NeededToStart(n.Config)
 	}
 	if len(unknown) == 0 {
 		return nil
 	}
-	return &MissingOutputError{Command: topic.KubeletSettings().Steps.String(), Data: "the kubelet settings that result from " + notes.File, Settings: unknown}
+	return &MissingOutputError{Command: topic.KubeletSettings().Steps.String(), Data: "the kubelet settings that result from " + cmp.Or(notes.File, notes.Partial), Settings: unknown}
+}
+
+// OmittedReservations returns the fields in which the node may reserve more CPU or memory than the user's files show.
+func (n *Node) OmittedReservations(name corev1.ResourceName) []string {
+	if name == corev1.ResourceCPU {
+		return n.SettingsNotes().OmittedAmong(machinefile.CPUReservations, n.Config)
+	}
+	return n.SettingsNotes().OmittedAmong(machinefile.MemoryReservations, n.Config)
 }
 
 // readLscpu returns nil if the node has no saved output of lscpu.

@@ -88,9 +88,10 @@ func parseConfig(file string, part section) (source, error) {
 	}
 	found := newSource(file, position{line: part.start + 1}, fields)
 	found.served = isServed
+	found.isWhole = found.isWhole || isServed
 	if isMain := isServed || filepath.Base(file) == "kubelet.conf"; filepath.Ext(file) == ".conf" && !isMain {
 		found.form = dropIn
-		found.provider = provider{hasBase: true}
+		found.isWhole = false
 	}
 	return found, nil
 }

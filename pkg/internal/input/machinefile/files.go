@@ -203,7 +203,7 @@ func (f *Files) NodeFiles() (map[string][]byte, error) {
 	if config != nil {
 		files[ConfigPath], _ = json.Marshal(config) // it came from JSON
 	}
-	if len(notes.Assumed)+len(notes.Unknown) > 0 {
+	if len(notes.Assumed)+len(notes.Unknown)+len(notes.Omitted) > 0 {
 		files[NotesPath], _ = json.Marshal(notes) // cannot fail
 	}
 	return files, nil

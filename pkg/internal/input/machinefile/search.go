@@ -105,7 +105,7 @@ func (s *search) searchLines(lines []string, at position) {
 		own.line = cmp.Or(at.line, part.start+1)
 		flags := flagValues{}
 		s.searchValue(document, own, flags)
-		s.addFlags(flags, own, providerOfFlags(document))
+		s.addFlags(flags, own)
 		fields, _ := document.(map[string]any)
 		kind, _ := fields["kind"].(string)
 		if len(s.sources) > before && !slices.Contains(keptKinds, kind) && !containsAny(text, "containers", "Containers:") {
@@ -190,6 +190,7 @@ func (s *search) addMapping(fields map[string]any, at position) map[string]any {
 		return nil
 	}
 	found.form = embedded
+	found.isWhole = found.isWhole && at.kind == "ConfigMap" // elsewhere it is a patch
 	s.sources = append(s.sources, found)
 	return found.fields
 }
@@ -227,9 +228,7 @@ func (s *search) searchScript(text string, at position) {
 			s.mention(NamedSettings(line))
 		}
 	}
-	var wrapper provider
-	wrapper.hasBase = containsAny(text, "--config", "KUBELET_EXTRA_ARGS", "KUBELET_KUBEADM_ARGS", "bootstrap.sh")
-	s.addFlags(flags, at, wrapper)
+	s.addFlags(flags, at)
 }
 
 func (s *search) addCommandLine(line string, flags flagValues) {
@@ -243,10 +242,10 @@ func (s *search) addCommandLine(line string, flags flagValues) {
 	})))
 }
 
-func (s *search) addFlags(flags flagValues, at position, wrapper provider) {
+func (s *search) addFlags(flags flagValues, at position) {
 	fields, unknown := flags.fields()
 	s.mention(unknown)
 	if len(fields) > 0 {
-		s.sources = append(s.sources, source{form: commandLine, file: s.file, at: at, fields: fields, provider: wrapper, namesConfig: s.namesConfig})
+		s.sources = append(s.sources, source{form: commandLine, file: s.file, at: at, fields: fields, namesConfig: s.namesConfig})
 	}
 }

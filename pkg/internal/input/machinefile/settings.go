@@ -22,8 +22,9 @@ type Notes struct {
 	// Unknown are the fields that File names or depends on, and whose values were not found. No default may take their place.
 	Unknown []string `json:"unknown,omitempty"`
 	File    string   `json:"file,omitempty"`
-	// Reserves is set if a reservation was assumed.
-	Reserves bool `json:"reserves,omitempty"`
+	// Omitted are the reservations that partial settings leave to a configuration that was not given. Partial is their first file.
+	Omitted []string `json:"omitted,omitempty"`
+	Partial string   `json:"partial,omitempty"`
 }
 
 // DecodeNotes returns the notes in a file, or none.
@@ -44,11 +45,12 @@ const (
 
 // source is one set of kubelet settings.
 type source struct {
-	form     form
-	file     string
-	at       position
-	fields   map[string]any
-	provider provider
+	form   form
+	file   string
+	at     position
+	fields map[string]any
+	// isWhole is set for a kubelet's own configuration. Any other source is applied to one that may reserve anything.
+	isWhole bool
 	// served is set for the output of /configz, to which everything else has been applied.
 	served bool
 	// namesConfig is set for flags that include --config.
@@ -57,8 +59,8 @@ type source struct {
 
 // newSource keeps only the values that the plugin reads. The others may be credentials.
 func newSource(file string, at position, fields map[string]any) source {
-	found := source{file: file, at: at, fields: fields, provider: providerOf(fields, at)}
-	respell(fields, found.provider)
+	found := source{file: file, at: at, fields: fields, isWhole: fields["kind"] == configKind}
+	respell(fields)
 	text, _ := json.Marshal(fields)         // it came from JSON
 	config, _ := kubeletconfig.Decode(text) // a field of the wrong type is a finding
 	for _, name := range config.Ignored {
@@ -144,7 +146,7 @@ func (f *Files) configuration() (config map[string]any, notes Notes, err error) 
 	}
 	notes.Assumed = slices.Compact(notes.Assumed)
 	notes.addMissingConfig(config, sources)
-	notes.completeReservation(config, sources)
+	notes.addOmitted(config, sources, f.mentions)
 	overruled = append(overruled, notes.addMentions(f.mentions, config, sources)...)
 	overruled = slices.Compact(slices.Sorted(slices.Values(overruled)))
 	if len(overruled) > 0 {
@@ -214,30 +216,5 @@ func (n *Notes) addUnknown(file, field string) {
 	n.File = cmp.Or(n.File, file)
 	if !slices.Contains(n.Unknown, field) {
 		n.Unknown = append(n.Unknown, field)
-	}
-}
-
-// completeReservation handles a static policy whose reservation is in a configuration that was not given.
-func (n *Notes) completeReservation(config map[string]any, sources []source) {
-	if len(sources) == 0 || sources[0].provider == (provider{}) {
-		return
-	}
-	first := sources[0]
-	kube, _ := config["kubeReserved"].(map[string]any)
-	system, _ := config["systemReserved"].(map[string]any)
-	if config["memoryManagerPolicy"] == "Static" && kube["memory"] == nil && system["memory"] == nil {
-		n.addUnknown(first.file, "kubeReserved.memory")
-	}
-	switch {
-	case config["cpuManagerPolicy"] != "static", config["reservedSystemCPUs"] != nil, kube["cpu"] != nil, system["cpu"] != nil:
-		return
-	case first.provider.hasBase:
-		n.addUnknown(first.file, "reservedSystemCPUs")
-	default:
-		reserved := map[string]any{"cpu": "1"}
-		maps.Copy(reserved, kube)
-		config["kubeReserved"] = reserved
-		n.Reserves = true
-		n.Assumed = append(n.Assumed, "1 CPU reserved by "+first.provider.name)
 	}
 }

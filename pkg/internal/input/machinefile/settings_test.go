@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/noderes/kubectl-noderes/pkg/alloc/kubeletconfig"
 )
 
 func settingsOf(t *testing.T, namesAndTexts ...string) (string, Notes) {
@@ -76,7 +78,6 @@ func TestUnusedSettingsAreUnknown(t *testing.T) {
 		"kubelet:\n  cpuManagerPolicy: ${policy}":                        "cpuManagerPolicy",
 		"We ran the kubelet with --cpu-manager-policy=static earlier.":   "cpuManagerPolicy",
 		"kind: PerformanceProfile\nspec: {cpu: {reserved: 0-1}}":         "cpuManagerPolicy reservedSystemCPUs topologyManagerPolicy",
-		kindLine + "cpuManagerPolicy: static":                            "reservedSystemCPUs",
 		"# cpuManagerPolicy: static\nlabels: {cpuManagerPolicy: static}": "",
 		"kind: Secret\nstringData: " + pinnedFields:                      "",
 	} {
@@ -86,19 +87,31 @@ func TestUnusedSettingsAreUnknown(t *testing.T) {
 	}
 }
 
-func TestOnlyAProviderGetsAnAssumedReservation(t *testing.T) {
-	const static = "{cpuManagerPolicy: static}"
-	for text, want := range map[string]bool{
-		"kubeletConfig: " + static:                             true,
-		`{"cpuManagerPolicy": "static", "cpuCfsQuota": false}`: true,
-		"nodeGroups:\n- kubeletExtraConfig: " + static:         true,
-		"machine:\n  kubelet:\n    extraConfig: " + static:     true,
-		"kubeletConfig: " + pinnedFields:                       false,
-		"kubelet: " + static:                                   false,
-		"cpuManagerPolicy: static":                             false,
+func TestOnlyAWholeConfigurationCanLackAReservation(t *testing.T) {
+	const (
+		static     = "{cpuManagerPolicy: static}"
+		memory     = "kubelet --memory-manager-policy=Static --reserved-memory=0:memory=1Gi --kube-reserved=cpu=1 --system-reserved=memory=1Gi"
+		needsCPUs  = "reservedSystemCPUs"
+		wholeFile  = kindLine + "cpuManagerPolicy: static"
+		configName = "config.yaml"
+	)
+	for _, test := range []struct{ file, text, want string }{
+		{configName, wholeFile, ""},
+		{configName, `{"kubeletconfig": {"cpuManagerPolicy": "static"}}`, ""},
+		{configName, "kind: ConfigMap\ndata:\n  kubelet: |\n    kind: KubeletConfiguration\n    cpuManagerPolicy: static\n", ""},
+		{"50.conf", wholeFile, needsCPUs},
+		{configName, "cpuManagerPolicy: static", needsCPUs},
+		{configName, "kubeletConfig: " + static, needsCPUs},
+		{configName, "anything:\n  else: " + static, needsCPUs},
+		{configName, "kubeletConfig: " + pinnedFields, ""},
+		{configName, "kubeletConfig: {cpuManagerPolicy: static, kubeReserved: {cpu: '1'}}", ""},
+		{configName, memory, "evictionHard.memory.available"},
+		{configName, memory + " --eviction-hard=nodefs.available<5%", ""},
 	} {
-		if got, notes := settingsOf(t, "file", text); notes.Reserves != want || strings.Contains(got, `"cpu":"1"`) != want {
-			t.Errorf("%q: %s with %+v", text, got, notes)
+		text, notes := settingsOf(t, test.file, test.text)
+		config, err := kubeletconfig.Decode([]byte(text))
+		if got := strings.Join(notes.NeededToStart(config), " "); err != nil || got != test.want {
+			t.Errorf("%s with %q needs %q, want %q: %v", test.file, test.text, got, test.want, err)
 		}
 	}
 }

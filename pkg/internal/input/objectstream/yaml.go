@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"cmp"
+	"encoding/json"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/safeyaml"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
@@ -66,17 +67,18 @@ func (t *text) readDocumentLine() []byte {
 	return bytes.TrimPrefix(t.readLine(), []byte("\ufeff"))
 }
 
-// toJSON converts a YAML document to JSON. It rejects duplicate keys, because two objects without --- between them would otherwise be read
-// as one.
+// toJSON converts a YAML document to JSON, as every reader of manifests does.
 func toJSON(document []byte) ([]byte, error) {
 	if len(document) > MaxItemBytes {
 		return nil, ErrItemTooLarge
 	}
-	object, err := safeyaml.ToJSONStrict(document)
-	if err != nil && bytes.Contains(document, []byte("Secret")) {
-		err = safeyaml.WithoutValues(err)
+	object, err := safeyaml.ObjectToJSON(document)
+	if err != nil || !bytes.Equal(object, document) {
+		return object, err
 	}
-	return object, err
+	var compact bytes.Buffer // it was JSON already, and may have white space
+	err = json.Compact(&compact, object)
+	return compact.Bytes(), err
 }
 
 func (s *stream) readConverted(object []byte, line int) {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/node"
@@ -72,7 +73,11 @@ func (n *Node) Assumptions() (assumed []string) {
 	if n.Planned && n.ConfigFile == "" && n.UnknownSettings() == nil {
 		assumed = append(assumed, "the kubelet's defaults")
 	}
-	return slices.Concat(assumed, n.SettingsNotes().Assumed, n.AssumedLayout())
+	assumed = append(assumed, n.SettingsNotes().Assumed...)
+	if n.Config.CPUManagerPolicy == "static" && len(n.OmittedReservations(corev1.ResourceCPU)) > 0 && n.UnknownSettings() == nil {
+		assumed = append(assumed, "no other reserved CPUs")
+	}
+	return append(assumed, n.AssumedLayout()...)
 }
 
 // Unchecked lists what some pods need, and the files of a planned node do not show.
@@ -131,6 +136,9 @@ func (n *Node) faultsOnAnyMachine() []StartFault {
 	reserved, _ := n.Config.Reservation(corev1.ResourceList{corev1.ResourceCPU: {}}, n.Rules.Minor) // the caller has checked it
 	for name, amount := range reserved {
 		config.Reservation[name] = amount.Quantity
+	}
+	if _, reserves := reserved[corev1.ResourceCPU]; !reserves && len(n.OmittedReservations(corev1.ResourceCPU)) > 0 {
+		config.Reservation[corev1.ResourceCPU] = resource.MustParse("1") // so that only other faults show
 	}
 	return n.managerFaults(config)
 }

@@ -53,7 +53,7 @@ func (n *Node) findStartFaults() []StartFault {
 	if errors.As(n.ConfigErr, &fields) {
 		return fieldFaults(fields)
 	}
-	if n.ConfigErr != nil || n.UnknownSettings() != nil {
+	if n.ConfigErr != nil || len(n.SettingsNotes().Unknown) > 0 {
 		return nil
 	}
 	var faults []StartFault
@@ -73,6 +73,9 @@ func (n *Node) findStartFaults() []StartFault {
 	reservation, err := n.Config.Reservation(capacity, n.Rules.Minor)
 	if err != nil {
 		return append(faults, reservationFaults(err)...)
+	}
+	if n.UnknownSettings() != nil && len(faults) == 0 { // only reservations are unknown
+		return n.faultsOnAnyMachine()
 	}
 	if n.Planned && topoErr != nil && len(faults) == 0 {
 		return append(n.faultsOnAnyMachine(), n.reservedMemoryFaults()...)

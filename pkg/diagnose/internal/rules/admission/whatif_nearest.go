@@ -178,7 +178,7 @@ func (s *search) cpus(container string) (milli int64, ok bool) {
 // none does the largest fraction, which shares CPUs.
 func (s *search) fewerCPUs(container string) {
 	milli, ok := s.cpus(container)
-	if !ok {
+	if !ok || len(s.changed.OmittedReservations(corev1.ResourceCPU)) > 0 { // the largest size is then unknown
 		return
 	}
 	whole := (milli - 1) / 1000
@@ -259,6 +259,9 @@ func (s *search) moreCPUs(container string) {
 // and so on have.
 func (s *search) memory(container string) {
 	const mi = 1 << 20
+	if len(s.changed.OmittedReservations(corev1.ResourceMemory)) > 0 {
+		return
+	}
 	was, ok := s.request(container, corev1.ResourceMemory)
 	if !ok || s.refused.admissionReplay == nil && len(s.refused.misfits) == 0 {
 		return

@@ -1,0 +1,125 @@
+package dump
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/cli/internal/fileset"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/intake"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/objectstream"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+)
+
+// Below the depth of a dump, a repository also has fixtures, examples and templates. Only valid manifests are read there. Any other file
+// counts as not read, and so fails no gate.
+
+func isDeep(name string) bool { return strings.Count(name, "/") > maxPrefix }
+
+// addDeepFile adds the manifests of a file that lies deeper than a dump's.
+func (r *reading) addDeepFile(e entry) error {
+	base := path.Base(e.path)
+	isTemplate := fileset.NeedsRendering(base)
+	isCovered := r.repo.IsConsumed(e.path) || r.repo.IsChartTemplate(e.path) || fileset.IsKustomization(base)
+	if isCovered || strings.HasPrefix(base, "._") || (isTemplate && isConfidential(base)) {
+		r.summary.Skipped++
+		return nil
+	}
+	name := r.repo.Shown(e.path)
+	text, err := readEntryUpTo(e, maxDeepBytes+1)
+	switch {
+	case err != nil:
+		r.unread = append(r.unread, r.repo.LeftOut(e.path, nil, err)...)
+	case len(text) > maxDeepBytes:
+		r.leaveToUser(name, text, "too large for a file this deep")
+	case !isTemplate && mayHaveKind(text):
+		return r.addIfValid(name, text)
+	case !r.repo.IsInChart(e.path) && path.Ext(base) != ".json": // a chart is listed as a whole
+		r.addUnread(name, fileset.WhyUnread(name, text))
+	}
+	r.summary.Skipped++
+	return nil
+}
+
+func readEntryUpTo(e entry, maxBytes int64) ([]byte, error) {
+	in, err := e.open()
+	if err != nil {
+		return nil, err
+	}
+	defer in.Close()
+	return io.ReadAll(io.LimitReader(in, maxBytes))
+}
+
+// mayHaveKind spares other YAML and JSON the parser. UTF-16 has zero bytes.
+func mayHaveKind(text []byte) bool {
+	return bytes.Contains(text, []byte("kind")) || bytes.IndexByte(text, 0) >= 0
+}
+
+// leaveToUser lists a file that is read only if the user names it.
+func (r *reading) leaveToUser(name string, text []byte, reason string) {
+	if fileset.MayHoldWorkload(text) {
+		r.unread = append(r.unread, fileset.UnreadPath(name, reason))
+	}
+}
+
+// addIfValid adds the objects of a text if all are valid manifests. Otherwise it lists the text as not read.
+func (r *reading) addIfValid(name string, text []byte) error {
+	objects, isValid := convertObjects(text)
+	trial := snapshot.NewBuilder()
+	added, err := trial.AddObjects(bytes.NewReader(objects), name, "")
+	switch {
+	case trial.HasCluster() || added.Kept["Event"] > 0:
+		r.leaveToUser(name, text, "objects of a cluster, deeper than a dump's")
+		return nil
+	case !isValid, err == nil && len(added.Kept) > 0 && !decodesWholly(trial):
+		r.addUnread(name, fileset.WhyUnread(name, text))
+		return nil
+	case err != nil: // it has no object
+		return nil
+	}
+	r.layout = &savedFiles
+	r.summary.Files++
+	added, err = r.builder.AddObjects(bytes.NewReader(objects), name, "")
+	for kind := range added.Kept { // other kinds alone give nothing to answer from
+		if kind == "Pod" || kind == "NodePool" || isWorkloadKind(kind) {
+			r.listed[kind] = true
+		}
+	}
+	r.noteUnreadParts(name, text, added)
+	return err
+}
+
+// convertObjects returns the objects of a text as JSON, each on its line, so that YAML is parsed only once.
+func convertObjects(text []byte) (objects []byte, isValid bool) {
+	line := 1
+	_, err := objectstream.Read(bytes.NewReader(text), objectstream.Type{}, func(item objectstream.Item) error {
+		if item.Err == nil && objectstream.String(item.JSON, "kind") == "" {
+			return errTypedList
+		}
+		for ; line < item.Line; line++ {
+			objects = append(objects, '\n')
+		}
+		objects = append(objects, item.JSON...)
+		return item.Err
+	})
+	if errors.Is(err, errTypedList) { // the trial finds its invalid items
+		return text, true
+	}
+	return objects, err == nil
+}
+
+var errTypedList = errors.New("only the list names the kind of its items")
+
+// decodesWholly reports whether every object and pod template of a builder is valid. It uses the builder up.
+func decodesWholly(trial *snapshot.Builder) bool {
+	trial.Gap(snapshot.Gap{Path: "cluster", Reason: snapshot.ReasonNotCollected}) // only then does a snapshot have templates
+	s, err := trial.Build(snapshot.Manifest{})
+	if err != nil || len(s.Unreadable()) > 0 {
+		return false
+	}
+	_, errs := s.Templates()
+	return !slices.ContainsFunc(errs, func(err error) bool { return errors.Is(err, intake.ErrNotAQuantity) })
+}
