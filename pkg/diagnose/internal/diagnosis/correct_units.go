@@ -11,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/typos"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
+	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 // CorrectUnits returns the fix for the typos of one container or volume, or of the pod's own resources. Its edit also corrects the other
@@ -35,9 +36,10 @@ func CorrectUnits(pod *facts.Pod, own []typos.Typo) check.Remedy {
 	return correctAll(pod, summary, correctionOf(pod, own[0].Container))
 }
 
-// isCorrectable reports whether a fix may write the intended value. A pod in a cluster may rely on any value with which it can run.
+// isCorrectable reports whether a fix may write the intended value. A pod in a cluster may rely on any value with which it can run,
+// and a value that is only a possible typo may be meant as it stands.
 func isCorrectable(pod *facts.Pod, typo typos.Typo) bool {
-	return !typo.Meant.IsZero() && (typo.Unusable || pod.IsManifest())
+	return !typo.Meant.IsZero() && typo.Confidence != report.Possible && (typo.Unusable || pod.IsManifest())
 }
 
 // correctAll returns a fix that makes the first change, and corrects the typos in the rest of the pod.

@@ -53,6 +53,11 @@ func cannotStart(pod *facts.Pod, container string) bool {
 
 // startableLimitFix returns the fix that gives a container the memory limit that was meant, or else one in which it can start.
 func startableLimitFix(pod *facts.Pod, container facts.Container) check.Remedy {
+	for _, typo := range typos.Of(pod) {
+		if typo.Ambiguous && typo.Container == container.Name && typo.List == typos.Limits && typo.Resource == corev1.ResourceMemory {
+			return CorrectUnits(pod, []typos.Typo{typo})
+		}
+	}
 	written := container.Resources.Limits.Memory()
 	meant := correctionOf(pod, container.Name)
 	limit, mistyped := meant.Own.Limits[corev1.ResourceMemory]

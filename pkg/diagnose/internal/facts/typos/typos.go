@@ -47,6 +47,8 @@ type Typo struct {
 	Is         string
 	Beside     []report.Evidence
 	Confidence report.Confidence
+	// Ambiguous is set if several values may be meant.
+	Ambiguous bool
 	// Unusable is set if nobody can intend the value: it is a fraction of a byte, or the pod cannot start with it.
 	Unusable bool
 }
@@ -91,7 +93,7 @@ var Of = facts.MemoizePerPod(func(pod *facts.Pod) (all []Typo) {
 		if volume.EmptyDir.SizeLimit == nil {
 			continue
 		}
-		if typo, ok := tiny(Typo{Volume: volume.Name, Field: sizeLimitField(volume.Name), Value: *volume.EmptyDir.SizeLimit, Confidence: report.Likely}); ok {
+		if typo, ok := (scope{pod: pod}).tiny(Typo{Volume: volume.Name, Field: sizeLimitField(volume.Name), Value: *volume.EmptyDir.SizeLimit, Confidence: report.Likely}); ok {
 			all = append(all, typo)
 		}
 	}
@@ -123,7 +125,7 @@ func (s scope) typoAt(list List, name corev1.ResourceName) Typo {
 func (s scope) typos() (found []Typo) {
 	for _, list := range []List{Limits, Requests} {
 		for _, name := range []corev1.ResourceName{corev1.ResourceMemory, corev1.ResourceEphemeralStorage, corev1.ResourceCPU} {
-			judge := tiny
+			judge := s.tiny
 			if name == corev1.ResourceCPU {
 				judge = s.tooManyCPUs
 			}
@@ -139,33 +141,31 @@ func (s scope) typos() (found []Typo) {
 	return found
 }
 
-// tiny completes a typo if its size is too small to be meant. The suffix m alone is no sign, because the API server writes 1.1Gi with it.
-func tiny(typo Typo) (Typo, bool) {
-	size := typo.Value.Value()
-	isMemoryLimit := typo.List == Limits && typo.Resource == corev1.ResourceMemory
-	if typo.Value.Sign() <= 0 || size >= TinyLimit || (size >= tinyRequest && !isMemoryLimit) {
+// isTiny reports whether a size is too small to be meant. The suffix m alone is no sign, because the API server writes 1.1Gi with it.
+func isTiny(typo Typo) bool {
+	if typo.isMemoryLimit() {
+		return typo.Value.Sign() > 0 && typo.Value.Value() < TinyLimit
+	}
+	return typo.Value.Sign() > 0 && typo.Value.Value() < tinyRequest
+}
+
+func (t Typo) isMemoryLimit() bool { return t.List == Limits && t.Resource == corev1.ResourceMemory }
+
+// tiny completes a typo if its size is too small to be meant.
+func (s scope) tiny(typo Typo) (Typo, bool) {
+	if !isTiny(typo) {
 		return typo, false
 	}
-	typo.Unusable = isMemoryLimit
-	typo.Is = fmt.Sprintf("%d bytes, too little to start a process", size)
-	var number int64
-	switch milli := typo.Value.MilliValue(); {
-	case milli%1000 != 0:
+	typo.Unusable = typo.isMemoryLimit()
+	typo.Is = fmt.Sprintf("%d bytes, too little to start a process", typo.Value.Value())
+	if milli := typo.Value.MilliValue(); milli%1000 != 0 {
 		typo.Unusable = true
 		typo.Is = fmt.Sprintf("%s bytes, because m means one thousandth", check.TrimZeros(strconv.FormatFloat(float64(milli)/1000, 'f', 3, 64)))
-		number = milli
-	case size < 16: // nobody needs so few Mi, and the API server writes 2000m as 2
-		number = size << 10
-	case typo.Value.Format == resource.BinarySI && size%1024 == 0:
-		number = size / 1024
-	case size >= 16_000 && size%1000 == 0:
-		number = size / 1000
-	default:
-		number = size
 	}
-	const maxPlausibleMi = 1 << 17
-	if number <= maxPlausibleMi {
-		typo.Meant = *resource.NewQuantity(number<<20, resource.BinarySI)
+	readings := s.readingsOf(typo)
+	typo.Ambiguous = len(readings) > 1
+	if len(readings) == 1 {
+		typo.Meant = *resource.NewQuantity(readings[0], resource.BinarySI)
 	}
 	return typo, true
 }
@@ -184,7 +184,7 @@ func (s scope) tooManyCPUs(typo Typo) (Typo, bool) {
 		return typo, true
 	case cpus >= beyondAnyMachine:
 		typo.Is = fmt.Sprintf("%d CPUs, more than any machine has", cpus)
-	case largest > 0 && cpus%10 == 0 && cpus/4 >= largest:
+	case largest > 0 && cpus%10 == 0 && cpus/4 >= largest && !s.supportsCPUs(cpus, false):
 		typo.Is = fmt.Sprintf("%d CPUs, but the largest known node has %d", cpus, largest)
 		typo.Beside = []report.Evidence{{Source: "api:nodes/" + node, Field: "status.capacity.cpu", Value: fmt.Sprint(largest), Means: "the largest of all known nodes"}}
 	case largest == 0 && (unscheduled || s.pod.IsManifest()) && !s.suitsLargeMachine(cpus):
@@ -229,11 +229,18 @@ func (s scope) suitsLargeMachine(cpus int64) bool {
 // supportsCPUs reports whether there is enough memory for so many CPUs. If no memory is stated, a device or a plausible number is enough.
 func (s scope) supportsCPUs(cpus int64, isPlausible bool) bool {
 	const leastMemoryPerCPU = 128 << 20
-	if memory := max(s.resources.Requests.Memory().Value(), s.resources.Limits.Memory().Value()); memory > 0 {
+	switch memory := max(s.resources.Requests.Memory().Value(), s.resources.Limits.Memory().Value()); {
+	case memory >= TinyLimit:
 		return memory/cpus >= leastMemoryPerCPU
+	case memory > 0: // it lacks its unit too
+		return isPlausible && s.hasDevice()
 	}
+	return isPlausible || s.hasDevice()
+}
+
+func (s scope) hasDevice() bool {
 	isDevice := func(name corev1.ResourceName) bool { return strings.Contains(string(name), "/") }
-	return isPlausible || slices.ContainsFunc(slices.Collect(maps.Keys(s.resources.Limits)), isDevice)
+	return slices.ContainsFunc(slices.Collect(maps.Keys(s.resources.Limits)), isDevice)
 }
 
 // largestNode returns the node of the snapshot that has the most CPUs.
