@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -103,7 +104,7 @@ func (o *ExplainPodOptions) problemsIn(s *snapshot.Snapshot) (found inputProblem
 	}
 	found.manifests = scanned.Scan.Manifests
 	for _, row := range scanned.Scan.Rows {
-		isOfNode := row.Subject.Kind == "Node"
+		isOfNode := row.Subject.Kind == "Node" && !(row.Pods > 0 && o.knowsOnlyPodsOf(s, row.Subject.Name))
 		isOfScaleDown := row.Code.Group() == report.GroupShrinking
 		rank := slices.Index(severityOrder, row.Severity)
 		if !isOfNode && !isOfScaleDown {
@@ -123,6 +124,16 @@ func (o *ExplainPodOptions) problemsIn(s *snapshot.Snapshot) (found inputProblem
 		}
 	}
 	return found
+}
+
+// knowsOnlyPodsOf reports whether a node only joins the rows of several pods, because the input is a paste of those or does not name it.
+func (o *ExplainPodOptions) knowsOnlyPodsOf(s *snapshot.Snapshot, node string) bool {
+	if node == "" {
+		return !slices.ContainsFunc(s.ReadNodes(), fragment.IsUnknown)
+	}
+	object, _ := s.NodeNamed(node) // a paste may have no list of nodes
+	isPaste := o.summary.Layout != "" && !o.summary.IsDump()
+	return isPaste && object == nil && !slices.Contains(s.ReadNodes(), node)
 }
 
 // withType turns names into TYPE/NAME arguments.
