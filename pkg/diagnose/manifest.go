@@ -122,15 +122,18 @@ func (s *scanner) scanManifests() bool {
 		s.gaps.AddText("manifests", err.Error(), "the checks of that workload", "")
 		s.out.Pods.AtLeast = true
 	}
+	notes := coverage.NoteCounts{}
 	for i := range templates {
 		pod := templates[i].Pod
 		if selectsManifest(*s.scope.Pods, pod) {
 			s.out.Manifests++
 			subject := manifestSubject(pod)
 			r := withFile(judgeManifest(templates[i].snap, pod, s.options, false), templates[i].file)
+			notes.Add(subject, r.Spec.Notes)
 			s.results = append(s.results, scan.Judged{Report: r, Of: subject, Owner: s.ownerOf(pod.Labels, pod.Namespace)})
 		}
 	}
+	s.specNotes = notes.Summary()
 	if len(templates) > 0 && !hasLivePods(s.snap) {
 		s.gaps.Add(specGap)
 	}

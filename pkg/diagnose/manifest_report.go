@@ -24,7 +24,7 @@ func manifestReport(input *snapshot.Snapshot, pod manifestPod, o Options) report
 	return r
 }
 
-// judgeManifest is [manifestReport] with an optional explanation of the spec, which a scan does not show.
+// judgeManifest is [manifestReport] with an optional explanation of the spec. A scan needs only its notes.
 func judgeManifest(s *snapshot.Snapshot, pod *corev1.Pod, o Options, explain bool) report.Report {
 	podFacts := facts.NewPod(facts.NewNode(s, "", o.At), pod)
 	podFacts.Only = o.Container
@@ -34,7 +34,7 @@ func judgeManifest(s *snapshot.Snapshot, pod *corev1.Pod, o Options, explain boo
 	if o.Container != "" {
 		found = check.FilterByContainer(found, o.Container)
 	}
-	found = coverage.WithInvalidSpec(created, found)
+	found = coverage.WithInvalidSpec(podFacts, created, found)
 	isProblem := func(f check.Finding) bool { return f.Severity != report.Info }
 	if !slices.ContainsFunc(found, isProblem) {
 		found = append(found, coverage.SpecOnly(podFacts))
@@ -59,7 +59,7 @@ func judgeManifest(s *snapshot.Snapshot, pod *corev1.Pod, o Options, explain boo
 			findings[i].Because[j].Source = "file:" + subject.Kind + "/" + subject.Name
 		}
 	}
-	return brief.Add(withoutPlaceholderNames(report.Report{
+	r := brief.Add(withoutPlaceholderNames(report.Report{
 		APIVersion: report.APIVersion,
 		Kind:       report.PodReport,
 		Metadata:   report.Metadata{Namespace: pod.Namespace, Name: pod.Name},
@@ -69,6 +69,10 @@ func judgeManifest(s *snapshot.Snapshot, pod *corev1.Pod, o Options, explain boo
 		Gaps:       []report.Gap{specGap},
 		Spec:       spec,
 	}))
+	if !explain {
+		r.Spec = &screen.Spec{Notes: coverage.SpecNotes(podFacts, created)}
+	}
+	return r
 }
 
 // SummarizeManifests returns the reports of manifests as a person reads them. A mistake is shown once for all workloads that share it, and

@@ -17,6 +17,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/scan"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -55,6 +56,8 @@ type scanner struct {
 	podsOnNotReady map[string]*notReadyNodePods
 	// invalid has the pod templates that could not be checked.
 	invalid []report.FailedRead
+	// specNotes counts the notes of the manifests.
+	specNotes *screen.Spec
 }
 
 // Scan diagnoses the pods and nodes in scope, and returns one report with a row for each problem, most severe first.
@@ -97,6 +100,7 @@ func Scan(s *snapshot.Snapshot, scope Scope, o Options) (report.Report, error) {
 		ObservedAt: metav1.NewTime(o.At),
 		Findings:   findings,
 		Scan:       &scanner.out,
+		Spec:       scanner.specNotes,
 		Gaps:       scanner.gaps.List(),
 		Incomplete: append(scanner.unsavedReads(unsavedLists), scanner.invalid...),
 	}

@@ -87,6 +87,19 @@ func scanGaps(s report.Scan, allFiles bool) (rows []screen.Row) {
 	return rows
 }
 
+// scanSpecNotes returns the row that counts the notes of manifests. It knows no filter, so a filtered scan has none.
+func scanSpecNotes(r report.Report) []screen.Row {
+	if r.Spec == nil || r.Scan.Filtered > 0 {
+		return nil
+	}
+	return []screen.Row{screen.Note.Row(r.Spec.Notes[0].Long)}
+}
+
+// readNoWorkload reports whether an input gave a scan nothing to check.
+func readNoWorkload(s report.Scan) bool {
+	return s.Pods.AtLeast && !s.Incomplete && s.Pods.Total+s.Nodes.Total+s.Manifests+len(s.Rows)+s.Filtered == 0
+}
+
 // leadsWithNotChecked reports whether a scan has nothing to show but that its input is too partial.
 func leadsWithNotChecked(s report.Scan) bool {
 	return s.NotChecked != nil && len(s.Rows)+len(s.Interrupted)+s.Filtered+s.Starting == 0
@@ -131,7 +144,7 @@ func Scanned(s report.Scan) string {
 			summary = countOf(len(s.Protected), "workload") + " protected from scale-down. " + summary
 		}
 	}
-	if s.Of != "" {
+	if s.Of != "" && !readNoWorkload(s) {
 		summary += " (" + s.Of + ")"
 	}
 	return summary
@@ -182,6 +195,8 @@ func emptyScanSummary(s report.Scan) string {
 		return partlyChecked
 	case noPodsOrHiddenRows && s.Manifests > 0 && !s.Pods.AtLeast:
 		return "No problems found in " + countOf(s.Manifests, "pod spec")
+	case readNoWorkload(s):
+		return "Not checked: no workload was read from the input"
 	case s.Pods.Total+s.Nodes.Total+s.Manifests == 0:
 		return "Nothing to scan"
 	case s.Pods.AtLeast || s.Nodes.AtLeast:

@@ -17,7 +17,7 @@ func ScanMarkdown(w io.Writer, r report.Report) error {
 	markdownIncomplete(&b, r)
 	writeMarkdownTable(&b, tableOf(markdownProblems(r)))
 	writeMarkdownTable(&b, tableOf(compose.ScanKept(r.Scan.KeptBy)))
-	for _, row := range slices.Concat(scanProtections(*r.Scan, len(r.Scan.Protected)), scanNext(*r.Scan), scanGaps(*r.Scan, true)) {
+	for _, row := range slices.Concat(scanProtections(*r.Scan, len(r.Scan.Protected)), scanNext(*r.Scan), scanSpecNotes(r), scanGaps(*r.Scan, true)) {
 		markdownRow(&b, row)
 	}
 	if len(r.Scan.Rows) > 0 {

@@ -74,7 +74,7 @@ func ScanTable(w io.Writer, r report.Report, o ScanOptions, s Style) error {
 		summary += "; more in -o wide"
 	}
 	p.prose(0, p.palette.strong, summary)
-	if rows := slices.Concat(scanProtections(*r.Scan, maxKeptLines), scanNext(*r.Scan), scanGaps(*r.Scan, false)); len(rows) > 0 {
+	if rows := slices.Concat(scanProtections(*r.Scan, maxKeptLines), scanNext(*r.Scan), scanSpecNotes(r), scanGaps(*r.Scan, false)); len(rows) > 0 {
 		p.blank()
 		writeRowsAroundAction(&p, rows)
 	}

@@ -12,7 +12,7 @@ type Spec struct {
 	RequestsNothing bool
 	// Notes stand in the order of their kinds.
 	Notes []SpecNote
-	// Table replaces that of the answer on the default screen, if that one is too wide.
+	// Table replaces that of the answer on the default screen.
 	Table *Table
 	// Next is the action for a sound spec.
 	Next Row
@@ -30,6 +30,7 @@ type SpecNoteKind int
 // Kinds of note. NoNote sorts after all others.
 const (
 	NoteBlocksEviction SpecNoteKind = iota
+	NoteCPUFloor
 	NoteNoRequests
 	NoteNoMemoryLimit
 	NoteHeap

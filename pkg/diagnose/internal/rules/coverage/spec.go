@@ -43,7 +43,15 @@ func ExplainSpec(manifest *facts.Pod, d *check.Draft) *screen.Spec {
 	}
 	d.Headline = spec.QOSClass + "; no mistake in the spec"
 	explained := slices.DeleteFunc(slices.Clone(spec.Notes), func(note screen.SpecNote) bool { return note.Long == "" })
-	d.Table = specTable(pod, maxSpecLines-max(len(explained)-1, 0))
+	maxLines := maxSpecLines - max(len(explained)-1, 0)
+	if requests := requestsText(pod); requests != "" {
+		const requestsLines = 3
+		maxLines -= requestsLines
+		d.Figures = append(d.Figures, report.Figure{Name: "requests", Text: requests})
+	}
+	d.Table = specTable(pod, maxLines)
+	spec.Table = d.Table.First(maxLines)
+	spec.Table.Drop(headBecomes)
 	d.Proof = specProof
 	spec.Sound = true
 	spec.Next = screen.Row{Label: screen.Next, Text: "Only a running pod shows whether these sizes are enough.", Command: explainCommand(d.Subject)}
@@ -51,6 +59,14 @@ func ExplainSpec(manifest *facts.Pod, d *check.Draft) *screen.Spec {
 		spec.Next.Text = "Only a running pod shows what it should request."
 	}
 	return spec
+}
+
+// SpecNotes returns the notes of a manifest, given also the pod that [AsCreated] has made of it.
+func SpecNotes(manifest, created *facts.Pod) []screen.SpecNote {
+	if manifest.Unseen(fragment.OtherContainers) { // what it lacks may only be left out
+		return nil
+	}
+	return specNotes(created, alloc.QOSClass(created.Object, created.Rules), created != manifest)
 }
 
 // AsCreated returns the pod of a manifest with the defaults of the input's LimitRanges.
@@ -64,50 +80,25 @@ func AsCreated(manifest *facts.Pod) *facts.Pod {
 	return manifest
 }
 
-// WithInvalidSpec adds a finding for each request of a manifest that exceeds its limit. A wrong unit or a tiny memory limit is then the
-// cause, and has the better fix.
-func WithInvalidSpec(pod *facts.Pod, found []check.Finding) []check.Finding {
-	violations := slices.Compact(policy.Violations(pod.Object)) // a pod's own request and limit may be equal
-	cause := check.Index(found, report.ContainerStartOOM)
-	if cause < 0 || slices.ContainsFunc(violations, func(v policy.Violation) bool { return v.Resource != corev1.ResourceMemory }) {
-		cause = check.Index(found, report.UnitMistake)
-	}
-	if cause >= 0 && len(violations) > 0 {
-		found[cause].Explains = append(found[cause].Explains, report.PodNotCreated)
-	}
-	for _, violation := range violations {
-		found = append(found, invalidSpec(pod, violation))
-	}
-	return found
-}
-
-func invalidSpec(pod *facts.Pod, violation policy.Violation) check.Finding {
-	headline := violation.RejectedBy + " " + violation.Detail
-	f := check.NewFinding(report.PodNotCreated, report.Proven, pod.Subject(""), check.Capitalize(headline)+".",
-		pod.PodField("spec", "resources."+string(violation.Resource), violation.Detail))
-	f.Reason = violation.Reason
-	f.Key = string(violation.Resource)
-	f.Title = "Misconfigured"
-	f.Headline = headline
-	f.ShortFix = "lower the request"
-	f.Remedies = []check.Remedy{{Summary: "Lower the request, or raise the limit."}}
-	return f
-}
-
 // withDefaults returns the pod as the API server would store it, and reports whether the input's LimitRanges change it.
 func withDefaults(pod *facts.Pod) (*facts.Pod, bool) {
-	all, _ := pod.Snap.LimitRanges()
-	var ranges []corev1.LimitRange
-	for i := range all {
-		if all[i].Namespace == pod.Object.Namespace {
-			ranges = append(ranges, storedLimitRange(&all[i]))
-		}
-	}
+	ranges := limitRangesOf(pod)
 	admitted := pod.Object.DeepCopy()
 	policy.ApplyDefaults(admitted, ranges)
 	defaulted := facts.NewPod(pod.Node, managers.WithAPIDefaults(admitted, pod.Rules))
 	defaulted.Only = pod.Only
 	return defaulted, len(ranges) > 0 && !equality.Semantic.DeepEqual(admitted.Spec, pod.Object.Spec)
+}
+
+// limitRangesOf returns the input's LimitRanges for a pod. The snapshot has one without a namespace only if it is of the pod's folder.
+func limitRangesOf(pod *facts.Pod) (ranges []corev1.LimitRange) {
+	all, _ := pod.Snap.LimitRanges()
+	for i := range all {
+		if all[i].Namespace == pod.Object.Namespace {
+			ranges = append(ranges, storedLimitRange(&all[i]))
+		}
+	}
+	return ranges
 }
 
 // storedLimitRange returns a LimitRange with the defaults that the API server derives from its other fields.

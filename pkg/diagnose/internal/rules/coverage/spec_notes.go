@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc"
+	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
@@ -17,6 +19,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
+	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 // specNotes returns the facts about a manifest that its author may not intend, the most important first.
@@ -68,6 +71,11 @@ func containerNotes(pod *facts.Pod, container facts.Container) (notes []screen.S
 	if settings.HasUnreadOptions() {
 		notes = append(notes, screen.SpecNote{Kind: screen.NoteUnread, Short: "env not read", Long: "a ConfigMap or Secret may set its heap size, and was not read"})
 	}
+	if limit := container.Resources.Limits.Cpu(); limit.Sign() > 0 && limit.MilliValue() < cgroup.QuotaFloorMilli(0) {
+		floor := fmt.Sprintf("%dm", cgroup.QuotaFloorMilli(0))
+		notes = append(notes, screen.SpecNote{Kind: screen.NoteCPUFloor, Short: "CPU limit below " + floor,
+			Long: fmt.Sprintf("limits.cpu: %s of %s acts as %s, the smallest CFS quota", limit, container.Name, floor)})
+	}
 	if !keepsRunning(container) {
 		return notes
 	}
@@ -82,4 +90,46 @@ func containerNotes(pod *facts.Pod, container facts.Container) (notes []screen.S
 			Long: fmt.Sprintf("with cpuManagerPolicy: static, %s gets %s", container.Name, check.Plural(int(cpus), "exclusive CPU"))})
 	}
 	return notes
+}
+
+// countedNotes are the kinds of note that a scan counts, with their wording. The others show no likely oversight.
+var countedNotes = []struct {
+	kind screen.SpecNoteKind
+	text string
+}{
+	{screen.NoteBlocksEviction, "blocked evictions"}, {screen.NoteCPUFloor, "a CPU limit below 10m"}, {screen.NoteNoRequests, "no requests"},
+	{screen.NoteNoMemoryLimit, "no memory limit"}, {screen.NoteUnread, "unread heap options"},
+}
+
+// NoteCounts has the workloads with each kind of note.
+type NoteCounts map[screen.SpecNoteKind][]string
+
+// Add counts the notes of one workload.
+func (c NoteCounts) Add(subject report.Subject, notes []screen.SpecNote) {
+	for i, note := range notes {
+		if i == 0 || notes[i-1].Kind != note.Kind {
+			c[note.Kind] = append(c[note.Kind], argumentOf(subject))
+		}
+	}
+}
+
+// Summary returns one note that counts all, and names a workload with the most important. It is nil if there is nothing to count.
+func (c NoteCounts) Summary() *screen.Spec {
+	var parts []string
+	for _, counted := range countedNotes {
+		switch names := c[counted.kind]; {
+		case len(names) == 0:
+			continue
+		case len(parts) > 0:
+			parts = append(parts, fmt.Sprintf("%d with %s", len(names), counted.text))
+		case len(names) == 1:
+			parts = append(parts, fmt.Sprintf("1 workload with %s (%s)", counted.text, names[0]))
+		default:
+			parts = append(parts, fmt.Sprintf("%d workloads with %s (such as %s)", len(names), counted.text, names[0]))
+		}
+	}
+	if len(parts) == 0 {
+		return nil
+	}
+	return &screen.Spec{Notes: []screen.SpecNote{{Long: strings.Join(parts, ", ") + "; explain lists them"}}}
 }

@@ -86,18 +86,61 @@ func overviewTable(reports []report.Report, maxNotes int) *screen.Table {
 	return table
 }
 
-// narrowOverview returns the table for the default screen, in which a workload has one line. It is nil if the whole table has that already.
+// narrowOverview returns the table for the default screen, in which a workload has one line and keeps its figures. It is nil if the
+// whole table fits.
 func narrowOverview(reports []report.Report) *screen.Table {
 	if fitsScreen(overviewTable(reports, int(screen.NoNote)).First(maxSpecLines)) {
 		return nil
 	}
-	table := overviewTable(reports, 1).First(maxSpecLines)
-	for _, head := range []string{headCPU, headMemory, headQOS} {
-		if !fitsScreen(table) {
+	reports = withShortFiles(reports)
+	var table *screen.Table
+	for _, dropped := range [][]string{nil, {headNamespace}, {headFile}, {headNamespace, headFile}, {headNamespace, headFile, headQOS}} {
+		table = overviewTable(reports, 1).First(maxSpecLines)
+		for _, head := range dropped {
 			table.Drop(head)
+		}
+		if fitsScreen(table) {
+			break
 		}
 	}
 	return table
+}
+
+// withShortFiles returns the reports with only that part of each file's path in which the manifests of one name differ.
+func withShortFiles(reports []report.Report) []report.Report {
+	reports = slices.Clone(reports)
+	namesakes := map[[2]string][]*string{}
+	for i := range reports {
+		if own := &reports[i].Metadata; own.File != "" {
+			name := [2]string{own.Namespace, reports[i].Spec.Argument}
+			namesakes[name] = append(namesakes[name], &own.File)
+		}
+	}
+	for _, files := range namesakes {
+		cutSharedElements(files)
+	}
+	return reports
+}
+
+// cutSharedElements removes the elements with which all paths begin or end. Each keeps at least one.
+func cutSharedElements(files []*string) {
+	paths := make([][]string, len(files))
+	for i, file := range files {
+		paths[i] = strings.Split(*file, "/")
+	}
+	var leading, trailing int
+	allShare := func(element func([]string) string) bool {
+		return !slices.ContainsFunc(paths, func(own []string) bool { return len(own) <= leading+trailing+1 || element(own) != element(paths[0]) })
+	}
+	for allShare(func(own []string) string { return own[leading] }) {
+		leading++
+	}
+	for allShare(func(own []string) string { return own[len(own)-1-trailing] }) {
+		trailing++
+	}
+	for i, own := range paths {
+		*files[i] = strings.Join(own[leading:len(own)-trailing], "/")
+	}
 }
 
 func fitsScreen(table *screen.Table) bool {

@@ -19,9 +19,12 @@ import (
 // maxSpecLines is what a screen of 24 rows leaves for a table of specs.
 const maxSpecLines = 13
 
+// headBecomes is the column of cgroup values, which only -o wide shows.
+const headBecomes = "BECOMES"
+
 // specTable returns what each request and limit of a manifest becomes. If the rows are too many, it leaves out the fields that are not set.
 func specTable(pod *facts.Pod, maxLines int) *screen.Table {
-	table := &screen.Table{Columns: screen.Columns("SPEC", "BECOMES", "SO"), Noun: "row", MaxLines: maxLines, Rows: specRows(pod, true)}
+	table := &screen.Table{Columns: screen.Columns("SPEC", headBecomes, "SO"), Noun: "row", MaxLines: maxLines, Rows: specRows(pod, true)}
 	if len(table.Rows) > maxLines {
 		table.Rows = specRows(pod, false)
 	}
@@ -40,7 +43,7 @@ func specRows(pod *facts.Pod, withUnset bool) (rows [][]string) {
 	}
 	for _, scope := range scopes {
 		if len(scopes) > 1 {
-			rows = append(rows, []string{"[" + cmp.Or(scope.container, "the pod") + "]", "", ""})
+			rows = append(rows, []string{"[" + scope.title() + "]", "", ""})
 		}
 		// A pod-level amount can stand in for one that a container does not set.
 		own := scope.rows(withUnset && pod.Object.Spec.Resources == nil)
@@ -57,6 +60,16 @@ type specScope struct {
 	pod       *facts.Pod
 	container string
 	resources corev1.ResourceRequirements
+}
+
+func (s specScope) title() string {
+	switch container, _ := s.pod.ContainerNamed(s.container); {
+	case container.Sidecar:
+		return s.container + ", sidecar"
+	case container.Init:
+		return s.container + ", init"
+	}
+	return cmp.Or(s.container, "the pod")
 }
 
 // unsetRows say what the lack of a field means.
