@@ -95,7 +95,7 @@ func (c *Checkout) visit(found string, entry fs.DirEntry, err error) error {
 		return fmt.Errorf("%s: %w", name, withoutPath(err))
 	case entry.IsDir():
 		isTemplates := entry.Name() == "templates" && c.IsChart(path.Dir(name))
-		if name != "." && (isTemplates || isToolDirectory(entry.Name())) {
+		if name != "." && (isTemplates || IsToolDirectory(entry.Name())) {
 			return fs.SkipDir
 		}
 	case entry.Type()&fs.ModeSymlink != 0:
