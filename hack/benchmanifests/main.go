@@ -1,7 +1,7 @@
 //go:build linux
 
 // Benchmanifests measures scan -f on generated repositories. It compares 5,000 manifests with an earlier build and with explain --repo, and a
-// repository with one that has ten times its overlays.
+// repository with one that has ten times its overlays, or many other files.
 package main
 
 import (
@@ -72,6 +72,7 @@ func compareAll(root, binary, earlier string) error {
 	}
 	diff, err := diffIn(flat)
 	err = errors.Join(err, compare("ten times the overlays", few.run(), many.run(), maxGrowth), compare("--repo against scan -f", flat.run(), diff, 1))
+	err = errors.Join(err, compareAmongOthers(scan{binary, filepath.Join(root, "mixed"), fewManifests}))
 	if earlier == "" {
 		return err
 	}
