@@ -2,6 +2,7 @@
 
 // Benchplan runs plan on a generated cluster and on one of a tenth of its size. It fails if a search is cut short, or if the
 // larger takes too much CPU time or memory. explain nodepool and scan show the same search, so on the larger they may take little more.
+// Simulated drains may take no more. Each figure of the larger cluster is the median of several alternating runs.
 package main
 
 import (
@@ -24,13 +25,23 @@ const (
 	mostMemory      = 600e6
 	mostMemoryAbove = 3e9
 	mostGrowth      = 20 // of the CPU time, for up to 1,000 nodes
-	// mostOfPlan bounds the CPU time and the memory of the other commands, as a multiple of plan's.
-	mostOfPlan = 1.1
 )
+
+// rivals are the other commands. Their bounds are multiples of plan's CPU time and memory.
+var rivals = []struct {
+	command             string
+	mostCPU, mostMemory float64
+}{
+	{"explain nodepool", 1.1, 1.1},
+	{"scan -A", 1.1, 1.1},
+	{"plan --drain node-0001", 0.5, 1},
+	{"plan --drain-each", 1, 1},
+}
 
 func main() {
 	binary := flag.String("bin", "bin/kubectl-noderes", "the plugin")
 	nodes := flag.Int("nodes", 1000, "nodes of the larger cluster, with 30 pods each")
+	runs := flag.Int("runs", 3, "runs of each command, of which the median counts")
 	write := flag.String("write", "", "only write the larger cluster, as a bundle in this folder")
 	flag.Parse()
 	log.SetFlags(0)
@@ -40,7 +51,7 @@ func main() {
 		}
 		return
 	}
-	if err := bench(*binary, *nodes); err != nil {
+	if err := bench(*binary, *nodes, max(*runs, 1)); err != nil {
 		log.Fatal(err)
 	}
 }
@@ -51,7 +62,7 @@ type cost struct {
 	memory float64
 }
 
-func bench(binary string, nodes int) error {
+func bench(binary string, nodes, runs int) error {
 	dir, err := os.MkdirTemp("", "noderes-benchplan-")
 	if err != nil {
 		return err
@@ -62,29 +73,58 @@ func bench(binary string, nodes int) error {
 	if err := errors.Join(errSmall, err); err != nil {
 		return err
 	}
+	medians, err := measure(binary, filepath.Join(dir, "large"), runs, large)
+	if err != nil {
+		return err
+	}
+	large = medians["plan"]
 	growth := large.cpu.Seconds() / small.cpu.Seconds()
 	fmt.Printf("ten times the cluster takes %.1f times the CPU time\n", growth)
 	if (nodes <= 1000 && (large.memory > mostMemory || growth > mostGrowth)) || large.memory > mostMemoryAbove {
 		err = fmt.Errorf("the bounds are %.0f MB and %d times for up to 1,000 nodes, and %.0f MB for more", mostMemory/1e6, mostGrowth, mostMemoryAbove/1e6)
 	}
-	for _, command := range []string{"explain nodepool", "scan -A"} {
-		err = errors.Join(err, besidePlan(binary, filepath.Join(dir, "large"), command, large))
+	for _, rival := range rivals {
+		cpu := medians[rival.command].cpu.Seconds() / large.cpu.Seconds()
+		memory := medians[rival.command].memory / large.memory
+		fmt.Printf("%s takes %.2f times the CPU time and %.2f times the memory of plan\n", rival.command, cpu, memory)
+		if cpu > rival.mostCPU || memory > rival.mostMemory {
+			err = errors.Join(err, fmt.Errorf("the bounds of %s are %.1f and %.1f times", rival.command, rival.mostCPU, rival.mostMemory))
+		}
 	}
 	return err
 }
 
-func besidePlan(binary, dir, command string, ofPlan cost) error {
-	_, took, err := run(binary, dir, strings.Fields(command)...)
-	if err != nil {
-		return err
+// measure returns the median cost of plan and of each rival, by command. first is a run of plan, which counts too.
+func measure(binary, dir string, runs int, first cost) (map[string]cost, error) {
+	commands := []string{"plan"}
+	for _, rival := range rivals {
+		commands = append(commands, rival.command)
 	}
-	cpu := took.cpu.Seconds() / ofPlan.cpu.Seconds()
-	memory := took.memory / ofPlan.memory
-	fmt.Printf("%s takes %.2f times the CPU time and %.2f times the memory of plan\n", command, cpu, memory)
-	if max(cpu, memory) > mostOfPlan {
-		return fmt.Errorf("the bound of %s is %.1f times", command, mostOfPlan)
+	samples := map[string][]cost{"plan": {first}}
+	for _, command := range slices.Repeat(commands, runs)[1:] {
+		_, took, err := run(binary, dir, strings.Fields(command)...)
+		if err != nil {
+			return nil, err
+		}
+		samples[command] = append(samples[command], took)
 	}
-	return nil
+	medians := map[string]cost{}
+	for command, costs := range samples {
+		medians[command] = median(costs)
+	}
+	return medians, nil
+}
+
+func median(costs []cost) cost {
+	var cpu []time.Duration
+	var memory []float64
+	for _, one := range costs {
+		cpu = append(cpu, one.cpu)
+		memory = append(memory, one.memory)
+	}
+	slices.Sort(cpu)
+	slices.Sort(memory)
+	return cost{cpu[len(cpu)/2], memory[len(memory)/2]}
 }
 
 // run returns the JSON report of a command on a bundle.

@@ -11,7 +11,7 @@ import (
 )
 
 // offlineFlags are the flags of a suggested command that ask for no further data. Each takes a value.
-var offlineFlags = []string{"-n", "-c", "-o", "-f", "--node", "--sort-by", "--set", "--block", "--allow-only", "--reasons", "--timezone", "--window"}
+var offlineFlags = []string{"-n", "-c", "-o", "-f", "--node", "--sort-by", "--set", "--block", "--allow-only", "--reasons", "--timezone", "--window", "--drain"}
 
 // addressCommands makes the commands of a report address what this run read. All get its connection flags. In text, a follow-up that the
 // same data can answer also keeps --from, because it would otherwise ask the current cluster.

@@ -117,6 +117,9 @@ func addBlock(blocks []Block, b Block) []Block {
 // ConsolidationBlocks returns everything that keeps Karpenter from consolidating a node. That includes the PodDisruptionBudgets that
 // would block a pod once its do-not-disrupt annotation is removed.
 func (f *Fixer) ConsolidationBlocks(v *placement.Verdict) (blocks []Block) {
+	if f.isEndlessDrain(v.Node) { // its removal is decided, so only evictions matter
+		return slices.DeleteFunc(f.BlocksOf(v.Node, v.Blockers), func(b Block) bool { return len(b.Pods)+len(b.PDBs) == 0 })
+	}
 	if pool := f.poolOf(v.Node); v.NoBudget && pool != nil {
 		blocks = append(blocks, f.budgetBlock(v.Node, pool, v.Reason))
 	}

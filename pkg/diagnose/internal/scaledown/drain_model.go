@@ -44,14 +44,19 @@ func IsBlocked(blocked []drains.Pod, pod *corev1.Pod) bool {
 	return slices.ContainsFunc(blocked, func(other drains.Pod) bool { return other.Pod == pod })
 }
 
-// endlessDrains returns the deleting nodes that a PodDisruptionBudget keeps without a deadline, by name. Whether a replacement gets a node
-// is left to the simulator, which has Karpenter's own scheduling.
+// isEndlessDrain reports whether a PodDisruptionBudget keeps a deleting node, without a deadline. Whether a replacement gets a node is left
+// to the simulator, which has Karpenter's own scheduling.
+func (o *Overlay) isEndlessDrain(node *disruption.Node) bool {
+	holdsForGood := func(pod drains.Pod) bool { return len(pod.PDBs) > 0 && pod.Reason != drains.ReplacementPending }
+	drain, isDeleting := o.Cluster.DrainOf(node, o.Known.Now)
+	return isDeleting && drain.Ends.IsZero() && slices.ContainsFunc(o.BlockedInDrain(node, drain), holdsForGood)
+}
+
+// endlessDrains returns the names of all such nodes.
 func (o *Overlay) endlessDrains() map[string]bool {
 	endless := map[string]bool{}
-	holdsForGood := func(pod drains.Pod) bool { return len(pod.PDBs) > 0 && pod.Reason != drains.ReplacementPending }
 	for _, node := range o.Cluster.Nodes {
-		drain, isDeleting := o.Cluster.DrainOf(node, o.Known.Now)
-		if isDeleting && drain.Ends.IsZero() && slices.ContainsFunc(o.BlockedInDrain(node, drain), holdsForGood) {
+		if o.isEndlessDrain(node) {
 			endless[node.Name()] = true
 		}
 	}

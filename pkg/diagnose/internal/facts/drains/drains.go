@@ -36,6 +36,8 @@ type Edited struct {
 	PDBs disruption.PDBs
 	// Added are new replicas without a node, which PDBs count as healthy.
 	Added []*corev1.Pod
+	// Recount is set if the status of a PDB may be stale, as after another one selected the same pods.
+	Recount bool
 }
 
 // Reasons of an outcome.
@@ -93,6 +95,8 @@ type Pod struct {
 type MissingRoom struct {
 	// Closest is the verdict of the node that comes closest. Its Host is nil if there is no other node.
 	Closest podfit.Verdict
+	// IsRestricted is set if labels or taints rule out some nodes. IsTied is set if a local volume rules out all.
+	IsRestricted, IsTied bool
 	// FullPool and FullGroup could add a node, but are at their limit.
 	FullPool, FullGroup string
 }

@@ -64,7 +64,8 @@ func (t *trial) presentStatus(pdb *policyv1.PodDisruptionBudget) policyv1.PodDis
 		return facts.PDBStatus(pdb, status.ExpectedPods, status.CurrentHealthy, true)
 	}
 	isMissing := status.ObservedGeneration == 0 && status.ExpectedPods == 0 && status.DesiredHealthy == 0 && status.DisruptionsAllowed == 0
-	if !isMissing || t.cluster.Partial {
+	isStale := t.request.Edited != nil && t.request.Edited.Recount
+	if !(isMissing || isStale) || t.cluster.Partial {
 		return status
 	}
 	var expected, healthy int32
@@ -143,6 +144,15 @@ func (t *trial) refusingPDBs(pod *corev1.Pod) []*policyv1.PodDisruptionBudget {
 		return nil
 	}
 	return pdbs
+}
+
+// isGuarded reports whether a pod's eviction waits until a replica that is starting is Ready.
+func (t *trial) isGuarded(pod *corev1.Pod) bool {
+	isPeer := func(other *corev1.Pod) bool {
+		return t.isStarting(other) && workload.SubjectOf(&other.ObjectMeta) == workload.SubjectOf(&pod.ObjectMeta)
+	}
+	keepsOne := func(pdb *policyv1.PodDisruptionBudget) bool { return t.budgetOf(pdb).Status.DesiredHealthy > 0 }
+	return slices.ContainsFunc(t.pdbsOf(pod), keepsOne) && slices.ContainsFunc(t.notServing[pod.Namespace], isPeer)
 }
 
 // sharesBudget reports whether a PodDisruptionBudget selects both a replica and one of the others.

@@ -19,8 +19,10 @@ func (t *trial) explainWaiting(r *replica) {
 		r.end(report.DrainPending, KubeletRejects, r.rejection)
 	default:
 		filter := t.filterFor(r.now)
-		r.Room = &MissingRoom{Closest: t.closestNode(r.now, filter)}
-		if !filter.HasLocalVolume() {
+		r.Room = &MissingRoom{
+			Closest: t.closestNode(r.now, filter), IsRestricted: len(t.eligibleFor(r.now)) < len(t.cluster.Hosts), IsTied: filter.HasLocalVolume(),
+		}
+		if !r.Room.IsTied {
 			offer := t.offerFor(r)
 			r.Room.FullPool = offer.FullPool
 			r.Room.FullGroup = offer.FullGroup
@@ -54,8 +56,10 @@ func (t *trial) closestNode(pod *corev1.Pod, filter *podfit.Filter) (closest pod
 }
 
 func (m MissingRoom) describe() string {
-	why := describeMisfit(m.Closest.Reason())
+	why := m.describeMisfit()
 	switch {
+	case m.IsTied:
+		return "a local volume ties it to its node"
 	case m.FullPool != "":
 		return why + ", and NodePool " + m.FullPool + " is at its limit"
 	case m.FullGroup != "":
@@ -64,9 +68,12 @@ func (m MissingRoom) describe() string {
 	return why
 }
 
-func describeMisfit(misfit podfit.Misfit) string {
-	switch misfit.Predicate {
+func (m MissingRoom) describeMisfit() string {
+	switch misfit := m.Closest.Reason(); misfit.Predicate {
 	case podfit.NodeResources:
+		if m.IsRestricted {
+			return "no node that it may use has room for " + Amount(misfit.Insufficient)
+		}
 		return "no other node has room for " + Amount(misfit.Insufficient)
 	case podfit.NodePorts:
 		return "its host port is in use on the other nodes"

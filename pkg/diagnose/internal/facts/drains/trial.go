@@ -247,7 +247,7 @@ func (t *trial) setUnready(r *replica) {
 	}
 	if r.isServing {
 		t.unavailable[r.Workload]++
-		if t.unavailable[r.Workload] >= t.serving[r.Workload] {
+		if t.unavailable[r.Workload] >= t.serving[r.Workload] && !t.isGuarded(r.now) {
 			t.outages[r.Workload] = true
 		}
 	}

@@ -238,7 +238,9 @@ func describeDrain(result drains.Result, groups []workloadPods, d *check.Draft) 
 		d.Table = table
 	}
 	if result.DependsOnOrder {
-		d.Figures = []report.Figure{report.FigureNote.Row("This is the worst case. In another order of scheduling, every pod moves.")}
+		d.Figures = []report.Figure{report.FigureNote.Row("This is the worst case. In another order, every pod moves.")}
+	} else if len(groups) > 0 && groups[0][0].Possible {
+		d.Figures = []report.Figure{report.FigureNote.Row("Which workload is affected depends on the order of the pods.")}
 	}
 }
 
@@ -277,7 +279,7 @@ func outcomeText(group workloadPods) string {
 }
 
 func clauseOf(pod drains.Pod) string {
-	clause := "moved"
+	clause := "moves"
 	switch {
 	case pod.Reason == drains.ReplacementPending:
 		clause = "blocked meanwhile by PDB " + screen.FirstNames(pdbNames(pod.PDBs))
@@ -285,8 +287,10 @@ func clauseOf(pod drains.Pod) string {
 		clause = "not recreated: " + pod.Why
 	case pod.Outcome == report.DrainBlocked:
 		clause = "blocked: " + pod.Why
-	case pod.Outcome == report.DrainInterrupted, pod.Reason == drains.Returns:
-		clause = "moved, but " + pod.Why
+	case pod.Outcome == report.DrainInterrupted:
+		clause = "interrupted: " + pod.Why
+	case pod.Reason == drains.Returns:
+		clause = "evicted, but " + pod.Why
 	case pod.Outcome != report.DrainMoves:
 		clause = wordings[pod.Outcome].short + ": " + pod.Why
 	}

@@ -23,8 +23,8 @@ func (s Simulation) drainCommand(result drains.Result) check.Remedy {
 	if s.Selector != "" {
 		nodes = []string{"--selector=" + s.Selector}
 	}
-	remedy := check.Next("Drain the "+check.Noun(len(s.Nodes), "node")+".", nodefix.KubectlDrain(result.Plan, nodes...))
-	remedy.Cautions = result.Warnings()
+	remedy := check.Next("Drain the "+check.Noun(len(s.Nodes), "node")+" when you are ready.", nodefix.KubectlDrain(result.Plan, nodes...))
+	remedy.Cautions = result.Warnings().And(scaledown.ImpliedWarning(report.CautionRestart, "A drain evicts pods."))
 	return remedy
 }
 
@@ -35,7 +35,10 @@ func (s Simulation) remediesFor(group workloadPods, root drains.Pod) []check.Rem
 	case drains.PDBAllowsNone, drains.SeveralPDBs:
 		return s.tried(group, s.pdbRemedies(group))
 	case drains.Unschedulable:
-		return roomRemedies(root)
+		if group.outcome() == report.DrainBlocked {
+			return []check.Remedy{roomRemedy(root)}
+		}
+		return roomRemedy(root).WithInstead("If the pod may wait, add --accept pending.")
 	case drains.NotCreated:
 		return []check.Remedy{{Summary: "Make sure that " + root.Name() + " can create a pod: " + root.Why + "."}}
 	case drains.KubeletRejects:
@@ -91,7 +94,9 @@ func (s Simulation) tried(group workloadPods, remedies []check.Remedy) []check.R
 		if err != nil { // the route of the fix reports it
 			continue
 		}
-		remedies[i].Check = checkAfterFix(group[0], s.simulate(s.Nodes, after.ForDrain()))
+		edited := after.ForDrain()
+		edited.Recount = group[0].Reason == drains.SeveralPDBs
+		remedies[i].Check = checkAfterFix(group[0], s.simulate(s.Nodes, edited))
 	}
 	return remedies
 }
@@ -109,29 +114,37 @@ func checkAfterFix(before drains.Pod, after drains.Result) *report.Check {
 	return &report.Check{Outcome: report.Clears, Detail: "Simulated: the change removes this blocker. " + effect, Effect: effect}
 }
 
-// roomRemedies says what gives a Pending replacement a node.
-func roomRemedies(pod drains.Pod) []check.Remedy {
-	room := pod.Room
-	if room.FullPool != "" {
-		return []check.Remedy{{Summary: "Raise spec.limits of NodePool " + room.FullPool + ", so that Karpenter can add a node.",
-			Steps: change.OpenEditor(change.NodePool(room.FullPool))}}
-	}
-	if room.FullGroup != "" {
-		return []check.Remedy{{Summary: "Raise the maximum size of node group " + room.FullGroup + ", so that Cluster Autoscaler can add a node."}}
-	}
-	name := pod.Name()
-	var summary string
-	switch misfit := room.Closest.Reason(); misfit.Predicate {
-	case podfit.NodeResources:
-		summary = "First add a node with room for " + drains.Amount(misfit.Insufficient) + "."
-	case podfit.PodAntiAffinity:
-		summary = "First add a node with a new value of " + misfit.Key + ", or make the anti-affinity preferred."
-	case podfit.TopologySpread:
-		summary = "Let the topology spread of " + name + " ignore cordoned nodes, with nodeTaintsPolicy: Honor and without minDomains, or raise its maxSkew."
-	case podfit.VolumeAffinity:
-		summary = "First add a node that can reach the volume of claim " + misfit.Key + ". With a local volume, the pod waits until its node is uncordoned."
+// roomRemedy says what gives a Pending replacement a node.
+func roomRemedy(pod drains.Pod) check.Remedy {
+	switch room := pod.Room; {
+	case room.IsTied:
+		return check.Remedy{Summary: "Move the data of " + pod.Name() + " to another node first. Otherwise its pod waits until the node is uncordoned."}
+	case room.FullPool != "":
+		return check.Remedy{
+			Summary: "Raise spec.limits of NodePool " + room.FullPool + ", so that Karpenter can add a node.",
+			Steps:   change.OpenEditor(change.NodePool(room.FullPool)),
+		}
+	case room.FullGroup != "":
+		return check.Remedy{Summary: "Raise the maximum size of node group " + room.FullGroup + ", so that Cluster Autoscaler can add a node."}
 	default:
-		summary = "First add a node that " + name + " can use."
+		return check.Remedy{Summary: adviceForMisfit(pod.Name(), room.Closest.Reason())}
 	}
-	return check.Remedy{Summary: summary}.WithInstead("If the pod may wait, add --accept pending.")
+}
+
+func adviceForMisfit(name string, misfit podfit.Misfit) string {
+	switch misfit.Predicate {
+	case podfit.NodeResources:
+		return "First add a node with room for " + drains.Amount(misfit.Insufficient) + "."
+	case podfit.PodAntiAffinity:
+		if misfit.Key == corev1.LabelHostname {
+			return "First add a node, or make the anti-affinity preferred instead of required."
+		}
+		return "First add a node with a new value of " + misfit.Key + ", or make the anti-affinity preferred instead of required."
+	case podfit.TopologySpread:
+		return "Raise maxSkew in the topology spread of " + name + ", or set nodeTaintsPolicy: Honor without minDomains."
+	case podfit.VolumeAffinity:
+		return "First add a node that can reach the volume of claim " + misfit.Key + "."
+	default:
+		return "First add a node that " + name + " can use."
+	}
 }
