@@ -242,7 +242,7 @@ conformance-plan: build conformance-karpenter-build
 	bin/conformance-karpenter -plans $(BIN) -n $(CLUSTERS)0 -seed $(SEED)
 
 ## integration: run the plugin and its fixes on a real control plane
-integration: integration-scheduler
+integration: integration-scheduler integration-drains
 	cd test/integration && $(GO) test -count=1 -timeout 65m -skip '^Test(Flux|ArgoCD)$$'
 
 integration-build:
@@ -251,6 +251,11 @@ integration-build:
 ## integration-scheduler: compare the pod filter with kube-scheduler in SCENES generated clusters
 integration-scheduler: integration-build
 	cd test/integration && $(GO) test -count=1 -timeout 20m -v ./scheduler -scenes $(or $(SCENES),25)
+
+## integration-drains: compare plan --drain with kubectl drain in DRAINS generated clusters
+.PHONY: integration-drains
+integration-drains: integration-build
+	cd test/integration && $(GO) test -count=1 -timeout 20m -v ./drains -scenes $(or $(DRAINS),16)
 
 ## integration-rollouts: paste the fixes of 72 generated workloads, and wait for their rollouts
 .PHONY: integration-rollouts
