@@ -282,6 +282,9 @@ func (n *nodeView) stopLoop(g refusedGroup) []check.Remedy {
 		}
 		return []check.Remedy{{Summary: "Cordon the node until its devices work again.", Steps: change.Cordon(last.Spec.NodeName)}}
 	}
+	if current := successorOfTemplate(facts.NewPodWithoutCgroups(n.Node, last)); current != nil {
+		return []check.Remedy{check.Next("These pods are of an older template. See what holds up the rollout.", change.ExplainPod(current.Namespace, current.Name))}
+	}
 	stop := check.Remedy{Summary: "Scale the workload down until the cause is fixed.", Effect: "Run explain on one of the rejected pods to see the cause."}
 	look := check.Remedy{Summary: "Run explain on a rejected pod to see which resource is short, then free capacity on the node.",
 		Short: "explain a rejected pod", Steps: change.ExplainPod(last.Namespace, last.Name)}
