@@ -25,6 +25,9 @@ func (e *editor) check() error {
 		} else if i < 0 && !isSibling {
 			continue
 		}
+		if next != nil && u.isPlainRoot() && len(e.readers[e.entry(u)]) > 1 { // a unit below it deploys the same files
+			continue
+		}
 		if err := e.compare(u, next); err != nil {
 			return err
 		}

@@ -79,6 +79,8 @@ func TestPlaces(t *testing.T) {
 			files: with(plain, files{"prod/kustomization.yaml": "resources: [api.yaml]", "staging/kustomization.yaml": "resources: [../prod]"})},
 		{name: "overlay of two Applications", source: folder, file: "apps/prod.yaml", files: with(plain, files{"prod/kustomization.yaml": "resources: [api.yaml]",
 			"apps/prod.yaml": application("prod", folder), "apps/dev.yaml": application("dev", folder)})},
+		{name: "root that applies itself", source: inline, file: "apps/prod.yaml", files: files{"apps/kustomization.yaml": "resources: [root.yaml, prod.yaml]",
+			"apps/root.yaml": application("root", "path: apps"), "apps/prod.yaml": application("prod", inline)}},
 		{name: "JSON on one line", source: folder, files: files{"prod/api.json": string(revision.Encode(decode(t, apiManifest)))}, file: "prod/api.json"},
 		{name: "folder of every cluster", source: folder, files: with(plain, files{"set.yaml": applicationSet("{clusters: {}}", folder)}), declined: "also read by"},
 		{name: "folder for each cluster", source: folder, files: with(plain, files{"set.yaml": applicationSet("{clusters: {}}", "path: '{{name}}'")}), file: "prod/api.yaml"},

@@ -96,13 +96,30 @@ func (c *Cluster) findUnits() {
 	for i := range c.sources {
 		c.addLiveRoot(&c.sources[i], visited)
 	}
+	c.dropRepeats(roots)
+}
+
+// dropRepeats removes what a plain root deploys if a deployer reads that root, and so deploys the same. A root that has this deployer
+// itself, as after flux bootstrap, keeps only that.
+func (c *Cluster) dropRepeats(roots []*unit) {
 	dropped := map[*unit]bool{}
-	for _, root := range roots {
-		dropped[root] = slices.ContainsFunc(c.readers[c.entry(root)], func(reader *unit) bool {
-			return !reader.isVague && reader.root() != root && !dropped[reader.root()]
-		})
+	isDropped := func(u *unit) bool {
+		return slices.ContainsFunc(u.chain(), func(above *unit) bool { return dropped[above] })
 	}
-	isDropped := func(u *unit) bool { return dropped[u.root()] }
+	for _, root := range roots {
+		readers := slices.DeleteFunc(slices.Clone(c.readers[c.entry(root)]), func(u *unit) bool { return u == root || u.isVague || isDropped(u) })
+		dropped[root] = slices.ContainsFunc(readers, func(reader *unit) bool { return reader.root() != root })
+		if dropped[root] || len(readers) == 0 {
+			continue
+		}
+		chain := readers[0].chain()
+		kept := chain[len(chain)-2]
+		for _, u := range c.units {
+			if u.parent == root && !u.hasSameDeployer(kept) {
+				dropped[u] = true
+			}
+		}
+	}
 	c.units = slices.DeleteFunc(c.units, isDropped)
 	for name, readers := range c.readers {
 		c.readers[name] = slices.DeleteFunc(readers, isDropped)
