@@ -25,6 +25,8 @@ type Checkout struct {
 	Files []string
 	// Overlays are the directories of the kustomizations that no other one uses.
 	Overlays []string
+	// Environments are those of the others that seem to be deployed too.
+	Environments []string
 
 	scanned *reader
 	// kustomizations has the file of each directory that has one.
@@ -84,6 +86,9 @@ func (c *Checkout) scan() error {
 	overlays, _ := r.scanOverlays(dirs)
 	for _, overlay := range overlays {
 		c.Overlays = append(c.Overlays, r.relative(overlay.dir))
+	}
+	for _, environment := range r.environmentsAmong(dirs) {
+		c.Environments = append(c.Environments, r.relative(environment.dir))
 	}
 	return nil
 }

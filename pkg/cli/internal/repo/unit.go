@@ -77,7 +77,11 @@ func (u *unit) root() *unit {
 // deployer reads.
 func (c *Cluster) findUnits() {
 	var roots []*unit
-	for _, dir := range c.checkout.Overlays {
+	overlays := c.checkout.Overlays
+	if !slices.ContainsFunc(c.checkout.Files, c.mayHoldDeployer) { // otherwise the deployers say which bases are deployed
+		overlays = slices.Concat(overlays, c.checkout.Environments)
+	}
+	for _, dir := range overlays {
 		inputs, _ := c.checkout.Inputs(dir)
 		roots = append(roots, &unit{dir: dir, inputs: inputs})
 	}
