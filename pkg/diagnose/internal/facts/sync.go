@@ -69,10 +69,10 @@ func (o Origin) Troubled(s *snapshot.Snapshot, owner *Workload) (Origin, bool) {
 	return route[max(i, 0)], i >= 0
 }
 
-// HasPendingChange reports whether Git has a version of the workload that the deployer has not applied. An edit with kubectl makes a
-// workload differ from Git too, so it returns false after one.
-func (o Origin) HasPendingChange(owner *Workload) bool {
-	return o.Sync().IsPending(owner.Kind, owner.Namespace, owner.Name) && len(writers.KubectlEdits(owner.Meta.ManagedFields)) == 0
+// HasPendingChange reports whether Git has a version of the workload that the deployer has not applied. kind is that of the workload. An
+// edit with kubectl makes a workload differ from Git too, so it returns false after one.
+func (o Origin) HasPendingChange(kind string) bool {
+	return o.DeployerWasRead() && o.Sync().IsPending(kind, o.Applied.Namespace, o.Applied.Name) && len(writers.KubectlEdits(o.Applied.ManagedFields)) == 0
 }
 
 // SyncTimeout returns how long a commit can take to reach the object. Each tool in the sync chain may need its whole interval. The margin

@@ -59,7 +59,7 @@ func TestFixNamesItsPlaceAndWhatKeepsItFromArriving(t *testing.T) {
 		has, lacks []string
 	}{
 		"default branch":       {following("HEAD"), []string{"web of git.example.com/team/apps)"}, []string{pinned}},
-		"another branch":       {following("release-1.2"), []string{"at release-1.2"}, []string{pinned}},
+		"another branch":       {following("release/1.2.0"), []string{"at release/1.2.0"}, []string{pinned}},
 		"tag":                  {following("web/v1.2.3"), []string{pinned, "targetRevision", "every commit in between"}, nil},
 		"range of tags":        {following("1.*"), []string{pinned}, nil},
 		"commit":               {following(strings.Repeat("ab", 20)), []string{"pinned to abababa,"}, nil},

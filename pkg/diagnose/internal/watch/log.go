@@ -252,6 +252,8 @@ func (l *Log) Observe(s *snapshot.Snapshot, owner *facts.Workload, pods []corev1
 		l.observeRevisions(owner.Revisions(s))
 		l.observeDenial(s, pods)
 		l.observeSync(s, first)
+	} else if l.Ref.Kind.IsCustom() && len(pods) > 0 {
+		l.observeCustomSync(s, &pods[0])
 	}
 	if first {
 		l.observeEvents(s)

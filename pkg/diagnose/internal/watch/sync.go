@@ -86,7 +86,18 @@ func sizingSettings(spec *corev1.PodSpec, name string) (settings []values.Settin
 
 // hasPendingChange reports whether Git holds a change of the workload that has not been applied.
 func (l *Log) hasPendingChange() bool {
-	return l.Workload != nil && l.origin.HasPendingChange(l.Workload)
+	if l.origin.Generator != nil {
+		return l.origin.HasPendingChange(l.origin.Generator.Object.Kind)
+	}
+	return l.origin.HasPendingChange(l.Ref.Kind.Kind)
+}
+
+// observeCustomSync records the state of the GitOps tool that applies a custom controller, such as a Rollout. The watch does not wait for a
+// sync, because it cannot tell that controller's revisions apart.
+func (l *Log) observeCustomSync(s *snapshot.Snapshot, pod *corev1.Pod) {
+	l.origin = facts.ReadSources(s).OriginOf(&pod.ObjectMeta, nil)
+	l.trouble, _ = fix.SyncTroubleOf(s, l.origin, nil, "")
+	l.syncSteps = fix.SyncSteps(s, l.origin, nil)
 }
 
 // isFixUnapplied reports whether the GitOps tool's object specifies a higher limit than the workload has.

@@ -122,6 +122,8 @@ var placeholders = strings.NewReplacer("{", "", "}", "", "$", "", "*", "")
 var (
 	revisionName = lazyregexp.New(`^[A-Za-z0-9_./@+~^*<>=|, -]{1,100}$`)
 	commitName   = lazyregexp.New(`^[0-9a-f]{7,64}$`)
+	// releaseBranch matches the branches that are commonly named after a version.
+	releaseBranch = lazyregexp.New(`^(?:refs/heads/|(?:releases?|hotfix|support)[-/])`)
 	// tagName matches a version with three parts, a range of versions, and an explicit tag. Other names may be branches.
 	tagName = lazyregexp.New(`^refs/tags/|^(?:[\w./-]+[-/@])?v?[0-9]+\.[0-9]+\.[0-9]+(?:[-+][\w.-]+)?$|^[~^<>=]|\*`)
 )
@@ -130,7 +132,8 @@ var (
 func (l Layer) at(revision string) Layer {
 	if revision != "HEAD" {
 		l.Revision = shortRevision(revision)
-		l.Pinned = commitName().MatchString(revision) || tagName().MatchString(revision)
+		isTag := tagName().MatchString(revision) && !releaseBranch().MatchString(revision)
+		l.Pinned = isTag || commitName().MatchString(revision)
 	}
 	return l
 }
