@@ -84,7 +84,7 @@ func concernsRunningKubelet(s *snapshot.Snapshot, f report.Finding) bool {
 		name = pods[i].Spec.NodeName
 	}
 	node, err := s.NodeNamed(name)
-	if err != nil || s.Unnamed() || platform.Of(node).Login == platform.NoLogin {
+	if err != nil || node == nil || s.Unnamed() || platform.Of(node).Login == platform.NoLogin {
 		return false
 	}
 	return !slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
