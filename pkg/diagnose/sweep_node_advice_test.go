@@ -38,8 +38,12 @@ var nodeAdvices = []nodeAdvice{
 	{imperative(`(delete|evict|move) (or move )?(only )?((any )?one of|(the|this|that) pod|pod \S+/\S+)`), []check.NodeAction{check.RemovesPod}},
 }
 
-// isMissingFrom reports whether a fix gives the advice without its step. An edit of the kubelet or of a pod is such a step.
+// isMissingFrom reports whether a fix gives the advice without its step. An edit of the kubelet or of a pod is such a step, and so is a
+// simulated move.
 func (a nodeAdvice) isMissingFrom(remedy report.Remedy) bool {
+	if isSimulated := remedy.Check != nil && remedy.Check.Outcome == report.Clears; isSimulated && a.actions[0] == check.RemovesPod {
+		return false
+	}
 	makesIt := func(edit change.Edit) bool {
 		deletesPod := edit.Kind == "Pod" && edit.Type == change.TypeDelete
 		return edit.Kind == change.KubeletKind || (deletesPod && a.actions[0] == check.RemovesPod)

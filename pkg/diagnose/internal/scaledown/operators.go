@@ -70,7 +70,7 @@ var movesOnlyInstance = report.Caution{Kind: report.CautionAvailability, Text: "
 var operators = []operator{
 	{name: "KubeVirt", pattern: lazyRegexp(`^kubevirt\.io/|/kubevirt-(?:disruption|migration)`), source: "https://github.com/kubevirt/kubevirt/blob/main/docs/handling-eviction-requests.md",
 		advice: []operatorAdvice{
-			{evictors: byAutoscaler, fix: "Migrate the virtual machine (virtctl migrate), or drain the node: only an eviction starts a live migration, and the autoscaler tries none."},
+			{evictors: byAutoscaler, fix: "Migrate the virtual machine (virtctl migrate). An eviction or a drain would start a live migration, but the autoscaler tries none."},
 			{fix: "Migrate the virtual machine; with evictionStrategy LiveMigrate a drain does so automatically. Stop a VM that cannot migrate (virtctl stop)."}}},
 	{name: "CloudNativePG", pattern: lazyRegexp(`^postgresql\.cnpg\.io/`), source: "https://github.com/cloudnative-pg/cloudnative-pg/blob/main/docs/src/kubernetes_upgrade.md",
 		advice: []operatorAdvice{

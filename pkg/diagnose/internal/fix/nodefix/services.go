@@ -111,9 +111,15 @@ func ReadLastBootLog(n *facts.Node) change.Steps {
 func RestartRuntime(n *facts.Node) change.Steps {
 	if n.IsTalos() {
 		// The Talos API cannot restart the cri service.
-		return talosctl(n, change.Modifies, "reboot").Irreversible("The containers that a reboot stops cannot be restored.")
+		return RebootTalos(n.Name)
 	}
 	return Shell(n, change.Modifies, "systemctl restart "+n.RuntimeUnit()).Transient()
+}
+
+// RebootTalos returns the command that reboots a Talos node without a drain.
+func RebootTalos(node string) change.Steps {
+	steps := change.Run(change.Modifies, "talosctl", "-n", node, "reboot").Irreversible("The containers that a reboot stops cannot be restored.")
+	return withIntent(steps, check.NodeStep{Does: check.Reboots, Node: node, Completed: true})
 }
 
 // ReadRuntimeLog returns the command that prints the last 50 lines of the node's container runtime log.

@@ -14,6 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -54,7 +55,7 @@ func (p *podView) rejectionFromStatus(currentState string) []check.Finding {
 	fallback := freeCapacityAdvice
 	if code == report.TopologyAffinityRefused {
 		f.Figures = p.alignedRequestFigures()
-		fallback = "lower the requests to fit one NUMA node, or set topologyManagerPolicy=best-effort (placement NODE --set shows its steps)"
+		fallback = "lower the requests to fit one NUMA node"
 		noteUnlocatedDeviceCause(p, &f)
 	}
 	f.Remedies = p.retryOnOtherNodeFixes(fallback)
@@ -64,6 +65,10 @@ func (p *podView) rejectionFromStatus(currentState string) []check.Finding {
 		f.Remedies = f.Remedies[:1] // the offered fixes recreate the pod, so that is no alternative to them
 	}
 	f.Remedies = slices.Concat(offered, f.Remedies)
+	if code == report.TopologyAffinityRefused && len(offered) == 0 {
+		weakerPolicy := check.Instead("Set topologyManagerPolicy=best-effort, which lets all pods span NUMA nodes.")
+		f.Remedies = append(f.Remedies, weakerPolicy.With(nodefix.SetKubelet(p.Node.Name, "topologyManagerPolicy")))
+	}
 	if code == report.CPUsExhausted {
 		p.noteJustTerminated(&f, " the CPU Manager releases their CPUs after a delay.", "the kubelet had probably not released their CPUs yet")
 		p.host.heldForInit(&f, p.cpuShortfall(message))

@@ -417,7 +417,7 @@ func (p *Pod) starvedFixes(contention Contention, podSuffix string) []check.Reme
 	}
 	return append(out, check.Remedy{
 		Alternative: true,
-		Summary:     "Limit or move the pod that uses the most CPU.",
+		Summary:     "Set a limit on the pod that uses the most CPU.",
 		Effect:      "The freed CPU time goes to the waiting containers.",
 	})
 }

@@ -234,7 +234,10 @@ func (n *Node) topConsumerFixes(top cpuConsumer) []check.Remedy {
 			r := fix.Change(p.Pod, busiest.Name, fmt.Sprintf("Raise requests.cpu of %s to its usage, so that the scheduler accounts for it.", strings.TrimPrefix(top.name, "pod ")), amount, nil)
 			return r.WithInstead("If that pod should use less, set a limit on its CPU.")
 		}
-		return check.Remedy{Summary: fmt.Sprintf("Set a CPU limit on %s.", strings.TrimPrefix(top.name, "pod "))}.WithInstead("Move that pod to a dedicated node.")
+		return []check.Remedy{
+			{Summary: fmt.Sprintf("Set a CPU limit on %s.", strings.TrimPrefix(top.name, "pod "))},
+			check.Instead("Move that pod to a dedicated node.").With(nodefix.RemovePod(top.pod)),
+		}
 	case top.unmeasured:
 		return []check.Remedy{{Summary: "Find the pod that uses the CPU time. It most likely started in the last minute.", Steps: change.Plugin("top", "pods", "--node", n.Name, "--sort-by", "cpu")}}
 	case essentialServices().MatchString(top.unit):

@@ -10,6 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
@@ -107,7 +108,7 @@ func (n *Node) talosDrainFailed() []check.Finding {
 		f.Reason = "EvictedPodMoved"
 		f.ShortFix = "reboot the node"
 		f.Headline = "Talos waits for pod " + check.Truncate(pod, 100) + ", which has already moved to another node"
-		f.Remedies = []check.Remedy{{Summary: "Reboot the node, then upgrade it without another drain. Update Talos, which should not wait for a pod that has moved.", Steps: change.Run(change.Modifies, "talosctl", "-n", node.Name, "reboot").Irreversible("The containers that a reboot stops cannot be restored."),
+		f.Remedies = []check.Remedy{{Summary: "Reboot the node, then upgrade it without another drain. Update Talos, which should not wait for a pod that has moved.", Steps: nodefix.RebootTalos(node.Name),
 			Cautions: report.Warn(report.CautionRestart, "The pods that are still on the node restart.")}}
 	}
 	return []check.Finding{f}

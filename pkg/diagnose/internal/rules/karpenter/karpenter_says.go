@@ -70,7 +70,7 @@ func (n *nodeCase) blockerFromEvents() (check.Finding, bool) {
 		f.Reason = "PendingPod"
 		f.ShortFix = "fix the pending pod"
 		f.Headline = "unschedulable pod " + pod + " blocks consolidation"
-		f.Remedies[0].Summary = "Fix or delete that pod. This Karpenter version removes no node while any pod is unschedulable."
+		f.Remedies[0].Summary = "Make that pod schedulable, or delete it. This Karpenter version removes no node while any pod is unschedulable."
 	}
 	return f, true
 }

@@ -102,8 +102,8 @@ func adviceForVolumeTimeout(pod *facts.Pod, message string) (headline string, r 
 	}
 	name := m[1]
 	if tokenVolumeName().MatchString(name) {
-		return "the kubelet does not mount the token of its service account", check.Remedy{
-			Summary: "The kubelet mounts this volume itself. Check its log, or delete the pod to retry.", Steps: nodefix.ReadKubeletLog(pod.Node)}
+		return "the kubelet does not mount the token of its service account", check.Next(
+			"The kubelet mounts this volume itself. Check its log, or delete the pod to retry.", nodefix.ReadKubeletLog(pod.Node).Then(nodefix.RemovePod(pod.Object)))
 	}
 	headline = check.Headline(fmt.Sprintf("its volume %s is not there in time", name))
 	i := slices.IndexFunc(pod.Object.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == name })

@@ -128,7 +128,7 @@ func describeNonProcessMemory(n *facts.Node, k kernlog.Kill, f *check.Finding) {
 	shmem, _ := k.MemInfo.Get("shmem")
 	huge := k.HugeKB / k.PageKB()
 	largest := slices.MaxFunc([]nonProcessMemory{
-		{slab, "unreclaimable kernel slab", "slab_unreclaimable", "Find the kernel slab cache that grows: OOM kills do not free it. Reboot the node, and update its kernel or the leaking driver.", "slabtop -o -s c"},
+		{slab, "unreclaimable kernel slab", "slab_unreclaimable", "Find the kernel slab cache that grows: OOM kills do not free it.", "slabtop -o -s c"},
 		{shmem, "tmpfs and shared memory", "shmem", "Find the full tmpfs and limit its size (sizeLimit for an emptyDir). Its files remain after the writer exits.", "df -h -t tmpfs"},
 		{huge, "reserved for huge pages", "hugepages_total × hugepages_size", "Reserve fewer huge pages. Ordinary allocations cannot use huge pages.", "grep -i huge /proc/meminfo"},
 		{unaccountedPages(k.MemInfo, usablePages-min(usablePages, huge)), "not accounted for by the kernel", "pages RAM − reserved − huge pages − " + strings.Join(disjointMemInfoKeys, " − "),
@@ -141,6 +141,9 @@ func describeNonProcessMemory(n *facts.Node, k kernlog.Kill, f *check.Finding) {
 	f.Figures = slices.Insert(f.Figures, 0, report.Figure{Name: "memory", Share: &share, Text: fmt.Sprintf("%s of %s was %s at the kill", check.Bytes(largest.pages*page), check.Bytes(usablePages*page), largest.what)})
 	f.Because = append(f.Because, report.Evidence{Source: "kernel:log", Field: fmt.Sprintf("Mem-Info of line %d, %s", k.Line, largest.field), Value: fmt.Sprintf("%d of %d pages", largest.pages, usablePages), Means: largest.what})
 	f.Remedies = slices.Insert(f.Remedies, 0, check.Remedy{Summary: largest.fix, Steps: nodefix.Shell(n, change.Reads, largest.command)})
+	if largest.field == "slab_unreclaimable" {
+		f.Remedies = slices.Insert(f.Remedies, 1, check.Instead("Reboot the node, and update its kernel or the leaking driver.").With(nodefix.Reboot(n.Name)))
+	}
 }
 
 // disjointMemInfoKeys are the counters of the kernel's Mem-Info that share no page.

@@ -73,8 +73,8 @@ func oomNextFinding(n *facts.Node, queue oomQueue) check.Finding {
 	}
 	f.Remedies = []check.Remedy{{
 		Summary: "Set requests.memory close to actual usage. A Burstable container's oom_score_adj is 1000 − 1000 × request / capacity; a Guaranteed pod's is −997.",
-		Effect:  "The kernel then picks other processes first. To prevent node OOM kills, set evictionHard memory.available and systemReserved.",
-	}}
+		Effect:  "The kernel then picks other processes first.",
+	}, raiseReservationFix(n)}
 	return f
 }
 

@@ -1,7 +1,7 @@
 # Common causes for well-known images, offered as hints only. The input is the image's name and the exit code, or "probe".
 - reason: CoreDNS
   pattern: '(?:coredns).* 1$'
-  fix: 'If the log mentions plugin/loop, CoreDNS forwards to itself: set the kubelet''s resolvConf to a file with real DNS servers, such as /run/systemd/resolve/resolv.conf.'
+  fix: 'If the log mentions plugin/loop, CoreDNS forwards to itself: list real DNS servers after forward in ConfigMap coredns. The kubelet''s resolvConf then names a local stub instead of /run/systemd/resolve/resolv.conf.'
   examples:
   - 'coredns 1'
 - reason: Elasticsearch

@@ -2,7 +2,7 @@
 - reason: DNSForwardingLoop
   pattern: 'plugin/loop'
   headline: 'CoreDNS forwards queries to itself'
-  fix: 'Set the kubelet''s resolvConf to a file with real DNS servers (/run/systemd/resolve/resolv.conf), or list them after forward in ConfigMap coredns. Then delete the CoreDNS pods.'
+  fix: 'List real DNS servers after forward in ConfigMap coredns, and delete the CoreDNS pods. The kubelet''s resolvConf names a local stub instead of /run/systemd/resolve/resolv.conf.'
   shortFix: 'fix the DNS upstream'
   confidence: 'likely'
   examples:
