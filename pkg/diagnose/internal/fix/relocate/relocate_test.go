@@ -53,14 +53,18 @@ func TestWhichPodMoves(t *testing.T) {
 		edit func(*bundletest.Bundle)
 		want []string
 	}{
-		"another workload":           {neighborOf("ReplicaSet", "other"), []string{"small"}},
-		"the same workload":          {neighborOf("StatefulSet", "own"), nil},
-		"a Job":                      {neighborOf("Job", "other"), nil},
-		"a DaemonSet":                {neighborOf("DaemonSet", "other"), nil},
-		"no other node":              {func(b *bundletest.Bundle) { b.Nodes = b.Nodes[:1] }, nil},
-		"n2 is cordoned":             {func(b *bundletest.Bundle) { b.Nodes[1].Spec.Unschedulable = true }, nil},
-		"it ignores a cordon":        {func(b *bundletest.Bundle) { b.Pods[1].Spec.Tolerations = []corev1.Toleration{{Operator: "Exists"}} }, nil},
-		"it must not be evicted":     {func(b *bundletest.Bundle) { b.Pods[1].Annotations = map[string]string{autoscaler.SafeToEvict: "false"} }, nil},
+		"another workload":       {neighborOf("ReplicaSet", "other"), []string{"small"}},
+		"the same workload":      {neighborOf("StatefulSet", "own"), nil},
+		"a Job":                  {neighborOf("Job", "other"), nil},
+		"a DaemonSet":            {neighborOf("DaemonSet", "other"), nil},
+		"no other node":          {func(b *bundletest.Bundle) { b.Nodes = b.Nodes[:1] }, nil},
+		"n2 is cordoned":         {func(b *bundletest.Bundle) { b.Nodes[1].Spec.Unschedulable = true }, nil},
+		"it ignores a cordon":    {func(b *bundletest.Bundle) { b.Pods[1].Spec.Tolerations = []corev1.Toleration{{Operator: "Exists"}} }, nil},
+		"it must not be evicted": {func(b *bundletest.Bundle) { b.Pods[1].Annotations = map[string]string{autoscaler.SafeToEvict: "false"} }, nil},
+		"it is protected for a while": {func(b *bundletest.Bundle) {
+			b.Pods[1].Annotations = map[string]string{"karpenter.sh/do-not-disrupt": "87600h"}
+			b.Pods[1].Status.StartTime = new(metav1.NewTime(b.Open().Manifest().CapturedAt))
+		}, nil},
 		"n2 has room for only one":   {func(b *bundletest.Bundle) { b.Nodes[1].Status.Allocatable["cpu"] = resource.MustParse("7") }, nil},
 		"n2 has room only for small": {func(b *bundletest.Bundle) { b.Nodes[1].Status.Allocatable["cpu"] = resource.MustParse("5") }, []string{"small"}},
 		"n2 admits both":             {readSecondNode("0"), []string{"rejected", "small"}},
