@@ -83,10 +83,21 @@ func viewsOf(recording recorded, withSummaries bool) (views []view) {
 	}
 	if planned, err := Plan(recording.s, PlanOptions{}, options); err == nil {
 		plan := planned.Plan
-		views = append(views, view{question: "plan", reassures: plan.Action == report.ActionOK || plan.Action == report.ActionWait, concerns: isFaultOfPool,
-			names: func(warning report.Finding) bool { return rowsName(plan.Screen.Notes, warning) }})
+		views = append(views, view{question: "plan", reassures: plan.Action == report.ActionOK || plan.Action == report.ActionWait,
+			concerns: func(warning report.Finding) bool { return isFaultOfPool(warning) && isInPoolReport(recording, warning) },
+			names:    func(warning report.Finding) bool { return rowsName(plan.Screen.Notes, warning) }})
 	}
 	return views
+}
+
+// isInPoolReport leaves out the warnings about a node that is in no pool, or that its pool needs in any case.
+func isInPoolReport(recording recorded, warning report.Finding) bool {
+	for _, explained := range recording.reports {
+		if explained.Kind == report.NodePoolReport && has(explained.Findings, warning.Code) {
+			return true
+		}
+	}
+	return false
 }
 
 func isAboutScaleDown(warning report.Finding) bool {
@@ -139,7 +150,7 @@ func reportNames(explained report.Report, warning report.Finding) bool {
 	answer := explained.Answer
 	listsBlockers := answer.Table != nil || (explained.Kind == report.NodeReport && answer.Code.Has(report.Need))
 	isShown := func(finding report.Finding) bool {
-		return finding.Code == warning.Code && (finding.Lead || !finding.Repeats)
+		return finding.Code == warning.Code && (finding.Lead || !finding.Repeats || rowsName(answer.Brief.Also, finding))
 	}
 	return (listsBlockers && warning.Code.Has(report.Blocker)) || slices.ContainsFunc(explained.Findings, isShown) || rowsName(answer.Brief.Also, warning)
 }

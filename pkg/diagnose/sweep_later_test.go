@@ -100,12 +100,19 @@ func promisesOf(s *snapshot.Snapshot) map[string][]string {
 		if err != nil || explained.Answer == nil {
 			continue
 		}
+		if explained.Answer.Code == report.ProbablyRemovable { // it announces removals, and leaves what follows them to the plan
+			continue
+		}
 		promises[pool] = nil
-		if fix := explained.Answer.Fix; fix != nil && fix.Check != nil && len(fix.Check.Frees) > 0 && explained.Answer.Action == report.ActionFix {
+		if fix := explained.Answer.Fix; explained.Answer.Action == report.ActionFix && promisesSaving(fix) {
 			promises[pool] = appendPromise(nil, fix.Edits, fix.Check.HourlySaving, fix.Verify)
 		}
 	}
 	return promises
+}
+
+func promisesSaving(fix *report.Fix) bool {
+	return fix != nil && fix.Check != nil && len(fix.Check.Frees) > 0 && !fix.Check.ShrinksAnyway
 }
 
 // appendPromise leaves out a step that only shortens a timer, because it has no purpose once that has elapsed.

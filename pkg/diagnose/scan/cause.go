@@ -71,8 +71,7 @@ func (j *Judged) rows(at time.Time) []*row {
 		ofManifest := j.Report.Kind == report.PodReport && j.Pods == 0 && f.Code.Has(report.Minor) && f.Confidence != report.Possible
 		leftPodsBehind := i == lead && f.Past && f.Code.Group() == report.GroupAdmission
 		notable := f.Severity != report.Info || keepsNode || leftPodsBehind || (i == lead && ofManifest) || (i == lead && wastesMuch(j.Report.Pool, checkFindings[i]))
-		// That the nodes are needed makes a mistake in the budgets less urgent, so its row fails no check.
-		setAside := f.Repeats && f.Code.Has(report.Budgeted) && f.Code.Role() == report.RoleContext && findings[lead].Code.Has(report.Need)
+		setAside := isSetAside(f, findings[lead])
 		if !notable || len(f.Folded) > 0 || (i != lead && !setAside && redundant(findings, i, lead)) {
 			continue
 		}
@@ -100,6 +99,13 @@ func (j *Judged) rows(at time.Time) []*row {
 		return out
 	}
 	return j.unreadyPodRows(checkFindings, lead, at)
+}
+
+// isSetAside reports whether a pool's answer has put aside a mistake in its budgets, and may itself get no row. The mistake then gets one
+// that fails no check.
+func isSetAside(f, lead report.Finding) bool {
+	isMistake := f.Code.Has(report.Budgeted) && f.Code.Role() == report.RoleContext
+	return isMistake && f.Repeats && (lead.Code.Has(report.Need) || lead.Severity == report.Info)
 }
 
 // rowOf returns the row of the report's finding at index i.

@@ -30,6 +30,16 @@ func titleSetter(byKarpenter bool) func([]check.Finding) []check.Finding {
 	}
 }
 
+// retitleIfTimerIsNotTheCause rewords the answer d about a running timer if its fix is a plan step, which frees more than waiting does.
+func retitleIfTimerIsNotTheCause(d *check.Draft) {
+	if d.Code != report.ConsolidateAfterRunning || !d.Passing || !hasPlannedFix(d.Finding) {
+		return
+	}
+	d.Title = report.TitleOf("stays")
+	d.Headline = "nodes stay even once consolidateAfter has elapsed"
+	hideFigures(d, func(figure report.Figure) bool { return figure.Kind == report.FigureCause })
+}
+
 // retitleIfFixFreesNodes replaces the title "Still needed" of the answer d with the autoscaler's title for a blocked node, if the answer's
 // fix makes nodes removable.
 func retitleIfFixFreesNodes(byKarpenter bool, d *check.Draft) {
