@@ -117,7 +117,10 @@ func cutContainer(path revision.Path) (name string, rest revision.Path) {
 	if i < 0 || i+1 == len(path) {
 		return "", path
 	}
-	name, _ = yamledit.ItemName(path[i+1])
+	name, isItem := yamledit.ItemName(path[i+1])
+	if !isItem { // a chart's values can have a mapping of containers
+		return "", path
+	}
 	return name, path[i+2:]
 }
 

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
 	"github.com/noderes/kubectl-noderes/pkg/internal/revision"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -119,6 +120,27 @@ func TestPlaces(t *testing.T) {
 			}
 			gitApply(t, dir, diff)
 		})
+	}
+}
+
+// The values have a mapping named containers, which a patch must not take for a pod's list.
+func TestInheritedValuesOfHelmReleaseGetPatch(t *testing.T) {
+	const (
+		release = "apiVersion: helm.toolkit.fluxcd.io/v2\nkind: HelmRelease\nmetadata: {name: api}\n" +
+			"spec: {values: {containers: {app: {resources: {limits: {memory: 256Mi}}}}}}\n"
+		kustomization = "apiVersion: kustomize.toolkit.fluxcd.io/v1\nkind: Kustomization\nmetadata: {name: prod, namespace: prod}\n" +
+			"spec: {path: ./prod, sourceRef: {kind: GitRepository, name: git}}\n"
+	)
+	appliedBy := func(group, name, manifest string) document {
+		metadata := document{"namespace": "prod", "labels": document{group + ".toolkit.fluxcd.io/name": name, group + ".toolkit.fluxcd.io/namespace": "prod"}}
+		return values.Merge(decode(t, manifest), document{"metadata": metadata})
+	}
+	dir := files{"base/release.yaml": release, "base/kustomization.yaml": "resources: [release.yaml]\n",
+		"prod/kustomization.yaml": "namespace: prod\nresources: [../base]\n", "dev/kustomization.yaml": "namespace: dev\nresources: [../base]\n"}.save(t)
+	diff, err := diffOf(t, dir, limitFix, decode(t, kustomization), appliedBy("kustomize", "prod", release), appliedBy("helm", "api", apiManifest))
+	noError(t, err)
+	if len(diff.Files) != 1 || diff.Files[0].Path != "prod/kustomization.yaml" || !diff.InChart {
+		t.Errorf("got this diff, want a patch of the values in prod:\n%s", diff.Patch())
 	}
 }
 
