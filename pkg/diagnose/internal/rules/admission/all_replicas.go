@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/rollout"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/relocate"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -45,13 +46,26 @@ func withUnreadNodesNoted(ranked []check.Remedy) []check.Remedy {
 	return ranked
 }
 
+// movesFor returns the moves that get a rejected pod admitted. A move makes room for one pod, so there is none if more replicas are absent.
+var movesFor = facts.MemoizePerPod(func(pod *facts.Pod) relocate.Options {
+	if pod.Workload() != nil && rollout.StrategyFor(pod).Absent > 1 {
+		return relocate.Options{}
+	}
+	return relocate.For(pod, managers.Unaligned)
+})
+
+// replicasDue returns how many pods like the rejected one its node has to admit, which is at least one.
+func (a *admissionReplay) replicasDue() int {
+	if !a.past || a.object == nil {
+		return 1
+	}
+	return max(rollout.AbsentOnNode(a.object), 1)
+}
+
 // admitsAbsentReplicas reports whether the managers, started from input, admit all replicas that the rejected pod's node is due to get.
 func (a *admissionReplay) admitsAbsentReplicas(n *nodeView, input managers.ReplayInput) bool {
-	if !a.past || a.object == nil {
-		return true
-	}
-	count := rollout.AbsentOnNode(a.object)
-	if count <= 1 {
+	count := a.replicasDue()
+	if count == 1 {
 		return true
 	}
 	kubelet, err := input.Start()

@@ -108,15 +108,16 @@ func (a *admissionReplay) moreHugePagesFixes(n *nodeView, container string) []ch
 		if !isHuge || err != nil || size.Value() < 1<<10 {
 			continue
 		}
+		need := request.Size * uint64(a.replicasDue())
 		free, _ := a.memoryByNode(string(request.Type))
 		freeMemory, _ := a.memoryByNode(string(corev1.ResourceMemory))
 		for i, numa := range a.from.Config.Topology.NUMANodes {
 			at := slices.IndexFunc(numa.HugePages, func(pages topology.HugePages) bool { return int64(pages.SizeKiB) == size.Value()>>10 })
-			if at < 0 || free[numa.ID] >= request.Size || request.Size-free[numa.ID] >= freeMemory[numa.ID] {
+			if at < 0 || free[numa.ID] >= need || need-free[numa.ID] >= freeMemory[numa.ID] {
 				continue
 			}
 			old := numa.HugePages[at]
-			count := old.Count + (request.Size-free[numa.ID])/uint64(size.Value())
+			count := old.Count + (need-free[numa.ID])/uint64(size.Value())
 			machine := *a.from.Config.Topology
 			machine.NUMANodes = slices.Clone(machine.NUMANodes)
 			machine.NUMANodes[i].HugePages = slices.Clone(numa.HugePages)
@@ -136,7 +137,7 @@ func (a *admissionReplay) moreHugePagesFixes(n *nodeView, container string) []ch
 	return nil
 }
 
-// admittedAfterDrain reports whether a changed machine without checkpoints admits the node's pods, and then this one.
+// admittedAfterDrain reports whether a changed machine without checkpoints admits the node's pods, and then the rejected ones.
 func (a *admissionReplay) admittedAfterDrain(n *nodeView, machine *topology.Topology) bool {
 	input := a.remedied()
 	input.Config.Topology = machine
@@ -145,5 +146,5 @@ func (a *admissionReplay) admittedAfterDrain(n *nodeView, machine *topology.Topo
 		return false
 	}
 	run, err := n.managers.RestartFrom(input)
-	return err == nil && run.Crash == nil && len(run.Rejections) == 0 && n.wouldAdmit(run.After, a.pod)
+	return err == nil && run.Crash == nil && len(run.Rejections) == 0 && n.wouldAdmit(run.After, a.pod) && a.admitsAbsentReplicas(n, run.After)
 }

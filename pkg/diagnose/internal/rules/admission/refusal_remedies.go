@@ -16,7 +16,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/relocate"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/platform"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -295,9 +294,6 @@ func (a *admissionReplay) withGeneralFixes(n *nodeView, findings []check.Finding
 	}
 	return findings
 }
-
-// movesFor returns the moves that get a rejected pod admitted.
-var movesFor = facts.MemoizePerPod(func(pod *facts.Pod) relocate.Options { return relocate.For(pod, managers.Unaligned) })
 
 // recreateIfAdmittedNow proposes to recreate a rejected pod, if the node would admit it now.
 func (a *admissionReplay) recreateIfAdmittedNow(n *nodeView) []check.Remedy {
