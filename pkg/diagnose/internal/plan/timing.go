@@ -35,6 +35,13 @@ func (p *Planner) timingOf(edited editedCluster, effect scaledown.Effect, node s
 	if len(ends) == 0 || (node != "" && scaledown.HasDrifted(p.cluster, node)) {
 		return Timing{}
 	}
+	isInFreedPools := p.isInPoolsOf(effect.Frees)
+	if node == "" && p.limits.timers == 0 { // in a large cluster, a simulation costs too much for a time
+		if own := timed.TimerEndsOf(isInFreedPools); len(own) > 0 {
+			return Timing{Due: own[len(own)-1]}
+		}
+		return Timing{}
+	}
 	effort := &scaledown.Effort{PerForecast: p.effort.PerForecast} // a search must not depend on the timers
 	run := &forecast{cluster: timed, Settlement: scaledown.Forecast(&timed.Overlay, p.present.Settlement, effort)}
 	ends = slices.DeleteFunc(ends, func(at time.Time) bool { return !at.After(run.Until) })
@@ -54,7 +61,19 @@ func (p *Planner) timingOf(edited editedCluster, effect scaledown.Effect, node s
 	if node != "" {
 		return p.timingOfNode(run, advance, effect, node)
 	}
-	return p.timingOfPools(run, advance, effect.Frees)
+	return timingOfPools(run, advance, effect.Frees, isInFreedPools)
+}
+
+// isInPoolsOf returns a test for the nodes that share a NodePool with one of the named nodes.
+func (p *Planner) isInPoolsOf(names []string) func(*disruption.Node) bool {
+	pools := map[string]bool{}
+	for _, name := range names {
+		pools[scaledown.PoolOf(p.cluster, name)] = true
+	}
+	return func(node *disruption.Node) bool {
+		pool, _ := node.NodePool()
+		return pools[pool]
+	}
 }
 
 // timingOfNode returns when a node can go. advance moves the forecast run to each time that it yields.
@@ -72,17 +91,8 @@ func (p *Planner) timingOfNode(run *forecast, advance iter.Seq[time.Time], effec
 }
 
 // timingOfPools returns when the first of the freed nodes can go, and when the last node of their pools can.
-func (p *Planner) timingOfPools(run *forecast, advance iter.Seq[time.Time], freed []string) (timing Timing) {
-	pools := map[string]bool{}
-	for _, name := range freed {
-		pools[scaledown.PoolOf(p.cluster, name)] = true
-	}
-	shrinksPools := func(command placement.Command) bool {
-		return slices.ContainsFunc(command.Removed, func(removed *disruption.Node) bool {
-			pool, _ := removed.NodePool()
-			return pools[pool]
-		})
-	}
+func timingOfPools(run *forecast, advance iter.Seq[time.Time], freed []string, isInPools func(*disruption.Node) bool) (timing Timing) {
+	shrinksPools := func(command placement.Command) bool { return slices.ContainsFunc(command.Removed, isInPools) }
 	started := false
 	seen := 0
 	for at := range advance {

@@ -33,11 +33,16 @@ func (o *Overlay) IsAfterTimers() bool { return o.timersElapsed }
 
 // TimerEnds returns the [PassEnds] of the timers that are running, and do not keep restarting.
 func (o *Overlay) TimerEnds() []time.Time {
+	return o.TimerEndsOf(func(*disruption.Node) bool { return true })
+}
+
+// TimerEndsOf is [Overlay.TimerEnds] for the nodes that count.
+func (o *Overlay) TimerEndsOf(counts func(*disruption.Node) bool) []time.Time {
 	var ends []time.Time
 	cluster := withReplacementsStarted(o)
 	for _, node := range cluster.Nodes {
 		_, isDecided := o.Known.LongestTimers[node.Name()]
-		if timer := timerOf(cluster, node, o.Known.Now); timer.State == disruption.TimerRunning && !isDecided {
+		if timer := timerOf(cluster, node, o.Known.Now); timer.State == disruption.TimerRunning && !isDecided && counts(node) {
 			ends = append(ends, timer.Ends.UTC())
 		}
 	}
