@@ -2,6 +2,7 @@ package diagnose
 
 import (
 	"encoding/json"
+	"maps"
 	"path"
 	"slices"
 
@@ -18,55 +19,121 @@ import (
 // admissionQuestion asks what new pods get.
 type admissionQuestion func(*snapshot.Snapshot, WhatIfOptions) (report.Report, error)
 
-// askDespiteOmissions answers a question about new pods. If the node is planned from partial settings, and a large value for an omitted
-// reservation would change the verdict, the answer asks for that reservation instead.
+// askDespiteOmissions answers a question about new pods. If the node is planned from partial settings, and an omitted reservation could
+// change the verdict, the answer asks for that reservation instead.
 func askDespiteOmissions(s *snapshot.Snapshot, o WhatIfOptions, ask admissionQuestion) (report.Report, error) {
 	r, err := ask(s, o)
-	if err != nil || !facts.IsPlanned(s, fragment.Unknown) {
+	n := plannedNode(s, o)
+	if err != nil || n == nil {
 		return r, err
 	}
-	n, err := managers.Of(facts.NewNode(s, fragment.Unknown, o.At)).With(o.Set)
-	if err != nil {
-		return r, nil //nolint:nilerr // the report says what is invalid
-	}
-	notes := n.SettingsNotes()
 	if n.UnknownSettings() != nil {
-		// Under the Memory Manager, omitted memory only decides whether the kubelet starts. A rejected pod runs in neither case.
-		notes.Omitted = n.OmittedReservations(corev1.ResourceCPU)
-		notes.Assumed = append(notes.Assumed, "no other reserved memory")
-		if other, err := askWithNotes(s, notes, o, ask); err == nil && rejectsAPod(other) {
+		// The kubelet may not start. Pods that have a problem with any reservation fail in both cases.
+		least, err := withPlannedFiles(s, leastReservations(n.Node))
+		if err != nil {
+			return report.Report{}, err
+		}
+		if other, err := ask(least, o); err == nil && verdictOf(other) != noFault && len(decidingReservations(least, o, ask, other)) == 0 {
 			return other, nil
 		}
 		return r, nil
 	}
-	for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
-		large := n.LargeReservations(name)
-		if len(large) == 0 {
-			continue
-		}
-		trial := o
-		trial.Set = slices.Concat(o.Set, large)
-		if other, err := ask(s, trial); err != nil || rejectsAPod(other) != rejectsAPod(r) {
-			notes.Unknown = append(notes.Unknown, n.OmittedReservations(name)...)
-		}
-	}
+	notes := n.SettingsNotes()
+	notes.Unknown = decidingReservations(s, o, ask, r)
 	if len(notes.Unknown) == 0 {
 		return r, nil
 	}
-	return askWithNotes(s, notes, o, ask)
-}
-
-func askWithNotes(s *snapshot.Snapshot, notes machinefile.Notes, o WhatIfOptions, ask admissionQuestion) (report.Report, error) {
-	data, _ := json.Marshal(notes) // cannot fail
-	changed, err := s.WithCompleteFiles(map[string][]byte{path.Join("nodes", fragment.Unknown, machinefile.NotesPath): data})
+	undecided, err := withPlannedFiles(s, map[string]any{machinefile.NotesPath: notes})
 	if err != nil {
 		return report.Report{}, err
 	}
-	return ask(changed, o)
+	return ask(undecided, o)
 }
 
-func rejectsAPod(r report.Report) bool {
-	isRejected := func(admitted *bool) bool { return admitted != nil && !*admitted }
-	return slices.ContainsFunc(r.Admissions, func(pod report.PodAdmission) bool { return isRejected(pod.Admitted) }) ||
-		slices.ContainsFunc(r.WhatIf, func(node report.WhatIf) bool { return isRejected(node.Admitted) })
+// plannedNode returns the snapshot's planned node with the settings of --set. It is nil if there is none, or these are invalid.
+func plannedNode(s *snapshot.Snapshot, o WhatIfOptions) *managers.Node {
+	if !facts.IsPlanned(s, fragment.Unknown) {
+		return nil
+	}
+	n, _ := managers.Of(facts.NewNode(s, fragment.Unknown, o.At)).With(o.Set) // the question reports the error
+	return n
+}
+
+// decidingReservations returns the omitted reservations for which a large value gives another verdict than that of a report.
+func decidingReservations(s *snapshot.Snapshot, o WhatIfOptions, ask admissionQuestion, r report.Report) (fields []string) {
+	n := plannedNode(s, o)
+	for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
+		if n == nil || len(n.OmittedReservations(name)) == 0 {
+			continue
+		}
+		trial := o
+		trial.Set = slices.Concat(o.Set, n.LargeReservations(name))
+		if other, err := ask(s, trial); err != nil || verdictOf(other) != verdictOf(r) {
+			fields = append(fields, n.OmittedReservations(name)...)
+		}
+	}
+	return fields
+}
+
+// leastReservations returns the files of a planned node that reserves no more than its kubelet needs to start.
+func leastReservations(n *facts.Node) map[string]any {
+	notes := n.SettingsNotes()
+	needed := notes.NeededToStart(n.Config)
+	files := map[string]any{machinefile.NotesPath: &notes}
+	if slices.Contains(needed, "reservedSystemCPUs") {
+		var config map[string]any
+		stored, _ := n.Files.File(machinefile.ConfigPath) // there is none if only --set has settings
+		if json.Unmarshal(stored, &config) != nil || config == nil {
+			config = map[string]any{"kind": "KubeletConfiguration"}
+		}
+		reserved := map[string]string{}
+		maps.Copy(reserved, n.Config.KubeReserved)
+		reserved["cpu"] = "1"
+		config["kubeReserved"] = reserved
+		files[machinefile.ConfigPath] = config
+		notes.Assumed = append(notes.Assumed, "kubeReserved.cpu: 1")
+	}
+	if n.Config.MemoryManagerPolicy == "Static" {
+		notes.Omitted = n.OmittedReservations(corev1.ResourceCPU)
+		notes.Assumed = append(notes.Assumed, "no other reserved memory")
+	}
+	return files
+}
+
+// withPlannedFiles returns a snapshot in which files of the planned node hold some values.
+func withPlannedFiles(s *snapshot.Snapshot, values map[string]any) (*snapshot.Snapshot, error) {
+	files := map[string][]byte{}
+	for name, value := range values {
+		files[path.Join("nodes", fragment.Unknown, name)], _ = json.Marshal(value) // cannot fail
+	}
+	return s.WithCompleteFiles(files)
+}
+
+// admissionVerdict is the worst that a running kubelet does to the pods of a question.
+type admissionVerdict int
+
+const (
+	noFault admissionVerdict = iota
+	poorlyPlaced
+	podRejected
+)
+
+func verdictOf(r report.Report) admissionVerdict {
+	var admitted []*bool
+	for _, pod := range r.Admissions {
+		admitted = append(admitted, pod.Admitted)
+	}
+	for _, node := range r.WhatIf {
+		admitted = append(admitted, node.Admitted)
+	}
+	admitted = slices.DeleteFunc(admitted, func(one *bool) bool { return one == nil })
+	switch {
+	case len(admitted) == 0, slices.ContainsFunc(r.Findings, func(f report.Finding) bool { return f.Code.Has(report.StopsKubelet) }):
+		return noFault
+	case slices.ContainsFunc(admitted, func(one *bool) bool { return !*one }):
+		return podRejected
+	case slices.ContainsFunc(r.Findings, func(f report.Finding) bool { return f.Severity != report.Info }):
+		return poorlyPlaced
+	}
+	return noFault
 }
