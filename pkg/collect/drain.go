@@ -2,9 +2,15 @@ package collect
 
 import (
 	"context"
+	"encoding/json"
 	"net/url"
 	"slices"
 	"sync"
+
+	appsv1 "k8s.io/api/apps/v1"
+	"k8s.io/utils/ptr"
+
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 )
 
 // listPath is a list of the whole cluster.
@@ -25,10 +31,37 @@ func (c *collector) readDrainInputs(ctx context.Context) {
 	for _, list := range forDrain {
 		part.Go(func() { c.listWholeOnce(ctx, list.resource, list.path) })
 	}
-	// Only a ReplicaSet with pods needs its template. The old ones are many.
-	if err := c.list(ctx, "replicasets", "/apis/apps/v1/replicasets", url.Values{"fieldSelector": {"status.replicas!=0"}}, ofNode); err != nil {
+	if err := c.readReplicaSetsInUse(ctx); err != nil {
 		c.recordGap("cluster/replicasets.json", err, rightToList("replicasets"))
 	}
+}
+
+// readReplicaSetsInUse keeps the ReplicaSets that have or want pods, with their templates. The old ones are many, and the API server has
+// no field selector that leaves them out.
+func (c *collector) readReplicaSetsInUse(ctx context.Context) error {
+	const resource = "replicasets"
+	items := map[string]item{}
+	err := c.client.api.Each(ctx, "/apis/apps/v1/replicasets", url.Values{}, apiclient.Protobuf, func(listed apiclient.ListItem) error {
+		var set appsv1.ReplicaSet
+		if err := listed.Decode(&set); err != nil {
+			return err
+		}
+		if set.Status.Replicas == 0 && ptr.Deref(set.Spec.Replicas, 1) == 0 {
+			return nil
+		}
+		set.ManagedFields = nil
+		data, err := json.Marshal(set)
+		if err != nil {
+			return err
+		}
+		object, key, err := redact(data, resource, ofNode)
+		items[key] = item{object, ofNode}
+		return err
+	})
+	if err == nil {
+		c.store.putAll(resource, items)
+	}
+	return err
 }
 
 // readWhereDrainedPodsGo reads what a drain needs in a cluster without an autoscaler, for the advice about a node. That advice says what it

@@ -118,7 +118,7 @@ func TestStatusInAnotherNamespace(t *testing.T) {
 	}
 }
 
-// Without Karpenter and autoscaler the rest of the cluster is not read, and it is
+// Without Karpenter and autoscaler only what a drain needs is read, and it is
 // known that there is neither.
 func TestNothingRemovesNodes(t *testing.T) {
 	s := newServer(t)
@@ -127,10 +127,10 @@ func TestNothingRemovesNodes(t *testing.T) {
 	if err != nil || len(failed) > 0 {
 		t.Fatal(err, failed)
 	}
-	if requests, _ := client.Cost(); requests != 14 {
+	if requests, _ := client.Cost(); requests != 21 {
 		t.Errorf("%d requests", requests)
 	}
-	if got := podNames(t, snap); !slices.Equal(got, []string{"other", "web-0"}) {
+	if got := podNames(t, snap); !slices.Equal(got, []string{"far", "other", "web-0"}) {
 		t.Errorf("pods %v", got)
 	}
 	for _, path := range []string{"cluster/nodepools.karpenter.sh.json", statusFile} {

@@ -391,13 +391,13 @@ func TestNotManaged(t *testing.T) {
 		}), []string{"not-managed@n possible"},
 			"kubectl get provisioners.karpenter.sh old -o yaml", []string{"Provisioner old"}},
 		{"of every kind", node().daemonSet("there").pod("n", "a", bare).pod("n", "b", volume(emptyDir)).pod("n", "c", ownedBy("DaemonSet", "there")).pod("n", "d", mirror), []string{"not-managed@n likely"}, "",
-			[]string{"4 pods = 2 evicted + 1 of DaemonSets + 1 static", "emptyDir data of 1 pod: shop/b (data)", "1 pod without a controller: shop/a", "1 DaemonSet and 1 static pods on the node: shop/c and shop/d"}},
+			[]string{"4 pods = 2 evicted + 1 of DaemonSets + 1 static", "emptyDir data of shop/web-1", "deletes shop/a for good", "1 DaemonSet and 1 static pods on the node: shop/c and shop/d"}},
 		{"a closed budget", node().budgetOf("shop", "b", 0).pod("n", "p"), []string{"not-managed@n likely", "pdb-blocks@n proven"}, "",
-			[]string{"1 blocked by PodDisruptionBudgets", "--timeout for 1 pod", "shop/p (shop/b)"}},
+			[]string{"1 blocked by PodDisruptionBudgets", "PDB shop/b allows no eviction"}},
 		{"several budgets", node().budgetOf("shop", "b", 1).budgetOf("shop", "c", 1).pod("n", "p"), []string{"not-managed@n likely", "several-pdbs@p proven"}, "",
-			[]string{"fails on 1 pod", "shop/p (shop/b and shop/c)"}},
+			[]string{"PDBs shop/b and shop/c select the same pod"}},
 		{"a budget for one of two", node().budgetOf("shop", "b", 1).pod("n", "p").pod("n", "q"), []string{"not-managed@n likely"}, "",
-			[]string{"shop/b allows 1 of its 2 pods"}},
+			[]string{"PDB shop/b waits for a replacement"}},
 		{"in no group of an autoscaler", node().node("", "m", inGroup("workers")).autoscaler("v1.36.1", "ca").status(group("workers", 1, 0)), []string{"not-managed@n likely"}, "", nil},
 		{"perhaps in one", node().node("", "m").autoscaler("v1.36.1", "ca").status(group("workers", 1, 0)), []string{"not-managed@n possible"}, "", nil},
 		{"in one", node().autoscaler("v1.36.1", "ca").status(group("workers", 1, 0)), []string{"probably-removable@n likely"}, "", nil},
@@ -425,7 +425,7 @@ func TestNotManaged(t *testing.T) {
 				if f.Code == report.NotManaged {
 					said += f.Summary + f.Arithmetic
 					for _, r := range f.Remedies {
-						command, said = r.Command, said+r.Effect+r.Caution
+						command, said = r.Command, said+r.Summary+r.Effect+r.Caution
 					}
 				}
 			}

@@ -103,10 +103,13 @@ func drainAdvice(n *Node) check.Remedy {
 	if obstacles := result.Obstacles(); len(obstacles) > 0 {
 		advice = check.Next("Do not drain the node yet. "+obstacles.String(), PlanCommand(n.State.Name()))
 		advice.NoChange = true
-	} else if result.Outcome() == report.DrainUnknown {
+	} else if result.PodsUnread || result.Has(report.DrainUnknown) {
 		advice.Summary += " Whether all its pods can move is not known."
 	}
 	advice.Effect = effectOf(result.Plan)
+	if n.PDBsErr != nil {
+		advice.Effect += "; PodDisruptionBudgets were not checked"
+	}
 	advice.Cautions = result.Losses()
 	return advice
 }
