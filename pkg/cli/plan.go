@@ -50,16 +50,11 @@ func NewCmdPlan(streams genericiooptions.IOStreams) *cobra.Command {
 			With -f, the files are compared with --base, or else with the cluster, and only what differs
 			is checked. For --fail-on, a saving is info. A change is a warning if it drifts or deletes
 			nodes, raises the cost, leaves pods Pending, or adds a problem such as a blocker or a limit
-			below usage. What could not be checked exits with 1. --accept lets any of these pass.
-
-			--drain and --drain-each say what kubectl drain would do, and need no autoscaler. A pod that is
-			blocked, stays Pending or is lost is a warning, and one that is interrupted is info.`),
+			below usage. What could not be checked exits with 1. --accept lets any of these pass. A drain is a
+			warning if it would hang, or leave a pod Pending or lost.`),
 		Example: templates.Examples(`
 			# What would free nodes, and what would it save? (built-in recording)
 			kubectl noderes plan --from demo/fleet
-
-			# Show the commands for one NodePool, and size requests by a week's peaks
-			kubectl noderes plan general --since 7d -o wide
 
 			# Before an upgrade: can each node be drained?
 			kubectl noderes plan --drain-each --from demo/fleet
