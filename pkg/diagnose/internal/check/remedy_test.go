@@ -32,7 +32,9 @@ func TestOutputKeepsEveryField(t *testing.T) {
 			}
 		}
 	}
-	r.Relocates = false // it only orders the fixes of one rule
+	// These only order the fixes of one rule.
+	r.Relocates = false
+	r.CutsCPU = false
 	r.Steps = change.ExplainNode("n1")
 	out := r.Output()
 	if back := RemedyFromReport(out); !reflect.DeepEqual(back, r) || out.Command != r.Steps.String() {

@@ -97,12 +97,17 @@ func (a *admissionReplay) changeRequestFixes(n *nodeView, container string, name
 	if check.Failed(r) {
 		return nil
 	}
-	if name == corev1.ResourceCPU && q.MilliValue()%1000 != 0 {
+	isFraction := name == corev1.ResourceCPU && q.MilliValue()%1000 != 0
+	if isFraction {
 		r.Summary = fmt.Sprintf("Request %s in container %s, which then runs in the shared pool.", sizeText(name, q), container)
 		r.Short = "request fractional CPUs"
 		r.Effect = "Simulated: the container runs in the shared pool and the pod is admitted."
 	}
-	return []check.Remedy{withRequestCut(r, a.pod.Pod, container, name, q)}
+	r = withRequestCut(r, a.pod.Pod, container, name, q)
+	if isFraction && a.result.Reason == "TopologyAffinityError" { // it gives up the exclusive CPUs that the pod wanted aligned
+		r.CutsCPU = false
+	}
+	return []check.Remedy{r}
 }
 
 // explainLargerRequest returns a clause that explains why a larger CPU request is admitted although the current one is not, or "". The
