@@ -205,10 +205,11 @@ func (s *argoScene) patchApplication(patch string) {
 	s.shell("kubectl -n argocd patch application " + s.namespace + " --type=merge -p '" + patch + "'")
 }
 
-// syncByHand starts a sync of the Application, once that exists.
+// syncByHand starts a sync of the Application, once that has fetched the last commit.
 func (s *argoScene) syncByHand() {
 	s.t.Helper()
 	s.shell(fmt.Sprintf("kubectl -n argocd wait application/%s --for=create --timeout=%s", s.namespace, argoPatience))
+	s.shell(fmt.Sprintf("kubectl -n argocd wait application/%s --for=jsonpath={.status.sync.revision}=$(git -C gitops rev-parse HEAD) --timeout=%s", s.namespace, argoPatience))
 	s.patchApplication(`{"operation":{"sync":{}}}`)
 }
 

@@ -101,9 +101,15 @@ func (s *argoScene) answerOf(command string) syncedAnswer {
 	if out == "" { // verify also exits with an error for a verdict
 		s.t.Fatalf("no report: %v", err)
 	}
-	answer := mustJSON[struct {
-		Items []struct{ Answer syncedAnswer }
-	}](s.t, []byte(out)).Items[0].Answer
+	type answered struct{ Answer syncedAnswer }
+	document := mustJSON[struct {
+		answered
+		Items []answered
+	}](s.t, []byte(out))
+	answer := document.Answer
+	if len(document.Items) > 0 { // explain has a report for each pod
+		answer = document.Items[0].Answer
+	}
 	s.t.Logf("%+v", answer)
 	return answer
 }

@@ -155,7 +155,7 @@ func setUps() map[string]setUp {
 			before: `kubectl patch deploy/web --field-manager=argocd-controller -p '{"spec":{"revisionHistoryLimit":5}}'`},
 		"helm-label": managed(`labels: {app.kubernetes.io/managed-by: Helm},`, "rendered chart"),
 		"helm":       managed(`annotations: {meta.helm.sh/release-name: shop},`, "values of Helm release shop"),
-		"argo-cd":    managed(`annotations: {argocd.argoproj.io/tracking-id: "shop:apps/Deployment:shop/web"},`, "Argo CD Application shop"),
+		"argo-cd":    managed(`annotations: {argocd.argoproj.io/tracking-id: "shop:apps/Deployment:argo-cd/web"},`, "Argo CD Application shop"),
 		"flux":       managed(`labels: {kustomize.toolkit.fluxcd.io/name: shop},`, "Flux Kustomization shop"),
 		"vpa": {workload: deployment, before: `kubectl annotate pods --all 'vpaUpdates=Pod resources updated by sizer: container 0: memory request, memory limit'`, where: "VerticalPodAutoscaler sizer",
 			edit: `VerticalPodAutoscaler/sizer {"spec":{"resourcePolicy":{"containerPolicies":[{"containerName":"app","minAllowed":{"memory":"512Mi"}}]}}}`},
