@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -62,7 +63,7 @@ func TestRecordedIsWhole(t *testing.T) {
 					r.Answer.Fix = nil
 				}
 				for i := range r.Findings {
-					drains := slices.ContainsFunc(r.Findings[i].Remedies, func(fix report.Remedy) bool { return strings.Contains(fix.Caution, "The drain deletes") })
+					drains := slices.ContainsFunc(r.Findings[i].Remedies, func(fix report.Remedy) bool { return check.HasNodeStep(fix.Steps, check.Drains) })
 					if needsNewPod || drains { // a drain warns of the pods that were cut
 						r.Findings[i].Remedies = nil
 					}

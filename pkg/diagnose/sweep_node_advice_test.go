@@ -30,7 +30,7 @@ const kubeletSettings = `(system|kube)Reserved|reserved(SystemCPUs|Memory)|evict
 	`allowedUnsafeSysctls|registryPullQPS|failCgroupV1|kubelet('s)? (\w+ )?(feature gate|configuration)`
 
 var nodeAdvices = []nodeAdvice{
-	{imperative(`(set|raise|lower|reset|enable|add|reserve|list|correct|remove) [^.:]*(` + kubeletSettings + `)`), []check.NodeAction{check.SetsKubelet, check.UpgradesKubelet}},
+	{imperative(`(set|raise|lower|reset|enable|add|reserve|list|correct|remove) ([^.:]|\.\w)*(` + kubeletSettings + `)`), []check.NodeAction{check.SetsKubelet, check.UpgradesKubelet}},
 	{imperative(`(upgrade|update) the kubelet`), []check.NodeAction{check.UpgradesKubelet}},
 	{imperative(`restart (the|its) kubelet`), []check.NodeAction{check.RestartsKubelet, check.Drains}},
 	{imperative(`drain (the|this) node`), []check.NodeAction{check.Drains}},
