@@ -24,7 +24,7 @@ func describeCapacity(n *facts.Node, resources []report.NodeResource, draft *che
 		return
 	}
 	draft.Table = compose.NodeResources(resources)
-	draft.Table.Legend = "REQUESTED, Limits: % of allocatable. USED: % of capacity"
+	draft.Table.Legend = "REQUESTED: % of allocatable. USED: % of capacity"
 	if window := inuse.CPUOfNode(n).Window; window != "" {
 		draft.Table.Legend += ", CPU over " + strings.TrimPrefix(window, "the ")
 	}

@@ -31,8 +31,8 @@ func TestNodeCapacityFromAPIObjects(t *testing.T) {
 	}
 	known := func(amount int64) *int64 { return &amount }
 	want := []report.NodeResource{
-		{Name: "cpu", Capacity: known(4000), Reserved: known(80), Allocatable: 3920, Requested: known(50)},
-		{Name: "memory", Capacity: known(16 << 30), Reserved: known(2 << 30), Allocatable: 14 << 30, Requested: known(64 << 20)},
+		{Name: "cpu", Capacity: known(4000), Reserved: known(80), Allocatable: 3920, Requested: known(50), Limits: known(50)},
+		{Name: "memory", Capacity: known(16 << 30), Reserved: known(2 << 30), Allocatable: 14 << 30, Requested: known(64 << 20), Limits: known(64 << 20)},
 		{Name: "pods", Capacity: known(1), Reserved: known(0), Allocatable: 1, Requested: known(1), Used: known(1)},
 	}
 	if diff := cmp.Diff(want, r.NodeResources); diff != "" {

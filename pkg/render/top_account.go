@@ -262,10 +262,12 @@ func (v accountView) freeNote() string {
 // outsideTheSum returns a row for each fact about pods that is no part of the capacity.
 func (v accountView) outsideTheSum() (rows []screen.Row) {
 	var above, unscheduled, unset []string
+	isPartlyInSum := false
 	for _, name := range v.resources {
 		own := v.Resources[name]
-		if rest := own.AboveRequests - valueOrZero(own.Room).InUse; rest > 0 {
-			above = append(above, amountInWords(name, rest))
+		if inUse := valueOrZero(own.Room).InUse; own.AboveRequests > inUse {
+			above = append(above, amountInWords(name, own.AboveRequests))
+			isPartlyInSum = isPartlyInSum || inUse > 0
 		}
 		if own.Unscheduled > 0 && name != resourcePods {
 			unscheduled = append(unscheduled, amountInWords(name, own.Unscheduled))
@@ -275,7 +277,11 @@ func (v accountView) outsideTheSum() (rows []screen.Row) {
 		}
 	}
 	if len(above) > 0 {
-		rows = append(rows, screen.Usage.Row(strings.Join(above, " and ")+" above requests, outside this sum"))
+		where := "outside this sum"
+		if isPartlyInSum {
+			where = "partly " + where
+		}
+		rows = append(rows, screen.Usage.Row(strings.Join(above, " and ")+" above requests, "+where))
 	}
 	if len(unset) > 0 {
 		rows = append(rows, screen.Requests.Row(strings.Join(unset, "; ")))

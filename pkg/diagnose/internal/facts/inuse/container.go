@@ -291,7 +291,7 @@ func PodUsageFigures(pod *facts.Pod, only string) (figures []report.Figure, evid
 // requestSuffix returns a container's request, to follow its usage.
 func requestSuffix(container facts.Container, name corev1.ResourceName) string {
 	if request := container.Resources.Requests[name]; request.Sign() > 0 {
-		return " (requests " + request.String() + ")"
+		return "; requests " + request.String()
 	}
 	return ""
 }
