@@ -32,6 +32,12 @@ func (f printedFix) instructions() (lines []string) {
 	for _, step := range f.Steps {
 		lines = append(lines, cmp.Or(step.Manual, step.Command))
 	}
+	lacksValue := func(line string) bool {
+		return strings.HasPrefix(line, "Upgrade the kubelet") || strings.HasPrefix(line, "Change ")
+	}
+	if len(f.Edits) == 0 && slices.ContainsFunc(lines, lacksValue) { // such advice cannot be followed
+		return nil
+	}
 	if len(lines) == 0 {
 		lines = strings.Split(strings.ReplaceAll(f.Command, "|\n", "| "), "\n")
 	}
@@ -146,7 +152,7 @@ func (f *follower) drain(w *worker) {
 		if !a.isRunning() || a.pod.Spec.NodeName != w.name || a.kind == daemonSet {
 			continue
 		}
-		if a.kind == barePod && !f.warnsOf(a.pod) && !strings.Contains(f.fix.Caution, "--force deletes") {
+		if a.kind == barePod && !f.warnsOf(a.pod) {
 			f.harm = append(f.harm, "the drain deletes "+a.name+" without a warning")
 		}
 		f.terminate(a)

@@ -32,7 +32,7 @@ func (r Result) Losses() (warnings report.Cautions) {
 		}
 	}
 	losesEmptyDir := func(pod Pod) bool { return pod.Outcome != report.DrainStays && len(drain.EmptyDirs(pod.Pod)) > 0 }
-	add(report.CautionDataLoss, "The drain needs "+drain.Force+", and deletes ", hasReason(NoController), " for good: no controller recreates it.")
+	add(report.CautionDataLoss, "The drain needs "+drain.Force+", and deletes ", hasReason(NoController), ", which nothing recreates.")
 	add(report.CautionDataLoss, "The eviction fails Job ", hasReason(JobFails), ".")
 	add(report.CautionDataLoss, "The drain deletes the emptyDir data of ", losesEmptyDir, ".")
 	add(report.CautionAvailability, "No replica of ", func(pod Pod) bool { return pod.NoReadyPod }, " is Ready during the move.")
