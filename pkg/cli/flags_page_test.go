@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"os"
@@ -35,30 +36,40 @@ type flagUse struct {
 	cmd *cobra.Command
 }
 
-// flagSections lists each flag once: kubectl's by name, and ours under their command or among the shared ones.
+// flagSections lists each flag once: kubectl's by name, and ours under the commands that have it. Flags that share their commands with no
+// other are in one table.
 func flagSections(root *cobra.Command) string {
 	kubectl := pflag.NewFlagSet("", pflag.ContinueOnError)
 	genericclioptions.NewConfigFlags(false).AddFlags(kubectl)
 	uses := map[string][]flagUse{}
 	collectFlags(root, uses)
-	rows := map[string]string{}
-	var connection []string
+	var connection, ours []string
+	flagsOf := map[string]int{}
 	for _, name := range slices.Sorted(maps.Keys(uses)) {
-		all := uses[name]
-		commands := commandsOf(all)
-		switch {
-		case kubectl.Lookup(name) != nil:
-			connection = append(connection, flagName(all[0].Flag))
-		case len(commands) == 1:
-			rows[commands[0]] += fmt.Sprintf("| %s | %s |\n", flagName(all[0].Flag), describeFlag(all))
-		default:
-			rows[""] += fmt.Sprintf("| %s | %s | %s |\n", flagName(all[0].Flag), strings.Join(commands, ", "), describeFlag(all))
+		if kubectl.Lookup(name) != nil {
+			connection = append(connection, flagName(uses[name][0].Flag))
+			continue
+		}
+		ours = append(ours, name)
+		if len(meaningsOf(uses[name])) == 1 {
+			flagsOf[strings.Join(commandsOf(uses[name]), ", ")]++
 		}
 	}
-	text := "\n## Shared flags\n\n| Flag | Commands | Description |\n|---|---|---|\n" + rows[""]
-	delete(rows, "")
-	for _, command := range slices.Sorted(maps.Keys(rows)) {
-		text += "\n## " + command + "\n\n| Flag | Description |\n|---|---|\n" + rows[command]
+	rows := map[string]string{}
+	for _, name := range ours {
+		commands := strings.Join(commandsOf(uses[name]), ", ")
+		meanings := meaningsOf(uses[name])
+		isOfOneCommand := !strings.Contains(commands, ",")
+		hasSection := len(meanings) == 1 && (isOfOneCommand || flagsOf[commands] > 1)
+		if hasSection {
+			rows[commands] += fmt.Sprintf("| %s | %s |\n", flagName(uses[name][0].Flag), meanings[0].text)
+		} else {
+			rows[""] += fmt.Sprintf("| %s | %s |\n", flagName(uses[name][0].Flag), withCommands(meanings))
+		}
+	}
+	text := ""
+	for _, commands := range slices.Sorted(maps.Keys(rows)) {
+		text += "\n## " + cmp.Or(commands, "Shared flags") + "\n\n| Flag | Description |\n|---|---|\n" + rows[commands]
 	}
 	return text + "\n## kubectl's flags\n\nThese work as in kubectl, except that nothing is cached: " + strings.Join(connection, ", ") + ".\n"
 }
@@ -94,21 +105,29 @@ func flagName(f *pflag.Flag) string {
 	return "`--" + f.Name + "`"
 }
 
-// describeFlag gives each meaning of a flag, with its commands if there are several.
-func describeFlag(uses []flagUse) string {
-	var texts []string
-	byText := map[string][]flagUse{}
+// A flagMeaning is one description of a flag, with the uses that have it.
+type flagMeaning struct {
+	text string
+	uses []flagUse
+}
+
+func meaningsOf(uses []flagUse) (meanings []flagMeaning) {
 	for _, u := range uses {
 		text := u.describe()
-		if byText[text] == nil {
-			texts = append(texts, text)
+		i := slices.IndexFunc(meanings, func(meaning flagMeaning) bool { return meaning.text == text })
+		if i < 0 {
+			i = len(meanings)
+			meanings = append(meanings, flagMeaning{text: text})
 		}
-		byText[text] = append(byText[text], u)
+		meanings[i].uses = append(meanings[i].uses, u)
 	}
-	if len(texts) > 1 {
-		for i, text := range texts {
-			texts[i] = "**" + strings.Join(commandsOf(byText[text]), ", ") + ":** " + text
-		}
+	return meanings
+}
+
+func withCommands(meanings []flagMeaning) string {
+	var texts []string
+	for _, meaning := range meanings {
+		texts = append(texts, "**"+strings.Join(commandsOf(meaning.uses), ", ")+":** "+meaning.text)
 	}
 	return strings.Join(texts, "<br>")
 }

@@ -5,7 +5,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -81,7 +80,7 @@ type recipe struct {
 
 func newRecipe(t *testing.T) *recipe {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/pull-requests.md")
+	file, err := os.ReadFile("../../docs/github/noderes.yaml")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -93,7 +92,7 @@ func newRecipe(t *testing.T) *recipe {
 			}
 		}
 	}
-	if err := yaml.Unmarshal(regexp.MustCompile("(?s)```yaml\n(name: noderes.*?)```").FindSubmatch(page)[1], &workflow); err != nil {
+	if err := yaml.Unmarshal(file, &workflow); err != nil {
 		t.Fatal(err)
 	}
 	r := &recipe{T: t, checkout: t.TempDir(), state: t.TempDir(), steps: workflow.Jobs.Check.Steps}

@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -50,13 +49,13 @@ func (s *still) addPoolOfClass(t *testing.T, group, kind, name string) string {
 // pullRequestRole is the one that the manual gives to a CI job.
 func pullRequestRole(t *testing.T) []rbacv1.PolicyRule {
 	t.Helper()
-	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "pull-requests.md"))
+	file, err := os.ReadFile(filepath.Join("..", "..", "docs", "rbac", "pull-request.yaml"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	var role rbacv1.ClusterRole
-	if err := yaml.UnmarshalStrict(regexp.MustCompile("apiVersion: rbac[^`]*").Find(page), &role); err != nil || len(role.Rules) == 0 {
-		t.Fatalf("the page has no role: %v", err)
+	if err := yaml.UnmarshalStrict(file, &role); err != nil || len(role.Rules) == 0 {
+		t.Fatalf("the file has no role: %v", err)
 	}
 	return role.Rules
 }
