@@ -371,6 +371,7 @@ func annotateToo(key, value string) func(*corev1.Pod) {
 }
 
 func TestNotManaged(t *testing.T) {
+	const closerLook = "kubectl noderes plan --drain n" // there is no other node for the pods
 	node := func() *world { return newWorld().node("", "n") }
 	mirror := func(p *corev1.Pod) {
 		p.OwnerReferences[0].Kind, p.Annotations = "Node", map[string]string{corev1.MirrorPodAnnotationKey: "x"}
@@ -384,19 +385,19 @@ func TestNotManaged(t *testing.T) {
 		texts   []string
 	}{
 		{"nothing on it", node(), []string{"not-managed@n likely"}, "", []string{"draining it would evict 0 pods."}},
-		{"a pod", node().pod("n", "p"), []string{"not-managed@n likely"}, "", []string{"evicts 1 pod: shop/p"}},
+		{"a pod", node().pod("n", "p"), []string{"not-managed@n likely"}, closerLook, []string{"evicts 1 pod: shop/p"}},
 		{"an autoscaler of another kind", node().pod("n", "escalator-5d4f"), []string{"not-managed@n possible"}, "kubectl -n shop logs escalator-5d4f", []string{"pod shop/escalator-5d4f"}},
 		{"of a Karpenter with Provisioners", newWorld().node("", "n", func(n *corev1.Node, _ *karpenter.NodeClaim) {
 			n.Labels = map[string]string{scaledown.ProvisionerLabel: "old"}
 		}), []string{"not-managed@n possible"},
 			"kubectl get provisioners.karpenter.sh old -o yaml", []string{"Provisioner old"}},
-		{"of every kind", node().daemonSet("there").pod("n", "a", bare).pod("n", "b", volume(emptyDir)).pod("n", "c", ownedBy("DaemonSet", "there")).pod("n", "d", mirror), []string{"not-managed@n likely"}, "",
-			[]string{"4 pods = 2 evicted + 1 of DaemonSets + 1 static", "emptyDir data of shop/web-1", "deletes shop/a for good", "1 DaemonSet and 1 static pods on the node: shop/c and shop/d"}},
-		{"a closed budget", node().budgetOf("shop", "b", 0).pod("n", "p"), []string{"not-managed@n likely", "pdb-blocks@n proven"}, "",
+		{"of every kind", node().daemonSet("there").pod("n", "a", bare).pod("n", "b", volume(emptyDir)).pod("n", "c", ownedBy("DaemonSet", "there")).pod("n", "d", mirror), []string{"not-managed@n likely"}, closerLook,
+			[]string{"4 pods = 2 evicted + 1 of DaemonSets + 1 static", "emptyDir data of shop/web-1", "deletes shop/a", "1 DaemonSet and 1 static pods on the node: shop/c and shop/d"}},
+		{"a closed budget", node().budgetOf("shop", "b", 0).pod("n", "p"), []string{"not-managed@n likely", "pdb-blocks@n proven"}, closerLook,
 			[]string{"1 blocked by PodDisruptionBudgets", "PDB shop/b allows no eviction"}},
-		{"several budgets", node().budgetOf("shop", "b", 1).budgetOf("shop", "c", 1).pod("n", "p"), []string{"not-managed@n likely", "several-pdbs@p proven"}, "",
+		{"several budgets", node().budgetOf("shop", "b", 1).budgetOf("shop", "c", 1).pod("n", "p"), []string{"not-managed@n likely", "several-pdbs@p proven"}, closerLook,
 			[]string{"PDBs shop/b and shop/c select the same pod"}},
-		{"a budget for one of two", node().budgetOf("shop", "b", 1).pod("n", "p").pod("n", "q"), []string{"not-managed@n likely"}, "",
+		{"a budget for one of two", node().budgetOf("shop", "b", 1).pod("n", "p").pod("n", "q"), []string{"not-managed@n likely"}, closerLook,
 			[]string{"PDB shop/b waits for a replacement"}},
 		{"in no group of an autoscaler", node().node("", "m", inGroup("workers")).autoscaler("v1.36.1", "ca").status(group("workers", 1, 0)), []string{"not-managed@n likely"}, "", nil},
 		{"perhaps in one", node().node("", "m").autoscaler("v1.36.1", "ca").status(group("workers", 1, 0)), []string{"not-managed@n possible"}, "", nil},
