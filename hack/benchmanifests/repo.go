@@ -3,6 +3,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -24,7 +25,7 @@ spec:
   containers:
   - name: app
     image: eclipse-temurin:21
-    env: [{name: JAVA_TOOL_OPTIONS, value: -Xmx512m}]
+    env: [{name: JAVA_TOOL_OPTIONS, value: -Xmx2g}]
     resources: {requests: {cpu: 100m, memory: 2Gi}, limits: {memory: 2Gi}}
 status:
   phase: Running
@@ -37,8 +38,9 @@ status:
 
 // diffIn returns a run of explain --repo on the folder of a scan. No deployer names the file, so it searches all of them.
 func diffIn(s scan) (run, error) {
-	stored := strings.Replace(fmt.Sprintf(deployment, "app-0", 2048), "metadata:\n", "metadata:\n  namespace: shop\n  uid: deployment\n", 1)
+	manifest := strings.Replace(fmt.Sprintf(deployment, "app-0", 2048), "-Xmx512m", "-Xmx2g", 1) // a heap as large as the limit
+	stored := strings.Replace(manifest, "metadata:\n", "metadata:\n  namespace: shop\n  uid: deployment\n", 1)
 	cluster := filepath.Join(filepath.Dir(s.folder), "cluster.yaml")
 	explain := run{binary: s.binary, prints: "+++ b/team-0/app-0.yaml", args: []string{"explain", "deploy/app-0", "-n", "shop", "--from", cluster, "--repo", s.folder, "-o", "diff"}}
-	return explain, os.WriteFile(cluster, fmt.Appendf(nil, oomKilled, stored), 0o600)
+	return explain, errors.Join(s.write("team-0/app-0.yaml", manifest), os.WriteFile(cluster, fmt.Appendf(nil, oomKilled, stored), 0o600))
 }
