@@ -44,7 +44,7 @@ func Verdicts(reports []report.Report) []report.Verdict {
 	for _, g := range groups {
 		v := report.Verdict{Codes: []report.Code{}}
 		if workloadCauseKey(g.reports[0]) != "" {
-			slices.SortStableFunc(g.reports, largestChangeFirst)
+			sortReplicas(g.reports)
 		}
 		for i, f := range g.reports[0].Findings {
 			shared := i == g.reports[0].LeadIndex() || allHave(g.reports, f.Code) // one cause can have several codes

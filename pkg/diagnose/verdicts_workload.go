@@ -61,6 +61,23 @@ func newSizes(r report.Report) (sizes []float64) {
 	return sizes
 }
 
+// sortReplicas orders the reports of replicas with one cause. The largest change leads, unless it is a guess and another replica shows a fix
+// that needs no other size.
+func sortReplicas(reports []report.Report) {
+	slices.SortStableFunc(reports, largestChangeFirst)
+	needsNoSize := func(r report.Report) bool { return fixCertainty(r) == knownFix && slices.Max(newSizes(r)) == 0 }
+	if i := slices.IndexFunc(reports, needsNoSize); i > 0 && fixCertainty(reports[0]) == guessedFix {
+		moveBefore(reports, i, 0)
+	}
+}
+
+// moveBefore moves an item to an earlier index.
+func moveBefore[T any](items []T, from, to int) {
+	item := items[from]
+	copy(items[to+1:from+1], items[to:from])
+	items[to] = item
+}
+
 // largestChangeFirst orders the reports of replicas so that the fix of the first is enough for all. Among equals the worst comes first.
 func largestChangeFirst(left, right report.Report) int {
 	return cmp.Or(slices.Compare(newSizes(right), newSizes(left)), slices.Compare(weigh(left), weigh(right)))
@@ -78,16 +95,15 @@ func allHave(reports []report.Report, code report.Code) bool {
 func moveFixesAhead[Group any](groups []Group, first func(Group) report.Report) {
 	for i, group := range groups {
 		known := first(group)
-		if !hasCertainFix(known) {
+		if fixCertainty(known) == noFixKnown {
 			continue
 		}
 		yields := func(other Group) bool {
-			knowsLess := !hasCertainFix(first(other)) && failsAlike(known, first(other))
+			knowsLess := fixCertainty(first(other)) < fixCertainty(known) && failsAlike(known, first(other))
 			return knowsLess || waitsBesidePlaced(known, first(other))
 		}
 		if j := slices.IndexFunc(groups[:i], yields); j >= 0 {
-			copy(groups[j+1:i+1], groups[j:i])
-			groups[j] = group
+			moveBefore(groups, i, j)
 		}
 	}
 }
@@ -100,8 +116,23 @@ func waitsBesidePlaced(waiting, placed report.Report) bool {
 	return lifecycle.Waiting(check.Finding{Finding: waiting.Findings[waiting.LeadIndex()]}) && placed.Answer.Code.Group() == report.GroupPlacement
 }
 
-func hasCertainFix(r report.Report) bool {
-	return r.Answer != nil && r.Answer.Action == report.ActionFix && r.Answer.Fix != nil && !r.Answer.Fix.Guessed
+// certainty is how much an answer knows about its fix.
+type certainty int
+
+const (
+	noFixKnown certainty = iota
+	guessedFix
+	knownFix
+)
+
+func fixCertainty(r report.Report) certainty {
+	switch {
+	case r.Answer == nil || r.Answer.Action != report.ActionFix || r.Answer.Fix == nil:
+		return noFixKnown
+	case r.Answer.Fix.Guessed:
+		return guessedFix
+	}
+	return knownFix
 }
 
 // failsAlike reports whether two reports are about the exits of one container in replicas of one workload.
