@@ -40,7 +40,8 @@ func (o *repoOptions) open(output string) (err error) {
 	case o.dir == "" || o.checkout != nil:
 		return nil
 	}
-	if o.checkout, err = repo.Open(o.dir); err != nil {
+	o.checkout, err = repo.Open(o.dir)
+	if err != nil {
 		return fmt.Errorf("--repo=%s: %w", o.dir, err)
 	}
 	return nil

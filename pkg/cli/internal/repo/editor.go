@@ -43,7 +43,8 @@ func (c *Cluster) newEditor(id change.Object, fix Fix, edited map[string][]byte)
 		e.settings = fix.Settings
 	}
 	var err error
-	if e.stored, e.keys, err = c.storedChange(id, fix.Edits); err != nil {
+	e.stored, e.keys, err = c.storedChange(id, fix.Edits)
+	if err != nil {
 		return nil, err
 	}
 	if err := e.findUnit(); err != nil {
@@ -81,7 +82,7 @@ func (e *editor) run() error {
 		}
 		return 0
 	}
-	slices.SortStableFunc(e.keys, func(a, b revision.Key) int { return cmp.Compare(removes(a), removes(b)) })
+	slices.SortStableFunc(e.keys, func(left, right revision.Key) int { return cmp.Compare(removes(left), removes(right)) })
 	for _, key := range e.keys {
 		if err := e.changeField(key); err != nil {
 			return err

@@ -185,7 +185,7 @@ func (c *Cluster) workloadsIn(namespace string) (workloads []change.Object) {
 func (f keyFinder) variableKeys(key revision.Key, target values.Target, name string) (keys []revision.Key, err error) {
 	before := values.SettingsOf(name, revision.TextAt(key.Old))
 	after := values.SettingsOf(name, revision.TextAt(key.New))
-	if len(before) == 0 || !slices.EqualFunc(before, after, func(a, b values.Setting) bool { return a.Name == b.Name }) {
+	if len(before) == 0 || !slices.EqualFunc(before, after, func(left, right values.Setting) bool { return left.Name == right.Name }) {
 		return nil, fmt.Errorf("the key that adds to %s depends on the chart", name)
 	}
 	for i, old := range before {

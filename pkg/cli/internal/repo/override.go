@@ -42,7 +42,8 @@ func (e *editor) override(of view, key revision.Key, otherwise error) error {
 		if e.try(of, key, proposed.file, proposed.edit) {
 			return nil
 		}
-		if builds++; builds == maxBuilds {
+		builds++
+		if builds == maxBuilds {
 			break
 		}
 	}
@@ -86,7 +87,7 @@ type placed struct {
 }
 
 func deepestFirst(places []placed) (sequences []iter.Seq[proposal]) {
-	slices.SortStableFunc(places, func(a, b placed) int { return cmp.Compare(b.depth, a.depth) })
+	slices.SortStableFunc(places, func(left, right placed) int { return cmp.Compare(right.depth, left.depth) })
 	for _, place := range places {
 		sequences = append(sequences, place.proposals)
 	}

@@ -72,8 +72,8 @@ type object struct {
 }
 
 // isSameObject ignores the API version, and a namespace that one of the two lacks.
-func isSameObject(a, b change.Object) bool {
-	return a.Kind == b.Kind && a.Name == b.Name && (a.Namespace == b.Namespace || a.Namespace == "" || b.Namespace == "")
+func isSameObject(left, right change.Object) bool {
+	return left.Kind == right.Kind && left.Name == right.Name && (left.Namespace == right.Namespace || left.Namespace == "" || right.Namespace == "")
 }
 
 func (r *rendering) find(wanted change.Object) (found []object) {

@@ -123,7 +123,8 @@ func (c *Cluster) Diff(fix Fix) (Diff, error) {
 		diff.InChart = diff.InChart || e.editsValues
 	}
 	var err error
-	if diff.Files, err = c.fileDiffs(edited); err == nil && len(diff.Files) == 0 {
+	diff.Files, err = c.fileDiffs(edited)
+	if err == nil && len(diff.Files) == 0 {
 		err = errors.New("the fix changes no field of a manifest")
 	}
 	return diff, err

@@ -38,7 +38,8 @@ func (c *Cluster) storedChange(id change.Object, edits []change.Edit) (stored do
 }
 
 func (c *Cluster) beforeAndAfter(id change.Object, edits []change.Edit) (before, after []byte, err error) {
-	if before, err = c.snap.ObjectJSON(id); err == nil {
+	before, err = c.snap.ObjectJSON(id)
+	if err == nil {
 		edited, err := c.snap.With(edits...)
 		if err != nil {
 			return nil, nil, err
@@ -53,7 +54,8 @@ func (c *Cluster) beforeAndAfter(id change.Object, edits []change.Edit) (before,
 	before = revision.Encode(outlineDocument(&c.sources[i]))
 	after = before
 	for _, edit := range edits {
-		if after, err = edit.Apply(after, nil); err != nil {
+		after, err = edit.Apply(after, nil)
+		if err != nil {
 			return nil, nil, err
 		}
 	}

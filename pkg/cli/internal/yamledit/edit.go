@@ -26,7 +26,7 @@ var ErrForm = errors.New("its YAML has a form that cannot be edited in place")
 func (f *File) Apply(edit Edit) ([]byte, error) {
 	var text []byte
 	copied := 0
-	for _, part := range slices.SortedStableFunc(slices.Values(edit), func(a, b splice) int { return cmp.Compare(a.start, b.start) }) {
+	for _, part := range slices.SortedStableFunc(slices.Values(edit), func(left, right splice) int { return cmp.Compare(left.start, right.start) }) {
 		if part.start < copied {
 			return nil, ErrForm
 		}
