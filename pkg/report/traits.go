@@ -78,6 +78,10 @@ const (
 
 	// Unpinned findings say why a container has no exclusive CPUs.
 	Unpinned
+	// InPlaceResize findings are about a resize of a pod that the kubelet has admitted.
+	InPlaceResize
+	// TooStrict mistakes make a disruption budget block more than its author meant.
+	TooStrict
 )
 
 // Has reports whether the code has any of the traits.

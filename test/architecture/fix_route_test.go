@@ -13,7 +13,7 @@ import (
 
 // callers names, for each step of the route of a fix, the only functions that may take it. A name that ends in a dot is a package.
 var callers = map[string][]string{
-	"change.SetResources":    {"fix.", "plan."},
+	"change.SetResources":    {"fix.", "plan.", "managed.setResources"},
 	"change.EditArguments":   {"fix.templateEditSteps"},
 	"change.OrderContainers": {"fix."},
 	"change.InTemplate":      {"fix."},
@@ -26,7 +26,7 @@ var callers = map[string][]string{
 	"fix.Changes":            {"diagnose.deliverFixes", "managed.routeToOperator"},
 	// For a scale-down fix, the planner takes the place of admission.
 	"scaledown.AfterFix":         {"plan.Try"},
-	"scaledown.Forecast":         {"plan.", "scaledown.Settlement", "scaledown.RecordedForecast"},
+	"scaledown.Forecast":         {"plan.", "scaledown.Settlement", "scaledown.RecordedForecast", "scaledown.ForecastAfterTimers"},
 	"scaledown.RecordedForecast": {"plan.", "scaledown.Settlement"},
 	"scaledown.Judge":            {"plan."},
 }

@@ -168,12 +168,16 @@ func (o ownText) searches(call *ast.CallExpr) string {
 
 // textReaders may read our own text, each for the reason given.
 var textReaders = map[string]string{
-	"gap.decoded":          "decodes the reason of a gap that a Go caller read from JSON",
-	"brief.withHarm":       "adds to an alternative only the warnings that it does not state",
-	"brief.problemText":    "does not repeat the title of the screen in a row",
-	"brief.countSentences": "leaves out an alternative that is too long",
-	"render.gaps":          "prints a long reason only once",
-	"render.scanReason":    "matches the kubelet's own waiting reason, which a title carries unchanged",
+	"gap.decoded":             "decodes the reason of a gap that a Go caller read from JSON",
+	"brief.withHarm":          "adds to an alternative only the warnings that it does not state",
+	"brief.problemText":       "does not repeat the title of the screen in a row",
+	"brief.countSentences":    "leaves out an alternative that is too long",
+	"managed.sayFirst":        "states an obstacle of several edits only once",
+	"karpenter.fixesOfEach":   "lists an alternative of several PDBs only once",
+	"karpenter.summaryOfEach": "states the fix of several PDBs only once",
+	"watch.AsAlternatives":    "does not repeat the warnings of the verdict in its alternative",
+	"render.gaps":             "prints a long reason only once",
+	"render.scanReason":       "matches the kubelet's own waiting reason, which a title carries unchanged",
 }
 
 func findTextReads(p *packages.Package, report func(ast.Node, string)) {

@@ -88,7 +88,8 @@ func TestSomethingRunsEveryCheck(t *testing.T) {
 		t.Errorf("with a failed section, it exited with %d", status)
 	}
 	notChecks := []string{"update-api", "scheduled", "weekly"}
-	covered := slices.Concat(ciTargets[".ci/run"], ciTargets[".ci/scheduled"], weekly, notChecks)
+	partsOfIntegration := []string{"integration-drains"}
+	covered := slices.Concat(ciTargets[".ci/run"], ciTargets[".ci/scheduled"], weekly, notChecks, partsOfIntegration)
 	_, checks, _ := strings.Cut(read(t, filepath.Join(root, "Makefile")), "\n##@ Slower checks")
 	checks, _, found := strings.Cut(checks, "\n##@ Recordings")
 	if !found {

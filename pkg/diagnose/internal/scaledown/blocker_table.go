@@ -1,6 +1,8 @@
 package scaledown
 
 import (
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
@@ -38,6 +40,8 @@ type Blocker struct {
 	Headline string
 	// Fixes returns the ways to remove the blocker, best first. It is nil if no edit can remove it.
 	Fixes func(*Fixer, Block) []FixOption
+	// Passes reports whether the blocker of a pod ends by itself within minutes. It is nil if it never does.
+	Passes func(*Cluster, *corev1.Pod) bool
 }
 
 // BlockerOf returns the finding code, name and fixes for a scale-down check. TestEveryCheckHasARow ensures that every check has an entry.
@@ -65,7 +69,7 @@ func shortNameFor(code report.Code) string {
 const annotationRemoved = "the annotation is removed"
 
 var (
-	pdbRow = Blocker{Code: report.PDBBlocks, Short: "PDB", Name: "a PDB allows no eviction", NameOf: "%s", Ends: "it allows an eviction",
+	pdbRow = Blocker{Code: report.PDBBlocks, Passes: (*Cluster).hasRecoveringPDB, Short: "PDB", Name: "a PDB allows no eviction", NameOf: "%s", Ends: "it allows an eviction",
 		Headline: "PodDisruptionBudgets block %s", Fixes: (*Fixer).relaxPDB}
 	priceLabelRow = Blocker{Code: report.MissingPriceLabels, Name: "missing instance type, zone or capacity type label", Ends: "the labels are restored",
 		Fixes: (*Fixer).restorePriceLabels}
@@ -113,7 +117,7 @@ var blockers = map[Check]Blocker{
 	Check(disruption.CheckEndlessDrain):    {Name: "protected pods, and no terminationGracePeriod"},
 
 	// Pods, for either autoscaler.
-	Check(disruption.CheckPodDoNotDisrupt): {Code: report.PodDoNotDisrupt, Short: "do-not-disrupt", Name: "karpenter.sh/do-not-disrupt on a pod", NameOf: "karpenter.sh/do-not-disrupt on %s",
+	Check(disruption.CheckPodDoNotDisrupt): {Code: report.PodDoNotDisrupt, Passes: (*Cluster).IsNewJob, Short: "do-not-disrupt", Name: "karpenter.sh/do-not-disrupt on a pod", NameOf: "karpenter.sh/do-not-disrupt on %s",
 		Ends: annotationRemoved, Headline: "karpenter.sh/do-not-disrupt on pods blocks %s", Fixes: (*Fixer).unprotectPods},
 	Check(disruption.CheckPDB):        pdbRow,
 	Check(autoscaler.NotEnoughPDB):    pdbRow,

@@ -154,7 +154,7 @@ func (o *Overview) protectionsOf(pod *corev1.Pod) (codes []report.Code, confirme
 
 func (o *Overview) karpenterProtections(pod *corev1.Pod) (codes []report.Code) {
 	for _, blocker := range o.cluster.Karpenter.PodBlockers(&disruption.Node{Pods: []*corev1.Pod{pod}}, o.cluster.At) {
-		if !o.isPassing(pod, BlockerOf(blocker.Check).Code) {
+		if !o.isPassing(pod, BlockerOf(blocker.Check)) {
 			codes = append(codes, BlockerOf(blocker.Check).Code)
 		}
 	}
@@ -162,12 +162,14 @@ func (o *Overview) karpenterProtections(pod *corev1.Pod) (codes []report.Code) {
 }
 
 // isPassing reports whether a protection of a pod ends by itself within minutes, so that it keeps no node.
-func (o *Overview) isPassing(pod *corev1.Pod, code report.Code) bool {
-	if code == report.PodDoNotDisrupt {
-		return o.cluster.IsNewJob(pod)
-	}
-	budgets := o.cluster.Matching.Matching(pod)
-	return code == report.PDBBlocks && len(budgets) == 1 && o.cluster.Recovering(budgets[0])
+func (o *Overview) isPassing(pod *corev1.Pod, blocker Blocker) bool {
+	return blocker.Passes != nil && blocker.Passes(o.cluster, pod)
+}
+
+// hasRecoveringPDB reports whether the only PodDisruptionBudget of a pod just waits for pods that are starting.
+func (c *Cluster) hasRecoveringPDB(pod *corev1.Pod) bool {
+	budgets := c.Matching.Matching(pod)
+	return len(budgets) == 1 && c.Recovering(budgets[0])
 }
 
 // IsNewlyPending reports whether a pod without a node is younger than it usually takes to get one.
@@ -192,7 +194,7 @@ func (o *Overview) autoscalerProtections(pod *corev1.Pod, counts func(placement.
 		objects.PDBs = c.Matching.Matching
 	}
 	for _, hold := range placement.HoldsOf(pod, c.Autoscaler().Settings, objects, c.At) {
-		if code := BlockerOf(hold.Reason).Code; code != "" && counts(hold) && !o.isPassing(pod, code) {
+		if code := BlockerOf(hold.Reason).Code; code != "" && counts(hold) && !o.isPassing(pod, BlockerOf(hold.Reason)) {
 			codes = append(codes, code)
 		}
 	}

@@ -46,7 +46,7 @@ func AddTargets(s *snapshot.Snapshot, f *check.Finding) {
 // addFullWatch gives a verify command to the fixes of a resize that recreate its pods. The pod is admitted already, so no target shows
 // the difference. Nothing shows it for a restart of the kubelet that has not happened.
 func addFullWatch(pod *facts.Pod, f *check.Finding) {
-	if f.Code != report.ResizeInfeasible && f.Code != report.ResizePending {
+	if !f.Code.Has(report.InPlaceResize) {
 		return
 	}
 	f.Remedies = slices.Clone(f.Remedies)

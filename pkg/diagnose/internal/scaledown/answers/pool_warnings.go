@@ -15,7 +15,7 @@ func (c *Cluster) BudgetMistakes(pool string, onlyLoose bool) []check.Finding {
 	defer c.NoteIn(c.Gaps)
 	c.NoteIn(&gap.Log{}) // they belong in the pool's report
 	mistakes := slices.DeleteFunc(c.karpenter.BudgetFindings(pool), func(f check.Finding) bool {
-		blocksTooMuch := f.Code == report.BudgetWithoutReasons || f.Code == report.BudgetOneBarsMultiNode
+		blocksTooMuch := f.Code.Has(report.TooStrict)
 		return f.Severity == report.Info || f.Code.Role() != report.RoleContext || (onlyLoose && blocksTooMuch)
 	})
 	check.Order(mistakes)

@@ -32,7 +32,8 @@ func titleSetter(byKarpenter bool) func([]check.Finding) []check.Finding {
 
 // retitleIfTimerIsNotTheCause rewords the answer d about a running timer if its fix is a plan step, which frees more than waiting does.
 func retitleIfTimerIsNotTheCause(d *check.Draft) {
-	if d.Code != report.ConsolidateAfterRunning || !d.Passing || !hasPlannedFix(d.Finding) {
+	isRunningTimer := d.Code.Has(report.ConsolidationOnly) && d.Passing
+	if !isRunningTimer || !hasPlannedFix(d.Finding) {
 		return
 	}
 	d.Title = report.TitleOf("stays")
