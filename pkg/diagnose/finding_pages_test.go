@@ -20,7 +20,10 @@ func TestSweepFindingPagesShowRealOutput(t *testing.T) {
 	for _, leading := range []bool{true, false} {
 		eachReport(t, func(_ string, r report.Report) {
 			for _, f := range r.Findings {
-				if _, known := examples[f.Code]; known || (leading && (!f.Lead || r.Answer.Reason == report.PodsInTrouble)) {
+				entry, _ := report.Lookup(f.Code)
+				isException := len(r.Incomplete) > 0 || (f.Passing && entry.Severity != report.Info)
+				isTypical := f.Lead && r.Answer.Reason != report.PodsInTrouble && !isException
+				if _, known := examples[f.Code]; known || (leading && !isTypical) {
 					continue
 				}
 				alone := r

@@ -34,9 +34,6 @@ func describeCapacity(n *facts.Node, resources []report.NodeResource, draft *che
 			figure.Wide = true // the table has the usage
 		}
 	}
-	if limits := compose.NodeLimits(resources); limits != "" {
-		draft.Figures = append(draft.Figures, report.Figure{Name: "limits", Text: limits})
-	}
 	var hugePages int64
 	for _, resource := range resources {
 		if strings.HasPrefix(resource.Name, corev1.ResourceHugePagesPrefix) && resource.Capacity != nil {
@@ -50,5 +47,10 @@ func describeCapacity(n *facts.Node, resources []report.NodeResource, draft *che
 	}
 	if hugePages > 0 {
 		draft.Figures = append(draft.Figures, report.Figure{Name: "memory", Text: "RESERVED includes " + compose.RoundedBytes(uint64(hugePages)) + " of huge pages"})
+	}
+	if limits := compose.NodeLimits(resources); limits != "" {
+		const roomBesideTable = 2
+		shown := slices.DeleteFunc(slices.Clone(draft.Figures), func(figure report.Figure) bool { return figure.Wide })
+		draft.Figures = append(draft.Figures, report.Figure{Name: "limits", Text: limits, Wide: len(shown) > roomBesideTable})
 	}
 }
