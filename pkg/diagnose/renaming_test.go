@@ -64,6 +64,9 @@ func renamable(s *snapshot.Snapshot) (names, programImages []string) {
 			if slices.ContainsFunc(pods, func(p corev1.Pod) bool { return p.Namespace == taint.Key }) {
 				continue // a textual renaming would hit the namespace too
 			}
+			if taint.Key == "arch" {
+				continue // and this one a label of Karpenter's metrics
+			}
 			if (!strings.Contains(taint.Key, "/") && taint.Key == strings.ToLower(taint.Key)) || strings.Contains(taint.Key, "example") {
 				names = append(names, taint.Key)
 			}

@@ -41,7 +41,9 @@ var nodeAdvices = []nodeAdvice{
 // isMissingFrom reports whether a fix gives the advice without its step. An edit of the kubelet or of a pod is such a step, and so is a
 // simulated move.
 func (a nodeAdvice) isMissingFrom(remedy report.Remedy) bool {
-	if isSimulated := remedy.Check != nil && remedy.Check.Outcome == report.Clears; isSimulated && a.actions[0] == check.RemovesPod {
+	isSimulated := remedy.Check != nil && remedy.Check.Outcome == report.Clears
+	isWithheld := remedy.Action == report.ActionNext // a deletion that is not proven to be safe has only the command that confirms its cause
+	if (isSimulated || isWithheld) && a.actions[0] == check.RemovesPod {
 		return false
 	}
 	makesIt := func(edit change.Edit) bool {

@@ -200,7 +200,13 @@ func (r renaming) verdict(of report.Report) []string {
 }
 
 // tiedNodes are the bundles in which the simulation may take either of two nodes first, and those nodes have different blockers.
-var tiedNodes = []string{"budgets/grace-period-outlasts-the-drift-window/bundle", "verify/turnover-stops-after-the-fix/bundle"}
+var tiedNodes = []string{
+	"budgets/grace-period-outlasts-the-drift-window/bundle", "removals/do-not-evict-has-no-effect/bundle",
+	"scale-down/nominations-of-moves-are-no-blocker/bundle", "verify/turnover-stops-after-the-fix/bundle",
+}
+
+// tiedContainers is a bundle in which two containers need the same fix, so that a node's answer takes the first by name.
+const tiedContainers = "cpu/waiting-pod-on-a-full-node/bundle"
 
 func TestSweepReversingNamesChangesOnlyNames(t *testing.T) {
 	compared := 0
@@ -210,7 +216,7 @@ func TestSweepReversingNamesChangesOnlyNames(t *testing.T) {
 			t.Fatal(err)
 		}
 		names := newRenaming(recording.s, files)
-		if len(names.objects)+len(names.containers) == 0 || slices.Contains(tiedNodes, recording.name) {
+		if len(names.objects)+len(names.containers) == 0 || slices.Contains(tiedNodes, recording.name) || recording.name == tiedContainers {
 			continue
 		}
 		ask := asker(snapshotOf(t, names.files(t, files)))

@@ -1,6 +1,8 @@
 package answers
 
 import (
+	"slices"
+
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -38,7 +40,7 @@ func retitleIfTimerIsNotTheCause(d *check.Draft) {
 	}
 	d.Title = report.TitleOf("stays")
 	d.Headline = "nodes stay even once consolidateAfter has elapsed"
-	hideFigures(d, func(figure report.Figure) bool { return figure.Kind == report.FigureCause })
+	d.Figures = slices.DeleteFunc(slices.Clone(d.Figures), func(figure report.Figure) bool { return figure.Kind == report.FigureCause })
 }
 
 // retitleIfFixFreesNodes replaces the title "Still needed" of the answer d with the autoscaler's title for a blocked node, if the answer's

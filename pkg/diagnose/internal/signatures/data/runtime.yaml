@@ -263,6 +263,7 @@
   headline: the memory cgroup controller is disabled on the node
   fix: Add cgroup_enable=memory cgroup_memory=1 to the kernel's command line (cmdline.txt on a Raspberry Pi), and reboot the node.
   shortFix: enable the controller
+  step: Reboot
   examples:
     - controller "memory" not available
 - reason: RuncOutdated
