@@ -22,7 +22,8 @@ func TestDrainMakesNoRequestForEachNodeOrPod(t *testing.T) {
 		requests, _ := client.Cost()
 		return requests
 	}
-	if few, many := requestsWith(2), requestsWith(200); few != many {
+	few := requestsWith(2)
+	if many := requestsWith(200); few != many {
 		t.Errorf("%d requests for 2 nodes, and %d for 200", few, many)
 	}
 }

@@ -111,7 +111,7 @@ func TestNoSettingKeepsASecret(t *testing.T) {
 				t.Errorf("%s keeps %v", o.Name, kept)
 			}
 		}
-		if _, kept := program.Reduce(words...); strings.Contains(fmt.Sprint(kept), "MARKER") || strings.Contains(fmt.Sprint(kept), "4242424242") {
+		if _, kept := program.ReduceFor("", words...); strings.Contains(fmt.Sprint(kept), "MARKER") || strings.Contains(fmt.Sprint(kept), "4242424242") {
 			t.Errorf("%s: the pod spec keeps %q", r.Name, kept)
 		}
 		count++

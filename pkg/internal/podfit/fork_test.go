@@ -28,7 +28,8 @@ func TestForkFollowsItsCluster(t *testing.T) {
 		fork := filter.Fork(clone)
 		for step := range 8 {
 			changeAtRandom(t, random, fmt.Sprint("new-", step), clone, fork)
-			if got, want := verdictsOf(clone, fork), verdictsOf(clone, clone.FilterFor(pod)); got != want {
+			want := verdictsOf(clone, clone.FilterFor(pod))
+			if got := verdictsOf(clone, fork); got != want {
 				t.Fatalf("seed %d, step %d, %s: got %s, want %s", seed, step, spec, got, want)
 			}
 		}

@@ -17,25 +17,6 @@ import (
 // maxReasons is how many reasons are listed for a pod.
 const maxReasons = 5
 
-// OtherPodsSuffix returns " (and N other pods)", or "" if n is 0.
-func OtherPodsSuffix(n int) string {
-	if n == 0 {
-		return ""
-	}
-	return fmt.Sprintf(" (and %s)", check.Plural(n, "other pod"))
-}
-
-// FitsNowhereText returns the phrase that says that a pod fits on none of the other nodes.
-func FitsNowhereText(nodes int) string {
-	switch nodes {
-	case 0:
-		return "has no other node to move to"
-	case 1:
-		return "does not fit on the only other node"
-	}
-	return fmt.Sprintf("fits on none of the %d other nodes", nodes)
-}
-
 // ReasonsText lists why nodes reject a pod, such as "5 nodes: cpu 2 requested, at most 1.3 free".
 func ReasonsText(reasons []placement.Reason) string {
 	if len(reasons) == 0 {

@@ -10,12 +10,6 @@ import (
 // Supports reports whether the cluster's version of Karpenter or Cluster Autoscaler has the feature.
 func Supports(c *Cluster, f support.Feature) bool { return autoscalerVersion(c, f.Of()).Has(f) }
 
-// Settable reports whether users can change an autoscaler setting, given the cluster's provider and the autoscaler's version.
-func Settable(c *Cluster, f support.Feature) bool {
-	_, ok := HowToSet(c, f, "")
-	return ok
-}
-
 // HowToSet returns an instruction for setting an autoscaler feature to value at the cluster's provider. ok is false if the setting cannot
 // be changed there.
 func HowToSet(c *Cluster, f support.Feature, value string) (advice string, ok bool) {

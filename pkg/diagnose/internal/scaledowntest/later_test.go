@@ -43,10 +43,12 @@ func TestPlanDoesNotDependOnTheMinute(t *testing.T) {
 		}
 		for at := now; at.Before(now.Add(scaleInTimer)); at = at.Add(time.Minute) {
 			plan := planAt(at)
-			if got, want := finalNodes(plan), finalNodes(last); got != want {
-				t.Errorf("seed %d at %s: %d nodes after all steps, and %d after the timers", seed, at, got, want)
+			wantNodes := finalNodes(last)
+			if got := finalNodes(plan); got != wantNodes {
+				t.Errorf("seed %d at %s: %d nodes after all steps, and %d after the timers", seed, at, got, wantNodes)
 			}
-			if got, want := savingsOf(plan), savingsOf(last); len(want) > 0 && !slices.Equal(got, want) {
+			want := savingsOf(last)
+			if got := savingsOf(plan); len(want) > 0 && !slices.Equal(got, want) {
 				t.Errorf("seed %d at %s: %q, and after the timers %q", seed, at, got, want)
 			}
 			for _, step := range plan.Steps {

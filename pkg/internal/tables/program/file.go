@@ -18,9 +18,6 @@ type Line struct {
 	section string
 }
 
-// With is the line with another value.
-func (l Line) With(value string) string { return Rewrite(l.Text, l.Value, value) }
-
 // Rewrite replaces the last occurrence of old in an argument or line with value. It also matches old with one space inside, as in "64 MB".
 func Rewrite(text, old, value string) string {
 	for i := len(text) - 1; i >= 0; i-- {

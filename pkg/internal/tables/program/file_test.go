@@ -23,7 +23,7 @@ func TestFiles(t *testing.T) {
 		kept := ReduceFile(c.name, c.text)
 		if kept != c.kept || ReduceFile(c.name, kept) != kept || len(lines) != 1 {
 			t.Errorf("%s: %d settings, kept as %q", c.name, len(lines), kept)
-		} else if got := lines[0].With("NEW"); got != c.rewritten {
+		} else if got := Rewrite(lines[0].Text, lines[0].Value, "NEW"); got != c.rewritten {
 			t.Errorf("%s: rewritten as %q", c.name, got)
 		}
 	}

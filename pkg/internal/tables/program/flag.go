@@ -172,11 +172,8 @@ func Parse(arguments ...string) Command {
 	return parse("", splitWords(arguments), map[Name]*launcherState{})
 }
 
-// Reduce returns the parsed form of a container's command or args, and the words that a bundle keeps of them. The two lists are reduced
-// separately, so each keeps a [Main] that may matter when they are parsed together.
-func Reduce(arguments ...string) (Command, []string) { return ReduceFor("", arguments...) }
-
-// ReduceFor is like [Reduce], but also recognizes the short options of the given program.
+// ReduceFor returns the parsed form of a container's command or args, and the words that a bundle keeps of them. The two lists are reduced
+// separately, so each keeps a [Main] that may matter when they are parsed together. It recognizes the short options of program, if that is set.
 func ReduceFor(program string, arguments ...string) (Command, []string) {
 	words := splitWords(arguments)
 	c := parse(program, words, map[Name]*launcherState{})

@@ -76,9 +76,9 @@ func TestReduceKeepsPosition(t *testing.T) {
 	} {
 		command := strings.Split(c[0], "|")
 		args := strings.Split(c[1], "|")
-		_, keptCommand := Reduce(command...)
-		_, keptArgs := Reduce(args...)
-		_, again := Reduce(keptArgs...)
+		_, keptCommand := ReduceFor("", command...)
+		_, keptArgs := ReduceFor("", args...)
+		_, again := ReduceFor("", keptArgs...)
 		kept := slices.Concat(keptCommand, keptArgs)
 		got := Parse(kept...)
 		want := Parse(slices.Concat(command, args)...)

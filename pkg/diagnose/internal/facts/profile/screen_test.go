@@ -195,7 +195,7 @@ func TestAProgramIsOneRow(t *testing.T) {
 	if fix := answer.Fix; len(fix.Settings) != 1 || !strings.Contains(screen, "'arena-size = 48M' in quince.toml") {
 		t.Errorf("a quarter of 192Mi is not advised: %+v", fix)
 	}
-	if _, kept := program.Reduce("/bin/quince-storage-engine", "--arena-size", "2G", "--key", "1"); fmt.Sprint(kept) != "[quince-storage-engine --arena-size=2G]" {
+	if _, kept := program.ReduceFor("", "/bin/quince-storage-engine", "--arena-size", "2G", "--key", "1"); fmt.Sprint(kept) != "[quince-storage-engine --arena-size=2G]" {
 		t.Errorf("collected: %q", kept)
 	}
 }

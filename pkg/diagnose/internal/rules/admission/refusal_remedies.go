@@ -8,7 +8,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc/node"
 	"github.com/noderes/kubectl-noderes/pkg/change"
@@ -56,27 +55,27 @@ func podWithRequest(pod *corev1.Pod, container string, name corev1.ResourceName,
 	return p
 }
 
-// simulateAdmission runs the resource managers and the fit check for a pod, without the pods in gone. The answer is Unknown if it depends
+// simulateAdmission runs the resource managers and the fit check for a pod. The answer is Unknown if it depends
 // on devices whose NUMA nodes are not known. Without the Node object, only the managers run.
-func (n *nodeView) simulateAdmission(input managers.ReplayInput, pod node.Pod, gone ...types.UID) (answer facts.Answer, rejection string) {
-	answer, rejection = managersAdmit(input, n.managers.WithCurrentDeviceHints(pod, gone...))
+func (n *nodeView) simulateAdmission(input managers.ReplayInput, pod node.Pod) (answer facts.Answer, rejection string) {
+	answer, rejection = managersAdmit(input, n.managers.WithCurrentDeviceHints(pod))
 	if answer != facts.Yes {
 		return answer, rejection
 	}
 	if n.Object != nil {
-		if failures, _ := n.fitCheck(pod.Pod, "", gone...); len(failures) > 0 {
+		if failures, _ := n.fitCheck(pod.Pod, ""); len(failures) > 0 {
 			return facts.No, failures[0].reason
 		}
 	}
-	if n.managers.DependsOnUnlocatedDevices(input, pod.Pod, gone...) {
+	if n.managers.DependsOnUnlocatedDevices(input, pod.Pod) {
 		return facts.Unknown, ""
 	}
 	return facts.Yes, ""
 }
 
 // wouldAdmit reports whether the node is known to admit a pod.
-func (n *nodeView) wouldAdmit(input managers.ReplayInput, pod node.Pod, gone ...types.UID) bool {
-	answer, _ := n.simulateAdmission(input, pod, gone...)
+func (n *nodeView) wouldAdmit(input managers.ReplayInput, pod node.Pod) bool {
+	answer, _ := n.simulateAdmission(input, pod)
 	return answer == facts.Yes
 }
 

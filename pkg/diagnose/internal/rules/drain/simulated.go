@@ -102,8 +102,8 @@ func (s Simulation) addRun(drain *report.Drain, nodes []string, result drains.Re
 	drain.Runs = append(drain.Runs, run)
 }
 
-func subjectOf(w workload.Subject) report.Subject {
-	return report.Subject{Kind: w.Kind, Namespace: w.Namespace, Name: w.Name}
+func subjectOf(owner workload.Subject) report.Subject {
+	return report.Subject{Kind: owner.Kind, Namespace: owner.Namespace, Name: owner.Name}
 }
 
 // workloadPods are the pods of one workload, the worst first.
