@@ -37,17 +37,11 @@ func withDrainWarnings(s *snapshot.Snapshot, node string, r check.Remedy) check.
 	if r.Steps.Runnable() && !r.Cautions.Risky() {
 		r.Warn(report.CautionRestart, "A drain evicts the pods of the node.")
 	}
-	if result.NeedsCluster {
-		r = askingForCluster(r)
-	}
-	return r
-}
-
-// askingForCluster marks a fix so that a live run reads the other nodes and all PodDisruptionBudgets for it.
-func askingForCluster(r check.Remedy) check.Remedy {
+	// A live run reads the other nodes and all PDBs only if the check asks for them. The fix has a check either way, so that a larger
+	// bundle gives the same report.
 	outcome := *cmp.Or(r.Check, NotChecked(report.NotSimulated, "This kind of change is not simulated."))
-	outcome.NeedsAllNodes = true
-	outcome.NeedsAllPDBs = true
+	outcome.NeedsAllNodes = outcome.NeedsAllNodes || result.NeedsCluster
+	outcome.NeedsAllPDBs = outcome.NeedsAllPDBs || result.NeedsCluster
 	r.Check = &outcome
 	return r
 }

@@ -9,7 +9,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
-	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
@@ -36,10 +35,10 @@ type fitFailure struct {
 }
 
 // fitCheck returns the kubelet's fit failures in its own order (lifecycle/predicate.go, which runs after the managers). The kubelet reports
-// the first. The node's active pods count against the new one, except those in gone. known is false without the Node object, or if the
+// the first. The node's active pods count against the new one. known is false without the Node object, or if the
 // result depends on a sum that overflows.
-func (n *nodeView) fitCheck(pod *corev1.Pod, source string, gone ...types.UID) (failures []fitFailure, known bool) {
-	return n.fitCheckWithPods(pod, source, n.managers.OtherActivePods(pod, gone...), n.managers.Requests())
+func (n *nodeView) fitCheck(pod *corev1.Pod, source string) (failures []fitFailure, known bool) {
+	return n.fitCheckWithPods(pod, source, n.managers.OtherActivePods(pod), n.managers.Requests())
 }
 
 // fitCheckWithPods is fitCheck for a node that runs the pods in others.
