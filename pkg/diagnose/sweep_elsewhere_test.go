@@ -92,7 +92,9 @@ func viewsOf(recording recorded, withSummaries bool) (views []view) {
 
 // isInPoolReport leaves out the warnings about a node that is in no pool, or that its pool needs in any case.
 func isInPoolReport(recording recorded, warning report.Finding) bool {
-	isWarning := func(finding report.Finding) bool { return finding.Code == warning.Code && finding.Severity != report.Info }
+	isWarning := func(finding report.Finding) bool {
+		return finding.Code == warning.Code && finding.Severity != report.Info
+	}
 	for _, explained := range recording.reports {
 		if explained.Kind == report.NodePoolReport && slices.ContainsFunc(explained.Findings, isWarning) {
 			return true
