@@ -266,10 +266,12 @@ func TestLookingAtANode(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantCounts(t, onTerminal(t, user, 80, "explain", "node", "quiet").end(0), map[string]int{spared: 1, warned: 0, announced: 0})
-	out, errs := piped(t, user, "explain", "node", "quiet", neverStarts, "--timeout=3s")
-	wantCounts(t, errs, map[string]int{spared: 0, warned: 1, announced: 1, "\n": 2})
+	_, errs := piped(t, user, "explain", "node", "quiet")
+	wantCounts(t, errs, map[string]int{spared: 1, warned: 0, announced: 0})
+	out, errs := piped(t, user, "explain", "node", "quiet", "--access=node", neverStarts, "--timeout=3s")
+	wantCounts(t, errs, map[string]int{spared: 0, warned: 1, announced: 1})
 	wantCounts(t, out, map[string]int{"  node quiet": 1})
-	// The first pod that the API server has seen since is that of the piped run.
+	// The first pod that the API server has seen since is that of the run which asked for it.
 	made, err := pods.Watch(t.Context(), metav1.ListOptions{LabelSelector: nodePods, ResourceVersion: before.ResourceVersion, TimeoutSeconds: new(int64(5))})
 	if err != nil {
 		t.Fatal(err)
