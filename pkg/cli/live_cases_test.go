@@ -19,6 +19,7 @@ import (
 )
 
 var dependsOnScope = regexp.MustCompile(`was not replayed: [^"]*|Its field is not known, because [^"]*|at least \d+ more pods?|The HelmRelease was not read: [^.]*\. |` +
+	`,\{"name":"limits","text":"of all pods: [^"]*"\}|` + // a bundle can lack some pods of a node
 	`\{"command":"kubectl noderes collect nodepools [^}]*\}`) // a list that a bundle lacks is forbidden in the live run
 
 // What a live run collects has to do for every answer that the API server's objects and the kubelet's endpoints can give.
@@ -78,6 +79,9 @@ func TestLiveRunsFindWhatBundlesTell(t *testing.T) {
 			}
 			if strings.Contains(from, "scale replicaset/") && strings.HasPrefix(live, "admission-loop ") {
 				return // a bare ReplicaSet is scaled down only if all of its pods were read, and a question about one pod reads one node
+			}
+			if strings.HasPrefix(from, "not-managed neither") && strings.Contains(live, "its status was not read") {
+				return // the server forbids the status that the bundle records as not found
 			}
 			if from == "" {
 				// The case has only the node's files and no Node object, so a live run has no answer either.

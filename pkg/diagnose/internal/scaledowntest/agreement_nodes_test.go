@@ -4,6 +4,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -65,7 +66,7 @@ func effective(c report.Check) time.Time {
 	return now
 }
 
-// Every node that the pool's fix frees has a fix of its own. A node's fix removes it in the forecast, or says that it may stay.
+// Every node that the pool's fix frees has a fix of its own, or waits. A node's fix removes it in the forecast, or says that it may stay.
 func TestSweepNodeFixesAgreeWithThePool(t *testing.T) {
 	cordoned := 0
 	mayStay := 0
@@ -77,7 +78,9 @@ func TestSweepNodeFixesAgreeWithThePool(t *testing.T) {
 			r := must[report.Report](t)(diagnose.Node(s, n.Name, diagnose.Options{}))
 			c := fixCheck(r)
 			if !slices.Contains(c.Frees, n.Name) {
-				if slices.Contains(ofPool, n.Name) {
+				// The pool's fix counts what follows the timers. The answer about one node can end at the wait before it.
+				waits := slices.Contains([]report.Code{report.BudgetZeroNow, report.ConsolidateAfterRunning, report.ProbablyRemovable}, r.Answer.Code)
+				if slices.Contains(ofPool, n.Name) && !waits {
 					t.Errorf("seed %d: the pool's fix frees %s, and its answer %s does not", seed, n.Name, r.Answer.Code)
 				}
 				continue
@@ -86,7 +89,7 @@ func TestSweepNodeFixesAgreeWithThePool(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if removed := after.Settlement().Removed(n.Name); removed == c.MayStay {
+			if removed := after.SettlementAfterTimers().Removed(n.Name); removed == c.MayStay {
 				t.Errorf("seed %d: the forecast removes %s: %v, but the check is %+v", seed, n.Name, removed, c)
 			}
 			if n.Spec.Unschedulable {
@@ -124,10 +127,10 @@ func TestCordonLeadsUnlessAFixFreesTheNode(t *testing.T) {
 	}
 }
 
-// The saving in a pool's answer is the difference between the forecasts with and without its fix.
+// The saving in a pool's answer is the difference between the forecasts with and without its fix, after the running timers.
 func TestSweepPoolFixSavesWhatItSays(t *testing.T) {
-	cost := func(c *scaledown.Cluster) (sum float64) {
-		for _, pool := range c.Settlement().Pools {
+	cost := func(forecast *scaledown.Settlement) (sum float64) {
+		for _, pool := range forecast.Pools {
 			sum += pool.Settled.Cost
 		}
 		return sum
@@ -139,8 +142,13 @@ func TestSweepPoolFixSavesWhatItSays(t *testing.T) {
 		if claimed := fixCheck(r).HourlySaving; claimed != nil {
 			claims++
 			before := w.read(t, effective(fixCheck(r))).Cluster
-			if saved := cost(before) - cost(must[*scaledown.Cluster](t)(before.After(r.Answer.Fix.Edits))); math.Abs(saved-*claimed) > 1e-3 {
-				t.Errorf("seed %d: the fix saves %v, and claims %v", seed, saved, *claimed)
+			after := must[*scaledown.Cluster](t)(before.After(r.Answer.Fix.Edits))
+			saved := cost(before.SettlementAfterTimers()) - cost(after.SettlementAfterTimers())
+			if shortensTimer := strings.Contains(r.Answer.Fix.Command, "consolidateAfter"); shortensTimer { // it saves only while timers run
+				saved = cost(before.Settlement()) - cost(after.Settlement())
+			}
+			if math.Abs(saved-*claimed) > 1e-3 {
+				t.Errorf("seed %d: the fix saves %v, and claims %v: %s", seed, saved, *claimed, r.Answer.Fix.Summary)
 			}
 		}
 	}
