@@ -38,6 +38,12 @@ const argoSettings = `
 // argoPatience allows for a slow machine on which all set-ups sync at once.
 const argoPatience = 8 * time.Minute
 
+// All nodes have this kubelet, which serves empty logs. verify does not say Fixed if it fails to read one.
+const (
+	logsHost = "192.0.2.10"
+	logsPort = "10250"
+)
+
 // withArgoCD is a hungry control plane with a real Argo CD, and a Helm repository that has the chart web.
 type withArgoCD struct {
 	*hungry
@@ -55,6 +61,7 @@ func startArgoCD(t *testing.T) *withArgoCD {
 		admin.installCRD(t, filepath.Join(argoCRDs.file(t), kind+"-crd.yaml"))
 	}
 	a.serveMetricsAPI(t)
+	noError(t, a.ServeKubelet(logsHost, logsPort, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})))
 	roles, err := filepath.Abs("../../docs/rbac")
 	noError(t, err)
 	admin.write(t, "settings.yaml", "---"+argoSettings)
@@ -140,6 +147,9 @@ func (a *withArgoCD) deploy(t *testing.T, namespace string, setup argoSetup) *ar
 		operator: a.terminalWithTools(t, "admin", "system:masters"), reader: a.terminalOf(t, "sre")}
 	s.checkout = filepath.Join(s.operator.dir, "gitops")
 	a.addNode(t, namespace, namespace, "16Gi")
+	_, err := a.admin.CoreV1().Nodes().PatchStatus(t.Context(), namespace, fmt.Appendf(nil,
+		`{"status":{"addresses":[{"type":"InternalIP","address":%q}],"daemonEndpoints":{"kubeletEndpoint":{"Port":%s}}}}`, logsHost, logsPort))
+	noError(t, err)
 	a.ensureNamespace(t.Context(), t, s.namespace)
 	a.ensureNamespace(t.Context(), t, s.otherNamespace)
 	s.shell("git init -q --bare -b main origin.git && git init -q -b main gitops && git -C gitops remote add origin " + s.expand("REPO"))

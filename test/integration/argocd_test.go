@@ -37,7 +37,7 @@ func TestArgoCD(t *testing.T) {
 			}
 			s.follow(answer, hasDiff)
 			if verdict := s.answerOf(answer.Fix.Verify); verdict.State != "fixed" {
-				t.Errorf("verify says %s (%s)", verdict.State, verdict.Reason)
+				t.Errorf("verify says %s (%s) %s", verdict.State, verdict.Reason, verdict.Unread)
 			}
 			if after := s.otherWorkloads(); after != before {
 				t.Errorf("the other environment changed from\n%sto\n%s", before, after)

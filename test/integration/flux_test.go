@@ -54,8 +54,8 @@ const (
 
 // syncedAnswer is what these tests read of an answer.
 type syncedAnswer struct {
-	Action, State, Reason string
-	Fix                   struct {
+	Action, State, Reason, Unread string
+	Fix                           struct {
 		Summary, Command, Caution, Verify string
 		Steps                             []syncedStep
 	}
