@@ -60,6 +60,11 @@ func programOnTerminal(t *testing.T, kubeconfig string, width int, program strin
 	tty, err := os.OpenFile(fmt.Sprintf("/dev/pts/%d", number), os.O_RDWR|syscall.O_NOCTTY, 0)
 	must(err)
 	defer tty.Close()
+	// Ctrl-C discards output that is still unread. A real terminal has drawn it by then, but a console reads only while it waits.
+	modes, err := unix.IoctlGetTermios(int(tty.Fd()), unix.TCGETS)
+	must(err)
+	modes.Lflag |= unix.NOFLSH
+	must(unix.IoctlSetTermios(int(tty.Fd()), unix.TCSETS, modes))
 	cmd := exec.CommandContext(t.Context(), program, args...)
 	cmd.Env = []string{"HOME=" + t.TempDir(), "KUBECONFIG=" + kubeconfig, "NO_COLOR=1"}
 	cmd.Stdin = tty
