@@ -66,7 +66,8 @@ func effective(c report.Check) time.Time {
 	return now
 }
 
-// Every node that the pool's fix frees has a fix of its own, or waits. A node's fix removes it in the forecast, or says that it may stay.
+// Every node that the pool's fix frees has a fix of its own, or waits for its place in the forecast.
+// A node's fix removes it in the forecast, or says that it may stay.
 func TestSweepNodeFixesAgreeWithThePool(t *testing.T) {
 	cordoned := 0
 	mayStay := 0
@@ -78,8 +79,9 @@ func TestSweepNodeFixesAgreeWithThePool(t *testing.T) {
 			r := must[report.Report](t)(diagnose.Node(s, n.Name, diagnose.Options{}))
 			c := fixCheck(r)
 			if !slices.Contains(c.Frees, n.Name) {
-				// The pool's fix counts what follows the timers. The answer about one node can end at the wait before it.
-				waits := slices.Contains([]report.Code{report.BudgetZeroNow, report.ConsolidateAfterRunning, report.ProbablyRemovable}, r.Answer.Code)
+				// A fix that ends a wait early frees nodes that go anyway, or others in their place.
+				replacedByOthers := r.Consolidation.StaysInForecast && r.Consolidation.Verdict == report.FateBlocked
+				waits := r.Answer.Action == report.ActionWait && (r.Consolidation.Step != nil || replacedByOthers)
 				if slices.Contains(ofPool, n.Name) && !waits {
 					t.Errorf("seed %d: the pool's fix frees %s, and its answer %s does not", seed, n.Name, r.Answer.Code)
 				}

@@ -179,3 +179,22 @@ func TestWindowsThatCoverTheDayAreAllEvidence(t *testing.T) {
 		t.Errorf("want a finding with both windows: %+v", r.Findings)
 	}
 }
+
+// The room of an empty node goes first. Whether the node then stays must not depend on the minute of the question.
+func TestNodeFollowsOnceOtherTimersEnd(t *testing.T) {
+	const justElapsed = 61 * time.Minute
+	for name, quiet := range map[string]time.Duration{"the timer runs": 50 * time.Minute, "it has elapsed": justElapsed} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld().pool("a", consolidateAfter(time.Hour)).node("a", "e", quietFor(justElapsed))
+			w.node("a", "x", quietFor(justElapsed)).pod("x", "p").node("a", "y", quietFor(quiet)).pod("y", "q").pod("y", "r")
+			r := w.explain(t, "x")
+			v := r.Consolidation
+			if v.StaysInForecast || v.Step == nil || r.Answer.Action != report.ActionWait {
+				t.Fatalf("want to wait for a step that removes x, got %s and %+v", r.Answer.Action, v)
+			}
+			if waitsForTimer := !v.Step.From.IsZero(); waitsForTimer != (quiet < time.Hour) {
+				t.Errorf("the step starts at %v", v.Step.From)
+			}
+		})
+	}
+}

@@ -27,7 +27,7 @@ func (c *Cluster) recordNodeOutcome(trial *plan.Trial, name string, f check.Find
 	drifted := scaledown.HasDriftFinding(found)
 	removableAlone := verdict.Verdict == report.FateDeleted || verdict.Verdict == report.FateReplaced
 	var effect scaledown.Effect
-	if unblocked || drifted {
+	if unblocked || drifted || awaitsDestinations(c.rulesAfter(trial).blockers(name, found)) {
 		effect = trial.Effect()
 	}
 	// A node that the forecast removes even without the fix counts too, unless f says that the node is needed.
@@ -54,6 +54,11 @@ func (c *Cluster) recordNodeOutcome(trial *plan.Trial, name string, f check.Find
 		out.Detail += " Whether the node is then removed is unknown: there is too little data to place its pods."
 		out.Effect = "Whether the node is then removed is unknown."
 	}
+}
+
+// awaitsDestinations reports whether a node's only blockers are the timers of other nodes, which the effect of a fix looks beyond.
+func awaitsDestinations(blockers []scaledown.Cause) bool {
+	return !slices.ContainsFunc(blockers, func(cause scaledown.Cause) bool { return cause.Code != report.DestinationConsolidateAfter })
 }
 
 // recordFreedNode records in out that a fix lets the autoscaler remove the named node, and what that saves. after is the node's verdict

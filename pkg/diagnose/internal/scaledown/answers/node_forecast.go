@@ -22,6 +22,8 @@ type forecastPlace struct {
 	removal report.ForecastRemoval
 	// stays is set if the node could be removed alone, but other nodes go first.
 	stays bool
+	// follows is set if other nodes go first, and this one goes once their timers have ended.
+	follows bool
 }
 
 // placeOf finds a node in the forecast. It simulates nothing for a node with a lasting blocker, unless it has drifted.
@@ -34,7 +36,9 @@ func (c *Cluster) placeOf(v report.NodeVerdict, blockers []scaledown.Cause) fore
 	if v.Verdict == report.FateLeaving || staysBlocked {
 		return place
 	}
-	place.steps = c.forecast(blocked)
+	removableAlone := v.Verdict == report.FateDeleted || v.Verdict == report.FateReplaced
+	place.follows = removableAlone && c.Settlement().RemovesOnlyOthers(v.Name) && c.SettlementAfterTimers().Removed(v.Name)
+	place.steps = c.forecast(blocked || place.follows)
 	for i, step := range place.steps {
 		for _, removal := range step.Nodes {
 			if removal.Name == v.Name {
@@ -45,7 +49,7 @@ func (c *Cluster) placeOf(v report.NodeVerdict, blockers []scaledown.Cause) fore
 	}
 	removableLater := blocked && (v.Unblocked == report.FateDeleted || v.Unblocked == report.FateReplaced)
 	othersGoLater := len(place.steps) > 0 && !place.steps[len(place.steps)-1].From.IsZero()
-	place.stays = c.staysInForecast(v) || (removableLater && othersGoLater && place.step == nil)
+	place.stays = place.step == nil && (c.staysInForecast(v) || (removableLater && othersGoLater))
 	return place
 }
 
@@ -77,6 +81,12 @@ func describeStep(place forecastPlace, d *check.Draft) {
 			hideFigures(d, func(figure report.Figure) bool { return figure.Kind == report.FigureNote }) // they hold only now
 			d.Remedies = []check.Remedy{check.Wait("The node cannot go yet, but the forecast removes it once other nodes accept its pods.")}
 		}
+	}
+	if place.follows && isRemovableFinding(d.Finding) {
+		d.Title = "Needed for now"
+		d.Headline = "other nodes go first, and this one follows"
+		hideFigures(d, func(figure report.Figure) bool { return figure.Kind == report.FigureCause }) // it holds only now
+		d.Remedies = []check.Remedy{check.Wait("The forecast removes the node once consolidateAfter has elapsed on other nodes.")}
 	}
 	// A change to propose, or a list of blockers, needs the room.
 	wide := d.Table != nil || d.Does() == report.ActionFix

@@ -202,7 +202,7 @@ func (c *Cluster) describePoolNodes(name, title string, pool scaledown.PoolFindi
 		if d.Passing && d.Code.Has(report.BlocksEviction|report.PoolWide) { // a budget that running replacements use up
 			d.Title = scaledown.TitleWaiting
 		}
-		retitleIfTimerIsNotTheCause(d)
+		c.retitleIfTimerIsNotTheCause(d)
 		c.waitForUsage(name, d)
 		c.describeConstraint(summary, d)
 		addPastDepartures(activity, summary, d)

@@ -33,9 +33,14 @@ func titleSetter(byKarpenter bool) func([]check.Finding) []check.Finding {
 }
 
 // retitleIfTimerIsNotTheCause rewords the answer d about a running timer if its fix is a plan step, which frees more than waiting does.
-func retitleIfTimerIsNotTheCause(d *check.Draft) {
+func (c *Cluster) retitleIfTimerIsNotTheCause(d *check.Draft) {
 	isRunningTimer := d.Code.Has(report.ConsolidationOnly) && d.Passing
 	if !isRunningTimer || !hasPlannedFix(d.Finding) {
+		return
+	}
+	frees := check.FirstFixCheck(d.Finding).Frees
+	outlastsTimers := func(node string) bool { return !c.SettlementAfterTimers().Removed(node) }
+	if onlySooner := len(frees) > 0 && !slices.ContainsFunc(frees, outlastsTimers); onlySooner {
 		return
 	}
 	d.Title = report.TitleOf("stays")
