@@ -27,7 +27,7 @@ func newObjectStore() *objectStore {
 }
 
 // putAll stores the items of a list, and creates the resource's list even if there are none. An item replaces a stored one only if its rank
-// is higher, or if it is an event of the same rank.
+// is higher, or if it is an event of the same rank that has occurred at least as often.
 func (s *objectStore) putAll(resource string, items map[string]item) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -38,12 +38,22 @@ func (s *objectStore) putAll(resource string, items map[string]item) {
 	}
 	for key, newer := range items {
 		known, isKnown := list[key]
-		// A repeated event keeps its name, and only the later reading has its new count and time.
-		repeated := resource == "events" && known.rank == newer.rank
+		// A repeated event keeps its name, and only the later reading has its new count and time. Readings can arrive in any order.
+		repeated := resource == "events" && isKnown && known.rank == newer.rank && occurrences(newer.object) >= occurrences(known.object)
 		if !isKnown || known.rank < newer.rank || repeated {
 			list[key] = newer
 		}
 	}
+}
+
+// occurrences returns the count of an event, or 0 if it has none.
+func occurrences(eventJSON []byte) int {
+	var event struct {
+		Count  int
+		Series struct{ Count int }
+	}
+	_ = json.Unmarshal(eventJSON, &event)
+	return max(event.Count, event.Series.Count)
 }
 
 // markRead records that a resource was read, so that its list is empty rather than missing.
