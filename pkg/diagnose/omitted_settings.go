@@ -91,7 +91,8 @@ func leastReservations(n *facts.Node) map[string]any {
 		reserved["cpu"] = "1"
 		config["kubeReserved"] = reserved
 		files[machinefile.ConfigPath] = config
-		notes.Assumed = append(notes.Assumed, "kubeReserved.cpu: 1")
+		notes.Assumed = append(notes.Assumed, "only kubeReserved.cpu: 1")
+		notes.LeastCPU = true
 	}
 	if n.Config.MemoryManagerPolicy == "Static" {
 		notes.Omitted = n.OmittedReservations(corev1.ResourceCPU)

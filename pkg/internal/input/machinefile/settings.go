@@ -25,6 +25,8 @@ type Notes struct {
 	// Omitted are the reservations that partial settings leave to a configuration that was not given. Partial is their first file.
 	Omitted []string `json:"omitted,omitempty"`
 	Partial string   `json:"partial,omitempty"`
+	// LeastCPU is set if Assumed has the one CPU that the static policy needs, in place of the omitted reservations.
+	LeastCPU bool `json:"leastCPU,omitempty"`
 }
 
 // DecodeNotes returns the notes in a file, or none.

@@ -74,7 +74,8 @@ func (n *Node) Assumptions() (assumed []string) {
 		assumed = append(assumed, "the kubelet's defaults")
 	}
 	assumed = append(assumed, n.SettingsNotes().Assumed...)
-	if n.Config.CPUManagerPolicy == "static" && len(n.OmittedReservations(corev1.ResourceCPU)) > 0 && n.UnknownSettings() == nil {
+	mayReserveMore := len(n.OmittedReservations(corev1.ResourceCPU)) > 0 && !n.SettingsNotes().LeastCPU
+	if n.Config.CPUManagerPolicy == "static" && mayReserveMore && n.UnknownSettings() == nil {
 		assumed = append(assumed, "no other reserved CPUs")
 	}
 	return append(assumed, n.AssumedLayout()...)
