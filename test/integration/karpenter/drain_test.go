@@ -34,8 +34,8 @@ func TestDrain(t *testing.T) {
 	c.patch(ctx, t, nodePools, "full", `{"spec":{"limits":{"cpu":"4"}}}`)
 	c.until(ctx, t, "the NodePools count their nodes", time.Minute, func() bool {
 		return !slices.ContainsFunc(c.list(ctx, t, nodePools), func(pool unstructured.Unstructured) bool {
-			cpus, _, _ := unstructured.NestedString(pool.Object, "status", "resources", "cpu")
-			return cpus != "4"
+			counted, _, _ := unstructured.NestedString(pool.Object, "status", "resources", "nodes")
+			return counted != "1"
 		})
 	})
 	before := c.places(ctx, t)
