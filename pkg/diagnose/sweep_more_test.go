@@ -51,12 +51,12 @@ var moreExemptions = map[string]string{
 	"scale-down/pdb-single-replica/bundle":                               "the only node is needed anyway, and several fixes are joined only if they free one",
 	"recordings/karpenter-do-not-disrupt-values/bundle":                  "the pool's search then finds that another node is freed by fewer edits",
 	"scale-down/threshold-does-not-free-the-node/bundle":                 "the pool's search then finds that another node is freed by fewer edits",
-	"removals/scale-down-after-an-unrelated-rollout/bundle":              twoNeeds,
-	"scale-down/csi-controller-has-nowhere-else-to-run/bundle":           twoNeeds,
-	"scale-down/csi-controller-has-nowhere-else-to-run/bundle-one-group": twoNeeds,
+	"removals/scale-down-after-an-unrelated-rollout/bundle":              "the node is in no known group, and several fixes are joined only if they free one",
+	"scale-down/csi-controller-has-nowhere-else-to-run/bundle":           notSystem,
+	"scale-down/csi-controller-has-nowhere-else-to-run/bundle-one-group": notSystem,
 }
 
-const twoNeeds = "a known limit: Cluster Autoscaler names one pod without a place, and the constraints of two workloads are not lifted together"
+const notSystem = "the copy is outside kube-system, and so gets no toleration for the control plane"
 
 type moreCounts struct{ rejected, replicas, blockers atomic.Int64 }
 

@@ -70,6 +70,11 @@ func (s *fixSet) removesProtection() bool {
 	return s.level.needsOwner && (s.level.tier > routine || s.level.risk.Rank() > report.LowerRequests.Rank())
 }
 
+// liftsPodConstraint reports whether one of the fixes lets a workload's pods run on further nodes.
+func (s *fixSet) liftsPodConstraint() bool {
+	return slices.ContainsFunc(s.fixes, func(candidate *candidateFix) bool { return candidate.forNeed && !candidate.setting })
+}
+
 func (s *fixSet) changesWholeCluster() bool {
 	return slices.ContainsFunc(s.fixes, func(candidate *candidateFix) bool { return candidate.risk == report.ClusterSetting })
 }

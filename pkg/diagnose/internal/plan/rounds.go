@@ -77,20 +77,30 @@ func groupByLevel(sets []*fixSet, wanted tier) (levels [][]*fixSet) {
 }
 
 // followUpFixSets yields fix sets that combine the fixes that unblock a node with the fixes that the node needs next. A blocked node is not
-// simulated, so its further needs show only once it is unblocked. Only the first few unblocking fix sets of each tier are extended.
+// simulated, so its further needs show only once it is unblocked. Likewise, a simulation ends at the first pod without a place, so the next
+// one shows only once that can move. Only the first few fix sets of each kind and tier are extended.
 func (s *search) followUpFixSets(current *forecast, wanted tier) iter.Seq[[]*fixSet] {
 	return func(yield func([]*fixSet) bool) {
-		tried := map[tier]int{}
-		for _, first := range s.candidateFixSets(current).fixSets {
-			if !first.onlyUnblocks || first.level.tier > wanted || tried[first.level.tier] == s.limits.followUps || s.shouldStop() {
+		type kind struct {
+			tier     tier
+			unblocks bool
+		}
+		tried := map[kind]int{}
+		for queue := slices.Clone(s.candidateFixSets(current).fixSets); len(queue) > 0; queue = queue[1:] {
+			first := queue[0]
+			key := kind{first.level.tier, first.onlyUnblocks}
+			mayUncoverMore := first.onlyUnblocks || first.liftsPodConstraint()
+			if !mayUncoverMore || first.level.tier > wanted || tried[key] == s.limits.followUps || s.shouldStop() {
 				continue
 			}
-			tried[first.level.tier]++
-			for _, sets := range groupByLevel(s.combineWithFollowUps(current, first), wanted) {
+			tried[key]++
+			joined := s.combineWithFollowUps(current, first)
+			for _, sets := range groupByLevel(joined, wanted) {
 				if !yield(sets) {
 					return
 				}
 			}
+			queue = append(queue, joined...)
 		}
 	}
 }

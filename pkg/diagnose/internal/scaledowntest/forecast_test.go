@@ -189,11 +189,12 @@ func TestNodeFollowsOnceOtherTimersEnd(t *testing.T) {
 			w.node("a", "x", quietFor(justElapsed)).pod("x", "p").node("a", "y", quietFor(quiet)).pod("y", "q").pod("y", "r")
 			r := w.explain(t, "x")
 			v := r.Consolidation
-			if v.StaysInForecast || v.Step == nil || r.Answer.Action != report.ActionWait {
-				t.Fatalf("want to wait for a step that removes x, got %s and %+v", r.Answer.Action, v)
+			if v.StaysInForecast || v.Step == nil {
+				t.Fatalf("want a step that removes x, got %+v", v)
 			}
-			if waitsForTimer := !v.Step.From.IsZero(); waitsForTimer != (quiet < time.Hour) {
-				t.Errorf("the step starts at %v", v.Step.From)
+			isRunning := quiet < time.Hour
+			if v.Step.From.IsZero() == isRunning || (r.Answer.Action == report.ActionWait) != isRunning {
+				t.Errorf("the action is %s, and the step starts at %v", r.Answer.Action, v.Step.From)
 			}
 		})
 	}

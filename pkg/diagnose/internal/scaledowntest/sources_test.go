@@ -65,6 +65,25 @@ func TestPlanTriesTheFixesOfRules(t *testing.T) {
 	checkAgreement(t, 0, w)
 }
 
+// A simulation ends at the first pod without a place.
+func TestConstraintsOfSeveralWorkloadsAreLiftedTogether(t *testing.T) {
+	for pinned := 1; pinned <= 3; pinned++ {
+		w := newWorld().autoscaler("v1.36.1", "./cluster-autoscaler").status(group("a", 2, 1))
+		w.node("", "x", inGroup("a")).node("", "y", inGroup("a")).pod("y", "large", cpus("3"))
+		for i := range pinned {
+			name := fmt.Sprint("app", i)
+			w.pod("x", name+"-0", ownedBy("StatefulSet", name), cpus("100m"), func(p *corev1.Pod) { p.Spec.NodeSelector = map[string]string{corev1.LabelHostname: "x"} })
+		}
+		r := w.explain(t, "x")
+		if !slices.Contains(fixCheck(r).Frees, "x") || len(r.Answer.Fix.Edits) != pinned {
+			t.Errorf("%d pinned workloads: the node's fix is %+v", pinned, r.Answer.Fix)
+		}
+		if steps := w.plan(t).Plan.Steps; len(steps) != 1 || len(steps[0].Edits) != pinned {
+			t.Errorf("%d pinned workloads: the plan has the steps %+v", pinned, steps)
+		}
+	}
+}
+
 func TestPlanNamesWhatItLeavesOut(t *testing.T) {
 	w := workers(bare)
 	last := len(w.Pods) - 1
