@@ -141,8 +141,8 @@ func randomMistake(r *rand.Rand) budgetCase {
 		return budgetCase{[]writtenBudget{{Nodes: "15%"}, window("50%", drifted)}, append(rest("15%", drifted), window("50%", drifted), writtenBudget{Nodes: "15%", Reasons: others})}
 	case 4: // a single window means "only then"
 		return budgetCase{[]writtenBudget{window("2", drifted)}, append(rest("0", drifted), window("2", drifted), writtenBudget{Nodes: "10%", Reasons: others})}
-	case 5: // a window for every reason leaves the rest without a limit
-		return budgetCase{[]writtenBudget{window("40%", nil)}, append(rest("10%", nil), window("40%", nil))}
+	case 5: // so does a lone window for every reason
+		return budgetCase{[]writtenBudget{window("40%", nil)}, append(rest("0", nil), window("40%", nil))}
 	}
 	return budgetCase{[]writtenBudget{general, window("0", nil)}, []writtenBudget{general, window("0", evicting)}}
 }
