@@ -12,8 +12,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
 )
 
-// gitState is what the files of .git say about a checkout. It is empty for a folder that is not the root of one.
+// gitState is what the files of .git say about a checkout. For a folder that is not the root of one, it has at most isBelowRoot.
 type gitState struct {
+	isBelowRoot bool
 	// dir has the configuration and the branches.
 	dir string
 	// remotes are hosts and paths, without credentials.
@@ -29,7 +30,7 @@ func readGit(root string) gitState {
 	if linked, isWorktree := strings.CutPrefix(readText(dir), "gitdir: "); isWorktree {
 		dir = fromDir(root, linked)
 	}
-	git := gitState{dir: fromDir(dir, readText(filepath.Join(dir, "commondir")))}
+	git := gitState{dir: fromDir(dir, readText(filepath.Join(dir, "commondir"))), isBelowRoot: isBelowGitRoot(root)}
 	for _, match := range remoteAddress().FindAllStringSubmatch(readText(filepath.Join(git.dir, "config")), -1) {
 		isLocal := filepath.IsAbs(match[1]) || strings.HasPrefix(match[1], ".") // a clone of a clone says nothing of its origin
 		if !isLocal {
@@ -42,6 +43,22 @@ func readGit(root string) gitState {
 		git.commit = git.ref("heads/" + branch)
 	}
 	return git
+}
+
+// isBelowGitRoot reports whether the nearest .git is in a folder above dir.
+func isBelowGitRoot(dir string) bool {
+	start, err := filepath.Abs(dir)
+	if err != nil {
+		return false
+	}
+	for dir = start; ; dir = filepath.Dir(dir) {
+		if _, err := os.Lstat(filepath.Join(dir, ".git")); err == nil {
+			return dir != start
+		}
+		if dir == filepath.Dir(dir) {
+			return false
+		}
+	}
 }
 
 func fromDir(dir, name string) string {

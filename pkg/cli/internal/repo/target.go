@@ -134,7 +134,9 @@ func (e *editor) checkDeployers(deployer *values.Source) error {
 // findByContent finds the one unit that yields the object with the cluster's values.
 func (e *editor) findByContent(units []*unit) error {
 	var exact, withoutNamespace []*unit
-	difference := fmt.Errorf("no manifest or overlay of the checkout yields %s", title(e.id))
+	difference := fmt.Errorf("no manifest, and no overlay that is not another's base, yields %s in namespace %s", title(e.id), e.id.Namespace)
+	// ownDifference is that of a unit with the object's namespace. It is the likelier source than one without a namespace that happens to match.
+	var ownDifference error
 	for _, u := range units {
 		if u.isVague || u.isChart || !slices.ContainsFunc(u.inputs, e.mayDefine) {
 			continue
@@ -147,6 +149,9 @@ func (e *editor) findByContent(units []*unit) error {
 			switch field := differingField(revision.Decode(o.json), e.stored); {
 			case field != nil:
 				difference = fmt.Errorf("%s of %s in %s differs from the cluster's", fieldName(field), title(e.id), u.name())
+				if o.Namespace == e.id.Namespace {
+					ownDifference = difference
+				}
 			case o.Namespace == e.id.Namespace:
 				exact = append(exact, u)
 			default:
@@ -154,7 +159,13 @@ func (e *editor) findByContent(units []*unit) error {
 			}
 		}
 	}
-	if len(exact) == 0 {
+	switch {
+	case len(exact) > 0:
+	case ownDifference != nil:
+		return ownDifference
+	case e.git.isBelowRoot && slices.ContainsFunc(withoutNamespace, func(u *unit) bool { return u.dir != "" }):
+		return errors.New("the folder is not the root of its Git checkout, and may be the base of overlays outside it")
+	default:
 		exact = withoutNamespace
 	}
 	switch len(exact) {
