@@ -94,7 +94,7 @@ func diffLines(old, next []string) (lines []screen.DiffLine) {
 		}
 		old = old[removed:]
 		next = next[added:]
-		if len(old) > 0 && len(next) > 0 {
+		if len(old) > 0 && len(next) > 0 && old[0] == next[0] {
 			lines = append(lines, screen.DiffLine{Sign: screen.Kept, Text: old[0]})
 			old = old[1:]
 			next = next[1:]
@@ -103,8 +103,12 @@ func diffLines(old, next []string) (lines []screen.DiffLine) {
 	return lines
 }
 
-// nearestMatch returns the fewest lines to skip in two texts until both start with the same line, or else their lengths.
+// nearestMatch returns the fewest lines to skip in two texts until both start with the same line, or else their lengths. A line with a new
+// value counts as replaced, even if its old text occurs further down.
 func nearestMatch(old, next []string) (removed, added int) {
+	if len(old) > 0 && len(next) > 0 && differInValue(old[0], next[0]) {
+		return 1, 1
+	}
 	for distance := range len(old) + len(next) {
 		for removed := max(distance-len(next)+1, 0); removed <= distance && removed < len(old); removed++ {
 			if old[removed] == next[distance-removed] {
@@ -113,6 +117,12 @@ func nearestMatch(old, next []string) (removed, added int) {
 		}
 	}
 	return len(old), len(next)
+}
+
+func differInValue(old, next string) bool {
+	oldKey, oldValue, _ := strings.Cut(old, ": ")
+	key, value, _ := strings.Cut(next, ": ")
+	return key == oldKey && value != oldValue
 }
 
 // hunksOf shows up to three lines around each change, and stops before one that may hold a credential. git apply needs one line after a

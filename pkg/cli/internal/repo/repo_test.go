@@ -198,3 +198,46 @@ func TestOpenRejectsFoldersWithoutManifests(t *testing.T) {
 		}
 	}
 }
+
+// Without a deployer, only the content says which overlay is the source.
+func TestSourceByContent(t *testing.T) {
+	base := files{"base/api.yaml": apiManifest, "base/kustomization.yaml": "resources: [api.yaml]\n", ".git/HEAD": "ref: refs/heads/main",
+		"staging/kustomization.yaml": "resources: [../base]\n"}
+	const prod = "namespace: prod\nresources: [../base]\n"
+	for _, test := range []struct{ name, prod, folder, file string }{
+		{name: "the overlay with the namespace", prod: prod, file: "prod/kustomization.yaml"},
+		{name: "that overlay is ahead of the cluster", prod: prod + "images: [{name: api, newTag: '2'}]\n"},
+		{name: "only the base is given", prod: prod, folder: "base"},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			checkout := maps.Clone(base)
+			checkout["prod/kustomization.yaml"] = test.prod
+			stored := revision.MapAt(withValue(decode(t, apiManifest), []string{"metadata", "namespace"}, "prod"))
+			diff, err := diffOf(t, filepath.Join(checkout.save(t), test.folder), limitFix, stored)
+			var edited string
+			for _, file := range diff.Files {
+				edited += file.Path
+			}
+			if edited != test.file {
+				t.Errorf("the diff edits %q, want %q: %v", edited, test.file, err)
+			}
+		})
+	}
+}
+
+// The new request equals the old limit, so the shortest diff would keep that line and hide the old limit.
+func TestReplacedValueStandsBesideTheOldOne(t *testing.T) {
+	next := []string{"limits:", "  memory: 1Gi", "requests:", "  memory: 256Mi"}
+	for want, old := range map[string][]string{
+		" -+ -+": {"limits:", "  memory: 256Mi", "requests:", "  memory: 128Mi"},
+		" -+++":  {"limits:", "  memory: 256Mi"},
+	} {
+		var signs string
+		for _, line := range diffLines(old, next) {
+			signs += string(line.Sign)
+		}
+		if signs != want {
+			t.Errorf("from %q: the signs are %q, want %q", old, signs, want)
+		}
+	}
+}
