@@ -99,6 +99,8 @@ type MissingRoom struct {
 	IsRestricted, IsTied bool
 	// FullPool and FullGroup could add a node, but are at their limit.
 	FullPool, FullGroup string
+	// Cordoned is a node outside the drain that would take the pod if it were uncordoned.
+	Cordoned string
 }
 
 // Name returns the namespace and name of the pod's workload.
@@ -111,6 +113,8 @@ func (p Pod) IsHarmed() bool { return p.Outcome.Severity() == report.Warning }
 type Result struct {
 	// Pods are those of the nodes that have not finished, and those that are preempted.
 	Pods []Pod
+	// Stranded are the replicas that a fix has added, and that find no node.
+	Stranded []Pod
 	// Plan has the flags that kubectl needs.
 	Plan drain.Plan
 	// NewNodes names the pool of each node that an autoscaler adds.

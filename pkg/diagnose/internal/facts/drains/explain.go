@@ -2,6 +2,7 @@ package drains
 
 import (
 	"fmt"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -9,6 +10,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
+
+// maxChecked bounds the nodes that are checked only to explain an outcome.
+const maxChecked = 24
 
 // explainWaiting gives its outcome to a replica that has no running pod at the end.
 func (t *trial) explainWaiting(r *replica) {
@@ -26,14 +30,33 @@ func (t *trial) explainWaiting(r *replica) {
 			offer := t.offerFor(r)
 			r.Room.FullPool = offer.FullPool
 			r.Room.FullGroup = offer.FullGroup
+			r.Room.Cordoned = t.cordonedWithRoom(filter)
 		}
 		r.end(report.DrainPending, Unschedulable, r.Room.describe())
 	}
 }
 
+// cordonedWithRoom returns a node outside the drain that only its cordon rules out, or "".
+func (t *trial) cordonedWithRoom(filter *podfit.Filter) string {
+	checked := 0
+	for _, host := range t.cluster.Hosts {
+		if !host.Node.Spec.Unschedulable || t.drained[host.Node.Name] || checked == maxChecked {
+			continue
+		}
+		checked++
+		node := *host.Node
+		node.Spec.Unschedulable = false
+		node.Spec.Taints = slices.DeleteFunc(slices.Clone(node.Spec.Taints), func(taint corev1.Taint) bool { return taint.Key == corev1.TaintNodeUnschedulable })
+		host.Node = &node
+		if filter.Check(&host).Fits() {
+			return node.Name
+		}
+	}
+	return ""
+}
+
 // closestNode looks at some of the nodes that are not drained, first those that the pod may use.
 func (t *trial) closestNode(pod *corev1.Pod, filter *podfit.Filter) (closest podfit.Verdict) {
-	const maxChecked = 24
 	checked := 0
 	consider := func(index int) {
 		if host := &t.cluster.Hosts[index]; checked < maxChecked && !t.drained[host.Node.Name] {

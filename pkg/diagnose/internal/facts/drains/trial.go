@@ -109,6 +109,9 @@ func (t *trial) run() Result {
 	result.PodsUnread = slices.ContainsFunc(t.request.Nodes, func(name string) bool { return !facts.HasAllPodsOfReadNode(t.snap, name) })
 	for _, r := range t.waiting {
 		t.explainWaiting(r)
+		if edited := t.request.Edited; edited != nil && r.Room != nil && slices.Contains(edited.Added, r.Pod.Pod) {
+			result.Stranded = append(result.Stranded, r.Pod)
+		}
 	}
 	for _, r := range t.replicas {
 		if !r.isBystander {

@@ -3,6 +3,8 @@ package drains
 import (
 	"slices"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/drain"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
@@ -39,6 +41,22 @@ func (r Result) Losses() (warnings report.Cautions) {
 	add(report.CautionRestart, "The work of ", hasReason(JobRestarts), " is interrupted.")
 	add(report.CautionPrecondition, "A kubelet that pins CPUs may reject ", func(pod Pod) bool { return pod.NotReplayed }, ": that was not replayed.")
 	return warnings
+}
+
+// LeftBehind warns of the pods that move away from a directory of their node.
+func (r Result) LeftBehind() report.Cautions {
+	pods := r.where(func(pod Pod) bool {
+		return pod.Outcome != report.DrainStays && slices.ContainsFunc(pod.Pod.Spec.Volumes, isHostDirectory)
+	})
+	if len(pods) == 0 {
+		return nil
+	}
+	return report.Warn(report.CautionDataLoss, "Any hostPath data of "+Names(pods)+" stays on the node.")
+}
+
+func isHostDirectory(volume corev1.Volume) bool {
+	directories := []corev1.HostPathType{corev1.HostPathUnset, corev1.HostPathDirectory, corev1.HostPathDirectoryOrCreate}
+	return volume.HostPath != nil && (volume.HostPath.Type == nil || slices.Contains(directories, *volume.HostPath.Type))
 }
 
 // Warnings has the obstacles, the losses and what is not known. It is empty if every pod is known to move.

@@ -24,7 +24,7 @@ func (s Simulation) drainCommand(result drains.Result) check.Remedy {
 		nodes = []string{"--selector=" + s.Selector}
 	}
 	remedy := check.Next("Drain the "+check.Noun(len(s.Nodes), "node")+" when you are ready.", nodefix.KubectlDrain(result.Plan, nodes...))
-	remedy.Cautions = result.Warnings().And(scaledown.ImpliedWarning(report.CautionRestart, "A drain evicts pods."))
+	remedy.Cautions = result.Warnings().And(result.LeftBehind()).And(scaledown.ImpliedWarning(report.CautionRestart, "A drain evicts pods."))
 	return remedy
 }
 
@@ -60,7 +60,7 @@ func (s Simulation) remediesFor(group workloadPods, root drains.Pod) []check.Rem
 }
 
 func readMore() check.Remedy {
-	return check.Next("Supply what was not read: run this against the cluster, or add it to --from. Otherwise, check those pods yourself, and add --accept unknown.", nil)
+	return check.Next("Run this against the cluster, or give --from the nodes, pods, DaemonSets and PDBs of all namespaces. Or check those pods yourself, and add --accept unknown.", nil)
 }
 
 // pdbRemedies returns the fixes that explain node has for the same PodDisruptionBudgets.
@@ -96,19 +96,42 @@ func (s Simulation) tried(group workloadPods, remedies []check.Remedy) []check.R
 		}
 		edited := after.ForDrain()
 		edited.Recount = group[0].Reason == drains.SeveralPDBs
-		remedies[i].Check = checkAfterFix(group[0], s.simulate(s.Nodes, edited))
+		result := s.simulate(s.Nodes, edited)
+		remedies[i].Check = s.checkAfterFix(group[0], result)
+		if replica, lacksRoom := s.replicaWithoutRoom(group[0], result); lacksRoom && !check.Failed(remedies[i]) {
+			remedies[i] = afterMakingRoom(remedies[i], replica)
+		}
 	}
 	return remedies
 }
 
-func checkAfterFix(before drains.Pod, after drains.Result) *report.Check {
-	groups := byWorkload(after)
+// replicaWithoutRoom returns a pod of a blocked pod's workload that finds no node after a fix, and so keeps the drain from succeeding.
+func (s Simulation) replicaWithoutRoom(blocked drains.Pod, after drains.Result) (replica drains.Pod, found bool) {
+	if len(after.Stranded) > 0 {
+		return after.Stranded[0], true
+	}
+	i := slices.IndexFunc(after.Pods, func(pod drains.Pod) bool { return pod.Workload == blocked.Workload && pod.Reason == drains.Unschedulable })
+	if i < 0 || !s.isObstacle(report.DrainPending) {
+		return replica, false
+	}
+	return after.Pods[i], true
+}
+
+// afterMakingRoom returns a fix, preceded by what gives a replica a node.
+func afterMakingRoom(remedy check.Remedy, replica drains.Pod) check.Remedy {
+	remedy.Summary = check.Sentences(roomRemedy(replica).Summary, remedy.Summary)
+	remedy.Check = &report.Check{Outcome: report.NotChecked, Reason: drains.Unschedulable, Detail: "Without that room, a replica would stay Pending: " + replica.Why + "."}
+	return remedy
+}
+
+func (s Simulation) checkAfterFix(before drains.Pod, after drains.Result) *report.Check {
+	groups := slices.DeleteFunc(byWorkload(after), func(group workloadPods) bool { return !s.isObstacle(group.outcome()) })
 	isStillBlocked := func(pod drains.Pod) bool { return pod.Workload == before.Workload && pod.Reason == before.Reason }
 	if slices.ContainsFunc(after.Pods, isStillBlocked) {
 		return &report.Check{Outcome: report.Fails, Reason: "StillBlocked", Detail: "Simulated: the drain still hangs."}
 	}
 	effect := "The drain then finishes."
-	if len(groups) > 0 && groups[0].outcome().Rank() <= report.DrainUnknown.Rank() {
+	if len(groups) > 0 {
 		effect = "That is not enough: " + causeOf(rootCause(after, groups[0][0])) + "."
 	}
 	return &report.Check{Outcome: report.Clears, Detail: "Simulated: the change removes this blocker. " + effect, Effect: effect}
@@ -126,6 +149,8 @@ func roomRemedy(pod drains.Pod) check.Remedy {
 		}
 	case room.FullGroup != "":
 		return check.Remedy{Summary: "Raise the maximum size of node group " + room.FullGroup + ", so that Cluster Autoscaler can add a node."}
+	case room.Cordoned != "":
+		return check.Remedy{Summary: "First uncordon node " + room.Cordoned + " if its maintenance is over, or add a node that " + pod.Name() + " can use."}
 	default:
 		return check.Remedy{Summary: adviceForMisfit(pod.Name(), room.Closest.Reason())}
 	}
