@@ -23,6 +23,8 @@ type limits struct {
 	maxSingleSets int
 	// followUps is how many unblocking fix sets are simulated to find out what else their nodes need.
 	followUps int
+	// severalConstraints lets a search for pools lift the scheduling constraints of several workloads on one node. One for a node always does.
+	severalConstraints bool
 	// trims is how many fixes of a plan are each left out, to see whether it needs them.
 	trims int
 	// timers is how many timers a forecast lets end one by one. The others end together with the last.
@@ -35,7 +37,7 @@ type limits struct {
 }
 
 var (
-	smallLimits = limits{maxSingleSets: math.MaxInt, followUps: 6, timers: 8, trims: math.MaxInt}
+	smallLimits = limits{maxSingleSets: math.MaxInt, followUps: 6, severalConstraints: true, timers: 8, trims: math.MaxInt}
 	largeLimits = limits{maxSingleSets: 6, followUps: 1, postpone: true, brief: true}
 )
 

@@ -86,10 +86,11 @@ func (s *search) followUpFixSets(current *forecast, wanted tier) iter.Seq[[]*fix
 			unblocks bool
 		}
 		tried := map[kind]int{}
+		liftsSeveral := s.limits.severalConstraints || s.node != ""
 		for queue := slices.Clone(s.candidateFixSets(current).fixSets); len(queue) > 0; queue = queue[1:] {
 			first := queue[0]
 			key := kind{first.level.tier, first.onlyUnblocks}
-			mayUncoverMore := first.onlyUnblocks || first.liftsPodConstraint()
+			mayUncoverMore := first.onlyUnblocks || (liftsSeveral && first.liftsPodConstraint())
 			if !mayUncoverMore || first.level.tier > wanted || tried[key] == s.limits.followUps || s.shouldStop() {
 				continue
 			}
