@@ -58,7 +58,7 @@ func (c *Cluster) recordNodeOutcome(trial *plan.Trial, name string, f check.Find
 
 // awaitsDestinations reports whether a node's only blockers are the timers of other nodes, which the effect of a fix looks beyond.
 func awaitsDestinations(blockers []scaledown.Cause) bool {
-	return !slices.ContainsFunc(blockers, func(cause scaledown.Cause) bool { return cause.Code != report.DestinationConsolidateAfter })
+	return !slices.ContainsFunc(blockers, func(cause scaledown.Cause) bool { return !isTimerOfOthers(cause) })
 }
 
 // recordFreedNode records in out that a fix lets the autoscaler remove the named node, and what that saves. after is the node's verdict

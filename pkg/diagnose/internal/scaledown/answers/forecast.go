@@ -155,5 +155,9 @@ func removedNames(steps []report.ForecastStep, except string) string {
 }
 
 func endsByItself(cause scaledown.Cause) bool {
-	return !cause.Until.IsZero() || cause.Code == report.DestinationConsolidateAfter
+	return !cause.Until.IsZero() || isTimerOfOthers(cause)
+}
+
+func isTimerOfOthers(cause scaledown.Cause) bool {
+	return cause.Code == report.DestinationConsolidateAfter
 }
