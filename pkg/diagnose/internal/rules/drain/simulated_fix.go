@@ -110,7 +110,9 @@ func (s Simulation) replicaWithoutRoom(blocked drains.Pod, after drains.Result) 
 	if len(after.Stranded) > 0 {
 		return after.Stranded[0], true
 	}
-	i := slices.IndexFunc(after.Pods, func(pod drains.Pod) bool { return pod.Workload == blocked.Workload && pod.Reason == drains.Unschedulable })
+	i := slices.IndexFunc(after.Pods, func(pod drains.Pod) bool {
+		return pod.Workload == blocked.Workload && pod.Reason == drains.Unschedulable
+	})
 	if i < 0 || !s.isObstacle(report.DrainPending) {
 		return replica, false
 	}
