@@ -2,6 +2,7 @@ package repo
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -159,13 +160,10 @@ func (e *editor) findByContent(units []*unit) error {
 			}
 		}
 	}
-	switch {
-	case len(exact) > 0:
-	case ownDifference != nil:
-		return ownDifference
-	case e.git.isBelowRoot && slices.ContainsFunc(withoutNamespace, func(u *unit) bool { return u.dir != "" }):
-		return errors.New("the folder is not the root of its Git checkout, and may be the base of overlays outside it")
-	default:
+	if len(exact) == 0 {
+		if err := cmp.Or(ownDifference, e.mayBeOuterBase(withoutNamespace)); err != nil {
+			return err
+		}
 		exact = withoutNamespace
 	}
 	switch len(exact) {
@@ -176,6 +174,14 @@ func (e *editor) findByContent(units []*unit) error {
 		return nil
 	}
 	return errors.New("both " + exact[0].name() + " and " + exact[1].name() + " yield " + title(e.id) + " with the cluster's values")
+}
+
+// mayBeOuterBase returns an error if overlays of the same Git checkout that were not read may include one of the units.
+func (e *editor) mayBeOuterBase(units []*unit) error {
+	if e.git.isBelowRoot && slices.ContainsFunc(units, func(u *unit) bool { return u.dir != "" }) {
+		return errors.New("the folder is not the root of its Git checkout, and may be the base of overlays outside it")
+	}
+	return nil
 }
 
 // mayDefine reports whether a file has an object that a build could rename to the wanted one.
