@@ -21,8 +21,8 @@ linters:
     gocognit:
       min-complexity: 40
     staticcheck:
-      # ST1016 wants one receiver name for a type, but hack/plaingo asks for a telling one only in the newer files.
-      checks: ["all", "-ST1000", "-ST1003", "-ST1005", "-ST1016",  "-ST1020", "-ST1021", "-ST1022", "-QF1001", "-QF1003", "-QF1008"]
+      # Only the checks that `make staticcheck` lacks. The others would analyze every dependency a second time.
+      checks: ["QF*", "ST1023", "-QF1001", "-QF1003", "-QF1008"]
   exclusions:
     rules:
       - path: _test\.go

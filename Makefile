@@ -108,7 +108,7 @@ plaingo:
 	$(GO) run ./hack/plaingo
 
 staticcheck:
-	$(GO) run $(STATICCHECK) ./...
+	$(GO) run $(STATICCHECK) -checks inherit,SA9003 ./...
 
 # Git stops looking for renames when many files have changed, and a moved file would then count as new.
 golangci-lint:
