@@ -32,6 +32,8 @@ SWEEPS := ^$(SWEEP_NAMES)$$
 # Found by name, so that `make sweeps` runs every test that `make test` skips.
 SWEEP_PACKAGES = $(sort $(dir $(shell grep -rlE --include='*_test.go' '^func $(SWEEP_NAMES)' ./cmd ./hack ./pkg ./test)))
 RACE_PACKAGES := ./pkg/collect/... ./pkg/cli/internal/dump ./pkg/snapshot
+# These only compute, which takes minutes with the race detector. `make test` runs them.
+RACE_SKIPS := ^Test(ReadIsEnough|ReadPageGivesUp|CheckQuantitiesAgainstDecoding)$$
 STATICCHECK ?= honnef.co/go/tools/cmd/staticcheck@v0.8.1
 # .ci/run takes this version from conda-forge.
 GOLANGCI_LINT ?= $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.12.2
@@ -79,9 +81,9 @@ install-krew: build
 	@hack/install-krew $(BIN) '$(VERSION)'
 
 # Tests, compilers and linters make much garbage, which is collected late while memory is plenty.
-test sweeps race race-build lint check-api integration-build: export GOGC ?= 400
+test sweeps race race-build lint check-api integration integration-build: export GOGC ?= 400
 test race race-build: export GOMEMLIMIT ?= 2GiB
-check-api integration-build: export GOMEMLIMIT ?= 3GiB
+check-api integration integration-build: export GOMEMLIMIT ?= 3GiB
 sweeps lint: export GOMEMLIMIT ?= 6GiB
 
 # go test would run a part of go vet, and `make lint` runs all of it.
@@ -143,11 +145,10 @@ recordings:
 	$(GO) test -timeout 20m ./pkg/collect -run '^TestDefaultRunAnswersAsTheRecording$$' -all-recordings
 
 ## race: run the race detector; needs a C compiler
-# TestReadIsEnough compares reports, which takes minutes with the detector.
 race race-build: export CGO_ENABLED := 1
 race: LIVE = $(shell grep -lE '(http|tls)test\.|liveCluster' pkg/cli/*_test.go | xargs grep -hoE '^func Test[A-Za-z0-9_]+' | cut -c6- | paste -sd'|' -)
 race:
-	$(GO) test -race -timeout 15m -skip '^TestReadIsEnough$$' $(RACE_PACKAGES)
+	$(GO) test -race -timeout 15m -skip '$(RACE_SKIPS)' $(RACE_PACKAGES)
 	$(GO) test -race -timeout 15m -run '^($(LIVE))$$' -skip '$(SWEEPS)' ./pkg/cli
 
 race-build:

@@ -439,8 +439,7 @@ func (c *cluster) terminalOf(t *testing.T, user string, groups ...string) termin
 	if err != nil {
 		t.Fatal(err)
 	}
-	return newTerminal(t, c.plugin, kubeconfig, `#!/bin/sh
-[ "$1" = noderes ] && exec "$KUBECTL" "$@" # no flag can precede a plugin
+	return newTerminal(t, c.plugin, kubeconfig, `[ "$1" = noderes ] && exec "$KUBECTL" "$@" # no flag can precede a plugin
 exec "$KUBECTL" ${NAMESPACE:+-n "$NAMESPACE"} "$@"
 `)
 }

@@ -38,8 +38,7 @@ import (
 
 // onlyAsked is kubectl, which here asks the API server what would change and changes nothing.
 // The plugin reads the API server alone, as no node is there.
-const onlyAsked = `#!/bin/sh
-case " $* " in
+const onlyAsked = `case " $* " in
 *" --local "*|*" noderes plan "*) ;;
 *" noderes "*) set -- "$@" --access=api ;;
 *" rollout restart "*|*" rollout resume "*) ;;
@@ -47,6 +46,12 @@ case " $* " in
 *" patch "*|*" set resources "*|*" scale "*|*" annotate "*|*" label "*|*" taint "*|*" create "*|*" delete "*|*" cordon "*|*" uncordon "*|*" rollout undo "*) set -- "$@" --dry-run=server ;;
 esac
 exec "$KUBECTL" "$@"
+`
+
+// kubectlPreamble starts the script that stands for kubectl. Without early garbage collections, kubectl starts in two thirds of the time.
+// The plugin keeps its defaults.
+const kubectlPreamble = `#!/bin/sh
+[ "$1" = noderes ] || export GOGC=400
 `
 
 // A terminal runs commands as they are printed: by a shell that knows only kubectl and the plugin.
@@ -71,9 +76,9 @@ func newTerminal(t *testing.T, plugin, kubeconfig, script string) terminal {
 		t.Fatal(err)
 	}
 	if script == "" {
-		script = "#!/bin/sh\nexec \"$KUBECTL\" \"$@\"\n"
+		script = `exec "$KUBECTL" "$@"`
 	}
-	if err := os.WriteFile(filepath.Join(programs, "kubectl"), []byte(script), 0o700); err != nil {
+	if err := os.WriteFile(filepath.Join(programs, "kubectl"), []byte(kubectlPreamble+script), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.WriteFile(filepath.Join(dir, "prices.csv"), []byte("m5.large,zone-a,on-demand,0.096\n"), 0o600); err != nil {

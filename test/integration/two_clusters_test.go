@@ -68,7 +68,7 @@ func twins(t *testing.T) terminal {
 	if err := clientcmd.WriteToFile(*merged, kubeconfig); err != nil {
 		t.Fatal(err)
 	}
-	terminal := newTerminal(t, live.plugin, kubeconfig, "#!/bin/sh\nexec \"$KUBECTL\" \"$@\"\n")
+	terminal := newTerminal(t, live.plugin, kubeconfig, "")
 	merged.CurrentContext = "prod"
 	if err := clientcmd.WriteToFile(*merged, filepath.Join(terminal.dir, "prod.yaml")); err != nil {
 		t.Fatal(err)

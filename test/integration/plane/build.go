@@ -46,6 +46,8 @@ type source struct {
 	ldflags  string
 	tags     string
 	cgo      bool
+	// uninlined are the patterns of packages to compile without inlining, which saves a quarter of their compile time.
+	uninlined []string
 	// toolchain builds what needs a newer Go than the project; "" is the one that is there.
 	toolchain string
 }
@@ -54,20 +56,31 @@ type source struct {
 const kubernetesFlags = "-s -w -X k8s.io/component-base/version.gitVersion=" + kubernetesVersion +
 	" -X k8s.io/component-base/version.gitMajor=1 -X k8s.io/component-base/version.gitMinor=37"
 
+// serverPackages are the large packages that the plugin does not import. The others must keep their flags to share its build cache.
+var serverPackages = []string{
+	"k8s.io/kubernetes/...", "k8s.io/apiserver/...", "k8s.io/apiextensions-apiserver/...", "k8s.io/kube-aggregator/...",
+	"k8s.io/client-go/informers/...", "k8s.io/client-go/listers/...", "k8s.io/cri-api/...", "k8s.io/dynamic-resource-allocation/...",
+	"k8s.io/kubelet/...", "k8s.io/metrics/...", "sigs.k8s.io/kwok/...", "github.com/google/cel-go/...", "github.com/google/cadvisor/...",
+	"github.com/antlr4-go/...", "go.etcd.io/...", "go.opentelemetry.io/...", "google.golang.org/grpc/...",
+}
+
 var sources = []source{
-	{module: "etcd", packages: []string{"."}, programs: []string{"etcd"}, ldflags: "-s -w"},
+	{module: "etcd", packages: []string{"."}, programs: []string{"etcd"}, ldflags: "-s -w", uninlined: serverPackages},
 	{
 		module:   "kubernetes",
 		packages: []string{"k8s.io/kubernetes/cmd/kube-apiserver", "k8s.io/kubernetes/cmd/kube-controller-manager", "k8s.io/kubernetes/cmd/kube-scheduler"},
 		programs: []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler"},
-		ldflags:  kubernetesFlags,
+		ldflags:  kubernetesFlags, uninlined: serverPackages,
 	},
-	{module: "kubernetes", packages: []string{"sigs.k8s.io/kwok/cmd/kwok"}, programs: []string{"kwok"}, ldflags: "-s -w"},
+	{module: "kubernetes", packages: []string{"sigs.k8s.io/kwok/cmd/kwok"}, programs: []string{"kwok"}, ldflags: "-s -w", uninlined: serverPackages},
 	{
 		module: "karpenter", part: Karpenter, packages: []string{"."}, programs: []string{"karpenter"},
 		ldflags: "-s -w -X sigs.k8s.io/karpenter/pkg/operator.Version=" + karpenterVersion,
 	},
-	{module: "kubernetes", part: Node, packages: []string{"k8s.io/kubernetes/cmd/kubelet"}, programs: []string{"kubelet"}, ldflags: kubernetesFlags},
+	{
+		module: "kubernetes", part: Node, packages: []string{"k8s.io/kubernetes/cmd/kubelet"}, programs: []string{"kubelet"},
+		ldflags: kubernetesFlags, uninlined: serverPackages,
+	},
 	{
 		module: "containerd", part: Node,
 		packages: []string{
@@ -159,7 +172,7 @@ func (s source) build(ctx context.Context, binaries, dir string) error {
 		return err
 	}
 	defer os.RemoveAll(made)
-	cmd := exec.CommandContext(ctx, "go", append([]string{"build", "-trimpath", "-tags", s.tags, "-ldflags", s.ldflags, "-o", made + string(filepath.Separator)}, s.packages...)...)
+	cmd := exec.CommandContext(ctx, "go", s.buildArgs(made)...)
 	cmd.Dir = filepath.Join(binaries, s.module)
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if s.toolchain != "" {
@@ -194,6 +207,15 @@ func (s source) build(ctx context.Context, binaries, dir string) error {
 	return nil
 }
 
+// buildArgs are the arguments of the go command that writes the programs to dir.
+func (s source) buildArgs(dir string) []string {
+	args := []string{"build", "-trimpath", "-tags", s.tags, "-ldflags", s.ldflags, "-o", dir + string(filepath.Separator)}
+	for _, pattern := range s.uninlined {
+		args = append(args, "-gcflags="+pattern+"=-l -dwarf=false")
+	}
+	return append(args, s.packages...)
+}
+
 // cached is the folder of the user's cache for just these versions, flags and this compiler.
 func (s source) cached(binaries string) (string, error) {
 	cache, err := os.UserCacheDir()
@@ -201,7 +223,7 @@ func (s source) cached(binaries string) (string, error) {
 		return "", err
 	}
 	sum := sha256.New()
-	fmt.Fprintln(sum, runtime.Version(), runtime.GOOS, runtime.GOARCH, s.packages, s.ldflags, s.tags+s.toolchain)
+	fmt.Fprintln(sum, runtime.Version(), runtime.GOOS, runtime.GOARCH, s.packages, s.ldflags, s.tags+s.toolchain+strings.Join(s.uninlined, " "))
 	files, err := filepath.Glob(filepath.Join(binaries, s.module, "*"))
 	if err != nil {
 		return "", err

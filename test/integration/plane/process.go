@@ -34,7 +34,8 @@ func start(dir, name string, env []string, program string, args ...string) (*Pro
 	p.cmd.Dir = dir
 	p.cmd.Stdout, p.cmd.Stderr = out, out
 	// An environment of its own: a proxy or a KUBECONFIG of the user is no part of the test.
-	p.cmd.Env = append([]string{"HOME=" + dir, "PATH=" + os.Getenv("PATH")}, env...)
+	// Fewer garbage collections leave more CPU time for the tests.
+	p.cmd.Env = append([]string{"HOME=" + dir, "PATH=" + os.Getenv("PATH"), "GOGC=300"}, env...)
 	dieWithParent(p.cmd)
 	if err := p.cmd.Start(); err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
