@@ -81,8 +81,8 @@ install-krew: build
 	@hack/install-krew $(BIN) '$(VERSION)'
 
 # Tests, compilers and linters make much garbage, which is collected late while memory is plenty.
-test sweeps race lint check-api integration integration-build: export GOGC ?= 400
-test race: export GOMEMLIMIT ?= 2GiB
+test sweeps race race-build lint check-api integration integration-build: export GOGC ?= 400
+test race race-build: export GOMEMLIMIT ?= 2GiB
 check-api integration integration-build: export GOMEMLIMIT ?= 3GiB
 sweeps lint: export GOMEMLIMIT ?= 6GiB
 
@@ -133,7 +133,7 @@ help:
 	@printf '\ndocs/development/testing.md describes the slower targets, their variables and what they need.\n'
 
 ##@ Slower checks
-.PHONY: sweeps race fuzz check-api update-api check-workflows readme-test krew-install-test page-test page-test-build scheduled weekly
+.PHONY: sweeps race race-build fuzz check-api update-api check-workflows readme-test krew-install-test page-test page-test-build scheduled weekly
 
 ## sweeps: check properties on every recorded case
 sweeps:
@@ -145,11 +145,14 @@ recordings:
 	$(GO) test -timeout 20m ./pkg/collect -run '^TestDefaultRunAnswersAsTheRecording$$' -all-recordings
 
 ## race: run the race detector; needs a C compiler
-race: export CGO_ENABLED := 1
+race race-build: export CGO_ENABLED := 1
 race: LIVE = $(shell grep -lE '(http|tls)test\.|liveCluster' pkg/cli/*_test.go | xargs grep -hoE '^func Test[A-Za-z0-9_]+' | cut -c6- | paste -sd'|' -)
 race:
 	$(GO) test -race -timeout 15m -skip '$(RACE_SKIPS)' $(RACE_PACKAGES)
 	$(GO) test -race -timeout 15m -run '^($(LIVE))$$' -skip '$(SWEEPS)' ./pkg/cli
+
+race-build:
+	$(GO) test -race -run '^$$' $(RACE_PACKAGES) ./pkg/cli
 
 ## fuzz: run each fuzz target for FUZZTIME
 fuzz:

@@ -30,17 +30,3 @@ jobs:
           init-shell: none
       - name: Run the make targets
         run: .ci/run
-
-  # The race detector needs a second build of everything, so it has a runner of its own.
-  race:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 30
-    container: golang:1.26-bookworm
-    steps:
-      - uses: actions/checkout@v5
-        with:
-          persist-credentials: false
-      - name: Run the race detector
-        run: |
-          git config --global --add safe.directory "$GITHUB_WORKSPACE"
-          make race

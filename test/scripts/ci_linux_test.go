@@ -10,8 +10,8 @@ import (
 
 // ciTargets are the make targets that each script must run.
 var ciTargets = map[string][]string{
-	".ci/run":       strings.Fields("test check-workflows integration-build sweeps lint check-api integration readme-test krew-install-test"),
-	".ci/scheduled": strings.Fields("krew race recordings bench-startup bench-views conformance conformance-karpenter page-test bench-scale integration-scheduler integration-rollouts integration-terminals integration-history integration-victoria integration-flux"),
+	".ci/run":       strings.Fields("test check-workflows integration-build sweeps lint check-api race-build integration readme-test krew-install-test race"),
+	".ci/scheduled": strings.Fields("krew recordings bench-startup bench-views conformance conformance-karpenter page-test bench-scale integration-scheduler integration-rollouts integration-terminals integration-history integration-victoria integration-flux"),
 }
 
 // The stand-in for make fails for the target $FAIL and hangs for $HANG. That for timeout shortens the limit of $HANG.
