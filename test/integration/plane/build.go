@@ -65,14 +65,15 @@ var serverPackages = []string{
 }
 
 var sources = []source{
-	{module: "etcd", packages: []string{"."}, programs: []string{"etcd"}, ldflags: "-s -w", uninlined: serverPackages},
 	{
-		module:   "kubernetes",
-		packages: []string{"k8s.io/kubernetes/cmd/kube-apiserver", "k8s.io/kubernetes/cmd/kube-controller-manager", "k8s.io/kubernetes/cmd/kube-scheduler"},
-		programs: []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler"},
+		module: "kubernetes",
+		packages: []string{
+			"k8s.io/kubernetes/cmd/kube-apiserver", "k8s.io/kubernetes/cmd/kube-controller-manager", "k8s.io/kubernetes/cmd/kube-scheduler",
+			"./etcd", "sigs.k8s.io/kwok/cmd/kwok",
+		},
+		programs: []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler", "etcd", "kwok"},
 		ldflags:  kubernetesFlags, uninlined: serverPackages,
 	},
-	{module: "kubernetes", packages: []string{"sigs.k8s.io/kwok/cmd/kwok"}, programs: []string{"kwok"}, ldflags: "-s -w", uninlined: serverPackages},
 	{
 		module: "karpenter", part: Karpenter, packages: []string{"."}, programs: []string{"karpenter"},
 		ldflags: "-s -w -X sigs.k8s.io/karpenter/pkg/operator.Version=" + karpenterVersion,
@@ -224,20 +225,18 @@ func (s source) cached(binaries string) (string, error) {
 	}
 	sum := sha256.New()
 	fmt.Fprintln(sum, runtime.Version(), runtime.GOOS, runtime.GOARCH, s.packages, s.ldflags, s.tags+s.toolchain+strings.Join(s.uninlined, " "))
-	files, err := filepath.Glob(filepath.Join(binaries, s.module, "*"))
-	if err != nil {
-		return "", err
-	}
-	if len(files) == 0 {
-		return "", fmt.Errorf("no module in %s", filepath.Join(binaries, s.module))
-	}
-	for _, file := range files {
-		data, err := os.ReadFile(file)
-		if err != nil {
-			return "", err
+	module := os.DirFS(filepath.Join(binaries, s.module))
+	err = fs.WalkDir(module, ".", func(file string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
 		}
-		fmt.Fprintln(sum, filepath.Base(file), len(data))
+		data, err := fs.ReadFile(module, file)
+		fmt.Fprintln(sum, file, len(data))
 		sum.Write(data)
+		return err
+	})
+	if err != nil {
+		return "", fmt.Errorf("module %s in %s: %w", s.module, binaries, err)
 	}
 	return filepath.Join(cache, "kubectl-noderes", "integration", s.module+"-"+hex.EncodeToString(sum.Sum(nil)[:8])), nil
 }
