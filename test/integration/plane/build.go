@@ -175,7 +175,7 @@ func (s source) build(ctx context.Context, binaries, dir string) error {
 	defer os.RemoveAll(made)
 	cmd := exec.CommandContext(ctx, "go", s.buildArgs(made)...)
 	cmd.Dir = filepath.Join(binaries, s.module)
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
+	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOWORK=off")
 	if s.toolchain != "" {
 		cmd.Env = append(cmd.Env, "GOTOOLCHAIN="+s.toolchain)
 	}
