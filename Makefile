@@ -145,14 +145,22 @@ recordings:
 	$(GO) test -timeout 20m ./pkg/collect -run '^TestDefaultRunAnswersAsTheRecording$$' -all-recordings
 
 ## race: run the race detector; needs a C compiler
-race race-build: export CGO_ENABLED := 1
-race: LIVE = $(shell grep -lE '(http|tls)test\.|liveCluster' pkg/cli/*_test.go | xargs grep -hoE '^func Test[A-Za-z0-9_]+' | cut -c6- | paste -sd'|' -)
-race:
+.PHONY: race-packages race-cli
+race race-build race-packages race-cli: export CGO_ENABLED := 1
+# Each half keeps only one core busy.
+race: race-build
+	$(MAKE) --no-print-directory --keep-going -j2 race-packages race-cli
+
+race-packages:
 	$(GO) test -race -timeout 15m -skip '$(RACE_SKIPS)' $(RACE_PACKAGES)
+
+race-cli: LIVE = $(shell grep -lE '(http|tls)test\.|liveCluster' pkg/cli/*_test.go | xargs grep -hoE '^func Test[A-Za-z0-9_]+' | cut -c6- | paste -sd'|' -)
+race-cli:
 	$(GO) test -race -timeout 15m -run '^($(LIVE))$$' -skip '$(SWEEPS)' ./pkg/cli
 
+# Compiles the tests without linking them, as go test would link them again.
 race-build:
-	$(GO) test -race -run '^$$' $(RACE_PACKAGES) ./pkg/cli
+	$(GO) list -race -export -test $(RACE_PACKAGES) ./pkg/cli >/dev/null
 
 ## fuzz: run each fuzz target for FUZZTIME
 fuzz:

@@ -2,6 +2,7 @@
 # Nothing is ever skipped: a section that fails, exceeds its limit or has no time left fails the run.
 
 failed=()
+background_dirs=()
 niceness=0
 
 # A test that lacks a prerequisite fails instead of being skipped.
@@ -36,23 +37,28 @@ section() {
 
 # background FUNCTION: run the sections of that function beside those that follow, at a lower priority.
 background() {
-	background_dir=$(mktemp -d)
+	local dir
+	dir=$(mktemp -d)
+	background_dirs+=("$dir")
 	(
 		failed=()
 		niceness=10
 		"$1"
-		echo "${failed[*]}" >"$background_dir/failed"
-	) >"$background_dir/log" 2>&1 &
+		echo "${failed[*]}" >"$dir/failed"
+	) >"$dir/log" 2>&1 &
 }
 
 # join_background: wait for the background sections, print their output and count their failures.
 join_background() {
-	local titles
+	local dir titles
 	wait
-	cat "$background_dir/log"
-	read -ra titles <"$background_dir/failed"
-	failed+=("${titles[@]}")
-	rm -r "$background_dir"
+	for dir in "${background_dirs[@]}"; do
+		cat "$dir/log"
+		read -ra titles <"$dir/failed"
+		failed+=("${titles[@]}")
+		rm -r "$dir"
+	done
+	background_dirs=()
 }
 
 # finish: print the result and exit with it.
