@@ -151,9 +151,11 @@ race race-build race-packages race-cli: export CGO_ENABLED := 1
 race: race-build
 	$(MAKE) --no-print-directory --keep-going -j2 race-packages race-cli
 
+## race-packages: run it only on the packages that start goroutines
 race-packages:
 	$(GO) test -race -timeout 15m -skip '$(RACE_SKIPS)' $(RACE_PACKAGES)
 
+## race-cli: run it only on the tests of commands that use a server
 race-cli: LIVE = $(shell grep -lE '(http|tls)test\.|liveCluster' pkg/cli/*_test.go | xargs grep -hoE '^func Test[A-Za-z0-9_]+' | cut -c6- | paste -sd'|' -)
 race-cli:
 	$(GO) test -race -timeout 15m -run '^($(LIVE))$$' -skip '$(SWEEPS)' ./pkg/cli
