@@ -88,8 +88,8 @@ func TestSomethingRunsEveryCheck(t *testing.T) {
 		t.Errorf("with a failed section, it exited with %d", status)
 	}
 	notChecks := []string{"update-api", "scheduled", "weekly"}
-	partsOfIntegration := []string{"integration-drains"}
-	covered := slices.Concat(ciTargets[".ci/run"], ciTargets[".ci/scheduled"], weekly, notChecks, partsOfIntegration)
+	partsOfOthers := []string{"integration-drains", "race-packages", "race-cli"}
+	covered := slices.Concat(ciTargets[".ci/run"], ciTargets[".ci/scheduled"], weekly, notChecks, partsOfOthers)
 	_, checks, _ := strings.Cut(read(t, filepath.Join(root, "Makefile")), "\n##@ Slower checks")
 	checks, _, found := strings.Cut(checks, "\n##@ Recordings")
 	if !found {
