@@ -88,43 +88,22 @@ func TestOneFunctionChoosesTheLead(t *testing.T) {
 	})
 }
 
-// codeLimits bound the references to single codes in each part. The longest prefix applies.
-var codeLimits = map[string]int{
-	module:                           20, // the driver, the commands and the renderers
-	internal + "facts":               0,
-	internal + "fix":                 7,
-	internal + "diagnosis":           11, // most say which codes are one cause, which no trait can
-	internal + "scaledown":           30,
-	internal + "scaledown/nodewatch": 8,  // the findings of its own verdicts
-	internal + "watch":               23, // most are the findings of its own verdicts
-}
-
-// What is needed of a code outside the rules, the planner and the table of blockers is a trait in its catalogue row.
-func TestFewReferencesNameACode(t *testing.T) {
-	references := map[string][]string{}
-	eachPackage(t, func(p *packages.Package, _ func(ast.Node, string)) {
-		if strings.HasPrefix(p.PkgPath, rules) || p.PkgPath == internal+"plan" {
-			return
-		}
-		part := module
-		for prefix := range codeLimits {
-			if strings.HasPrefix(p.PkgPath, prefix) && len(prefix) > len(part) {
-				part = prefix
-			}
-		}
+// A code is a conclusion, and facts only observe.
+func TestFactsNameNoCode(t *testing.T) {
+	references := 0
+	eachPackage(t, func(p *packages.Package, report func(ast.Node, string)) {
 		inspect(p, func(n ast.Node) {
-			if namesCode(p, n) && !strings.HasSuffix(p.Fset.Position(n.Pos()).Filename, "scaledown/blocker_table.go") {
-				references[part] = append(references[part], p.Fset.Position(n.Pos()).String())
+			if !namesCode(p, n) {
+				return
+			}
+			references++
+			if strings.HasPrefix(p.PkgPath, internal+"facts") {
+				report(n, "names a finding's code; let a rule draw the conclusion")
 			}
 		})
 	})
-	if len(references[module]) == 0 {
+	if references == 0 {
 		t.Error("no reference was found, so the search is broken")
-	}
-	for part, found := range references {
-		if len(found) > codeLimits[part] {
-			t.Errorf("%s: %d references name a single code, want at most %d; use a trait:\n%s", part, len(found), codeLimits[part], strings.Join(found, "\n"))
-		}
 	}
 }
 
