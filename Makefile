@@ -1,7 +1,8 @@
 # The plugin is pure Go. One set of flags for building, testing and vetting lets
-# all of them share the build cache.
+# all of them share the build cache. The binary is stripped, so debug information only slows the build.
 export CGO_ENABLED := 0
-export GOFLAGS := $(filter-out -trimpath,$(GOFLAGS)) -trimpath
+BUILD_FLAGS := -trimpath -gcflags=all=-dwarf=false
+export GOFLAGS := $(filter-out $(BUILD_FLAGS),$(GOFLAGS)) $(BUILD_FLAGS)
 
 GO ?= go
 BIN := bin/kubectl-noderes
@@ -41,7 +42,7 @@ GOLANGCI_LINT ?= $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lin
 LINTED_SINCE ?= c5af32a
 APIDIFF ?= golang.org/x/exp/cmd/apidiff@v0.0.0-20261121134650-e1094eeca1b5
 # The last commit whose Go API is promised.
-RELEASED ?= 4bcee17e
+RELEASED ?= ba2acc6f
 DIST ?= dist
 # Where `make install` puts the plugin.
 BINDIR ?= $(HOME)/.local/bin
@@ -81,8 +82,8 @@ install-krew: build
 	@hack/install-krew $(BIN) '$(VERSION)'
 
 # Tests, compilers and linters make much garbage, which is collected late while memory is plenty.
-test sweeps race race-build lint check-api integration integration-build: export GOGC ?= 400
-test race race-build: export GOMEMLIMIT ?= 2GiB
+build test cases sweeps race race-build lint check-api integration integration-build: export GOGC ?= 400
+build test cases race race-build: export GOMEMLIMIT ?= 2GiB
 check-api integration integration-build: export GOMEMLIMIT ?= 3GiB
 sweeps lint: export GOMEMLIMIT ?= 6GiB
 
