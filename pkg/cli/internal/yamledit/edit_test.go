@@ -1,6 +1,7 @@
 package yamledit
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
@@ -100,4 +101,16 @@ func FuzzEdit(f *testing.F) {
 			})
 		}
 	})
+}
+
+func TestOverlappingEditsAreAnError(t *testing.T) {
+	f, err := Parse([]byte("a: 1Gi\nb: 1Gi\n"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	replacement, _ := set("a", "2Gi")(f)
+	removal, _ := remove("a")(f)
+	if text, err := f.Apply(append(replacement, removal...)); !errors.Is(err, ErrForm) {
+		t.Errorf("got %q and error %v, want %v", text, err, ErrForm)
+	}
 }
