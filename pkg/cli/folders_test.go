@@ -273,3 +273,27 @@ func TestNamedManifestThatIsNotValidFailsAGate(t *testing.T) {
 		}
 	}
 }
+
+func TestWhatIsLeftOutIsListedAndHidesNothingElse(t *testing.T) {
+	const deep = "k8s/apps/books/overlays/prod/"
+	faulty := javaDeployment("api", "512Mi")
+	invalid := strings.Replace(javaDeployment("web", "4Gi"), "spec:\n", "spec:\n  replicas: ${N}\n", 1)
+	for name, test := range map[string]struct {
+		files  repoFiles
+		status int
+	}{
+		"fixture":         {repoFiles{"pkg/check/heap/testdata/bad.yaml": faulty}, ExitReport},
+		"upper case":      {repoFiles{"api.YAML": faulty}, ExitReport},
+		"deep upper case": {repoFiles{deep + "api.YML": faulty}, ExitReport},
+		"invalid sibling": {repoFiles{"api.yaml": faulty, "web.yaml": invalid, "kustomization.yaml": "resources: [api.yaml, web.yaml]"}.below(deep), ExitFinding},
+	} {
+		t.Run(name, func(t *testing.T) {
+			test.files["sound.yaml"] = javaDeployment("sound", "4Gi")
+			root := test.files.write(t)
+			run(t, test.status, "scan", "--fail-on=warning", "-f", root)
+			if unread := simulated(t, "scan", "-f", root).Scan.NotRead; len(unread) != 1 {
+				t.Errorf("not read: %+v, want one entry", unread)
+			}
+		})
+	}
+}

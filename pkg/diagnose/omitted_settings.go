@@ -28,12 +28,15 @@ func askDespiteOmissions(s *snapshot.Snapshot, o WhatIfOptions, ask admissionQue
 		return r, err
 	}
 	if n.UnknownSettings() != nil {
-		// The kubelet may not start. Pods that have a problem with any reservation fail in both cases.
+		// The static CPU policy starts with any reservation. Other unknown settings may stop the kubelet, so that only a failure is sure.
+		lacksOnlyCPUs := len(n.SettingsNotes().Unknown) == 0 && slices.Equal(n.SettingsNotes().NeededToStart(n.Config), []string{"reservedSystemCPUs"})
 		least, err := withPlannedFiles(s, leastReservations(n.Node))
 		if err != nil {
 			return report.Report{}, err
 		}
-		if other, err := ask(least, o); err == nil && verdictOf(other) != noFault && len(decidingReservations(least, o, ask, other)) == 0 {
+		other, err := ask(least, o)
+		isConclusive := err == nil && (lacksOnlyCPUs || verdictOf(other) != noFault)
+		if isConclusive && len(decidingReservations(least, o, ask, other)) == 0 {
 			return other, nil
 		}
 		return r, nil

@@ -2,6 +2,7 @@ package dump
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"io"
 	"path"
@@ -63,6 +64,32 @@ func (r *reading) leaveToUser(name string, text []byte, reason string) {
 	if fileset.MayHoldWorkload(text) {
 		r.unread = append(r.unread, fileset.UnreadPath(name, reason))
 	}
+}
+
+// addDeepOutput adds the valid objects of a build, and lists each of the others as not read.
+func (r *reading) addDeepOutput(output fileset.Output) error {
+	if !hasInvalidObject(output.Objects) {
+		return r.addIfValid(output.Name, output.Objects)
+	}
+	var valid [][]byte
+	_, err := objectstream.Read(bytes.NewReader(output.Objects), objectstream.Type{}, func(item objectstream.Item) error {
+		if item.Err != nil || hasInvalidObject(item.JSON) {
+			r.addUnread(output.Name, "its "+cmp.Or(item.Kind, "object")+" is not valid")
+		} else {
+			valid = append(valid, bytes.Clone(item.JSON))
+		}
+		return nil
+	})
+	if err != nil {
+		r.addUnread(output.Name, fileset.WhyUnread(output.Name, output.Objects))
+	}
+	return r.addIfValid(output.Name, bytes.Join(valid, []byte("\n")))
+}
+
+func hasInvalidObject(text []byte) bool {
+	trial := snapshot.NewBuilder()
+	added, err := trial.AddObjects(bytes.NewReader(text), "", "")
+	return added.Unreadable > 0 || (err == nil && len(added.Kept) > 0 && !decodesWholly(trial))
 }
 
 // addIfValid adds the objects of a text if all are valid manifests. Otherwise it lists the text as not read.

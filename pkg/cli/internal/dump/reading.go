@@ -31,6 +31,8 @@ type reading struct {
 	// repo is the folder of saved files that is being read.
 	repo   *repository
 	unread []report.UnreadFile
+	// unreadReleases counts the first of those, which have a HelmRelease.
+	unreadReleases int
 	// next is the command for the first text that was not understood.
 	next string
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/cli/internal/fileset"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/inputs"
+	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -88,7 +89,7 @@ func (r *reading) addRepository(repo *repository) error {
 func (r *reading) addOutput(output fileset.Output) error {
 	r.builder.InFolder(r.repo.Shown(output.Dir) + "/kustomization")
 	if isDeep(output.Dir + "/") {
-		return r.addIfValid(output.Name, output.Objects)
+		return r.addDeepOutput(output)
 	}
 	r.layout = &savedFiles
 	r.summary.Files++
@@ -109,7 +110,7 @@ func (r *reading) addEntry(e entry) error {
 	}
 	isExcluded := isDeep(e.path) && fileset.IsExcluded(e.path)
 	switch {
-	case e.err != nil, isExcluded:
+	case e.err != nil, isExcluded, fileset.HasUpperCaseExtension(e.path):
 		r.unread = append(r.unread, r.repo.LeftOut(e.path, e.open, e.err)...)
 	case isDeep(e.path) && (fileset.IsYAMLOrJSON(e.path) || fileset.NeedsRendering(e.path)):
 		return r.addDeepFile(e)
@@ -141,10 +142,20 @@ func (r *reading) noteUnreadParts(name string, start []byte, added snapshot.Adde
 	found := slices.Concat(slices.Sorted(maps.Keys(added.Kept)), slices.Sorted(maps.Keys(added.Other)))
 	// A release that was saved from a cluster is evidence about its pods, and needs no rendering.
 	if i := slices.IndexFunc(found, fileset.IsUnrenderedKind); i >= 0 && !bytes.Contains(start, []byte("resourceVersion")) {
-		r.addUnread(name, "its "+found[i]+" is not rendered")
+		r.addUnrendered(name, found[i])
 	} else if i < 0 && added.Unchecked != "" {
 		r.unread = append(r.unread, fileset.UnreadPath(name, "its "+added.Unchecked+" is checked only alone"))
 	}
+}
+
+// addUnrendered lists a file with an object that stands for others. HelmReleases come first, because they hide the workloads themselves.
+func (r *reading) addUnrendered(name, kind string) {
+	position := len(r.unread)
+	if kind == values.HelmRelease {
+		position = r.unreadReleases
+		r.unreadReleases++
+	}
+	r.unread = slices.Insert(r.unread, position, report.UnreadFile{File: name, Reason: "its " + kind + " is not rendered"})
 }
 
 // addUnread lists a file as not read, unless there is no reason.

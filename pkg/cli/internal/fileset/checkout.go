@@ -87,7 +87,7 @@ func (c *Checkout) scan() error {
 	for _, overlay := range overlays {
 		c.Overlays = append(c.Overlays, r.relative(overlay.dir))
 	}
-	for _, environment := range r.environmentsAmong(dirs) {
+	for _, environment := range slices.Concat(r.environmentsAmong(dirs)) {
 		c.Environments = append(c.Environments, r.relative(environment.dir))
 	}
 	return nil

@@ -85,15 +85,16 @@ const notBuilt = "the kustomize build failed, so its files were checked one by o
 func (r *reader) buildAll(dirs []string, into *builds) {
 	deadline := time.Now().Add(defaultBounds.totalTime)
 	overlays, unusedComponents := r.scanOverlays(dirs)
+	environments, _ := r.environmentsAmong(dirs)
 	var unapplied []string
-	for _, overlay := range append(overlays, r.environmentsAmong(dirs)...) {
+	for _, overlay := range append(overlays, environments...) {
 		unapplied = append(unapplied, r.buildOne(overlay, min(defaultBounds.stepTime, time.Until(deadline)), into)...)
 	}
 	for _, path := range unapplied {
 		delete(into.consumed, r.relative(path))
 	}
 	for _, component := range unusedComponents {
-		into.unread = append(into.unread, report.UnreadFile{File: r.specName(component), Reason: "no kustomization uses this component"})
+		into.unread = append(into.unread, report.UnreadFile{File: r.specName(component), Reason: "a component, which is built only if a kustomization.yaml lists it"})
 	}
 }
 

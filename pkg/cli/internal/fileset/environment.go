@@ -13,35 +13,38 @@ var (
 	environmentHomes = []string{"overlays", "envs", "environments"}
 )
 
-// environmentsAmong returns the scanned kustomizations in dirs that are deployed themselves, although another one builds on them.
-func (r *reader) environmentsAmong(dirs []string) (environments []*kustomization) {
-	isVaried := map[*kustomization]bool{}
+// environmentsAmong returns the scanned kustomizations in dirs that are deployed themselves, although another one builds on them. doubtful
+// are those whose namespace every overlay keeps: each is only a base, or else the deployment of another cluster.
+func (r *reader) environmentsAmong(dirs []string) (environments, doubtful []*kustomization) {
+	isMoved := map[*kustomization]bool{}
+	isOnlyBase := map[*kustomization]bool{}
 	for _, user := range r.kustomizations {
 		bases := filter(user.bases, func(base *kustomization) bool { return !base.isComponent() })
 		for _, base := range bases {
-			// A kustomization that gathers several, and leaves them in their namespaces, is their deployment.
-			isMoved := user.spec.Namespace != "" && user.spec.Namespace != base.spec.Namespace
-			isVaried[base] = isVaried[base] || len(bases) == 1 || isMoved
+			isMoved[base] = isMoved[base] || (user.spec.Namespace != "" && user.spec.Namespace != base.spec.Namespace)
+			isOnlyBase[base] = isOnlyBase[base] || len(bases) == 1
 		}
 	}
 	for _, dir := range slices.Compact(slices.Sorted(slices.Values(dirs))) {
-		if candidate := r.kustomizations[dir]; isVaried[candidate] && r.looksDeployed(candidate) {
-			environments = append(environments, candidate)
+		base := r.kustomizations[dir]
+		if !isMoved[base] && !isOnlyBase[base] { // a kustomization that gathers several, and leaves them in their namespaces, is their deployment
+			continue
+		}
+		hasOwnNamespace := base.spec.Namespace != "" && !hasWord(r.relative(dir)+"/"+filepath.Base(dir), baseNames)
+		switch {
+		case isNamedAsEnvironment(dir), hasOwnNamespace && isMoved[base]:
+			environments = append(environments, base)
+		case hasOwnNamespace:
+			doubtful = append(doubtful, base)
 		}
 	}
-	return environments
+	return environments, doubtful
 }
 
-// looksDeployed reports whether a kustomization has a namespace of its own or the name of an environment, and is not named as a base.
-func (r *reader) looksDeployed(k *kustomization) bool {
-	name := filepath.Base(k.dir)
-	if hasWord(name, baseNames) {
-		return false
-	}
-	if hasWord(name, environmentNames) || slices.Contains(environmentHomes, filepath.Base(filepath.Dir(k.dir))) {
-		return true
-	}
-	return k.spec.Namespace != "" && !hasWord(r.relative(k.dir), baseNames)
+// isNamedAsEnvironment reports whether a directory has the name or the parent of an environment, and is not named as a base.
+func isNamedAsEnvironment(dir string) bool {
+	name := filepath.Base(dir)
+	return !hasWord(name, baseNames) && (hasWord(name, environmentNames) || slices.Contains(environmentHomes, filepath.Base(filepath.Dir(dir))))
 }
 
 func hasWord(path string, words []string) bool {

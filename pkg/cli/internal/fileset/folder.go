@@ -172,7 +172,7 @@ func (f *Folder) searchUnentered() (found searchResult) {
 
 func (f *Folder) noteSearched(name string, mode fs.FileMode, into *searchResult) {
 	isLink := mode&fs.ModeSymlink != 0
-	isOfInterest := mode.IsRegular() && roleOf(name) != roleOther
+	isOfInterest := mode.IsRegular() && (roleOf(name) != roleOther || HasUpperCaseExtension(name))
 	switch {
 	case isLink && !IsExcluded(name):
 		into.failed = append(into.failed, failedEntry{name, errLink})
@@ -195,12 +195,14 @@ func (f *Folder) LeftOut(name string, open func() (io.ReadCloser, error), openEr
 	}
 	mayBeFolder := path.Ext(name) == "" || errors.Is(openErr, ErrUnlisted)
 	mayBeToolState := isHidden(name) && path.Ext(name) == ".json"
-	unread := UnreadPath(f.Shown(name), "hidden and vendor folders are left out")
+	unread := UnreadPath(f.Shown(name), "hidden, vendor and testdata folders are left out")
 	switch {
 	case openErr != nil && (mayBeFolder || IsYAMLOrJSON(name)):
 		unread.Reason = openErr.Error()
 	case openErr != nil, mayBeToolState:
 		return nil
+	case HasUpperCaseExtension(name) && fileMayHoldWorkload(open):
+		unread.Reason = "its extension is not in lower case"
 	case IsKustomization(name), IsYAMLOrJSON(name) && fileMayHoldWorkload(open):
 		unread.Command = explainCommand(f.Shown(excludedDirectoryOf(name)))
 	default:

@@ -59,8 +59,13 @@ func isInToolDirectory(relativePath string) bool {
 
 func isHidden(relativePath string) bool { return strings.Contains("/"+relativePath, "/.") }
 
-// IsExcluded reports whether a search leaves out a file, because it is in a hidden directory or in one with the code of others.
+// IsExcluded reports whether a search leaves out a file, because it is in a hidden directory, or in one with fixtures or the code of others.
 func IsExcluded(relativePath string) bool {
 	dir := "/" + relativePath[:strings.LastIndex(relativePath, "/")+1]
-	return strings.Contains(dir, "/.") || strings.Contains(dir, "/vendor/") || strings.Contains(dir, "/node_modules/")
+	return slices.ContainsFunc([]string{"/.", "/vendor/", "/node_modules/", "/testdata/"}, func(part string) bool { return strings.Contains(dir, part) })
+}
+
+// HasUpperCaseExtension reports whether a file ends in .YAML or the like, which kubectl skips in a directory too.
+func HasUpperCaseExtension(path string) bool {
+	return !IsYAMLOrJSON(path) && IsYAMLOrJSON(strings.ToLower(path))
 }
