@@ -102,7 +102,7 @@ func TestLiveIsWhatTheBundleTells(t *testing.T) {
 	config := liveCluster(t, nil)
 	bundle := filepath.Join(t.TempDir(), "b.tar.gz")
 	_, note := run(t, ExitReport, "collect", "pod/web-0", "node/n1", "-o", bundle, "--kubeconfig", config, "--access=api")
-	if !strings.Contains(note, "with 31 requests") {
+	if !strings.Contains(note, "with 33 requests") {
 		t.Errorf("note %q", note)
 	}
 	if entries, err := os.ReadDir(filepath.Dir(bundle)); err != nil || len(entries) != 1 {

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/cli/internal/repo"
+	"github.com/noderes/kubectl-noderes/pkg/collect"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -45,6 +47,12 @@ func (o *repoOptions) open(output string) (err error) {
 		return fmt.Errorf("--repo=%s: %w", o.dir, err)
 	}
 	return nil
+}
+
+// read is [sourceOptions.read], with what a diff needs.
+func (o *explainOptions) read(ctx context.Context, want collect.Request) (*snapshot.Snapshot, map[string]error, error) {
+	want.Checkout = o.repo.checkout != nil
+	return o.sourceOptions.read(ctx, want)
 }
 
 // addDiffs gives the leading fix of each report its diff, or the reason why it has none. named are the workloads of the command line.

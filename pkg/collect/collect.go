@@ -43,6 +43,8 @@ type Request struct {
 	ObjectsOnly     bool
 	// Releases also asks for the other workloads of each Helm release, which a change of its values can reach.
 	Releases bool
+	// Checkout also asks which files the other Applications read, if Argo CD applies a subject.
+	Checkout bool
 	// Census asks for what is wrong with many.
 	Census *Census
 	// NodeLabels asks for the nodes too that it matches, nil for none.
@@ -130,6 +132,8 @@ type collector struct {
 	mu sync.Mutex
 	// managers are the custom resources that the subjects are generated from.
 	managers []values.Source
+	// readers are all Applications, encoded. It is nil unless they were listed.
+	readers []byte
 	// listedPods are the scopes whose pods were all listed.
 	listedPods podscope.Record
 
@@ -137,6 +141,8 @@ type collector struct {
 	objectsOnly bool
 	// readsReleases is Releases of the request.
 	readsReleases bool
+	// hasCheckout is Checkout of the request.
+	hasCheckout bool
 	// readsRemoval is set if the request reads what decides whether nodes go.
 	readsRemoval bool
 	// readsProtections is set if the report says which nodes the selected pods keep.
@@ -155,7 +161,7 @@ func newCollector(ctx context.Context, client *Client, want Request) *collector 
 		usage:    &usageReader{client: client, builder: builder, store: store, unmeasured: map[string]bool{}},
 		pending:  &pendingPods{volumeNamespaces: map[string]bool{}},
 
-		objectsOnly: want.ObjectsOnly, readsReleases: want.Releases, readsRemoval: want.Removal != NoRemoval,
+		objectsOnly: want.ObjectsOnly, readsReleases: want.Releases, hasCheckout: want.Checkout, readsRemoval: want.Removal != NoRemoval,
 		readsProtections: !want.ObjectsOnly && !want.Placement && want.Watched == nil,
 	}
 	if want.Census != nil {

@@ -67,10 +67,12 @@ func (c *collector) readReplicaSetsInUse(ctx context.Context) error {
 // readWhereDrainedPodsGo reads what a drain needs in a cluster without an autoscaler, for the advice about a node. That advice says what it
 // lacks, so a failed read is not recorded.
 func (c *collector) readWhereDrainedPodsGo(ctx context.Context) {
-	const placementLists = 4 // nodes, pods, volumes and claims
 	var part sync.WaitGroup
 	defer part.Wait()
-	for _, list := range slices.Concat(cluster[:placementLists], forDrain, []listPath{statefulSetList}) {
+	for _, list := range slices.Concat(cluster, forDrain, []listPath{statefulSetList}) {
+		if list.resource == pdbs { // the caller reads them, and records a failure
+			continue
+		}
 		part.Go(func() {
 			if c.list(ctx, list.resource, list.path, url.Values{}, ofCluster) == nil {
 				c.store.setComplete(list.resource, true)

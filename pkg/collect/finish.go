@@ -35,6 +35,11 @@ func (c *collector) writeCollected() error {
 			return err
 		}
 	}
+	if c.readers != nil {
+		if err := c.builder.Add(values.ReadersFile, c.readers); err != nil {
+			return err
+		}
+	}
 	if len(c.managers) > 0 {
 		if err := c.builder.Add(values.ManagersFile, values.Encode(c.managers)); err != nil {
 			return err

@@ -115,6 +115,9 @@ func (c *collector) followManagers(ctx context.Context, object *metav1.ObjectMet
 		if !isValid || !c.firstTime("manager "+ref.APIVersion+" "+ref.String()) {
 			continue
 		}
+		if ref.Kind == values.Application && c.hasCheckout && c.firstTime("readers") {
+			c.work.Go(func() { c.listReaders(ctx) })
+		}
 		c.work.Go(func() {
 			source := fetchManager(ctx, c.client, ref)
 			c.mu.Lock()
@@ -124,6 +127,19 @@ func (c *collector) followManagers(ctx context.Context, object *metav1.ObjectMet
 				c.followManagers(ctx, &source.Metadata, depth+1)
 			}
 		})
+	}
+}
+
+// listReaders keeps the paths that each Application reads. A diff says what it does not know, so a failed read is not recorded.
+func (c *collector) listReaders(ctx context.Context) {
+	var readers []values.Source
+	err := c.client.api.Each(ctx, comparedPaths[values.Application].path, url.Values{}, apiclient.WholeObjects, func(item apiclient.ListItem) error {
+		source, _ := values.FromObject(item.Data) // it has its files even if its values are invalid
+		readers = append(readers, source.AsReader())
+		return nil
+	})
+	if err == nil {
+		c.readers = values.Encode(readers)
 	}
 }
 

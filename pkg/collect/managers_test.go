@@ -28,3 +28,18 @@ func TestScaleDownReadsTheManagersOfWhatItMayEdit(t *testing.T) {
 		}
 	}
 }
+
+func TestApplicationsAreListedOnlyForACheckout(t *testing.T) {
+	s := newServer(t)
+	s.add(pdbs, "shop", "web", map[string]any{"metadata": map[string]any{"namespace": "shop", "name": "web",
+		"annotations": map[string]any{values.TrackingID: "web:policy/PodDisruptionBudget:shop/web"}}})
+	source := map[string]any{"repoURL": "https://git.example.com/acme/gitops", "path": "chart", "helm": map[string]any{"values": "replicas: 7"}}
+	s.add("applications", "argocd", "stage", map[string]any{"apiVersion": "argoproj.io/v1alpha1", "kind": "Application", "spec": map[string]any{"source": source}})
+	for _, hasCheckout := range []bool{false, true} {
+		data, _ := s.collect(t, Request{Removal: WholeCluster, Plan: true, Checkout: hasCheckout}).File(values.ReadersFile)
+		readers, _ := values.Decode(data)
+		if hasOnlyPaths := len(readers) == 1 && readers[0].Layers[0].Path == "chart" && readers[0].Parts == nil; hasOnlyPaths != hasCheckout {
+			t.Errorf("with a checkout: %t, readers: %s", hasCheckout, data)
+		}
+	}
+}

@@ -127,7 +127,7 @@ func TestNothingRemovesNodes(t *testing.T) {
 	if err != nil || len(failed) > 0 {
 		t.Fatal(err, failed)
 	}
-	if requests, _ := client.Cost(); requests != 21 {
+	if requests, _ := client.Cost(); requests != 23 {
 		t.Errorf("%d requests", requests)
 	}
 	if got := podNames(t, snap); !slices.Equal(got, []string{"far", "other", "web-0"}) {

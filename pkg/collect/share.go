@@ -89,7 +89,7 @@ func redactClusterFile(name string, data []byte, inScope func(string) bool) []by
 		return podscope.Decode(data).Encode()
 	case name == runs.File:
 		return redactRuns(data, inScope)
-	case name == values.GivenFile, name == values.ManagersFile:
+	case name == values.GivenFile, name == values.ManagersFile, name == values.ReadersFile:
 		return redactValues(data)
 	case name == statusFile:
 		return mask.Log(data)

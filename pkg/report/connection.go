@@ -39,6 +39,11 @@ func (r *Report) eachCommand(visit func(command *string)) {
 			visit(&u.Command)
 		}
 	}
+	diff := func(d *Diff) {
+		if d != nil {
+			visit(&d.Command)
+		}
+	}
 	steps := func(all []Step) {
 		for i := range all {
 			visit(&all[i].Command)
@@ -58,6 +63,7 @@ func (r *Report) eachCommand(visit func(command *string)) {
 			visit(&f.Command)
 			visit(&f.Verify)
 			undo(f.Undo)
+			diff(f.Diff)
 		}
 	}
 	for _, remedy := range r.remedies() {
@@ -71,6 +77,9 @@ func (r *Report) eachCommand(visit func(command *string)) {
 		visit(&step.Verify)
 		steps(step.Manual)
 		undo(step.Undo)
+	}
+	if r.Plan != nil {
+		diff(r.Plan.Diff)
 	}
 	if r.Plan != nil && r.Plan.Screen != nil {
 		for i := range r.Plan.Screen.Action {

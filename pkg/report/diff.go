@@ -9,8 +9,15 @@ type Diff struct {
 	Files []string `json:"files,omitempty"`
 	// InChart is set if it changes the values of a chart, which was not rendered.
 	InChart bool `json:"inChart,omitempty"`
+	// Confirmed is set if the user named a place with --repo-file, so that no build has checked it.
+	Confirmed bool `json:"confirmed,omitempty"`
+	// Warnings say what is not known about the diff, and what else it changes.
+	Warnings []string `json:"warnings,omitempty"`
 	// Declined says why there is no diff.
 	Declined string `json:"declined,omitempty"`
+	// Places are then the likeliest lines, as PATH:LINE. Command prints the diff of the first, if the user can confirm that.
+	Places  []string `json:"places,omitempty"`
+	Command string   `json:"command,omitempty"`
 	// Rows have each changed place with its lines, for a screen.
 	Rows []screen.Row `json:"-"`
 }

@@ -30,6 +30,8 @@ type Plan struct {
 	Prices []PriceSource `json:"prices,omitempty"`
 	// Steps are cumulative. With -f there is one, for the files.
 	Steps []PlanStep `json:"steps"`
+	// Diff has the edits of all steps, with --repo.
+	Diff *Diff `json:"diff,omitempty"`
 	// Saves is what all steps save together, and SavesShare its part of Baseline: of the cost, or of the CPUs without prices. Both are
 	// negative if the files add to it.
 	Saves      *PlanSize `json:"saves,omitempty"`
@@ -129,6 +131,8 @@ type PlanStep struct {
 	// YAML is the change to paste into the source of objects that Helm or GitOps manages.
 	YAML  string        `json:"yaml,omitempty"`
 	Edits []change.Edit `json:"edits,omitempty"`
+	// Steps are the typed steps, each in the place where it lasts.
+	Steps change.Steps `json:"-"`
 	// Manual are the steps without a command, and Values the keys of each chart that they change.
 	Manual []Step   `json:"manual,omitempty"`
 	Values []Values `json:"values,omitempty"`

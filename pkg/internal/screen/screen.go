@@ -73,6 +73,8 @@ type Brief struct {
 	// MoreFindings counts the problems that have no row. HasMore is set if a fact, gap or alternative was left out.
 	MoreFindings int
 	HasMore      bool
+	// SuggestsRepo is set if --repo could turn the fix into a diff.
+	SuggestsRepo bool
 }
 
 // Screen is one answer, in the order in which it is read.

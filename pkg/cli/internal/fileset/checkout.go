@@ -25,8 +25,8 @@ type Checkout struct {
 	Files []string
 	// Overlays are the directories of the kustomizations that no other one uses.
 	Overlays []string
-	// Environments are those of the others that seem to be deployed too.
-	Environments []string
+	// Environments are those of the others that seem to be deployed too, and Doubtful those that may be.
+	Environments, Doubtful []string
 
 	scanned *reader
 	// kustomizations has the file of each directory that has one.
@@ -87,8 +87,12 @@ func (c *Checkout) scan() error {
 	for _, overlay := range overlays {
 		c.Overlays = append(c.Overlays, r.relative(overlay.dir))
 	}
-	for _, environment := range slices.Concat(r.environmentsAmong(dirs)) {
+	environments, doubtful := r.environmentsAmong(dirs)
+	for _, environment := range environments {
 		c.Environments = append(c.Environments, r.relative(environment.dir))
+	}
+	for _, base := range doubtful {
+		c.Doubtful = append(c.Doubtful, r.relative(base.dir))
 	}
 	return nil
 }
@@ -158,6 +162,14 @@ func (c *Checkout) IsLinked(name string) bool {
 
 // Kustomization returns the kustomization file of a directory, or "".
 func (c *Checkout) Kustomization(dir string) string { return c.kustomizations[dir] }
+
+// Namespace returns the one that the kustomization of a directory sets, or "".
+func (c *Checkout) Namespace(dir string) string {
+	if k := c.scanned.kustomizations[c.absolute(dir)]; k != nil && dir != "" {
+		return k.spec.Namespace
+	}
+	return ""
+}
 
 // Glob returns the paths that match a pattern.
 func (c *Checkout) Glob(pattern string) (names []string) {

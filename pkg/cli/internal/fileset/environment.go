@@ -8,8 +8,9 @@ import (
 
 // Usual names of directories. A base may hold placeholders that every overlay replaces.
 var (
-	baseNames        = []string{"base", "bases", "common", "upstream", "vendor"}
-	environmentNames = []string{"prod", "production", "prd", "live", "preprod", "staging", "stage", "stg", "qa", "uat", "dev", "development"}
+	baseNames = []string{"base", "bases", "common", "upstream", "vendor"}
+	// environmentNames has the spellings of each stage.
+	environmentNames = [][]string{{"prod", "production", "prd", "live"}, {"preprod"}, {"staging", "stage", "stg"}, {"qa"}, {"uat"}, {"dev", "development"}}
 	environmentHomes = []string{"overlays", "envs", "environments"}
 )
 
@@ -44,7 +45,17 @@ func (r *reader) environmentsAmong(dirs []string) (environments, doubtful []*kus
 // isNamedAsEnvironment reports whether a directory has the name or the parent of an environment, and is not named as a base.
 func isNamedAsEnvironment(dir string) bool {
 	name := filepath.Base(dir)
-	return !hasWord(name, baseNames) && (hasWord(name, environmentNames) || slices.Contains(environmentHomes, filepath.Base(filepath.Dir(dir))))
+	return !hasWord(name, baseNames) && (len(StagesIn(name)) > 0 || slices.Contains(environmentHomes, filepath.Base(filepath.Dir(dir))))
+}
+
+// StagesIn returns the stages that the words of a name or path mention, each in one spelling, such as "prod" for production.
+func StagesIn(name string) (stages []string) {
+	for _, spellings := range environmentNames {
+		if hasWord(name, spellings) {
+			stages = append(stages, spellings[0])
+		}
+	}
+	return stages
 }
 
 func hasWord(path string, words []string) bool {

@@ -16,7 +16,8 @@ func TestWhichKustomizationsAreBuilt(t *testing.T) {
 		kustomizations map[string]string
 		want           []string
 	}{
-		"a namespace of its own": {map[string]string{"eu": app + "namespace: eu", "us": "resources: [../eu]"}, []string{"eu", "us"}},
+		"a namespace of its own": {map[string]string{"eu": app + "namespace: eu", "us": "namespace: us\nresources: [../eu]"}, []string{"eu", "us"}},
+		"a namespace that stays": {map[string]string{"app": app + "namespace: shop", "us": "resources: [../app]"}, []string{"us"}},
 		"an environment's name":  {map[string]string{"prod": app, "us": "resources: [../prod]"}, []string{"prod", "us"}},
 		"no sign":                {map[string]string{"web": app, "us": "resources: [../web]"}, []string{"us"}},
 		"a base's name":          {map[string]string{"base": app + "namespace: eu", "us": "resources: [../base]"}, []string{"us"}},

@@ -8,8 +8,6 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/noderes/kubectl-noderes/pkg/internal/input/mask"
-	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 )
 
@@ -73,9 +71,9 @@ func (c *Cluster) fileDiffs(edited map[string][]byte) (diffs []FileDiff, err err
 		if hasControl(name) || strings.ContainsAny(name, "\"\\\t\r\n") {
 			return nil, fmt.Errorf("the name %q cannot stand in a diff", name)
 		}
-		hunks, isSafe := hunksOf(diffLines(slices.Collect(strings.Lines(string(before))), slices.Collect(strings.Lines(string(edited[name])))))
+		hunks, isSafe := hunksOf(before, edited[name])
 		if !isSafe {
-			return nil, fmt.Errorf("a diff of %s would show what may be a credential", name)
+			return nil, fmt.Errorf("a diff of %s would have to show a variable, an argument or another value that may be a credential", name)
 		}
 		diffs = append(diffs, FileDiff{Path: name, Hunks: hunks})
 	}
@@ -125,25 +123,33 @@ func differInValue(old, next string) bool {
 	return key == oldKey && value != oldValue
 }
 
-// hunksOf shows up to three lines around each change, and stops before one that may hold a credential. git apply needs one line after a
-// change, so isSafe is false if that line, or a changed one, may not be shown.
-func hunksOf(lines []screen.DiffLine) (hunks []Hunk, isSafe bool) {
+// hunksOf shows each change with the line after it, which git apply needs, and with up to three plain lines around it. isSafe is false if a
+// line that it needs is private.
+func hunksOf(before, after []byte) (hunks []Hunk, isSafe bool) {
 	const contextLines = 3
+	lines := diffLines(slices.Collect(strings.Lines(string(before))), slices.Collect(strings.Lines(string(after))))
+	privacy := privacyOf(lines, before, after)
 	shown := make([]bool, len(lines))
 	for i, line := range lines {
 		if line.Sign == screen.Kept {
 			continue
 		}
-		if isSensitive(lines, i) || (i+1 < len(lines) && isSensitive(lines, i+1)) {
+		next := i + 1
+		if next == len(lines) { // Git needs the line before an addition at the end, if that is the first
+			next = i
+			for next > 0 && lines[next].Sign == screen.Added {
+				next--
+			}
+		}
+		isNeeded := next > i || next == 0
+		if privacy[i] == private || (isNeeded && privacy[next] == private) {
 			return nil, false
 		}
 		shown[i] = true
+		shown[next] = shown[next] || isNeeded
 		for _, direction := range []int{-1, 1} {
-			for j := i + direction; j >= max(i-contextLines, 0) && j < min(i+contextLines+1, len(lines)) && !isSensitive(lines, j); j += direction {
+			for j := i + direction; j >= max(i-contextLines, 0) && j < min(i+contextLines+1, len(lines)) && privacy[j] == plain; j += direction {
 				shown[j] = true
-				if strings.HasPrefix(lines[j].Text, "---") { // the next document may be a Secret
-					break
-				}
 			}
 		}
 	}
@@ -158,37 +164,6 @@ func hunksOf(lines []screen.DiffLine) (hunks []Hunk, isSafe bool) {
 		last.Lines = append(last.Lines, line)
 	}
 	return hunks, true
-}
-
-var (
-	// nameLine is the name of a variable or parameter, or a flag whose value is the next item.
-	nameLine  = lazyregexp.New(`^[\s-]*name:\s*["']?([\w.-]+)|^\s*- ["']?(--?[\w.-]+)["']?\s*$`)
-	valueLine = lazyregexp.New(`^[\s-]*value:\s*(\S.*)|^\s*- ([^-\s][^:]*)$`)
-	keyLine   = lazyregexp.New(`^\s*["']?([\w.-]+)["']?:\s*(?:[|>][-+]?\s*)?$`)
-)
-
-// isSensitive reports whether a line may hold a credential, by its own text or by the name that a line beside or above it gives it.
-// Characters that control a terminal count too.
-func isSensitive(lines []screen.DiffLine, i int) bool {
-	text := strings.TrimRight(lines[i].Text, "\r\n")
-	if hasControl(text) || mask.Message(text, len(text)+len(mask.Masked)) != text {
-		return true
-	}
-	isSecretName := func(name string) bool { return mask.Text(name+"=some-value") != name+"=some-value" }
-	if valueLine().MatchString(text) {
-		for _, beside := range lines[max(i-1, 0):min(i+2, len(lines))] {
-			if match := nameLine().FindStringSubmatch(beside.Text); match != nil && isSecretName(match[1]+match[2]) {
-				return true
-			}
-		}
-	}
-	for _, above := range slices.Backward(lines[:i]) {
-		if strings.TrimSpace(above.Text) != "" && indentOf(above.Text) < indentOf(text) {
-			match := keyLine().FindStringSubmatch(above.Text)
-			return match != nil && isSecretName(match[1])
-		}
-	}
-	return false
 }
 
 func indentOf(line string) int { return len(line) - len(strings.TrimLeft(line, " ")) }

@@ -23,6 +23,9 @@ type editor struct {
 	container string
 	// owner is the custom resource that the object is generated from, or nil.
 	owner *values.Source
+	// deployer applies the object, or is nil. branch is the one that it is known to follow, or "".
+	deployer *values.Source
+	branch   string
 
 	unit *unit
 	// original is the checkout before the first change, and current after the latest.
@@ -30,6 +33,11 @@ type editor struct {
 	// expected has each changed document as it has to be in the end.
 	expected    map[view]document
 	editsValues bool
+	warnings    report.Cautions
+}
+
+func (e *editor) warn(format string, args ...any) {
+	e.warnings = e.warnings.Warn(report.CautionPrecondition, fmt.Sprintf(format, args...))
 }
 
 // view is a document of the unit: the object, or the values of the release with an index.
@@ -47,11 +55,13 @@ func (c *Cluster) newEditor(id change.Object, fix Fix, edited map[string][]byte)
 	if err != nil {
 		return nil, err
 	}
+	e.owner = c.appliedOwnerOf(metadataOf(e.stored))
+	e.deployer = c.liveDeployerOf(e.applied())
 	if err := e.findUnit(); err != nil {
 		return nil, err
 	}
 	e.original = e.current
-	return e, nil
+	return e, e.checkBranch()
 }
 
 // documentIn returns nil if a revision lacks the document.
@@ -93,6 +103,7 @@ func (e *editor) run() error {
 			return err
 		}
 	}
+	e.warnOfUnseenReaders()
 	return e.check()
 }
 

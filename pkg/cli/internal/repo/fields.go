@@ -78,14 +78,19 @@ func isSame(a, b any) bool {
 	if a == nil || b == nil {
 		return a == b
 	}
+	order, areAmounts := compareAmounts(a, b)
+	return yamledit.TextOf(a) == yamledit.TextOf(b) || (areAmounts && order == 0)
+}
+
+func compareAmounts(a, b any) (order int, areAmounts bool) {
 	left := yamledit.TextOf(a)
 	right := yamledit.TextOf(b)
-	if left == right || !amount().MatchString(left) || !amount().MatchString(right) {
-		return left == right
+	if !amount().MatchString(left) || !amount().MatchString(right) {
+		return 0, false
 	}
 	leftAmount, leftErr := resource.ParseQuantity(left)
 	rightAmount, rightErr := resource.ParseQuantity(right)
-	return leftErr == nil && rightErr == nil && leftAmount.Equal(rightAmount)
+	return leftAmount.Cmp(rightAmount), leftErr == nil && rightErr == nil
 }
 
 var containerLists = []string{"initContainers", "containers"}

@@ -12,11 +12,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
 )
 
-// gitState is what the files of .git say about a checkout. For a folder that is not the root of one, it has at most isBelowRoot.
+// gitState is what the files of .git say about a checkout. For a folder that is not the root of one, it has no remote and no branch.
 type gitState struct {
 	isBelowRoot bool
-	// dir has the configuration and the branches.
-	dir string
+	// dir has the configuration and the branches, and index lists the tracked files below root.
+	root, dir, index string
 	// remotes are hosts and paths, without credentials.
 	remotes []string
 	// branch is "" for a detached HEAD, which is then in commit.
@@ -30,7 +30,7 @@ func readGit(root string) gitState {
 	if linked, isWorktree := strings.CutPrefix(readText(dir), "gitdir: "); isWorktree {
 		dir = fromDir(root, linked)
 	}
-	git := gitState{dir: fromDir(dir, readText(filepath.Join(dir, "commondir"))), isBelowRoot: isBelowGitRoot(root)}
+	git := gitState{root: root, index: filepath.Join(dir, "index"), dir: fromDir(dir, readText(filepath.Join(dir, "commondir"))), isBelowRoot: isBelowGitRoot(root)}
 	for _, match := range remoteAddress().FindAllStringSubmatch(readText(filepath.Join(git.dir, "config")), -1) {
 		isLocal := filepath.IsAbs(match[1]) || strings.HasPrefix(match[1], ".") // a clone of a clone says nothing of its origin
 		if !isLocal {
@@ -105,12 +105,27 @@ func (g gitState) isCloneOf(repository string) bool {
 	return len(g.remotes) == 0 || strings.Contains(repository, wildcard) || slices.ContainsFunc(g.remotes, isSame)
 }
 
+const remoteBranches = "remotes/origin/"
+
+// branchOf returns the branch that a layer follows, or "" if it is pinned or not known.
+func (g gitState) branchOf(layer values.Layer) string {
+	if layer.Pinned || !hasKnownRevision(layer) {
+		return ""
+	}
+	return cmp.Or(strings.TrimPrefix(layer.Revision, "refs/heads/"), strings.TrimPrefix(g.ref(remoteBranches+"HEAD"), "ref: refs/"+remoteBranches))
+}
+
+// hasKnownRevision is false for a parameter, and for a source of Flux unless a status has shown what it follows.
+func hasKnownRevision(layer values.Layer) bool {
+	isOfFlux := strings.Contains(layer.Repository, " ")
+	return !strings.Contains(layer.Revision, wildcard) && (layer.Revision != "" || !isOfFlux)
+}
+
 // checkBranch returns an error if the checkout is on another shared branch than the one that a layer follows. That branch may be another
 // environment's. A branch that was never pushed is taken for the start of a pull request.
 func (g gitState) checkBranch(layer values.Layer) error {
-	const remoteBranches = "remotes/origin/"
-	followed := cmp.Or(strings.TrimPrefix(layer.Revision, "refs/heads/"), strings.TrimPrefix(g.ref(remoteBranches+"HEAD"), "ref: refs/"+remoteBranches))
-	if layer.Pinned || followed == "" || g.branch == "" || g.branch == followed {
+	followed := g.branchOf(layer)
+	if followed == "" || g.branch == "" || g.branch == followed {
 		return nil
 	}
 	tips := []string{g.ref(remoteBranches + followed), g.ref("heads/" + followed)}

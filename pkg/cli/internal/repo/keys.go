@@ -9,10 +9,10 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/cli/internal/yamledit"
-	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
 	"github.com/noderes/kubectl-noderes/pkg/internal/revision"
 )
@@ -22,38 +22,12 @@ type keyFinder struct {
 	*editor
 	tree    document
 	outline values.Outline
-	// flatKeys has the real path of each amount that the outline has in a block made up for it, and flatBlocks has those blocks.
-	flatKeys   map[string]revision.Path
-	flatBlocks map[string]bool
 }
 
 func (e *editor) newKeyFinder(tree document) keyFinder {
-	f := keyFinder{editor: e, tree: tree, flatKeys: map[string]revision.Path{}, flatBlocks: map[string]bool{}}
-	f.outline, _ = values.Reduce(f.withBlocks(nil, tree)) // a tree that is too large has no key
+	f := keyFinder{editor: e, tree: tree}
+	f.outline, _ = values.Reduce(tree) // a tree that is too large has no key
 	return f
-}
-
-// flatKey is an amount with a key of its own, such as memoryLimits or requestsCPU.
-var flatKey = lazyregexp.New(`(?i)^(?:(cpu|mem)(?:ory)?[_-]?(limit|request)s?|(limit|request)s?[_-]?(cpu|mem)(?:ory)?)$`)
-
-// withBlocks returns a copy of a tree in which flat keys also form a block of resources, which is the form that an outline knows.
-func (f keyFinder) withBlocks(path revision.Path, tree document) document {
-	result := maps.Clone(tree)
-	block := document{}
-	for key, value := range tree {
-		if nested, isMapping := value.(document); isMapping {
-			result[key] = f.withBlocks(below(path, key), nested)
-		} else if match := flatKey().FindStringSubmatch(strings.ToLower(key)); match != nil && tree["resources"] == nil {
-			field := values.Path{match[2] + match[3] + "s", strings.Replace(match[1]+match[4], "mem", "memory", 1)}
-			block = values.Merge(block, field.Nest(value))
-			f.flatKeys[below(below(path, "resources"), field...).String()] = below(path, key)
-		}
-	}
-	if len(block) > 0 {
-		result["resources"] = block
-		f.flatBlocks[below(path, "resources").String()] = true
-	}
-	return result
 }
 
 // targetOf describes an object, or one of its containers, for the search in an outline.
@@ -123,15 +97,13 @@ func (f keyFinder) amountKey(key revision.Key, target values.Target, field []str
 		return nil, err
 	}
 	if others := cmp.Or(strings.Join(match.Shared, ", "), f.otherWorkloadOf(block)); others != "" || match.ChartWide {
-		return nil, fmt.Errorf("key %s also sets the resources of %s", block, cmp.Or(others, "the release's other containers"))
+		return nil, fmt.Errorf("key %s also sets the resources of %s", match.Entries[0].Key(), cmp.Or(others, "the release's other containers"))
 	}
-	key.Path = below(block, field...)
-	if f.flatBlocks[block.String()] {
-		key.Path = f.flatKeys[key.Path.String()]
+	path := match.Entries[0].AmountKey(field)
+	if path == nil {
+		return nil, f.leaveOut(key, "the values have no key for "+fieldName(key.Path))
 	}
-	if key.Path == nil {
-		return nil, fmt.Errorf("the values have no key for %s", strings.Join(field, "."))
-	}
+	key.Path = revision.Path(path)
 	if valueAt(f.tree, key.Path) == nil { // the cluster's value is a default of the chart
 		key.Old = nil
 	}
@@ -141,42 +113,44 @@ func (f keyFinder) amountKey(key revision.Key, target values.Target, field []str
 // otherWorkloadOf names another workload of the same deployer that seems to take its resources from a block, or returns "".
 func (f keyFinder) otherWorkloadOf(block revision.Path) string {
 	deployers := values.References(metadataOf(f.stored))
-	for _, other := range f.workloadsIn(f.id.Namespace) {
-		data, _ := f.snap.ObjectJSON(other) // the snapshot has listed it
-		object := revision.Decode(data)
-		if isSameObject(other, f.id) || !slices.Equal(values.References(metadataOf(object)), deployers) {
+	for _, other := range f.workloads() {
+		if other.Namespace != f.id.Namespace || isSameObject(other.Object, f.id) || !slices.Equal(values.References(other.metadata), deployers) {
 			continue
 		}
-		target := targetOf(other.Kind, object, "")
+		data, _ := f.snap.ObjectJSON(other.Object) // the snapshot has listed it
+		target := targetOf(other.Kind, revision.Decode(data), "")
 		for _, container := range target.Containers {
 			target.Container = container.Name
 			likely := f.outline.Resources(target).Entries
 			if len(likely) > 0 && slices.Equal(revision.Path(likely[0].Path), block) && likely[0].Equals(container.Resources) {
-				return title(other)
+				return title(other.Object)
 			}
 		}
 	}
 	return ""
 }
 
-func (c *Cluster) workloadsIn(namespace string) (workloads []change.Object) {
-	add := func(kind, itsNamespace, name string) {
-		if itsNamespace == namespace {
-			workloads = append(workloads, change.Object{APIVersion: "apps/v1", Kind: kind, Namespace: namespace, Name: name})
-		}
+type storedWorkload struct {
+	change.Object
+	metadata *metav1.ObjectMeta
+}
+
+func (c *Cluster) workloads() (workloads []storedWorkload) {
+	add := func(kind string, metadata *metav1.ObjectMeta) {
+		workloads = append(workloads, storedWorkload{change.Object{APIVersion: "apps/v1", Kind: kind, Namespace: metadata.Namespace, Name: metadata.Name}, metadata})
 	}
 	// A list that was not read shows no other workload.
 	deployments, _ := c.snap.Deployments()
 	statefulSets, _ := c.snap.StatefulSets()
 	daemonSets, _ := c.snap.DaemonSets()
 	for i := range deployments {
-		add("Deployment", deployments[i].Namespace, deployments[i].Name)
+		add("Deployment", &deployments[i].ObjectMeta)
 	}
 	for i := range statefulSets {
-		add("StatefulSet", statefulSets[i].Namespace, statefulSets[i].Name)
+		add("StatefulSet", &statefulSets[i].ObjectMeta)
 	}
 	for i := range daemonSets {
-		add("DaemonSet", daemonSets[i].Namespace, daemonSets[i].Name)
+		add("DaemonSet", &daemonSets[i].ObjectMeta)
 	}
 	return workloads
 }

@@ -29,6 +29,14 @@ func (c *Cluster) liveDeployerOf(object *metav1.ObjectMeta) *values.Source {
 	return nil
 }
 
+// liveChainOf returns a deployer of the cluster and those above it.
+func (c *Cluster) liveChainOf(deployer *values.Source) (chain []*values.Source) {
+	for ; deployer != nil && !slices.Contains(chain, deployer); deployer = c.liveDeployerOf(&deployer.Metadata) {
+		chain = append(chain, deployer)
+	}
+	return chain
+}
+
 // appliedOwnerOf returns the topmost custom resource that an object is generated from, or nil. That is what a chart renders.
 func (c *Cluster) appliedOwnerOf(object *metav1.ObjectMeta) (owner *values.Source) {
 	for range maxDepth {

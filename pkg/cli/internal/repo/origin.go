@@ -2,8 +2,6 @@ package repo
 
 import (
 	"bytes"
-	"fmt"
-	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -101,53 +99,4 @@ func (e *editor) inputsOf(of view) []string {
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
-}
-
-// sharing says who else reads a file, as an error. It returns nil if only the unit, or one of those above it, does.
-func (e *editor) sharing(name string) error {
-	chain := e.unit.chain()
-	root := e.unit.root()
-	own := 0
-	for _, reader := range e.readers[name] {
-		isOwnInstance := root.live != nil && reader.mayStandFor(root.deployer) && slices.Contains(reader.ownInputs, name)
-		switch {
-		case slices.Contains(chain, reader):
-			own++
-		case isOwnInstance:
-			continue
-		default:
-			return fmt.Errorf("%s is also read by %s", name, reader.name())
-		}
-	}
-	switch {
-	case own == 0:
-		return fmt.Errorf("%s is not a file of %s", name, e.unit.name())
-	case e.checkout.IsLinked(name):
-		return fmt.Errorf("a symbolic link leads to %s, so other environments may read it", name)
-	case e.mayBeCommonValues(name):
-		return fmt.Errorf("%s may also have the values of other environments", name)
-	}
-	return nil
-}
-
-// mayBeCommonValues reports whether an earlier values file of the release may serve deployers that the checkout does not show. That is
-// likely if the release's own deployer is not there, or if values that nothing reads lie beside the release's.
-func (e *editor) mayBeCommonValues(name string) bool {
-	if !e.unit.isChart || !slices.Contains(e.unit.inputs, name) {
-		return false
-	}
-	last := e.unit.inputs[len(e.unit.inputs)-1]
-	isDefaults := path.Base(name) == chartDefaults && e.checkout.IsChart(path.Dir(name))
-	if name == last && !isDefaults {
-		return false
-	}
-	isUnreadValues := func(other string) bool {
-		isBeside := path.Dir(other) == path.Dir(name) || path.Dir(other) == path.Dir(last)
-		if !isBeside || len(e.readers[other]) > 0 || path.Ext(other) == ".json" || path.Base(other) == "Chart.yaml" {
-			return false
-		}
-		text, err := e.checkout.Read(other)
-		return err == nil && isValuesFile(other, text)
-	}
-	return (name != last && e.unit.live != nil) || slices.ContainsFunc(e.checkout.Files, isUnreadValues)
 }

@@ -168,7 +168,12 @@ func outlineDocument(source *values.Source) document {
 	fields := document{"apiVersion": source.Object.APIVersion, "kind": source.Object.Kind, "metadata": revision.Decode(revision.Encode(&source.Metadata))}
 	for _, part := range source.Parts {
 		for _, entry := range part.Outline {
-			if value := outlineValue(entry); value != nil {
+			value := outlineValue(entry)
+			for field := range entry.FlatKeys {
+				amount := values.Path(strings.Split(field, "."))
+				fields = values.Merge(fields, part.Field.Child(entry.AmountKey(amount)...).Nest(valueAt(value, amount)))
+			}
+			if value != nil && !entry.IsFlat() {
 				fields = values.Merge(fields, part.Field.Child(entry.Path...).Nest(value))
 			}
 		}

@@ -64,6 +64,8 @@ type Diff struct {
 	Files []FileDiff
 	// InChart is set if it changes the values of a chart, which was not rendered.
 	InChart bool
+	// Warnings say what is not known about it, and what else it changes.
+	Warnings report.Cautions
 }
 
 // Cluster is a checkout together with the cluster that it is compared with.
@@ -72,7 +74,10 @@ type Cluster struct {
 	snap *snapshot.Snapshot
 	// sources are the deployers and custom resources that were read of the cluster.
 	sources []values.Source
-	units   []*unit
+	// otherApplications have only their files. hasAllApplications is set if the cluster has no further ones.
+	otherApplications  []values.Source
+	hasAllApplications bool
+	units              []*unit
 	// readers has the units that read each file.
 	readers map[string][]*unit
 	// gitRepositories has the addresses of Flux's sources, by name.
@@ -89,6 +94,13 @@ func (r *Repo) In(snap *snapshot.Snapshot) *Cluster {
 	c := &Cluster{Repo: r, snap: snap, readers: map[string][]*unit{}, gitRepositories: map[string][]string{}, vagueInputs: map[string][]string{}}
 	if data, err := snap.File(values.ManagersFile); err == nil {
 		c.sources, c.err = values.Decode(data)
+	}
+	if data, err := snap.File(values.ReadersFile); err == nil {
+		listed, err := values.Decode(data)
+		c.hasAllApplications = err == nil
+		c.otherApplications = slices.DeleteFunc(listed, func(other values.Source) bool {
+			return slices.ContainsFunc(c.sources, func(source values.Source) bool { return source.Is(other.Object) })
+		})
 	}
 	c.unedited = c.revise(nil)
 	c.findUnits()
@@ -120,6 +132,7 @@ func (c *Cluster) Diff(fix Fix) (Diff, error) {
 			return Diff{}, err
 		}
 		edited = e.current.edited
+		diff.Warnings = diff.Warnings.And(e.warnings)
 		diff.InChart = diff.InChart || e.editsValues
 	}
 	var err error

@@ -50,7 +50,7 @@ func (c *Cluster) AddDiff(r *report.Report, apply change.Steps) {
 	shown.Steps = remedy.Procedure
 	shown.YAML = ""
 	for _, cautions := range []*report.Cautions{&shown.Cautions, &remedy.Cautions} {
-		*cautions = slices.DeleteFunc(slices.Clone(*cautions), func(caution report.Caution) bool { return caution.Kind == report.CautionReverted })
+		*cautions = slices.DeleteFunc(slices.Clone(*cautions), func(caution report.Caution) bool { return caution.Kind == report.CautionReverted }).And(diff.Warnings)
 	}
 	shown.Caution = shown.Cautions.String()
 	remedy.Caution = remedy.Cautions.String()
@@ -160,7 +160,7 @@ func stepsWith(apply, steps change.Steps) (shown []report.Step) {
 }
 
 func (d Diff) forReport() *report.Diff {
-	result := &report.Diff{Patch: d.Patch(), InChart: d.InChart}
+	result := &report.Diff{Patch: d.Patch(), InChart: d.InChart, Warnings: d.Warnings.Texts()}
 	for _, f := range d.Files {
 		result.Files = append(result.Files, f.Path)
 		for _, hunk := range f.Hunks {

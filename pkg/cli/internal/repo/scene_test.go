@@ -61,12 +61,19 @@ func diffOf(t *testing.T, dir string, fix Fix, stored ...document) (Diff, error)
 // gitApply lets the real git apply a diff.
 func gitApply(t *testing.T, dir string, diff Diff) {
 	t.Helper()
-	cmd := exec.Command("git", "-C", dir, "apply", "--whitespace=nowarn")
+	git(t, dir, diff.Patch(), "apply", "--whitespace=nowarn")
+}
+
+func git(t *testing.T, dir, input string, args ...string) string {
+	t.Helper()
+	cmd := exec.Command("git", append([]string{"-C", dir, "-c", "user.name=test", "-c", "user.email=test@example.com"}, args...)...)
 	cmd.Env = append(os.Environ(), "GIT_CONFIG_GLOBAL="+os.DevNull, "GIT_CEILING_DIRECTORIES="+filepath.Dir(dir))
-	cmd.Stdin = strings.NewReader(diff.Patch())
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("git apply: %v: %s\n%s", err, out, diff.Patch())
+	cmd.Stdin = strings.NewReader(input)
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Fatalf("git %s: %v: %s\n%s", args, err, out, input)
 	}
+	return strings.TrimSpace(string(out))
 }
 
 const repositoryURL = "https://git.example.com/acme/gitops.git"

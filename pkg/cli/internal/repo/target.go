@@ -1,17 +1,12 @@
 package repo
 
 import (
-	"bytes"
-	"cmp"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
 	"github.com/noderes/kubectl-noderes/pkg/internal/revision"
 )
@@ -26,21 +21,18 @@ func metadataOf(object document) *metav1.ObjectMeta {
 
 // findUnit sets e.unit, and the stand-in if the checkout has no manifest of the object.
 func (e *editor) findUnit() error {
-	metadata := metadataOf(e.stored)
-	if owner := e.appliedOwnerOf(metadata); owner != nil {
-		metadata = &owner.Metadata
-		e.owner = owner
-	}
-	deployer := e.liveDeployerOf(metadata)
-	if deployer == nil {
-		if release := values.ReleaseOf(metadata); release != "" {
-			return fmt.Errorf("nothing says which values files Helm release %s was installed with", release)
+	if e.deployer == nil {
+		if release := values.ReleaseOf(e.applied()); release != "" {
+			return fmt.Errorf("nothing says which files Helm release %s was installed from", release)
 		}
 		return e.findByContent(e.units)
 	}
-	units := e.unitsOfLive(deployer)
+	units := e.unitsOfLive(e.deployer)
 	if len(units) == 0 {
-		return e.findByContent(slices.DeleteFunc(slices.Clone(e.units), func(u *unit) bool { return !u.isPlainRoot() }))
+		if err := e.findByContent(slices.DeleteFunc(slices.Clone(e.units), func(u *unit) bool { return !u.isPlainRoot() })); err != nil {
+			return fmt.Errorf("%s was not read, and %w", title(e.deployer.Object), err)
+		}
+		return nil
 	}
 	for _, u := range units {
 		if u.parent != units[0].parent {
@@ -50,7 +42,20 @@ func (e *editor) findUnit() error {
 	if err := e.findAmongSources(units); err != nil {
 		return err
 	}
-	return e.checkDeployers(deployer)
+	for _, u := range e.unit.chain() {
+		if u.live != nil && len(u.live.Patches) > 0 {
+			return fmt.Errorf("%s has patches, and is not defined in the checkout", u.name())
+		}
+	}
+	return nil
+}
+
+// applied returns the metadata of what a tool applies: the object, or the custom resource that it is generated from.
+func (e *editor) applied() *metav1.ObjectMeta {
+	if e.owner != nil {
+		return &e.owner.Metadata
+	}
+	return metadataOf(e.stored)
 }
 
 // holderOf names what deploys the deployer of a unit, with its path.
@@ -102,6 +107,9 @@ func (e *editor) findAmongSources(units []*unit) error {
 }
 
 func (e *editor) notDeployedBy(u *unit) error {
+	if len(u.layers) == 0 {
+		return fmt.Errorf("%s does not define %s", u.name(), title(e.id))
+	}
 	layer := u.layers[0]
 	if layer.Path != "" && !e.isLocal(layer) {
 		return fmt.Errorf("%s reads %s, which is not a remote of the checkout", u.name(), layer.Repository)
@@ -112,120 +120,29 @@ func (e *editor) notDeployedBy(u *unit) error {
 	return fmt.Errorf("the files of %s do not define %s", u.name(), title(e.id))
 }
 
-// checkDeployers returns an error if the cluster's deployers read something else than the checkout shows.
-func (e *editor) checkDeployers(deployer *values.Source) error {
-	for _, u := range e.unit.chain() {
-		if u.live != nil && len(u.live.Patches) > 0 {
-			return fmt.Errorf("%s has patches, and is not defined in the checkout", u.name())
-		}
-	}
+// checkBranch returns an error if the cluster follows another branch than the checkout is on, and warns if that is not known.
+func (e *editor) checkBranch() error {
+	const advice = " Check that this cluster follows the branch that you push."
 	// A release that has only inline values is on the branch of the deployer above it.
-	for range maxDepth {
-		if deployer == nil {
-			break
+	for _, deployer := range e.liveChainOf(e.deployer) {
+		if len(deployer.Layers) == 0 {
+			e.warn("%s was not read, so its branch is unknown."+advice, title(deployer.Object))
+			for _, u := range e.unit.chain() {
+				if i := slices.IndexFunc(u.layers, e.showsBranch); i >= 0 {
+					return e.git.checkBranch(u.layers[i])
+				}
+			}
+			return nil
 		}
-		if i := slices.IndexFunc(deployer.Layers, e.isLocal); i >= 0 {
+		if i := slices.IndexFunc(deployer.Layers, e.showsBranch); i >= 0 {
+			e.branch = e.git.branchOf(deployer.Layers[i])
 			return e.git.checkBranch(deployer.Layers[i])
 		}
-		deployer = e.liveDeployerOf(&deployer.Metadata)
 	}
+	e.warn("The cluster does not show which branch it is deployed from.")
 	return nil
 }
 
-// findByContent finds the one unit that yields the object with the cluster's values.
-func (e *editor) findByContent(units []*unit) error {
-	var exact, withoutNamespace []*unit
-	difference := fmt.Errorf("no manifest, and no overlay that is not another's base, yields %s in namespace %s", title(e.id), e.id.Namespace)
-	// ownDifference is that of a unit with the object's namespace. It is the likelier source than one without a namespace that happens to match.
-	var ownDifference error
-	for _, u := range units {
-		if u.isVague || u.isChart || !slices.ContainsFunc(u.inputs, e.mayDefine) {
-			continue
-		}
-		rendered := e.current.render(u)
-		if rendered.err != nil { // it may be the source
-			return rendered.err
-		}
-		for _, o := range rendered.find(e.id) {
-			switch field := differingField(revision.Decode(o.json), e.stored); {
-			case field != nil:
-				difference = fmt.Errorf("%s of %s in %s differs from the cluster's", fieldName(field), title(e.id), u.name())
-				if o.Namespace == e.id.Namespace {
-					ownDifference = difference
-				}
-			case o.Namespace == e.id.Namespace:
-				exact = append(exact, u)
-			default:
-				withoutNamespace = append(withoutNamespace, u)
-			}
-		}
-	}
-	if len(exact) == 0 {
-		if err := cmp.Or(ownDifference, e.mayBeOuterBase(withoutNamespace)); err != nil {
-			return err
-		}
-		exact = withoutNamespace
-	}
-	switch len(exact) {
-	case 0:
-		return difference
-	case 1:
-		e.unit = exact[0]
-		return nil
-	}
-	return errors.New("both " + exact[0].name() + " and " + exact[1].name() + " yield " + title(e.id) + " with the cluster's values")
-}
-
-// mayBeOuterBase returns an error if overlays of the same Git checkout that were not read may include one of the units.
-func (e *editor) mayBeOuterBase(units []*unit) error {
-	if e.git.isBelowRoot && slices.ContainsFunc(units, func(u *unit) bool { return u.dir != "" }) {
-		return errors.New("the folder is not the root of its Git checkout, and may be the base of overlays outside it")
-	}
-	return nil
-}
-
-// mayDefine reports whether a file has an object that a build could rename to the wanted one.
-func (e *editor) mayDefine(name string) bool {
-	if text, _ := e.current.read(name); !e.manifests[name] || !bytes.Contains(text, []byte(e.id.Kind)) {
-		return false
-	}
-	return slices.ContainsFunc(e.current.parse(name).objects, func(o object) bool { return mayBecome(o.Object, e.id) })
-}
-
-func mayBecome(source, built change.Object) bool {
-	return source.Kind == built.Kind && strings.Contains(built.Name, source.Name)
-}
-
-// differingField returns a field by which a built object shows that it is not the source of a stored one, or nil. It compares labels,
-// replicas, images, resources and the names of variables. An object without pods is compared in its spec.
-func differingField(built, stored document) revision.Path {
-	var paths []revision.Path
-	for label := range revision.MapAt(built, "metadata", "labels") {
-		paths = append(paths, revision.Path{"metadata", "labels", label})
-	}
-	if revision.At(built, "spec", "replicas") != nil {
-		paths = append(paths, revision.Path{"spec", "replicas"})
-	}
-	containers := slices.Concat(containerPaths(built), containerPaths(stored))
-	for _, container := range containers {
-		paths = append(paths, below(container, "image"))
-		for _, key := range revision.Compare(revision.MapAt(valueAt(built, container), "resources"), revision.MapAt(valueAt(stored, container), "resources")) {
-			paths = append(paths, below(below(container, "resources"), key.Path...))
-		}
-		for _, variable := range slices.Concat(revision.ListAt(valueAt(built, container), "env"), revision.ListAt(valueAt(stored, container), "env")) {
-			paths = append(paths, below(container, "env", itemStep(revision.TextAt(variable, "name")), "name"))
-		}
-	}
-	for _, key := range revision.Compare(revision.MapAt(built, "spec"), revision.MapAt(stored, "spec")) {
-		if len(containers) == 0 && key.Old != nil && key.New != nil {
-			paths = append(paths, below([]string{"spec"}, key.Path...))
-		}
-	}
-	slices.SortFunc(paths, slices.Compare)
-	for _, path := range paths {
-		if value := valueAt(built, path); !revision.IsUnknown(value) && !isSame(value, valueAt(stored, path)) {
-			return path
-		}
-	}
-	return nil
+func (c *Cluster) showsBranch(layer values.Layer) bool {
+	return c.isLocal(layer) && hasKnownRevision(layer)
 }

@@ -79,7 +79,7 @@ func (c *Cluster) findUnits() {
 	var roots []*unit
 	overlays := c.checkout.Overlays
 	if !slices.ContainsFunc(c.checkout.Files, c.mayHoldDeployer) { // otherwise the deployers say which bases are deployed
-		overlays = slices.Concat(overlays, c.checkout.Environments)
+		overlays = slices.Concat(overlays, c.checkout.Environments, c.checkout.Doubtful)
 	}
 	for _, dir := range overlays {
 		inputs, _ := c.checkout.Inputs(dir)
@@ -99,6 +99,9 @@ func (c *Cluster) findUnits() {
 	visited := map[*values.Source]bool{}
 	for i := range c.sources {
 		c.addLiveRoot(&c.sources[i], visited)
+	}
+	for i := range c.otherApplications {
+		c.addLiveRoot(&c.otherApplications[i], visited)
 	}
 	c.dropRepeats(roots)
 }

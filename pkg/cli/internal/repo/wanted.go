@@ -3,6 +3,7 @@ package repo
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -152,4 +153,27 @@ func withSetting(previous, text string, old values.Setting, value string) (repla
 // unplacedSetting is the error for a setting that no scalar of the checkout has.
 func unplacedSetting(setting report.Setting) error {
 	return fmt.Errorf("no single value in the checkout sets %s", cmp.Or(setting.Old, setting.Name))
+}
+
+// amountOf returns the side and the resource of a key such as limits.memory. Both are "" for any other key.
+func amountOf(key revision.Key) (side, name string) {
+	if last := len(key.Path) - 1; last > 1 && slices.Contains([]string{"limits", "requests"}, key.Path[last-1]) && key.Path[last-2] == "resources" {
+		return key.Path[last-1], key.Path[last]
+	}
+	return "", ""
+}
+
+// leaveOut drops a request that has no place from a fix that raises its limit, which helps alone. For any other key, it returns the reason
+// as an error.
+func (e *editor) leaveOut(key revision.Key, reason string) error {
+	side, name := amountOf(key)
+	isRaisedLimit := func(other revision.Key) bool {
+		order, areAmounts := compareAmounts(other.Old, other.New)
+		return areAmounts && order < 0 && slices.Equal(other.Path, below(key.Path[:len(key.Path)-2], "limits", name))
+	}
+	if side != "requests" || !slices.ContainsFunc(e.keys, isRaisedLimit) {
+		return errors.New(reason)
+	}
+	e.warn("The diff changes only the limit, because %s.", reason)
+	return nil
 }

@@ -30,10 +30,10 @@ func (f *File) Apply(edit Edit) ([]byte, error) {
 		if part.start < copied {
 			return nil, ErrForm
 		}
-		text = append(append(text, f.text[copied:part.start]...), part.text...)
+		text = append(append(text, f.source[copied:part.start]...), part.text...)
 		copied = part.end
 	}
-	return append(text, f.text[copied:]...), nil
+	return append(text, f.source[copied:]...), nil
 }
 
 // Set gives a path of the file's last document a value. It also fills a file that has only comments.

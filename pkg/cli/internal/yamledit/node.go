@@ -4,6 +4,7 @@ package yamledit
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"io"
 	"strconv"
@@ -20,8 +21,9 @@ type File struct {
 	// Documents are the roots of its documents.
 	Documents []*Node
 
-	text       []byte
-	lineStarts []int
+	// text is source, in which the actions of a template are blanked.
+	source, text []byte
+	lineStarts   []int
 }
 
 // Node is a mapping, a sequence, a scalar or an alias.
@@ -32,12 +34,14 @@ type Node struct {
 	// Embedded are the documents in a literal block, such as an inline patch.
 	Embedded []*Node
 
-	file      *File
-	parent    *Node
-	kind      yaml.Kind
-	style     yaml.Style
-	tag       string
-	at, keyAt position
+	file *File
+	// parent is nil for a document, and block is the scalar that holds an embedded one.
+	parent, block *Node
+	kind          yaml.Kind
+	style         yaml.Style
+	tag           string
+	anchor        string
+	at, keyAt     position
 }
 
 // position counts lines and characters from 0.
@@ -54,7 +58,7 @@ func Parse(text []byte) (*File, error) {
 	if hasRareBreaks || !utf8.Valid(text) {
 		return nil, errors.New("not UTF-8 with LF or CRLF line ends")
 	}
-	f := &File{text: text, lineStarts: []int{len(text) - len(bytes.TrimPrefix(text, []byte(byteOrderMark)))}}
+	f := &File{source: text, text: text, lineStarts: []int{len(text) - len(bytes.TrimPrefix(text, []byte(byteOrderMark)))}}
 	for i, char := range text {
 		if char == '\n' {
 			f.lineStarts = append(f.lineStarts, i+1)
@@ -95,11 +99,14 @@ func (s scope) positionOf(node *yaml.Node) position {
 }
 
 func (s scope) convert(parsed *yaml.Node, parent *Node) *Node {
-	node := &Node{file: s.file, parent: parent, kind: parsed.Kind, style: parsed.Style, tag: parsed.Tag, at: s.positionOf(parsed)}
+	node := &Node{file: s.file, parent: parent, kind: parsed.Kind, style: parsed.Style, tag: parsed.Tag, anchor: parsed.Anchor, at: s.positionOf(parsed)}
 	switch parsed.Kind {
 	case yaml.ScalarNode:
 		node.Value = parsed.Value
 		node.Embedded = s.embeddedIn(node)
+		for _, document := range node.Embedded {
+			document.block = node
+		}
 	case yaml.SequenceNode:
 		for _, item := range parsed.Content {
 			node.Children = append(node.Children, s.convert(item, node))
@@ -161,6 +168,28 @@ func (f *File) offsetOf(at position) int {
 	return offset
 }
 
+// Line returns the line on which the node starts, from 1.
+func (n *Node) Line() int { return n.at.line + 1 }
+
+// Lineage returns the node and those that contain it, up to the document of the file.
+func (n *Node) Lineage() (nodes []*Node) {
+	for ; n != nil; n = cmp.Or(n.parent, n.block) {
+		nodes = append(nodes, n)
+	}
+	return nodes
+}
+
+// Beside returns the scalar of another key of the same mapping, or "".
+func (n *Node) Beside(key string) string {
+	if n.parent == nil {
+		return ""
+	}
+	return n.parent.TextAt(key)
+}
+
+// HasAnchor reports whether an alias can repeat the node.
+func (n *Node) HasAnchor() bool { return n.anchor != "" }
+
 // IsScalar reports whether the node is a single value. An alias is not.
 func (n *Node) IsScalar() bool { return n.kind == yaml.ScalarNode }
 
@@ -184,6 +213,14 @@ func (n *Node) Walk(visit func(*Node)) {
 	for _, document := range n.Embedded {
 		document.Walk(visit)
 	}
+}
+
+// Nodes returns all nodes of the file, in order.
+func (f *File) Nodes() (nodes []*Node) {
+	for _, root := range f.Documents {
+		root.Walk(func(node *Node) { nodes = append(nodes, node) })
+	}
+	return nodes
 }
 
 // Descend follows a path as far as it exists, and returns the steps that remain. An item of a list is its name or index in brackets.

@@ -65,13 +65,10 @@ func (all Sources) ContainersSharingValuesKey(s *snapshot.Snapshot, owner *Workl
 // mostSpecificValues returns the --values that apply to a workload. Values given for release take precedence over those for the name in
 // the workload's Helm annotation, and those over values given without a name.
 func (all Sources) mostSpecificValues(owner *Workload, release string) values.Outline {
-	var given values.Outline
-	for _, name := range []string{"", owner.Meta.Annotations["meta.helm.sh/release-name"], release} {
-		if outline, ok := all.ValuesFor(name); ok {
-			given = outline
-		}
+	if given := values.GivenFor(all.ValuesFiles, "", owner.Meta.Annotations["meta.helm.sh/release-name"], release); given != nil {
+		return given.Parts[0].Outline
 	}
-	return given
+	return nil
 }
 
 // valuesTarget returns the workload's name, labels and containers in the form needed to find the named container's key in Helm values.

@@ -36,13 +36,3 @@ func ReadSources(s *snapshot.Snapshot) Sources {
 	}
 	return all
 }
-
-// ValuesFor returns the --values given for a release. For "" it returns those given without a release name.
-func (all Sources) ValuesFor(release string) (values.Outline, bool) {
-	for _, s := range all.ValuesFiles {
-		if s.Release == release && len(s.Parts) == 1 {
-			return s.Parts[0].Outline, true
-		}
-	}
-	return nil, false
-}

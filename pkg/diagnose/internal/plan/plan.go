@@ -142,6 +142,7 @@ func (r *result) fillPlan(out *report.Plan) *forecast {
 			described.Manual = manual
 		}
 		described.Values = located
+		described.Steps = routed.Steps
 		described.Warnings = routed.Cautions
 		described.Undo = routed.Undo
 		described.Command = st.steps.String()

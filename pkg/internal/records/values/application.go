@@ -14,20 +14,24 @@ type applicationSource struct {
 	index int
 	field Path
 	spec  any
-	// sourceType is what the status says of it, such as Helm. A manifest has none.
-	sourceType string
+	// sourceType, such as Helm, and revision are what the status says of it. A manifest has neither.
+	sourceType, revision string
 }
 
 // sourcesOf returns the sources of an Application, or of an ApplicationSet's template.
 func sourcesOf(spec, status any) []applicationSource {
 	listed, _ := valueAt(spec, "sources").([]any)
 	if len(listed) == 0 {
-		return []applicationSource{{field: Path{"spec", "source"}, spec: valueAt(spec, "source"), sourceType: textAt(status, "sourceType")}}
+		return []applicationSource{{field: Path{"spec", "source"}, spec: valueAt(spec, "source"), sourceType: textAt(status, "sourceType"), revision: textAt(status, "sync", "revision")}}
 	}
 	types, _ := valueAt(status, "sourceTypes").([]any)
+	revisions := textsAt(status, "sync", "revisions")
 	sources := make([]applicationSource, len(listed))
 	for i, source := range listed {
 		sources[i] = applicationSource{index: i, field: Path{"spec", "sources", listItemKey(i)}, spec: source}
+		if len(revisions) == len(listed) {
+			sources[i].revision = revisions[i]
+		}
 		if len(types) == len(listed) {
 			sources[i].sourceType, _ = types[i].(string)
 		}
@@ -40,7 +44,7 @@ func (source applicationSource) repository() Layer {
 	if textAt(source.spec, "chart") != "" { // not in Git
 		return Layer{Source: source.index}
 	}
-	return Layer{Source: source.index, Repository: RepositoryName(textAt(source.spec, "repoURL"))}.at(textAt(source.spec, "targetRevision"))
+	return Layer{Source: source.index, Repository: RepositoryName(textAt(source.spec, "repoURL")), Commit: commitIn(source.revision)}.at(textAt(source.spec, "targetRevision"))
 }
 
 func (source applicationSource) isChart() bool {
@@ -141,7 +145,7 @@ func (s *Source) addInlineValues(source applicationSource) error {
 	part := &s.Parts[len(s.Parts)-1]
 	s.Layers = append(s.Layers, Layer{Kind: InlineValuesLayer, Source: source.index, Object: s.Object, Field: part.Field})
 	for _, parameter := range parameters {
-		if slices.ContainsFunc(part.Outline, func(e Entry) bool { return e.Kind != Subchart && parameter.Key.hasPrefix(e.Path) }) { // no fix changes any other
+		if slices.ContainsFunc(part.Outline, func(e Entry) bool { return e.Kind != Subchart && e.contains(parameter.Key) }) { // no fix changes any other
 			parameter.Object = s.Object
 			s.Layers = append(s.Layers, parameter)
 		}

@@ -68,7 +68,7 @@ func (s *Source) addChartOfRelease(chart any) {
 		s.Layers = append(s.Layers, Layer{Kind: ChartLayer})
 		return
 	}
-	repository := Layer{Repository: fluxSourceName(source, s.Object.Namespace)}
+	repository := Layer{Repository: fluxSourceName(source, s.Object.Namespace), Packaged: textAt(chart, "reconcileStrategy") != "Revision"}
 	s.Layers = append(s.Layers, repository.with(ChartLayer, pathInRepository(textAt(chart, "chart"))))
 	for _, file := range textsAt(chart, "valuesFiles") {
 		layer := repository.with(ValuesFileLayer, pathInRepository(file))

@@ -12,7 +12,9 @@ func (s *Source) addKustomization(spec, status Tree) {
 	source := spec["sourceRef"]
 	repository := Layer{Repository: fluxSourceName(source, s.Object.Namespace)}
 	if textAt(source, "kind") == gitRepository {
-		repository = repository.at(followedRevision(cmp.Or(textAt(status, "lastAttemptedRevision"), textAt(status, "lastAppliedRevision"))))
+		revision := cmp.Or(textAt(status, "lastAttemptedRevision"), textAt(status, "lastAppliedRevision"))
+		repository = repository.at(followedRevision(revision))
+		repository.Commit = commitIn(revision)
 	}
 	directory := repository.with(KustomizeLayer, pathInRepository(textAt(spec, "path")))
 	directory.Build = Build{Recursive: true, NamePrefix: textAt(spec, "namePrefix"), NameSuffix: textAt(spec, "nameSuffix"), Namespace: textAt(spec, "targetNamespace")}

@@ -54,6 +54,10 @@ type Layer struct {
 	Revision string `json:"revision,omitempty"`
 	// Pinned is set if Revision is a commit, a tag or a range of tags, so that a new commit is not applied.
 	Pinned bool `json:"pinned,omitempty"`
+	// Commit has the first digits of the one that the deployer last read. Older bundles lack it.
+	Commit string `json:"commit,omitempty"`
+	// Packaged is set if Flux reads the layer again only when the version in Chart.yaml changes.
+	Packaged bool `json:"packaged,omitempty"`
 	// Path leads from the root of the repository, which is ".". It is "" if the layer is not in Git, or if its path may not be kept.
 	Path string `json:"path,omitempty"`
 	// Optional is set for a values file that need not exist.
@@ -140,7 +144,17 @@ func (l Layer) at(revision string) Layer {
 
 // with returns a layer of the same repository and revision.
 func (l Layer) with(kind LayerKind, file string) Layer {
-	return Layer{Kind: kind, Source: l.Source, Repository: l.Repository, Revision: l.Revision, Pinned: l.Pinned, Path: file}
+	return Layer{Kind: kind, Source: l.Source, Repository: l.Repository, Revision: l.Revision, Pinned: l.Pinned, Commit: l.Commit, Packaged: l.Packaged, Path: file}
+}
+
+// commitIn returns the first digits of the commit in a revision such as main@sha1:HASH, or "".
+func commitIn(revision string) string {
+	const digits = 12
+	hash := revision[strings.LastIndexAny(revision, ":/")+1:]
+	if len(hash) < digits || !commitName().MatchString(hash) {
+		return ""
+	}
+	return hash[:digits]
 }
 
 // pathInRepository joins the elements to a path from the root of a repository. It returns "" if that leaves the repository.
@@ -158,6 +172,7 @@ func validLayers(layers []Layer) []Layer {
 	layers = layers[:min(len(layers), maxLayers)]
 	for i := range layers {
 		l := &layers[i]
+		l.Commit = commitIn(l.Commit)
 		for _, text := range []*string{&l.Repository, &l.Build.NamePrefix, &l.Build.NameSuffix, &l.Build.Namespace, &l.Build.DefaultNamespace,
 			&l.Object.APIVersion, &l.Object.Kind, &l.Object.Namespace, &l.Object.Name} {
 			if !isPlainName(*text) {

@@ -48,6 +48,9 @@ type Entry struct {
 
 	Requests Amounts `json:"requests,omitempty"`
 	Limits   Amounts `json:"limits,omitempty"`
+	// FlatKeys is set if each amount has a key of its own beside Path, which then does not exist. It maps a field such as limits.memory to
+	// a key such as memoryLimit.
+	FlatKeys map[string]string `json:"flatKeys,omitempty"`
 	// Preset is set if the chart computes an empty block from a neighbouring key, such as resourcesPreset.
 	Preset bool `json:"preset,omitempty"`
 
@@ -130,6 +133,11 @@ func (o Outline) Overlaid(over Outline) Outline {
 		base := merged[i]
 		e.Requests = Amounts(overlaid(corev1.ResourceList(base.Requests), corev1.ResourceList(e.Requests)))
 		e.Limits = Amounts(overlaid(corev1.ResourceList(base.Limits), corev1.ResourceList(e.Limits)))
+		if e.IsFlat() && base.IsFlat() {
+			keys := maps.Clone(base.FlatKeys)
+			maps.Copy(keys, e.FlatKeys)
+			e.FlatKeys = keys
+		}
 		e.Preset = e.Preset || base.Preset
 		e.Name = cmp.Or(e.Name, base.Name)
 		e.Image = cmp.Or(e.Image, base.Image)
@@ -172,6 +180,7 @@ func (r *reducer) visitMapping(p Path, tree Tree, outer Entry) {
 	if _, hasGlobal := tree[globalKey].(Tree); hasGlobal && len(p) > 0 {
 		r.entries = append(r.entries, Entry{Path: p, Kind: Subchart})
 	}
+	r.addFlatKeys(p, tree, component)
 	for _, key := range slices.Sorted(maps.Keys(tree)) {
 		if !mayKeepKey(key) || r.isCopyOfGlobal(p, key) || len(r.entries) > maxEntries {
 			continue

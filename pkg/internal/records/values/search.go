@@ -24,7 +24,7 @@ type Match struct {
 func (m Match) Keys() []string {
 	var keys []string
 	for _, e := range m.Entries {
-		keys = append(keys, e.Path.String())
+		keys = append(keys, e.Key().String())
 	}
 	return keys
 }
@@ -208,6 +208,8 @@ func (o Outline) bestBlock(t Target) Match {
 			c.evidence = evidence
 		case usesChartDefault && e.isEmpty() && c.score >= componentWordScore: // the target's own block, which falls back to the default
 			c.evidence = equalAmountsScore
+		case e.IsFlat(): // without the amounts, it may be a setting of the program
+			continue
 		case c.score >= componentWordScore || (c.score >= 0 && !c.namesOtherComponent): // only the names fit
 			unexplained = append(unexplained, c)
 			continue

@@ -25,6 +25,8 @@ const (
 	GivenFile = "cluster/values.json"
 	// ManagersFile has the custom resources that workloads are generated from.
 	ManagersFile = "cluster/managers.json"
+	// ReadersFile has the name and the files of every Application. It is absent unless they were all listed.
+	ReadersFile = "cluster/readers.json"
 )
 
 // The kinds with which Argo CD and Flux deploy objects.
@@ -53,7 +55,8 @@ type Source struct {
 
 	// Parts is empty for an Application that renders no chart.
 	Parts []Part `json:"parts,omitempty"`
-	// External is set if further values are in files in Git, or in the ConfigMaps and Secrets of valuesFrom.
+	// External is set if further values are in files in Git, or in the ConfigMaps and Secrets of valuesFrom. For values from a
+	// checkout, it is set if they lack the chart's defaults.
 	External bool `json:"external,omitempty"`
 	// Manifests is set if an Application has a source that is no chart.
 	Manifests bool `json:"manifests,omitempty"`
@@ -101,6 +104,23 @@ func (s Source) HasResources() bool {
 // MayTakeFix reports whether a fix can be an edit of the object itself, so that it matters what applies the object. Plain manifests are
 // in Git, whatever applies their deployer.
 func (s Source) MayTakeFix() bool { return !s.IsDeployer() || len(s.Parts)+len(s.Patches) > 0 }
+
+// GivenFor returns the values that were given under the last of some names of a release, or nil. "" stands for values without a name.
+func GivenFor(given []Source, names ...string) *Source {
+	for _, name := range slices.Backward(names) {
+		for i, s := range given {
+			if s.Release == name && len(s.Parts) == 1 && !s.IsDeployer() {
+				return &given[i]
+			}
+		}
+	}
+	return nil
+}
+
+// AsReader returns only the name of a deployer, and the files and directories that it reads.
+func (s Source) AsReader() Source {
+	return Source{Object: s.Object, Layers: slices.DeleteFunc(slices.Clone(s.Layers), func(l Layer) bool { return !l.InRepository() })}
+}
 
 // FromObject returns the Source for a custom resource in JSON, which keeps only the fields that the rules need.
 func FromObject(data []byte) (Source, error) {
@@ -188,8 +208,11 @@ func managerMetadata(m metav1.ObjectMeta) metav1.ObjectMeta {
 func (s *Source) add(field Path, tree Tree, parameters []Layer) error {
 	outline, err := Reduce(tree)
 	outline = slices.DeleteFunc(outline, Entry.isLongNumber) // only a helm command needs them
+	if !s.IsDeployer() {                                     // the edit of an operator's resource replaces a whole block
+		outline = slices.DeleteFunc(outline, Entry.IsFlat)
+	}
 	for i, e := range outline {
-		outline[i].Parameter = slices.ContainsFunc(parameters, func(l Layer) bool { return l.Key.hasPrefix(e.Path) })
+		outline[i].Parameter = slices.ContainsFunc(parameters, func(l Layer) bool { return e.contains(l.Key) })
 	}
 	s.Parts = append(s.Parts, Part{Field: field, Outline: outline})
 	return err
@@ -248,7 +271,7 @@ func (e Entry) invalid() bool {
 		}
 	}
 	allowedText := e.Text == "" || longNumber().MatchString(e.Text) || isSettingValue(e.Text) || onlySettings(e.Text)
-	return len(e.Path) == 0 || !e.Path.valid() || !allowedText
+	return len(e.Path) == 0 || !e.Path.valid() || !allowedText || !Path(slices.Collect(maps.Values(e.FlatKeys))).valid()
 }
 
 // treeOf converts a container's requests and limits to a tree of values.

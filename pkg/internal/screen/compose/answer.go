@@ -28,7 +28,7 @@ func inFile(name string, r report.Report) string {
 
 // Answer returns the screen of an answer. severity is that of the answer's lead finding.
 func Answer(answer report.Answer, severity report.Severity) screen.Screen {
-	brief := withDeclinedDiff(briefOf(answer), answer.Fix)
+	brief := withDiff(briefOf(answer), answer.Fix)
 	s := screen.Screen{
 		Title: answer.Heading(), Subject: answer.Subject, Headline: brief.Headline, Tone: toneOf(answer, severity),
 		Facts: brief.Facts, Table: brief.Table,
@@ -45,6 +45,9 @@ func Answer(answer report.Answer, severity report.Severity) screen.Screen {
 	s.Evidence = joinParts("; ", Evidence(answer, 1), form.checked)
 	s.EvidenceInFull = joinParts("; ", Evidence(answer, 2), form.checked)
 	s.More = moreText(form.omitted, brief)
+	if brief.SuggestsRepo {
+		SuggestRepo(&s)
+	}
 	return s
 }
 

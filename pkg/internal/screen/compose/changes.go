@@ -18,9 +18,6 @@ const (
 
 // changeRows returns the old and new values of a fix: fields, a diff of budgets, or both if the fix changes both.
 func changeRows(fix report.Fix, form fixForm) []screen.Row {
-	if hasDiff(fix) {
-		return diffRows(fix, form)
-	}
 	steps := form.steps
 	changes := fix.Changes
 	var budgets screen.Row

@@ -1,6 +1,8 @@
 package compose
 
 import (
+	"strings"
+
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -23,26 +25,62 @@ func diffRows(fix report.Fix, form fixForm) []screen.Row {
 	return []screen.Row{{Label: screen.Changes, Text: places + " (-o wide has the lines)", Fields: fields}}
 }
 
-// withDeclinedDiff says why a fix has no diff, if one was asked for. That takes the place of another aside, which -o wide still has.
-func withDeclinedDiff(brief screen.Brief, fix *report.Fix) screen.Brief {
-	if fix == nil || fix.Diff == nil || fix.Diff.Declined == "" {
+// SuggestRepo adds the hint that a fix can be a diff.
+func SuggestRepo(s *screen.Screen) { s.More = joinParts("; ", "--repo DIR has the diff", s.More) }
+
+// withDiff makes room for the warning of a diff, or says why there is none. That takes the place of another aside, which -o wide still has.
+func withDiff(brief screen.Brief, fix *report.Fix) screen.Brief {
+	if fix == nil || fix.Diff == nil {
 		return brief
 	}
-	if HasAside(*fix) && brief.Instead != "" {
+	if fix.Diff.Declined != "" {
+		brief.HasMore = brief.HasMore || !brief.Note.IsEmpty()
+		brief.Note = screen.Note.Row("No diff: " + WhyNoDiff(*fix.Diff))
+		if !asksForPlace(*fix) && fix.Diff.Command != "" {
+			brief.Note.Text = sentences(brief.Note.Text, confirmText(*fix.Diff))
+			brief.Note.Command = fix.Diff.Command
+		}
+	}
+	if HasAside(*fix) && brief.Instead != "" && !brief.Note.IsEmpty() {
 		brief.Instead = ""
 		brief.HasMore = true
 	}
-	brief.HasMore = brief.HasMore || !brief.Note.IsEmpty()
-	brief.Note = screen.Note.Row("No diff: " + fix.Diff.Declined + ".")
 	return brief
 }
 
+// WhyNoDiff returns the reason why a diff was declined, and the places that may take the change.
+func WhyNoDiff(diff report.Diff) string {
+	switch len(diff.Places) {
+	case 0:
+		return diff.Declined + "."
+	case 1:
+		return diff.Declined + ". The likeliest place is " + diff.Places[0] + "."
+	}
+	return diff.Declined + ". The likeliest places are " + strings.Join(diff.Places, ", ") + "."
+}
+
+// asksForPlace reports whether the confirmation of a place replaces the manual steps of a fix on the default screen.
+func asksForPlace(fix report.Fix) bool {
+	return fix.Diff != nil && fix.Diff.Command != "" && len(fix.Steps) > 0
+}
+
+func confirmText(diff report.Diff) string {
+	if len(diff.Places) > 1 {
+		return "Name the right place to get its diff, for example:"
+	}
+	return "If this is the right place, get its diff:"
+}
+
+const commitText = "Apply the diff, then commit and push it."
+
 // diffCheckedText says how far a diff was checked, or "" without one.
-func diffCheckedText(fix report.Fix) string {
+func diffCheckedText(diff *report.Diff) string {
 	switch {
-	case !hasDiff(fix):
+	case diff == nil || diff.Patch == "":
 		return ""
-	case fix.Diff.InChart:
+	case diff.Confirmed:
+		return "--repo-file not rebuilt"
+	case diff.InChart:
 		return "chart not rendered"
 	}
 	return "files rebuilt"

@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
@@ -58,8 +59,13 @@ func layOutFixWithSteps(fix report.Fix, label screen.Label, form fixForm) fixLay
 	steps := form.steps
 	summary := sentences(fix.Summary, effectOf(fix), form.routine)
 	rows := []screen.Row{{Label: label, Text: summary, Fields: weekFields(fix.Week)}}
-	rows = append(rows, changeRows(fix, form)...)
-	rows = withoutEmpty(append(rows, screen.Note.Row(form.note), screen.Warning.Row(warningOf(fix, form.undoPlace))))
+	asides := []screen.Row{screen.Note.Row(form.note), screen.Warning.Row(warningOf(fix, form.undoPlace))}
+	if hasDiff(fix) { // people also copy its lines, so the warning stands above them
+		rows[0].Text = sentences(summary, commitText)
+		rows = withoutEmpty(slices.Concat(rows, asides, diffRows(fix, form)))
+	} else {
+		rows = withoutEmpty(slices.Concat(rows, changeRows(fix, form), asides))
+	}
 	introducesCommand := strings.HasSuffix(summary, ":")
 	if label == screen.Fix && fix.Investigates && !introducesCommand {
 		rows = withLeadIn(rows, "To investigate:")
@@ -68,7 +74,7 @@ func layOutFixWithSteps(fix report.Fix, label screen.Label, form fixForm) fixLay
 	if fix.Verify != "" {
 		rows = append(rows, screen.Row{Label: screen.Verify, Text: fix.VerifyWhen, Command: fix.Verify})
 	}
-	return fixLayout{rows: rows, checked: joinParts("; ", checkedText(fix.Check), diffCheckedText(fix)), omitted: steps.omitted}
+	return fixLayout{rows: rows, checked: joinParts("; ", checkedText(fix.Check), diffCheckedText(fix.Diff)), omitted: steps.omitted}
 }
 
 // withLeadIn adds the words that introduce a command. It appends them to the action's text if that is the only row, and otherwise adds a

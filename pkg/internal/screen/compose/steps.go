@@ -43,6 +43,9 @@ func stepsOf(fix report.Fix) shownSteps {
 	if hasDiff(fix) && len(fix.Steps) == 0 {
 		return allStepsOf(fix)
 	}
+	if asksForPlace(fix) {
+		return shownSteps{rows: []screen.Row{{Label: screen.Step, Text: confirmText(*fix.Diff), Command: fix.Diff.Command}}, omitted: "the manual steps"}
+	}
 	if isShorterAsDiff(fix) {
 		return shownSteps{omitted: "the whole list"}
 	}

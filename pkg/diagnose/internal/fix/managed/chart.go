@@ -18,9 +18,9 @@ type releaseChange struct {
 	object *managedObject
 	// file is where the user saves the new values. The steps of several releases can alternate, so each has its own.
 	file string
-	// userValues are the values from --values, if hasUserValues is set.
-	userValues    values.Outline
-	hasUserValues bool
+	// userValues are the values from --values and --repo, if hasUserValues is set. lacksDefaults is set if the chart is not in the checkout.
+	userValues                   values.Outline
+	hasUserValues, lacksDefaults bool
 	// field is the place of the keys in the Application or HelmRelease, if they were found there.
 	field values.Path
 
@@ -59,7 +59,11 @@ func (r *routing) releaseChangeFor(o *managedObject) *releaseChange {
 		if len(r.releaseChanges) > 0 {
 			c.file = fmt.Sprintf("fix-%d.yaml", len(r.releaseChanges)+1)
 		}
-		c.userValues, c.hasUserValues = r.userValues(o)
+		if given := r.userValues(o); given != nil {
+			c.userValues = given.Parts[0].Outline
+			c.hasUserValues = true
+			c.lacksDefaults = given.External
+		}
 		i = len(r.releaseChanges)
 		r.releaseChanges = append(r.releaseChanges, c)
 	}
@@ -165,13 +169,18 @@ func (r *routing) pasteInstruction(release *releaseChange, first bool) string {
 func (r *routing) findKeyInstruction(c *releaseChange) (string, change.Steps) {
 	o := c.object
 	why := whyInlineValuesLackKey(o, r.subject.Container)
+	files := "the chart's values.yaml, then for each of your files."
+	if c.lacksDefaults {
+		why = "The values in the checkout do not show the key."
+		files = "the chart's values.yaml."
+	}
 	// The command reads the values from standard input, and names the release only if the report concerns several.
 	argument := "-"
 	if names := r.valuesFlagNames(o.releaseID()); !slices.Contains(names, "") {
 		argument = cmp.Or(cmp.Or(names...), "RELEASE") + "=-"
 	}
 	if !o.hasRelease() {
-		return check.Sentences(why, "To find the key in "+c.valuesLocation()+", add --values for the chart's values.yaml, then for each of your files."), nil
+		return check.Sentences(why, "To find the key in "+c.valuesLocation()+", add --values for "+files), nil
 	}
 	release := o.helmRelease()
 	return check.Sentences(why, "Print the change for "+c.valuesLocation()+":"), change.HelmValues(release.Name, release.Namespace, r.rerunCommand().Flags("--values", argument))

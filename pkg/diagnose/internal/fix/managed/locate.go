@@ -63,6 +63,10 @@ func (l *keyLocator) findKey(find func(values.Outline) values.Match) (_ values.M
 		all = all.Overlaid(inline.Outline)
 	}
 	m := find(all)
+	if l.release.lacksDefaults && !m.Sure {
+		l.needsValues = true
+		return values.Match{}, false
+	}
 	if m.Sure && inline.Outline.Has(m.Entries[0].Path) {
 		l.release.field = inline.Field
 	}
@@ -73,7 +77,7 @@ func (l *keyLocator) findKey(find func(values.Outline) values.Match) (_ values.M
 // recordMatch adds a manual step.
 func (l *keyLocator) recordMatch(m values.Match, field string) bool {
 	for _, e := range m.Entries {
-		l.release.keys = append(l.release.keys, e.Path)
+		l.release.keys = append(l.release.keys, e.Key())
 	}
 	switch {
 	case m.Sure:
@@ -105,7 +109,7 @@ func (l *keyLocator) setResources(r containerResize) {
 		return
 	}
 	l.recordImageDrift(r.container, m.Entries[0])
-	key := m.Entries[0].Path
+	key := m.Entries[0].Key()
 	sharedWith := check.Noun(len(m.Shared), "container") + " " + check.Join(m.Shared)
 	workloads := l.sharingWorkloads(r.container)
 	switch {
@@ -120,16 +124,35 @@ func (l *keyLocator) setResources(r containerResize) {
 		l.release.uncertain = true
 		l.addManualStep("Key %s seems to set the limits of %s too. Lower it only if that needs no more.", key, workloads)
 	default:
-		l.setValue(key, values.Replacing(r.old, r.new), values.Replacing(r.new, r.old))
+		l.setAmounts(m.Entries[0], r)
 		l.supersedeResourceEdits(r)
 		l.warnAboutSharedKey(m, workloads, sharedWith)
+	}
+}
+
+// setAmounts writes a resize to a block of resources, or to its flat keys.
+func (l *keyLocator) setAmounts(entry values.Entry, r containerResize) {
+	updated := values.Replacing(r.old, r.new)
+	old := values.Replacing(r.new, r.old)
+	if !entry.IsFlat() {
+		l.setValue(entry.Path, updated, old)
+		return
+	}
+	for _, changed := range r.changedAmounts() {
+		field := values.Path(changed[1:])
+		if key := entry.AmountKey(field); key != nil {
+			l.release.keys = append(l.release.keys, key)
+			l.setValue(key, field.In(updated), field.In(old))
+		} else {
+			l.addManualStep("The values have no key for %s. Change it too if the chart has one.", field)
+		}
 	}
 }
 
 // warnAboutSharedKey warns if the matched key also sets the resources of other workloads or containers. workloads and sharedWith list those
 // as text.
 func (l *keyLocator) warnAboutSharedKey(m values.Match, workloads, sharedWith string) {
-	key := m.Entries[0].Path
+	key := m.Entries[0].Key()
 	if workloads != "" {
 		l.remedy.Warn(report.CautionRestart, fmt.Sprintf("Key %s seems to set the resources of %s too, which the upgrade then resizes and restarts.", key, workloads))
 	}

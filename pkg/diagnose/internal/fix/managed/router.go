@@ -248,14 +248,9 @@ func (r *Router) valuesFlagNames(id report.ReleaseID) []string {
 	return append(names, id.String())
 }
 
-// userValues returns the values that the user passed with --values for an object's release.
-func (r *routing) userValues(o *managedObject) (values.Outline, bool) {
-	for _, name := range slices.Backward(r.valuesFlagNames(o.releaseID())) {
-		if outline, ok := r.sources().ValuesFor(name); ok {
-			return outline, true
-		}
-	}
-	return nil, false
+// userValues returns the values that the user passed for an object's release, or nil.
+func (r *routing) userValues(o *managedObject) *values.Source {
+	return values.GivenFor(r.sources().ValuesFiles, r.valuesFlagNames(o.releaseID())...)
 }
 
 // rerunCommand returns the explain, verify or plan command that produced the remedy. A plan has no subject.

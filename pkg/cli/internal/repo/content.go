@@ -1,0 +1,145 @@
+package repo
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/cli/internal/fileset"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
+	"github.com/noderes/kubectl-noderes/pkg/internal/revision"
+)
+
+// This file identifies the source of an object whose deployer is not known. Git may be ahead of the cluster, and an autoscaler changes
+// replicas, so a unit never wins because the sizes, images or variables of its rivals differ.
+
+// rival is a unit that yields an object of the wanted kind and name, or that may do so if it could be built whole.
+type rival struct {
+	*unit
+	object object
+}
+
+// findByContent finds the one unit that yields the object.
+func (e *editor) findByContent(units []*unit) error {
+	var rivals []rival
+	for _, u := range units {
+		if yielded, yields := e.yieldOf(u); yields {
+			rivals = append(rivals, rival{u, yielded})
+		}
+	}
+	rivals = preferring(rivals, func(r rival) bool { return !r.isPlainRoot() || !e.git.ignores(e.entry(r.unit)) })
+	rivals = preferring(rivals, func(r rival) bool { return r.object.Namespace == e.id.Namespace })
+	rivals = preferring(rivals, func(r rival) bool {
+		return !r.isPlainRoot() || !slices.Contains(e.checkout.Doubtful, r.dir) || e.hasPresentValues(r)
+	})
+	labels := environmentLabels(e.stored)
+	for _, key := range slices.Sorted(maps.Keys(labels)) {
+		rivals = preferring(rivals, func(r rival) bool { return environmentLabels(revision.Decode(r.object.json))[key] == labels[key] })
+	}
+	switch {
+	case len(rivals) == 0:
+		return fmt.Errorf("no manifest or overlay of the checkout defines %s %s", e.id.Kind, strings.TrimPrefix(e.id.Namespace+"/"+e.id.Name, "/"))
+	case len(rivals) > 1:
+		return fmt.Errorf("both %s and %s define %s", rivals[0].name(), rivals[1].name(), title(e.id))
+	case e.isOtherEnvironment(rivals[0]):
+		return fmt.Errorf("only %s defines %s, which seems to be for another environment", rivals[0].name(), title(e.id))
+	case e.git.isBelowRoot && rivals[0].dir != "" && rivals[0].object.Namespace != e.id.Namespace:
+		return errors.New("the folder is not the root of its Git checkout, and may be the base of overlays outside it")
+	}
+	return e.findAmongSources([]*unit{rivals[0].unit})
+}
+
+// preferring returns the items that have a property, or all if none has it.
+func preferring[T any](items []T, has func(T) bool) []T {
+	if len(items) < 2 {
+		return items
+	}
+	if kept := slices.DeleteFunc(slices.Clone(items), func(item T) bool { return !has(item) }); len(kept) > 0 {
+		return kept
+	}
+	return items
+}
+
+// yieldOf returns the wanted object as a unit builds it. If the build fails or lacks a part, that is a manifest or patch of this name.
+func (e *editor) yieldOf(u *unit) (object, bool) {
+	namespace := cmp.Or(u.build.Namespace, e.checkout.Namespace(u.dir))
+	isElsewhere := namespace != "" && e.id.Namespace != "" && namespace != e.id.Namespace && !strings.Contains(namespace, "${")
+	if u.isVague || u.isChart || isElsewhere || !slices.ContainsFunc(u.inputs, e.mayDefine) {
+		return object{}, false
+	}
+	rendered := e.current.render(u)
+	found := rendered.find(e.id)
+	if _, isPartial := e.checkout.Inputs(u.dir); len(found) == 0 && (isPartial || rendered.err != nil) {
+		for _, name := range u.inputs {
+			for _, o := range e.current.parse(name).objects {
+				o.Namespace = cmp.Or(namespace, o.Namespace)
+				if isSameObject(o.Object, e.id) {
+					found = append(found, o)
+				}
+			}
+		}
+	}
+	if len(found) == 0 {
+		return object{}, false
+	}
+	return found[0], true
+}
+
+func (e *editor) hasPresentValues(r rival) bool {
+	built := revision.Decode(r.object.json)
+	return !slices.ContainsFunc(e.keys, func(key revision.Key) bool { return !isSame(valueAt(built, key.Path), key.Old) })
+}
+
+var environmentLabel = lazyregexp.New(`(?i)(?:^|[/._-])(?:env|environment|stage|variant|overlay|cluster|region|zone|site|tenant)(?:-name)?$`)
+
+// environmentLabels returns the labels of an object that say where it runs.
+func environmentLabels(object document) map[string]string {
+	labels := metadataOf(object).Labels
+	maps.DeleteFunc(labels, func(key, value string) bool {
+		namesStage := len(fileset.StagesIn(value)) > 0 && !strings.ContainsAny(value, "0123456789") // unlike a version such as 1.2-dev
+		return !namesStage && !environmentLabel().MatchString(key)
+	})
+	return labels
+}
+
+// isOtherEnvironment reports whether a label or the path of a unit names another environment than the cluster's object does.
+func (e *editor) isOtherEnvironment(r rival) bool {
+	stored := environmentLabels(e.stored)
+	for key, value := range environmentLabels(revision.Decode(r.object.json)) {
+		if cmp.Or(stored[key], value) != value {
+			return true
+		}
+	}
+	namespaceNamesStage := len(fileset.StagesIn(r.object.Namespace)) > 0
+	return !namespaceNamesStage && isOtherStage(fileset.StagesIn(r.name()), e.stages())
+}
+
+// stages returns those that the namespace, the labels and the deployers of the object mention.
+func (e *editor) stages() []string {
+	names := slices.AppendSeq([]string{e.id.Namespace}, maps.Values(environmentLabels(e.stored)))
+	for _, deployer := range e.liveChainOf(e.deployer) {
+		names = append(append(names, deployer.Object.Name), pathsOf(deployer.Layers)...)
+	}
+	return fileset.StagesIn(strings.Join(names, "/"))
+}
+
+func isOtherStage(stages, own []string) bool {
+	return len(stages) > 0 && len(own) > 0 && !slices.ContainsFunc(stages, func(stage string) bool { return slices.Contains(own, stage) })
+}
+
+// mayDefine reports whether a file has an object that a build could rename to the wanted one.
+func (e *editor) mayDefine(name string) bool {
+	if text, _ := e.current.read(name); !e.manifests[name] || !bytes.Contains(text, []byte(e.id.Kind)) {
+		return false
+	}
+	return slices.ContainsFunc(e.current.parse(name).objects, func(o object) bool { return mayBecome(o.Object, e.id) })
+}
+
+func mayBecome(source, built change.Object) bool {
+	return source.Kind == built.Kind && strings.Contains(built.Name, source.Name)
+}
