@@ -129,8 +129,8 @@ func (r *Restart) start(n *Node) (*node.Node, error) {
 	checkpoints := map[node.Stage]string{node.CPUManagerStart: facts.CPUStatePath, node.MemoryManagerStart: facts.MemoryStatePath}
 	for {
 		kubelet, err := node.Start(r.After.Config, r.After.Recorded, r.After.Pods...)
-		if node.MayStart(err) && len(r.Removed) > 0 { // the drain empties the other checkpoint too
-			return node.Start(r.After.Config, node.State{}, r.After.Pods...)
+		if node.MayStart(err) && len(r.Removed) > 0 {
+			return r.startDrained(kubelet)
 		}
 		if node.MayStart(err) {
 			return kubelet, nil
@@ -140,6 +140,19 @@ func (r *Restart) start(n *Node) (*node.Node, error) {
 			return nil, err
 		}
 	}
+}
+
+// startDrained starts again with what a drain leaves in the other checkpoint, which is the allocations of the daemons.
+func (r *Restart) startDrained(kubelet *node.Node) (*node.Node, error) {
+	for _, pod := range r.After.Pods {
+		if !podfit.IsDaemon(pod.Pod) {
+			kubelet.Remove(string(pod.UID))
+		}
+	}
+	if err := kubelet.Collect(); err != nil {
+		return nil, err
+	}
+	return node.Start(r.After.Config, kubelet.State(), r.After.Pods...)
 }
 
 // remove deletes a checkpoint, and reports whether it existed.
