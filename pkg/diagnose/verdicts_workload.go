@@ -15,7 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// workloadCauseKey identifies the cause of a report whose answer is about a workload's CPU, memory, restarts or rejections, and is "" for any other.
+// workloadCauseKey identifies the cause of a report whose answer is about a problem of a workload's pod, and is "" for any other.
 // It leaves out what replicas differ in by chance, such as the evidence on their nodes, but not the problems of other containers.
 func workloadCauseKey(r report.Report) string {
 	if r.Workload.Kind == "" || r.Workload.Kind == "Pod" || r.Answer == nil || r.Answer.Fix == nil {
@@ -24,14 +24,17 @@ func workloadCauseKey(r report.Report) string {
 	lead := r.Findings[r.LeadIndex()]
 	aboutSize := lead.Severity != report.Info && (lead.Code.Group() == report.GroupMemory || lead.Code.Group() == report.GroupCPU)
 	aboutExit := lead.Category() == report.CategoryTerminated && lead.Subject.Container != "" && !lead.Past // a back-off is only an info
-	aboutRejection := lead.Severity != report.Info && lead.Code.Group() == report.GroupAdmission
+	aboutPod := lead.Severity != report.Info && lead.Subject.Kind == "Pod"
 	needsAction := r.Answer.Action == report.ActionFix || r.Answer.Action == report.ActionNext
-	if !needsAction || (!aboutSize && !aboutExit && !aboutRejection) {
+	if !needsAction || (!aboutSize && !aboutExit && !aboutPod) {
 		return ""
 	}
 	key := fmt.Sprintf("%q %q %q %q", r.Workload, diagnosis.SharedCauseOf(lead), lead.Subject.Container, r.Answer.Action)
-	if aboutRejection { // its fix can be for one node
+	if !aboutSize && !aboutExit { // its fix can be for one node
 		key += fixKey(r)
+	}
+	if movesPods := lead.Code.Group() == report.GroupPlacement && fixKey(r) == ""; movesPods {
+		key += r.Answer.Fix.Command
 	}
 	for _, f := range r.Findings {
 		if container := f.Subject.Container; f.Severity != report.Info && container != "" && container != lead.Subject.Container {
