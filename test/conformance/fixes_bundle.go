@@ -38,6 +38,9 @@ func (c *cluster) writeBundle(folder string, killed *corev1.Pod) error {
 			lists["deployments"] = append(lists["deployments"], a.deploymentObject())
 		}
 	}
+	for _, retry := range c.listedRetries() {
+		lists["pods"] = append(lists["pods"], withContainerStatuses(retry, false, now))
+	}
 	if c.subject.isReplica {
 		lists["deployments"] = append(lists["deployments"], c.replicatedDeployment())
 	}

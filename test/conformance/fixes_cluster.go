@@ -52,6 +52,8 @@ type worker struct {
 	name     string
 	cordoned bool
 	devices  []device
+	// retries are bound to it during a rollout. The scheduler counts their requests, and the kubelet never admits them.
+	retries []*corev1.Pod
 }
 
 type cluster struct {
@@ -278,7 +280,7 @@ func (w *worker) hasRoomFor(count int, spec corev1.PodSpec) bool {
 	for name := range total {
 		total[name] *= int64(count)
 	}
-	for _, pod := range w.node.pods {
+	for _, pod := range slices.Concat(w.node.pods, w.retries) {
 		for name, amount := range milliRequests(pod.Spec) {
 			total[name] += amount
 		}

@@ -75,7 +75,7 @@ func (c *cluster) rollOutReplicas() {
 		if c.subject.oldPodFirst {
 			c.terminate(replica)
 		}
-		next := c.schedule(&app{name: replica.name, kind: deployment, spec: spec, revision: revision, isReplica: true})
+		next := c.scheduleBesideRetries(&app{name: replica.name, kind: deployment, spec: spec, revision: revision, isReplica: true})
 		if next == nil || next.Status.Phase != corev1.PodRunning {
 			c.rolloutHangs = true
 			return
