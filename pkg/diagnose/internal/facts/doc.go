@@ -4,6 +4,7 @@
 // These concepts have one owner each:
 //
 //   - Whether a pod can run on a node: package podfit, on the [SchedulerView]. Karpenter's simulator has its own rules.
+//   - Which pods hold a node's resources, and which only stand for a wanted replica: [HoldsResources].
 //   - The kubelet's whole admission of a new pod: managers.Admit.
 //   - A pod's workload, and its rollout and revisions: [Workload], [Rollout] and [PodSpecDifferences].
 //   - Which limit changed, when and from what: [Pod.LimitChange].

@@ -8,6 +8,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/podscope"
+	"github.com/noderes/kubectl-noderes/pkg/internal/rejection"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -81,11 +82,19 @@ func reportsCapacity(node *corev1.Node) bool {
 	return node != nil && !node.Status.Allocatable.Memory().IsZero() && !node.Status.Allocatable.Cpu().IsZero()
 }
 
-// TrialCluster returns a copy of the [SchedulerView] in which the replacements of a pod can be tried.
+// TrialCluster returns a copy of the [SchedulerView] in which the replacements of a pod can be tried. For a workload whose pods are
+// rejected, it has no retries. Any other workload has to find room beside them, because its fix does not end their loop.
 func TrialCluster(pod *Pod) *podfit.Cluster {
 	cluster := SchedulerView(pod.Snap).Clone()
 	if own := cluster.Host(pod.Node.Name); own != nil && pod.Node.Object != nil {
 		*own = ownHost(pod.Node)
+	}
+	if rejection.BeforeStart(pod.Object) || RetryOf(pod) != nil {
+		for _, retry := range retries(pod.Snap) {
+			if host := cluster.Host(retry.Spec.NodeName); host != nil {
+				host.Remove(retry)
+			}
+		}
 	}
 	external := externalResources(pod)
 	for i := range cluster.Hosts {

@@ -272,7 +272,8 @@ func cronJobOf(pod *corev1.Pod, job *Workload) string {
 // ArgoRolloutOf returns the name of the Argo Rollout that a pod's ReplicaSet belongs to, or "".
 func ArgoRolloutOf(pod *metav1.ObjectMeta) string { return values.RolloutOf(pod) }
 
-// ReplicasOf are the pods of the same workload that the snapshot has and that have not ended, this one included.
+// ReplicasOf are the pods of the same workload that the snapshot has and that have not ended, this one included. Other pods
+// are left out if they are retries ([IsRetry]).
 var ReplicasOf = MemoizePerPod(func(pod *Pod) []*corev1.Pod {
 	var out []*corev1.Pod
 	if IsActivePod(pod.Object) {
@@ -282,7 +283,7 @@ var ReplicasOf = MemoizePerPod(func(pod *Pod) []*corev1.Pod {
 		return out
 	}
 	for _, p := range pod.Snap.Replicas(workload.SubjectOf(&pod.Object.ObjectMeta)) {
-		if p.Name != pod.Object.Name && IsActivePod(p) {
+		if p.Name != pod.Object.Name && HoldsResources(pod.Snap, p) {
 			out = append(out, p)
 		}
 	}

@@ -27,9 +27,7 @@ func MakeWayFor(pod *facts.Pod) (check.Remedy, bool) {
 		return check.Remedy{}, false
 	}
 	rest := restOfRollout(pod)
-	i := slices.IndexFunc(rest.Old, func(old *corev1.Pod) bool {
-		return old.Spec.NodeName == pod.Node.Name && !rollout.AwaitsAdmission(old)
-	})
+	i := slices.IndexFunc(rest.Old, func(old *corev1.Pod) bool { return old.Spec.NodeName == pod.Node.Name })
 	if i < 0 {
 		return check.Remedy{}, false
 	}
@@ -57,7 +55,7 @@ func MakeWayFor(pod *facts.Pod) (check.Remedy, bool) {
 // restOfRollout describes what remains of the rollout that created a pod, if old pods go first.
 func restOfRollout(pod *facts.Pod) rollout.Rollout {
 	old := slices.DeleteFunc(slices.Clone(facts.ReplicasOf(pod)), func(replica *corev1.Pod) bool {
-		return revisionHash(replica) == revisionHash(pod.Object) && !rollout.AwaitsAdmission(replica)
+		return revisionHash(replica) == revisionHash(pod.Object)
 	})
 	return rollout.Rollout{
 		Cluster: facts.TrialCluster(pod), Old: old, New: &corev1.Pod{ObjectMeta: pod.Object.ObjectMeta, Spec: pod.Object.Spec},
@@ -69,7 +67,6 @@ func restOfRollout(pod *facts.Pod) rollout.Rollout {
 func checkWithoutOldPods(pod *facts.Pod, holder *corev1.Pod, rest rollout.Rollout) *report.Check {
 	kubelets := rollout.KubeletsAround(pod.Node)
 	admission := rest.AskKubelets(kubelets)
-	rest.Old = slices.DeleteFunc(slices.Clone(rest.Old), rollout.AwaitsAdmission)
 	beside := rest
 	beside.KeepsOld = true
 	if admission.Obstacle != nil || slices.Contains(beside.AskKubelets(kubelets).Admitting, pod.Node.Name) {

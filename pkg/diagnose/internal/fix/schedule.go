@@ -122,7 +122,7 @@ func (e *evaluation) withRolloutOutcome(r check.Remedy) check.Remedy {
 		}
 		r.Summary = check.Sentences(r.Summary, fmt.Sprintf("%s needs %s node: %s.", waiting, nodeKind, e.noFit), e.obstacle.UnknownCapacityText())
 		e.unchecked = notChecked(NeedsAnotherNode, "The new pod fits on none of the nodes that were read.")
-		harmful := (!e.oldPodSurvives && !ofAdded) || e.tooLarge
+		harmful := (!e.oldPodSurvives && !ofAdded) || e.tooLarge || (ofAdded && e.presentSizeFits())
 		withheld = withheld || (harmful && !canProvisionNode(pod, e.predictedPod))
 		if withheld && !e.intent.want.Empty() {
 			r.Summary = check.Sentences(r.Summary, fmt.Sprintf("Once there is one, set %s.", e.intent.want))
@@ -147,6 +147,14 @@ func (e *evaluation) withRolloutOutcome(r check.Remedy) check.Remedy {
 	return r
 }
 
+// presentSizeFits reports whether all wanted replicas have room without the fix.
+func (e evaluation) presentSizeFits() bool {
+	question := e.asRollout()
+	question.New = predictPod(e.intent.pod, plan{delivery: deliverFromTemplate}, currentLimitRanges(e.intent.pod))
+	question.Strategy.Surges = false
+	return question.Check().Room == nil
+}
+
 // RoomForReplicas answers whether all replicas of a workload with several start after a fix that sizes its pods. why explains any other
 // answer than Yes. A fix that needs no such check gets Yes.
 func RoomForReplicas(r check.Remedy) (answer facts.Answer, why string) {
@@ -160,6 +168,8 @@ func RoomForReplicas(r check.Remedy) (answer facts.Answer, why string) {
 	switch e := in.evaluate(); {
 	case e.rejection != nil && (e.rejection.Reason == KubeletRejects || e.rejection.Reason == rollout.NodeAllocatable):
 		return facts.No, e.rejection.String()
+	case e.obstacle != nil && e.obstacle.Elsewhere:
+		return facts.Unknown, e.obstacle.String()
 	case e.noFit == nil || canProvisionNode(in.pod, e.predictedPod):
 		return facts.Yes, ""
 	case e.obstacle != nil && e.obstacle.Known:

@@ -86,7 +86,7 @@ func obstacleAfter(pod *facts.Pod, o change.Object, edits []change.Edit) *rollou
 	strategy := rollout.StrategyFor(pod)
 	obstacles := []*rollout.Obstacle{strategy.QuotaObstacle(pod.Object, next, quotas)}
 	question := rollout.Rollout{
-		Cluster: facts.SchedulerView(pod.Snap), Strategy: strategy, Old: facts.ReplicasOf(pod), New: next, NewRevision: true,
+		Cluster: facts.TrialCluster(pod), Strategy: strategy, Old: facts.ReplicasOf(pod), New: next, NewRevision: true,
 		Pinned: podfit.IsDaemon(next), Growth: rollout.GrowthFor(pod),
 	}
 	if needsPlacement {

@@ -7,7 +7,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/rollout"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -26,7 +25,7 @@ func AddTargets(s *snapshot.Snapshot, f *check.Finding) {
 		return
 	}
 	pod := facts.NewPodWithoutCgroups(&facts.Node{Snap: s}, object)
-	if wasAdmitted := facts.IsActivePod(object) && !rollout.AwaitsAdmission(object); group == report.GroupAdmission && wasAdmitted {
+	if wasAdmitted := facts.IsActivePod(object) && !facts.AwaitsAdmission(object); group == report.GroupAdmission && wasAdmitted {
 		addFullWatch(pod, f)
 		return
 	}

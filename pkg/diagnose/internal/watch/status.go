@@ -9,7 +9,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/rollout"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -18,7 +17,7 @@ import (
 func (l *Log) update(p *Pod, pod *corev1.Pod) {
 	p.Live = facts.IsActivePod(pod) && pod.DeletionTimestamp == nil
 	p.Scheduled = pod.Spec.NodeName != ""
-	p.Admitted = p.Live && p.Scheduled && !rollout.AwaitsAdmission(pod)
+	p.Admitted = p.Live && p.Scheduled && !facts.AwaitsAdmission(pod)
 	p.Waiting = ""
 	p.Initializing = false
 	p.WasLive = p.WasLive || p.Live

@@ -12,27 +12,20 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 )
 
-// OtherActivePods returns the node's active pods as the kubelet sees them, except pod and those with the UIDs in excluded.
-func (n *Node) OtherActivePods(pod *corev1.Pod, excluded ...types.UID) []*corev1.Pod {
-	var others []*corev1.Pod
-	for i := range n.Pods {
-		p := &n.Pods[i]
-		if !facts.IsActivePod(p) || p.UID == pod.UID {
-			continue
-		}
-		if kubeletView := KubeletPod(p).Pod; !slices.Contains(excluded, kubeletView.UID) {
+// OtherActivePods returns the pods that hold resources of the node as the kubelet sees them, except pod and those with the UIDs in excluded.
+func (n *Node) OtherActivePods(pod *corev1.Pod, excluded ...types.UID) (others []*corev1.Pod) {
+	for _, holder := range facts.Holders(n.Node) {
+		if kubeletView := KubeletPod(holder).Pod; holder.UID != pod.UID && !slices.Contains(excluded, kubeletView.UID) {
 			others = append(others, kubeletView)
 		}
 	}
 	return others
 }
 
-// activePods returns the node's active pods as the kubelet sees them.
+// activePods returns the pods that hold resources of the node, as the kubelet sees them.
 func (n *Node) activePods() (active []*corev1.Pod) {
-	for i := range n.Pods {
-		if facts.IsActivePod(&n.Pods[i]) {
-			active = append(active, KubeletPod(&n.Pods[i]).Pod)
-		}
+	for _, holder := range facts.Holders(n.Node) {
+		active = append(active, KubeletPod(holder).Pod)
 	}
 	return active
 }

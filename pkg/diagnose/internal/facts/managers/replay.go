@@ -50,10 +50,8 @@ func (n *Node) replayInputWith(state func() (node.State, error)) (ReplayInput, e
 	if _, up, known := n.Ready(); known {
 		input.running = up
 	}
-	for i := range n.Pods {
-		if facts.IsActivePod(&n.Pods[i]) {
-			input.Pods = append(input.Pods, KubeletPod(&n.Pods[i]))
-		}
+	for _, holder := range facts.Holders(n.Node) {
+		input.Pods = append(input.Pods, KubeletPod(holder))
 	}
 	slices.SortStableFunc(input.Pods, func(a, b node.Pod) int {
 		return cmp.Or(a.CreationTimestamp.Compare(b.CreationTimestamp.Time), cmp.Compare(a.UID, b.UID))

@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"cmp"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -20,7 +21,7 @@ func StrategyFor(pod *facts.Pod) Strategy {
 	strategy := StrategyOf(owner)
 	rejected := pod.Object
 	if !rejection.BeforeStart(rejected) {
-		rejected = LastRejected(pod.Snap, pod.Object)
+		rejected = cmp.Or(LastRejected(pod.Snap, pod.Object), facts.RetryOf(pod))
 	}
 	strategy.Absent = AbsentReplicas(owner, facts.ReplicasOf(pod), rejected != nil)
 	if strategy.Absent > 0 {
@@ -66,7 +67,7 @@ func LastRejected(s *snapshot.Snapshot, pod *corev1.Pod) (last *corev1.Pod) {
 
 // IsAdmitted reports whether a kubelet has accepted a pod that has not ended.
 func IsAdmitted(pod *corev1.Pod) bool {
-	return facts.IsActivePod(pod) && pod.Spec.NodeName != "" && !AwaitsAdmission(pod)
+	return facts.IsActivePod(pod) && pod.Spec.NodeName != "" && !facts.AwaitsAdmission(pod)
 }
 
 func shareController(pod, other *corev1.Pod) bool {

@@ -175,7 +175,7 @@ func (r Rollout) startReplay(kubelet *managers.Node) *nodeReplay {
 			continue
 		}
 		getsSuccessor := replay.host.Unread || slices.Contains(replay.Old, old)
-		if r.KeepsOld || (getsSuccessor && !AwaitsAdmission(old)) {
+		if r.KeepsOld || (getsSuccessor && !facts.AwaitsAdmission(old)) {
 			replay.own = append(replay.own, old)
 		} else {
 			replay.remove(old)
@@ -268,11 +268,4 @@ func (n *nodeReplay) create(predecessor *corev1.Pod) bool {
 func (n *nodeReplay) obstacle(detail string) *Obstacle {
 	violation := policy.Violation{Reason: KubeletRejects, RejectedBy: "the kubelet of " + n.host.Node.Name, Detail: detail + n.rejection}
 	return &Obstacle{Violation: violation, Known: true}
-}
-
-// AwaitsAdmission reports whether a pod has a node, whose kubelet has not reported on it yet.
-func AwaitsAdmission(pod *corev1.Pod) bool {
-	status := pod.Status
-	reported := status.StartTime != nil || len(status.ContainerStatuses)+len(status.InitContainerStatuses) > 0
-	return pod.Spec.NodeName != "" && status.Phase == corev1.PodPending && !reported
 }

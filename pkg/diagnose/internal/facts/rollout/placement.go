@@ -111,15 +111,12 @@ func (r Rollout) unplacedReplicas() int {
 	return max(min(r.Strategy.Absent+pending, r.Strategy.Desired-placed), 0)
 }
 
-// holdRoomForRejected puts the pods that the old template keeps creating on their node, and reports whether any fits. Each holds its
+// holdRoomForRejected puts count of the pods that the old template keeps creating on their node, and reports whether any fits. Each holds its
 // requests until it is rejected, and the next one follows at once.
-func (t *trial) holdRoomForRejected() (holds bool) {
+func (t *trial) holdRoomForRejected(count int) (holds bool) {
 	rejected := t.Strategy.Rejected
-	if rejected == nil {
-		return false
-	}
 	host := t.Cluster.Host(rejected.Spec.NodeName)
-	for i := range min(t.Strategy.Absent, maxAdded) {
+	for i := range min(count, maxAdded) {
 		pod := namedCopy(corev1.Pod{ObjectMeta: rejected.ObjectMeta, Spec: rejected.Spec}, "rejected", i)
 		if host == nil || host.Unread || len(host.Insufficient(pod)) > 0 {
 			break

@@ -52,20 +52,23 @@ func (r Rollout) checkRoom() Outcome {
 	if failed := end.placeBesideLastOldPod(); failed != nil {
 		return end.outcomeOf(failed, true)
 	}
-	if outcome := r.besideRejectedPods(); outcome.Room != nil {
-		return outcome
+	for _, created := range []int{1, r.Strategy.Absent} {
+		if outcome := r.besideRejectedPods(created); outcome.Room != nil {
+			return outcome
+		}
 	}
 	return Outcome{Unknown: cmp.Or(end.unknown, start.unknown)}
 }
 
-// besideRejectedPods places the first new pod while the old template's pods are still being created and rejected.
-func (r Rollout) besideRejectedPods() Outcome {
+// besideRejectedPods places the first new pods while the old template's pods are still being created and rejected. Each new pod that is
+// Ready ends the retries of one replica.
+func (r Rollout) besideRejectedPods(created int) Outcome {
 	if r.Strategy.Rejected == nil {
 		return Outcome{}
 	}
 	t := r.newTrial()
-	t.replicas = t.replicas[:1]
-	if !t.holdRoomForRejected() {
+	t.replicas = append(t.replicas[:1], t.added[:min(created-1, len(t.added))]...)
+	if !t.holdRoomForRejected(r.Strategy.Absent - created + 1) {
 		return Outcome{}
 	}
 	failed := t.placeAll()
@@ -122,7 +125,7 @@ func (t *trial) outcomeOf(failed *replica, ofSurge bool) Outcome {
 	obstacle := &Obstacle{
 		Violation: failed.violation(), Known: onEveryNode && !preempts && !assumesSurge, OfSurge: ofSurge,
 		OnOneNode: onOneNode, TooLarge: t.exceedsEmptyNodes(failed.pod), NeedsNewZone: added == inUnknownZone,
-		OfAdded: failed.isAdded, WhileRejected: t.Strategy.Rejected != nil && !mayGrow,
+		OfAdded: failed.isAdded && !ofSurge, WhileRejected: t.Strategy.Rejected != nil && !mayGrow,
 	}
 	if mayGrow && !onEveryNode {
 		obstacle.UnknownCapacity = t.Growth.UnknownCapacity(failed.pod)

@@ -38,7 +38,7 @@ func destinationsOf(pod *facts.Pod) (found destinations) {
 	if podfit.IsDaemon(pod.Object) {
 		return nil
 	}
-	cluster := facts.SchedulerView(pod.Snap).Clone()
+	cluster := facts.TrialCluster(pod)
 	filter := replacementFilter(cluster, pod.Object)
 	kubelets := otherKubelets(pod.Node)
 	read := pod.Snap.ReadNodes()

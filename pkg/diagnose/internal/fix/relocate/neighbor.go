@@ -55,7 +55,7 @@ func (s search) mayTakeRoomOf(neighbor *corev1.Pod, node string, own destination
 	if !mayRunThere || !obeysCordon(s.pod) {
 		return false
 	}
-	cluster := facts.SchedulerView(s.pod.Snap).Clone()
+	cluster := facts.TrialCluster(s.pod)
 	replacementFilter(cluster, s.pod.Object).Add(cluster.Host(node))
 	return !replacementFilter(cluster, neighbor).Check(cluster.Host(node)).Fits()
 }

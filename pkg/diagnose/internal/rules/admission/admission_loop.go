@@ -25,10 +25,7 @@ func init() {
 	nodeRule(admissionLoop, report.AdmissionLoop)
 }
 
-// longestPause is the longest that a controller waits before it replaces a
-// failed pod: a DaemonSet's, whose pauses double up to it; a Job's end at 10 min
-// and a ReplicaSet does not wait. Refusals further apart are no loop.
-const longestPause = 15 * time.Minute
+const longestPause = facts.LongestRetryPause
 
 // refusedGroup is the last run of refused pods of one controller, each within
 // longestPause of the one before; oldest first.
@@ -323,11 +320,8 @@ func (n *nodeView) bySums(pod *corev1.Pod) []report.Evidence {
 		return nil
 	}
 	left := room.DeepCopy()
-	for i := range n.Pods {
-		if facts.IsActivePod(&n.Pods[i]) {
-			used := n.managers.CountedRequests(&n.Pods[i])[corev1.ResourceCPU]
-			left.Sub(used)
-		}
+	for _, holder := range facts.Holders(n.Node) {
+		left.Sub(n.managers.CountedRequests(holder)[corev1.ResourceCPU])
 	}
 	wants := n.managers.CountedRequests(pod)[corev1.ResourceCPU]
 	if wants.Cmp(left) > 0 {

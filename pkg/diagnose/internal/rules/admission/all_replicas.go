@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -39,8 +40,8 @@ func needsAnotherNode(r check.Remedy) bool {
 
 // withUnreadNodesNoted marks the first fix as depending on the other nodes, if they may have room for a fix that costs less.
 func withUnreadNodesNoted(ranked []check.Remedy) []check.Remedy {
-	if len(ranked) > 0 && ranked[0].Check != nil && slices.ContainsFunc(ranked[1:], needsAnotherNode) {
-		ranked[0].Check = new(*ranked[0].Check)
+	if len(ranked) > 0 && slices.ContainsFunc(ranked[1:], needsAnotherNode) {
+		ranked[0].Check = new(*cmp.Or(ranked[0].Check, nodefix.NotChecked(report.NotSimulated, "Other nodes were not read.")))
 		ranked[0].Check.NeedsAllNodes = true
 	}
 	return ranked

@@ -357,10 +357,8 @@ func addSelectedLabelFixes(n *nodeView, pod *corev1.Pod, key string) []check.Rem
 // requestedByOthers returns the total requests for a resource of the node's active pods, without the excluded pod.
 func (n *nodeView) requestedByOthers(name corev1.ResourceName, excluded *corev1.Pod) int64 {
 	var sum int64
-	for i := range n.Pods {
-		if p := &n.Pods[i]; facts.IsActivePod(p) && p.UID != excluded.UID {
-			sum = addWithoutOverflow(sum, check.CountedAmount(name, n.managers.CountedRequests(managers.KubeletPod(p).Pod)[name]))
-		}
+	for _, other := range n.managers.OtherActivePods(excluded) {
+		sum = addWithoutOverflow(sum, check.CountedAmount(name, n.managers.CountedRequests(other)[name]))
 	}
 	return sum
 }

@@ -37,7 +37,7 @@ func (n *nodeView) smtRefused(a *admissionReplay, smt cpumanager.SMTAlignmentErr
 		f.Figures = []report.Figure{report.FigureCause.Row(fmt.Sprintf("%s assigns only whole cores (full-pcpus-only)", n.Name))}
 		f.Arithmetic = fmt.Sprintf("%d mod %d = %d, not 0", smt.Requested, per, smt.Requested%per)
 		if anyUsableFix(a.offered) {
-			if check.Failed(a.offered[0]) { // rounding up is rejected
+			if roundedUp := a.offered[0]; check.Failed(roundedUp) || needsAnotherNode(roundedUp) {
 				f.Remedies = a.partialCoreFixes(n)
 			}
 			return f

@@ -110,10 +110,8 @@ func (n *nodeView) deviceState(d deviceRejection) deviceState {
 	if capacity := n.Object.Status.Capacity[d.resource]; ok {
 		s.unhealthy = max(capacity.Value()-s.allocatable, 0)
 	}
-	for i := range n.Pods {
-		if p := &n.Pods[i]; facts.IsActivePod(p) {
-			s.inUse += requestedDevices(p)[d.resource]
-		}
+	for _, p := range facts.Holders(n.Node) {
+		s.inUse += requestedDevices(p)[d.resource]
 	}
 	return s
 }
@@ -121,8 +119,8 @@ func (n *nodeView) deviceState(d deviceRejection) deviceState {
 // podsRequesting returns the names of the node's active pods that request a device.
 func (n *nodeView) podsRequesting(resource corev1.ResourceName) []string {
 	var out []string
-	for i := range n.Pods {
-		if p := &n.Pods[i]; facts.IsActivePod(p) && requestedDevices(p)[resource] > 0 {
+	for _, p := range facts.Holders(n.Node) {
+		if requestedDevices(p)[resource] > 0 {
 			out = append(out, p.Namespace+"/"+p.Name)
 		}
 	}

@@ -322,15 +322,20 @@ func (a *admissionReplay) recreateIfAdmittedNow(n *nodeView) []check.Remedy {
 	return []check.Remedy{r}
 }
 
-// cpuCountFixes tries whole numbers of CPUs, from first in increments of step, and returns a fix for the first that is admitted.
-func (a *admissionReplay) cpuCountFixes(n *nodeView, container string, first, step int) []check.Remedy {
+// cpuCountFixes tries whole numbers of CPUs, from first in increments of step, and returns a fix for the first that is admitted. If the
+// replicas need another node for that size, it adds the first for which they do not.
+func (a *admissionReplay) cpuCountFixes(n *nodeView, container string, first, step int) (nearest []check.Remedy) {
 	const maxTries = 64
 	for size, tries := first, 0; size > 0 && size <= a.from.Config.Topology.NumCPUs && tries < maxTries; size, tries = size+step, tries+1 {
-		if r := a.changeRequestFixes(n, container, corev1.ResourceCPU, cpuQuantity(size)); len(r) > 0 {
-			return r
+		fixes := a.changeRequestFixes(n, container, corev1.ResourceCPU, cpuQuantity(size))
+		if len(fixes) > 0 && !needsAnotherNode(fixes[0]) {
+			return append(nearest, fixes...)
+		}
+		if nearest == nil {
+			nearest = fixes
 		}
 	}
-	return nil
+	return nearest
 }
 
 // fewerDevicesFixes proposes the largest smaller number of devices with which the pod is admitted.

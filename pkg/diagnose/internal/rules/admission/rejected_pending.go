@@ -11,7 +11,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/rollout"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -34,7 +33,7 @@ func AwaitsRejection(pod *facts.Pod) bool { return nextRejectionOf(pod) != nil }
 
 // nextRejectionOf returns nil for any other pod. A StatefulSet deletes a rejected pod at once, so its loop shows only such pods.
 var nextRejectionOf = facts.MemoizePerPod(func(pod *facts.Pod) *nextRejection {
-	if pod.Snap == nil || !rollout.AwaitsAdmission(pod.Object) {
+	if pod.Snap == nil || !facts.AwaitsAdmission(pod.Object) {
 		return nil
 	}
 	events := predecessorRejections(pod)
@@ -44,11 +43,8 @@ var nextRejectionOf = facts.MemoizePerPod(func(pod *facts.Pod) *nextRejection {
 	last := events[len(events)-1]
 	failed := pod.Object.DeepCopy()
 	failed.Status = corev1.PodStatus{Phase: corev1.PodFailed, Reason: last.Reason, Message: "Pod was rejected: " + last.Message, QOSClass: failed.Status.QOSClass}
-	host := pod.Supposing(pod.Supposed, pod.Config)
-	host.ConfigErr = pod.ConfigErr
-	host.Pods = slices.DeleteFunc(slices.Clone(host.Pods), func(other corev1.Pod) bool { return other.UID == failed.UID })
 	rejection := ""
-	replay, err := managers.Of(host).StartReplacement()
+	replay, err := managers.Of(pod.Node).StartReplacement()
 	if err == nil {
 		rejection, err = replay.Admit(failed)
 	}
@@ -56,7 +52,7 @@ var nextRejectionOf = facts.MemoizePerPod(func(pod *facts.Pod) *nextRejection {
 	if repeats := err != nil && len(events) > 1; rejection != last.Reason && !repeats {
 		return nil
 	}
-	next := &nextRejection{pod: facts.NewPodWithoutCgroups(host, failed), event: last}
+	next := &nextRejection{pod: facts.NewPodWithoutCgroups(pod.Node, failed), event: last}
 	next.pod.OfWorkload = pod.OfWorkload
 	return next
 })
@@ -75,7 +71,7 @@ func predecessorRejections(pod *facts.Pod) []corev1.Event {
 		byManagers := event.Reason == "TopologyAffinityError" || event.Reason == "SMTAlignmentError" ||
 			facts.RejectedForManagerShortage(corev1.PodStatus{Reason: event.Reason, Message: event.Message})
 		return isPeer && isHere && isRecent && byManagers
-	}, "TopologyAffinityError", "SMTAlignmentError", "UnexpectedAdmissionError", "OutOfcpu", "OutOfmemory")
+	}, facts.ManagerRejections...)
 }
 
 // pendingRejection explains such a pod like a rejected one. The event takes the place of the status that it does not have yet.
@@ -107,7 +103,7 @@ func pendingRejection(pod *podView) []check.Finding {
 func statefulSetLoops(n *nodeView) (loops []check.Finding) {
 	for i := range n.Pods {
 		pod := &n.Pods[i]
-		if !rollout.AwaitsAdmission(pod) || workload.SubjectOf(&pod.ObjectMeta).Kind != workload.StatefulSet.Kind {
+		if !facts.AwaitsAdmission(pod) || workload.SubjectOf(&pod.ObjectMeta).Kind != workload.StatefulSet.Kind {
 			continue
 		}
 		findings := pendingRejection(podOf(facts.NewPodWithoutCgroups(n.Node, pod)))

@@ -49,15 +49,16 @@ const (
 	adviceOnly
 	anotherNode
 	largeRequestCut
+	sizeNeedsNode
 )
 
 // costOf classifies a fix by what the workload loses with it.
 func costOf(r check.Remedy) fixCost {
 	switch {
+	case needsAnotherNode(r):
+		return sizeNeedsNode
 	case r.Cut > largeCut:
 		return largeRequestCut
-	case needsAnotherNode(r):
-		return anotherNode
 	case r.Cut > 0 && r.CutsCPU:
 		return smallCPUCut
 	case r.Cut > 0:
@@ -89,6 +90,9 @@ func rankByCost(remedies []check.Remedy) []check.Remedy {
 		return ranked
 	}
 	lowestCost := costOf(ranked[first])
+	if lowestCost == anotherNode && slices.ContainsFunc(ranked, needsAnotherNode) { // that size outranks a search, so one that fits has to stay
+		lowestCost = largeRequestCut
+	}
 	for i, r := range ranked {
 		cost := costOf(r)
 		isFurtherChange := i > first && (cost == kubeletSetting || cost == podsMove)

@@ -32,9 +32,32 @@ func (p *podView) roundedToCores(container string) (cpus int64, partial bool) {
 
 // requestCPUsFix returns the fix that sets a container's CPU request and limit, which have to stay equal. why follows the instruction.
 func (p *podView) requestCPUsFix(container string, cpus int64, why string) check.Remedy {
-	amount := corev1.ResourceList{corev1.ResourceCPU: *resource.NewQuantity(cpus, resource.DecimalSI)}
-	r := fix.Recreate(p.Pod, container, fmt.Sprintf("Request %d CPUs, which fill whole cores. %s", cpus, why), amount, amount)
+	summary := func(cpus int) string { return fmt.Sprintf("Request %d CPUs, which fill whole cores. %s", cpus, why) }
+	topo, _ := p.Topology() // cpus was rounded with it
+	r := p.roundCPUsFix(container, int(cpus), topo.CPUsPerCore(), summary)
 	r.Short = "request whole cores"
+	return r
+}
+
+// roundCPUsFix raises a container's CPUs to roundedUp. It takes one step less if only that leaves room for all wanted replicas.
+func (p *podView) roundCPUsFix(container string, roundedUp, step int, summary func(cpus int) string) check.Remedy {
+	more := fix.Recreate(p.Pod, container, summary(roundedUp), cpuAmount(roundedUp), cpuAmount(roundedUp))
+	hasRoom, _ := fix.RoomForReplicas(more)
+	roundedDown := roundedUp - step
+	if hasRoom == facts.Yes || roundedDown <= 0 {
+		return more
+	}
+	fewer := p.shrinkFix(container, roundedDown, fmt.Sprintf("%s With %d, not all replicas would start.", summary(roundedDown), roundedUp))
+	if answer, _ := fix.RoomForReplicas(fewer); answer != facts.Yes {
+		return more
+	}
+	fewer.Check = &report.Check{Outcome: report.NotChecked, NeedsAllNodes: hasRoom == facts.Unknown}
+	return fewer
+}
+
+func (p *podView) shrinkFix(container string, cpus int, summary string) check.Remedy {
+	r := fix.Shrink(p.Pod, container, summary, cpuAmount(cpus))
+	r.Warn(report.CautionSideEffect, "The container then has less CPU than now.")
 	return r
 }
 
@@ -117,9 +140,7 @@ func (p *podView) wholeCPUsFix(container facts.Container) check.Remedy {
 	case 0:
 		return check.Remedy{Summary: summary + " This node has no room for that, so move the pod or its neighbors first."}
 	case roundedUp:
-		return fix.Recreate(p.Pod, container.Name, summary, cpuAmount(cpus), cpuAmount(cpus))
+		return p.roundCPUsFix(container.Name, cpus, step, func(int) string { return summary })
 	}
-	r := fix.Shrink(p.Pod, container.Name, fmt.Sprintf("%s This node admits at most %d.", summary, cpus), cpuAmount(cpus))
-	r.Warn(report.CautionSideEffect, "The container then has less CPU than now.")
-	return r
+	return p.shrinkFix(container.Name, cpus, fmt.Sprintf("%s This node admits at most %d.", summary, cpus))
 }

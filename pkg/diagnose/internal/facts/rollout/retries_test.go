@@ -1,0 +1,113 @@
+package rollout_test
+
+import (
+	"math/rand/v2"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/rollout"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+func (s *numaScene) retry(node string) {
+	pod := s.add("new", s.cpus)
+	pod.Spec.NodeName = node
+	pod.Status = corev1.PodStatus{Phase: corev1.PodPending}
+}
+
+func explainPod(t *testing.T, b *bundletest.Bundle, name string) report.Report {
+	t.Helper()
+	r, err := diagnose.Pod(b.Open(), "ns", name, diagnose.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r
+}
+
+// A list of pods can show any number of a loop's next pods, with or without a node.
+func TestFixIsTheSameAtEachMomentOfALoop(t *testing.T) {
+	random := rand.New(rand.NewPCG(130, 1))
+	for range 12 {
+		scene := &numaScene{cpus: 3 + random.IntN(3), replicas: 2}
+		scene.run("new", scene.cpus, 1)
+		for numa := range 2 {
+			if spare := scene.free(numa) - scene.cpus + 1; spare > 0 {
+				scene.run("", spare, numa)
+			}
+		}
+		rejected := scene.reject(3)
+		want := explainPod(t, scene.bundle(t), rejected).Answer.Fix.Changes
+		for retries := range 3 {
+			scene.retry([]string{"n1", "n1", ""}[random.IntN(3)])
+			got := explainPod(t, scene.bundle(t), rejected).Answer.Fix.Changes
+			if len(got) == 0 || !reflect.DeepEqual(got, want) {
+				t.Errorf("%d CPUs beside %d retries: got %v, want %v", scene.cpus, retries+1, got, want)
+			}
+		}
+	}
+}
+
+// Three replicas of 2 CPUs are rejected, beside a neighbor. With 3 CPUs each, the last new pod needs 11 beside the last retry.
+func TestLastNewPodMeetsTheLastRetry(t *testing.T) {
+	for free, hangs := range map[int]bool{10: true, 11: false} {
+		scene := &numaScene{cpus: 2, replicas: 3}
+		scene.reject(1)
+		scene.retry("n1")
+		scene.run("", int(scene.bundle(t).Object().Status.Allocatable.Cpu().Value())-free, 1)
+		b := scene.bundle(t)
+		pod := facts.NewPodWithoutCgroups(facts.NewNode(b.Open(), b.Node, time.Time{}), &scene.pods[0])
+		next := pod.Object.DeepCopy()
+		next.Spec = bundletest.GuaranteedPod("", 0, "3").Spec
+		question := rollout.Rollout{Cluster: facts.TrialCluster(pod), Strategy: rollout.StrategyFor(pod), Old: facts.ReplicasOf(pod), New: next, NewRevision: true}
+		if obstacle := question.Check().Obstacle(); obstacle.NeedsOldPodsFirst() != hangs || (obstacle != nil) != hangs {
+			t.Errorf("%d free CPUs: %+v", free, obstacle)
+		}
+	}
+}
+
+// The node has room for five replicas of 3 CPUs, and for six of 2.
+func TestSizeOfARunningPodLeavesRoomForAllReplicas(t *testing.T) {
+	for replicas, want := range map[int]string{4: "3", 6: "2"} {
+		scene := &numaScene{cpus: 2, replicas: replicas}
+		for range replicas {
+			scene.add("new", 2).Spec = bundletest.GuaranteedPod("", 0, "2200m").Spec
+		}
+		b := scene.bundle(t)
+		for _, name := range []string{"cluster/deployments.json", "cluster/replicasets.json"} {
+			b.Files[name] = strings.ReplaceAll(b.Files[name], `"cpu":"2"`, `"cpu":"2200m"`)
+		}
+		findings := explainPod(t, b, scene.pods[0].Name).Findings
+		advised := findings[slices.IndexFunc(findings, func(f report.Finding) bool { return f.Code == report.SharedFractionalCPU })].Remedies[0]
+		setsCPUs := func(c change.FieldChange) bool { return c.Field == "requests.cpu" && c.New == want }
+		if advised.Command == "" || !slices.ContainsFunc(advised.Changes, setsCPUs) {
+			t.Errorf("%d replicas: got %v, want %s CPUs", replicas, advised.Changes, want)
+		}
+	}
+}
+
+// One of three replicas runs. With 6 CPUs each, the third would lose the room that it has now.
+func TestNoCommandTakesTheRoomOfAWantedReplica(t *testing.T) {
+	for cpus, hasCommand := range map[string]bool{"3": true, "6": false} {
+		scene := &numaScene{cpus: 2, replicas: 3}
+		scene.run("new", 2, 1)
+		scene.reject(1)
+		scene.retry("n1")
+		b := scene.bundle(t)
+		pod := facts.NewPodWithoutCgroups(facts.NewNode(b.Open(), b.Node, time.Time{}), &scene.pods[0])
+		size := corev1.ResourceList{corev1.ResourceCPU: resource.MustParse(cpus)}
+		if advised := fix.CheckChange(fix.Recreate(pod, "app", "", size, size))[0]; advised.Steps.Runnable() != hasCommand {
+			t.Errorf("%s CPUs: %s", cpus, advised.Summary)
+		}
+	}
+}
