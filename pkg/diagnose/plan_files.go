@@ -1,6 +1,7 @@
 package diagnose
 
 import (
+	"cmp"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -59,7 +60,24 @@ func specFindings(s *snapshot.Snapshot, pod *corev1.Pod, o Options) []report.Fin
 	unscheduled := &corev1.Pod{ObjectMeta: pod.ObjectMeta, Spec: pod.Spec}
 	unscheduled.Spec.NodeName = ""
 	found := check.Apply(specRules, facts.NewPod(facts.NewNode(s, "", o.At), unscheduled))
-	return slices.DeleteFunc(check.Output(found), isInfo)
+	found, _ = questionOf(s, found).Answer()
+	problems := slices.DeleteFunc(check.Output(found), isInfo)
+	for i, problem := range problems {
+		problems[i].ShortFix = cmp.Or(newValuesText(problem), problem.ShortFix)
+	}
+	return problems
+}
+
+// newValuesText returns the first fix of a finding as the values to write in the manifest, or "" if it has none.
+func newValuesText(f report.Finding) string {
+	if len(f.Remedies) == 0 || len(f.Remedies[0].Changes) == 0 {
+		return ""
+	}
+	var values []string
+	for _, changed := range f.Remedies[0].Changes {
+		values = append(values, changed.Field+" to "+changed.New)
+	}
+	return "set " + check.Join(values)
 }
 
 // blockerFinder returns a function that lists the lasting scale-down blockers that the pods of a named node cause, for either autoscaler.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 
 	corev1 "k8s.io/api/core/v1"
@@ -50,8 +51,10 @@ func (a *assessment) checkProbeRound(round map[string]podProbe) {
 		}
 		for _, finding := range found {
 			name := scaledown.WorkloadName(round[node].after)
+			pod := round[node].after // it may not exist yet, so its name would mislead
+			cause := strings.ReplaceAll(finding.Headline, "pod "+pod.Namespace+"/"+pod.Name, "each pod")
 			finding.Summary = check.Capitalize(finding.Headline) + "." // the original summary names the probe node
-			a.addFinding(finding, subjectOf(round[node].after), "Scale-down blocked", fmt.Sprintf("%s would keep its nodes", name))
+			a.addFinding(finding, subjectOf(round[node].after), "Scale-down blocked", fmt.Sprintf("%s would keep its nodes: %s", name, cause))
 		}
 	}
 }

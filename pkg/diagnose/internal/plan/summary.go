@@ -129,9 +129,25 @@ func (s summary) facts() []screen.Row {
 	case s.leadsWithForecast() && !s.onlyWaits() && len(s.plan.Kept) > 0:
 		return append(facts, screen.Detail.Row(stayText(s.plan)))
 	case usage != "" && len(s.plan.Steps) <= screen.MaxTableRows:
-		return append(facts, screen.Usage.Row(usage))
+		return append(facts, screen.Usage.Row(s.namedPoolsPrefix()+usage))
 	}
 	return facts
+}
+
+// namedPoolsPrefix introduces a figure of the pools that the user named, with their size. It is "" unless there are other pools.
+func (s summary) namedPoolsPrefix() string {
+	var names []string
+	nodes := 0
+	for _, pool := range s.plan.Pools {
+		if slices.Contains(s.pools, pool.Name) {
+			names = append(names, pool.Name)
+			nodes += pool.Now.Nodes
+		}
+	}
+	if len(names) == 0 || len(names) == len(s.plan.Pools) {
+		return ""
+	}
+	return fmt.Sprintf("%s alone (%s): ", screen.Abbreviate(names), check.Plural(nodes, "node"))
 }
 
 // lastDue returns the time until which timers delay any of the steps, or the zero time.
@@ -153,7 +169,9 @@ func (s summary) sizesText() string {
 		now = strconv.Itoa(plan.Now.Nodes) + " now"
 		first = "soon"
 	}
-	if len(plan.Pools) > 1 && (len(s.pools) > 0 || len(plan.Steps) == 0) {
+	if s.namedPoolsPrefix() != "" {
+		now = "all " + check.Plural(len(plan.Pools), "pool") + ": " + now
+	} else if len(plan.Pools) > 1 && (len(s.pools) > 0 || len(plan.Steps) == 0) {
 		now += " in " + check.Plural(len(plan.Pools), "pool")
 	}
 	parts := []string{now}

@@ -95,6 +95,8 @@ func nodeUsage(n *facts.Node, findings []check.Finding) []check.Finding {
 		f.Remedies = nil
 		if h, ok := diagnosis.HintOfNode(n); ok {
 			h.ApplyTo(f)
+		} else {
+			describeFullMemory(n, f)
 		}
 	}
 	return findings

@@ -200,8 +200,11 @@ func (c *Cluster) savingText(e scaledown.Effect) string {
 }
 
 // effectText describes the effect of a fix as a sentence, such as "That frees 2 nodes and saves $140/month."
-func (c *Cluster) effectText(e scaledown.Effect) string {
-	text := "That " + c.nodesText(e, "frees ")
+func (c *Cluster) effectText(e scaledown.Effect) string { return "That " + c.gainText(e) }
+
+// gainText is [Cluster.effectText] without its subject.
+func (c *Cluster) gainText(e scaledown.Effect) string {
+	text := c.nodesText(e, "frees ")
 	if saving := e.HourlySaving(); saving != nil {
 		text += " and saves " + scaledown.FormatMonthlyCost(*saving)
 	}

@@ -107,8 +107,24 @@ func (c *Cluster) fixFromStep(node string, step plan.Step) check.Remedy {
 	}
 	c.recordFreedNode(fix.Check, node, nil, step.Effect)
 	c.addAssumptions(fix.Check, step.Steps.Edits(), step.Timing)
+	fix.Check.Effect = check.Sentences(fix.Check.Effect, c.poolChangeAloneText(node, step))
 	fix.Verify = c.verifyFreedNode(node, fix.Check, step.Effect, step.Starts)
 	return fix
+}
+
+// poolChangeAloneText says what a step that also edits workloads would save without those edits, which need their owners' consent. It
+// returns "" if that is nothing.
+func (c *Cluster) poolChangeAloneText(node string, step plan.Step) string {
+	all := step.Steps.Edits()
+	ofPools := slices.DeleteFunc(slices.Clone(all), func(edit change.Edit) bool { return edit.Kind != "NodePool" })
+	if len(ofPools) == 0 || len(ofPools) == len(all) || !c.planner().AllowsOptionalTrials() {
+		return ""
+	}
+	trial, err := c.planner().Try(ofPools)
+	if err != nil || !trial.Effect().Worthwhile || slices.Contains(trial.Effect().Frees, node) {
+		return ""
+	}
+	return "The NodePool change alone keeps this node, but " + c.gainText(trial.Effect())
 }
 
 // recordSearchLimit adds to the report's missing data that the search for fixes stopped at its effort limit, with advice on what to run.
