@@ -3,6 +3,11 @@ package snapshot
 import (
 	"bytes"
 	"cmp"
+	"path"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/unwrap"
@@ -32,16 +37,15 @@ func IsLog(text []byte) bool {
 	return kubeletLine().Match(text[:min(logSniffBytes, len(text))]) || findKernelLine(text) != nil
 }
 
-// AddLog adds a kubelet log, a kernel log or a journal with both to the snapshot. It stores the log under the node that the log names, or
+// AddLog adds a kubelet log, a kernel log or a journal with both to the snapshot. It stores the log under [Builder.NodeOfLog], or
 // else under node, and returns that name. It returns "" if data is not such a log.
 func (b *Builder) AddLog(data []byte, node string) (string, error) {
-	start := data[:min(logSniffBytes, len(data))]
-	byKubelet := kubeletLine().FindSubmatch(start)
+	byKubelet := kubeletLine().FindSubmatch(data[:min(logSniffBytes, len(data))])
 	byKernel := findKernelLine(data)
 	if byKubelet == nil && byKernel == nil {
 		return "", nil
 	}
-	node = cmp.Or(firstHostName(byKubelet, byKernel, nodeAttribute().FindSubmatch(start)), node)
+	node = cmp.Or(b.NodeOfLog(data), node)
 	for file, found := range map[string][][]byte{"kubelet.log": byKubelet, "kernel.log": byKernel} {
 		if found == nil {
 			continue
@@ -51,6 +55,49 @@ func (b *Builder) AddLog(data []byte, node string) (string, error) {
 		}
 	}
 	return node, nil
+}
+
+// NodeOfLog returns the node that wrote a log, or "". That is the host which the log names. A node's name can differ from its host name,
+// so an unknown host gives way to the node of an added pod whose UID or container ID is in the log.
+func (b *Builder) NodeOfLog(data []byte) string {
+	start := data[:min(logSniffBytes, len(data))]
+	host := firstHostName(kubeletLine().FindSubmatch(start), findKernelLine(data), nodeAttribute().FindSubmatch(start))
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	pods := b.objects.lists["Pod"]
+	if isNode := host != "" && b.objects.nodes[host]; isNode || pods == nil {
+		return host
+	}
+	nodeByID := map[string]string{}
+	for _, chunk := range pods.decoder.(*decoder[corev1.Pod, *corev1.Pod]).chunks {
+		for i := range chunk {
+			for _, id := range loggedIDsOf(&chunk[i]) {
+				nodeByID[id] = chunk[i].Spec.NodeName
+			}
+		}
+	}
+	for line := range bytes.Lines(data) {
+		for _, id := range loggedID().FindAll(line, -1) {
+			if node := nodeByID[strings.ReplaceAll(string(id), "_", "-")]; isElement(node) {
+				return node
+			}
+		}
+	}
+	return host
+}
+
+// loggedID matches a container ID or a pod's UID, which has underscores in the name of a systemd cgroup.
+var loggedID = lazyregexp.New(`[0-9a-f]{8}(?:[-_][0-9a-f]{4}){3}[-_][0-9a-f]{12}|[0-9a-f]{12,}`)
+
+func loggedIDsOf(pod *corev1.Pod) []string {
+	ids := []string{string(pod.UID)}
+	for _, status := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
+		ids = append(ids, path.Base(status.ContainerID))
+		if end := status.LastTerminationState.Terminated; end != nil {
+			ids = append(ids, path.Base(end.ContainerID))
+		}
+	}
+	return ids
 }
 
 // firstHostName returns the first host name that can be used as a node's directory, or "". Each match is nil, or captures the name in its

@@ -1,10 +1,11 @@
-// Package describe rebuilds pods, nodes and their events from the output of kubectl describe, or from any part of it. What the
+// Package describe rebuilds pods, nodes, NodePools and their events from the output of kubectl describe, or from any part of it. What the
 // text does not show, or shows with a value that cannot be parsed, is marked as unseen, because an unset limit would mean that there is none.
 package describe
 
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -40,7 +41,7 @@ var (
 	signature = lazyregexp.New(`(?m)^(?:[0-9]+[:-])?[ \t]*(?:Name:[ \t]+\S+[ \t\r]*\n\s*(?:Namespace|Roles?):|` +
 		`(?:Last )?State:[ \t]+(?:Running|Waiting|Terminated)[ \t\r]*$|Reason:[ \t]+(?:OOMKilled|Evicted|\w*Error|\w+BackOff|OutOf\w+)[ \t\r]*$|` +
 		`(?:Exit Code|Restart Count):[ \t]+[0-9]+[ \t\r]*$|(?:Limits|Requests|Capacity|Allocatable):\s+[a-z][\w./-]+:[ \t]+[0-9]|` +
-		`(?:Normal|Warning)[ \t]+[A-Z]\w+[ \t]+(?:[0-9]+[smhdy]|<\w+>)|(?:\S+[ \t]+){1,5}(?:Normal|Warning)[ \t]+[A-Z]\w+[ \t]+(?i:pod|node)/|` +
+		`(?:Normal|Warning)[ \t]+[A-Z]\w+[ \t]+(?:[0-9]+[smhdy]|<\w+>)|(?:\S+[ \t]+){1,5}(?:Normal|Warning)[ \t]+[A-Z]\w+[ \t]+(?i:pod|node|nodepool)/|` +
 		`(?:Ready|\w+Pressure)[ \t]+(?:True|False|Unknown)[ \t]+\w{3}, )`)
 )
 
@@ -98,6 +99,8 @@ func (r *Result) addObjects(all []*object) {
 			r.AddPod(*o.pod, events)
 		case o.node != nil:
 			r.AddNode(*o.node, events)
+		case o.nodePool != nil:
+			r.addNodePool(o, events)
 		default:
 			r.AddEvents(events)
 		}
@@ -119,6 +122,8 @@ func (r *Result) parseObject(top section) *object {
 		o.node = o.parseNode()
 	case "Pod":
 		o.parsePod()
+	case "NodePool":
+		o.parseNodePool()
 	}
 	o.parseEvents()
 	if o.err != nil {
@@ -132,13 +137,15 @@ func (r *Result) parseObject(top section) *object {
 	return o
 }
 
-// describedKind infers from the top-level keys of a possibly partial description whether it is of a Node or a Pod. A text without a name
-// or any key of those kinds can only contain events. It returns false for other kinds.
+// describedKind infers from the top-level keys of a possibly partial description whether it is of a Node, Pod or NodePool. A text without a
+// name or any key of those kinds can only contain events. It returns false for other kinds.
 func describedKind(top section) (kind string, supported bool) {
 	hasAny := func(keys ...string) bool { return slices.ContainsFunc(keys, top.has) }
 	switch {
 	case hasAny(nodeKeys...) && !top.has("Namespace"), slices.ContainsFunc(top.valueLines("Conditions"), nodeCondition().MatchString):
 		return "Node", true
+	case top.value("Kind") == "NodePool" && strings.HasPrefix(top.value("API Version"), "karpenter.sh/"):
+		return "NodePool", true
 	case hasAny("Selector", "Pod Template", "API Version"): // a workload or a custom resource
 		return "", false
 	case hasAny("Containers", "Init Containers", "Node", "QoS Class", "Controlled By", "Start Time", "Reason"):
@@ -155,11 +162,12 @@ func describedKind(top section) (kind string, supported bool) {
 
 // object is one described object while it is read.
 type object struct {
-	top    section
-	set    *fragment.Set
-	pod    *corev1.Pod
-	node   *corev1.Node
-	events []event
+	top      section
+	set      *fragment.Set
+	pod      *corev1.Pod
+	node     *corev1.Node
+	nodePool map[string]any
+	events   []event
 	// latestTime is the latest timestamp in the object's text, and leaseRenewed is when a node's lease was last renewed.
 	latestTime, leaseRenewed time.Time
 	// terminatingFor is how long the pod has been terminating, or nil if it is not.

@@ -42,7 +42,7 @@ func (r *reading) addDescribeOutput(in io.Reader, name string, at time.Time) err
 	if found.Err != nil {
 		return found.Err
 	}
-	if len(found.Pods)+len(found.Nodes) == 0 {
+	if found.IsEmpty() {
 		return errNothingDescribed(found)
 	}
 	return r.addParsedObjects(found, name)
@@ -56,7 +56,7 @@ func errNothingDescribed(found describe.Result) error {
 	case len(found.Dropped) > 0:
 		return fmt.Errorf("%w: skipped %s", ErrUnknown, mask.Text(found.Dropped[0]))
 	}
-	return fmt.Errorf("%w: it describes no pod and no node", ErrUnknown)
+	return fmt.Errorf("%w: it describes no pod, node or NodePool", ErrUnknown)
 }
 
 // addParsedObjects adds the pods, nodes and events that were parsed from text to the snapshot being built.
@@ -75,12 +75,13 @@ func (r *reading) addParsedObjects(found describe.Result, name string) error {
 		r.warnSkipped(fmt.Sprintf("%d more described objects", more), errors.New("they cannot be parsed"))
 	}
 	if found.Other > 0 {
-		r.warnSkipped(fmt.Sprintf("%d of the described objects", found.Other), errors.New("neither a pod nor a node"))
+		r.warnSkipped(fmt.Sprintf("%d of the described objects", found.Other), errors.New("not a pod, node or NodePool"))
 	}
 	if found.NowFrom != "" && r.manifest.CapturedAt.IsZero() {
 		r.updateCaptureTime(found.Now, found.NowFrom)
 	}
-	return errors.Join(addPartialList(r, name, "Pod", found.Pods), addPartialList(r, name, "Node", found.Nodes), addPartialList(r, name, "Event", found.Events))
+	return errors.Join(addPartialList(r, name, "Pod", found.Pods), addPartialList(r, name, "Node", found.Nodes),
+		addPartialList(r, name, "NodePool", found.NodePools), addPartialList(r, name, "Event", found.Events))
 }
 
 // addPartialList adds objects of one kind that were parsed from text. It marks the kind's list as incomplete, unless a list of that

@@ -44,6 +44,8 @@ type Summary struct {
 	Notes []string
 	// Standalone is the bundle or dump because of which only the last of several inputs was read.
 	Standalone string
+	// Inputs says what each of several files has. Folders, and files that describe a machine, are left out.
+	Inputs []Input
 
 	// machine is set if the input describes one.
 	machine *machine
@@ -53,6 +55,9 @@ type Summary struct {
 func (s Summary) IsDump() bool {
 	return !slices.Contains([]string{"", snapshot.PastedText, describeLayout, togetherLayout}, s.Layout)
 }
+
+// IsDescribed reports whether the input was the output of kubectl describe.
+func (s Summary) IsDescribed() bool { return s.Layout == describeLayout }
 
 // Open builds a snapshot from a file or folder in any supported format.
 // at is the time to assume for a text that has only ages, and may be zero.

@@ -24,12 +24,15 @@ import (
 type paste struct {
 	name      string
 	objects   [][]byte
-	pods      []corev1.Pod // of objects
+	pods      []corev1.Pod     // of objects
+	added     []snapshot.Added // for each of objects
 	fragments fragment.Set
 	described []string
 	log       []byte
 	// logs has the log of each file that has ended. Two files may be from different nodes.
 	logs [][]byte
+	// logNodes has the node of each, once they are added.
+	logNodes []string
 	// lines are the other blocks that have a known message or row.
 	lines []string
 	// unknown are the first lines of the blocks that are neither prose nor anything above.
@@ -91,7 +94,7 @@ func isPage(text []byte) bool {
 }
 
 func (p *paste) hasFragments() bool {
-	return len(p.lines)+len(p.described)+len(p.fragments.Pods)+len(p.fragments.Nodes) > 0
+	return len(p.lines)+len(p.described) > 0 || !p.fragments.IsEmpty()
 }
 
 // endFile separates the blocks that were classified so far from those of the next file.
@@ -251,7 +254,7 @@ func (p *paste) build(at time.Time) (*snapshot.Snapshot, Summary, error) {
 	if found.Err != nil {
 		return nil, Summary{}, found.Err
 	}
-	if len(p.objects)+len(p.logs)+len(found.Pods)+len(found.Nodes) == 0 {
+	if len(p.objects)+len(p.logs) == 0 && found.IsEmpty() {
 		return nil, Summary{}, errNothingDescribed(found)
 	}
 	if err := p.addTo(r, found); err != nil {
@@ -302,6 +305,7 @@ func (p *paste) addWholeObjects(r *reading) error {
 		} else if err != nil {
 			return err
 		}
+		p.added = append(p.added, added)
 		for kind := range added.Kept {
 			r.listed[kind] = true
 		}
@@ -338,11 +342,8 @@ func (p *paste) addLogs(r *reading) error {
 	pods := slices.Concat(p.pods, p.fragments.Pods)
 	byNode := map[string][][]byte{}
 	for _, log := range p.logs {
-		// A builder takes one log for each node, so another one finds the node first.
-		node, err := snapshot.NewBuilder().AddLog(log, cmp.Or(nodeOfMentionedPod(log, pods), unknownHost))
-		if err != nil {
-			return err
-		}
+		node := cmp.Or(r.builder.NodeOfLog(log), unknownHost) // a builder takes one log for each node
+		p.logNodes = append(p.logNodes, node)
 		byNode[node] = append(byNode[node], log)
 	}
 	for _, node := range slices.Sorted(maps.Keys(byNode)) {
@@ -351,30 +352,10 @@ func (p *paste) addLogs(r *reading) error {
 		}
 		r.nodeFiles++
 		r.logNodes = append(r.logNodes, node)
-		if len(pods) > 0 && !slices.ContainsFunc(pods, func(pod corev1.Pod) bool { return pod.Spec.NodeName == node }) {
+		isOneText := len(r.summary.Inputs) == 0 // of several files, the unused ones are named
+		if isOneText && len(pods) > 0 && !slices.ContainsFunc(pods, func(pod corev1.Pod) bool { return pod.Spec.NodeName == node }) {
 			r.summary.Notes = append(r.summary.Notes, "nothing shows that the log is from the node of a pod; explain node or scan answers from it")
 		}
 	}
 	return nil
-}
-
-// nodeOfMentionedPod returns the node of the last pod whose UID or container ID is in the log, or "" if there is none. It also accepts a
-// UID with underscores, as in the name of a systemd cgroup.
-func nodeOfMentionedPod(log []byte, pods []corev1.Pod) string {
-	mentions := func(id string) bool {
-		const minLen = 12
-		return len(id) >= minLen && (bytes.Contains(log, []byte(id)) || bytes.Contains(log, []byte(strings.ReplaceAll(id, "-", "_"))))
-	}
-	podsNode := ""
-	for i := range pods {
-		ids := []string{string(pods[i].UID)}
-		for _, status := range pods[i].Status.ContainerStatuses {
-			_, id, _ := strings.Cut(status.ContainerID, "://")
-			ids = append(ids, id)
-		}
-		if slices.ContainsFunc(ids, mentions) {
-			podsNode = pods[i].Spec.NodeName
-		}
-	}
-	return podsNode
 }

@@ -1,6 +1,7 @@
 package dump
 
 import (
+	"cmp"
 	"encoding/json"
 	"slices"
 
@@ -19,7 +20,7 @@ func (p *paste) addLoggedRejections() {
 		if len(rejections) == 0 {
 			continue
 		}
-		node, _ := snapshot.NewBuilder().AddLog(log, unknownHost) // addLogs reports the error
+		node := cmp.Or(snapshot.NewBuilder().NodeOfLog(log), unknownHost)
 		for _, rejection := range rejections {
 			if !p.reject(rejection, node) && onlySpecs {
 				p.fragments.AddPod(rejection.Pod(node), nil)

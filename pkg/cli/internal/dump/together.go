@@ -112,6 +112,8 @@ type fileSet struct {
 	// texts has the blocks of the files that are not plain objects.
 	texts *paste
 	at    time.Time
+	// current describes the file that is being read.
+	current Input
 }
 
 // add reads one input. It returns errStandalone for a bundle or a dump.
@@ -178,18 +180,22 @@ func (s *fileSet) addFile(content *io.SectionReader, name string) error {
 		return err
 	}
 	text, _ := unwrap.Decode(start) // the readers below report a wrong encoding
+	s.current = Input{Name: name, firstLog: len(s.texts.logs)}
 	switch {
 	case len(bytes.TrimSpace(start)) == 0:
 		return errors.New("it is empty: did the command that wrote it fail?")
 	case isPage(text):
 		return errStandalone
 	case content.Size() > maxPasteBytes:
-		return s.addUnedited(fromStart, text[:min(len(text), sniffBytes)], name)
+		return s.endInput(s.addUnedited(fromStart, text[:min(len(text), sniffBytes)], name))
 	}
 	rest, hasMachine := s.machine.Extract(name, start)
 	err = s.addText(rest, name)
 	if hasMachine && (errors.Is(err, ErrUnknown) || len(bytes.TrimSpace(rest)) == 0) {
 		return nil
+	}
+	if !hasMachine {
+		err = s.endInput(err)
 	}
 	return withTopic(err, start)
 }
@@ -203,6 +209,7 @@ func (s *fileSet) addText(start []byte, name string) error {
 		return errStandalone
 	}
 	if err == nil && isComplete(alone) && !unwrap.Misleading(text) {
+		s.current.describe(alone)
 		pods, _ := alone.Pods()
 		s.texts.pods = append(s.texts.pods, pods...)
 		return s.addObjects(fromStart(), name, text)
@@ -211,18 +218,22 @@ func (s *fileSet) addText(start []byte, name string) error {
 	if len(blocks) > maxPasteBlocks {
 		return s.addUnedited(fromStart, text, name)
 	}
-	if _, _, err := readPaste(start, name, s.at); err != nil { // says what is wrong with this file
+	alone, _, err = readPaste(start, name, s.at)
+	if err != nil { // says what is wrong with this file
 		if errors.Is(err, snapshot.ErrNoObjects) && hasOtherObjects(start) { // such as the ConfigMaps of another file
 			return s.addObjects(fromStart(), name, text)
 		}
 		return err
 	}
+	s.current.describe(alone)
 	s.texts.name = name
 	s.texts.classifyBlocks(blocks)
 	if err := s.texts.addWholeObjects(s.reading); err != nil { // now, so that they keep their file and their order
 		return err
 	}
+	s.current.addKinds(s.texts.added...)
 	s.texts.objects = nil
+	s.texts.added = nil
 	for _, note := range s.texts.notes() {
 		s.summary.Notes = append(s.summary.Notes, name+": "+note)
 	}
@@ -257,6 +268,7 @@ func (s *fileSet) addUnedited(fromStart func() *io.SectionReader, start []byte, 
 
 func (s *fileSet) addObjects(in io.Reader, name string, start []byte) error {
 	added, err := s.addManifests(in, name, start)
+	s.current.addKinds(added)
 	if added.IsClusterInfoDump() {
 		return errStandalone
 	}
@@ -275,6 +287,7 @@ func (s *fileSet) finish() (*snapshot.Snapshot, Summary, error) {
 	if err := s.texts.addTo(s.reading, found); err != nil {
 		return nil, Summary{}, err
 	}
+	s.setLogNodes()
 	finishSavedFiles(s.reading)
 	return s.build()
 }

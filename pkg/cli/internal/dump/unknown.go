@@ -24,7 +24,7 @@ func (e unknownError) Unwrap() error { return e.error }
 
 func (e unknownError) Is(target error) bool { return target == ErrUnknown }
 
-// NextCommand returns what to run after an [ErrUnknown], on one line.
+// NextCommand returns what to run after an [ErrUnknown], with a line for each pipeline.
 func NextCommand(err error) string {
 	unknown, _ := errors.AsType[unknownError](err)
 	return strings.ReplaceAll(cmp.Or(unknown.next, topic.Pod().Steps.String()), "|\n", "| ")

@@ -8,6 +8,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
@@ -18,12 +19,17 @@ type Set struct {
 	Pods   []corev1.Pod
 	Nodes  []corev1.Node
 	Events []corev1.Event
+	// NodePools are whole objects.
+	NodePools []map[string]any
 	// Dropped names what was recognized and could not be used.
 	Dropped []string
 
 	podNames, nodeNames Names
 	eventCounts         map[string]int
 }
+
+// IsEmpty reports whether the set has no object.
+func (s *Set) IsEmpty() bool { return len(s.Pods)+len(s.Nodes)+len(s.NodePools)+len(s.Events) == 0 }
 
 // Drop notes a recognized part that is not used.
 func (s *Set) Drop(format string, args ...any) {
@@ -52,6 +58,7 @@ func (s *Set) AddPod(pod corev1.Pod, events []corev1.Event) {
 	}
 	pod.Name = s.podNames.OrPlaceholder(pod.Name)
 	pod.Namespace = cmp.Or(pod.Namespace, Unknown)
+	pod.UID = cmp.Or(pod.UID, uidInMessages(pod.Name, events))
 	s.Pods = append(s.Pods, pod)
 	s.addEvents(corev1.ObjectReference{Kind: "Pod", Namespace: pod.Namespace, Name: pod.Name}, events)
 }
@@ -106,8 +113,10 @@ func (s *Set) AddEvents(events []corev1.Event) {
 			s.AddNode(corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: about.Name}}, groups[about])
 		case about.Kind == "Pod":
 			s.AddPod(podOfEvents(meta, groups[about]), groups[about])
+		case strings.EqualFold(about.Kind, "NodePool"): // kubectl get events prints a kind in lower case
+			s.addEvents(corev1.ObjectReference{Kind: "NodePool", Name: about.Name}, groups[about])
 		default:
-			s.Drop("the events of %.40s %.100s: neither a pod nor a node", about.Kind, about.Name)
+			s.Drop("the events of %.40s %.100s: not a pod, node or NodePool", about.Kind, about.Name)
 		}
 	}
 }
@@ -129,7 +138,17 @@ func (s *Set) addToKnown(about corev1.ObjectReference, events []corev1.Event) bo
 	return true
 }
 
-var podInMessage = lazyregexp.New(` in pod ([a-z0-9][a-z0-9.-]*)_([a-z0-9][a-z0-9-]*)\(`)
+var podInMessage = lazyregexp.New(` in pod ([a-z0-9][a-z0-9.-]*)_([a-z0-9][a-z0-9-]*)\(([0-9a-f-]{36})?`)
+
+// uidInMessages returns the UID with which the kubelet's latest event names a pod, or "". The kernel log knows a pod by that UID.
+func uidInMessages(pod string, events []corev1.Event) types.UID {
+	for _, e := range slices.Backward(events) {
+		if m := podInMessage().FindStringSubmatch(e.Message); m != nil && m[1] == pod {
+			return types.UID(m[3])
+		}
+	}
+	return ""
+}
 
 // podInMessages returns the first pod that the events' messages name, or empty strings.
 func podInMessages(events []corev1.Event) (namespace, name string) {

@@ -15,16 +15,19 @@ import (
 type killIndex struct {
 	byPod     map[string][]int // by the UID in the victim's cgroup
 	byInvoker map[string][]int // kills that name no cgroup, by the ID of the container that met a limit
+	// podOfContainer has the UID in a victim's cgroup by the container ID in it.
+	podOfContainer map[string]string
 	// noVictimCgroup are the kills whose report does not name the victim's own cgroup.
 	noVictimCgroup []kernlog.Kill
 }
 
 var killIndexOf = facts.MemoizePerNode(func(n *facts.Node) killIndex {
-	index := killIndex{byPod: map[string][]int{}, byInvoker: map[string][]int{}}
+	index := killIndex{byPod: map[string][]int{}, byInvoker: map[string][]int{}, podOfContainer: map[string]string{}}
 	log, _ := n.KernelLog()
 	for i, kill := range log.Kills {
-		if uid := cgroup.ParsePath(victimCgroup(kill)).PodUID; uid != "" {
-			index.byPod[uid] = append(index.byPod[uid], i)
+		if victim := cgroup.ParsePath(victimCgroup(kill)); victim.PodUID != "" {
+			index.byPod[victim.PodUID] = append(index.byPod[victim.PodUID], i)
+			index.podOfContainer[victim.ContainerID] = victim.PodUID
 		} else if id, ok := invokingContainerID(kill); ok {
 			index.byInvoker[id] = append(index.byInvoker[id], i)
 		}
@@ -48,7 +51,7 @@ func invokingContainerID(kill kernlog.Kill) (string, bool) {
 // positionsFor returns the positions of a pod's kills in the kernel log, oldest first. A kill that names only the container that triggered
 // it counts only if that container has its own limit.
 func (index killIndex) positionsFor(pod *facts.Pod) []int {
-	positions := slices.Clone(index.byPod[pod.UID])
+	positions := slices.Clone(index.byPod[cgroupUID(pod.Node, pod.Object)])
 	for _, container := range pod.Containers() {
 		if len(memcg.ContainerLimits(container)) == 0 {
 			continue
@@ -65,7 +68,22 @@ func (index killIndex) positionsFor(pod *facts.Pod) []int {
 var podsByUID = facts.MemoizePerNode(func(n *facts.Node) map[string]*corev1.Pod {
 	pods := make(map[string]*corev1.Pod, len(n.Pods))
 	for i := range n.Pods {
-		pods[cgroup.PodUID(&n.Pods[i])] = &n.Pods[i]
+		pods[cgroupUID(n, &n.Pods[i])] = &n.Pods[i]
 	}
 	return pods
 })
+
+// cgroupUID returns the UID that names a pod's cgroup. kubectl describe prints none, but the kill of one of its containers shows it.
+func cgroupUID(n *facts.Node, pod *corev1.Pod) string {
+	if uid := cgroup.PodUID(pod); uid != "" {
+		return uid
+	}
+	for _, container := range facts.ContainersOf(pod) {
+		for _, id := range container.IDs() {
+			if uid := killIndexOf(n).podOfContainer[id]; uid != "" {
+				return uid
+			}
+		}
+	}
+	return ""
+}
