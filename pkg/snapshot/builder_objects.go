@@ -57,6 +57,8 @@ var savedKinds = map[string]savedKind{
 	"EC2NodeClass":            {"ec2nodeclasses.karpenter.k8s.aws", "karpenter.k8s.aws/v1", nil},
 	"AKSNodeClass":            {"aksnodeclasses.karpenter.azure.com", "karpenter.azure.com/v1beta1", nil},
 	"NodeClaim":               {"nodeclaims.karpenter.sh", "karpenter.sh/v1", nil},
+	"PodMetrics":              {"pods.metrics.k8s.io", "metrics.k8s.io/v1beta1", nil},
+	"NodeMetrics":             {"nodes.metrics.k8s.io", "metrics.k8s.io/v1beta1", nil},
 }
 
 // isSupportedType reports whether snapshots store objects of type t. The API group is checked too, because Longhorn also has a kind Node,
@@ -87,6 +89,7 @@ type builtList struct {
 	replaced map[int]bool
 	// incomplete is the reason why the cluster may have more objects than the list.
 	incomplete string
+	origin     listOrigin
 }
 
 // savedObjects are the lists of a builder, by kind.
@@ -99,6 +102,8 @@ type savedObjects struct {
 	nodes    map[string]bool // named by nodes and pods
 	byHand   bool            // see Builder.SavedByHand
 	managers []values.Source
+	// saveRequests counts the lists of an input that the save command wrote, and is 0 without one.
+	saveRequests int
 	// autoscalerStatus is Cluster Autoscaler's status ConfigMap, or nil.
 	autoscalerStatus []byte
 	configMaps       savedConfigMaps
@@ -167,6 +172,9 @@ func (b *Builder) AddObjects(r io.Reader, source, kind string) (Added, error) {
 		}
 	}
 	added.Unreadable = unknown.count
+	if added.isOfSaveCommand() {
+		o.saveRequests = len(added.Lists)
+	}
 	found := len(lists)+len(added.Kept)+len(added.Other) > 0
 	if !found && unknown.count == 0 {
 		unknown = skippedItems{count: 1, examples: []string{printable(source) + ": empty"}, nodes: map[string]bool{"": true}}
@@ -235,6 +243,7 @@ func (o *savedObjects) add(source, listKind string, item objectstream.Item, stat
 		return l.skipped.add(source, item, err)
 	}
 	o.manifests.record(source, listKind, item, state)
+	l.origin.add(state.call, item.Namespace)
 	state.index = l.count
 	l.appendJSON(raw)
 	if choice == keepEarlier {
@@ -367,7 +376,7 @@ func (b *Builder) addObjectLists() (map[string]any, error) {
 		}
 	}
 	if b.objects.byHand {
-		b.addPartialListGaps(decoded)
+		return decoded, b.addCoverage(decoded)
 	}
 	return decoded, nil
 }

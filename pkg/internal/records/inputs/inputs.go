@@ -6,6 +6,8 @@ const (
 	UnreadFile = "cluster/unread-files.json"
 	// NamedManifests is the path of the gap for a manifest that the user named, and that is not valid.
 	NamedManifests = "manifests"
+	// AssumedWholeFile exists if only the pods themselves suggest that they are all those of the cluster.
+	AssumedWholeFile = "cluster/pods-assumed-whole"
 	// VariantsFolder has a numbered folder for each entry of VariantsFile.
 	VariantsFolder = "variants"
 	// VariantsFile lists the manifests that are checked apart from the lists in cluster/.
