@@ -1,6 +1,7 @@
 package collect
 
 import (
+	"errors"
 	"net/http"
 	"net/url"
 	"time"
@@ -34,3 +35,8 @@ func (c *Client) Cost() (requests int, bytes int64) { return c.api.Cost() }
 
 // Awaited returns the names of the resources whose requests have been pending for more than longerThan, oldest first.
 func (c *Client) Awaited(longerThan time.Duration) []string { return c.api.Awaited(longerThan) }
+
+// IsUnreachable reports whether an error says that the API server did not answer, failed, or did not accept the credentials.
+func IsUnreachable(err error) bool {
+	return apiclient.IsConnectionFailure(err) && !errors.Is(err, apiclient.ErrInterrupted)
+}

@@ -27,6 +27,8 @@ type TopRequest struct {
 	OfNodes bool
 	// OfPools asks for all nodes and pods with their prices. OfOwners asks for the selected pods with what protects them. Both only read.
 	OfPools, OfOwners bool
+	// WithPools adds the node groups to a table of nodes, and WithPrices the prices that Karpenter reports.
+	WithPools, WithPrices bool
 	// FoldReplicas saves time and memory with [snapshot.Snapshot.WithReplicas].
 	FoldReplicas bool
 	// OfCgroups asks for the cgroup tree of Node, or for that of the one pod in Names.
@@ -219,6 +221,7 @@ func (t *Top) nodes(ctx context.Context, c *collector) ([]topNode, error) {
 		}
 		nodes = append(nodes, topNode{name: name})
 	}
+	t.startPoolReads(ctx, c)
 	t.listPodsOfNodes(ctx, c, nodes)
 	return nodes, nil
 }

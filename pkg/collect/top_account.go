@@ -61,6 +61,27 @@ func (t *Top) readAccount(ctx context.Context, c *collector) (skipped int, err e
 	return skipped, err
 }
 
+// startPoolReads reads the pools and prices that the labels of nodes do not show. A failure only leaves those cells empty.
+func (t *Top) startPoolReads(ctx context.Context, c *collector) {
+	if hasAllNodes := len(t.want.Names) == 0 && t.want.Labels == nil; t.want.WithPools && hasAllNodes { // groups are matched by their size too
+		c.settle("nodes", nil)
+		c.work.Go(func() { c.autoscaler(ctx) })
+	}
+	if !t.want.WithPrices || !c.store.anyContains("nodes", poolLabel) {
+		return
+	}
+	c.work.Go(func() {
+		var running []corev1.Pod
+		_ = eachPod(ctx, c.client, "/api/v1/pods", url.Values{"labelSelector": {controllerLabels}}, func(pod *corev1.Pod) error {
+			if pod.Status.Phase == corev1.PodRunning && pod.DeletionTimestamp == nil {
+				running = append(running, *pod)
+			}
+			return nil
+		})
+		_ = c.metrics(ctx, running)
+	})
+}
+
 // runningKarpenters returns the pods of Karpenter's controller, whose metrics have the prices.
 func runningKarpenters(pods []listedPod) (controllers []corev1.Pod) {
 	for _, listed := range pods {

@@ -1,9 +1,7 @@
 package render
 
 import (
-	"cmp"
 	"io"
-	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -41,28 +39,29 @@ func Top(w io.Writer, top report.Top, o TopOptions, s Style) error {
 	case len(top.Pods) > 0 && !top.Since.IsZero():
 		t = pastPods(top.Pods)
 	case len(top.Pods) > 0:
-		t = topPods(top.Pods, &p.palette)
+		t = topPods(top.Pods, commonCPUWindow(top), &p.palette)
 		shortenPodHeads(&t, s.Width)
 	case len(top.Nodes) > 0:
-		t = topNodes(top.Nodes, &p.palette)
+		t = topNodes(top.Nodes, commonCPUWindow(top), &p.palette)
 	default:
 		return nil
 	}
 	if o.Namespaces && len(top.Pods) > 0 {
 		t.columns[0].wide = ""
 	}
-	leastImportant := []string{"WAIT", "RESTARTS", "MEM-REQ", "CPU-REQ", "MEMORY", "CPU"}
+	leastImportant := []string{"MEM-LIMIT", "WAIT", "RESTARTS", "MEM-REQ", "CPU-REQ", "MEMORY", "CPU"}
 	if len(top.Nodes) > 0 {
-		leastImportant = []string{"CPU-LIM", "AVAILABLE", "PSI-CPU", "PODS", "MEM-LIM", "MEMORY", "CPU"}
+		leastImportant = []string{"CPU-LIM", "AVAILABLE", "PSI-CPU", "PODS", "MEMORY", "CPU", "MEM-LIM", "CPU-REQ", "MEM-REQ", "POOL"}
 	}
 	dropped := writeTopTable(p, &t, o, leastImportant...)
-	if legend := topLegend(top, t); legend != "" && o.Legend && top.Since.IsZero() {
+	if legend := topLegend(top, t); legend != "" && o.Legend {
 		p.blank()
 		p.prose(0, p.palette.faint, legend)
 	}
 	if o.Legend && dropped {
 		p.prose(0, p.palette.faint, droppedColumnsText)
 	}
+	writePageCacheNote(p, top.Pods)
 	return p.flush(w)
 }
 
@@ -71,7 +70,7 @@ func shortenPodHeads(t *table, width int) {
 	if width == 0 || width >= maxProse {
 		return
 	}
-	short := map[string]string{"CPU-REQ": "REQ", "MEM-REQ": "REQ", "MEMORY%": "MEM%", "OOM-KILLS": "OOMS"}
+	short := map[string]string{"CPU-REQ": "REQ", "MEM-REQ": "REQ", memoryShareHead: "%LIMIT", "OOM-KILLS": "OOMS"}
 	for i, c := range t.columns {
 		if needsUsageBefore := short[c.head] == "REQ"; !needsUsageBefore || t.known(i-1) {
 			t.columns[i].short = short[c.head]
@@ -111,25 +110,10 @@ func writeTopTable(p *page, t *table, o TopOptions, leastImportant ...string) (d
 	return dropped
 }
 
-// topLegend explains the columns that are shown.
-func topLegend(top report.Top, shown table) string {
-	meanings := map[string]string{"THROTTLED": "share of CFS periods", "WAIT": "share of the time spent waiting for a CPU", "MEMORY%": "of the limit, now", "OOM-KILLS": "processes killed"}
-	if len(top.Nodes) > 0 {
-		meanings = map[string]string{
-			"CPU": "used" + overSample(top.Nodes[0].SampleSeconds) + ", of the CPUs online", "CPU-REQ": "requested, of allocatable", "MEMORY": "working set",
-			"PSI-CPU": "share of the time in which a task waited for a CPU", "OOM-KILLS": "processes killed in pods since the node started",
-		}
-	}
-	var sentences []string
-	for _, c := range shown.columns {
-		if meaning := meanings[c.head]; meaning != "" {
-			sentences = append(sentences, cmp.Or(c.short, c.head)+": "+meaning+".")
-		}
-	}
-	return strings.Join(sentences, " ")
-}
+const memoryShareHead = "MEM/LIMIT"
 
-func topPods(rows []report.TopPod, colors *palette) table {
+// topPods returns the table of pods. A CPU cell does not name the window inLegend.
+func topPods(rows []report.TopPod, inLegend report.Window, colors *palette) table {
 	containers := slices.ContainsFunc(rows, func(r report.TopPod) bool { return r.Container != "" })
 	t := table{columns: []column{{head: "NAMESPACE"}, {head: "NAME"}}}
 	if !slices.ContainsFunc(rows, func(r report.TopPod) bool { return r.Namespace != rows[0].Namespace }) {
@@ -138,9 +122,10 @@ func topPods(rows []report.TopPod, colors *palette) table {
 	if containers {
 		t.columns = append(t.columns, column{head: "CONTAINER"})
 	}
-	t.columns = append(t.columns, column{head: "NODE", wide: "node"}, column{head: "CPU", figure: true}, column{head: "CPU-REQ", figure: true}, column{head: "LIMIT", figure: true, wide: "limit"},
+	t.columns = append(t.columns, column{head: "NODE", wide: "node"}, column{head: "CPU", figure: true}, column{head: "CPU-REQ", figure: true}, column{head: "CPU-LIMIT", figure: true, wide: "limit"},
 		column{head: "THROTTLED", figure: true}, column{head: "WAIT", figure: true}, column{head: "MEMORY", figure: true}, column{head: "MEM-REQ", figure: true},
-		column{head: "MEMORY%", figure: true, sparse: true}, column{head: "NONRECLAIMABLE", figure: true, wide: "nonreclaimable"}, column{head: "OOM-KILLS", figure: true}, column{head: "CPUS", wide: "cpus"},
+		column{head: "MEM-LIMIT", figure: true, sparse: true},
+		column{head: memoryShareHead, figure: true, sparse: true}, column{head: "NONRECLAIMABLE", figure: true, wide: "nonreclaimable"}, column{head: "OOM-KILLS", figure: true}, column{head: "CPUS", wide: "cpus"},
 		column{head: "RESTARTS", figure: true})
 	t.rows = make([][]string, 0, len(rows))
 	for _, r := range rows {
@@ -150,11 +135,18 @@ func topPods(rows []report.TopPod, colors *palette) table {
 		}
 		cpuRequest := optional(r.Requests, func(requests report.TopRequests) string { return strconv.FormatInt(requests.CPU, 10) + "m" })
 		memoryRequest := optional(r.Requests, func(requests report.TopRequests) string { return mebibytes(new(uint64(requests.Memory))) })
-		t.add(append(cells, orNone(strings.TrimSpace(Escape(r.Node))), cpusOver(r.CPU.Used, windowOf(r.CPU.Over, r.CPU.Source)), cpuRequest, cpuLimit(r.CPU.Quota, r.CPU.Period),
-			colors.throttledCell(r.CPU.Throttled), colors.waitingCell(r.CPU.Waiting), mebibytes(r.Memory.Current), memoryRequest, colors.memoryShareCell(r.Memory),
+		t.add(append(cells, orNone(strings.TrimSpace(Escape(r.Node))), cpuCell(r.CPU.Used, windowOf(r.CPU.Over, r.CPU.Source), inLegend), cpuRequest, cpuLimit(r.CPU.Quota, r.CPU.Period),
+			colors.throttledCell(r.CPU.Throttled), colors.waitingCell(r.CPU.Waiting), mebibytes(r.Memory.Current), memoryRequest, optional(r.Memory.Max, memoryLimitCell), colors.memoryShareCell(r.Memory),
 			nonReclaimable(r.Memory.NonReclaimable), colors.harm(oomKills(r), valueOrZero(r.OOMKills) > 0), optional(r.CPUs, ownCPUs), count(r.Restarts))...)
 	}
 	return t
+}
+
+func memoryLimitCell(limit report.Limit) string {
+	if limit.Unlimited {
+		return none
+	}
+	return mebibytes(&limit.Value)
 }
 
 func oomKills(r report.TopPod) string {
@@ -183,7 +175,7 @@ func pastPods(rows []report.TopPod) table {
 		t.columns = append(t.columns, column{head: "CONTAINER"})
 	}
 	t.columns = append(t.columns, column{head: "RESTARTS", figure: true}, column{head: "OOM-KILLS", figure: true}, column{head: "THROTTLED", figure: true},
-		column{head: "WAIT", figure: true}, column{head: "CPU", figure: true}, column{head: "PEAK-MEMORY", figure: true}, column{head: "MEMORY%", figure: true, sparse: true})
+		column{head: "WAIT", figure: true}, column{head: "CPU", figure: true}, column{head: "PEAK-MEMORY", figure: true}, column{head: "PEAK/LIMIT", figure: true, sparse: true})
 	for _, r := range rows {
 		cells := []string{topName(r.Namespace), topName(r.Name)}
 		if containers {
@@ -193,31 +185,6 @@ func pastPods(rows []report.TopPod) table {
 			mebibytes(r.Memory.Current), percent(r.Memory.Share, unlimited(r.Memory.Max)))...)
 	}
 	return t
-}
-
-func topNodes(rows []report.TopNode, colors *palette) table {
-	t := table{columns: []column{{head: "NAME"}, {head: "CPU", figure: true}, {head: "CPU-REQ", figure: true}, {head: "CPU-LIM", figure: true, sparse: true}, {head: "PSI-CPU", figure: true},
-		{head: "PSI-MEMORY", figure: true, wide: "psi-memory"}, {head: "PSI-IO", figure: true, wide: "psi-io"},
-		{head: "MEMORY", figure: true}, {head: "MEM-REQ", figure: true}, {head: "MEM-LIM", figure: true, sparse: true}, {head: "AVAILABLE", figure: true}, {head: "OOM-KILLS", figure: true},
-		{head: "PODS", figure: true}, {head: "CPUS", wide: "cpus"}, {head: "SHARED-CPUS", wide: "shared-cpus"}}}
-	resources := map[string]report.ResourceAccount{}
-	for _, r := range rows {
-		pods := count(r.Pods)
-		if r.Account != nil && r.Account.Resources[resourcePods].Allocatable > 0 {
-			pods = colors.requestedCell(r.Account, resourcePods)
-		}
-		maps.Copy(resources, valueOrZero(r.Account).Resources)
-		t.add(topName(r.Name), pair(cpusOver(r.CPU.Used, windowOf(r.CPU.Over, r.CPU.Source)), count(r.CPU.Online)), colors.requestedCell(r.Account, resourceCPU),
-			limitsCell(r.Account, resourceCPU), colors.waitingCell(r.Pressure.CPU), colors.waitingCell(r.Pressure.Memory), colors.waitingCell(r.Pressure.IO),
-			mebibytes(r.Memory.WorkingSet), colors.requestedCell(r.Account, resourceMemory), limitsCell(r.Account, resourceMemory), mebibytes(r.Memory.Available),
-			colors.harm(count(r.OOMKills), valueOrZero(r.OOMKills) > 0), pods, cpuList(r.Exclusive), cpuList(r.Shared))
-	}
-	b := tableBuilder[report.TopNode]{table: t, of: rows}
-	extended := extendedResources(resources)
-	for _, name := range extended {
-		b.addColumn(column{head: resourceHead(name, extended), figure: true, extra: true}, func(row *report.TopNode) string { return colors.requestedCell(row.Account, name) })
-	}
-	return b.table
 }
 
 func topName(name string) string { return orAbsent(strings.TrimSpace(name)) }
@@ -255,10 +222,12 @@ func cpusOver(v *float64, over report.Window) string {
 	return marked(cpus(v), false, string(over))
 }
 
+const overMetricsAPI report.Window = "metrics"
+
 // windowOf names the Metrics API if an average of the kubelet was read from there.
 func windowOf(over report.Window, source string) report.Window {
 	if over == report.OverKubelet && strings.HasPrefix(source, "api:") {
-		return "metrics"
+		return overMetricsAPI
 	}
 	return over
 }

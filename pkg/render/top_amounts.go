@@ -178,7 +178,7 @@ func (p *palette) memoryShareCell(m report.TopMemory) string {
 	if m.Closest != nil {
 		share = m.Closest.Share
 	}
-	return p.attention(memoryShare(m), share >= report.FullShare)
+	return p.attention(memoryShare(m), share >= report.FullShare && m.FilledByCache == 0)
 }
 
 func valueOrZero[T any](value *T) T { return *cmp.Or(value, new(T)) }

@@ -67,6 +67,9 @@ func topGapText(gap report.Gap) string {
 
 func groupsLegend(top report.Top, dropped bool) string {
 	var sentences []string
+	if top.Account != nil {
+		sentences = append(sentences, ofAllocatableText)
+	}
 	owners := slices.Concat(top.Workloads, top.Namespaces)
 	if slices.ContainsFunc(owners, func(row report.TopOwner) bool { return row.MeasuredPods > 0 }) {
 		sentences = append(sentences, "USED: one sample, not a peak.")

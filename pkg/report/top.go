@@ -124,6 +124,8 @@ type TopMemory struct {
 	NonReclaimable *TopNonReclaimable `json:"nonReclaimable,omitempty"`
 	// Closest is set in the row of a pod with several containers, if one is closer to its own limit than the pod is to its.
 	Closest *TopClosest `json:"closest,omitempty"`
+	// FilledByCache is the page cache in the row's fullest cgroup, if that is near its limit only because of this cache.
+	FilledByCache uint64 `json:"-"`
 }
 
 // TopClosest is the container that uses the largest share of its memory limit.
@@ -174,6 +176,11 @@ type TopNode struct {
 	Shared    *string `json:"sharedCPUs,omitempty"`
 	// Account has the node's capacity and the requests of its pods, without their usage.
 	Account *Account `json:"account,omitempty"`
+	// The remaining fields are for tables. Allocatable is zero if it is unknown, and HourlyCost is in USD.
+	Allocatable  TopRequests `json:"-"`
+	Pool         string      `json:"-"`
+	InstanceType string      `json:"-"`
+	HourlyCost   *float64    `json:"-"`
 }
 
 // TopNodeCPU is the CPU time of a node: CPUs used on average of the sample, of

@@ -30,8 +30,12 @@ func readLedger(s *snapshot.Snapshot, o Options) (*ledger, error) {
 	if _, err := stored.Pods(); err != nil {
 		return nil, facts.NoPodsError{Err: err}
 	}
+	return &ledger{all: s, snap: stored, overview: overviewOf(stored, o)}, nil
+}
+
+func overviewOf(s *snapshot.Snapshot, o Options) *scaledown.Overview {
 	now, _ := s.Now()
-	return &ledger{all: s, snap: stored, overview: scaledown.NewOverview(stored, now, o.Shrink)}, nil
+	return scaledown.NewOverview(s, now, o.Shrink)
 }
 
 // addPods passes each selected pod that has a node to add, which must not keep it. A large cluster's pods are never in memory

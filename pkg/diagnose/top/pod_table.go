@@ -78,6 +78,7 @@ func (t *podTable) addPod(node *topNode, pod *tablePod) {
 		if !t.options.Containers {
 			row.Memory.Closest = node.closestToMemoryLimit(pod, row.Memory, t.metrics, t.options)
 		}
+		row.Memory.FilledByCache = node.fillingCache(pod, row)
 	}
 	t.rows = append(t.rows, rows...)
 }

@@ -4,6 +4,8 @@ import (
 	"io/fs"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/noderes/kubectl-noderes/pkg/alloc/cpuset"
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
@@ -12,6 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/capacity"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/inuse"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memcg"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -54,10 +57,11 @@ func Nodes(s *snapshot.Snapshot, o Options) (report.Top, error) {
 		}
 	}
 	var gaps gap.Log
+	overview := overviewOf(s.WithoutReplicas(), o)
 	for _, name := range known {
 		if wanted.take(name) {
 			n := newTopNode(s, name, o.Usage)
-			top.Nodes = append(top.Nodes, n.row())
+			top.Nodes = append(top.Nodes, withMachine(n.row(), s, overview))
 			gaps.Join(n.Gaps)
 		}
 	}
@@ -68,6 +72,21 @@ func Nodes(s *snapshot.Snapshot, o Options) (report.Top, error) {
 	}
 	top.Gaps = gaps.List()
 	return top, wanted.missing("nodes", "", known)
+}
+
+// withMachine adds the node's size, pool, instance type and price to its row.
+func withMachine(row report.TopNode, s *snapshot.Snapshot, overview *scaledown.Overview) report.TopNode {
+	node, _ := s.NodeNamed(row.Name)
+	if node == nil {
+		return row
+	}
+	row.Allocatable = report.TopRequests{CPU: node.Status.Allocatable.Cpu().MilliValue(), Memory: node.Status.Allocatable.Memory().Value()}
+	row.Pool = overview.PoolOf(node)
+	row.InstanceType = node.Labels[corev1.LabelInstanceTypeStable]
+	if hourly, known := overview.PriceOf(node); known {
+		row.HourlyCost = &hourly
+	}
+	return row
 }
 
 func (n *topNode) row() report.TopNode {
