@@ -28,8 +28,11 @@ type Step struct {
 	Prelude []string
 	// Gate: the next step runs only if this one succeeds.
 	Gate bool
-	// Output is the file that the pipeline writes to, if any.
+	// Output is the file that the pipeline writes to, if any. Append keeps what that file already has.
 	Output string
+	Append bool
+	// OnFailure is printed if the step fails, which then counts as a success.
+	OnFailure string
 	// Edits are what the step changes. A step that cannot be simulated has none.
 	Edits []Edit
 	// InSource: the edits are made in the chart, manifest or custom resource that their object comes from.
@@ -225,8 +228,13 @@ func (s Steps) String() string {
 	for at, step := range s {
 		commands := step.quotedPipeline()
 		line := strings.Join(commands, " |\n")
-		if step.Output != "" {
+		if step.Append {
+			line += " >> " + Quote(step.Output)
+		} else if step.Output != "" {
 			line += " > " + Quote(step.Output)
+		}
+		if step.OnFailure != "" {
+			line += " || " + Line("echo", step.OnFailure)
 		}
 		if step.Gate && s[at+1:].Runnable() {
 			line += " &&"

@@ -32,9 +32,12 @@ type BudgetsOptions struct {
 	ahead     string
 	horizon   time.Duration
 	suggest   bool
+	local     bool
 	wish      windowOptions
 
 	shrink diagnose.RemovalOptions
+	// unreached is set if the files need a cluster that cannot be reached.
+	unreached bool
 }
 
 // NewCmdBudgets tells what the disruption budgets of NodePools allow.
@@ -47,7 +50,7 @@ func NewCmdBudgets(streams genericiooptions.IOStreams) *cobra.Command {
 		Long: templates.LongDesc(`
 			Shows how many nodes Karpenter may disrupt at once at each time of the week, and finds
 			mistakes in the budgets. --block and --allow-only write the budgets for the hours that you
-			name, and change nothing else. With -f, no cluster is needed.`),
+			name, and change nothing else. With -f, the cluster only adds the number of nodes.`),
 		Example: templates.Examples(`
 			# Show the week of all NodePools
 			kubectl noderes budgets
@@ -56,7 +59,7 @@ func NewCmdBudgets(streams genericiooptions.IOStreams) *cobra.Command {
 			kubectl noderes budgets service --block 'weekdays 9am-6pm' --timezone Asia/Seoul
 
 			# Check a NodePool in CI before you apply it
-			kubectl noderes budgets -f nodepool.yaml --fail-on warning`),
+			kubectl noderes budgets -f nodepool.yaml --local --fail-on warning`),
 		ValidArgsFunction: completeNodePools(&o.sourceOptions),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o.calendar = cmd.Flags().Changed("for")
@@ -82,6 +85,7 @@ func NewCmdBudgets(streams genericiooptions.IOStreams) *cobra.Command {
 	o.wish.addFlags(cmd)
 	flags.StringVar(&o.ahead, "for", "24h", "Add a calendar of this length, such as 24h or 7d, up to 31d")
 	flags.BoolVar(&o.suggest, "suggest", false, "Print the smallest patch that keeps the schedules and allows the removal of empty nodes")
+	flags.BoolVar(&o.local, "local", false, "Check the files alone, without contacting a cluster")
 	mustRegisterCompletion(cmd, "for", cobra.FixedCompletions([]string{"24h", "7d"}, cobra.ShellCompDirectiveNoFileComp))
 	return cmd
 }
@@ -111,6 +115,9 @@ func (o *BudgetsOptions) Validate() error {
 	if o.shrink.Ahead = o.horizon; !o.calendar && o.output == formatHTML {
 		o.shrink.Ahead = 7 * 24 * time.Hour // the page draws the week
 	}
+	if o.local && (len(o.manifests.files) == 0 || o.from != "" || o.saved != "") {
+		return errors.New("--local requires -f or -k, and cannot be used with --from or --save-bundle")
+	}
 	if o.suggest && o.wish.hasWindows() {
 		return errors.New("--suggest cannot be used with --block or --allow-only")
 	}
@@ -124,6 +131,7 @@ func (o *BudgetsOptions) Validate() error {
 // Run tells the budgets of each NodePool.
 func (o *BudgetsOptions) Run(ctx context.Context) (err error) {
 	defer o.withUnsaved(&err)
+	defer o.offerLocalCheck(&err)
 	sets, unread, err := o.statedPools()
 	if err != nil {
 		return err
@@ -165,6 +173,7 @@ func (o *BudgetsOptions) Run(ctx context.Context) (err error) {
 		return r, err
 	}
 	if o.suggest && o.output == formatText {
+		o.noteDemo()
 		return o.patches(ctx, s, names, one)
 	}
 	return o.explainIn(ctx, s, report.BudgetReport, names, collect.Request{}, nil, one)
@@ -205,6 +214,9 @@ func (o *BudgetsOptions) readBudgets(ctx context.Context, names []string) (*snap
 	if o.from == "" && o.saved == "" && len(o.shrink.NodePools) > 0 && slices.Equal(names, []string{manifest.Unnamed}) {
 		return nothing("not read, because no NodePool is named")
 	}
+	if o.local {
+		return nothing("not read, because of --local")
+	}
 	s, failed, err := o.read(ctx, collect.Request{Removal: collect.BudgetsOnly, NodePools: names})
 	switch {
 	case len(o.shrink.NodePools) == 0:
@@ -213,10 +225,40 @@ func (o *BudgetsOptions) readBudgets(ctx context.Context, names []string) (*snap
 		printMessage(o.ErrOut, "note: no cluster is configured, so the budgets are evaluated without nodes")
 		return nothing("no cluster is configured")
 	}
+	if why := cmp.Or(err, failed[collect.NodePools]); collect.IsUnreachable(why) && o.saved == "" {
+		if !o.needsCluster() {
+			printMessage(o.ErrOut, "note: the current context cannot be reached, so only the file is checked: "+why.Error())
+			return nothing("the cluster cannot be reached")
+		}
+		o.unreached = true
+	}
 	if err == nil && failed[collect.NodePools] != nil {
 		printMessage(o.ErrOut, "note: the cluster was only partly read: "+failed[collect.NodePools].Error())
 	}
 	return s, err
+}
+
+// unreachedError is that of a cluster which --local would do without.
+type unreachedError struct{ error }
+
+func (e unreachedError) Unwrap() []error { return joined(e.error) }
+
+// needsCluster reports whether the user named the cluster, or a gate would pass on less than it usually checks without it.
+func (o *BudgetsOptions) needsCluster() bool {
+	flags := o.cluster.configFlags()
+	return o.failOn != "" || o.cluster.overridesCluster() || *flags.Context != "" || *flags.KubeConfig != ""
+}
+
+// offerLocalCheck names --local after a run that could not reach the cluster which it needed.
+func (o *BudgetsOptions) offerLocalCheck(err *error) {
+	if !o.unreached {
+		return
+	}
+	if *err == nil || errors.Is(*err, errFinding) {
+		printMessage(o.ErrOut, "note: to check the file alone, add --local")
+	} else {
+		*err = unreachedError{*err}
+	}
 }
 
 // nothing is known of a cluster that was not read.

@@ -13,9 +13,16 @@ import (
 // offlineFlags are the flags of a suggested command that ask for no further data. Each takes a value.
 var offlineFlags = []string{"-n", "-c", "-o", "-f", "--node", "--sort-by", "--set", "--block", "--allow-only", "--reasons", "--timezone", "--window", "--drain"}
 
-// addressCommands makes the commands of a report address what this run read. All get its connection flags. In text, a follow-up that the
-// same data can answer also keeps --from, because it would otherwise ask the current cluster.
+// addressCommands ties a report to what this run read: it redirects the commands, and names the inputs that played no part.
 func (o *sourceOptions) addressCommands(r *report.Report, format string) {
+	o.redirectCommands(r, format)
+	o.noteDemo()
+	o.noteUnusedInputs(*r)
+}
+
+// redirectCommands makes the commands of a report address what this run read. All get its connection flags. In text, a follow-up that the
+// same data can answer also keeps --from, because it would otherwise ask the current cluster.
+func (o *sourceOptions) redirectCommands(r *report.Report, format string) {
 	isText := format == formatText || format == formatWide
 	if isText && o.opened != nil && !o.readsStdin() {
 		for _, command := range followUpsOf(r) {
@@ -27,8 +34,10 @@ func (o *sourceOptions) addressCommands(r *report.Report, format string) {
 
 func (o *sourceOptions) addressCommandsOfAll(reports []report.Report, format string) {
 	for i := range reports {
-		o.addressCommands(&reports[i], format)
+		o.redirectCommands(&reports[i], format)
 	}
+	o.noteDemo()
+	o.noteUnusedInputs(reports...)
 }
 
 // followUpsOf returns the commands of a report that change nothing, and that do not wait for a change either.

@@ -20,7 +20,7 @@ import (
 
 var dependsOnScope = regexp.MustCompile(`was not replayed: [^"]*|Its field is not known, because [^"]*|at least \d+ more pods?|The HelmRelease was not read: [^.]*\. |` +
 	`,\{"name":"limits","text":"of all pods: [^"]*"\}|` + // a bundle can lack some pods of a node
-	`\{"command":"kubectl noderes collect nodepools [^}]*\}`) // a list that a bundle lacks is forbidden in the live run
+	`\{"command":"kubectl [^"]*get nodes,pods,[^}]*\}`) // a list that a bundle lacks is forbidden in the live run
 
 // What a live run collects has to do for every answer that the API server's objects and the kubelet's endpoints can give.
 func TestLiveRunsFindWhatBundlesTell(t *testing.T) {

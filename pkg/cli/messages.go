@@ -16,7 +16,7 @@ func printMessage(w io.Writer, text string) {
 
 // unbreakableText matches text that must stay on one line so that it can be pasted: a command with the rest of the message, a path
 // with spaces up to its colon, quoted text, and a word with the flags that follow it.
-var unbreakableText = lazyregexp.New(`kubectl (?:noderes |-).*|(?:--[\w-]+=)?[~.]*/[^:"]*: |(?:"[^"]*"|\B'[^']*'|\S)+(?: --?\w\S*)*`)
+var unbreakableText = lazyregexp.New(`^kubectl get .*|kubectl (?:noderes |-).*|(?:--[\w-]+=)?[~.]*/[^:"]*: |(?:"[^"]*"|\B'[^']*'|\S)+(?: --?\w\S*)*`)
 
 // wrapMessage wraps text without splitting commands, paths or quoted text, and adds a final newline. A width of 0 disables wrapping.
 func wrapMessage(text string, width int) string {

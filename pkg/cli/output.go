@@ -100,7 +100,7 @@ func (o *outputOptions) addFailOnFlag(cmd *cobra.Command) {
 
 // addTableFlags is for what has no findings.
 func (o *outputOptions) addTableFlags(cmd *cobra.Command) {
-	o.addFormatFlags(cmd, "text, wide (more columns), json, yaml", formatText, formatWide, formatJSON, formatYAML, formatJSONPath)
+	o.addFormatFlags(cmd, "text, wide (more columns), csv, json, yaml", formatText, formatWide, formatCSV, formatJSON, formatYAML, formatJSONPath)
 }
 
 func (o *outputOptions) addFormatFlags(cmd *cobra.Command, usage string, formats ...string) {

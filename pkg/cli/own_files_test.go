@@ -60,7 +60,7 @@ func TestOwnFileGetsItsAnswer(t *testing.T) {
 
 func TestOwnFileThatIsNotUnderstoodGetsNoAllClear(t *testing.T) {
 	amongOwnFiles(t)
-	for file, next := range map[string]string{"cpu.stat": "explain pod", "values.yaml": "kubectl get", "ca.log": "collect nodepools"} {
+	for file, next := range map[string]string{"cpu.stat": "explain pod", "values.yaml": "kubectl get", "ca.log": "> cluster.json"} {
 		for _, command := range []string{"explain", "scan"} {
 			out, errOut, _ := runWithInput(t, "", command, "-f", file)
 			if text := strings.ToLower(out + errOut); strings.Contains(text, "no problem") || !strings.Contains(text, next) {

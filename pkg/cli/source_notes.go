@@ -11,7 +11,10 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/cli/internal/dump"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose"
+	"github.com/noderes/kubectl-noderes/pkg/internal/records/inputs"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/topic"
+	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
@@ -57,6 +60,45 @@ func (o *sourceOptions) printInputNotes() {
 	if _, isDemo := o.recording(); !isDemo {
 		warnUnreadable(w, o.opened)
 	}
+	if _, err := o.opened.File(inputs.AssumedWholeFile); err == nil && o.opened.Partial(podsFile) == nil {
+		printMessage(w, hinted+"assuming that the input has all pods of the cluster, because it has several namespaces and DaemonSet pods on every node")
+	}
+}
+
+const (
+	podsFile = "cluster/pods.json"
+	demoNote = hinted + "this is a demo; a printed command without --from acts on your own cluster"
+)
+
+// noteDemo warns that the fixes of a recording, and the commands that need newer data, would reach the user's cluster.
+func (o *sourceOptions) noteDemo() {
+	if _, isDemo := o.recording(); isDemo && o.sound && !o.cluster.output.forPrograms() {
+		printMessage(o.errOut(), demoNote)
+	}
+}
+
+// noteUnusedInputs names each of several files that played no part in any of the reports.
+func (o *sourceOptions) noteUnusedInputs(reports ...report.Report) {
+	for _, in := range o.summary.Inputs {
+		isUsed := slices.ContainsFunc(reports, func(r report.Report) bool { return in.WhyUnused(o.opened, &r) == "" })
+		if !isUsed && len(reports) > 0 {
+			printMessage(o.errOut(), hinted+in.Name+" played no part in this answer: "+in.WhyUnused(o.opened, &reports[0]))
+		}
+	}
+}
+
+// saveAdvice returns the lines that say how to save a cluster for --from.
+func saveAdvice() []string {
+	next := topic.Cluster()
+	return strings.Split(next.Purpose+"\n"+next.Steps.String(), "\n")
+}
+
+// withLines adds lines to the message of an error.
+func withLines(err error, lines []string) error {
+	for _, line := range lines {
+		err = errors.Join(err, errors.New(line))
+	}
+	return err
 }
 
 // printHint prints a note about what the answer shows anyway, unless the input already has a note.
@@ -85,7 +127,7 @@ func describeDump(s *snapshot.Snapshot, summary dump.Summary, at time.Time) []st
 	}
 	lines := []string{hinted + text}
 	var partial *snapshot.GapError
-	if errors.As(s.Partial("cluster/pods.json"), &partial) && partial.Reason == snapshot.ReasonNotCollected {
+	if errors.As(s.Partial(podsFile), &partial) && partial.Reason == snapshot.ReasonNotCollected {
 		lines = append(lines, hinted+"the cluster may have more pods: "+partial.Detail)
 	}
 	switch {
@@ -113,7 +155,11 @@ func withNextCommand(err error) error {
 	if !errors.Is(err, dump.ErrUnknown) {
 		return err
 	}
-	return errors.Join(err, errors.New("next, run: "+dump.NextCommand(err)))
+	next := dump.NextCommand(err)
+	if next == topic.Cluster().Steps.String() {
+		return withLines(err, saveAdvice())
+	}
+	return errors.Join(err, errors.New("next, run: "+next))
 }
 
 // warnUnreadFiles names the first file that was not read.

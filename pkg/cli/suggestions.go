@@ -6,18 +6,30 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/cli/internal/dump"
 	"github.com/noderes/kubectl-noderes/pkg/demo"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/topic"
 )
 
 // withSuggestion adds to the error of a command line the command that the user probably needs. cmd is the command that args selected.
 func withSuggestion(err error, cmd *cobra.Command, args []string) error {
-	readsOnlyFiles := slices.Contains([]string{"explain", "scan", "budgets"}, topCommandOf(cmd))
+	readsOnlyFiles := slices.Contains([]string{"explain", "scan", "budgets", "top"}, topCommandOf(cmd))
 	if corrected := withFileFlags(args, cmd.Flags().Args()); readsOnlyFiles && len(corrected) > len(args) {
 		return errors.Join(err, suggest("to read the file", corrected...))
+	}
+	if corrected := withSavedClusterAsSource(cmd, args); corrected != nil {
+		return errors.Join(err, suggest("to read that file instead of a cluster", corrected...))
+	}
+	if errors.Is(err, topic.ErrUnsaved) {
+		return withLines(err, saveAdvice())
+	}
+	if errors.As(err, new(unreachedError)) {
+		return errors.Join(err, suggest("to check the file alone", append(slices.Clone(args), "--local")...))
 	}
 	if errors.Is(err, errNoCluster) {
 		return errors.Join(err, suggest("to try a recording", strings.Fields(demoQuestion(topCommandOf(cmd)))...))
@@ -49,6 +61,34 @@ func withFileFlags(args, positional []string) (corrected []string) {
 	return corrected
 }
 
+// withSavedClusterAsSource returns args with --from before saved output that was given as an argument, or with an -f that is meant for
+// manifests. It returns nil if there is no such file.
+func withSavedClusterAsSource(cmd *cobra.Command, args []string) []string {
+	if !slices.Contains([]string{"plan", "budgets", "placement", "whatif", "verify"}, topCommandOf(cmd)) || cmd.Flags().Changed("from") {
+		return nil
+	}
+	for i, arg := range args {
+		start := i
+		if i > 0 && slices.Contains([]string{"-f", "--filename"}, args[i-1]) {
+			start--
+		} else if !slices.Contains(cmd.Flags().Args(), arg) {
+			continue
+		}
+		if isSavedCluster(arg) {
+			return slices.Concat(args[:start], []string{"--from"}, args[i:])
+		}
+	}
+	return nil
+}
+
+func isSavedCluster(path string) bool {
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() { // a pipe can be read only once
+		return false
+	}
+	s, summary, err := dump.Open(path, time.Time{})
+	return err == nil && (len(s.NodeNames()) > 0 || summary.IsDescribed())
+}
+
 func isFile(path string) bool {
 	info, err := os.Stat(path)
 	return err == nil && !info.IsDir()
@@ -76,14 +116,18 @@ func suggestForTopic(args []string) error {
 	if len(args) == 0 {
 		return nil
 	}
-	var flags []string
+	var allFlags, flags []string
 	if i := slices.IndexFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "-") }); i >= 0 {
-		flags = slices.DeleteFunc(slices.Clone(args[i:]), func(arg string) bool { return arg == "-A" || arg == "--all-namespaces" })
+		allFlags = args[i:]
+		flags = slices.DeleteFunc(slices.Clone(allFlags), func(arg string) bool { return arg == "-A" || arg == "--all-namespaces" })
 	}
 	pools := append([]string{"top", "nodepools"}, flags...)
 	switch args[0] {
 	case "cost", "costs", "price", "prices", "savings":
 		return errors.Join(suggest("to see what each pool costs", pools...), suggest("to find savings", append([]string{"plan"}, flags...)...))
+	case "recommend", "recommendation", "recommendations", "rightsize", "optimize":
+		return errors.Join(suggest("to see which workloads request more than they use", append([]string{"top", "workloads", "--sort-by", "idle"}, allFlags...)...),
+			suggest("to find the requests and settings that would free nodes", append([]string{"plan"}, flags...)...))
 	case "capacity", "usage", "utilization", "requests", "overview", "summary":
 		return suggest("to see where the capacity goes", pools...)
 	}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,7 +19,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/collect"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/top"
-	"github.com/noderes/kubectl-noderes/pkg/internal/tables/topic"
 	"github.com/noderes/kubectl-noderes/pkg/render"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -68,6 +68,7 @@ func NewCmdTop(streams genericiooptions.IOStreams) *cobra.Command {
 		},
 	}
 	o.addFromFlag(cmd)
+	o.addFilenameFlag(cmd)
 	o.cluster.addConnectionFlags(cmd)
 	o.cluster.access.addTableFlags(cmd, completeAgents(o.cluster))
 	o.watch.addFlags(cmd)
@@ -120,6 +121,8 @@ type topQuery struct {
 	allNamespaces bool
 	// unread: a kubelet did not answer.
 	unread bool
+	// isLaterSample is set for the tables of --watch after the first.
+	isLaterSample bool
 }
 
 // top shows one table of a bundle, or of a cluster again and again.
@@ -163,29 +166,55 @@ func (o *topOptions) show(s *snapshot.Snapshot, q topQuery) error {
 		}
 	}
 	errWrite := o.document(o.Out, top, func(w io.Writer) error {
-		if rows == 0 {
+		if rows == 0 && o.output != formatCSV {
 			printMessage(o.ErrOut, noResourcesMessage(q.of.Namespace))
 			return nil
 		}
 		if o.isHTML() {
 			return o.writeCgroupsPage(w, s, top)
 		}
-		table, style := o.table(q), o.tableStyle(w)
-		table.Legend = style.Width > 0 // a script has neither a terminal nor COLUMNS
-		return render.Top(w, top, table, style)
+		return o.writeTable(w, top, q)
 	})
 	if errWrite != nil {
 		return errWrite
 	}
-	if o.from != "" && !o.forPrograms() && len(top.Nodes) > 0 {
-		if _, err := s.Pods(); err != nil && snapshot.Reason(err) == snapshot.ReasonNotCollected {
-			printMessage(o.ErrOut, hinted+"the input has no pods, so requests are unknown; "+topic.SavePods)
-		}
-	}
+	o.noteUnusedInputs(report.Report{Kind: top.Kind})
 	if hint := o.unseenKills(top, q); hint != "" {
 		printMessage(o.ErrOut, hint)
 	}
+	if o.from != "" && !o.forPrograms() {
+		o.noteUnsavedPods(s, top)
+	}
 	return err
+}
+
+// writeTable writes a table as CSV, or as text with its legend.
+func (o *topOptions) writeTable(w io.Writer, top report.Top, q topQuery) error {
+	if o.output == formatCSV {
+		return render.TopCSV(w, top, !o.noHeaders && !q.isLaterSample)
+	}
+	table := o.table(q)
+	style := o.tableStyle(o.Out)
+	table.Legend = style.Width > 0 // a script has neither a terminal nor COLUMNS
+	return render.Top(w, top, table, style)
+}
+
+// noteUnsavedPods says how to save all pods, if the requests of nodes or pools lack some.
+func (o *topOptions) noteUnsavedPods(s *snapshot.Snapshot, top report.Top) {
+	lacksPods := func(row report.TopNode) bool { return row.Account == nil || row.Account.AtLeast }
+	lacksNodes := top.Nodes != nil && len(s.NodeNames()) == 0
+	isPartial := lacksNodes || slices.ContainsFunc(top.Nodes, lacksPods) || (top.Account != nil && top.Account.AtLeast)
+	_, err := s.Pods()
+	if !isPartial || snapshot.Reason(cmp.Or(err, s.Partial(podsFile))) != snapshot.ReasonNotCollected {
+		return
+	}
+	note := "the input may lack pods or nodes"
+	if err != nil {
+		note = "the input has no pods, so requests are unknown"
+	}
+	for _, line := range append([]string{hinted + note}, saveAdvice()...) {
+		printMessage(o.ErrOut, line)
+	}
 }
 
 // hinted begins what is said beside a table and is no warning.

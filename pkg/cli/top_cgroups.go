@@ -65,11 +65,12 @@ func newCmdTopCgroups(streams genericiooptions.IOStreams) *cobra.Command {
 		},
 	}
 	o.addFromFlag(cmd)
+	o.addFilenameFlag(cmd)
 	o.cluster.addConnectionFlags(cmd)
 	o.cluster.access.add(cmd, completeAgents(o.cluster), accessValues, collect.AccessNode,
 		"api (read-only), exec (also runs a command in up to 100 pods) or node (starts a short-lived debug pod)")
 	o.watch.addFlags(cmd)
-	o.addFormatFlags(cmd, "text, wide (more rows and columns), html, json, yaml", formatText, formatWide, formatHTML, formatJSON, formatYAML, formatJSONPath)
+	o.addFormatFlags(cmd, "text, wide (more rows and columns), html, csv, json, yaml", formatText, formatWide, formatHTML, formatCSV, formatJSON, formatYAML, formatJSONPath)
 	addNamespaceFlag(cmd, &o.namespace)
 	mustRegisterCompletion(cmd, "namespace", completeNamespaces(&o.sourceOptions))
 	addSortFlag(cmd, &o.sortBy, top.CgroupColumns())

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 
 	"github.com/spf13/cobra"
 	"k8s.io/kubectl/pkg/util/templates"
@@ -13,7 +14,8 @@ import (
 // TopNodesOptions are those of `top nodes`.
 type TopNodesOptions struct {
 	*topOptions
-	sortBy string
+	sortBy    string
+	karpenter karpenterOptions
 
 	names []string
 }
@@ -29,17 +31,13 @@ func newCmdTopNodes(o *TopNodesOptions) *cobra.Command {
 		Aliases: []string{"node", "no"},
 		Short:   "Compare nodes by usage, requests, pressure and OOM kills",
 		Long: templates.LongDesc(`
-			CPU is the average usage during the sample, then the number of online CPUs. PSI is the
-			share of time in which some task waited for CPU, memory or I/O, during the sample or
-			(avg10) the last 10 seconds. PSI-CPU includes throttled containers, even on an idle node.
+			USED, REQ and LIM are usage, requests and limits as shares of allocatable. MEMORY is the
+			working set, and AVAILABLE the kubelet's memory.available. PSI is the share of time in which
+			some task waited, which includes throttled containers on an idle node.
 
-			MEMORY is the working set, and AVAILABLE is the kubelet's memory.available. OOM-KILLS
-			counts the killed processes of all pods since their parent cgroup was created, so it can
-			exceed the kills that explain finds in the kernel log. CPUS are the exclusive CPUs, and
-			SHARED-CPUS is the shared pool.
-
-			CPU-REQ and MEM-REQ are the requested share of allocatable. ? is unknown, and a column
-			without any value is left out.`),
+			OOM-KILLS counts the killed processes of all pods, so it can exceed the kills that are still
+			in the kernel log. -o wide adds the instance type, the price, and the exclusive and shared
+			CPUs. ? is unknown, and a column without any value is left out.`),
 		Example: templates.Examples(`
 			# Sort the nodes by working set
 			kubectl noderes top nodes --sort-by memory
@@ -58,6 +56,7 @@ func newCmdTopNodes(o *TopNodesOptions) *cobra.Command {
 		},
 	}
 	addSortFlag(cmd, &o.sortBy, top.NodeColumns())
+	o.karpenter.addPriceFlags(cmd)
 	return cmd
 }
 
@@ -70,7 +69,7 @@ func (o *TopNodesOptions) Complete(_ *cobra.Command, args []string) error {
 
 // Validate refuses options that cannot be answered.
 func (o *TopNodesOptions) Validate() error {
-	if err := validateColumn(o.sortBy, top.NodeColumns()); err != nil {
+	if err := errors.Join(validateColumn(o.sortBy, top.NodeColumns()), o.karpenter.validate()); err != nil {
 		return err
 	}
 	return o.topOptions.validate(o.names)
@@ -78,9 +77,10 @@ func (o *TopNodesOptions) Validate() error {
 
 // Run shows the table.
 func (o *TopNodesOptions) Run(ctx context.Context) error {
+	showsPools := o.output == formatCSV || (!o.forPrograms() && !o.noHeaders)
 	return o.top(ctx, topQuery{
-		of:    top.Options{Names: o.names, Labels: o.labels, SortBy: o.sortBy},
+		of:    top.Options{Names: o.names, Labels: o.labels, SortBy: o.sortBy, Shrink: o.karpenter.options()},
 		table: top.Nodes,
-		want:  collect.TopRequest{OfNodes: true, Labels: o.labels, Names: o.names},
+		want:  collect.TopRequest{OfNodes: true, Labels: o.labels, Names: o.names, WithPools: showsPools, WithPrices: showsPools && o.output != formatText},
 	})
 }

@@ -35,11 +35,11 @@ func (o *TopPodsOptions) printHistory(ctx context.Context) error {
 		printMessage(o.ErrOut, "warning: "+gap.Costs+" ("+gap.Reason+")")
 	}
 	if err := o.document(o.Out, table, func(w io.Writer) error {
-		if len(table.Pods) == 0 {
+		if len(table.Pods) == 0 && o.output != formatCSV {
 			printMessage(o.ErrOut, noResourcesMessage(q.of.Namespace))
 			return nil
 		}
-		return render.Top(w, table, o.table(q), o.tableStyle(w))
+		return o.writeTable(w, table, q)
 	}); err != nil {
 		return err
 	}

@@ -38,8 +38,8 @@ func newCmdTopPods(o *TopPodsOptions) *cobra.Command {
 		Short:   "Compare pods or containers by throttling, memory and OOM kills",
 		Long: templates.LongDesc(`
 			A pod's row shows its worst container. THROTTLED is the share of CFS periods that were
-			throttled, and WAIT the share of time in which a thread waited for CPU. MEMORY% is the share
-			of the limit, and NONRECLAIMABLE the share that cannot be freed without swap. OOM-KILLS counts
+			throttled, and WAIT the share of time in which a thread waited for CPU. MEM/LIMIT is the share
+			of the limit in use, and NONRECLAIMABLE the share that cannot be freed without swap. OOM-KILLS counts
 			the processes killed since the pod's cgroup was created.
 
 			? is unknown, - has no limit, and >= is a lower bound. Without two samples, a value is marked

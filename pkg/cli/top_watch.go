@@ -218,6 +218,7 @@ func (o *topOptions) tick(d *display, q topQuery, reading collect.TopReading, us
 		notes = append(notes, err.Error())
 	}
 	q.of.Usage = use
+	q.isLaterSample = !first
 	top, err := q.table(reading.Snapshot, q.of)
 	if hint := o.unseenKills(top, q); hint != "" {
 		notes = append(notes, hint)
@@ -237,7 +238,7 @@ func (o *topOptions) tick(d *display, q topQuery, reading collect.TopReading, us
 		notes = append(notes, noResourcesMessage(q.of.Namespace))
 	}
 	var text bytes.Buffer
-	err = o.document(&text, top, func(w io.Writer) error { return render.Top(w, top, o.table(q), o.tableStyle(o.Out)) })
+	err = o.document(&text, top, func(w io.Writer) error { return o.writeTable(w, top, q) })
 	if err != nil {
 		return &writeError{err}
 	}

@@ -246,6 +246,7 @@ func (o *verifyOptions) Run(ctx context.Context) (err error) {
 		return err
 	}
 	r.Connect(o.cluster.flagsToRepeat())
+	o.noteDemo()
 	if err := o.write(o.Out, r.Kind, []report.Report{r}, false); err != nil {
 		return err
 	}

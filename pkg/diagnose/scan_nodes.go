@@ -213,7 +213,7 @@ func (s *scanner) scanPools() (names []string) {
 	}
 	names = s.options.Removal.NodePools()
 	names = append(names, s.options.Removal.NodeGroups()...)
-	for _, name := range names {
+	for _, name := range slices.Concat(names, s.options.Removal.explainer.PoolsKnownByEvents()) {
 		if s.scope.NodePool != "" && name != s.scope.NodePool {
 			continue
 		}

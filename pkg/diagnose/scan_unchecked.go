@@ -55,7 +55,7 @@ func (s *scanner) scanPartialScaleDown(scannedPools []string) (unsaved []string)
 	if nodes := s.out.Nodes; nodes.NotChecked > 0 {
 		s.out.NotChecked = &report.ScanGap{
 			What:    fmt.Sprintf("scale-down of %d of %s", nodes.NotChecked, check.Plural(nodes.Total, "node")),
-			Advice:  "Save what scale-down needs, and pass that file to --from.",
+			Advice:  topic.Cluster().Purpose,
 			Command: scaledown.SaveCommand().String(),
 		}
 	}

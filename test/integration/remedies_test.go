@@ -202,7 +202,6 @@ func TestRemediesRun(t *testing.T) {
 			}
 			s.loadWhole(t, recorded)
 			s.loadPatched(t, recorded, commands)
-			s.addUnsavedPool(t, recorded, commands)
 			s.addUnsavedPDBs(t, commands)
 			var running sync.WaitGroup
 			for _, command := range commands {
@@ -347,16 +346,6 @@ func (s *still) loadPatched(t *testing.T, recorded *snapshot.Snapshot, commands 
 			}
 			t.Cleanup(func() { _ = client.Delete(context.WithoutCancel(t.Context()), name, metav1.DeleteOptions{}) })
 		}
-	}
-}
-
-// addUnsavedPool creates a NodePool if a command saves those that the recording lacks. The cleanup of loadWhole deletes it.
-func (s *still) addUnsavedPool(t *testing.T, recorded *snapshot.Snapshot, commands map[string]string) {
-	t.Helper()
-	script := strings.Join(slices.Collect(maps.Values(commands)), "\n")
-	_, err := recorded.File("cluster/nodepools.karpenter.sh.json")
-	if err != nil && strings.Contains(script, " collect nodepools ") {
-		s.post(t, "/apis/karpenter.sh/v1/nodepools", fmt.Sprintf(poolOfClass, "karpenter.k8s.aws", "EC2NodeClass", "default"))
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/capacity"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/platform"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/topic"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -45,7 +46,9 @@ const noPool = "<none>"
 
 // NodePools returns the account of the selected nodes, and a row for each of their pools. Labels select nodes. Errors are those of [Pods].
 func NodePools(s *snapshot.Snapshot, o Options) (report.Top, error) {
-	if _, err := s.Nodes(); err != nil {
+	if _, err := s.Nodes(); snapshot.Reason(err) == snapshot.ReasonNotCollected {
+		return report.Top{}, topic.Unsaved("the input has no nodes; top workloads needs only pods")
+	} else if err != nil {
 		return report.Top{}, fmt.Errorf("the input has no readable nodes (%s); top workloads needs only pods", snapshot.Reason(err))
 	}
 	l, err := readLedger(s, o)

@@ -6,6 +6,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/internal/week"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -49,7 +50,10 @@ func BudgetQuestionOf(c *Cluster) BudgetQuestion { return c.options.Budgets }
 func HasOnlyPools(c *Cluster) bool {
 	_, recorded := c.Snap.Now()
 	hasLivePod := func(pod corev1.Pod) bool { return !snapshot.HasOnlySpec(&pod) }
-	return !recorded && c.NodesErr != nil && len(c.Nodes)+len(c.Unlaunched)+len(c.Events) == 0 && !slices.ContainsFunc(c.Pods, hasLivePod)
+	// The events of kubectl describe nodepool have only ages, so they do not show which budgets are active.
+	showsMoment := func(e corev1.Event) bool { return e.InvolvedObject.Kind != "NodePool" || !facts.LastSeen(e).IsZero() }
+	hasNoNodes := c.NodesErr != nil && len(c.Nodes)+len(c.Unlaunched) == 0
+	return !recorded && hasNoNodes && !slices.ContainsFunc(c.Events, showsMoment) && !slices.ContainsFunc(c.Pods, hasLivePod)
 }
 
 // adoptPoolManifests treats the NodePools of an input without nodes as those of the user's files, and gives an input without a time one.

@@ -10,11 +10,12 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/topic"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// SaveCommand saves everything that scale-down needs. kubectl get cannot: its output has no prices, and does not show that a list is empty.
-func SaveCommand() change.Steps { return change.Plugin("collect", "nodepools", "-o", "cluster.tar.gz") }
+// SaveCommand saves the objects that scale-down and drains need.
+func SaveCommand() change.Steps { return topic.Cluster().Steps }
 
 // UnsavedLists names the lists that decide scale-down, and that the input lacks in whole or in part. A read that failed does not count.
 func UnsavedLists(c *Cluster, forKarpenter bool) (names []string) {
@@ -39,7 +40,7 @@ func SaveAdvice(c *Cluster, forKarpenter bool) []check.Remedy {
 	if len(lists) == 0 {
 		return nil
 	}
-	return []check.Remedy{check.Next("The input has no complete list of "+check.Join(lists)+". Save what scale-down needs, and pass that file to --from.", SaveCommand())}
+	return []check.Remedy{check.Next("The input has no complete list of "+check.Join(lists)+". "+topic.Cluster().Purpose, SaveCommand())}
 }
 
 // HasUnreadClaim reports whether a node has Karpenter's label, and its NodeClaim may be among those that were not read.

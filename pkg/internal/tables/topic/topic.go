@@ -52,12 +52,9 @@ func Of(text []byte) Next {
 	case len(machinefile.NamedSettings(start)) > 0:
 		return KubeletSettings()
 	case has("karpenter", "autoscaler", "disrupt", "consolidat", "nodeclaim", "scale-down", "scale down", "scale_down", "scaledown", "cannot be removed", "unremovable"):
-		return Next{"Save what decides scale-down, and pass that file with --from.", change.Plugin("collect", "nodepools", "-o", "cluster.tar.gz")}
+		return Cluster()
 	case has("bogomips", `"lscpu"`):
 		return Next{"Pass the machine's CPUs as a table.", change.Run(change.Reads, "lscpu", "-p")}
 	}
 	return Pod()
 }
-
-// SavePods is the advice for an input without pods.
-const SavePods = "save a file for --from with: kubectl get nodes,pods -A -o json > cluster.json"

@@ -9,6 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/platform"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/topic"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -46,7 +47,7 @@ func RestrictToPlatform(s *snapshot.Snapshot, r check.Remedy) check.Remedy {
 			why = platform.Of(node).Name + " manages the kubelet's configuration, so this needs another kind of node."
 		}
 	}
-	needsNames := !check.IsAdvice(r) && !r.Steps.Runs("kubectl", "noderes", "collect", "nodepools")
+	needsNames := !check.IsAdvice(r) && !r.Steps.Equal(topic.Cluster().Steps)
 	if needsNames && (s.Unnamed() || hasPlaceholderName(r.Steps)) {
 		if r.Steps.Runs("sudo") && !r.Steps.Runs("kubectl") { // A command that runs on the node needs no names.
 			r.Warn(report.CautionPrecondition, "Run this on the node.")

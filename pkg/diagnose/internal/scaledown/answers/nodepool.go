@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/plan"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/topic"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -20,7 +21,7 @@ import (
 // PoolNames returns the sorted names of all NodePools, followed by those of Cluster Autoscaler's node groups. If there are none, the
 // error gives the reason when one is known.
 func (c *Cluster) PoolNames() ([]string, error) {
-	names := append(c.NodePools(), c.NodeGroups()...)
+	names := slices.Concat(c.NodePools(), c.PoolsKnownByEvents(), c.NodeGroups())
 	if len(names) > 0 {
 		return names, nil
 	}
@@ -32,6 +33,9 @@ func (c *Cluster) PoolNames() ([]string, error) {
 	}
 	return nil, nil
 }
+
+// PoolsKnownByEvents returns the NodePools of which the input has only events about their budgets.
+func (c *Cluster) PoolsKnownByEvents() []string { return c.karpenter.PoolsKnownByEvents() }
 
 // PoolQuestion asks about one NodePool or node group.
 type PoolQuestion struct {
@@ -53,6 +57,11 @@ func (c *Cluster) AskPool(kind report.Kind, name string) (*PoolQuestion, error) 
 		diagnoseGroup = c.DiagnoseGroupLimits
 	}
 	q := &PoolQuestion{cluster: c, kind: kind, name: name, versions: report.Versions{Karpenter: c.Version(), Replay: c.RulesName()}}
+	if reported, found := c.karpenter.BudgetFromEvents(name); found {
+		q.Run = func() []check.Finding { return []check.Finding{reported} }
+		q.CheckFixes = func([]check.Finding) {} // its advice only reads
+		return q, nil
+	}
 	var ok bool
 	q.pool, ok = diagnosePool(name)
 	if !ok {
@@ -252,12 +261,8 @@ func noNodePoolsError(s *snapshot.Snapshot, err error) error {
 		}
 		return errors.New(absent)
 	}
-	for absent, why := range map[error]string{fs.ErrNotExist: "is missing", snapshot.ErrNotCollected: "was not collected"} {
-		if errors.Is(err, absent) {
-			return errors.New("the bundle has no NodePools: cluster/nodepools.karpenter.sh.json " + why +
-				"; for Cluster Autoscaler's node groups, it needs ConfigMap kube-system/cluster-autoscaler-status" +
-				"; to save either, run: " + scaledown.SaveCommand().String())
-		}
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, snapshot.ErrNotCollected) {
+		return topic.Unsaved("the input has no NodePools, and no ConfigMap cluster-autoscaler-status with Cluster Autoscaler's node groups")
 	}
 	return fmt.Errorf("NodePools: %w", err)
 }
