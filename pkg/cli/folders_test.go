@@ -218,8 +218,8 @@ func TestTextGetsAnAnswerOrOneCommand(t *testing.T) {
 	for text, want := range map[string]string{
 		"nr_periods 10\nnr_throttled 4\n":                   "kubectl noderes explain pod POD",
 		"resources:\n  limits:\n    cpu: 200m\n":            "kubectl noderes explain pod POD",
-		"Karpenter: why: no consolidation?":                 "collect nodepools",
-		klog + "node a cannot be removed\n":                 "collect nodepools",
+		"Karpenter: why: no consolidation?":                 "> cluster.json",
+		klog + "node a cannot be removed\n":                 "> cluster.json",
 		"Waited for 1s due to client-side throttling":       wholePod,
 		"api-0   0/1   UnexpectedAdmissionError   0   1m\n": wholePod,
 		"api-0   0/1   OutOfcpu   0   1m\n":                 "OutOfcpu",
