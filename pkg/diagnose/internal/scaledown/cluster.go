@@ -102,9 +102,9 @@ func Read(s *snapshot.Snapshot, at time.Time, gaps *gap.Log, o Options) *Cluster
 	_, err := s.Nodes()
 	c.NodesErr = err
 	c.Pods, c.PodsErr = s.Pods()
-	// A partial list counts as unknown.
-	if err == nil {
-		c.NodesErr = s.Partial("cluster/nodes.json")
+	// A partial list counts as unknown. A node that was looked up for its pods, and is gone, is not missing from the list.
+	if partial := s.Partial("cluster/nodes.json"); err == nil && snapshot.Reason(partial) != snapshot.ReasonNotFound {
+		c.NodesErr = partial
 	}
 	if c.PodsErr == nil {
 		c.PodsErr = s.Partial("cluster/pods.json")
