@@ -31,7 +31,7 @@ func TestNodeGroupReports(t *testing.T) {
 		{"groups and pools", map[string]string{"cluster-autoscaler-status.yaml": status, "nodepools.karpenter.sh.json": pools}, []string{"default", "workers"}, "", ""},
 		{"pools alone", map[string]string{"nodepools.karpenter.sh.json": pools}, []string{"default"}, `"workers" not found`, ""},
 		{"an autoscaler without a status", map[string]string{"pods.json": runs}, nil, "Cluster Autoscaler is running (pods/kube-system/ca)", "Cluster Autoscaler is running (pods/kube-system/ca)"},
-		{"neither", nil, nil, "not collected", "not collected"},
+		{"neither", nil, nil, "the input has no NodePools", "the input has no NodePools"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			files := fstest.MapFS{"bundle.json": {Data: []byte(`{"formatVersion":1,"capturedAt":"2026-07-14T09:00:00Z"}`)}}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 
 	corev1 "k8s.io/api/core/v1"
@@ -51,10 +50,8 @@ func (a *assessment) checkProbeRound(round map[string]podProbe) {
 		}
 		for _, finding := range found {
 			name := scaledown.WorkloadName(round[node].after)
-			pod := round[node].after // it may not exist yet, so its name would mislead
-			cause := strings.ReplaceAll(finding.Headline, "pod "+pod.Namespace+"/"+pod.Name, "each pod")
 			finding.Summary = check.Capitalize(finding.Headline) + "." // the original summary names the probe node
-			a.addFinding(finding, subjectOf(round[node].after), "Scale-down blocked", fmt.Sprintf("%s would keep its nodes: %s", name, cause))
+			a.addFinding(finding, subjectOf(round[node].after), "Scale-down blocked", fmt.Sprintf("%s would keep its nodes: %s", name, finding.Headline))
 		}
 	}
 }

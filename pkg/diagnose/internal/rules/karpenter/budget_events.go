@@ -3,6 +3,7 @@ package karpenter
 import (
 	"fmt"
 	"slices"
+	"cmp"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -28,7 +29,9 @@ func (c *Cluster) PoolsKnownByEvents() (names []string) {
 // reasonBlockedInUnsavedPool returns the disruption reason that a recent event reports as blocked, if the input lacks its NodePool.
 func (c *Cluster) reasonBlockedInUnsavedPool(event corev1.Event) (karpenter.Reason, bool) {
 	about := event.InvolvedObject
-	isUnsaved := about.Kind == "NodePool" && c.Karpenter.Pools[about.Name] == nil && snapshot.Reason(c.PoolsErr) == snapshot.ReasonNotCollected
+	// Beside the NodeClaims, an absent pool was deleted. Without them, the user may have saved only some pools.
+	mayLackPools := snapshot.Reason(cmp.Or(c.PoolsErr, c.ClaimsErr)) == snapshot.ReasonNotCollected
+	isUnsaved := about.Kind == "NodePool" && c.Karpenter.Pools[about.Name] == nil && mayLackPools
 	seen := facts.LastSeen(event)
 	isRecent := seen.IsZero() || c.At.Sub(seen) <= blockerEventValidity
 	if !isUnsaved || !isRecent {
