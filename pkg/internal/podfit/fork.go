@@ -25,31 +25,46 @@ func (f *Filter) Fork(clone *Cluster) *Filter {
 	fork.Spreads = nil
 	for _, spread := range f.Spreads {
 		own := *spread
+		own.sharesNodes = true
 		own.Pods = maps.Clone(spread.Pods)
 		fork.Spreads = append(fork.Spreads, &own)
 	}
 	return &fork
 }
 
+// Counts reports whether the place of another pod matters to the filter. repels are the [AntiAffinityTerms] of that pod.
+func (f *Filter) Counts(other *corev1.Pod, repels []Term) bool {
+	own := f.affinity
+	hasAffinity := maySelect(own.attracts, other) || maySelect(own.repels, other) || maySelect(repels, own.pod)
+	return hasAffinity || slices.ContainsFunc(f.Spreads, func(spread *Spread) bool { return spread.selects(other) })
+}
+
+func maySelect(terms []Term, pod *corev1.Pod) bool {
+	return slices.ContainsFunc(terms, func(term Term) bool { return term.Match(pod) != NoMatch })
+}
+
 // CountPod notes that a pod came to a node, if delta is 1, or left it, if delta is -1.
 func (f *Filter) CountPod(pod *corev1.Pod, node *corev1.Node, delta int) { f.count(pod, node, delta) }
 
-// CountNode notes that a node is new, or has other taints. pods are those that it had at that moment.
+// CountNode notes that a node is new, or has other labels or taints. pods are those that it had at that moment.
 func (f *Filter) CountNode(node *corev1.Node, pods []*corev1.Pod) {
 	for _, spread := range f.Spreads {
 		isIncluded := hasAllKeys(node, f.Spreads) && spread.includes(node)
-		if isIncluded && !spread.included[node.Name] {
+		_, wasIncluded := spread.included[node.Name]
+		if isIncluded && !wasIncluded {
 			spread.include(node, pods)
-		} else if !isIncluded && spread.included[node.Name] {
-			spread.exclude(node, pods, f.cluster)
+		} else if !isIncluded && wasIncluded {
+			spread.exclude(node, pods)
 		}
 	}
 }
 
 func (s *Spread) include(node *corev1.Node, pods []*corev1.Pod) {
-	s.included = maps.Clone(s.included) // forks share it
-	s.included[node.Name] = true
-	s.Pods[node.Labels[s.TopologyKey]] += 0 // an empty domain counts
+	s.ownNodes()
+	value := node.Labels[s.TopologyKey]
+	s.included[node.Name] = value
+	s.sizes[value]++
+	s.Pods[value] += 0 // an empty domain counts
 	s.fewest = nil
 	for _, pod := range pods {
 		s.count(pod, node, 1)
@@ -57,16 +72,24 @@ func (s *Spread) include(node *corev1.Node, pods []*corev1.Pod) {
 }
 
 // exclude drops a node, and its domain if that has no other.
-func (s *Spread) exclude(node *corev1.Node, pods []*corev1.Pod, cluster *Cluster) {
+func (s *Spread) exclude(node *corev1.Node, pods []*corev1.Pod) {
 	for _, pod := range pods {
 		s.count(pod, node, -1)
 	}
-	s.included = maps.Clone(s.included)
+	s.ownNodes()
+	value := s.included[node.Name]
 	delete(s.included, node.Name)
-	value := node.Labels[s.TopologyKey]
-	sharesDomain := func(host Host) bool { return s.included[host.Node.Name] && host.Node.Labels[s.TopologyKey] == value }
-	if !slices.ContainsFunc(cluster.Hosts, sharesDomain) {
+	s.sizes[value]--
+	if s.sizes[value] == 0 {
 		delete(s.Pods, value)
 		s.fewest = nil
+	}
+}
+
+func (s *Spread) ownNodes() {
+	if s.sharesNodes {
+		s.included = maps.Clone(s.included)
+		s.sizes = maps.Clone(s.sizes)
+		s.sharesNodes = false
 	}
 }

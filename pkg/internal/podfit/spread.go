@@ -6,6 +6,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
 	"k8s.io/utils/ptr"
 )
 
@@ -17,8 +18,12 @@ type Spread struct {
 
 	pod      *corev1.Pod
 	selector labels.Selector
-	// included has the names of the nodes that count.
-	included map[string]bool
+	affinity nodeaffinity.RequiredNodeAffinity
+	// included has the value of each node that counts, by its name, and sizes the number of such nodes for each value.
+	included map[string]string
+	sizes    map[string]int
+	// sharesNodes is set while those two maps belong to the filter that this one was forked from.
+	sharesNodes bool
 	// fewest caches the smallest count.
 	fewest *int
 }
@@ -27,7 +32,8 @@ func spreadsOf(cluster *Cluster, pod *corev1.Pod) (spreads []*Spread) {
 	for i := range pod.Spec.TopologySpreadConstraints {
 		if constraint := &pod.Spec.TopologySpreadConstraints[i]; constraint.WhenUnsatisfiable == corev1.DoNotSchedule {
 			spreads = append(spreads, &Spread{
-				TopologySpreadConstraint: constraint, Pods: map[string]int{}, pod: pod, included: map[string]bool{},
+				TopologySpreadConstraint: constraint, Pods: map[string]int{}, pod: pod, included: map[string]string{}, sizes: map[string]int{},
+				affinity: nodeaffinity.GetRequiredNodeAffinity(pod),
 				selector: selectorOf(pod, constraint.LabelSelector, constraint.MatchLabelKeys, nil),
 			})
 		}
@@ -35,12 +41,8 @@ func spreadsOf(cluster *Cluster, pod *corev1.Pod) (spreads []*Spread) {
 	for _, spread := range spreads {
 		for i := range cluster.Hosts {
 			if node := cluster.Hosts[i].Node; hasAllKeys(node, spreads) && spread.includes(node) {
-				spread.included[node.Name] = true
-				spread.Pods[node.Labels[spread.TopologyKey]] = 0
+				spread.include(node, cluster.Hosts[i].Pods)
 			}
-		}
-		for other, node := range cluster.Pods {
-			spread.count(other, node, 1)
 		}
 	}
 	return spreads
@@ -53,8 +55,10 @@ func hasAllKeys(node *corev1.Node, spreads []*Spread) bool {
 // includes applies the node inclusion policies. By default, tainted nodes count, and nodes that the pod does not select do not.
 func (s *Spread) includes(node *corev1.Node) bool {
 	const honor = corev1.NodeInclusionPolicyHonor
-	if ptr.Deref(s.NodeAffinityPolicy, honor) == honor && !MatchesNodeAffinity(s.pod, node) {
-		return false
+	if ptr.Deref(s.NodeAffinityPolicy, honor) == honor {
+		if matches, err := s.affinity.Match(node); err != nil || !matches {
+			return false
+		}
 	}
 	if ptr.Deref(s.NodeTaintsPolicy, corev1.NodeInclusionPolicyIgnore) != honor {
 		return true
@@ -63,10 +67,16 @@ func (s *Spread) includes(node *corev1.Node) bool {
 	return !untolerated
 }
 
+func (s *Spread) selects(other *corev1.Pod) bool {
+	return other.Namespace == s.pod.Namespace && !s.selector.Empty() && s.selector.Matches(labels.Set(other.Labels))
+}
+
 func (s *Spread) count(other *corev1.Pod, node *corev1.Node, delta int) {
-	isPeer := other.Namespace == s.pod.Namespace && other.DeletionTimestamp == nil
-	if isPeer && s.included[node.Name] && !s.selector.Empty() && s.selector.Matches(labels.Set(other.Labels)) {
-		s.Pods[node.Labels[s.TopologyKey]] += delta
+	if !s.selects(other) || other.DeletionTimestamp != nil {
+		return
+	}
+	if value, isIncluded := s.included[node.Name]; isIncluded {
+		s.Pods[value] += delta
 		s.fewest = nil
 	}
 }
