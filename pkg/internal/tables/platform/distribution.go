@@ -95,6 +95,9 @@ func KubeletOf(node *corev1.Node) Kubelet {
 		}
 		out.Settings = d.settings
 		out.Rollout = d.rollout
+		if d.rollout == NewNodesOnly && hasLabel(eksNodeGroup)(node) { // the group recycles its nodes for a new launch template
+			out.Rollout = ReplacesNodes
+		}
 		out.Arguments = d.arguments
 		if d.arguments == "" {
 			out.Arguments = d.settings
