@@ -28,19 +28,26 @@ func (r Rollout) diskObstacle() (found *Obstacle) {
 	return found
 }
 
-func (r Rollout) obstacleOfClaim(name string) *Obstacle {
-	claim, volume := r.Cluster.Storage.Claim(r.New.Namespace, name)
+// DiskUsers returns the pods that have mounted a claim, if its volume may attach to only one node. They are all on that node.
+func DiskUsers(cluster *podfit.Cluster, namespace, name string) []*corev1.Pod {
+	claim, volume := cluster.Storage.Claim(namespace, name)
 	if claim == nil || !mayAttachToOneNode(claim, volume) {
 		return nil
 	}
-	users := r.usersOf(name)
+	users := usersOf(cluster, claim)
+	if servesSeveralNodes := slices.ContainsFunc(users, func(user *corev1.Pod) bool { return user.Spec.NodeName != users[0].Spec.NodeName }); servesSeveralNodes {
+		return nil
+	}
+	return users
+}
+
+func (r Rollout) obstacleOfClaim(name string) *Obstacle {
+	users := DiskUsers(r.Cluster, r.New.Namespace, name)
 	if len(users) == 0 {
 		return nil
 	}
 	node := users[0].Spec.NodeName
-	if servesSeveralNodes := slices.ContainsFunc(users, func(user *corev1.Pod) bool { return user.Spec.NodeName != node }); servesSeveralNodes {
-		return nil
-	}
+	_, volume := r.Cluster.Storage.Claim(r.New.Namespace, name)
 	stays := func(user *corev1.Pod) bool {
 		return r.KeepsOld || !slices.ContainsFunc(r.Old, func(old *corev1.Pod) bool { return old.Name == user.Name })
 	}
@@ -56,9 +63,9 @@ func (r Rollout) obstacleOfClaim(name string) *Obstacle {
 }
 
 // usersOf returns the pods that have mounted a claim, and do not end by themselves.
-func (r Rollout) usersOf(claim string) (users []*corev1.Pod) {
-	for pod := range r.Cluster.Pods {
-		if pod.Namespace != r.New.Namespace || !slices.Contains(podfit.ClaimNames(pod), claim) {
+func usersOf(cluster *podfit.Cluster, claim *corev1.PersistentVolumeClaim) (users []*corev1.Pod) {
+	for pod := range cluster.Pods {
+		if pod.Namespace != claim.Namespace || !slices.Contains(podfit.ClaimNames(pod), claim.Name) {
 			continue
 		}
 		// A pod whose init container fails is still Pending.

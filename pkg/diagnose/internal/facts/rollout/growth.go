@@ -100,6 +100,9 @@ func (g Growth) Launches(pod *corev1.Pod) bool {
 	if g.serverless || !grows {
 		return g.serverless
 	}
+	if pool != nil && g.cannotHold(pool, pod) {
+		return false
+	}
 	need := g.neededNodeShare(pod)
 	return (pool == nil || hasRoomForNode(pool, g.Host.Node, need)) && g.allowsLargeEnoughNode(pod, pool, need)
 }
@@ -131,7 +134,7 @@ func (g Growth) poolsFor(pod *corev1.Pod) (pools []*karpenter.NodePool) {
 	}
 	for _, pool := range g.Pools {
 		requests := podfit.Requests(pod)
-		if pool != own && launchesForPods(pool) && hasRoomFor(pool, requests) && !allowsOnlyLessThan(pool, requests) && mayTake(pool, pod) {
+		if pool != own && launchesForPods(pool) && hasRoomFor(pool, requests) && !g.cannotHold(pool, pod) && mayTake(pool, pod) {
 			pools = append(pools, pool)
 		}
 	}

@@ -141,18 +141,6 @@ func (g Growth) allowsOnlySmallerNodes(r corev1.NodeSelectorRequirement, need no
 	return !slices.ContainsFunc(r.Values, isLargeEnough)
 }
 
-// allowsOnlyLessThan reports whether a NodePool bounds the CPUs or the memory of its instances below these requests.
-func allowsOnlyLessThan(pool *karpenter.NodePool, requests corev1.ResourceList) bool {
-	return slices.ContainsFunc(pool.Spec.Template.Spec.Requirements, func(r karpenter.Requirement) bool {
-		bound := float64(largestNumber(r.Values))
-		if bound == 0 || !boundsAbove(r.Operator) {
-			return false
-		}
-		lacksCPUs := slices.Contains(cpuLabels, r.Key) && amountOf(requests, corev1.ResourceCPU) > bound
-		return lacksCPUs || (slices.Contains(memoryLabels, r.Key) && amountOf(requests, corev1.ResourceMemory) > bound*(1<<20))
-	})
-}
-
 func boundsAbove(operator corev1.NodeSelectorOperator) bool {
 	return operator == corev1.NodeSelectorOpIn || operator == corev1.NodeSelectorOpLt || operator == "Lte"
 }

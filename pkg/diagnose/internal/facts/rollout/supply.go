@@ -66,7 +66,7 @@ func (s *Supply) Offer(pod *corev1.Pod, from podfit.Host) (offer Offer) {
 		return cmp.Or(cmp.Compare(ptr.Deref(right.Spec.Weight, 0), ptr.Deref(left.Spec.Weight, 0)), cmp.Compare(left.Name, right.Name))
 	})
 	for _, pool := range pools {
-		if launchesForPods(pool) && mayTake(pool, pod) {
+		if launchesForPods(pool) && mayTake(pool, pod) && !s.growth.cannotHold(pool, pod) {
 			s.offerFromPool(&offer, pool, pod, from)
 		}
 	}
@@ -92,6 +92,12 @@ func (s *Supply) Take(node NewNode) {
 	s.growth.Pools[pool.Name] = &pool
 }
 
+// CanReplace reports whether the limits of a node's NodePool leave room for its copy while the node still exists.
+func (s *Supply) CanReplace(node *corev1.Node) bool {
+	pool := s.growth.Pools[node.Labels[karpenter.NodePoolLabel]]
+	return pool == nil || hasRoomFor(pool, capacityOf(node))
+}
+
 // unreadAutoscaler says which autoscaler may manage a node although its settings were not read, or returns "".
 func (s *Supply) unreadAutoscaler(node *corev1.Node) string {
 	if name := node.Labels[karpenter.NodePoolLabel]; name != "" && len(s.growth.Pools) == 0 {
@@ -108,7 +114,7 @@ func (s *Supply) unreadAutoscaler(node *corev1.Node) string {
 func (s *Supply) offerFromPool(offer *Offer, pool *karpenter.NodePool, pod *corev1.Pod, from podfit.Host) {
 	models := s.models.byPool[pool.Name]
 	if len(models) == 0 {
-		models = []podfit.Host{from.Emptied()}
+		models = []podfit.Host{withoutDevices(from.Emptied())}
 	}
 	for _, model := range models {
 		model.Node = nodeOfPool(pool, model.Node, pod)
@@ -129,6 +135,15 @@ func (s *Supply) offerFromPool(offer *Offer, pool *karpenter.NodePool, pod *core
 			offer.Unknown = cmp.Or(offer.Unknown, "NodePool "+pool.Name+" would need an instance type that none of its nodes has")
 		}
 	}
+}
+
+// withoutDevices returns a host without its extended resources, which say nothing about the nodes of another pool.
+func withoutDevices(host podfit.Host) podfit.Host {
+	isDevice := func(name corev1.ResourceName, _ resource.Quantity) bool { return podfit.IsExtendedResource(name) }
+	host.Node = host.Node.DeepCopy()
+	maps.DeleteFunc(host.Node.Status.Capacity, isDevice)
+	maps.DeleteFunc(host.Node.Status.Allocatable, isDevice)
+	return host
 }
 
 func (s *Supply) offerInZones(offer *Offer, pool *karpenter.NodePool, model podfit.Host) {
