@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/operators"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -30,8 +31,8 @@ func (o *Overlay) PDBFixes(pdb *policyv1.PodDisruptionBudget, blockedPods []*cor
 				Steps: change.ExplainPod(unready.Namespace, unready.Name)}})
 		}
 	}
-	if operator := operatorOf(pdb); operator != nil {
-		return append(operator.fixes(blockingPDB{o, pdb, blockedPods}), fixes...)
+	if operator := operators.Of(pdb); operator != nil {
+		return append(o.operatorFixes(operator, pdb, blockedPods), fixes...)
 	}
 	selected := o.Selected(pdb)
 	// A plan does not change a budget with unhealthy pods, because that budget is working as intended.

@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/operators"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -215,8 +216,8 @@ func PDBName(key string, pdb *policyv1.PodDisruptionBudget) string {
 		group, _, _ := strings.Cut(owner.APIVersion, "/")
 		return check.Truncate(fmt.Sprintf("PDBs of %s.%s objects", owner.Kind, group), 120)
 	}
-	if pdb != nil && operatorOf(pdb) != nil {
-		return "PDBs of " + operatorOf(pdb).name
+	if pdb != nil && operators.Of(pdb) != nil {
+		return "PDBs of " + operators.Of(pdb).Name
 	}
 	return "PDB " + key
 }

@@ -182,8 +182,8 @@ func TestOperatorAdviceHasConditions(t *testing.T) {
 		{"Strimzi", "bus-kafka", "kafka.strimzi.io/v1", cleaner("true"), []string{brokers}},
 		{"legacy Drain Cleaner", "bus-kafka", "kafka.strimzi.io/v1", cleaner("false"), []string{"env STRIMZI_DENY_EVICTION=true", brokers}},
 		{"maxUnavailable is 1 already", "bus-kafka", "kafka.strimzi.io/v1", func(w *world) { status(2, 2, 3, 0)(&w.PDBs[0]) }, nil},
-		{"one instance", "db-primary", "postgresql.cnpg.io/v1", func(*world) {}, []string{"spec.enablePDB=false"}},
-		{"one instance and a pooler", "db-primary", "postgresql.cnpg.io/v1", func(w *world) { w.pod("n2", "pooler", instance, ownedBy("ReplicaSet", "pooler")) }, []string{"spec.enablePDB=false"}},
+		{"one instance", "db-primary", "postgresql.cnpg.io/v1", func(*world) {}, []string{"spec.instances=2"}},
+		{"one instance and a pooler", "db-primary", "postgresql.cnpg.io/v1", func(w *world) { w.pod("n2", "pooler", instance, ownedBy("ReplicaSet", "pooler")) }, []string{"spec.instances=2"}},
 		{"two instances", "db-primary", "postgresql.cnpg.io/v1", func(w *world) { w.pod("n2", "db-2", instance) }, nil},
 		{"Longhorn", "instance-manager-1", "longhorn.io/v1beta2", inLonghorn, []string{longhorn}},
 		{"Longhorn's setting is on", "instance-manager-1", "longhorn.io/v1beta2", func(w *world) {
