@@ -11,6 +11,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/platform"
 )
 
 // listPath is a list of the whole cluster.
@@ -78,5 +79,15 @@ func (c *collector) readWhereDrainedPodsGo(ctx context.Context) {
 				c.store.setComplete(list.resource, true)
 			}
 		})
+	}
+}
+
+// readVirtualMachines lists KubeVirt's VMs, if a pod runs one. The outcome of such a pod says what it lacks, so a failed read is not recorded.
+func (c *collector) readVirtualMachines(ctx context.Context) {
+	if !c.store.anyContains("pods", `"VirtualMachineInstance"`) {
+		return
+	}
+	if c.list(ctx, platform.VirtualMachines, "/apis/kubevirt.io/v1/virtualmachineinstances", url.Values{}, ofCluster) == nil {
+		c.store.setComplete(platform.VirtualMachines, true)
 	}
 }

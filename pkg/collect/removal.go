@@ -82,6 +82,9 @@ func (c *collector) removal(ctx context.Context, want Request) {
 	// These lists are the subject of the question, and large.
 	ctx = apiclient.WithIdleTimeout(ctx, removalShare, nil)
 	autoscaler := sync.OnceValue(func() bool { return c.autoscaler(apiclient.WithNarrowPolicy(ctx)) })
+	if want.Removal == WholeCluster {
+		defer c.readVirtualMachines(ctx) // once the pods have been read
+	}
 	var part sync.WaitGroup
 	defer part.Wait()
 	if want.Removal == WholeCluster {

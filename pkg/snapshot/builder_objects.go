@@ -53,6 +53,7 @@ var savedKinds = map[string]savedKind{
 	"VerticalPodAutoscaler":   {"verticalpodautoscalers", "autoscaling.k8s.io/v1", nil},
 	"ControllerRevision":      {"controllerrevisions", "apps/v1", nil},
 	"ScaledJob":               {"scaledjobs.keda.sh", "keda.sh/v1alpha1", nil},
+	"VirtualMachineInstance":  {"virtualmachineinstances.kubevirt.io", "kubevirt.io/v1", nil},
 	"NodePool":                {"nodepools.karpenter.sh", "karpenter.sh/v1", nil},
 	"EC2NodeClass":            {"ec2nodeclasses.karpenter.k8s.aws", "karpenter.k8s.aws/v1", nil},
 	"AKSNodeClass":            {"aksnodeclasses.karpenter.azure.com", "karpenter.azure.com/v1beta1", nil},
