@@ -40,6 +40,7 @@ func (o *ExplainPodOptions) impliedArgs(cmd *cobra.Command) ([]string, error) {
 		return nil, nil
 	}
 	found := o.problemsIn(s)
+	found.ofNodes = found.ofNodes && len(s.NodeNames())+len(pools) > 0 // the error of a drain names only a pod
 	scanHint := "run: " + o.commandOnSameSource("scan")
 	onlyPodsMatter := hasPods && !found.ofNodes && len(pools) == 0
 	if found.podsLead() || onlyPodsMatter {

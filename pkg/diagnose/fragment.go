@@ -44,6 +44,10 @@ func fragmentSubjectText(pod *facts.Pod, subject report.Subject, fullText string
 // describeMissingFields makes the answer list the pod fields that a partial input lacks. They replace the note on unread node data,
 // because they matter more.
 func describeMissingFields(pod *facts.Pod, draft *check.Draft) {
+	if draft.Code == report.DrainStuck { // its cause is not in the pod
+		draft.Gaps = nil
+		return
+	}
 	if missing := coverage.MissingFields(pod, draft.Subject.Container); missing != "" {
 		draft.Unread = missing + ": not in the input; kubectl get pod -o yaml has them"
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/admission"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/coverage"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/cpu"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/drain"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/evictions"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/kubelet"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/lifecycle"
@@ -25,7 +26,7 @@ import (
 // The rules of all themes. Their order does not matter, because findings are sorted.
 var (
 	podRules = slices.Concat(coverage.PodRules, cpu.PodRules, memory.PodRules, termination.PodRules, removed.PodRules, units.PodRules, evictions.PodRules,
-		pids.PodRules, lifecycle.PodRules, placement.PodRules, kubelet.PodRules, admission.PodRules)
+		pids.PodRules, lifecycle.PodRules, placement.PodRules, kubelet.PodRules, admission.PodRules, drain.PodRules)
 	nodeRules = slices.Concat(coverage.NodeRules, cpu.NodeRules, memory.NodeRules, evictions.NodeRules, pids.NodeRules,
 		kubelet.NodeRules, nodes.NodeRules, removed.NodeRules, placement.NodeRules, admission.NodeRules)
 )

@@ -64,6 +64,9 @@ func HasLines(text string) bool {
 			return true
 		}
 	}
+	if unwrap.FindNear(drainError(), data, "error when ") != nil {
+		return true
+	}
 	return unwrap.FindNear(killedRow(), data, "OOMKilled ", "OOMKilled\t", "Evicted ", "Evicted\t", "Error ", "Error\t", "OutOf", "NodeAffinity") != nil
 }
 
@@ -77,7 +80,7 @@ func (s *Set) AddLines(text string) {
 		s.Drop("the rows of kubectl get pods after the first %d that have failed: pass the output of kubectl get pods -o json", maxParts)
 	}
 	hasKill := slices.ContainsFunc(rows, func(row []string) bool { return row[3] == "OOMKilled" })
-	if !hasKill && s.addMessages(text) {
+	if !hasKill && (s.addMessages(text) || s.addDrainErrors(text)) {
 		return
 	}
 	for _, row := range rows {
