@@ -116,7 +116,7 @@ func NewCmdExplain(streams genericiooptions.IOStreams) *cobra.Command {
 	shared.cluster = &clusterOptions{}
 	pod, node, pool := NewExplainPodOptions(shared), NewExplainNodeOptions(shared), NewExplainNodePoolOptions(shared)
 	cmd := &cobra.Command{
-		SuggestFor: []string{"describe", "why", "debug", "drain"},
+		SuggestFor: []string{"describe", "why", "debug"},
 		Use:        "explain (NAME | TYPE NAME | TYPE/NAME | -f FILE)",
 		Short:      "Explain a pod, workload, node, NodePool or finding",
 		Long: templates.LongDesc(`

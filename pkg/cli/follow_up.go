@@ -11,7 +11,7 @@ import (
 )
 
 // offlineFlags are the flags of a suggested command that ask for no further data. Each takes a value.
-var offlineFlags = []string{"-n", "-c", "-o", "-f", "--node", "--sort-by", "--set", "--block", "--allow-only", "--reasons", "--timezone", "--window", "--drain"}
+var offlineFlags = []string{"-n", "-c", "-o", "-f", "--node", "--sort-by", "--set", "--block", "--allow-only", "--reasons", "--timezone", "--window", "--drain", "--accept"}
 
 // addressCommands ties a report to what this run read: it redirects the commands, and names the inputs that played no part.
 func (o *sourceOptions) addressCommands(r *report.Report, format string) {
@@ -107,6 +107,8 @@ func parseFollowUp(script string) (followUp, bool) {
 		case slices.Contains(offlineFlags, word) && len(words) > 1:
 			question.flags[word] = words[1]
 			words = words[1:]
+		case word == "--upgrade":
+			question.flags[word] = platformStrategy
 		case word == "--access=api":
 			question.flags["--access"] = "api"
 		case strings.HasPrefix(word, "-"):

@@ -41,7 +41,7 @@ func NewCmdPlan(streams genericiooptions.IOStreams) *cobra.Command {
 	o.cluster = &clusterOptions{}
 	cmd := &cobra.Command{
 		Use:   "plan [NODEPOOL... | nodepool/NODEPOOL...]",
-		Short: "Simulate consolidation, a change or a drain",
+		Short: "Simulate consolidation, a change, a drain or an upgrade",
 		Long: templates.LongDesc(`
 			The plan shows where each NodePool or node group settles if nobody acts, which changes free
 			the most nodes, and what each saves and risks. With -f, it simulates your own changes
@@ -50,14 +50,14 @@ func NewCmdPlan(streams genericiooptions.IOStreams) *cobra.Command {
 			With -f, the files are compared with --base, or else with the cluster, and only what differs
 			is checked. For --fail-on, a saving is info. A change is a warning if it drifts or deletes
 			nodes, raises the cost, leaves pods Pending, or adds a problem such as a blocker or a limit
-			below usage. What could not be checked exits with 1. --accept lets any of these pass. A drain is a
-			warning if it would hang, or leave a pod Pending or lost.`),
+			below usage. What could not be checked exits with 1. --accept lets any of these pass. A drain or
+			an upgrade is a warning if it would hang, or leave a workload Pending or lost.`),
 		Example: templates.Examples(`
 			# What would free nodes, and what would it save? (built-in recording)
 			kubectl noderes plan --from demo/fleet
 
-			# Before an upgrade: can each node be drained?
-			kubectl noderes plan --drain-each --from demo/fleet
+			# Before an upgrade: what stands in its way?
+			kubectl noderes plan --upgrade --from demo/fleet
 
 			# Check a pull request, and write the comment for it
 			kubectl noderes plan -k overlays/prod --base ../main/overlays/prod --fail-on warning -o markdown`),

@@ -14,18 +14,20 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/collect"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose"
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
 // allNodes is the value of --drain-each without a selector.
 const allNodes = "all"
 
-// drainOptions are the flags that make plan simulate a drain.
+// drainOptions are the flags that make plan simulate a drain or an upgrade.
 type drainOptions struct {
 	nodes    []string
 	each     string
 	eachFlag *pflag.Flag
 
 	question diagnose.DrainOptions
+	upgrade  upgradeOptions
 }
 
 func (o *drainOptions) addFlags(cmd *cobra.Command, source *sourceOptions) {
@@ -35,9 +37,12 @@ func (o *drainOptions) addFlags(cmd *cobra.Command, source *sourceOptions) {
 	o.eachFlag.NoOptDefVal = allNodes
 	mustRegisterCompletion(cmd, "drain", completeNodes(source))
 	mustRegisterCompletion(cmd, "drain-each", cobra.NoFileCompletions)
+	o.upgrade.addFlag(cmd)
 }
 
-func (o *drainOptions) isAsked() bool { return len(o.nodes) > 0 || o.eachFlag.Changed }
+func (o *drainOptions) isAsked() bool {
+	return len(o.nodes) > 0 || o.eachFlag.Changed || o.upgrade.isAsked()
+}
 
 // acceptableOutcomes are the values of --accept for a drain.
 var acceptableOutcomes = []string{
@@ -98,6 +103,8 @@ func parseNodeNames(value string) (names []string, err error) {
 // validateDrain refuses the flags of plan that a drain does not have.
 func (o *planOptions) validateDrain(args []string) error {
 	switch {
+	case o.drain.upgrade.isAsked():
+		return o.validateUpgrade(args)
 	case len(o.manifests.files)+len(o.change.bases) > 0:
 		return errors.New("--drain and --drain-each simulate the cluster as it is: they take no --filename, --kustomize or --base")
 	case len(args) > 0:
@@ -119,12 +126,11 @@ func (o *planOptions) runDrain(ctx context.Context) (err error) {
 	o.data = s
 	o.live = o.from == ""
 	line := newProgressLine(o.ErrOut)
-	question := o.drain.question
-	question.Progress = func(done, of int) error {
+	progress := func(done, of int) error {
 		line.say(fmt.Sprintf("simulating drains: %d of %d", done, of))
 		return ctx.Err()
 	}
-	r, err := diagnose.Drain(s, question, diagnose.Options{At: o.at, Shrink: o.karpenter.options()})
+	r, err := o.drain.simulate(s, progress, diagnose.Options{At: o.at, Shrink: o.karpenter.options()})
 	line.clear()
 	if err != nil {
 		return err
@@ -135,13 +141,31 @@ func (o *planOptions) runDrain(ctx context.Context) (err error) {
 	if err := o.write(o.Out, r.Kind, reports, false); err != nil {
 		return err
 	}
-	if err := o.exitFor(reports, o.failsOn(r.Drain.Severity)); err != nil {
+	severity, isUndecided := verdictOfDrain(r)
+	if err := o.exitFor(reports, o.failsOn(severity)); err != nil {
 		return err
 	}
-	if r.Drain.Undecided && o.failOn != "" { // a check that did not run has not passed
+	if isUndecided && o.failOn != "" { // a check that did not run has not passed
 		return errors.New("--fail-on needs the outcome of every pod; add --accept unknown to pass without it")
 	}
 	return nil
+}
+
+func (o *drainOptions) simulate(s *snapshot.Snapshot, progress func(done, of int) error, options diagnose.Options) (report.Report, error) {
+	if o.upgrade.isAsked() {
+		o.upgrade.question.Progress = progress
+		return diagnose.Upgrade(s, o.upgrade.question, options)
+	}
+	o.question.Progress = progress
+	return diagnose.Drain(s, o.question, options)
+}
+
+// verdictOfDrain returns what --fail-on looks at.
+func verdictOfDrain(r report.Report) (severity report.Severity, isUndecided bool) {
+	if r.Upgrade != nil {
+		return r.Upgrade.Severity, r.Upgrade.Undecided
+	}
+	return r.Drain.Severity, r.Drain.Undecided
 }
 
 // argsOfDrain returns the arguments that reproduce this drain from a bundle.
@@ -149,6 +173,9 @@ func (o *planOptions) argsOfDrain() []string {
 	args := []string{"plan", "--drain", strings.Join(o.drain.nodes, ",")}
 	if o.drain.question.Each {
 		args = []string{"plan", "--drain-each=" + o.drain.each}
+	}
+	if upgrade := &o.drain.upgrade; upgrade.isAsked() {
+		args = append([]string{"plan", "--upgrade=" + upgrade.strategy}, upgrade.question.Pools...)
 	}
 	return append(args, nonEmptyFlags("--at", o.atFlag, "--accept", strings.Join(o.change.accept, ","))...)
 }

@@ -128,6 +128,8 @@ func suggestForTopic(args []string) error {
 	case "recommend", "recommendation", "recommendations", "rightsize", "optimize":
 		return errors.Join(suggest("to see which workloads request more than they use", append([]string{"top", "workloads", "--sort-by", "idle"}, allFlags...)...),
 			suggest("to find the requests and settings that would free nodes", append([]string{"plan"}, flags...)...))
+	case "drain", "upgrade":
+		return suggestSimulation(args)
 	case "capacity", "usage", "utilization", "requests", "overview", "summary":
 		return suggest("to see where the capacity goes", pools...)
 	}

@@ -21,9 +21,14 @@ import (
 
 // finalizeFixes prepares the checked fixes of the findings for the report, in place. A fix with edits gets its check outcome, an undo and
 // the RBAC permissions that the user lacks. A fix that failed its check loses its steps.
-func finalizeFixes(s *snapshot.Snapshot, findings []check.Finding) {
+func finalizeFixes(s *snapshot.Snapshot, findings []check.Finding) { finalizeFixesOf(s, findings, nil) }
+
+// finalizeFixesOf is finalizeFixes for findings that only one command reports. A step that needs another run repeats that question.
+func finalizeFixesOf(s *snapshot.Snapshot, findings []check.Finding, question change.Steps) {
 	checkPodFixes(nil, findings) // reports of nodes and whatif have fixes for pods too
-	deliverFixes(s, managed.NewRouter(s, allSteps(findings)), findings)
+	router := managed.NewRouter(s, allSteps(findings))
+	router.Question = question
+	deliverFixes(s, router, findings)
 }
 
 // finalizePodFixes is [finalizeFixes] for the findings of one pod. A step of a fix can then include the command that repeats the diagnosis.

@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
@@ -45,18 +46,24 @@ func Drain(s *snapshot.Snapshot, d DrainOptions, o Options) (report.Report, erro
 	if err != nil {
 		return report.Report{}, err
 	}
+	header := report.Report{Kind: report.DrainReport, Metadata: report.Metadata{Name: strings.Join(d.Nodes, ",") + asked.Selector}}
+	return drainReport(state, header, simulated, asked.Command()), nil
+}
+
+// drainReport completes the report of a drain or an upgrade. question is the command that asks for it.
+func drainReport(state *Removal, r report.Report, simulated drain.Simulated, question change.Steps) report.Report {
 	state.NoteIn(&gap.Log{}) // what the fixes of PDBs miss about scale-down is no gap of a drain
-	findings, answer := withFinalizedFixes(s, state.explainer.DrainQuestion(asked, simulated)).Answer()
-	return withFailedReads(s, report.Report{
-		APIVersion: report.APIVersion,
-		Kind:       report.DrainReport,
-		Metadata:   report.Metadata{Name: strings.Join(d.Nodes, ",") + asked.Selector},
-		ObservedAt: metav1.NewTime(state.At),
-		Answer:     answer,
-		Findings:   check.Output(findings),
-		Drain:      simulated.Drain,
-		Gaps:       state.Gaps.List(),
-	}), nil
+	pipeline := state.explainer.DrainQuestion(simulated)
+	pipeline.CheckFixes = func(findings []check.Finding) { finalizeFixesOf(state.Snap, findings, question) } // the simulation has tried them
+	findings, answer := pipeline.Answer()
+	r.APIVersion = report.APIVersion
+	r.ObservedAt = metav1.NewTime(state.At)
+	r.Answer = answer
+	r.Findings = check.Output(findings)
+	r.Drain = simulated.Drain
+	r.Upgrade = simulated.Upgrade
+	r.Gaps = state.Gaps.List()
+	return withFailedReads(state.Snap, r)
 }
 
 func (d DrainOptions) simulate(asked drain.Simulation) (drain.Simulated, error) {

@@ -118,7 +118,7 @@ type readDependencies struct {
 func readDependenciesOf(r report.Report) readDependencies {
 	var d readDependencies
 	// Quotas, LimitRanges and the like matter only for a plan, or for a problem whose fix is checked against them.
-	d.needsFixData = r.Plan != nil || r.Drain != nil || slices.ContainsFunc(r.Findings, func(f report.Finding) bool {
+	d.needsFixData = r.Plan != nil || r.Drain != nil || r.Upgrade != nil || slices.ContainsFunc(r.Findings, func(f report.Finding) bool {
 		return f.Severity != report.Info && slices.ContainsFunc(f.Remedies, func(fix report.Remedy) bool { return fix.Check != nil })
 	})
 	d.pricesOptional = r.Plan != nil && r.Plan.Applied != nil
@@ -148,7 +148,7 @@ func readDependenciesOf(r report.Report) readDependencies {
 		d.settingsOptional = true
 		d.anyNode = true
 		d.usageMeasured = r.Scan.Pods.Total > 0 && r.Scan.Pods.Measured >= r.Scan.Pods.Total
-	case report.DrainReport:
+	case report.DrainReport, report.UpgradeReport:
 		d.onlyDrain = true
 		d.needsBudgets = true
 		d.needsScaleDown = true

@@ -87,6 +87,9 @@ func (s *patchSet) addSharedNames(findings []report.Finding) {
 
 // isRecommended reports whether the screen advises all edits of a remedy.
 func isRecommended(remedy report.Remedy, r report.Report) bool {
+	if r.Upgrade != nil { // its table has the fix of each finding
+		return true
+	}
 	if r.Answer == nil || !compose.AdvisesFix(*r.Answer) {
 		return false
 	}

@@ -59,6 +59,14 @@ type valuesFix struct {
 // last to first.
 func valuesFixes(reports []report.Report) (fixes []valuesFix) {
 	for _, r := range reports {
+		if r.Upgrade != nil {
+			for _, remedy := range leadingRemedies(r) {
+				if remedy.Values != nil {
+					fixes = append(fixes, valuesFix{*remedy.Values, remedy.Summary, remedy.Caution})
+				}
+			}
+			continue
+		}
 		if r.Plan == nil {
 			if a := r.Answer; a != nil && a.Fix != nil && a.Fix.Values != nil {
 				fixes = append(fixes, valuesFix{*a.Fix.Values, a.Fix.Summary, a.Fix.Caution})

@@ -63,6 +63,7 @@ type Report struct {
 	Pool          *PoolSummary `json:"pool,omitempty"`
 	Plan          *Plan        `json:"plan,omitempty"`
 	Drain         *Drain       `json:"drain,omitempty"`
+	Upgrade       *Upgrade     `json:"upgrade,omitempty"`
 	Scan          *Scan        `json:"scan,omitempty"`
 	Gaps          []Gap        `json:"gaps,omitempty"`
 	// Incomplete lists the reads that failed and could have changed the answer. A report that has any is no all-clear.

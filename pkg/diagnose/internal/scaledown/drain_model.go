@@ -7,6 +7,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/drains"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -61,4 +62,31 @@ func (o *Overlay) endlessDrains() map[string]bool {
 		}
 	}
 	return endless
+}
+
+// UpgradeBlocks returns what keeps Karpenter from ever replacing some nodes once they drift, apart from their pods: do-not-disrupt on a
+// node, and the budgets of a NodePool that never allow Drifted. It sets PoolSizes.
+func (f *Fixer) UpgradeBlocks(isUpgraded func(*corev1.Node) bool) (blocks []Block) {
+	f.PoolSizes = map[string]int{}
+	for _, node := range f.Cluster.Nodes {
+		name, _ := node.NodePool()
+		f.PoolSizes[name]++
+	}
+	isClosed := map[*karpenter.NodePool]bool{}
+	for _, pool := range f.Cluster.Pools {
+		_, allowed := NextAllowedDisruption(pool, karpenter.Drifted, f.poolSize(pool), f.Known.Now)
+		isClosed[pool] = allowed == 0
+	}
+	for _, node := range f.Cluster.Nodes {
+		if node.Node == nil || node.MarkedForDeletion() || !isUpgraded(node.Node) {
+			continue
+		}
+		if pool := f.poolOf(node); isClosed[pool] {
+			blocks = append(blocks, f.budgetBlock(node, pool, karpenter.Drifted))
+		}
+		if node.Annotations()[karpenter.DoNotDisruptAnnotation] == "true" {
+			blocks = append(blocks, Block{Check: Check(disruption.CheckNodeDoNotDisrupt), Node: node})
+		}
+	}
+	return blocks
 }

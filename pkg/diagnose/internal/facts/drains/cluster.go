@@ -3,6 +3,7 @@ package drains
 import (
 	"cmp"
 	"sync"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -22,7 +23,12 @@ type Cluster struct {
 	// mu guards the parts that are built at their first use.
 	mu sync.Mutex
 
-	podsByNode map[string][]*corev1.Pod
+	podsByNode, podsByNamespace map[string][]*corev1.Pod
+	// podsOf has the active pods of each workload, and usersOf those of each claim.
+	podsOf  map[workload.Subject][]*corev1.Pod
+	usersOf map[types.NamespacedName][]*corev1.Pod
+	// terminating are the active pods that have been deleted.
+	terminating []*corev1.Pod
 	// notServing has the active pods that are not Ready or are terminating, by namespace.
 	notServing map[string][]*corev1.Pod
 	// serving counts the other active pods.
@@ -37,6 +43,7 @@ type Cluster struct {
 	kubelets  rollout.Kubelets
 
 	scheduling func() *scheduling
+	volumes    func() *volumes
 }
 
 type clusterKey struct{}
@@ -49,6 +56,7 @@ func Of(s *snapshot.Snapshot) *Cluster {
 func read(s *snapshot.Snapshot) *Cluster {
 	c := &Cluster{snap: s, workloads: facts.ReadWorkloads(s), kubelets: rollout.ReadKubelets(s)}
 	c.scheduling = sync.OnceValue(func() *scheduling { return newScheduling(facts.SchedulerView(s)) })
+	c.volumes = sync.OnceValue(c.readVolumes)
 	c.indexPods()
 
 	pdbs, listErr := s.PodDisruptionBudgets()
@@ -62,18 +70,48 @@ func read(s *snapshot.Snapshot) *Cluster {
 
 func (c *Cluster) indexPods() {
 	c.podsByNode = map[string][]*corev1.Pod{}
+	c.podsByNamespace = map[string][]*corev1.Pod{}
+	c.podsOf = map[workload.Subject][]*corev1.Pod{}
+	c.usersOf = map[types.NamespacedName][]*corev1.Pod{}
 	c.notServing = map[string][]*corev1.Pod{}
 	c.serving = map[workload.Subject]int{}
 	pods, _ := c.snap.Pods() // the scheduler's view knows which nodes lack their pods
 	for i := range pods {
 		pod := &pods[i]
 		c.podsByNode[pod.Spec.NodeName] = append(c.podsByNode[pod.Spec.NodeName], pod)
-		if isServing(pod) {
-			c.serving[workload.SubjectOf(&pod.ObjectMeta)]++
-		} else if facts.IsActivePod(pod) {
-			c.notServing[pod.Namespace] = append(c.notServing[pod.Namespace], pod)
+		c.podsByNamespace[pod.Namespace] = append(c.podsByNamespace[pod.Namespace], pod)
+		if facts.IsActivePod(pod) {
+			c.indexActivePod(pod)
 		}
 	}
+}
+
+func (c *Cluster) indexActivePod(pod *corev1.Pod) {
+	owner := workload.SubjectOf(&pod.ObjectMeta)
+	c.podsOf[owner] = append(c.podsOf[owner], pod)
+	for _, claim := range claimsOf(pod) {
+		c.usersOf[claim] = append(c.usersOf[claim], pod)
+	}
+	if isServing(pod) {
+		c.serving[owner]++
+	} else {
+		c.notServing[pod.Namespace] = append(c.notServing[pod.Namespace], pod)
+	}
+	if pod.DeletionTimestamp != nil {
+		c.terminating = append(c.terminating, pod)
+	}
+}
+
+// clock returns the time of a question, or zero if it is not known. at replaces the time of the snapshot, unless it is zero.
+func (c *Cluster) clock(at time.Time) time.Time {
+	now, isRecorded := c.snap.Now()
+	if hasOwnTime := !at.IsZero() && !at.Equal(now); hasOwnTime {
+		return at
+	}
+	if isRecorded {
+		return now
+	}
+	return time.Time{}
 }
 
 // lookupOf returns what kubectl would ask the API server, apart from the PodDisruptionBudgets.

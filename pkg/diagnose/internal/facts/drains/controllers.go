@@ -1,6 +1,7 @@
 package drains
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -9,7 +10,6 @@ import (
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/utils/ptr"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
@@ -43,7 +43,7 @@ func (c *Cluster) controllerOf(pod *corev1.Pod) *facts.Workload {
 func (t *trial) successorOf(r *replica) *corev1.Pod {
 	old := r.now
 	owner := t.controllerOf(old)
-	isReplaced := old.DeletionTimestamp != nil && controllerKind(old) != workload.StatefulSet.Kind
+	isReplaced := old.DeletionTimestamp != nil && !t.isRecreatedLater(old)
 	isScaledDown := owner != nil && owner.ReplicaSet != nil && ptr.Deref(owner.ReplicaSet.Spec.Replicas, 1) == 0
 	if isReplaced || isScaledDown {
 		return nil
@@ -60,78 +60,45 @@ func (t *trial) successorOf(r *replica) *corev1.Pod {
 		return nil
 	}
 	// The replacement of a failing pod may fail too.
-	isFailing := !facts.PodReady(old) && !t.isStarting(old) && !t.isSilent(old.Spec.NodeName) && old.DeletionTimestamp == nil
-	r.recovers = !isFailing || t.order.failingPodsRecover
+	isFailing := t.isFailing(old)
+	isFirst := old == r.Pod.Pod
+	if isFirst {
+		r.recovers = !isFailing || t.order.failingPodsRecover
+	}
 	t.isTight = t.isTight || isFailing
 
 	next := &corev1.Pod{ObjectMeta: old.ObjectMeta, Spec: old.Spec, Status: corev1.PodStatus{Phase: corev1.PodRunning, QOSClass: old.Status.QOSClass}}
 	next.DeletionTimestamp = nil
 	next.Spec.NodeName = ""
 	// An ephemeral volume is provisioned again, wherever the pod runs.
-	next.Spec.Volumes = slices.DeleteFunc(slices.Clone(old.Spec.Volumes), func(volume corev1.Volume) bool { return volume.Ephemeral != nil })
+	next.Spec.Volumes = slices.DeleteFunc(slices.Clone(old.Spec.Volumes), isEphemeral)
 	if owner != nil && owner.Spec != nil {
 		next.Spec.NodeName = owner.Spec.NodeName
-		if differsFromTemplate(old, owner) {
-			applyTemplate(next, owner.Template)
-		}
 	}
-	if ranges := t.ranges[next.Namespace]; len(ranges) > 0 {
-		next = next.DeepCopy()
-		policy.ApplyDefaults(next, ranges)
+	if isFirst {
+		return t.fromPresentTemplate(r, next, owner)
 	}
 	return next
 }
 
-// differsFromTemplate reports whether a pod was resized in place, or its template has changed since. Any other difference comes from
-// admission, which the replacement passes too.
-func differsFromTemplate(pod *corev1.Pod, owner *facts.Workload) bool {
-	isResized := pod.Generation > 1
-	set := owner.StatefulSet
-	if set == nil {
-		isEditedReplicaSet := owner.ReplicaSet != nil && metav1.GetControllerOfNoCopy(owner.Meta) == nil && owner.Meta.Generation > 1
-		return isResized || isEditedReplicaSet
+// isRecreatedLater reports whether the controller of a terminating pod replaces it only once it is gone.
+func (c *Cluster) isRecreatedLater(pod *corev1.Pod) bool {
+	if owner := c.controllerOf(pod); owner != nil && owner.StatefulSet != nil && owner.StatefulSet.Spec.Replicas != nil {
+		spec := &owner.StatefulSet.Spec
+		return ordinalOf(pod) < int(ptr.Deref(spec.Ordinals, appsv1.StatefulSetOrdinals{}).Start)+int(*spec.Replicas)
 	}
-	revision := pod.Labels[appsv1.StatefulSetRevisionLabel]
-	if revision == "" || set.Status.UpdateRevision == "" || revision == set.Status.UpdateRevision {
-		return isResized
-	}
-	// Below a partition, a pod is recreated from the old revision.
-	rolling := set.Spec.UpdateStrategy.RollingUpdate
-	return rolling == nil || ordinalOf(pod) >= int(ptr.Deref(rolling.Partition, 0))
+	return controllerKind(pod) == workload.StatefulSet.Kind
+}
+
+// isFailing reports whether a pod has had the time and a node to become Ready, and is not.
+func (t *trial) isFailing(pod *corev1.Pod) bool {
+	hasNode := pod.Spec.NodeName != "" && !t.isSilent(pod.Spec.NodeName)
+	return hasNode && !facts.PodReady(pod) && !t.isStarting(pod) && pod.DeletionTimestamp == nil
 }
 
 func ordinalOf(pod *corev1.Pod) int {
 	ordinal, _ := strconv.Atoi(pod.Name[strings.LastIndexByte(pod.Name, '-')+1:]) // a StatefulSet's pods always have one
 	return ordinal
-}
-
-// applyTemplate gives a pod the fields of a template that the scheduler reads. Injected containers and tolerations stay.
-func applyTemplate(pod *corev1.Pod, template *corev1.PodTemplateSpec) {
-	vpa, _ := workload.VPAUpdates(&pod.ObjectMeta)
-	merge := func(running, written []corev1.Container) []corev1.Container {
-		var merged []corev1.Container
-		for _, container := range written {
-			if present := facts.ContainerIn(&pod.Spec, container.Name); present != nil && vpa != "" {
-				container.Resources = present.Resources
-			}
-			merged = append(merged, *container.DeepCopy())
-		}
-		for _, container := range running {
-			if facts.ContainerIn(&template.Spec, container.Name) == nil {
-				merged = append(merged, *container.DeepCopy())
-			}
-		}
-		return merged
-	}
-	pod.Labels = labels.Merge(pod.Labels, template.Labels)
-	pod.Spec.InitContainers = merge(pod.Spec.InitContainers, template.Spec.InitContainers)
-	pod.Spec.Containers = merge(pod.Spec.Containers, template.Spec.Containers)
-	pod.Spec.Resources = template.Spec.Resources.DeepCopy()
-	pod.Spec.NodeSelector = template.Spec.NodeSelector
-	pod.Spec.Affinity = template.Spec.Affinity
-	pod.Spec.TopologySpreadConstraints = template.Spec.TopologySpreadConstraints
-	pod.Spec.Tolerations = slices.Concat(template.Spec.Tolerations, pod.Spec.Tolerations)
-	policy.ApplyDefaults(pod, nil)
 }
 
 // startsAgain reports whether a pod that has a task to finish is replaced, as far as that is known.
@@ -141,7 +108,7 @@ func (t *trial) startsAgain(r *replica, owner *facts.Workload) bool {
 		return true
 	}
 	if owner == nil || owner.Job == nil {
-		r.worsen(report.DrainUnknown, NotRead, "its Job was not read, and may fail")
+		r.doubt(NotRead, "its Job was not read, and may fail")
 		return true
 	}
 	if why := t.whyJobFails(owner.Job); why != "" {
@@ -207,8 +174,8 @@ func (t *trial) create(r *replica) bool {
 
 func (t *trial) whyNotCreated(r *replica) string {
 	pod := r.now
-	if earlier := t.awaitedOrdinal(r); earlier != "" {
-		return "the StatefulSet waits for pod " + earlier + " to be Ready"
+	if earlier := t.awaitedOrdinal(r); earlier != nil {
+		return "the StatefulSet waits for pod " + earlier.now.Name + " to be Ready"
 	}
 	violation := policy.CheckLimitRanges(pod, t.ranges[pod.Namespace])
 	if violation == nil {
@@ -220,24 +187,20 @@ func (t *trial) whyNotCreated(r *replica) string {
 	return violation.String()
 }
 
-// awaitedOrdinal returns the pod with a lower ordinal for which an OrderedReady StatefulSet waits, or "".
-func (t *trial) awaitedOrdinal(r *replica) string {
+// awaitedOrdinal returns the lowest replica for which an OrderedReady StatefulSet waits before it creates this one, or nil.
+func (t *trial) awaitedOrdinal(r *replica) (awaited *replica) {
 	owner := t.controllerOf(r.now)
 	if owner == nil || owner.StatefulSet == nil || owner.StatefulSet.Spec.PodManagementPolicy == appsv1.ParallelPodManagement {
-		return ""
+		return nil
 	}
-	isEarlier := func(pod *corev1.Pod) bool { return t.controllerOf(pod) == owner && ordinalOf(pod) < ordinalOf(r.now) }
-	for _, other := range t.replicas {
-		if other.Workload == r.Workload && !other.isHealthy && isEarlier(other.now) {
-			return other.now.Name
+	for _, pod := range t.podsOf[r.Workload] {
+		other := t.follow(pod)
+		isRestarting := other.now.DeletionTimestamp != nil && !other.isAffected
+		if !other.isHealthy && !isRestarting && ordinalOf(pod) < ordinalOf(cmp.Or(awaited, r).now) {
+			awaited = other
 		}
 	}
-	for _, pod := range t.notServing[r.now.Namespace] {
-		if t.followed[pod] == nil && pod.DeletionTimestamp == nil && isEarlier(pod) && !t.isStarting(pod) {
-			return pod.Name
-		}
-	}
-	return ""
+	return awaited
 }
 
 // release takes a pod that is gone off the ResourceQuotas.

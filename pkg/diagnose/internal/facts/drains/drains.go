@@ -2,6 +2,15 @@
 // allow, lets the controllers create pods from their present templates, schedules those, and repeats until nothing changes.
 //
 // The rules of eviction are those of disruption/drain, the scheduler's filters those of podfit, and new nodes come from rollout.Supply.
+// Package operators says which budgets a drain lifts.
+//
+// It answers three questions:
+//
+//   - [Cluster.Simulate] drains some nodes together, and gives each pod an outcome.
+//   - [Cluster.Upgrade] drains the nodes in turn, each from the state that the last one left, and gives each workload its effects.
+//   - [RemainingOn] says why a node that is being drained is not empty yet.
+//
+// A trial is one run in one order. It follows each pod as a replica, and keeps a budget for each PodDisruptionBudget.
 package drains
 
 import (
@@ -10,7 +19,9 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
+	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/operators"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/drain"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
@@ -36,8 +47,8 @@ type Edited struct {
 	PDBs disruption.PDBs
 	// Added are new replicas without a node, which PDBs count as healthy.
 	Added []*corev1.Pod
-	// Recount is set if the status of a PDB may be stale, as after another one selected the same pods.
-	Recount bool
+	// Recount are the PDBs whose status may be stale, as after another one selected the same pods.
+	Recount []types.NamespacedName
 }
 
 // Reasons of an outcome.
@@ -53,15 +64,25 @@ const (
 	Unschedulable  report.Reason = "Unschedulable"
 	NotCreated     report.Reason = "NotCreated"
 	KubeletRejects report.Reason = "KubeletRejects"
+	DiskInUse      report.Reason = "DiskInUse"
+	RevisionFails  report.Reason = "RevisionFails"
 
 	NoController report.Reason = "NoController"
 	JobFails     report.Reason = "JobFails"
+	VolumeLost   report.Reason = "VolumeLost"
 
-	NoReadyPod   report.Reason = "NoReadyPod"
-	JobRestarts  report.Reason = "JobRestarts"
-	EmptyDirLost report.Reason = "EmptyDirLost"
+	NoReadyPod          report.Reason = "NoReadyPod"
+	JobRestarts         report.Reason = "JobRestarts"
+	EmptyDirLost        report.Reason = "EmptyDirLost"
+	EphemeralVolumeLost report.Reason = "EphemeralVolumeLost"
+	NewRevision         report.Reason = "NewRevision"
+	Forced              report.Reason = "Forced" // Karpenter deletes it at the node's deadline
+
+	OperatorActs   report.Reason = "OperatorActs"
+	VirtualMachine report.Reason = "VirtualMachine"
 
 	Returns   report.Reason = "Returns"
+	Ending    report.Reason = "Ending" // it has been deleted, and its grace period is running
 	OnNewNode report.Reason = "OnNewNode"
 	NotRead   report.Reason = "NotRead"
 )
@@ -74,7 +95,7 @@ type Pod struct {
 	Reason   report.Reason
 	// Why is a short clause, such as "no other node has room for 3 CPUs".
 	Why string
-	// PDBs refuse its eviction. Until is when Karpenter's deadline, or the end of a do-not-disrupt, lets the drain go on.
+	// PDBs refuse its eviction. Until is when Karpenter's deadline, or the end of a do-not-disrupt or grace period, lets the drain go on.
 	PDBs  []*policyv1.PodDisruptionBudget
 	Until time.Time
 	// To is the existing node of its replacement.
@@ -83,6 +104,18 @@ type Pod struct {
 	PreemptedBy *corev1.Pod
 	// Room is set if it is Unschedulable.
 	Room *MissingRoom
+	// Awaits is the pod without a node for which its PDB or StatefulSet waits.
+	Awaits *Pod
+	// Failing is the pod that shows that a revision fails.
+	Failing *corev1.Pod
+	// Lift is the reaction of its operator, if that was asked.
+	Lift operators.Lift
+	// VolumeDeletedBy is the platform whose upgrades delete the node, if the pod has a local volume there.
+	VolumeDeletedBy string
+	// IsDown is set if it is pending, and its workload has no Ready pod left.
+	IsDown bool
+	// Returns is set if its replacement goes to a drained node, and GetsNewRevision if no pod of that revision has been Ready yet.
+	Returns, GetsNewRevision bool
 	// NoReadyPod is set if its workload had a Ready pod, and has none for a while.
 	NoReadyPod bool
 	// NotReplayed is set if it may get exclusive CPUs, and the files of its destination were not read.
@@ -95,8 +128,11 @@ type Pod struct {
 type MissingRoom struct {
 	// Closest is the verdict of the node that comes closest. Its Host is nil if there is no other node.
 	Closest podfit.Verdict
-	// IsRestricted is set if labels or taints rule out some nodes. IsTied is set if a local volume rules out all.
-	IsRestricted, IsTied bool
+	// IsRestricted is set if labels, taints or volumes may rule out some nodes. IsTied is set if a local volume rules out all, and
+	// IsPinned if the name of a node does.
+	IsRestricted, IsTied, IsPinned bool
+	// Like is a node whose empty copy would take the pod, or nil.
+	Like *corev1.Node
 	// FullPool and FullGroup could add a node, but are at their limit.
 	FullPool, FullGroup string
 	// Cordoned is a node outside the drain that would take the pod if it were uncordoned.
@@ -105,6 +141,14 @@ type MissingRoom struct {
 
 // Name returns the namespace and name of the pod's workload.
 func (p Pod) Name() string { return p.Workload.Namespace + "/" + p.Workload.Name }
+
+// Root returns the pod whose outcome causes this one's, or else the pod itself.
+func (p Pod) Root() Pod {
+	for p.Awaits != nil {
+		p = *p.Awaits
+	}
+	return p
+}
 
 // IsHarmed reports whether the pod is blocked, pending or lost.
 func (p Pod) IsHarmed() bool { return p.Outcome.Severity() == report.Warning }

@@ -2,7 +2,6 @@ package drains
 
 import (
 	"fmt"
-	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -14,57 +13,87 @@ import (
 // maxChecked bounds the nodes that are checked only to explain an outcome.
 const maxChecked = 24
 
-// explainWaiting gives its outcome to a replica that has no running pod at the end.
-func (t *trial) explainWaiting(r *replica) {
+// explainWaiting returns the outcome of a replica that has no running pod.
+func (t *trial) explainWaiting(r *replica) Pod {
+	pod := r.Pod
+	pod.IsDown = r.serves() && r.group.ready <= 0
 	switch {
 	case !r.isCreated:
-		r.end(report.DrainPending, NotCreated, t.whyNotCreated(r))
+		pod.end(report.DrainPending, NotCreated, t.whyNotCreated(r))
+		if earlier := t.awaitedOrdinal(r); earlier != nil && earlier.isWaiting {
+			pod.Awaits = new(t.explainWaiting(earlier))
+		}
+	case r.hasLostVolume:
+		pod.end(report.DrainPending, VolumeLost, whyVolumeLost)
 	case r.rejection != "":
-		r.end(report.DrainPending, KubeletRejects, r.rejection)
+		pod.end(report.DrainPending, KubeletRejects, r.rejection)
+	case r.awaitedDisk != "":
+		pod.end(report.DrainPending, DiskInUse, "ReadWriteOnce claim "+r.awaitedDisk+" is attached to another pod's node")
 	default:
-		filter := t.filterFor(r.now)
-		r.Room = &MissingRoom{
-			Closest: t.closestNode(r.now, filter), IsRestricted: len(t.eligibleFor(r.now)) < len(t.cluster.Hosts), IsTied: filter.HasLocalVolume(),
-		}
-		if !r.Room.IsTied {
-			offer := t.offerFor(r)
-			r.Room.FullPool = offer.FullPool
-			r.Room.FullGroup = offer.FullGroup
-			r.Room.Cordoned = t.cordonedWithRoom(filter)
-		}
-		r.end(report.DrainPending, Unschedulable, r.Room.describe())
+		pod.Room = t.missingRoom(r)
+		pod.end(report.DrainPending, Unschedulable, pod.Room.describe())
 	}
+	if r.mustMigrate {
+		pod.end(report.DrainBlocked, pod.Reason, "the VM must migrate, but "+pod.Why)
+	}
+	return pod
+}
+
+func (t *trial) missingRoom(r *replica) *MissingRoom {
+	filter := t.filterFor(r)
+	room := &MissingRoom{
+		Closest: t.closestNode(r, filter), IsRestricted: len(t.eligibleFor(r)) < len(t.cluster.Hosts) || len(claimsOf(r.now)) > 0,
+		IsTied: t.isTied(r, filter), IsPinned: selectsHostName(r.now),
+	}
+	if room.IsTied || room.IsPinned {
+		return room
+	}
+	offer := t.offerFor(r)
+	room.FullPool = offer.FullPool
+	room.FullGroup = offer.FullGroup
+	room.Cordoned = t.cordonedWithRoom(filter)
+	room.Like = t.nodeToCopy(r, filter)
+	return room
+}
+
+// nodeToCopy returns a node of the snapshot whose empty copy would take a replica, or nil. It prefers the one that the replica had.
+func (t *trial) nodeToCopy(r *replica, filter *podfit.Filter) *corev1.Node {
+	eligible := r.selection.eligible
+	tried := eligible[:min(len(eligible), maxChecked)]
+	if own, found := t.shared.view.Index(r.Pod.Pod.Spec.NodeName); found {
+		tried = append([]int{own}, tried...)
+	}
+	for _, index := range tried {
+		if len(filter.Check(t.shared.spareLike(index)).Misfits) == 0 {
+			return t.shared.view.Hosts[index].Node
+		}
+	}
+	return nil
 }
 
 // cordonedWithRoom returns a node outside the drain that only its cordon rules out, or "".
 func (t *trial) cordonedWithRoom(filter *podfit.Filter) string {
-	checked := 0
-	for _, host := range t.cluster.Hosts {
-		if !host.Node.Spec.Unschedulable || t.drained[host.Node.Name] || checked == maxChecked {
-			continue
-		}
-		checked++
-		node := *host.Node
-		node.Spec.Unschedulable = false
-		node.Spec.Taints = slices.DeleteFunc(slices.Clone(node.Spec.Taints), func(taint corev1.Taint) bool { return taint.Key == corev1.TaintNodeUnschedulable })
-		host.Node = &node
-		if filter.Check(&host).Fits() {
-			return node.Name
+	cordoned := t.shared.cordoned
+	for _, index := range cordoned[:min(len(cordoned), maxChecked)] {
+		host := t.cluster.Hosts[index]
+		host.Node = uncordoned(host.Node)
+		if room := &t.rooms[index]; room.isCordoned && !room.isDrained && filter.Check(&host).Fits() {
+			return host.Node.Name
 		}
 	}
 	return ""
 }
 
 // closestNode looks at some of the nodes that are not drained, first those that the pod may use.
-func (t *trial) closestNode(pod *corev1.Pod, filter *podfit.Filter) (closest podfit.Verdict) {
+func (t *trial) closestNode(r *replica, filter *podfit.Filter) (closest podfit.Verdict) {
 	checked := 0
 	consider := func(index int) {
-		if host := &t.cluster.Hosts[index]; checked < maxChecked && !t.drained[host.Node.Name] {
+		if room := &t.rooms[index]; checked < maxChecked && !room.isDrained && !room.isDeleted {
 			checked++
-			closest = closest.Or(filter.Check(host))
+			closest = closest.Or(filter.Check(&t.cluster.Hosts[index]))
 		}
 	}
-	for _, index := range t.eligibleFor(pod) {
+	for _, index := range t.eligibleFor(r) {
 		consider(index)
 	}
 	if checked == 0 {
@@ -83,6 +112,8 @@ func (m MissingRoom) describe() string {
 	switch {
 	case m.IsTied:
 		return "a local volume ties it to its node"
+	case m.IsPinned:
+		return "it selects its node by name"
 	case m.FullPool != "":
 		return why + ", and NodePool " + m.FullPool + " is at its limit"
 	case m.FullGroup != "":

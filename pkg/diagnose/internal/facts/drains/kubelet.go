@@ -18,7 +18,7 @@ func (t *trial) isAdmitted(r *replica, node string) bool {
 	if !rollout.MayBePinned(r.now) || node == r.Pod.Pod.Spec.NodeName {
 		return true
 	}
-	if t.kubelets[node] == nil || t.kubelets[node]().ConfigErr != nil {
+	if t.kubelets[node] == nil || t.upgraded[node] || t.kubelets[node]().ConfigErr != nil {
 		r.NotReplayed = t.mayBePinnedNow(r.Pod.Pod)
 		return true
 	}

@@ -2,89 +2,95 @@ package drains
 
 import (
 	"cmp"
-	"hash/crc32"
 	"slices"
-	"strconv"
 
+	corev1 "k8s.io/api/core/v1"
 	schedulinghelpers "k8s.io/component-helpers/scheduling/corev1"
 )
 
-// order is one way in which the choices of a drain can fall.
+// order is one way in which the choices of a drain can fall. None depends on the name of a pod.
 type order struct {
 	// smallFirst schedules small pods before large ones, which wastes the most room.
 	smallFirst bool
-	// packs prefers the fullest node, instead of the emptiest.
-	packs bool
-	// seed shuffles the pods, and stands for the scheduler's other scores, unless it is 0.
-	seed uint32
+	// seed shuffles the pods, and stands for the scores that are not modelled, unless it is 0.
+	seed uint64
 	// waitsBetweenNodes schedules the pods of a node before the next is drained.
 	waitsBetweenNodes  bool
 	failingPodsRecover bool
+	// reversesNodes and shufflesNodes are for an upgrade.
+	reversesNodes, shufflesNodes bool
 }
 
 // orders are fixed, so that an input always has the same result.
 var orders = []order{
 	{},
-	{smallFirst: true, waitsBetweenNodes: true, failingPodsRecover: true},
-	{packs: true},
+	{smallFirst: true, waitsBetweenNodes: true, failingPodsRecover: true, reversesNodes: true},
 	{seed: 1},
-	{seed: 2, waitsBetweenNodes: true},
-	{seed: 3},
-	{seed: 4, waitsBetweenNodes: true},
-	{seed: 5},
+	{seed: 2, waitsBetweenNodes: true, reversesNodes: true},
+	{seed: 3, shufflesNodes: true},
+	{seed: 4, waitsBetweenNodes: true, shufflesNodes: true},
+	{seed: 5, shufflesNodes: true},
 }
+
+// ManyPods is the size of a drain from which its repetitions are kept few.
+const ManyPods = 500
 
 // ordersFor bounds the work for a large cluster or drain.
 func ordersFor(nodes, pods int) []order {
-	const (
-		manyNodes = 100
-		manyPods  = 500
-	)
-	if nodes > manyNodes || pods > manyPods {
+	const manyNodes = 100
+	if nodes > manyNodes || pods > ManyPods {
 		return orders[:2]
 	}
 	return orders
 }
 
-// sorted returns the scheduler's queue, in which priority comes first.
-func (o order) sorted(waiting []*replica) []*replica {
-	place := make(map[*replica]float64, len(waiting))
-	for _, r := range waiting {
-		place[r] = o.placeOf(r)
+// inNamelessOrder sorts pods by what can change their outcome, because the API server lists them by name.
+func (t *trial) inNamelessOrder(pods []*corev1.Pod) []*replica {
+	replicas := make([]*replica, len(pods))
+	traits := make(map[*replica][]int64, len(pods))
+	for i, pod := range pods {
+		r := t.follow(pod)
+		replicas[i] = r
+		traits[r] = []int64{
+			r.need.cpu, r.need.memory, -int64(len(r.selection.eligible)), int64(len(claimsOf(pod))), int64(creationTurn(pod)),
+			int64(schedulinghelpers.PodPriority(pod)), int64(len(r.repels)), int64(len(pod.Spec.TopologySpreadConstraints)),
+			int64(len(r.budgets)), int64(r.group.served), r.group.placement, pod.CreationTimestamp.Unix(),
+		}
 	}
-	return slices.SortedStableFunc(slices.Values(waiting), func(left, right *replica) int {
+	slices.SortStableFunc(replicas, func(left, right *replica) int { return slices.Compare(traits[left], traits[right]) })
+	return replicas
+}
+
+// creationTurn is 0 for a pod that is replaced at its eviction. A StatefulSet or an operator reuses the name, and so waits until the old
+// pod has gone. By then, the other replacements have their nodes.
+func creationTurn(pod *corev1.Pod) int {
+	switch controllerKind(pod) {
+	case "ReplicaSet", "ReplicationController":
+		return 0
+	default: // a Job waits too, for its backoff
+		return 1
+	}
+}
+
+// sortQueue puts replicas into the order in which the scheduler takes them.
+func (t *trial) sortQueue(queue []*replica) {
+	for _, r := range queue {
+		r.place = t.placeOf(r)
+	}
+	slices.SortStableFunc(queue, func(left, right *replica) int {
 		byPriority := cmp.Compare(schedulinghelpers.PodPriority(right.now), schedulinghelpers.PodPriority(left.now))
-		return cmp.Or(byPriority, cmp.Compare(place[left], place[right]))
+		return cmp.Or(creationTurn(left.now)-creationTurn(right.now), byPriority, cmp.Compare(left.place, right.place))
 	})
 }
 
-func (o order) placeOf(r *replica) float64 {
+func (t *trial) placeOf(r *replica) float64 {
 	const bytesPerMillicore = 4 << 20 // 4 GiB for each CPU
-	if o.seed != 0 {
-		return o.noise(r.now.Name)
+	if t.order.seed != 0 {
+		return t.random.Float64()
 	}
-	need := amountsOf(r.now)
-	size := float64(need.cpu) + float64(need.memory)/bytesPerMillicore
-	if o.smallFirst {
+	size := float64(r.need.cpu) + float64(r.need.memory)/bytesPerMillicore
+	if t.order.smallFirst {
 		return size
 	}
 	return -size
-}
-
-// score ranks a node for a pod by the share of it that stays free. The highest wins.
-func (o order) score(shareLeft float64, pod string, node int) float64 {
-	const otherScores = 0.5
-	switch {
-	case o.packs:
-		return -shareLeft
-	case o.seed != 0:
-		return shareLeft + otherScores*o.noise(strconv.Itoa(node)+pod)
-	}
-	return shareLeft
-}
-
-// noise is a number from 0 to 1 that depends only on the seed and a name.
-func (o order) noise(name string) float64 {
-	const scatter = 2654435761 // a checksum alone is linear in its seed
-	return float64(crc32.Update(o.seed, crc32.IEEETable, []byte(name))*scatter) / (1 << 32)
 }

@@ -10,70 +10,46 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/rollout"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
-	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 // schedule gives a replica a node: one with room, one on which it preempts others, or a new one. It reports whether the replica runs. If
 // that is not known, the trial goes on as if it did.
 func (t *trial) schedule(r *replica) bool {
 	pod := r.now
+	r.awaitedDisk = ""
 	if index, isBound := t.cluster.Index(pod.Spec.NodeName); isBound { // its template names the node
-		return t.start(r, index)
+		return !t.rooms[index].isDeleted && t.start(r, index)
 	}
-	filter := t.filterFor(pod)
-	index, doubt := t.bestNode(pod, filter)
+	filter := t.filterFor(r)
+	index, doubt := t.bestNode(r, filter)
 	if index >= 0 && doubt == "" {
 		return t.start(r, index)
 	}
 	t.isTight = true
 	if index >= 0 {
-		r.worsen(report.DrainUnknown, NotRead, doubt)
+		r.doubt(NotRead, doubt)
 		return t.start(r, index)
 	}
 	if t.cluster.Partial && !filter.HasLocalVolume() {
-		r.worsen(report.DrainUnknown, NotRead, "the other nodes and their pods were not read")
+		r.doubt(NotRead, "the other nodes and their pods were not read")
 		return true
 	}
 	return t.preempt(r, filter) || t.addNodeFor(r, filter)
 }
 
-// candidates is a heap of nodes, the best first.
-type candidates []candidate
-
-type candidate struct {
-	index int
-	score float64
-}
-
-func (c candidates) Len() int { return len(c) }
-
-func (c candidates) Less(i, j int) bool {
-	return cmp.Or(cmp.Compare(c[j].score, c[i].score), c[i].index-c[j].index) < 0
-}
-
-func (c candidates) Swap(i, j int) { c[i], c[j] = c[j], c[i] }
-
-func (c *candidates) Push(item any) { *c = append(*c, item.(candidate)) }
-
-func (c *candidates) Pop() any {
-	last := (*c)[len(*c)-1]
-	*c = (*c)[:len(*c)-1]
-	return last
-}
-
 // bestNode returns the index of the best node on which a pod fits, or -1. If it only may fit there, doubt says why.
-func (t *trial) bestNode(pod *corev1.Pod, filter *podfit.Filter) (best int, doubt string) {
+func (t *trial) bestNode(r *replica, filter *podfit.Filter) (best int, doubt string) {
 	// With fewer nodes to choose from, another pod may take the last one.
 	const ample = 3
-	need := amountsOf(pod)
 	queue := t.queue[:0]
-	for _, index := range t.eligibleFor(pod) {
-		if room := t.rooms[index]; room.holds(need) {
-			queue = append(queue, candidate{index, t.order.score(room.shareLeft(need), pod.Name, index)})
+	for _, index := range t.eligibleFor(r) {
+		if room := &t.rooms[index]; room.isOpenTo(r.selection) && room.holds(r.need) {
+			queue = append(queue, candidate{index: index})
 		}
 	}
 	t.queue = queue
 	t.isTight = t.isTight || len(queue) < t.podsToMove
+	t.score(r, queue)
 	heap.Init(&queue)
 
 	best = -1
@@ -94,29 +70,45 @@ func (t *trial) bestNode(pod *corev1.Pod, filter *podfit.Filter) (best int, doub
 	return best, doubt
 }
 
-// start binds a replica to a node, unless its kubelet rejects it.
+// start binds a replica to a node, unless it cannot run there.
 func (t *trial) start(r *replica, index int) bool {
 	name := t.cluster.Hosts[index].Node.Name
-	if !t.isAdmitted(r, name) {
+	r.awaitedDisk = t.attachedElsewhere(r, name)
+	if r.awaitedDisk != "" || !t.isAdmitted(r, name) {
 		return false
 	}
-	t.bind(r.now, index)
+	r.now.Spec.NodeName = name
+	t.bind(r.now, r.shape, index)
+	r.host = index
+	r.group.countOn(index, 1)
 	t.followed[r.now] = r
 	r.To = name
-	if index >= len(t.shared.view.Hosts) {
+	if t.rooms[index].isDrained {
+		r.Returns = true
+		r.note(Returns, whyReturns)
+	} else if index >= len(t.shared.view.Hosts) {
 		r.To = ""
 		r.note(OnNewNode, "on a new node")
-	} else if t.drained[name] {
-		r.note(Returns, "it returns to the cordoned node")
 	}
 	return true
 }
 
-// note says how a replica moves, unless something worse happens to it.
-func (r *replica) note(reason report.Reason, why string) {
-	if r.Outcome == report.DrainMoves {
-		r.end(report.DrainMoves, reason, why)
+const whyReturns = "it returns to the cordoned node"
+
+// isTied reports whether a local volume keeps a replica off any new node.
+func (t *trial) isTied(r *replica, filter *podfit.Filter) bool {
+	if filter.HasLocalVolume() {
+		return true
 	}
+	own, found := t.shared.view.Index(r.Pod.Pod.Spec.NodeName)
+	return found && t.hasLocalVolume(r.now) && filter.Check(t.shared.spareLike(own)).Reason().Predicate == podfit.VolumeAffinity
+}
+
+// selectsHostName reports whether a pod without a node can run only on the nodes that it names.
+func selectsHostName(pod *corev1.Pod) bool {
+	return pod.Spec.NodeName != "" || slices.ContainsFunc(podfit.RequiredLabels(pod), func(required podfit.RequiredLabel) bool {
+		return required.Requirement.Key == corev1.LabelHostname && required.Requirement.Operator == corev1.NodeSelectorOpIn
+	})
 }
 
 // preempt evicts pods of a lower priority, whatever their PodDisruptionBudgets allow. Like the scheduler, it looks at only some nodes, and
@@ -129,12 +121,13 @@ func (t *trial) preempt(r *replica, filter *podfit.Filter) bool {
 		cost    []int
 	}
 	var options []option
-	for _, index := range t.eligibleFor(r.now) {
-		if t.rooms[index].lowestPriority >= schedulinghelpers.PodPriority(r.now) || len(options) == maxCandidates {
+	priority := schedulinghelpers.PodPriority(r.now)
+	for _, index := range t.eligibleFor(r) {
+		if room := &t.rooms[index]; room.lowestPriority >= priority || !room.isOpenTo(r.selection) || len(options) == maxCandidates {
 			continue
 		}
 		if victims := filter.Check(&t.cluster.Hosts[index]).Victims(r.now); len(victims) > 0 {
-			violations := len(slices.DeleteFunc(slices.Clone(victims), func(victim *corev1.Pod) bool { return t.refusingPDBs(victim) == nil }))
+			violations := len(slices.DeleteFunc(slices.Clone(victims), func(victim *corev1.Pod) bool { return !t.isRefused(t.follow(victim)) }))
 			options = append(options, option{index, victims, []int{violations, int(schedulinghelpers.PodPriority(victims[0])), len(victims)}})
 		}
 	}
@@ -144,9 +137,10 @@ func (t *trial) preempt(r *replica, filter *podfit.Filter) bool {
 	chosen := slices.MinFunc(options, func(left, right option) int { return slices.Compare(left.cost, right.cost) })
 	for _, pod := range chosen.victims {
 		victim := t.follow(pod)
-		if !t.drained[victim.Pod.Pod.Spec.NodeName] {
+		if !victim.isAffected && !t.isDrained(pod.Spec.NodeName) {
 			victim.PreemptedBy = r.now
 		}
+		t.affect(victim)
 		t.terminate(victim)
 	}
 	return t.start(r, chosen.index)
@@ -154,7 +148,7 @@ func (t *trial) preempt(r *replica, filter *podfit.Filter) bool {
 
 // addNodeFor asks the autoscalers for a node.
 func (t *trial) addNodeFor(r *replica, filter *podfit.Filter) bool {
-	if filter.HasLocalVolume() {
+	if t.isTied(r, filter) || selectsHostName(r.now) || r.getsNoNewNode {
 		return false
 	}
 	offer := t.offerFor(r)
@@ -165,13 +159,13 @@ func (t *trial) addNodeFor(r *replica, filter *podfit.Filter) bool {
 	for _, node := range offer.Nodes {
 		if verdict := filter.Check(&node.Host); len(verdict.Misfits) == 0 {
 			if verdict.Unknown != "" {
-				r.worsen(report.DrainUnknown, NotRead, verdict.Unknown)
+				r.doubt(NotRead, verdict.Unknown)
 			}
 			return t.start(r, t.addNode(node))
 		}
 	}
 	if doubt := cmp.Or(offer.Unknown, t.externalResource(r)); doubt != "" {
-		r.worsen(report.DrainUnknown, NotRead, "it fits on no present node, and "+doubt)
+		r.doubt(NotRead, "it fits on no present node, and "+doubt)
 		return true
 	}
 	return false

@@ -45,27 +45,26 @@ func snapshotOf(t *testing.T, lists map[string][]json.RawMessage, at time.Time) 
 	return s
 }
 
-func readRecordings(t *testing.T) (all []recording) {
+func readRecordings[T any](t *testing.T, name string, count int) (all []T) {
 	t.Helper()
-	file, err := os.Open("testdata/recorded.jsonl.gz")
+	file, err := os.Open("testdata/" + name + ".jsonl.gz")
 	require(t, err)
 	defer func() { require(t, file.Close()) }()
 	unpacked, err := gzip.NewReader(file)
 	require(t, err)
 	for decoder := json.NewDecoder(unpacked); decoder.More(); {
-		var next recording
+		var next T
 		require(t, decoder.Decode(&next))
 		all = append(all, next)
+	}
+	if len(all) != count {
+		t.Fatalf("%d recordings, want %d", len(all), count)
 	}
 	return all
 }
 
 func TestRecordedDrains(t *testing.T) {
-	recordings := readRecordings(t)
-	if len(recordings) != 80 {
-		t.Fatalf("%d recordings, want 80", len(recordings))
-	}
-	for _, recorded := range recordings {
+	for _, recorded := range readRecordings[recording](t, "recorded", 80) {
 		if recorded.Verdict == "varies" {
 			continue
 		}

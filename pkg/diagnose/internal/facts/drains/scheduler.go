@@ -1,229 +1,238 @@
 package drains
 
 import (
-	"encoding/json"
 	"maps"
-	"math"
 	"slices"
 
-	appsv1 "k8s.io/api/apps/v1"
-	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
-	schedulinghelpers "k8s.io/component-helpers/scheduling/corev1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/operators"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/rollout"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// This file keeps the scheduler's view of a trial. What a pod's template needs is computed once for all trials, so that draining each node
-// of a large cluster does not count its pods again and again.
-
-// scheduling is what all trials share.
-type scheduling struct {
-	view  *podfit.Cluster
-	rooms []room
-	// eligible has the indexes of the nodes whose labels and taints allow a pod, by [nodeConstraintsOf].
-	eligible map[string][]int
-	// filters count the pods of view, by [podConstraintsOf].
-	filters map[string]*podfit.Filter
-}
-
-// room is the part of a host that rules out most nodes at little cost, and that ranks the others.
-type room struct {
-	free, allocatable amounts
-	// lowestPriority is that of the pods that could be preempted.
-	lowestPriority int32
-}
-
-type amounts struct{ cpu, memory, pods int64 }
-
-func amountsOf(pod *corev1.Pod) amounts {
-	requests := podfit.Requests(pod)
-	return amounts{cpu: requests.Cpu().MilliValue(), memory: requests.Memory().Value(), pods: 1}
-}
-
-func roomOf(host *podfit.Host) room {
-	r := room{lowestPriority: math.MaxInt32}
-	r.allocatable = amounts{cpu: host.Allocatable(corev1.ResourceCPU), memory: host.Allocatable(corev1.ResourceMemory)}
-	r.free = amounts{cpu: host.Free(corev1.ResourceCPU), memory: host.Free(corev1.ResourceMemory), pods: math.MaxInt64}
-	if limit, found := host.Node.Status.Allocatable[corev1.ResourcePods]; found {
-		r.free.pods = limit.Value() - int64(len(host.Pods))
-	}
-	if host.Unread { // the filter doubts it
-		r.free = amounts{cpu: math.MaxInt64, memory: math.MaxInt64, pods: math.MaxInt64}
-	}
-	for _, pod := range host.Pods {
-		r.lowestPriority = min(r.lowestPriority, schedulinghelpers.PodPriority(pod))
-	}
-	return r
-}
-
-func (r room) holds(need amounts) bool {
-	return need.cpu <= max(r.free.cpu, 0) && need.memory <= max(r.free.memory, 0) && need.pods <= r.free.pods
-}
-
-// shareLeft is the scheduler's LeastAllocated score, from 0 to 1.
-func (r room) shareLeft(need amounts) float64 {
-	share := func(left, all int64) float64 { return min(float64(left)/float64(max(all, 1)), 1) }
-	return (share(r.free.cpu-need.cpu, r.allocatable.cpu) + share(r.free.memory-need.memory, r.allocatable.memory)) / 2
-}
-
-func newScheduling(view *podfit.Cluster) *scheduling {
-	s := &scheduling{view: view, eligible: map[string][]int{}, filters: map[string]*podfit.Filter{}}
-	for i := range view.Hosts {
-		s.rooms = append(s.rooms, roomOf(&view.Hosts[i]))
-	}
-	return s
-}
-
-// nodeConstraintsOf is equal for pods that may use the same nodes.
-func nodeConstraintsOf(pod *corev1.Pod) string {
-	var affinity *corev1.NodeAffinity
-	if pod.Spec.Affinity != nil {
-		affinity = pod.Spec.Affinity.NodeAffinity
-	}
-	return keyOf(pod.Spec.NodeSelector, affinity, pod.Spec.Tolerations)
-}
-
-// podConstraintsOf is equal for pods that count the same other pods. It ignores the labels that only number replicas.
-func podConstraintsOf(pod *corev1.Pod) string {
-	shared := maps.Clone(pod.Labels)
-	for _, key := range []string{appsv1.StatefulSetPodNameLabel, appsv1.PodIndexLabel, batchv1.JobCompletionIndexAnnotation} {
-		delete(shared, key)
-	}
-	return keyOf(pod.Namespace, shared, pod.Spec.Affinity, pod.Spec.TopologySpreadConstraints, pod.Spec.NodeSelector, pod.Spec.Tolerations)
-}
-
-func keyOf(fields ...any) string {
-	data, _ := json.Marshal(fields) // API types always encode
-	return string(data)
-}
-
-// scheduler is the cluster of one trial.
+// scheduler is the cluster of one trial. It passes each change only to the filters that it concerns, so the move of a pod costs the same
+// however many came before it.
 type scheduler struct {
 	shared  *scheduling
 	cluster *podfit.Cluster
 	rooms   []room
 	supply  *rollout.Supply
-	// newNodes has the pool of each added node.
+	// newNodes has the pool of each node that an autoscaler has added.
 	newNodes []string
-	// log has every change of cluster, which each filter reads when it is next used.
-	log     []change
-	filters map[string]*followingFilter
-	replays map[string]*managers.Replacement
+	// filters follow cluster. allFilters has them in the order of their creation.
+	filters    map[*shape]*podfit.Filter
+	allFilters []*podfit.Filter
+	// spreading has the filters that count only the nodes that their pod selects, whatever their taints. watching has the others that
+	// count nodes.
+	spreading  map[*selection][]*podfit.Filter
+	watching   []*podfit.Filter
+	audiences  map[*shape]*audience
+	selections map[*selection]*selection
+	replays    map[string]*managers.Replacement
 	// podsToMove is how many pods may compete for the same room.
 	podsToMove int
-	// queue is reused for each pod.
+	// queue and peers are reused for each pod.
 	queue candidates
+	peers []int
 }
 
-// change is a pod that came or left, or else a node that is new or cordoned.
-type change struct {
-	node  *corev1.Node
-	pod   *corev1.Pod
-	delta int
-	// pods are those of a node that changed.
-	pods []*corev1.Pod
+// audience is the filters that count the pods of a shape, among the first checked ones.
+type audience struct {
+	filters []*podfit.Filter
+	checked int
 }
 
-type followingFilter struct {
-	*podfit.Filter
-	read int
-}
-
-func (s *scheduling) start(snap *snapshot.Snapshot) *scheduler {
-	return &scheduler{
+// start returns a scheduler that has the filters for the pods of some nodes.
+func (s *scheduling) start(snap *snapshot.Snapshot, nodes []string) *scheduler {
+	started := &scheduler{
 		shared: s, cluster: s.view.Clone(), rooms: slices.Clone(s.rooms), supply: rollout.NewSupply(snap),
-		filters: map[string]*followingFilter{}, replays: map[string]*managers.Replacement{},
+		filters: map[*shape]*podfit.Filter{}, audiences: map[*shape]*audience{}, selections: map[*selection]*selection{},
+		spreading: map[*selection][]*podfit.Filter{}, replays: map[string]*managers.Replacement{},
 	}
-}
-
-// filterFor returns a pod's filter for the present state.
-func (s *scheduler) filterFor(pod *corev1.Pod) *podfit.Filter {
-	key := podConstraintsOf(pod)
-	if s.shared.filters[key] == nil {
-		s.shared.filters[key] = s.shared.view.FilterFor(new(*pod))
-	}
-	filter := s.filters[key]
-	if filter == nil {
-		filter = &followingFilter{Filter: s.shared.filters[key].Fork(s.cluster)}
-		s.filters[key] = filter
-	}
-	for _, next := range s.log[filter.read:] {
-		if next.pod == nil {
-			filter.CountNode(next.node, next.pods)
-		} else {
-			filter.CountPod(next.pod, next.node, next.delta)
+	for _, name := range nodes {
+		if host := s.view.Host(name); host != nil {
+			started.forkFilters(host.Pods)
 		}
 	}
-	filter.read = len(s.log)
-	return filter.ForReplica(pod)
+	return started
 }
 
-// eligibleFor returns the indexes of the nodes that a pod could use before the cordon, and of the new nodes.
-func (s *scheduler) eligibleFor(pod *corev1.Pod) []int {
-	key := nodeConstraintsOf(pod)
-	present := s.shared.view.Hosts
-	eligible, known := s.shared.eligible[key]
-	if !known {
-		for i := range present {
-			if podfit.IsNodeEligible(pod, present[i].Node) {
-				eligible = append(eligible, i)
-			}
+// forkFilters saves counting the cluster for each of the pods. It must precede every change.
+func (s *scheduler) forkFilters(pods []*corev1.Pod) {
+	for _, pod := range pods {
+		own := s.shared.demandOf(pod).shape
+		if s.filters[own] != nil || podfit.IsDaemon(pod) {
+			continue
 		}
-		eligible = slices.Clip(eligible)
-		s.shared.eligible[key] = eligible
+		if own.filter == nil {
+			own.filter = s.shared.view.FilterFor(own.sample)
+		}
+		s.addFilter(own, own.filter.Fork(s.cluster))
 	}
-	for i := len(present); i < len(s.cluster.Hosts); i++ {
-		eligible = append(eligible, i)
-	}
-	return eligible
 }
 
-func (s *scheduler) cordon(name string, byKarpenter bool) {
-	host := s.cluster.Host(name)
-	if host == nil {
-		return
+func (s *scheduler) addFilter(of *shape, filter *podfit.Filter) {
+	s.filters[of] = filter
+	s.allFilters = append(s.allFilters, filter)
+	if slices.ContainsFunc(filter.Spreads, hasOwnNodePolicy) {
+		s.watching = append(s.watching, filter)
+	} else if len(filter.Spreads) > 0 {
+		s.spreading[of.selection] = append(s.spreading[of.selection], filter)
 	}
-	node := *host.Node
+}
+
+func hasOwnNodePolicy(spread *podfit.Spread) bool {
+	honorsTaints := ptr.Deref(spread.NodeTaintsPolicy, "") == corev1.NodeInclusionPolicyHonor
+	return honorsTaints || ptr.Deref(spread.NodeAffinityPolicy, "") == corev1.NodeInclusionPolicyIgnore
+}
+
+// filterFor returns the filter of a replica that has no node.
+func (s *scheduler) filterFor(r *replica) *podfit.Filter {
+	if s.filters[r.shape] == nil {
+		s.addFilter(r.shape, s.cluster.FilterFor(r.sample))
+	}
+	return s.filters[r.shape].ForReplica(r.now)
+}
+
+// eligibleFor returns the indexes of the nodes whose labels and taints allow a replica. They may be cordoned or deleted.
+func (s *scheduler) eligibleFor(r *replica) []int {
+	own := s.selections[r.selection]
+	if own == nil {
+		own = new(*r.selection)
+		own.eligible = slices.Clip(own.eligible)
+		s.selections[r.selection] = own
+	}
+	own.extend(s.cluster.Hosts)
+	return own.eligible
+}
+
+func (s *scheduler) countPod(pod *corev1.Pod, of *shape, index, delta int) {
+	concerned := s.audiences[of]
+	if concerned == nil {
+		concerned = &audience{}
+		s.audiences[of] = concerned
+	}
+	for _, filter := range s.allFilters[concerned.checked:] {
+		if filter.Counts(of.sample, of.repels) {
+			concerned.filters = append(concerned.filters, filter)
+		}
+	}
+	concerned.checked = len(s.allFilters)
+	host := &s.cluster.Hosts[index]
+	for _, filter := range concerned.filters {
+		filter.CountPod(pod, host.Node, delta)
+	}
+	s.rooms[index].free = freeOn(host)
+	s.rooms[index].count(pod, int64(delta))
+}
+
+func (s *scheduler) bind(pod *corev1.Pod, of *shape, index int) {
+	s.cluster.Hosts[index].Add(pod)
+	s.countPod(pod, of, index, 1)
+}
+
+func (s *scheduler) unbind(pod *corev1.Pod, of *shape, index int) {
+	if s.cluster.Hosts[index].Remove(pod) {
+		s.countPod(pod, of, index, -1)
+	}
+}
+
+func (s *scheduler) setNode(index int, node *corev1.Node) {
+	host := &s.cluster.Hosts[index]
+	host.Node = node
+	s.rooms[index].isCordoned = node.Spec.Unschedulable
+	for _, filter := range s.watching {
+		filter.CountNode(node, host.Pods)
+	}
+}
+
+// setDomain is setNode for an empty node that comes or goes. labelled has the labels that it has while it exists.
+func (s *scheduler) setDomain(index int, node, labelled *corev1.Node) {
+	s.setNode(index, node)
+	for selected, filters := range s.spreading {
+		if !podfit.MatchesNodeAffinity(selected.sample, labelled) {
+			continue
+		}
+		for _, filter := range filters {
+			filter.CountNode(node, nil)
+		}
+	}
+}
+
+var karpenterTaint = corev1.Taint{Key: karpenter.DisruptedTaint, Effect: corev1.TaintEffectNoSchedule}
+
+func (s *scheduler) cordon(index int, byKarpenter bool) {
+	node := *s.cluster.Hosts[index].Node
 	if byKarpenter {
-		node.Spec.Taints = append(slices.Clip(node.Spec.Taints), corev1.Taint{Key: karpenter.DisruptedTaint, Effect: corev1.TaintEffectNoSchedule})
+		node.Spec.Taints = append(slices.Clip(node.Spec.Taints), karpenterTaint)
 	} else {
 		node.Spec.Unschedulable = true
 	}
-	host.Node = &node
-	s.log = append(s.log, change{node: host.Node, pods: host.Pods})
+	s.setNode(index, &node)
+	s.rooms[index].isDrained = true
+}
+
+func (s *scheduler) uncordon(index int) {
+	s.setNode(index, uncordoned(s.cluster.Hosts[index].Node))
+	s.rooms[index].isDrained = false
+}
+
+func (s *scheduler) isDrained(name string) bool {
+	index, found := s.cluster.Index(name)
+	return found && s.rooms[index].isDrained
+}
+
+// addHost adds a node with its daemons, and returns its index.
+func (s *scheduler) addHost(host podfit.Host) int {
+	empty := podfit.SchedulerHost(host.Node, nil)
+	empty.Unread = host.Unread
+	index := s.cluster.AddHost(empty)
+	s.rooms = append(s.rooms, s.shared.roomOf(&empty))
+	s.setDomain(index, host.Node, host.Node)
+	for _, daemon := range host.Pods {
+		s.bind(daemon, s.shared.demandOf(daemon).shape, index)
+	}
+	return index
 }
 
 // addNode takes a node of an offer, and returns its index.
 func (s *scheduler) addNode(node rollout.NewNode) int {
 	s.supply.Take(node)
 	s.newNodes = append(s.newNodes, node.Pool)
-	s.rooms = append(s.rooms, roomOf(&node.Host))
-	s.log = append(s.log, change{node: node.Node})
-	for _, daemon := range node.Pods {
-		s.log = append(s.log, change{node: node.Node, pod: daemon, delta: 1})
-	}
-	return s.cluster.AddHost(node.Host)
+	return s.addHost(node.Host)
 }
 
-func (s *scheduler) bind(pod *corev1.Pod, index int) {
-	host := &s.cluster.Hosts[index]
-	pod.Spec.NodeName = host.Node.Name
-	host.Add(pod)
-	s.rooms[index] = roomOf(host)
-	s.log = append(s.log, change{node: host.Node, pod: pod, delta: 1})
+// deleteNode removes a node that has only daemons left. Its host keeps its index, but has no labels, and so is in no topology domain.
+func (s *scheduler) deleteNode(index int) {
+	host := s.cluster.Hosts[index]
+	for _, daemon := range host.Pods {
+		s.unbind(daemon, s.shared.demandOf(daemon).shape, index)
+	}
+	s.setDomain(index, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: host.Node.Name}}, host.Node)
+	s.rooms[index].isDrained = false
+	s.rooms[index].isDeleted = true
 }
 
-func (s *scheduler) remove(pod *corev1.Pod) {
-	index, found := s.cluster.Index(pod.Spec.NodeName)
-	if !found || !s.cluster.Hosts[index].Remove(pod) {
-		return
+// emptyCopy returns a healthy node of the same pool, zone and size, with only the daemons.
+func emptyCopy(host *podfit.Host, name string) podfit.Host {
+	node := rollout.NewNodeLike(host.Node)
+	node.Name = name
+	node.Labels = maps.Clone(node.Labels)
+	node.Status = corev1.NodeStatus{Capacity: host.Node.Status.Capacity, Allocatable: host.Node.Status.Allocatable}
+	for key, value := range node.Labels {
+		if (label{key, value}).namesNode(host.Node) {
+			node.Labels[key] = name
+		}
 	}
-	host := &s.cluster.Hosts[index]
-	s.rooms[index] = roomOf(host)
-	s.log = append(s.log, change{node: host.Node, pod: pod, delta: -1})
+	empty := podfit.SchedulerHost(node, slices.DeleteFunc(slices.Clone(host.Pods), func(pod *corev1.Pod) bool { return !belongsToNode(pod) }))
+	empty.Unread = host.Unread
+	return empty
 }
+
+func belongsToNode(pod *corev1.Pod) bool { return podfit.IsDaemon(pod) || operators.ServesOwnNode(pod) }

@@ -2,6 +2,7 @@ package drains
 
 import (
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -10,83 +11,51 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/operators"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/drain"
-	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/platform"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// trial is a drain in one order.
+// trial is a drain, or the drains of an upgrade, in one order.
 type trial struct {
 	*Cluster
 	*scheduler
 	request Request
 	order   order
+	random  *rand.Rand
 	// at is zero if the time of the snapshot is not known. No state then counts as passing.
-	at      time.Time
-	drained map[string]bool
+	at time.Time
+	// byKarpenter is set while Karpenter drains.
+	byKarpenter bool
+	// upgraded has the nodes whose turn in an upgrade is over. It is nil for a single drain.
+	upgraded map[string]bool
 
-	// replicas are in the order in which they were met. followed has them by the pod that they are now.
-	replicas []*replica
+	// followed has the replicas by their pod in the snapshot, and by the one that is on a node now.
 	followed map[*corev1.Pod]*replica
-	// waiting have no pod on a node.
-	waiting []*replica
+	// affected are those that the present drain has met, in that order.
+	affected []*replica
+	// queued have not been tried since their eviction. failed found no node, and may have one by now.
+	queued, failed []*replica
 
-	budgets map[*policyv1.PodDisruptionBudget]*budget
-	// unavailable counts the pods that each workload has lost for now. outages are those that had none left.
-	unavailable map[workload.Subject]int
-	outages     map[workload.Subject]bool
+	groups      map[workload.Subject]*group
+	budgets     map[*policyv1.PodDisruptionBudget]*budget
 	quotasNow   map[string][]corev1.ResourceQuota
 	jobFailures map[*batchv1.Job]int32
-	// isTight is set if another order could end otherwise.
-	isTight bool
-}
-
-// replica follows a pod through its replacements.
-type replica struct {
-	Pod
-	// now is the pod that exists, or that its controller is about to create.
-	now *corev1.Pod
-	// isHealthy is set while PodDisruptionBudgets count it, and isServing while it is Ready.
-	isHealthy, isServing bool
-	// recovers is set if now becomes Ready once it has a node.
-	recovers bool
-	// isCreated is set once the API server has admitted now. hasFailed is set once now has found no node.
-	isCreated, hasFailed bool
-	// rejection says why a kubelet did not admit now.
-	rejection string
-	// isBystander marks a pod that had no node before the drain, and so has no outcome.
-	isBystander bool
-}
-
-func (r *replica) end(outcome report.DrainOutcome, reason report.Reason, why string) {
-	r.Outcome = outcome
-	r.Reason = reason
-	r.Why = why
-}
-
-// worsen sets an outcome unless the replica has a worse one.
-func (r *replica) worsen(outcome report.DrainOutcome, reason report.Reason, why string) {
-	if outcome.Rank() < r.Outcome.Rank() {
-		r.end(outcome, reason, why)
-	}
+	// isTight is set if another order could end otherwise, and hasThawed if that holds even with ample room.
+	isTight, hasThawed bool
 }
 
 func (c *Cluster) newTrial(request Request, order order) *trial {
-	t := &trial{
-		Cluster: c, scheduler: c.scheduling().start(c.snap), request: request, order: order, drained: map[string]bool{},
-		followed: map[*corev1.Pod]*replica{}, budgets: map[*policyv1.PodDisruptionBudget]*budget{},
-		unavailable: map[workload.Subject]int{}, outages: map[workload.Subject]bool{}, quotasNow: maps.Clone(c.quotas),
-		jobFailures: map[*batchv1.Job]int32{},
+	return &trial{
+		Cluster: c, scheduler: c.scheduling().start(c.snap, request.Nodes), request: request, order: order,
+		random: rand.New(rand.NewPCG(order.seed, 0)), at: c.clock(request.At), byKarpenter: request.Karpenter != nil,
+		followed: map[*corev1.Pod]*replica{}, groups: map[workload.Subject]*group{}, budgets: map[*policyv1.PodDisruptionBudget]*budget{},
+		quotasNow: maps.Clone(c.quotas), jobFailures: map[*batchv1.Job]int32{},
 	}
-	now, isRecorded := c.snap.Now()
-	if hasOwnTime := !request.At.IsZero() && !request.At.Equal(now); hasOwnTime {
-		t.at = request.At
-	} else if isRecorded {
-		t.at = now
-	}
-	return t
 }
 
 // run cordons all nodes, and then drains one after the other. kubectl would stay at a node that hangs, but the pods of the later nodes
@@ -94,26 +63,32 @@ func (c *Cluster) newTrial(request Request, order order) *trial {
 func (t *trial) run() Result {
 	var all []*corev1.Pod
 	for _, name := range t.request.Nodes {
-		t.drained[name] = true
-		t.cordon(name, t.request.Karpenter != nil)
+		if index, found := t.cluster.Index(name); found {
+			t.cordon(index, t.byKarpenter)
+		}
 		all = append(all, t.podsByNode[name]...)
 	}
 	t.podsToMove = len(all)
+	t.dropEndingPods()
 	t.addEditedReplicas()
 	for _, name := range t.request.Nodes {
-		t.drainNode(name)
+		t.evict(t.podsToEvict(name))
+		if t.order.waitsBetweenNodes {
+			t.settle(nil)
+		}
 	}
-	t.settle(func(*replica) bool { return true })
+	t.settle(t.pending())
 
 	result := Result{Plan: drain.PlanOf(all, t.lookup), NewNodes: t.newNodes, NeedsCluster: t.cluster.Partial || t.pdbsErr != nil}
 	result.PodsUnread = slices.ContainsFunc(t.request.Nodes, func(name string) bool { return !facts.HasAllPodsOfReadNode(t.snap, name) })
-	for _, r := range t.waiting {
-		t.explainWaiting(r)
+	for _, r := range t.pending() {
+		r.Pod = t.explainWaiting(r)
 		if edited := t.request.Edited; edited != nil && r.Room != nil && slices.Contains(edited.Added, r.Pod.Pod) {
 			result.Stranded = append(result.Stranded, r.Pod)
 		}
 	}
-	for _, r := range t.replicas {
+	result.Pods = make([]Pod, 0, len(t.affected))
+	for _, r := range t.affected {
 		if !r.isBystander {
 			result.Pods = append(result.Pods, t.conclude(r))
 		}
@@ -121,24 +96,37 @@ func (t *trial) run() Result {
 	return result
 }
 
-func (t *trial) drainNode(name string) {
-	asked := t.podsToEvict(name)
+// dropEndingPods frees the room of the pods on other nodes that are about to be gone, unless their replacements need it.
+func (t *trial) dropEndingPods() {
+	for _, pod := range t.terminating {
+		endsSoon := !t.at.IsZero() && pod.DeletionTimestamp.Sub(t.at).Abs() <= passing.PodStop
+		if !endsSoon || t.isDrained(pod.Spec.NodeName) || t.isSilent(pod.Spec.NodeName) || t.isRecreatedLater(pod) {
+			continue
+		}
+		peers := t.podsOf[workload.SubjectOf(&pod.ObjectMeta)]
+		if !slices.ContainsFunc(peers, func(peer *corev1.Pod) bool { return peer.Spec.NodeName == "" }) {
+			t.leave(t.follow(pod))
+		}
+	}
+}
+
+// evict repeats the evictions of some replicas until nothing changes. Those that remain are blocked.
+func (t *trial) evict(asked []*replica) {
 	for {
 		asked = slices.DeleteFunc(asked, t.tryEviction)
 		if len(asked) == 0 {
-			break
+			return
 		}
 		// What has failed before is tried again only if an eviction waits for it.
-		isAwaited := func(r *replica) bool { return !r.hasFailed || t.sharesBudget(r, asked) }
-		if !t.settle(isAwaited) {
+		if t.settle(awaitedBy(asked...)) {
+			continue
+		}
+		if !slices.ContainsFunc(asked, t.askOperator) {
 			break
 		}
 	}
 	for _, r := range asked {
 		t.explainRefusal(r)
-	}
-	if t.order.waitsBetweenNodes {
-		t.settle(func(r *replica) bool { return !r.hasFailed })
 	}
 }
 
@@ -149,31 +137,43 @@ func (t *trial) podsToEvict(name string) (asked []*replica) {
 	}
 	pods := t.podsByNode[name]
 	if host := t.cluster.Host(name); host != nil {
-		pods = host.Pods
+		pods = slices.Concat(host.Pods, slices.DeleteFunc(slices.Clone(pods), facts.IsActivePod))
 	}
 	plan := drain.PlanOf(pods, t.lookup)
 	for _, pod := range slices.Concat(plan.KeptDaemonSet, plan.KeptStatic) {
-		t.follow(pod).Outcome = report.DrainStays
+		r := t.follow(pod)
+		r.Outcome = report.DrainStays
+		t.affect(r)
 	}
+	var evicted []*corev1.Pod
 	for _, pod := range plan.Evicted {
-		if facts.IsActivePod(pod) {
-			asked = append(asked, t.follow(pod))
+		if pod.Spec.NodeName != name { // a daemon of the node that this one is a copy of
+			continue
+		}
+		if facts.IsActivePod(pod) || t.isStuck(pod) {
+			t.affect(t.follow(pod))
+			evicted = append(evicted, pod)
+		} else {
+			t.deleteFinished(pod)
 		}
 	}
-	return asked
+	return t.inNamelessOrder(evicted)
 }
+
+const whyProtected = "it has karpenter.sh/do-not-disrupt"
 
 // podsOfKarpenter leaves out the pods that do-not-disrupt protects, which it marks as blocked.
 func (t *trial) podsOfKarpenter(karpenter *disruption.Drain) (asked []*replica) {
 	for _, waiting := range karpenter.Waiting {
 		r := t.follow(waiting.Pod)
+		t.affect(r)
 		r.Until = karpenter.Ends
 		i := slices.IndexFunc(waiting.Holds, func(hold disruption.Blocker) bool { return hold.Check == disruption.CheckPodDoNotDisrupt })
 		if i < 0 {
 			asked = append(asked, r)
 			continue
 		}
-		r.end(report.DrainBlocked, DoNotDisrupt, "it has karpenter.sh/do-not-disrupt")
+		r.end(report.DrainBlocked, DoNotDisrupt, whyProtected)
 		if ends := waiting.Holds[i].Until; !ends.IsZero() && (r.Until.IsZero() || ends.Before(r.Until)) {
 			r.Until = ends
 		}
@@ -181,116 +181,67 @@ func (t *trial) podsOfKarpenter(karpenter *disruption.Drain) (asked []*replica) 
 	return asked
 }
 
-// follow returns the replica of a pod that is on a node.
-func (t *trial) follow(pod *corev1.Pod) *replica {
-	if r := t.followed[pod]; r != nil {
-		return r
-	}
-	r := &replica{now: pod, isServing: isServing(pod), isCreated: true}
-	r.Pod = Pod{Pod: pod, Workload: workload.SubjectOf(&pod.ObjectMeta), Outcome: report.DrainMoves}
-	r.isHealthy = r.isServing || t.isStarting(pod)
-	t.followed[pod] = r
-	t.replicas = append(t.replicas, r)
-	return r
-}
-
-// tryEviction asks the eviction API, and reports whether that has decided the replica's eviction.
-func (t *trial) tryEviction(r *replica) bool {
-	if t.refusingPDBs(r.now) != nil {
-		return false
-	}
-	if reason, why := t.whyNeverGone(r.now); reason != "" {
-		t.setUnready(r)
-		r.end(report.DrainBlocked, reason, why)
-		return true
-	}
-	t.terminate(r)
-	return true
-}
-
 // terminate takes a replica off its node, and lets its controller react.
 func (t *trial) terminate(r *replica) {
 	old := r.now
-	t.setUnready(r)
-	t.remove(old)
-	t.release(old)
+	if operators.ServesOwnNode(old) { // it keeps its room, because it is back before any other pod
+		r.recovers = r.isServing
+		t.setUnready(r)
+		return
+	}
+	t.leave(r)
 	if next := t.successorOf(r); next != nil {
 		r.now = next
 		r.isCreated = false
-		r.hasFailed = false
-		t.waiting = append(t.waiting, r)
+		t.enqueue(r)
 	}
 }
 
-// settle creates and schedules the waiting replicas that are worth a try, until nothing changes. It reports whether any got a node.
-func (t *trial) settle(isWorthTrying func(*replica) bool) (anyPlaced bool) {
-	for {
-		placed := false
-		queue := t.order.sorted(t.waiting)
-		t.waiting = nil // preemption adds to it
-		for _, r := range queue {
-			if isWorthTrying(r) && t.create(r) && t.schedule(r) {
-				t.setReady(r)
-				placed = true
-				continue
-			}
-			r.hasFailed = true
-			t.waiting = append(t.waiting, r)
-		}
-		if !placed {
-			return anyPlaced
-		}
-		anyPlaced = true
-	}
-}
-
-func (t *trial) setUnready(r *replica) {
-	if r.isHealthy {
-		t.countHealthy(r.now, -1)
-	}
-	if r.isServing {
-		t.unavailable[r.Workload]++
-		if t.unavailable[r.Workload] >= t.serving[r.Workload] && !t.isGuarded(r.now) {
-			t.outages[r.Workload] = true
-		}
-	}
-	r.isHealthy = false
-	r.isServing = false
-}
-
-func (t *trial) setReady(r *replica) {
-	if !r.recovers {
+// leave takes a replica off its node.
+func (t *trial) leave(r *replica) {
+	t.setUnready(r)
+	if r.host < 0 {
 		return
 	}
-	r.now.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
-	r.isHealthy = true
-	r.isServing = true
-	t.countHealthy(r.now, 1)
-	t.unavailable[r.Workload]--
+	t.unbind(r.now, r.shape, r.host)
+	t.release(r.now)
+	r.group.countOn(r.host, -1)
+	r.host = -1
+	if r.now != r.Pod.Pod {
+		delete(t.followed, r.now)
+	}
 }
 
 // conclude adds what holds for the whole drain to the outcome of a replica.
 func (t *trial) conclude(r *replica) Pod {
 	pod := r.Pod.Pod
-	if r.Outcome != report.DrainBlocked {
+	if r.Outcome != report.DrainBlocked && r.Reason != Ending {
 		r.Until = time.Time{}
 	}
 	if r.Outcome == report.DrainStays || pod.DeletionTimestamp != nil {
 		return r.Pod
 	}
 	if t.pdbsErr != nil && r.PreemptedBy == nil {
-		r.worsen(report.DrainUnknown, NotRead, "the PodDisruptionBudgets were not read")
+		r.doubt(NotRead, "the PodDisruptionBudgets were not read")
 	}
-	r.NoReadyPod = t.outages[r.Workload] && !t.cluster.Partial && !runsOnce(pod) && !podfit.IsDaemon(pod) && !r.IsHarmed()
+	if host := t.shared.view.Host(pod.Spec.NodeName); host != nil && r.PreemptedBy == nil && t.hasLocalVolume(pod) {
+		r.VolumeDeletedBy = platform.UpgraderOf(host.Node).Name
+	}
+	r.NoReadyPod = r.group.hadOutage && !t.cluster.Partial && r.serves() && !r.IsHarmed()
 	if r.NoReadyPod {
-		why := "no replica is Ready meanwhile"
-		if t.serving[r.Workload] == 1 {
-			why = "its only replica is down meanwhile"
-		}
-		r.worsen(report.DrainInterrupted, NoReadyPod, why)
+		r.worsen(report.DrainInterrupted, NoReadyPod, r.group.describeOutage())
 	}
 	if len(drain.EmptyDirs(pod)) > 0 {
-		r.worsen(report.DrainInterrupted, EmptyDirLost, "its emptyDir is lost")
+		r.worsen(report.DrainInterrupted, EmptyDirLost, whyEmptied)
 	}
 	return r.Pod
+}
+
+const whyEmptied = "its emptyDir is lost"
+
+func (g *group) describeOutage() string {
+	if g.served == 1 {
+		return "its only replica is down meanwhile"
+	}
+	return "no replica is Ready meanwhile"
 }

@@ -37,21 +37,32 @@ func (r Result) Losses() (warnings report.Cautions) {
 	add(report.CautionDataLoss, "The drain needs "+drain.Force+", and deletes ", hasReason(NoController), ", which nothing recreates.")
 	add(report.CautionDataLoss, "The eviction fails Job ", hasReason(JobFails), ".")
 	add(report.CautionDataLoss, "The drain deletes the emptyDir data of ", losesEmptyDir, ".")
+	add(report.CautionDataLoss, "The drain deletes the ephemeral volumes of ", leavesWith(isEphemeral), ".")
+	add(report.CautionDataLoss, "Any hostPath data of ", leavesWith(isHostDirectory), " stays on the node.")
 	add(report.CautionAvailability, "No replica of ", func(pod Pod) bool { return pod.NoReadyPod }, " is Ready during the move.")
 	add(report.CautionRestart, "The work of ", hasReason(JobRestarts), " is interrupted.")
+	add(report.CautionRestart, "The pods of ", func(pod Pod) bool { return pod.GetsNewRevision }, " get a new revision, which no Ready pod has yet.")
+	if pods := r.where(func(pod Pod) bool { return pod.Outcome == report.DrainInterrupted && pod.Lift.Why != "" }); len(pods) > 0 {
+		warnings = warnings.Warn(report.CautionRestart, "The drain interrupts "+withCause(pods)+".")
+	}
 	add(report.CautionPrecondition, "A kubelet that pins CPUs may reject ", func(pod Pod) bool { return pod.NotReplayed }, ": that was not replayed.")
 	return warnings
 }
 
-// LeftBehind warns of the pods that move away from a directory of their node.
-func (r Result) LeftBehind() report.Cautions {
-	pods := r.where(func(pod Pod) bool {
-		return pod.Outcome != report.DrainStays && slices.ContainsFunc(pod.Pod.Spec.Volumes, isHostDirectory)
-	})
+// UpgradeLosses warns of the local volumes on nodes that their platform replaces.
+func (r Result) UpgradeLosses() report.Cautions {
+	pods := r.where(func(pod Pod) bool { return pod.VolumeDeletedBy != "" })
 	if len(pods) == 0 {
 		return nil
 	}
-	return report.Warn(report.CautionDataLoss, "Any hostPath data of "+Names(pods)+" stays on the node.")
+	return report.Warn(report.CautionDataLoss, "An upgrade by "+pods[0].VolumeDeletedBy+" deletes the local volumes of "+Names(pods)+" with their nodes.")
+}
+
+// leavesWith returns a condition for the pods that go to another node, and have such a volume.
+func leavesWith(is func(corev1.Volume) bool) func(Pod) bool {
+	return func(pod Pod) bool {
+		return !belongsToNode(pod.Pod) && pod.Outcome != report.DrainLost && slices.ContainsFunc(pod.Pod.Spec.Volumes, is)
+	}
 }
 
 func isHostDirectory(volume corev1.Volume) bool {

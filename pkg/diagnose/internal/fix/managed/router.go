@@ -20,9 +20,11 @@ import (
 // Router redirects the fixes of one report to the sources of their objects, such as Helm values or a manifest in Git.
 type Router struct {
 	// Rerun repeats the user's question about a pod. Without it, a step asks about the subject of its finding.
-	Rerun   change.Steps
-	snap    *snapshot.Snapshot
-	sources func() facts.Sources
+	Rerun change.Steps
+	// Question repeats a question whose findings explain does not report, such as a drain.
+	Question change.Steps
+	snap     *snapshot.Snapshot
+	sources  func() facts.Sources
 	// releases are those that the report's fixes concern.
 	releases func() map[report.ReleaseID]bool
 }
@@ -260,6 +262,8 @@ func (r *routing) rerunCommand() change.Steps {
 	fromVerify := err == nil // Only verify writes this file.
 	kind, isWorkload := workload.Selectable(r.subject.Kind)
 	switch {
+	case len(r.Question) > 0:
+		return r.Question
 	case r.subject.Kind == "":
 		return change.Plugin("plan", "-o", "wide")
 	case isWorkload:

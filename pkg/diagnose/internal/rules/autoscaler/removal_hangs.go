@@ -10,7 +10,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/drains"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
@@ -33,8 +33,9 @@ func (n *Node) stuckRemovalFindings() []check.Finding {
 	if unreachableSince(n.State.Node, since) {
 		return []check.Finding{n.machineGoneFinding(taint, since)}
 	}
-	if f, ok := n.rescheduledOntoNodeFinding(taint, since); ok {
-		return []check.Finding{f}
+	left := drains.RemainingOn(n.Snap, n.State.Node, n.At)
+	if len(left.Stuck)+len(left.Returned) > 0 && n.State.ReadyStatus() != corev1.ConditionUnknown { // package drain reports those
+		return nil
 	}
 	remaining := n.remainingRemovalWork()
 	f := check.NewFinding(report.DrainStuck, report.Likely, n.Subject(),
@@ -85,36 +86,6 @@ func (n *Node) machineGoneFinding(taint corev1.Taint, since time.Time) check.Fin
 		Steps:    change.Delete(change.Node(n.State.Name())),
 		Cautions: report.Warn(report.CautionDataLoss, "If the instance is still running, its pods are deleted from the API but keep running there.")}}
 	return f
-}
-
-// rescheduledOntoNodeFinding reports a pod that tolerates the scale-down taint and was created after the drain began. Each replacement of
-// such a pod can be scheduled on the node again.
-func (n *Node) rescheduledOntoNodeFinding(taint corev1.Taint, since time.Time) (check.Finding, bool) {
-	for _, pod := range n.State.Pods {
-		i := slices.IndexFunc(pod.Spec.Tolerations, func(t corev1.Toleration) bool {
-			coversKey := t.Key == "" || t.Key == taint.Key
-			coversEffect := t.Effect == "" || t.Effect == taint.Effect
-			return t.Operator == corev1.TolerationOpExists && coversKey && coversEffect
-		})
-		evictable := !autoscaler.IsDaemonSet(pod) && !autoscaler.IsMirror(pod) && facts.IsActivePod(pod)
-		if i < 0 || !evictable || !pod.CreationTimestamp.After(since) {
-			continue
-		}
-		name := scaledown.PodName(pod)
-		workload := scaledown.WorkloadName(pod)
-		f := check.NewFinding(report.DrainStuck, report.Likely, n.Subject(),
-			fmt.Sprintf("Cluster Autoscaler has been removing node %s %s, but pod %s was created at %s and tolerates its taint, so each evicted pod's replacement can return to the node.",
-				n.State.Name(), n.Since(metav1.NewTime(since)), name, check.UTC(pod.CreationTimestamp.Time)),
-			scaledown.PodFieldEvidence(pod, fmt.Sprintf("spec.tolerations[%d]", i), "operator: Exists", "tolerates "+taint.Key), n.Field("spec.taints", check.Truncate(taint.ToString(), 200), "set when scale-down began"))
-		f.Reason = "PodsReturn"
-		f.Key = workload
-		f.ShortFix = "narrow the toleration"
-		f.Headline = check.Headline("evicted pods of " + workload + " return to the node")
-		f.Figures = []report.Figure{report.FigureCause.Row(fmt.Sprintf("Pod %s tolerates the taint %s. Scale-down began %s ago.", name, taint.Key, scaledown.FormatDuration(n.At.Sub(since))))}
-		f.Remedies = []check.Remedy{n.PatchTemplate(pod, nil, check.Remedy{Summary: fmt.Sprintf("Replace that toleration in %s with tolerations for the specific taints that it needs.", workload)})}
-		return f, true
-	}
-	return check.Finding{}, false
 }
 
 // unreachableSince reports whether the node's Ready condition became Unknown at or after a time.

@@ -10,17 +10,20 @@ func init() {
 	nodeRule(nodeUpdateFailed, report.NodeUpdateFailed)
 }
 
-// stuckRemoval reports a deletion or drain that does not finish. Karpenter's rules cover nodes with a NodeClaim.
+// stuckRemoval reports a deletion or drain that does not finish. Karpenter's rules cover the deletion of a NodeClaim.
 func stuckRemoval(n *Node) []check.Finding {
-	if n.State.Node == nil || n.State.Managed() {
+	if n.State.Node == nil || (n.State.Managed() && n.State.MarkedForDeletion()) {
 		return nil
 	}
+	if n.State.Managed() {
+		return n.notEmpty()
+	}
 	out := n.StuckOnFinalizers(n.KarpenterStopped())
-	if len(out) > 0 || !n.NotKarpenters() {
+	if len(out) > 0 {
 		return out
 	}
-	out = n.PodsStuckTerminating()
-	if len(out) == 0 && len(n.Plan().Held) == 0 { // a blocking PodDisruptionBudget has its own finding
+	out = n.notEmpty()
+	if len(out) == 0 && n.NotKarpenters() && len(n.Plan().Held) == 0 { // a blocking PodDisruptionBudget has its own finding
 		out = n.DrainFails()
 	}
 	return out

@@ -5,12 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	corev1 "k8s.io/api/core/v1"
-
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -57,61 +54,4 @@ func (n *Node) StuckOnFinalizers(karpenterDown bool) []check.Finding {
 	}
 	f.Remedies = []check.Remedy{remove}
 	return []check.Finding{f}
-}
-
-// PodsStuckTerminating reports pods that are stuck in Terminating on a cordoned node.
-func (n *Node) PodsStuckTerminating() []check.Finding {
-	if n.State.Node == nil || !n.State.Node.Spec.Unschedulable {
-		return nil
-	}
-	var stuck []*corev1.Pod
-	for _, p := range n.State.Pods {
-		if p.DeletionTimestamp != nil && n.At.Sub(p.DeletionTimestamp.Time) > passing.PodStop {
-			stuck = append(stuck, p)
-		}
-	}
-	if len(stuck) == 0 {
-		return nil
-	}
-	slices.SortStableFunc(stuck, func(left, right *corev1.Pod) int { return left.DeletionTimestamp.Compare(right.DeletionTimestamp.Time) })
-	oldest := stuck[0]
-	age := scaledown.FormatDuration(n.At.Sub(oldest.DeletionTimestamp.Time))
-	f := check.NewFinding(report.DrainStuck, report.Likely, n.Subject(),
-		fmt.Sprintf("%s is cordoned, and a drain waits for %s stuck in Terminating. The oldest is %s, deleted %s ago.", n.Title(), check.Plural(len(stuck), "pod"), scaledown.PodName(oldest), age))
-	for _, p := range stuck[:min(len(stuck), scaledown.MaxQuotedPods)] {
-		e := scaledown.PodFieldEvidence(p, "metadata.deletionTimestamp", check.UTC(p.DeletionTimestamp.Time), "when the pod's grace period elapsed")
-		e.At = *p.DeletionTimestamp
-		f.Because = append(f.Because, e)
-	}
-	f.Headline = "a drain waits for pod " + scaledown.PodName(oldest) + ", stuck in Terminating for " + age
-	f.Reason = "PodsTerminating"
-	if len(oldest.Finalizers) > 0 {
-		f.Figures = []report.Figure{{Name: "finalizer", Text: check.Truncate(oldest.Finalizers[0], 80)}}
-		f.Because = append(f.Because, scaledown.PodFieldEvidence(oldest, "metadata.finalizers", check.Truncate(strings.Join(oldest.Finalizers, ", "), 200), "the API server keeps the pod until they are removed"))
-	}
-	f.Remedies = []check.Remedy{{Summary: "Find out why the pod is stuck in Terminating.", Steps: change.ExplainPod(oldest.Namespace, oldest.Name)}}
-	if n.State.ReadyStatus() == corev1.ConditionUnknown {
-		describeUnreachableKubelet(n, &f, stuck)
-	}
-	return []check.Finding{f}
-}
-
-// describeUnreachableKubelet rewrites f for pods that are stuck because their kubelet is unreachable. The fix is the out-of-service taint,
-// or a forced deletion if the cluster is too old for that taint.
-func describeUnreachableKubelet(n *Node, f *check.Finding, stuck []*corev1.Pod) {
-	f.Headline = "a drain waits for " + check.Plural(len(stuck), "pod") + " stuck in Terminating: the kubelet is unreachable"
-	f.Reason = "NodeUnreachable"
-	f.ShortFix = "taint it out-of-service"
-	const outOfServiceMinor = 26 // the first minor version that acts on the taint without a gate
-	r := check.Remedy{Summary: "If the machine is permanently off, taint the node out-of-service. Kubernetes then deletes the pods and detaches their volumes.",
-		Steps:    change.Taint(n.State.Node, corev1.Taint{Key: corev1.TaintNodeOutOfService, Value: "nodeshutdown", Effect: corev1.TaintEffectNoExecute}),
-		Cautions: report.Warn(report.CautionDataLoss, "Do not do this while the machine is running: its containers would run alongside their replacements.")}
-	if minor := scaledown.ServerMinor(n.Cluster); minor > 0 && minor < outOfServiceMinor {
-		r.Summary = "If the machine is permanently off, force-delete these pods."
-		r.Steps = nil
-		for _, p := range stuck {
-			r.Steps = r.Steps.Then(change.Delete(change.Pod(p.Namespace, p.Name)).Flags("--force", "--grace-period=0"))
-		}
-	}
-	f.Remedies = []check.Remedy{r}
 }

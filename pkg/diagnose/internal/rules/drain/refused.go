@@ -10,7 +10,12 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/drains"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/operators"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/drain"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -20,7 +25,7 @@ func init() { nodeRule(evictionRejected, report.PDBBlocks, report.SeveralPDBs) }
 func (n *Node) BlockedByPDBs() []check.Finding {
 	var out []check.Finding
 	podsByPDB := map[*policyv1.PodDisruptionBudget][]string{}
-	for _, h := range n.Budgeted() {
+	for _, h := range n.withoutLifted(n.Budgeted()) {
 		name := h.Pod.Namespace + "/" + h.Pod.Name
 		if !h.Several() {
 			podsByPDB[h.PDBs[0]] = append(podsByPDB[h.PDBs[0]], name)
@@ -38,6 +43,22 @@ func (n *Node) BlockedByPDBs() []check.Finding {
 		}
 	}
 	return out
+}
+
+// withoutLifted drops the pods that their operator lets go in a drain. Cluster Autoscaler begins none, so its blockers stay. So do
+// those on a node whose cordon the operator should have answered by now.
+func (n *Node) withoutLifted(held []drain.Held) []drain.Held {
+	isOperators := func(one drain.Held) bool { return len(one.PDBs) == 1 && operators.Of(one.PDBs[0]) != nil }
+	hasHadTime := n.State.Node.Spec.Unschedulable && !passing.Within(passing.Drain, drains.CordonedAt(n.State.Node), n.At)
+	if !slices.ContainsFunc(held, isOperators) || n.Considered() != nil || hasHadTime {
+		return held
+	}
+	simulated := drains.Of(n.Snap).Simulate(drains.Request{Nodes: []string{n.State.Name()}, At: n.At})
+	return slices.DeleteFunc(slices.Clone(held), func(one drain.Held) bool {
+		return slices.ContainsFunc(simulated.Pods, func(pod drains.Pod) bool {
+			return pod.Pod == one.Pod && pod.Lift.Happens == facts.Yes && pod.Outcome != report.DrainBlocked
+		})
+	})
 }
 
 // severalPDBsFinding reports a pod that cannot be evicted because more than one PodDisruptionBudget selects it.

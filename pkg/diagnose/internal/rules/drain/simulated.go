@@ -24,10 +24,15 @@ type Simulation struct {
 	Accept []report.DrainOutcome
 }
 
-// Simulated is the result of a [Simulation].
+// Simulated is the result of a [Simulation] or an [Upgrade].
 type Simulated struct {
 	Findings []check.Finding
-	Drain    *report.Drain
+	// One of Drain and Upgrade is set.
+	Drain   *report.Drain
+	Upgrade *report.Upgrade
+	// Proof names the simulation, and Accepted has the values of --accept.
+	Proof    string
+	Accepted []string
 	// Describe turns the leading finding into the answer about the whole drain.
 	Describe func(*check.Draft)
 }
@@ -50,11 +55,16 @@ var wordings = map[report.DrainOutcome]struct{ state, title, short string }{
 func (s Simulation) Together() Simulated {
 	result := s.simulate(s.Nodes, nil)
 	groups := byWorkload(result)
-	out := Simulated{Drain: s.newDrain(), Describe: func(d *check.Draft) { describeDrain(result, groups, d) }}
+	out := s.newSimulated()
+	out.Describe = func(d *check.Draft) { s.describeDrain(result, groups, d) }
 	s.addRun(out.Drain, s.Nodes, result)
 	for i, group := range groups {
 		if s.isObstacle(group.outcome()) && len(out.Findings) < maxFindings {
-			f := s.obstacleFinding(result, group)
+			f := s.obstacleFinding(group)
+			if len(out.Findings) == 0 || len(result.Pods) <= drains.ManyPods { // each fix costs another drain
+				f.Remedies = s.tried(group, f.Remedies)
+			}
+			f.Remedies[0].Cautions = f.Remedies[0].Cautions.And(result.UpgradeLosses())
 			f.Harm = float64(len(groups) - i)
 			out.Findings = append(out.Findings, f)
 		}
@@ -74,7 +84,9 @@ func (s Simulation) isObstacle(outcome report.DrainOutcome) bool {
 	return outcome == report.DrainBlocked || (outcome.Rank() <= report.DrainUnknown.Rank() && !slices.Contains(s.Accept, outcome))
 }
 
-func (s Simulation) newDrain() *report.Drain { return &report.Drain{Accepted: s.Accept} }
+func (s Simulation) newSimulated() Simulated {
+	return Simulated{Drain: &report.Drain{Accepted: s.Accept}, Proof: "a simulation of kubectl drain", Accepted: s.accepted()}
+}
 
 // addRun adds a drain to the report, and to what --fail-on compares.
 func (s Simulation) addRun(drain *report.Drain, nodes []string, result drains.Result) {
@@ -121,7 +133,8 @@ func byWorkload(result drains.Result) (groups []workloadPods) {
 		return pod.Outcome.Rank()
 	}
 	slices.SortStableFunc(pods, func(left, right drains.Pod) int {
-		return cmp.Or(rank(left)-rank(right), strings.Compare(left.Name(), right.Name()))
+		byName := cmp.Or(strings.Compare(left.Workload.Namespace, right.Workload.Namespace), strings.Compare(left.Workload.Name, right.Workload.Name))
+		return cmp.Or(rank(left)-rank(right), urgency(right)-urgency(left), byName)
 	})
 	index := map[workload.Subject]int{}
 	for _, pod := range pods {
@@ -134,24 +147,47 @@ func byWorkload(result drains.Result) (groups []workloadPods) {
 	return groups
 }
 
-// newFinding returns a finding about an outcome.
-func (s Simulation) newFinding(subject report.Subject, outcome report.DrainOutcome, possible bool, headline string) check.Finding {
-	confidence := report.Likely
-	if possible {
-		confidence = report.Possible
+// urgency orders pods with the same outcome. An outage matters more than a replica that waits, and a pod that delays the drain more than
+// one that just moves.
+func urgency(pod drains.Pod) int {
+	if pod.IsDown || pod.Returns || pod.Reason == drains.Ending {
+		return 1
 	}
+	return 0
+}
+
+func confidenceOf(possible bool) report.Confidence {
+	if possible {
+		return report.Possible
+	}
+	return report.Likely
+}
+
+// newFinding returns a finding about an outcome.
+func newFinding(subject report.Subject, outcome report.DrainOutcome, possible bool, headline string) check.Finding {
 	words := wordings[outcome]
-	f := check.NewFinding(report.DrainSimulated, confidence, subject, check.Capitalize(headline)+".")
+	f := check.NewFinding(report.DrainSimulated, confidenceOf(possible), subject, check.Capitalize(headline)+".")
 	f.State = words.state
 	f.Title = words.title
 	f.Headline = headline
-	if outcome.Severity() != report.Warning || slices.Contains(s.Accept, outcome) {
+	if outcome.Severity() != report.Warning {
 		f.Severity = report.Info
+		f.Role = report.RoleHealthy
 	}
 	if outcome == report.DrainUnknown {
 		f.Role = report.RoleUnknown
-	} else if outcome.Severity() != report.Warning {
-		f.Role = report.RoleHealthy
+	}
+	return f
+}
+
+// newFinding also applies --accept.
+func (s Simulation) newFinding(subject report.Subject, outcome report.DrainOutcome, possible bool, headline string) check.Finding {
+	f := newFinding(subject, outcome, possible, headline)
+	if slices.Contains(s.Accept, outcome) {
+		f.Severity = report.Info
+		if outcome == report.DrainBlocked {
+			f.Title = "Blockers accepted"
+		}
 	}
 	return f
 }
@@ -160,33 +196,23 @@ func (s Simulation) subject() report.Subject {
 	return report.Subject{Kind: "Node", Name: s.Nodes[0]}
 }
 
-func (s Simulation) obstacleFinding(result drains.Result, group workloadPods) check.Finding {
+func (s Simulation) obstacleFinding(group workloadPods) check.Finding {
 	pod := group[0]
 	f := s.newFinding(s.subject(), pod.Outcome, pod.Possible, causeOf(pod))
 	f.Summary = fmt.Sprintf("%s %s: %s.", pod.Workload.Kind, pod.Name(), outcomeText(group))
 	f.Reason = pod.Reason
 	f.Key = pod.Name()
-	root := rootCause(result, pod)
-	f.Because = evidenceOf(pod, root)
-	f.Remedies = s.remediesFor(group, root)
+	f.Because = evidenceOf(pod)
+	f.Remedies = s.remediesFor(group)
 	return f
 }
 
-// rootCause returns the Pending pod for which a blocked one waits, or else that pod itself.
-func rootCause(result drains.Result, pod drains.Pod) drains.Pod {
-	pending := result.With(report.DrainPending)
-	if pod.Reason != drains.ReplacementPending || len(pending) == 0 {
-		return pod
-	}
-	return pending[max(slices.IndexFunc(pending, func(other drains.Pod) bool { return other.Workload == pod.Workload }), 0)]
-}
-
-func evidenceOf(pod, root drains.Pod) []report.Evidence {
+func evidenceOf(pod drains.Pod) []report.Evidence {
 	because := []report.Evidence{scaledown.PodFieldEvidence(pod.Pod, "spec.nodeName", pod.Pod.Spec.NodeName, pod.Why)}
 	for _, pdb := range pod.PDBs[:min(len(pod.PDBs), scaledown.MaxNamed)] {
 		because = append(because, scaledown.PDBEvidence(pdb)...)
 	}
-	if room := root.Room; room != nil && room.Closest.Host != nil {
+	if room := pod.Root().Room; room != nil && room.Closest.Host != nil {
 		because = append(because, report.Evidence{
 			Source: "api:nodes/" + room.Closest.Host.Node.Name, Field: "filter", Value: string(room.Closest.Reason().Predicate),
 			Means: "the closest node " + room.Closest.Reason().String(),
@@ -217,13 +243,16 @@ func (s Simulation) finishingFinding(result drains.Result) check.Finding {
 }
 
 // describeDrain adds a row for each workload that does more than move.
-func describeDrain(result drains.Result, groups []workloadPods, d *check.Draft) {
+func (s Simulation) describeDrain(result drains.Result, groups []workloadPods, d *check.Draft) {
 	const maxLines = 8
+	if len(s.Nodes) > 1 {
+		d.SubjectText = check.Plural(len(s.Nodes), "node")
+	}
 	table := &screen.Table{Columns: []screen.Column{{Head: "WORKLOAD"}, {Head: "PODS", Right: true}, {Head: "OUTCOME"}}, Noun: "workload", MaxLines: maxLines, Essential: true}
 	moving := 0
 	for _, group := range groups {
 		isNotable := func(pod drains.Pod) bool {
-			return pod.Outcome != report.DrainMoves || pod.Reason == drains.Returns || pod.PreemptedBy != nil
+			return pod.Outcome != report.DrainMoves || pod.Returns || pod.Reason == drains.Ending || pod.PreemptedBy != nil
 		}
 		if !slices.ContainsFunc(group, isNotable) {
 			moving++
@@ -289,10 +318,13 @@ func clauseOf(pod drains.Pod) string {
 		clause = "blocked: " + pod.Why
 	case pod.Outcome == report.DrainInterrupted:
 		clause = "interrupted: " + pod.Why
-	case pod.Reason == drains.Returns:
+	case pod.Reason == drains.Returns, pod.Reason == drains.Ending:
 		clause = "evicted, but " + pod.Why
 	case pod.Outcome != report.DrainMoves:
 		clause = wordings[pod.Outcome].short + ": " + pod.Why
+	}
+	if pod.Returns && pod.Reason != drains.Returns {
+		clause += ", and it returns to the cordoned node"
 	}
 	if pod.PreemptedBy != nil {
 		return "preempted on another node, and " + clause

@@ -4,62 +4,57 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/drains"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/platform"
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// sharedCause is the worst thing about the drains of some nodes.
+// sharedCause is one thing that the drains of some nodes do to a workload.
 type sharedCause struct {
-	outcome report.DrainOutcome
-	reason  report.Reason
-	text    string
-	nodes   []string
+	drains.Pod
+	nodes []string
 	// isCertain is set if it holds in every order on some node.
 	isCertain bool
 }
 
+// survey is the drains of all nodes, each alone.
+type survey struct {
+	Simulation
+	causes     []*sharedCause
+	byWorkload map[workload.Subject][]*sharedCause
+	// harmed and unknown count the nodes by their worst outcome that is not accepted.
+	harmed, unknown int
+	// unread are the nodes whose pods were not read.
+	unread []string
+	// local has the pods whose volumes an upgrade would delete.
+	local drains.Result
+}
+
 // Each simulates the drain of each node alone, from the present state. It stops at the first error of progress.
 func (s Simulation) Each(progress func(done int) error) (Simulated, error) {
-	out := Simulated{Drain: s.newDrain()}
+	out := s.newSimulated()
 	out.Drain.Each = true
-	var causes []*sharedCause
-	byText := map[string]*sharedCause{}
-	for i := range s.Nodes {
+	all := &survey{Simulation: s, byWorkload: map[workload.Subject][]*sharedCause{}}
+	for i, node := range s.Nodes {
 		if err := progress(i); err != nil {
 			return Simulated{}, err
 		}
-		result := s.simulate(s.Nodes[i:i+1], nil)
-		s.addRun(out.Drain, s.Nodes[i:i+1], result)
-		cause := s.worstCause(result)
-		if cause == nil {
-			continue
-		}
-		if byText[cause.text] == nil {
-			byText[cause.text] = cause
-			causes = append(causes, cause)
-		}
-		shared := byText[cause.text]
-		shared.nodes = append(shared.nodes, s.Nodes[i])
-		shared.isCertain = shared.isCertain || cause.isCertain
+		result := s.simulate([]string{node}, nil)
+		s.addRun(out.Drain, []string{node}, result)
+		all.add(node, result)
 	}
-	slices.SortStableFunc(causes, func(left, right *sharedCause) int {
-		return cmp.Or(s.rankOf(left.outcome)-s.rankOf(right.outcome), len(right.nodes)-len(left.nodes))
+	slices.SortStableFunc(all.causes, func(left, right *sharedCause) int {
+		return cmp.Or(s.rankOf(left.Outcome)-s.rankOf(right.Outcome), urgency(right.Pod)-urgency(left.Pod), len(right.nodes)-len(left.nodes))
 	})
-	for i, cause := range causes[:min(len(causes), maxFindings)] {
-		f := s.causeFinding(cause)
-		f.Harm = float64(len(causes) - i)
-		out.Findings = append(out.Findings, f)
-	}
-	if len(causes) == 0 {
-		f := s.newFinding(s.subject(), report.DrainMoves, false, "every pod moves")
-		f.Remedies = []check.Remedy{check.Next("Simulate the drain of a node again just before you run it.", PlanCommand(s.Nodes[0]))}
-		out.Findings = []check.Finding{f}
-	}
-	out.Describe = func(d *check.Draft) { s.describeEach(causes, d) }
+	out.Findings = all.findings()
+	out.Describe = all.describe
 	return out, nil
 }
 
@@ -71,64 +66,168 @@ func (s Simulation) rankOf(outcome report.DrainOutcome) int {
 	return outcome.Rank()
 }
 
-// worstCause returns nil if every pod just moves.
-func (s Simulation) worstCause(result drains.Result) *sharedCause {
-	var notable []drains.Pod
-	for _, group := range byWorkload(result) {
-		if group.outcome().Rank() < report.DrainMoves.Rank() {
-			notable = append(notable, group[0])
+func (s *survey) add(node string, result drains.Result) {
+	worst := report.DrainMoves
+	count := func(outcome report.DrainOutcome) {
+		if s.rankOf(outcome) < worst.Rank() {
+			worst = outcome
 		}
 	}
-	if len(notable) == 0 && result.PodsUnread {
-		return &sharedCause{outcome: report.DrainUnknown, reason: drains.NotRead, text: "the pods were not read", isCertain: true}
+	if result.PodsUnread {
+		s.unread = append(s.unread, node)
+		count(report.DrainUnknown)
 	}
-	if len(notable) == 0 {
-		return nil
+	for _, pod := range slices.Concat(byWorkload(result)...) {
+		count(pod.Outcome)
+		if pod.VolumeDeletedBy != "" {
+			s.local.Pods = append(s.local.Pods, pod)
+		}
+		if pod.Outcome != report.DrainMoves || pod.Returns {
+			cause := s.causeLike(pod)
+			cause.nodes = appendNew(cause.nodes, node)
+			cause.isCertain = cause.isCertain || !result.DependsOnOrder
+			cause.Returns = cause.Returns || pod.Returns
+		}
 	}
-	pod := slices.MinFunc(notable, func(left, right drains.Pod) int { return s.rankOf(left.Outcome) - s.rankOf(right.Outcome) })
-	return &sharedCause{outcome: pod.Outcome, reason: pod.Reason, text: causeOf(rootCause(result, pod)), isCertain: !result.DependsOnOrder}
+	if worst.Severity() == report.Warning {
+		s.harmed++
+	} else if worst == report.DrainUnknown {
+		s.unknown++
+	}
 }
 
-func (s Simulation) causeFinding(cause *sharedCause) check.Finding {
-	f := s.newFinding(report.Subject{Kind: "Node", Name: cause.nodes[0]}, cause.outcome, !cause.isCertain, cause.text)
-	f.Summary = fmt.Sprintf("%s %s: %s.", check.Noun(len(cause.nodes), "Node"), scaledown.JoinFirstFew(cause.nodes), cause.text)
-	f.Reason = cause.reason
-	f.Key = cause.text
-	f.Remedies = []check.Remedy{check.Next("See what the drain of one such node does.", PlanCommand(cause.nodes[0]))}
-	return f
-}
-
-// describeEach counts the nodes, and adds a row for each cause. A node counts only for its worst one.
-func (s Simulation) describeEach(causes []*sharedCause, d *check.Draft) {
-	table := &screen.Table{Columns: []screen.Column{{Head: "NODES", Right: true}, {Head: "OUTCOME"}, {Head: "CAUSE"}}, Noun: "cause", Essential: true}
-	var harmed, unknown int
-	for _, cause := range causes {
-		text := cause.text
-		if !cause.isCertain {
-			text += " (in some orders)"
-		}
-		table.Add(fmt.Sprint(len(cause.nodes)), wordings[cause.outcome].short, text)
-		if cause.outcome.Severity() == report.Warning {
-			harmed += len(cause.nodes)
-		} else if cause.outcome == report.DrainUnknown {
-			unknown += len(cause.nodes)
+func (s *survey) causeLike(pod drains.Pod) *sharedCause {
+	for _, known := range s.byWorkload[pod.Workload] {
+		if known.Outcome == pod.Outcome && known.Reason == pod.Reason && slices.Equal(known.PDBs, pod.PDBs) {
+			return known
 		}
 	}
-	if len(causes) > 0 {
-		d.Table = table
+	cause := &sharedCause{Pod: pod}
+	s.causes = append(s.causes, cause)
+	s.byWorkload[pod.Workload] = append(s.byWorkload[pod.Workload], cause)
+	return cause
+}
+
+func (s *survey) findings() (findings []check.Finding) {
+	add := func(outcome report.DrainOutcome, reason report.Reason, text string, nodes []string, isCertain bool) {
+		if len(findings) == maxFindings || slices.ContainsFunc(findings, func(f check.Finding) bool { return f.Key == text }) {
+			return
+		}
+		f := s.newFinding(report.Subject{Kind: "Node", Name: nodes[0]}, outcome, !isCertain, text)
+		f.Summary = fmt.Sprintf("%s %s: %s.", check.Noun(len(nodes), "Node"), scaledown.JoinFirstFew(nodes), text)
+		f.Reason = reason
+		f.Key = text
+		f.Harm = float64(maxFindings - len(findings))
+		f.Remedies = []check.Remedy{s.upgradeAdvice(), check.Next("See what the drain of one such node does.", s.commandFor(nodes[0]))}
+		findings = append(findings, f)
+	}
+	for _, cause := range s.causes {
+		if cause.Outcome != report.DrainMoves {
+			add(cause.Outcome, cause.Reason, causeOf(cause.Root()), cause.nodes, cause.isCertain)
+		}
+	}
+	if len(s.unread) > 0 {
+		add(report.DrainUnknown, drains.NotRead, "the pods were not read", s.unread, true)
+	}
+	if len(findings) > 0 {
+		return findings
+	}
+	f := s.newFinding(s.subject(), report.DrainMoves, false, "every pod moves")
+	f.Remedies = []check.Remedy{s.upgradeAdvice()}
+	return []check.Finding{f}
+}
+
+// upgradeAdvice leads to plan --upgrade, which tells a replica that waits from an outage by itself, and so has no outcome pending.
+func (s *survey) upgradeAdvice() check.Remedy {
+	upgrade := Upgrade{Accept: slices.DeleteFunc(s.accepted(), func(value string) bool { return value == string(report.DrainPending) })}
+	first := facts.SchedulerView(s.Snap).Host(s.Nodes[0]).Node
+	if PoolOf(first) != "" && s.Selector == platform.PoolSelector(first) {
+		upgrade.Pools = []string{PoolOf(first)}
+	}
+	summary := "Before an upgrade, simulate all nodes in turn, with the fixes."
+	if name := platform.UpgraderOf(first).Name; name != "" {
+		summary = "Simulate the whole upgrade, in which " + name + " replaces each node by a surge node."
+	}
+	advice := check.Next(summary, upgrade.Command())
+	advice.Cautions = s.local.UpgradeLosses()
+	return advice
+}
+
+// table has a row for each workload that does more than move, with all its causes.
+func (s *survey) table() *screen.Table {
+	table := newWorkloadTable()
+	table.Columns = slices.Insert(table.Columns, 1, screen.Column{Head: "NODES", Right: true})
+	isListed := map[workload.Subject]bool{}
+	needsAttention := func(cause *sharedCause) bool {
+		return s.rankOf(cause.Outcome) <= report.DrainUnknown.Rank() || cause.Returns
+	}
+	for _, first := range movedToFront(s.causes, needsAttention) {
+		if isListed[first.Workload] {
+			continue
+		}
+		isListed[first.Workload] = true
+		var nodes, outcomes, fixes []string
+		for _, cause := range s.byWorkload[first.Workload] {
+			if cause == first || needsAttention(cause) {
+				nodes = append(nodes, cause.nodes...)
+				outcomes = appendNew(outcomes, cause.text())
+				fixes = appendNew(fixes, s.shortFix(cause))
+			}
+		}
+		slices.Sort(nodes)
+		table.Add(first.Name(), fmt.Sprint(len(slices.Compact(nodes))), strings.Join(outcomes, "; "), strings.Join(fixes, "; "))
+	}
+	if !slices.ContainsFunc(s.causes, func(cause *sharedCause) bool {
+		return needsAttention(cause) || slices.Contains(s.Accept, cause.Outcome)
+	}) {
+		table.Drop("FIX")
+	}
+	return table
+}
+
+func (c *sharedCause) text() string {
+	text := string(c.Outcome) + ": " + shortCause(c.Root())
+	if c.Returns && c.Reason != drains.Returns {
+		text += ", and it " + shortCauses[drains.Returns]
+	}
+	if !c.isCertain && c.IsHarmed() {
+		text += " (in some orders)"
+	}
+	return text
+}
+
+func (s *survey) shortFix(cause *sharedCause) string {
+	switch {
+	case slices.Contains(s.Accept, cause.Outcome):
+		return shortAccepted
+	case s.isObstacle(cause.Outcome):
+		return upgradeFixesFor(s.Cluster, cause.Root())[0].Action
+	case cause.Returns:
+		return shortNarrowing
+	}
+	return ""
+}
+
+func (s *survey) describe(d *check.Draft) {
+	if len(s.causes) > 0 {
+		d.Table = s.table()
 	}
 	all := check.Plural(len(s.Nodes), "node")
 	switch {
-	case harmed > 0:
+	case s.harmed > 0:
 		d.Title = "Not drainable"
-		d.SubjectText = fmt.Sprint(harmed, " of ", all)
+		d.SubjectText = fmt.Sprint(s.harmed, " of ", all)
 		d.Headline = "each alone would hang, or leave a pod Pending or lost"
-	case unknown > 0:
-		d.SubjectText = fmt.Sprint(unknown, " of ", all)
+	case s.unknown > 0:
+		d.Title = wordings[report.DrainUnknown].title
+		d.SubjectText = fmt.Sprint(s.unknown, " of ", all)
 		d.Headline = "the data do not show what a drain would do"
 	default:
 		d.Title = "Drainable"
 		d.SubjectText = all
 		d.Headline = "each can be drained, one at a time"
+		if len(s.Accept) > 0 {
+			d.Headline += ", apart from what is accepted"
+		}
 	}
 }

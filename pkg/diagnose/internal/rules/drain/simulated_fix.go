@@ -1,16 +1,15 @@
 package drain
 
 import (
+	"cmp"
 	"slices"
-
-	corev1 "k8s.io/api/core/v1"
+	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/drains"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
-	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -24,63 +23,47 @@ func (s Simulation) drainCommand(result drains.Result) check.Remedy {
 		nodes = []string{"--selector=" + s.Selector}
 	}
 	remedy := check.Next("Drain the "+check.Noun(len(s.Nodes), "node")+" when you are ready.", nodefix.KubectlDrain(result.Plan, nodes...))
-	remedy.Cautions = result.Warnings().And(result.LeftBehind()).And(scaledown.ImpliedWarning(report.CautionRestart, "A drain evicts pods."))
+	remedy.Cautions = result.Warnings().And(result.UpgradeLosses()).And(scaledown.ImpliedWarning(report.CautionRestart, "A drain evicts pods."))
 	return remedy
 }
 
-// remediesFor returns the fixes for the pods of a workload. root is the pod whose outcome causes theirs.
-func (s Simulation) remediesFor(group workloadPods, root drains.Pod) []check.Remedy {
-	pod := root.Pod
-	switch root.Reason {
-	case drains.PDBAllowsNone, drains.SeveralPDBs:
-		return s.tried(group, s.pdbRemedies(group))
-	case drains.Unschedulable:
-		if group.outcome() == report.DrainBlocked {
-			return []check.Remedy{roomRemedy(root)}
-		}
-		return roomRemedy(root).WithInstead("If the pod may wait, add --accept pending.")
-	case drains.NotCreated:
-		return []check.Remedy{{Summary: "Make sure that " + root.Name() + " can create a pod: " + root.Why + "."}}
-	case drains.KubeletRejects:
-		return []check.Remedy{check.Next("Find a node whose kubelet admits the pod.", change.Plugin("whatif", "pod/"+pod.Name, "-n", pod.Namespace, "-l", corev1.LabelOSStable+"=linux"))}
-	case drains.NoController:
-		return check.Remedy{Summary: "Run pod " + root.Name() + " under a controller, such as a Deployment."}.
-			WithInstead("If the pod may be lost, add --accept lost.")
-	case drains.JobFails:
-		return []check.Remedy{check.Wait("Let Job " + root.Name() + " finish first."), check.Instead("If the Job may fail, add --accept lost.")}
-	case drains.NodeSilent:
-		return []check.Remedy{check.Next("Find out why the kubelet does not answer.", change.ExplainNode(pod.Spec.NodeName))}
-	case drains.StuckTerminating:
-		return []check.Remedy{check.Next("Find out why the pod does not terminate.", change.ExplainPod(pod.Namespace, pod.Name))}
-	case drains.ReplacementUnready, drains.ReplacementPending:
-		return []check.Remedy{check.Next("Find out why pods of "+root.Name()+" are not Ready.", change.Describe(scaledown.PDBObject(root.PDBs[0])))}
-	default:
-		return []check.Remedy{readMore()}
+// remediesFor returns the fixes for the pods of a workload.
+func (s Simulation) remediesFor(group workloadPods) []check.Remedy {
+	pod := group[0]
+	remedies := scaledown.Remedies(fixesFor(s.Cluster, pod.Root())...)
+	if losses := (drains.Result{Pods: group}).UpgradeLosses(); len(losses) > 0 {
+		return remedies // waiting for the node is no alternative
 	}
+	switch {
+	case pod.Outcome == report.DrainPending && pod.Root().Room != nil:
+		return append(remedies, check.Instead("If the pod may wait, add --accept pending."))
+	case pod.Outcome == report.DrainLost:
+		return append(remedies, check.Instead("If it may be lost, add --accept lost."))
+	}
+	return remedies
 }
 
-func readMore() check.Remedy {
-	return check.Next("Run this against the cluster, or give --from the nodes, pods, DaemonSets and PDBs of all namespaces. Or check those pods yourself, and add --accept unknown.", nil)
+// Command returns the command that asks the same question.
+func (s Simulation) Command() change.Steps {
+	return s.commandFor(cmp.Or(s.Selector, strings.Join(s.Nodes, ",")))
 }
 
-// pdbRemedies returns the fixes that explain node has for the same PodDisruptionBudgets.
-func (s Simulation) pdbRemedies(group workloadPods) []check.Remedy {
-	first := group[0]
-	n := &Node{s.Cluster, s.NodeNamed(first.Pod.Spec.NodeName)}
-	if n.Node == nil {
-		return []check.Remedy{check.Next("Find out why the PodDisruptionBudget allows no eviction.", change.Describe(scaledown.PDBObject(first.PDBs[0])))}
+func (s Simulation) commandFor(nodes string) change.Steps {
+	return withAccepted(PlanCommand(nodes), s.accepted())
+}
+
+func (s Simulation) accepted() (values []string) {
+	for _, outcome := range s.Accept {
+		values = append(values, string(outcome))
 	}
-	if len(first.PDBs) > 1 {
-		duplicates := scaledown.Remedies(scaledown.BaseOverlay(s.Cluster).DropDuplicates(first.PDBs)...)
-		return append(duplicates, narrowSelectors(first.Pod, first.PDBs))
+	return values
+}
+
+func withAccepted(command change.Steps, values []string) change.Steps {
+	if len(values) == 0 {
+		return command
 	}
-	var names []string
-	for _, pod := range group {
-		if slices.Equal(pod.PDBs, first.PDBs) {
-			names = append(names, scaledown.PodName(pod.Pod))
-		}
-	}
-	return n.PDBFinding(first.PDBs[0], names, "").Remedies
+	return command.Flags("--accept", strings.Join(values, ","))
 }
 
 // tried simulates the drain after each fix that has edits, and records what becomes of the workload.
@@ -95,7 +78,7 @@ func (s Simulation) tried(group workloadPods, remedies []check.Remedy) []check.R
 			continue
 		}
 		edited := after.ForDrain()
-		edited.Recount = group[0].Reason == drains.SeveralPDBs
+		edited.Recount = staleAfterFix(group[0])
 		result := s.simulate(s.Nodes, edited)
 		remedies[i].Check = s.checkAfterFix(group[0], result)
 		if replica, lacksRoom := s.replicaWithoutRoom(group[0], result); lacksRoom && !check.Failed(remedies[i]) {
@@ -121,7 +104,7 @@ func (s Simulation) replicaWithoutRoom(blocked drains.Pod, after drains.Result) 
 
 // afterMakingRoom returns a fix, preceded by what gives a replica a node.
 func afterMakingRoom(remedy check.Remedy, replica drains.Pod) check.Remedy {
-	remedy.Summary = check.Sentences(roomRemedy(replica).Summary, remedy.Summary)
+	remedy.Summary = check.Sentences(roomFix(replica).Summary, remedy.Summary)
 	remedy.Check = &report.Check{Outcome: report.NotChecked, Reason: drains.Unschedulable, Detail: "Without that room, a replica would stay Pending: " + replica.Why + "."}
 	return remedy
 }
@@ -133,45 +116,10 @@ func (s Simulation) checkAfterFix(before drains.Pod, after drains.Result) *repor
 		return &report.Check{Outcome: report.Fails, Reason: "StillBlocked", Detail: "Simulated: the drain still hangs."}
 	}
 	effect := "The drain then finishes."
-	if len(groups) > 0 {
-		effect = "That is not enough: " + causeOf(rootCause(after, groups[0][0])) + "."
+	if len(groups) > 0 && groups[0].outcome() == report.DrainUnknown {
+		effect = "Whether the drain then finishes is not known."
+	} else if len(groups) > 0 {
+		effect = "That is not enough: " + causeOf(groups[0][0].Root()) + "."
 	}
 	return &report.Check{Outcome: report.Clears, Detail: "Simulated: the change removes this blocker. " + effect, Effect: effect}
-}
-
-// roomRemedy says what gives a Pending replacement a node.
-func roomRemedy(pod drains.Pod) check.Remedy {
-	switch room := pod.Room; {
-	case room.IsTied:
-		return check.Remedy{Summary: "Move the data of " + pod.Name() + " to another node first. Otherwise its pod waits until the node is uncordoned."}
-	case room.FullPool != "":
-		return check.Remedy{
-			Summary: "Raise spec.limits of NodePool " + room.FullPool + ", so that Karpenter can add a node.",
-			Steps:   change.OpenEditor(change.NodePool(room.FullPool)),
-		}
-	case room.FullGroup != "":
-		return check.Remedy{Summary: "Raise the maximum size of node group " + room.FullGroup + ", so that Cluster Autoscaler can add a node."}
-	case room.Cordoned != "":
-		return check.Remedy{Summary: "First uncordon node " + room.Cordoned + " if its maintenance is over, or add a node that " + pod.Name() + " can use."}
-	default:
-		return check.Remedy{Summary: adviceForMisfit(pod.Name(), room.Closest.Reason())}
-	}
-}
-
-func adviceForMisfit(name string, misfit podfit.Misfit) string {
-	switch misfit.Predicate {
-	case podfit.NodeResources:
-		return "First add a node with room for " + drains.Amount(misfit.Insufficient) + "."
-	case podfit.PodAntiAffinity:
-		if misfit.Key == corev1.LabelHostname {
-			return "First add a node, or make the anti-affinity preferred instead of required."
-		}
-		return "First add a node with a new value of " + misfit.Key + ", or make the anti-affinity preferred instead of required."
-	case podfit.TopologySpread:
-		return "Raise maxSkew in the topology spread of " + name + ", or set nodeTaintsPolicy: Honor without minDomains."
-	case podfit.VolumeAffinity:
-		return "First add a node that can reach the volume of claim " + misfit.Key + "."
-	default:
-		return "First add a node that " + name + " can use."
-	}
 }

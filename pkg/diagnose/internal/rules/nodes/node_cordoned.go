@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -14,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/drains"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/drain"
@@ -121,11 +121,35 @@ func nodeCordoned(n *Node) []check.Finding {
 		f.Figures = append(f.Figures, report.Figure{Name: "drain", Text: blockers})
 		f.Remedies = append(f.Remedies, check.Remedy{Summary: "To empty the node, drain it with the flags that its pods need.", Steps: nodefix.DrainCommand(n.Node)})
 	}
-	if !n.NoClock && passing.Within(passing.Drain, n.cordonedAt(), n.At) {
-		passing.Mark(&f)
-		f.Remedies = slices.Insert(f.Remedies, 0, check.Remedy{Action: report.ActionWait, Summary: fmt.Sprintf("A drain may be in progress: the node was cordoned %s ago.", check.Duration(max(0, n.At.Sub(n.cordonedAt()))))})
+	if !n.NoClock {
+		describeDrain(n, &f, program == "")
 	}
 	return []check.Finding{f}
+}
+
+// describeDrain says what a drain of the node waits for, if the data show one. The advice to uncordon would then undo that drain.
+func describeDrain(n *Node, f *check.Finding, advisesUncordon bool) {
+	left := drains.RemainingOn(n.Snap, n.Object, n.At)
+	isDrained := advisesUncordon && left.ShowsDrain()
+	if isDrained {
+		f.Remedies = f.Remedies[1:]
+		f.ShortFix = "let the drain finish"
+	}
+	since := drains.CordonedAt(n.Object)
+	if passing.Within(passing.Drain, since, n.At) {
+		passing.Mark(f)
+	}
+	advise := func(remedy check.Remedy) { f.Remedies = slices.Insert(f.Remedies, 0, remedy) }
+	switch {
+	case len(left.Ending) > 0:
+		pod := left.Ending[0]
+		f.Headline = check.Headline("a drain waits for pod " + pod.Namespace + "/" + pod.Name + " to terminate")
+		advise(check.Wait("Its terminationGracePeriodSeconds elapse at " + pod.DeletionTimestamp.UTC().Format("2006-01-02 15:04") + " UTC. The kubelet then kills it."))
+	case f.Passing:
+		advise(check.Wait(fmt.Sprintf("A drain may be in progress: the node was cordoned %s ago.", check.Duration(max(0, n.At.Sub(since))))))
+	case isDrained:
+		advise(check.Next("The node is being drained. See what becomes of its remaining pods.", change.Plugin("plan", "--drain", n.Name)))
+	}
 }
 
 // describeControllerCordon updates the finding for a node that a program cordoned. key and state are the label, annotation or taint that
@@ -155,16 +179,6 @@ const reasonCordonedByController report.Reason = "CordonedByController"
 // IsTemporaryCordon reports whether the cordon of a finding is expected to end without any action.
 func IsTemporaryCordon(f check.Finding) bool {
 	return f.Passing || f.Reason == reasonCordonedByController
-}
-
-// cordonedAt returns when the node lifecycle controller added the unschedulable taint, or the zero time if that is not recorded.
-func (n *Node) cordonedAt() time.Time {
-	for _, t := range n.Object.Spec.Taints {
-		if t.Key == corev1.TaintNodeUnschedulable && t.TimeAdded != nil {
-			return t.TimeAdded.Time
-		}
-	}
-	return time.Time{}
 }
 
 // isSingleNodeCluster reports whether this is the cluster's only node, so that its pods cannot move. It must be a control plane node,

@@ -9,19 +9,15 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 )
 
-const drainHint = "plan --drain NODE and plan --drain-each need no autoscaler"
+const drainHint = "plan --drain NODE and plan --upgrade need no autoscaler"
 
-// DrainQuestion returns the pipeline steps that turn a simulated drain into an answer.
-func (c *Cluster) DrainQuestion(asked drain.Simulation, simulated drain.Simulated) check.Question {
+// DrainQuestion returns the pipeline steps that turn a simulated drain or upgrade into an answer.
+func (c *Cluster) DrainQuestion(simulated drain.Simulated) check.Question {
 	unread := c.noteDrainGaps()
 	return check.Question{
-		Run:        func() []check.Finding { return c.redirectManagedFixes(simulated.Findings) },
-		CheckFixes: func([]check.Finding) {}, // the simulation has tried them
+		Run: func() []check.Finding { return c.redirectManagedFixes(simulated.Findings) },
 		Describe: func(findings []check.Finding, lead int, d *check.Draft) {
-			if len(asked.Nodes) > 1 {
-				d.SubjectText = check.Plural(len(asked.Nodes), "node")
-			}
-			d.Proof = "a simulation of kubectl drain" + c.drainRemarks(asked)
+			d.Proof = simulated.Proof + c.drainRemarks(simulated.Accepted)
 			if len(unread) > 0 {
 				d.Unread = screen.FirstNames(unread) + ", which were not read"
 			}
@@ -33,16 +29,12 @@ func (c *Cluster) DrainQuestion(asked drain.Simulation, simulated drain.Simulate
 	}
 }
 
-func (c *Cluster) drainRemarks(asked drain.Simulation) (remarks string) {
+func (c *Cluster) drainRemarks(accepted []string) (remarks string) {
 	if len(c.NodePools())+len(c.NodeGroups()) == 0 {
 		remarks = "; no autoscaler found"
 	}
-	var accepted []string
-	for _, outcome := range asked.Accept {
-		accepted = append(accepted, string(outcome))
-	}
 	if len(accepted) > 0 {
-		remarks += "; accepted: " + strings.Join(accepted, ", ")
+		remarks += "; accepted: " + screen.FirstNames(accepted)
 	}
 	return remarks
 }
