@@ -48,10 +48,8 @@ func TestSweepMoreCulpritsKeepTheFix(t *testing.T) {
 // moreExemptions are the bundles in which one more culprit changes the fix, each with the reason.
 var moreExemptions = map[string]string{
 	"scale-down/group-is-already-scaling-down/bundle":                    "the fix is a second replica, which the copy provides",
-	"scale-down/pdb-single-replica/bundle":                               "the only node is needed anyway, and several fixes are joined only if they free one",
 	"recordings/karpenter-do-not-disrupt-values/bundle":                  "the pool's search then finds that another node is freed by fewer edits",
 	"scale-down/threshold-does-not-free-the-node/bundle":                 "the pool's search then finds that another node is freed by fewer edits",
-	"removals/scale-down-after-an-unrelated-rollout/bundle":              "the node is in no known group, and several fixes are joined only if they free one",
 	"scale-down/csi-controller-has-nowhere-else-to-run/bundle":           notSystem,
 	"scale-down/csi-controller-has-nowhere-else-to-run/bundle-one-group": notSystem,
 }

@@ -56,15 +56,19 @@ func (q *NodeQuestion) Tiers(r check.Ranking, whatIfRestart bool) []check.Tier {
 	return NodeTiers(r, q.verdict(), whatIfRestart)
 }
 
-// Try checks the fixes of findings[i]. If they do not free the node, it searches once for a fix that does, and attaches it to the finding
-// that it resolves.
+// Try checks the fixes of findings[i]. If they do not free the node, it searches once for a fix that does.
 func (q *NodeQuestion) Try(findings []check.Finding, i int) {
+	q.cluster.checkFix(q.about, &findings[i], true, forSubject)
+	if q.nodeStaysAfterFix(findings[i]) && !q.searched {
+		q.search(findings, i)
+	}
+	q.cluster.coverOtherCulprits(findings, i)
+}
+
+// search looks for a fix that frees the node, and attaches it to the finding that it resolves, preferably findings[i].
+func (q *NodeQuestion) search(findings []check.Finding, i int) {
 	c := q.cluster
 	name := q.about.Name
-	c.checkFix(q.about, &findings[i], true, forSubject)
-	if !q.nodeStaysAfterFix(findings[i]) || q.searched {
-		return
-	}
 	q.searched = true
 	step, bounded := c.planner().StepFor(name)
 	q.searchStopped = bounded
