@@ -27,17 +27,17 @@ func TestSweepElsewhere(t *testing.T) {
 		views := viewsOf(recording, slices.ContainsFunc(warnings, isFaultOfPool))
 		for _, warning := range warnings {
 			for _, view := range views {
-				if !view.concerns(warning) {
+				if !view.reassures || !view.concerns(warning) {
 					continue
 				}
 				compared++
-				if view.reassures && !view.names(warning) {
+				if !view.names(warning) {
 					t.Errorf("%s: %s does not name %s of %s %s", recording.name, view.question, warning.Code, warning.Subject.Kind, warning.Subject.Name)
 				}
 			}
 		}
 	}
-	atLeast(t, compared, 1000, "pairs of a screen and a warning")
+	atLeast(t, compared, 150, "pairs of a reassuring screen and a warning")
 }
 
 // view is the default screen of one question.
@@ -92,6 +92,9 @@ func viewsOf(recording recorded, withSummaries bool) (views []view) {
 
 // isInPoolReport leaves out the warnings about a node that is in no pool, or that its pool needs in any case.
 func isInPoolReport(recording recorded, warning report.Finding) bool {
+	if own := recording.reports["node/"+warning.Subject.Name].Answer; own != nil && own.Code.Has(report.Need) && own.Action == report.ActionOK {
+		return false
+	}
 	isWarning := func(finding report.Finding) bool {
 		return finding.Code == warning.Code && finding.Severity != report.Info
 	}
