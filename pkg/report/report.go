@@ -220,6 +220,8 @@ type Finding struct {
 	Course *Course `json:"course,omitempty"`
 	// Removals are the records of the pods, node or Job that the finding is about, the oldest first.
 	Removals []Removal `json:"removals,omitempty"`
+	// SlowDown names the setting that makes these removals rarer, with its present value, unless the first fix changes that setting.
+	SlowDown string `json:"slowDown,omitempty"`
 	// OfWorkload marks removals that are the same for every pod of a workload, so that a screen shows them once.
 	OfWorkload bool `json:"-"`
 	// Passing marks a state that ends by itself and is within its usual time, such as a launch. It ranks behind every lasting cause.

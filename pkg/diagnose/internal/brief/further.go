@@ -12,8 +12,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// chooseFurtherProblems fills in the Also rows: other containers with the same problem, other problems, routine removals, and the
-// nodes that the workload keeps.
+// chooseFurtherProblems fills in the Also rows: other containers with the same problem, other problems, routine removals, the
+// setting that slows removals, and the nodes that the workload keeps.
 func chooseFurtherProblems(brief *screen.Brief, r report.Report) {
 	var texts []string
 	if containers := otherAffectedContainers(r); len(containers) > 0 {
@@ -35,6 +35,9 @@ func chooseFurtherProblems(brief *screen.Brief, r report.Report) {
 	}
 	for _, finding := range warningsBehindReassurance(r) {
 		texts = append(texts, headlineWithSubject(finding, r))
+	}
+	if r.Answer.SlowDown != "" {
+		texts = append(texts, r.Answer.SlowDown)
 	}
 	texts = slices.Compact(texts) // such as the same wrong limit in the cgroups of a container and of its pod
 	shown := min(len(texts), screen.MaxAlso)

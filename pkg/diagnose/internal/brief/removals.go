@@ -171,6 +171,9 @@ func removalsText(finding report.Finding, r report.Report) string {
 		parts = append(parts, groupText(group, r.ObservedAt.Time))
 	}
 	parts[0] += triggerClause(finding)
+	if finding.SlowDown != "" {
+		parts[0] += "; " + finding.SlowDown
+	}
 	if more := len(groups) - maxCauses; more > 0 {
 		parts = append(parts, check.Plural(more, "more cause"))
 	}

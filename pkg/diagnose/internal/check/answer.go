@@ -79,7 +79,7 @@ func NewAnswer(d Draft) *report.Answer {
 	return &report.Answer{
 		State: d.State, Title: d.Heading(), Status: d.Status, Subject: d.SubjectText, Headline: d.Headline,
 		Code: d.Code, Reason: d.Reason, Role: d.Role, Confidence: d.Confidence, CauseConfidence: d.CauseConfidence,
-		Proof: d.Proof, Figures: d.Figures, Table: d.Table, Action: actionOf(d, unread != ""), Fix: SelectFix(d.Remedies),
+		Proof: d.Proof, Figures: d.Figures, Table: d.Table, Action: actionOf(d, unread != ""), Fix: SelectFix(d.Remedies), SlowDown: d.SlowDown,
 		Unread: unread, UnreadCommand: command, UnreadAction: advice.Action, Record: d.Record, More: d.OtherProblems,
 		Gap: screen.Gap{Sources: advice.Sources, Why: advice.Why, Flag: advice.Flag, Needed: advice.Needed},
 	}

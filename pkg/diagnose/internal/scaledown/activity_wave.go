@@ -68,22 +68,6 @@ func (w Wave) Example() Departure {
 // IsOver reports whether all of the nodes are gone.
 func (w Wave) IsOver() bool { return len(InStage(w.Departures, report.StageLeft)) == len(w.Departures) }
 
-// Setting names what controls the replacement. It is empty if no setting of the pool does.
-func (w Wave) Setting() string {
-	example := w.Example()
-	switch {
-	case isImageDrift(example.Drift):
-		return "the node class's image selector"
-	case example.Reason == turnover.Drifted:
-		return "a budget for Drifted"
-	case example.Reason == turnover.Underutilized:
-		return "consolidateAfter"
-	case example.Reason == turnover.Expired:
-		return "expireAfter"
-	}
-	return ""
-}
-
 // IsLargePart reports whether so many nodes are far more than the default budget of 10% allows at a time.
 func IsLargePart(nodes, total int) bool {
 	return (nodes >= 3 && 5*nodes >= total) || (nodes == 2 && total <= 4)

@@ -22,6 +22,8 @@ type Cause struct {
 
 	// Note says what does not prevent the removal.
 	Note string
+	// SlowDown says which setting of the actor makes the removal rarer, as a clause without its present value.
+	SlowDown string
 	// ByWork has the measures for each kind of work, best first. Loop has those that end a removal that repeats.
 	ByWork Measures
 	Loop   []Measure
@@ -98,6 +100,7 @@ const (
 	NotSafeToEvict
 	OnDemand
 	LongerExpiry
+	RaiseGrace
 	StopVPA
 	ForbidConcurrency
 	FinishWork

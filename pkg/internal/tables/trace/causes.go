@@ -82,8 +82,11 @@ func (m Measure) withShortText(words string) Measure {
 	return m
 }
 
-// LongerGrace is the only measure for a pod that Karpenter deleted at the node's terminationGracePeriod, whatever the cause.
-var LongerGrace = change("Raise the NodePool's terminationGracePeriod, or make the pod finish sooner. At that deadline, no PodDisruptionBudget or annotation keeps a pod.")
+// HoldDrift is the alternative to [LongerGrace] for a drifted node.
+var HoldDrift = change("Set a disruption budget of 0 for Drifted while such pods must run. Updates of the nodes then wait.")
+
+// LongerGrace is the measure for a pod that Karpenter deleted at the node's terminationGracePeriod, whatever the cause.
+var LongerGrace = change("Raise the NodePool's terminationGracePeriod, or make the pod finish sooner: at that deadline, no PodDisruptionBudget or annotation keeps a pod.").withShortText("raise terminationGracePeriod").withEdit(RaiseGrace)
 
 // Measures that several causes share.
 var (
@@ -166,20 +169,20 @@ const (
 
 // causes is searched in order, and the first match counts.
 var causes = []Cause{
-	{Reason: Underutilized, Evicts: true, OfNode: true,
+	{Reason: Underutilized, Evicts: true, OfNode: true, SlowDown: "raise the NodePool's consolidateAfter, or lower its disruption budget",
 		Pod:    Phrase{Verb: "evicted", Why: "to consolidate a node (Underutilized)"},
 		Node:   Phrase{Verb: "removed", Why: "for consolidation (Underutilized)"},
 		ByWork: evictionMeasures(doNotDisrupt, whenEmpty), Loop: []Measure{explainPool, doNotDisrupt}, ForNode: slowerPool},
-	{Reason: Empty, Evicts: true, OfNode: true,
+	{Reason: Empty, Evicts: true, OfNode: true, SlowDown: "raise the NodePool's consolidateAfter",
 		Pod:    Phrase{Verb: "evicted", Why: "to remove an empty node (Empty)"},
 		Node:   Phrase{Verb: "removed", Why: "because it was empty (Empty)"},
 		ByWork: evictionMeasures(doNotDisrupt), Loop: []Measure{explainPool, doNotDisrupt}, ForNode: slowerPool},
-	{Reason: Drifted, Evicts: true, OfNode: true,
+	{Reason: Drifted, Evicts: true, OfNode: true, SlowDown: "limit Drifted with the NodePool's disruption budgets",
 		Pod:    Phrase{Verb: "evicted", Why: "to replace a drifted node (Drifted)"},
 		Node:   Phrase{Verb: "replaced", Why: "because it had drifted (Drifted)"},
 		ByWork: evictionMeasures(delayDrift), Loop: []Measure{explainPool, delayDrift},
 		ForNode: look("A disruption budget for Drifted sets when nodes are replaced, and delays their updates.").withEdit(ExplainPool)},
-	{Reason: Expired, Evicts: true, OfNode: true, Note: "No disruption budget stops expiration.",
+	{Reason: Expired, Evicts: true, OfNode: true, Note: "No disruption budget stops expiration.", SlowDown: "raise the NodePool's expireAfter",
 		Pod:  Phrase{Verb: "evicted", Why: "from an expired node", Detailed: "from an expired node (expireAfter: %s)"},
 		Node: Phrase{Verb: "removed", Why: "because it expired", Detailed: "because it expired (expireAfter: %s)"},
 		ByWork: Measures{
@@ -189,11 +192,11 @@ var causes = []Cause{
 			Standalone: {addController, longerExpiry},
 		},
 		Loop: []Measure{longerExpiry}, ForNode: longerExpiry},
-	{Reason: Interrupted, Detail: Spot, Evicts: true, OfNode: true, Note: noStopToInterrupt,
+	{Reason: Interrupted, Detail: Spot, Evicts: true, OfNode: true, Note: noStopToInterrupt, SlowDown: "allow more instance types, or use on-demand nodes",
 		Pod:    Phrase{Verb: "evicted", Why: "after a spot interruption"},
 		Node:   Phrase{Verb: "drained", Why: "after a spot interruption"},
 		ByWork: nodeLossMeasures(onDemand), Loop: []Measure{onDemand, explainPool}, ForNode: fewerSpotNodes},
-	{Reason: Interrupted, Evicts: true, OfNode: true, Note: noStopToInterrupt,
+	{Reason: Interrupted, Evicts: true, OfNode: true, Note: noStopToInterrupt, SlowDown: "allow more instance types for spot nodes, or use on-demand nodes",
 		Pod:    Phrase{Verb: "evicted", Why: "after an interruption notice"},
 		Node:   Phrase{Verb: "drained", Why: "after an interruption notice"},
 		ByWork: nodeLossMeasures(onDemand), Loop: []Measure{explainPool, onDemand}, ForNode: fewerSpotNodes},
@@ -209,21 +212,21 @@ var causes = []Cause{
 		Pod:    Phrase{Verb: "evicted", Why: "from an expired, interrupted or deleted node"},
 		Node:   Phrase{Verb: "drained", Why: "after it expired or a client deleted it"},
 		ByWork: drainMeasures(), Loop: []Measure{explainPool}, ForNode: auditLog},
-	{Reason: Unknown, Actor: Karpenter, Evicts: true, OfNode: true,
+	{Reason: Unknown, Actor: Karpenter, Evicts: true, OfNode: true, SlowDown: "lower the NodePool's disruption budget",
 		Pod:    Phrase{Verb: "evicted", Why: "to remove or replace a node"},
 		Node:   Phrase{Verb: "removed"},
 		ByWork: evictionMeasures(doNotDisrupt), Loop: []Measure{explainPool, doNotDisrupt}, ForNode: explainPool},
-	{Reason: ScaleDown, Evicts: true, OfNode: true,
+	{Reason: ScaleDown, Evicts: true, OfNode: true, SlowDown: "raise --scale-down-unneeded-time (10m by default)",
 		Pod:    Phrase{Verb: "evicted", Why: "to remove an underutilized node (ScaleDown)"},
 		Node:   Phrase{Verb: "removed", Why: "because it was unneeded (ScaleDown)"},
 		ByWork: evictionMeasures(notSafeToEvict), Loop: []Measure{notSafeToEvict, change("Raise --scale-down-unneeded-time, which keeps all unneeded nodes for longer.")},
-		ForNode: accept("No change is needed. If that happens too often, raise --scale-down-unneeded-time, which keeps unneeded nodes for longer.")},
+		ForNode: accept("No change is needed. If that happens too often, raise --scale-down-unneeded-time (10m by default), which keeps unneeded nodes for longer.")},
 
-	{Reason: Rebalanced, Detail: QueueMode, Evicts: true, OfNode: true,
+	{Reason: Rebalanced, Detail: QueueMode, Evicts: true, OfNode: true, SlowDown: "delete the EventBridge rule for rebalance recommendations",
 		Pod:    Phrase{Verb: "drained", Why: "after a rebalance recommendation"},
 		Node:   Phrase{Verb: "drained", Why: "after a rebalance recommendation"},
 		ByWork: drainMeasures(dropRebalanceRule), Loop: []Measure{dropRebalanceRule}, ForNode: dropRebalanceRule},
-	{Reason: Rebalanced, Evicts: true, OfNode: true,
+	{Reason: Rebalanced, Evicts: true, OfNode: true, SlowDown: "set enableRebalanceDraining: false in aws-node-termination-handler",
 		Pod:    Phrase{Verb: "drained", Why: "after a rebalance recommendation"},
 		Node:   Phrase{Verb: "drained", Why: "after a rebalance recommendation"},
 		ByWork: drainMeasures(ignoreRebalance), Loop: []Measure{ignoreRebalance}, ForNode: ignoreRebalance},
@@ -302,7 +305,7 @@ var causes = []Cause{
 		Pod:    Phrase{Verb: "terminated", Why: "for a shutdown, node pressure or a critical pod"},
 		ByWork: forAnyWork(look("Read the kubelet's log of that time.").withEdit(ExplainNode)),
 		Loop:   []Measure{look("Read the kubelet's log of those times.").withEdit(ExplainNode)}},
-	{Reason: Descheduled, Evicts: true,
+	{Reason: Descheduled, Evicts: true, SlowDown: "exclude the workload in the descheduler's policy",
 		Pod:    Phrase{Verb: "evicted", Why: "to move it to another node", Detailed: "for its strategy %s"},
 		ByWork: Measures{Service: {stayAvailable, exclude}, Batch: {exclude, keepRetries}, Daemon: {exclude}, Standalone: {exclude, addController}},
 		Loop: []Measure{change("Remove that strategy from the descheduler's policy, or exclude this workload from it: the scheduler keeps placing the pods where the strategy evicts them.").withShortText("change the descheduler's policy"),
@@ -310,7 +313,7 @@ var causes = []Cause{
 	{Reason: Resized, Detail: NotApplied, Evicts: true,
 		Pod:    Phrase{Verb: "evicted", Why: "to apply new requests"},
 		ByWork: forAnyWork(reachWebhook, stopVPA), Loop: []Measure{reachWebhook, stopVPA}},
-	{Reason: Resized, Evicts: true,
+	{Reason: Resized, Evicts: true, SlowDown: "set the VerticalPodAutoscaler's updateMode to Initial",
 		Pod:    Phrase{Verb: "evicted", Why: "to apply new requests"},
 		ByWork: Measures{Service: {initialVPA, stayAvailable}, Batch: {initialVPA}, Daemon: {initialVPA}, Standalone: {initialVPA}},
 		Loop:   []Measure{initialVPA}},

@@ -51,6 +51,16 @@ func (l *Log) NodePool(name string) *karpenter.NodePool {
 	return nil
 }
 
+// OnlyNodePool returns the cluster's NodePool if it has exactly one, and otherwise nil.
+func (l *Log) OnlyNodePool() *karpenter.NodePool {
+	type key struct{}
+	pools := l.snap.Derived(key{}, func() any { return decodeList(l.snap, "nodepools.karpenter.sh", karpenter.DecodeNodePools) }).([]karpenter.NodePool)
+	if len(pools) != 1 {
+		return nil
+	}
+	return &pools[0]
+}
+
 // NodesOfClaims returns the node of each removed NodeClaim of a pool, as far as events link them.
 func (l *Log) NodesOfClaims(pool string) map[string]string {
 	nodes := map[string]string{}
@@ -230,6 +240,9 @@ func (claims nodeClaims) terminationPeriods(n *nodeTimeline) []removalPeriod {
 	if !ok {
 		return nil
 	}
+	if reboot, ok := n.rebootPeriod(event); ok {
+		return []removalPeriod{reboot}
+	}
 	removal := attributionOf(event)
 	removal.cause = trace.Deleted
 	removal.detail = trace.NotInterrupted
@@ -248,6 +261,23 @@ func (claims nodeClaims) terminationPeriods(n *nodeTimeline) []removalPeriod {
 	period := n.newPeriod(event.At, removal, rankInferred, func(TraceEvent) bool { return false })
 	period.from = event.At.Add(-maxClockSkew)
 	return []removalPeriod{period}
+}
+
+// rebootPeriod returns the period of a drain that led to a reboot of a node that stays. Since 1.16, Karpenter reports such a drain with
+// the same event as that of a termination.
+func (n *nodeTimeline) rebootPeriod(drain TraceEvent) (period removalPeriod, ok bool) {
+	if n.object == nil || n.object.DeletionTimestamp != nil {
+		return period, false
+	}
+	taint, _ := strongestTaint(n.object.Spec.Taints)
+	if _, rebooted := n.events.first(trace.Reboots, drain.At, forever); !rebooted && taint.Cause != trace.Rebooted {
+		return period, false
+	}
+	removal := attributionOf(drain)
+	removal.cause = trace.Rebooted
+	period = n.newPeriod(drain.At, removal, rankInferred, func(later TraceEvent) bool { return later.Role == trace.Reboots })
+	period.from = drain.At.Add(-maxClockSkew)
+	return period, true
 }
 
 // allClaimsExpired reports whether there are NodeClaims, and all of them had reached their expireAfter at the given time.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
@@ -74,6 +75,14 @@ func (r Record) Unexplained() bool { return r.Actor == "" && r.Cause == trace.Un
 func (r Record) Output() report.Removal {
 	r.Summary = r.Describe()
 	return r.Removal
+}
+
+// PodOf returns the removed pod of a record if the snapshot still has it, and otherwise nil.
+func (l *Log) PodOf(r Record) *corev1.Pod {
+	if r.UID == "" {
+		return nil
+	}
+	return l.podsByUID[r.UID]
 }
 
 // Sort sorts removal records by time, oldest first, and then by namespace, name and UID.

@@ -160,6 +160,8 @@ func TestPods(t *testing.T) {
 		"a DaemonSet's pod stays":           {[]string{stopped, "90" + cordon, noPDBs, running("logs-bbbbb", "DaemonSet/logs")}, []string{"web n1 Drained likely"}},
 		"a drain too short for its event":   {[]string{stopped, "108" + removing}, []string{"web n1 Drained likely"}},
 		"a deletion just before the node's": {[]string{stopped, "108" + removing, "10 Pod/db-0/u9 - Scheduled Successfully assigned shop/db-0 to n1"}, []string{"web n1 Unknown likely", "db n1 NodeDeleted likely"}},
+		"Karpenter drains for a reboot": {[]string{stopped, "99 Node/n1 karpenter FailedDraining 2 pods", "200 Node/n1 kubelet@n1 Rebooted boot id", "Node/n1 {}"},
+			[]string{"web n1 Karpenter Rebooted likely"}},
 		"kured waits for its lock": {[]string{stopped, "90" + cordon, "200 Node/n1 kubelet@n1 Rebooted boot id", "Node/n1 {metadata: {annotations: {weave.works/kured-most-recent-reboot-needed: @-7200}}}"},
 			[]string{"web n1 Kured Rebooted likely"}},
 		"a drain after kured's reboot": {[]string{stopped, "90" + cordon, "Node/n1 {metadata: {annotations: {weave.works/kured-most-recent-reboot-needed: @-7200}}}"}, []string{"web n1 Drained likely"}},

@@ -58,6 +58,7 @@ var measureBuilders = [trace.EditCount]measureBuilder{
 	trace.NotSafeToEvict:    protections[trace.NotSafeToEvict].annotate,
 	trace.OnDemand:          requireOnDemandFix,
 	trace.LongerExpiry:      raiseExpireAfterFix,
+	trace.RaiseGrace:        raiseGracePeriodFix,
 	trace.StopVPA:           stopVPAEvictionsFix,
 	trace.ForbidConcurrency: forbidConcurrencyFix,
 	trace.DropReplicas:      dropReplicasFix,
@@ -117,9 +118,16 @@ func constrainsLabel(spec *corev1.PodSpec, key string) bool {
 	return spec.NodeSelector[key] != "" || slices.ContainsFunc(spec.TopologySpreadConstraints, func(c corev1.TopologySpreadConstraint) bool { return c.TopologyKey == key })
 }
 
-// raiseExpireAfterFix replaces r with the fix that raises the NodePool's expireAfter, if the pool's nodes expire soon.
+// raiseExpireAfterFix replaces r with the fix that raises the NodePool's expireAfter, if the pool's nodes expire soon. Otherwise
+// it only adds the present value.
 func raiseExpireAfterFix(builder fixBuilder, r check.Remedy) (check.Remedy, bool) {
-	if builder.pool == nil || !disruption.ExpiresSoon(builder.pool.Spec.Template.Spec) {
+	if builder.pool == nil {
+		return r, true
+	}
+	if !disruption.ExpiresSoon(builder.pool.Spec.Template.Spec) {
+		if age, expires := scaledown.ExpireAfterOf(builder.pool); expires {
+			r.Summary = fmt.Sprintf("Raise expireAfter of NodePool %s from %s to make expiration rarer, which keeps older nodes.", builder.pool.Name, age)
+		}
 		return r, true
 	}
 	provider, _ := support.ProviderOf(support.Karpenter, support.Signs{NodeClassGroup: builder.pool.Spec.Template.Spec.NodeClassRef.Group})

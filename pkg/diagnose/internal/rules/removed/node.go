@@ -25,7 +25,11 @@ func NodeFinding(n *facts.Node, r removals.Record, pods []removals.Record) check
 	f.Headline = check.Headline(r.Describe())
 	f.Figures = timeFigure(n, r)
 	advice := explainNodeRemovalOrigin(&f, n, r)
-	remedy, _ := newFixBuilder(n, r).build(advice)
+	builder := newFixBuilder(n, r)
+	remedy, _ := builder.build(advice)
+	if setting := builder.slowDown(); advice.Edit == trace.ExplainPool && setting != "" {
+		remedy.Summary = "If that happens too often, " + setting + ". Such nodes then stay longer."
+	}
 	f.Remedies = []check.Remedy{remedy}
 	if r.Subject.Kind == "NodeClaim" && r.Node != "" {
 		f.Figures = append(f.Figures, report.Figure{Name: "node", Text: r.Node})

@@ -10,6 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/removals"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -39,6 +40,7 @@ func nodePodsRemoved(n *facts.Node) []check.Finding {
 	f.Title = "Pods removed"
 	f.Headline = headline
 	f.Remedies = []check.Remedy{check.Next("To see what prevents that for a workload, explain it.", explainWorkloadSteps(last))}
+	f.SlowDown = scaledown.ToSlowThat(newFixBuilder(n, last).slowDown())
 	if last.Cause == trace.Tainted {
 		f.Remedies = taintAdvice(taint)
 	}

@@ -34,8 +34,13 @@ func addPreventionFixes(f *check.Finding, n *facts.Node, group removals.Group) (
 			f.CapCause(report.Likely)
 		}
 	}
-	measures := measuresFor(last, group.Harm)
+	builder := newFixBuilder(n, last)
+	measures := builder.measuresFor(group.Harm)
 	needsFix := group.Harm >= removals.Harmful || last.Routine()
+	if builder.overrodeDoNotDisrupt() {
+		needsFix = true
+		measures = slices.DeleteFunc(slices.Clone(measures), func(measure trace.Measure) bool { return measure.Edit == trace.StayAvailable })
+	}
 	for i, measure := range measures {
 		if attempt, wasTried := ineffectiveAnnotation(log, last, measure); wasTried { // the owner has already chosen this measure
 			link = attempt
@@ -44,30 +49,30 @@ func addPreventionFixes(f *check.Finding, n *facts.Node, group removals.Group) (
 			break
 		}
 	}
-	f.Remedies = newFixBuilder(n, last).fixes(measures, needsFix)
+	f.Remedies = builder.fixes(measures, needsFix)
+	if builder.leavesActorAlone(measures, needsFix) {
+		f.SlowDown = scaledown.ToSlowThat(builder.slowDown())
+	}
 	f.Because = append(f.Because, link.Because...)
 	return link.Text
 }
 
 // measuresFor returns the measures that prevent a removal, best first. For repeating removals it returns those that stop the loop, unless
 // an annotation can protect a batch workload until it finishes.
-func measuresFor(r removals.Record, harm removals.Harm) []trace.Measure {
-	if deletedAtNodeDeadline(r) {
+func (b fixBuilder) measuresFor(harm removals.Harm) []trace.Measure {
+	if b.deletedAtNodeDeadline() {
+		if b.Cause == trace.Drifted {
+			return []trace.Measure{trace.LongerGrace, trace.HoldDrift}
+		}
 		return []trace.Measure{trace.LongerGrace}
 	}
-	byWork := r.CauseInfo().ByWork[r.Work]
+	byWork := b.CauseInfo().ByWork[b.Work]
 	_, bestIsAnnotation := protections[byWork[0].Edit]
-	annotationProtectsBatch := r.Work == trace.Batch && bestIsAnnotation
+	annotationProtectsBatch := b.Work == trace.Batch && bestIsAnnotation
 	if harm == removals.Repeating && !annotationProtectsBatch {
-		return r.CauseInfo().Loop
+		return b.CauseInfo().Loop
 	}
 	return byWork
-}
-
-// deletedAtNodeDeadline reports whether Karpenter deleted a pod at the node's terminationGracePeriod. Node repair sets a deadline of its own.
-func deletedAtNodeDeadline(r removals.Record) bool {
-	mayBeRepair := r.Cause == trace.Unhealthy || r.Cause == trace.Deleted
-	return r.PodTrace != nil && r.PodTrace.Event.Reason == "Disrupted" && !mayBeRepair && r.Cause != trace.Interrupted && r.Work != trace.Daemon
 }
 
 // fixes returns the fixes for the measures that apply. If needsFix is false, a "no change is needed" entry comes first, because occasional

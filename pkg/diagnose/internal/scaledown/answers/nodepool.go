@@ -140,6 +140,7 @@ func (c *Cluster) poolQuestion(kind report.Kind, name string, pool scaledown.Poo
 				goal = forPool
 			}
 			c.checkFix(about, &findings[i], true, goal)
+			c.coverOtherCulprits(findings, i)
 		},
 		CheckFixes: func(findings []check.Finding) { c.checkRemainingFixes(about, findings) },
 		Tiers:      func(ranking check.Ranking) []check.Tier { return poolTiers(c, ranking, kind, about, pool) },
@@ -214,7 +215,8 @@ func (c *Cluster) describePoolNodes(name, title string, pool scaledown.PoolFindi
 		c.retitleIfTimerIsNotTheCause(d)
 		c.waitForUsage(name, d)
 		c.describeConstraint(summary, d)
-		addPastDepartures(activity, summary, d)
+		c.addRecentLosses(name, d)
+		addPastDepartures(summary, d)
 		c.addPoolWorkload(summary, findings[lead], d)
 		addIdlePoolFigures(c, name, summary, d)
 		addPoolForecast(forecast, summary, d)
@@ -223,6 +225,7 @@ func (c *Cluster) describePoolNodes(name, title string, pool scaledown.PoolFindi
 	d.SubjectText = title
 	moving.describe(activity, forecast, summary, d)
 	c.addWaveAlternatives(name, d)
+	c.addRecentLosses(name, d)
 	hideFindingsInPoolSummary(summary, findings, lead)
 	for i, f := range findings {
 		isDetail := f.Passing || (f.Severity == report.Info && f.Code.Has(report.Budgeted))

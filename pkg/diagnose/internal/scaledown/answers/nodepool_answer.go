@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown/turnover"
@@ -37,14 +38,32 @@ func addPoolSize(pool *report.PoolSummary, forecast poolForecast, out *check.Dra
 	out.Figures = slices.Insert(slices.Clone(out.Figures), 0, size)
 }
 
+// addRecentLosses makes the answer out count the nodes that the pool lost in the last hour, with the setting that slows that. A finding
+// about high turnover already has both, and so does an answer about replacements that offers a change.
+func (c *Cluster) addRecentLosses(pool string, out *check.Draft) {
+	past := scaledown.TurnoverOf(c.Cluster, pool)
+	isAboutReplacements := scaledown.IsDrift(out.Finding) || scaledown.IsFinishedWave(out.Finding) || out.Code == report.AlreadyDisrupting
+	offersChange := slices.ContainsFunc(out.Remedies, func(r check.Remedy) bool { return r.Does() == report.ActionFix })
+	if past == nil || past.High || (isAboutReplacements && offersChange) {
+		return
+	}
+	losses, advice := scaledown.RecentLosses(c.Cluster, pool)
+	out.SlowDown = losses
+	if advice != "" && !editsNodePool(check.SelectFix(out.Remedies)) { // the advice could undo such a fix
+		out.SlowDown += "; " + scaledown.ToSlowThat(advice)
+	}
+}
+
+func editsNodePool(fix *report.Fix) bool {
+	return fix != nil && slices.ContainsFunc(fix.Edits, func(edit change.Edit) bool { return edit.Kind == "NodePool" })
+}
+
 // addPastDepartures adds notes on the nodes that have left the pool to the answer out.
-func addPastDepartures(activity *scaledown.Activity, pool *report.PoolSummary, out *check.Draft) {
+func addPastDepartures(pool *report.PoolSummary, out *check.Draft) {
 	isTheAnswer := out.Reason == scaledown.ReasonManyLeaving || scaledown.IsFinishedWave(out.Finding)
 	note := report.FigureNote.Row(turnoverNote(pool.Turnover))
-	note.Wide = isTheAnswer || mayFreeNodes(out.Remedies)
-	if wave, found := activity.Wave(); found && wave.IsOver() && wave.Setting() != "" && note.Text != "" && !isTheAnswer {
-		note = report.FigureNote.Row(fmt.Sprintf("%s replaced recently: %s, which %s controls.", check.Plural(len(wave.Departures), "node"), wave.Example().ReasonText(), wave.Setting()))
-	}
+	isCounted := out.SlowDown != "" && pool.Turnover != nil && pool.Turnover.Source == turnover.FromEvents
+	note.Wide = isTheAnswer || isCounted || mayFreeNodes(out.Remedies)
 	if note.Text != "" {
 		out.Figures = append(out.Figures, note)
 	}
