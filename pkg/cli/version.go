@@ -11,6 +11,7 @@ import (
 	"k8s.io/kubectl/pkg/util/templates"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc/kubeletconfig"
+	"github.com/noderes/kubectl-noderes/pkg/internal/support"
 	"github.com/noderes/kubectl-noderes/pkg/render"
 )
 
@@ -30,6 +31,8 @@ type VersionInfo struct {
 	Platform  string `json:"platform"`
 	// Replay is the range of components whose rules are applied.
 	Replay string `json:"replay"`
+	// Karpenter is the range of Karpenter's versions whose rules are applied.
+	Karpenter string `json:"karpenter"`
 }
 
 // VersionOptions are those of `version`.
@@ -43,7 +46,7 @@ func NewCmdVersion(streams genericiooptions.IOStreams) *cobra.Command {
 	o := &VersionOptions{output: formatText, IOStreams: streams}
 	cmd := &cobra.Command{
 		Use:   "version",
-		Short: "Print the plugin's version and the kubelet versions it replays",
+		Short: "Print the plugin's version and the versions that it replays",
 		Example: templates.Examples(`
 			kubectl noderes version -o json`),
 		Args:              cobra.NoArgs,
@@ -78,7 +81,7 @@ func (o *VersionOptions) Run(context.Context) error {
 	if info.Commit != "" {
 		built = fmt.Sprintf(" (commit %s, %s)", info.Commit, info.Date)
 	}
-	_, err := fmt.Fprintf(o.Out, "kubectl-noderes %s%s\n%s %s\nreplays %s\n", info.Version, built, info.GoVersion, info.Platform, info.Replay)
+	_, err := fmt.Fprintf(o.Out, "kubectl-noderes %s%s\n%s %s\nreplays %s and Karpenter %s\n", info.Version, built, info.GoVersion, info.Platform, info.Replay, info.Karpenter)
 	return err
 }
 
@@ -90,6 +93,7 @@ func versionInfo() VersionInfo {
 		GoVersion: runtime.Version(),
 		Platform:  runtime.GOOS + "/" + runtime.GOARCH,
 		Replay:    replayProfile,
+		Karpenter: fmt.Sprintf("1.0-1.%d", support.NewestKarpenter),
 	}
 	build, ok := debug.ReadBuildInfo()
 	if !ok {

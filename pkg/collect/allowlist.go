@@ -5,8 +5,11 @@ import (
 	"slices"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/allowlist"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/mask"
+	"github.com/noderes/kubectl-noderes/pkg/internal/nodepoolfile"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/writers"
 )
 
@@ -94,6 +97,8 @@ func applyFilter(name string, value any, parent map[string]any, programSettings 
 		return redactAttributes(value)
 	case name == "annotations":
 		return redactAnnotations(value)
+	case name == "nodepool-annotations":
+		return redactNodePoolAnnotations(value)
 	case name == "hashed-annotations":
 		return replaceStrings(value, allowlist.HashedAnnotation)
 	case name == "digests":
@@ -168,6 +173,18 @@ func redactAnnotations(value any) any {
 		return nil
 	}
 	return annotations
+}
+
+// redactNodePoolAnnotations is like [redactAnnotations], and also keeps what shows who wrote the reasons of a budget.
+func redactNodePoolAnnotations(value any) any {
+	annotations, _ := value.(map[string]any)
+	applied, _ := annotations[corev1.LastAppliedConfigAnnotation].(string)
+	kept := redactAnnotations(annotations)
+	if budgets := nodepoolfile.ReduceLastApplied(applied); budgets != "" {
+		annotations[corev1.LastAppliedConfigAnnotation] = mask.Text(budgets)
+		return annotations
+	}
+	return kept
 }
 
 // keepStandardMessage returns the masked message if its reason or condition type shows that Kubernetes wrote it from a fixed template, and

@@ -222,7 +222,7 @@ func TestAllowlistNamesExist(t *testing.T) {
 			if word[0] == '+' {
 				name = word[1:]
 			}
-			if words[name] == nil && !slices.Contains([]string{"", "mask", "annotations", "sizing", "sizing-args", "settings", "env", "sizing-env", "path", "empty", "stock", "topology", "writers", "resizes", "digest", "opaque", "digests", "hashed-annotations", "revision-annotations"}, name) {
+			if words[name] == nil && !slices.Contains([]string{"", "mask", "annotations", "sizing", "sizing-args", "settings", "env", "sizing-env", "path", "empty", "stock", "topology", "writers", "resizes", "digest", "opaque", "digests", "hashed-annotations", "revision-annotations", "nodepool-annotations"}, name) {
 				t.Errorf("%s: %s", section, word)
 			}
 		}

@@ -72,3 +72,13 @@ func TestRedactOddInput(t *testing.T) {
 		t.Errorf("%s, %v", got, err)
 	}
 }
+
+func TestLastAppliedNodePoolKeepsOnlyAmbiguousBudgets(t *testing.T) {
+	for reasons, isKept := range map[string]bool{`["Empty","Drifted","Underutilized"]`: true, `["Drifted"]`: false, `null`: false} {
+		applied, _ := json.Marshal(`{"metadata":{"annotations":{"a":"hush"}},"spec":{"disruption":{"budgets":[{"nodes":"0","b":"hush","reasons":` + reasons + `}]}}}`)
+		got, _, err := redact([]byte(`{"metadata":{"annotations":{"c":"hush","`+lastApplied+`":`+string(applied)+`}}}`), "nodepools.karpenter.sh", own)
+		if err != nil || strings.Contains(string(got), "hush") || strings.Contains(string(got), "Drifted") != isKept {
+			t.Errorf("%s: got %s, %v", reasons, got, err)
+		}
+	}
+}

@@ -77,6 +77,15 @@ func (n *Node) Rebooting() bool {
 	return n.NodeClaim != nil && n.NodeClaim.IsTrue(karpenter.ConditionRebooting)
 }
 
+// Reinitializing reports whether the node is back from a reboot, and Karpenter has not initialized it again yet.
+func (n *Node) Reinitializing() bool {
+	if n.Initialized() {
+		return false
+	}
+	reboot := n.NodeClaim.Condition(karpenter.ConditionRebooting)
+	return reboot != nil && reboot.Status == metav1.ConditionFalse && reboot.Reason == "RebootSucceeded"
+}
+
 // MarkedForDeletion reports whether the node is deleting or chosen to be.
 func (n *Node) MarkedForDeletion() bool { return n.Marked || n.Deleting() }
 

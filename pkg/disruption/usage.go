@@ -4,6 +4,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/support"
 )
 
 // Usage is how a pool's nodes count for its budgets.
@@ -47,7 +48,7 @@ func UsageOf(pool string, reason karpenter.Reason, nodes []*Node, rules karpente
 
 // Counts reports whether the node is one of those that percentages are of.
 func Counts(n *Node, rules karpenter.Rules) bool {
-	return n.Managed() && (n.Initialized() || rules.Reboots && n.Rebooting()) && !n.NodeClaim.IsTrue(karpenter.ConditionInstanceTerminating)
+	return n.Managed() && (n.Initialized() || isInReboot(n, rules)) && !n.NodeClaim.IsTrue(karpenter.ConditionInstanceTerminating)
 }
 
 func consumptions(n *Node, reason karpenter.Reason, rules karpenter.Rules) []Consumption {
@@ -62,8 +63,16 @@ func consumptions(n *Node, reason karpenter.Reason, rules karpenter.Rules) []Con
 	case n.Marked:
 		why = append(why, Marked)
 	}
-	if rules.Reboots && n.Rebooting() {
+	if isInReboot(n, rules) {
 		why = append(why, Reboot)
 	}
 	return why
+}
+
+// isInReboot reports whether the version still counts a reboot of the node as a disruption in progress.
+func isInReboot(n *Node, rules karpenter.Rules) bool {
+	if n.Reinitializing() {
+		return rules.Has(support.RebootUntilInitialized)
+	}
+	return rules.Reboots && n.Rebooting()
 }

@@ -27,6 +27,9 @@ func WithDefaults(data []byte, rules Rules) ([]byte, error) {
 			for _, item := range budgets {
 				if budget, ok := item.(map[string]any); ok {
 					setDefault(budget, "nodes", defaultNodes)
+					if rules.ReasonsDefault {
+						setDefault(budget, "reasons", DefaultReasons())
+					}
 				}
 			}
 		}
@@ -38,6 +41,9 @@ func WithDefaults(data []byte, rules Rules) ([]byte, error) {
 }
 
 const defaultNodes = "10%"
+
+// DefaultReasons returns the list that the CRD of Karpenter 1.16 gives a budget without reasons, in the CRD's order.
+func DefaultReasons() []Reason { return []Reason{Empty, Drifted, Underutilized} }
 
 // member returns the object that stands under key, nil where there is none.
 func member(object any, key string) map[string]any {

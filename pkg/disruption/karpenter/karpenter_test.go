@@ -22,7 +22,8 @@ func TestRulesFor(t *testing.T) {
 		{"1.10.1", 10, false, true},
 		{"1.13.0-eks", 13, true, true},
 		{"1.15.0", 15, true, true},
-		{"1.16.0", 15, false, true},
+		{"1.16.0", 16, true, true},
+		{"1.99.0", newest, false, true},
 		{"0.37.0", 0, false, true},
 		{"0.31.0", 0, false, false},
 		{"latest", 0, false, false},
@@ -75,6 +76,14 @@ func TestEmptyMeansNoPodsAgain(t *testing.T) {
 	for version, byCost := range map[string]bool{"1.13.9": false, "1.14.3": true, "1.15": true, "1.15.0": true, "v1.15.2": false, "1.15.10-eks": false, "1.16.0": false} {
 		if rules, _, err := RulesFor(version); err != nil || rules.EmptyByCost != byCost {
 			t.Errorf("%s: EmptyByCost is %v, error %v", version, rules.EmptyByCost, err)
+		}
+	}
+}
+
+func TestCandidatesAreOrderedByCostAgain(t *testing.T) {
+	for version, byRatio := range map[string]bool{"1.13.9": false, "1.14.3": true, "1.15.2": true, "1.15.3": false, "1.16.0": false} {
+		if rules, _, err := RulesFor(version); err != nil || rules.OrderBySavingsRatio != byRatio {
+			t.Errorf("%s: OrderBySavingsRatio is %v, error %v", version, rules.OrderBySavingsRatio, err)
 		}
 	}
 }

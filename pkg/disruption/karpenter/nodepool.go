@@ -2,6 +2,7 @@ package karpenter
 
 import (
 	"encoding/json"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -53,6 +54,14 @@ type Budget struct {
 	Nodes    string           `json:"nodes"`
 	Schedule *string          `json:"schedule,omitempty"`
 	Duration *metav1.Duration `json:"duration,omitempty"`
+
+	// ReasonsDefaulted is set if the API server filled in Reasons. Use [Budget.OmitsReasons], which also notices a later edit.
+	ReasonsDefaulted bool `json:"-"`
+}
+
+// OmitsReasons reports whether the budget's author listed no reasons.
+func (b Budget) OmitsReasons() bool {
+	return b.Reasons == nil || (b.ReasonsDefaulted && slices.Equal(b.Reasons, DefaultReasons()))
 }
 
 // NodePoolStatus is the status of a NodePool.

@@ -11,7 +11,7 @@ import (
 )
 
 // Rules is what a Karpenter does where versions differ. What is not here (budget arithmetic, windows, time zone, the order of the
-// node checks, PDB matching, timers) is the same in 1.0 to 1.15.
+// node checks, PDB matching, timers) is the same in 1.0 to 1.16.
 type Rules struct {
 	Minor int // of the version 1.Minor whose rules these are
 	Patch int // 0 where it is not known
@@ -25,7 +25,7 @@ type Rules struct {
 
 	// What a candidate is.
 	EmptyByCost               bool // no pod of positive cost, from 1.14 until 1.15.2; otherwise: no reschedulable pod
-	OrderBySavingsRatio       bool // price for each unit of cost, descending; before: disruption cost, ascending
+	OrderBySavingsRatio       bool // price for each unit of cost, descending, from 1.14 until 1.15.3; otherwise: disruption cost, ascending
 	DestinationsProtected     bool // consolidateAfter also keeps pods off a node that is under it
 	TimedDoNotDisrupt         bool // a pod's do-not-disrupt may be a duration
 	SeveralPDBsBlock          bool // more than one budget on a pod blocks; before: the first that allows nothing
@@ -44,17 +44,18 @@ type Rules struct {
 	WrappedErrors            bool // errors of candidates name the node and what was checked
 	OldWhenEmptyText         bool
 	ConsolidateAfterDefault  bool // consolidateAfter is "0s" in a block that does not name it
+	ReasonsDefault           bool // the CRD gives a budget without reasons the DefaultReasons
 }
 
 // DefaultMinor is the minor version assumed where nothing tells it.
 const DefaultMinor = 14
 
 // newest is the newest minor version that is known.
-const newest = 15
+const newest = support.NewestKarpenter
 
 // whole lists the minor versions whose rules were read whole, and of which some are run as they are (test/karpenter). Of those
 // between only what changed was looked up.
-var whole = []int{0, 6, 11, 13, 14, 15}
+var whole = []int{0, 6, 11, 13, 14, 15, 16}
 
 // beta are the versions with NodePools before 1.0, whose rules are the nearest to theirs.
 var beta = lazyregexp.New(`^v?0\.3[2-7]\.\d`)
@@ -113,6 +114,7 @@ func rulesOf(v support.Version) Rules {
 		WrappedErrors:            v.Has(support.WrappedErrors),
 		OldWhenEmptyText:         v.Has(support.OldWhenEmptyText),
 		ConsolidateAfterDefault:  v.Has(support.ConsolidateAfterDefault),
+		ReasonsDefault:           v.Has(support.ReasonsDefault),
 	}
 }
 

@@ -96,7 +96,7 @@ type facts struct {
 func (p *Planner) factsOf(pod *corev1.Pod) *facts {
 	f := p.facts[pod]
 	if f == nil {
-		f = &facts{need: p.needOf(pod), ports: hostPorts(pod)}
+		f = &facts{need: p.needOf(pod), ports: p.hostPorts(pod)}
 		p.facts[pod] = f
 	}
 	return f

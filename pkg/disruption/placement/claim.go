@@ -112,8 +112,11 @@ func (t *trial) remainingLimitsOf(c *claim) vector {
 	}
 	limits := t.vectorOf(c.Spec.Limits)
 	used := slices.Clone(c.pool.used)
+	if len(t.leaving) > 0 {
+		used.subtract(c.pool.returning)
+	}
 	for _, h := range t.leaving {
-		if h.pool == c.pool {
+		if h.pool == c.pool && !h.returning {
 			used.subtract(h.capacity)
 		}
 	}

@@ -48,7 +48,7 @@ func (p *Planner) readDaemons() {
 			d := &(*p.known.DaemonSets)[i]
 			pod := &corev1.Pod{Spec: d.Spec.Template.Spec}
 			indexByName[[2]string{d.Namespace, d.Name}] = len(p.daemons)
-			p.daemons = append(p.daemons, daemon{pod.Spec.Tolerations, nodeTerms(pod), p.needOf(pod).most, hostPorts(pod)})
+			p.daemons = append(p.daemons, daemon{pod.Spec.Tolerations, nodeTerms(pod), p.needOf(pod).most, p.hostPorts(pod)})
 		}
 	}
 	for pod := range p.eachPod {

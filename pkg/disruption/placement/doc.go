@@ -8,5 +8,5 @@
 //
 // Start at [New]. [Planner.Of] answers whether a node can be deleted, [Planner.Consolidate] what Karpenter does with it, and
 // [Planner.Settle] where the cluster ends up. The rules are those of pkg/controllers/disruption and
-// pkg/controllers/provisioning/scheduling in sigs.k8s.io/karpenter v1.15.0; test/karpenter compares the two.
+// pkg/controllers/provisioning/scheduling in sigs.k8s.io/karpenter v1.16.0; test/karpenter compares the two.
 package placement

@@ -59,6 +59,8 @@ type pool struct {
 	// used is the capacity of its nodes that stay.
 	used vector
 	by   map[*disruption.Node]vector
+	// returning is the part of used that a disruption overlooks, because those nodes are in a reboot.
+	returning vector
 
 	budgets *budget.Pool // nil: not asked for yet
 }
@@ -87,6 +89,9 @@ func (p *Planner) readPools() {
 		capacity.add(p.resource(nodes), 1000)
 		of.by[n] = capacity
 		of.used.addAll(capacity)
+		if p.isReturning(n) {
+			of.returning.addAll(capacity)
+		}
 	}
 }
 
@@ -198,7 +203,10 @@ func (p *Planner) exceeds(b *BarredPool, of *pool, s *shape, n *disruption.Node)
 		case corev1.ResourceCPU, corev1.ResourceMemory:
 			need = max(need, 1)
 		}
-		used := of.used.at(i) - of.by[n].at(i)
+		used := of.used.at(i) - of.returning.at(i)
+		if !p.isReturning(n) {
+			used -= of.by[n].at(i)
+		}
 		if need > 0 && need > limit-used {
 			b.Bar, b.Resource, b.Limit, b.Used, b.Left, b.Need = BarLimits, name, limit, used, limit-used, need
 			return true

@@ -238,7 +238,6 @@ const maxMultiNodeCandidates = 101
 // reports whether there was one (pkg/controllers/disruption/multinodeconsolidation.go).
 func (s *settler) consolidateMultiNode(candidates []*host) bool {
 	hosts := s.withinBudgets(candidates, karpenter.Underutilized)
-	hosts = hosts[:min(len(hosts), maxMultiNodeCandidates)]
 	if len(hosts) < 2 {
 		return false
 	}
@@ -247,8 +246,19 @@ func (s *settler) consolidateMultiNode(candidates []*host) bool {
 	if slices.Equal(s.failedMultiNode, first) {
 		return false
 	}
-	var best *Verdict
-	var plan *trial
+	best, plan := s.longestBatch(hosts)
+	if best == nil {
+		s.failedMultiNode = first
+		return false
+	}
+	rivals := s.withBatchRivals(tiedWith(plan.leaving, candidates, compareCandidates), plan.leaving, candidates)
+	s.execute(choice{step: MultiNode, tied: rivals, score: best.score}, plan.leaving, plan, best.Replacement)
+	return true
+}
+
+// longestBatch searches for the longest prefix of at least two hosts that can be consolidated together. It returns nil if it finds none.
+func (s *settler) longestBatch(hosts []*host) (best *Verdict, plan *trial) {
+	hosts = hosts[:min(len(hosts), maxMultiNodeCandidates)]
 	for low, high := 1, len(hosts)-1; low <= high; {
 		last := (low + high) / 2
 		if v, t := s.computeConsolidation(hosts[:last+1], false); v.Decision == Delete || v.Decision == Replace {
@@ -259,12 +269,7 @@ func (s *settler) consolidateMultiNode(candidates []*host) bool {
 			high = last - 1
 		}
 	}
-	if best == nil {
-		s.failedMultiNode = first
-		return false
-	}
-	s.execute(choice{step: MultiNode, tied: tiedWith(plan.leaving, candidates, compareCandidates), score: best.score}, plan.leaving, plan, best.Replacement)
-	return true
+	return best, plan
 }
 
 // consolidateSingleNode deletes or replaces the first candidate that allows it, taking the NodePools in turns, and reports whether there
@@ -276,7 +281,8 @@ func (s *settler) consolidateSingleNode(candidates []*host) bool {
 		}
 		v, t := s.computeConsolidation([]*host{h}, false)
 		if v.Decision == Delete || v.Decision == Replace {
-			s.execute(choice{step: SingleNode, tied: s.singleNodeRivals(h, candidates), score: v.score}, t.leaving, t, v.Replacement)
+			rivals := s.withBatchRivals(s.singleNodeRivals(h, candidates), t.leaving, candidates)
+			s.execute(choice{step: SingleNode, tied: rivals, score: v.score}, t.leaving, t, v.Replacement)
 			return true
 		}
 		s.failedSingleNode[h] = h.candidate

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 )
 
 // Record is what the simulation knew when it chose a command.
@@ -124,4 +125,41 @@ func (s *settler) singleNodeRivals(chosen *host, candidates []*host) iter.Seq[*h
 			}
 		}
 	}
+}
+
+// withBatchRivals adds to the rivals of the first command the nodes that multi-node consolidation takes if a tie between any two candidates
+// is broken the other way. Later commands are left alone, because each order costs another search.
+func (s *settler) withBatchRivals(rivals iter.Seq[*host], chosen, candidates []*host) iter.Seq[*host] {
+	if len(s.commands) > 0 {
+		return rivals
+	}
+	return func(yield func(*host) bool) {
+		all := slices.Collect(rivals)
+		isKnown := func(h *host) bool { return slices.Contains(chosen, h) || slices.Contains(all, h) }
+		for _, order := range otherOrders(candidates) {
+			if len(all) >= maxTied {
+				break
+			}
+			if _, batch := s.longestBatch(s.withinBudgets(order, karpenter.Underutilized)); batch != nil {
+				all = append(all, slices.DeleteFunc(slices.Clone(batch.leaving), isKnown)...)
+			}
+		}
+		slices.Values(all[:min(len(all), maxTied)])(yield)
+	}
+}
+
+// otherOrders returns up to maxTied copies of the sorted candidates. In each, one has changed places with the first of its rank.
+func otherOrders(candidates []*host) (orders [][]*host) {
+	first := 0
+	for i := 1; i < len(candidates) && len(orders) < maxTied; i++ {
+		if compareCandidates(candidates[first], candidates[i]) != 0 {
+			first = i
+			continue
+		}
+		order := slices.Clone(candidates)
+		order[first] = candidates[i]
+		order[i] = candidates[first]
+		orders = append(orders, order)
+	}
+	return orders
 }

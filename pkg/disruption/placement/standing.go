@@ -3,6 +3,8 @@ package placement
 import (
 	"slices"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/budget"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
@@ -50,7 +52,9 @@ func (s *simulator) candidateStateOf(h *host) *candidateState {
 	out.price, out.priced = s.cluster.Price(&node)
 	switch {
 	case !rules.OrderBySavingsRatio && node.Managed(): // the lowest disruption cost comes first
-		out.order = disruption.DisruptionCost(&node, s.known.Now, rules)
+		withFinished := node // a finished pod needs no room, but adds to this cost
+		withFinished.Pods = append(slices.DeleteFunc(slices.Clone(h.node.Pods), func(pod *corev1.Pod) bool { return !isTerminal(pod) }), node.Pods...)
+		out.order = disruption.DisruptionCost(&withFinished, s.known.Now, rules)
 	case out.priced: // the highest saving per disruption cost comes first
 		out.order = -out.price / out.cost
 	default: // likewise, with a price that is estimated from the CPUs

@@ -10,6 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/internal/requirement"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/support"
 )
 
 // target is a node that stays, as a place for pods.
@@ -26,6 +27,8 @@ type target struct {
 	protected bool
 	// rebooting: restarted in place. Karpenter counts on its room and looks away from the taints that keep pods off until then.
 	rebooting bool
+	// returning: in a reboot, under a version that plans no disruption onto such a node, and expects it back without its terminating pods.
+	returning bool
 
 	// allocatable is rounded up; endless is what cannot be computed with.
 	allocatable vector
@@ -38,15 +41,22 @@ type target struct {
 	ports, portsMost []hostPort
 }
 
+// isReturning reports whether the node is in a reboot, under a version that leaves it out of the simulation of a disruption.
+func (p *Planner) isReturning(n *disruption.Node) bool {
+	return (n.Rebooting() || n.Reinitializing()) && p.cluster.Rules.Has(support.RebootUntilInitialized)
+}
+
 func (p *Planner) newTarget(n *disruption.Node) *target {
 	t := &target{node: n, initialized: n.Initialized() && n.Node != nil, protected: p.isProtected(n), rebooting: p.cluster.Rules.Reboots && n.Rebooting()}
+	t.returning = p.isReturning(n)
 	t.readLabels()
 	if n.Node == nil {
 		return t
 	}
 	t.readAllocatable(p)
 	for _, pod := range n.Pods {
-		if isTerminal(pod) || p.isExpendable(pod) {
+		departs := t.returning && pod.DeletionTimestamp != nil && !disruption.IsDaemonSetPod(pod)
+		if isTerminal(pod) || p.isExpendable(pod) || departs {
 			continue
 		}
 		facts := p.factsOf(pod)
@@ -182,9 +192,16 @@ type hostPort struct {
 	protocol corev1.Protocol
 }
 
-func hostPorts(pod *corev1.Pod) []hostPort {
+func (p *Planner) hostPorts(pod *corev1.Pod) []hostPort {
+	containers := slices.Clip(pod.Spec.Containers)
+	for _, c := range pod.Spec.InitContainers {
+		isSidecar := c.RestartPolicy != nil && *c.RestartPolicy == corev1.ContainerRestartPolicyAlways
+		if isSidecar && len(c.Ports) > 0 && p.cluster.Rules.Has(support.SidecarHostPorts) {
+			containers = append(containers, c)
+		}
+	}
 	var out []hostPort
-	for _, c := range pod.Spec.Containers {
+	for _, c := range containers {
 		for _, port := range c.Ports {
 			if port.HostPort == 0 {
 				continue

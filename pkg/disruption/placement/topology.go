@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/disruption/internal/requirement"
+	"github.com/noderes/kubectl-noderes/pkg/internal/support"
 )
 
 // topology holds the indexes behind the groups.
@@ -33,6 +34,8 @@ type group struct {
 	tolerations       []corev1.Toleration
 	honorsTaints      bool
 	admitted          map[*host]bool
+	// selectsPools is set if nodeSelectorTerms also select the NodePools whose domains count.
+	selectsPools bool
 
 	// trial is the ID of the trial that counts belongs to. counts has every domain, but only those hostnames that have pods.
 	trial  int
@@ -62,7 +65,8 @@ func (s *simulator) spreadGroup(pod *corev1.Pod, spread corev1.TopologySpreadCon
 	}
 	if spread.NodeAffinityPolicy == nil || *spread.NodeAffinityPolicy == corev1.NodeInclusionPolicyHonor {
 		g.nodeSelectorTerms = c.terms
-		if scheduler { // kube-scheduler uses all of the terms, not only those that Karpenter has not relaxed yet
+		g.selectsPools = s.cluster.Rules.Has(support.SpreadHonorsAffinity)
+		if scheduler || g.selectsPools { // all terms count, not only those that Karpenter has not relaxed yet
 			g.nodeSelectorTerms = nodeTerms(pod)
 		}
 		if len(g.nodeSelectorTerms[0]) == 0 { // an empty term selects all nodes
@@ -164,6 +168,17 @@ func (g *group) excludesTaints(taints []corev1.Taint) bool {
 	return g.honorsTaints && untolerated(taints, g.tolerations, true) != nil
 }
 
+// includesPool reports whether the node affinity policy lets the domains of a NodePool count for the topology constraint.
+func (g *group) includesPool(tmpl *template) bool {
+	if !g.selectsPools || g.nodeSelectorTerms == nil {
+		return true
+	}
+	return slices.ContainsFunc(g.nodeSelectorTerms, func(term requirement.Set) bool {
+		_, _, conflict := tmpl.labels.Narrow(term, isWellKnownLabel)
+		return conflict == ""
+	})
+}
+
 // includesClaim reports whether a new node, with its labels at the time of placement, counts for the topology constraint.
 func (g *group) includesClaim(at podLocation) bool {
 	if g.excludesTaints(at.claim.taints) {
@@ -214,7 +229,7 @@ func (t *trial) countPodsByDomain(g *group) {
 func (t *trial) addEmptyDomains(g *group) {
 	taintsMatter := g.kind != BySpread || g.honorsTaints
 	for _, tmpl := range t.templates {
-		if t.scheduler || (taintsMatter && untolerated(tmpl.taints, g.tolerations, true) != nil) {
+		if t.scheduler || !g.includesPool(tmpl) || (taintsMatter && untolerated(tmpl.taints, g.tolerations, true) != nil) {
 			continue
 		}
 		for _, domain := range t.domainsOf(tmpl, g.key) {
@@ -241,7 +256,7 @@ func (t *trial) isDomain(g *group, h *host) bool {
 		return false
 	}
 	// For kube-scheduler a node that is drained is still a domain.
-	if !t.scheduler && (h.leaving || h.node.MarkedForDeletion()) {
+	if !t.scheduler && (h.leaving || h.node.MarkedForDeletion() || t.leavesOut(h)) {
 		return false
 	}
 	return g.includesHost(h)

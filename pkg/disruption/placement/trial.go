@@ -266,6 +266,10 @@ func (t *trial) skipsLaunchingHost(h *host, r *resident) bool {
 	return !h.initialized && !r.waiting && t.known.Passing.Nodes[h.node.Name()]
 }
 
+// leavesOut reports whether the trial is of a disruption, and the host has yet to return from a reboot. Only pending pods wait for it
+// (pkg/controllers/disruption/helpers.go:SimulateScheduling).
+func (t *trial) leavesOut(h *host) bool { return h.returning && len(t.leaving) > 0 }
+
 // rejection is the first check that a host fails; zero where it takes the pod.
 type rejection struct {
 	kind     ConstraintKind
@@ -276,6 +280,9 @@ type rejection struct {
 // checkFit returns the first check that keeps the pod off an existing node, or the zero value if it fits
 // (pkg/controllers/provisioning/scheduling/existingnode.go:CanAdd).
 func (t *trial) checkFit(h *host, r *resident, attempt *schedulingAttempt, rules []topologyRule) rejection {
+	if isPending := r.on == nil; t.leavesOut(h) && !isPending {
+		return rejection{kind: ByUnschedulable}
+	}
 	switch attempt.matchNode(h) {
 	case tainted:
 		return rejection{kind: ByTaint}

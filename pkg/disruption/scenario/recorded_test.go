@@ -30,6 +30,7 @@ func TestRecorded(t *testing.T) {
 	for version, more := range map[string][]string{
 		"1.14.1": nil,
 		"1.15.0": {karpenter.Rebooting, karpenter.NotRegistered, "repaired"},
+		"1.16.0": {karpenter.Rebooting, karpenter.NotRegistered, "repaired"},
 	} {
 		t.Run(version, func(t *testing.T) {
 			seen := replayRecord(t, "testdata/karpenter-"+version+".jsonl.gz")

@@ -1,5 +1,8 @@
 package support
 
+// NewestKarpenter is the last minor version of Karpenter that the table describes.
+const NewestKarpenter = 16
+
 // Features of Cluster Autoscaler, beside its flags.
 const (
 	SafeLocalVolumes   Feature = "safe-to-evict-local-volumes"
@@ -22,6 +25,14 @@ const (
 	PreferencePolicy          Feature = "PREFERENCE_POLICY"
 	MinValuesPolicy           Feature = "MIN_VALUES_POLICY"
 	SchedulerConfig           Feature = "SCHEDULER_CONFIG"
+)
+
+// Alpha feature gates of Karpenter whose effect is not replayed.
+const (
+	PredictionEnabled         Feature = "PredictionEnabled"
+	PodOverheadDoubleCounting Feature = "PodOverheadDoubleCounting"
+	InPlaceDrift              Feature = "InPlaceDrift"
+	NodePoolDriftBackoff      Feature = "NodePoolDriftBackoff"
 )
 
 // Behaviors of Karpenter. Most are described at the field of karpenter.Rules that has the name.
@@ -48,6 +59,16 @@ const (
 	WrappedErrors             Feature = "WrappedErrors"
 	OldWhenEmptyText          Feature = "OldWhenEmptyText"
 	ConsolidateAfterDefault   Feature = "ConsolidateAfterDefault"
+	ReasonsDefault            Feature = "ReasonsDefault"
+	// RebootUntilInitialized: a rebooted node consumes the budgets, and is no destination of a disruption, until it is initialized again.
+	RebootUntilInitialized Feature = "RebootUntilInitialized"
+	// RebootDeletesPods: the pods that remain at the end of a reboot's drain are deleted. Before, they stayed on the node.
+	RebootDeletesPods Feature = "RebootDeletesPods"
+	// SidecarHostPorts: the host ports of restartable init containers count.
+	SidecarHostPorts Feature = "SidecarHostPorts"
+	// SpreadHonorsAffinity: a topology spread counts the nodes and NodePools that match any term of the pod's node affinity. Before, it
+	// counted the domains of all NodePools, and the nodes of the terms that were not relaxed yet.
+	SpreadHonorsAffinity Feature = "SpreadHonorsAffinity"
 )
 
 const (
@@ -89,6 +110,10 @@ var features = []featureRow{
 	{feature: PreferencePolicy, autoscaler: Karpenter, since: release{minor: 4}, how: byVariable},
 	{feature: MinValuesPolicy, autoscaler: Karpenter, since: release{minor: 6}, how: byVariable},
 	{feature: SchedulerConfig, autoscaler: Karpenter, since: release{minor: 15}, how: byVariable},
+	{feature: PredictionEnabled, autoscaler: Karpenter, since: release{minor: 16}, how: byGate},
+	{feature: PodOverheadDoubleCounting, autoscaler: Karpenter, since: release{minor: 16}, how: byGate},
+	{feature: InPlaceDrift, autoscaler: Karpenter, since: release{minor: 16}, how: byGate},
+	{feature: NodePoolDriftBackoff, autoscaler: Karpenter, since: release{minor: 16}, how: byGate},
 
 	{feature: PlansProtectedPods, autoscaler: Karpenter, until: release{minor: 4}},
 	{feature: DriftBeforeEmptiness, autoscaler: Karpenter, until: release{minor: 5}},
@@ -99,7 +124,7 @@ var features = []featureRow{
 	{feature: BalancedPolicy, autoscaler: Karpenter, since: release{minor: 14}},
 	{feature: EmptyByCost, autoscaler: Karpenter, since: release{minor: 14}, until: release{16, []Version{{15, 2}}}},
 	{feature: EmptyNotConsolidated, autoscaler: Karpenter, since: release{minor: 14}},
-	{feature: OrderBySavingsRatio, autoscaler: Karpenter, since: release{minor: 14}},
+	{feature: OrderBySavingsRatio, autoscaler: Karpenter, since: release{minor: 14}, until: release{16, []Version{{15, 3}}}},
 	{feature: DestinationsProtected, autoscaler: Karpenter, since: release{minor: 14}},
 	{feature: TimedDoNotDisrupt, autoscaler: Karpenter, since: release{minor: 12}},
 	{feature: SeveralPDBsBlock, autoscaler: Karpenter, since: release{minor: 7}},
@@ -112,6 +137,11 @@ var features = []featureRow{
 	{feature: WrappedErrors, autoscaler: Karpenter, since: release{minor: 15}},
 	{feature: OldWhenEmptyText, autoscaler: Karpenter, until: release{minor: 14}},
 	{feature: ConsolidateAfterDefault, autoscaler: Karpenter, since: release{minor: 15}},
+	{feature: ReasonsDefault, autoscaler: Karpenter, since: release{minor: 16}},
+	{feature: RebootUntilInitialized, autoscaler: Karpenter, since: release{minor: 16}},
+	{feature: RebootDeletesPods, autoscaler: Karpenter, since: release{minor: 16}},
+	{feature: SidecarHostPorts, autoscaler: Karpenter, since: release{minor: 16}},
+	{feature: SpreadHonorsAffinity, autoscaler: Karpenter, since: release{minor: 16}},
 }
 
 var emptiedNodeIsBack = release{36, []Version{{33, 5}, {34, 4}, {35, 1}}}

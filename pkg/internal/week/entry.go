@@ -126,7 +126,7 @@ func (e *Entry) WithDuration(duration time.Duration) Entry {
 
 // WithoutSchedule returns the entry without its schedule and duration.
 func (e *Entry) WithoutSchedule() Entry {
-	out := entryOf(karpenter.Budget{Nodes: e.Nodes, Reasons: e.Reasons}, e.Origin)
+	out := entryOf(karpenter.Budget{Nodes: e.Nodes, Reasons: e.Reasons, ReasonsDefaulted: e.ReasonsDefaulted}, e.Origin)
 	out.Unknown = e.Unknown
 	return out
 }
@@ -245,7 +245,8 @@ func cronField(set uint64, size int) string {
 	return strings.Join(parts, ",")
 }
 
-// writtenOrder is the order of the reasons in a list that the plugin writes.
+// writtenOrder is the order of the reasons in a list that the plugin writes. It differs from that of the CRD's default, so
+// that the stored list still shows that someone wrote it.
 var writtenOrder = []karpenter.Reason{karpenter.Empty, karpenter.Underutilized, karpenter.Drifted, karpenter.Unhealthy}
 
 // Sorted returns reasons in that order.

@@ -16,6 +16,7 @@ type Week struct {
 	// Entries is the list that the week was read from. After a change it is outdated until Write.
 	Entries []Entry
 	layers  []layer
+	rules   karpenter.Rules
 }
 
 // layer is one limit for one reason. Where several apply, the lowest wins.
@@ -28,11 +29,11 @@ type layer struct {
 
 // Of reads the budgets of a NodePool that has the API server's defaults.
 func Of(pool *karpenter.NodePool, rules karpenter.Rules) Week {
-	return fromEntries(entriesOf(pool), rules.Reasons())
+	return fromEntries(entriesOf(pool), rules)
 }
 
-func fromEntries(entries []Entry, reasons []karpenter.Reason) Week {
-	w := Week{Reasons: reasons, Entries: entries}
+func fromEntries(entries []Entry, rules karpenter.Rules) Week {
+	w := Week{Reasons: rules.Reasons(), Entries: entries, rules: rules}
 	for i := range entries {
 		w.addLayers(i)
 	}
@@ -51,6 +52,14 @@ func (w *Week) addLayers(i int) {
 			w.layers = append(w.layers, layer{i, reason, e.Value, e.Times})
 		}
 	}
+}
+
+// ImpliedReasons returns the reasons that a budget limits if it lists none. Since Karpenter 1.16, Unhealthy is not among them.
+func (w Week) ImpliedReasons() []karpenter.Reason {
+	if w.rules.ReasonsDefault {
+		return karpenter.DefaultReasons()
+	}
+	return slices.Clone(w.Reasons)
 }
 
 // ReasonsOf lists the reasons that an entry limits.
@@ -115,11 +124,11 @@ func (w Week) Edit(i int, e Entry) Week {
 	return w
 }
 
-// reasonsWithout returns the reasons of an entry, except those in without. An entry that lists none has all reasons.
+// reasonsWithout returns the reasons of an entry, except those in without. An entry that lists none has the implied ones.
 func (w Week) reasonsWithout(e *Entry, without []karpenter.Reason) []karpenter.Reason {
 	listed := slices.Clone(e.Reasons)
-	if listed == nil {
-		listed = Sorted(w.Reasons)
+	if e.OmitsReasons() {
+		listed = Sorted(w.ImpliedReasons())
 	}
 	return slices.DeleteFunc(listed, func(r karpenter.Reason) bool { return slices.Contains(without, r) })
 }

@@ -27,7 +27,7 @@ func randomWeek(r *rand.Rand) Week {
 		}
 		entries = append(entries, entryOf(spec, i))
 	}
-	return fromEntries(entries, reasons)
+	return fromEntries(entries, karpenter.DefaultRules())
 }
 
 func randomTimes(r *rand.Rand) (times Times) {
@@ -95,7 +95,7 @@ func TestDescribedWindowsParse(t *testing.T) {
 func TestAllowOnlyOpensABlockedWindow(t *testing.T) {
 	saturday := Span(6*Day, 4*Hour)
 	sundayMorning := Span(4*Hour, 6*Hour)
-	w, _ := fromEntries(nil, reasons).Limit(Always.Without(saturday), Zero, karpenter.Drifted).Write()
+	w, _ := fromEntries(nil, karpenter.DefaultRules()).Limit(Always.Without(saturday), Zero, karpenter.Drifted).Write()
 	wish := Wish{AllowOnly: []Times{sundayMorning}, Reasons: reasons[1:2]}
 	after, err := wish.Apply(w, Offsets{0}).Write()
 	if err != nil || after.Blocked(karpenter.Drifted) != Always.Without(sundayMorning) || !after.Unlimited(karpenter.Drifted).IsEmpty() {
@@ -106,7 +106,7 @@ func TestAllowOnlyOpensABlockedWindow(t *testing.T) {
 func TestAllowOnlyTestsEachWindow(t *testing.T) {
 	open := Span(4*Hour, 6*Hour)
 	wednesday := Span(3*Day+4*Hour, 6*Hour)
-	w, _ := fromEntries(nil, reasons).Limit(Always.Without(open), Zero, karpenter.Drifted).Write()
+	w, _ := fromEntries(nil, karpenter.DefaultRules()).Limit(Always.Without(open), Zero, karpenter.Drifted).Write()
 	for name, c := range map[string]struct {
 		windows []Times
 		want    Times

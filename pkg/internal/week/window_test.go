@@ -75,7 +75,7 @@ func TestAFreezeCoversItsDates(t *testing.T) {
 		first := time.Date(2027, time.Month(pick(r, 1, 2, 3, 3, 10, 11, 12)), pick(r, 1, 10, 27, 28), 0, 0, 0, 0, zone)
 		last := first.AddDate(0, 0, r.IntN(30))
 		dates := Dates{date{first.Month(), first.Day()}, date{last.Month(), last.Day()}}
-		w, added := fromEntries(nil, reasons).Freeze(dates, zone, now, []karpenter.Reason{karpenter.Drifted})
+		w, added := fromEntries(nil, karpenter.DefaultRules()).Freeze(dates, zone, now, []karpenter.Reason{karpenter.Drifted})
 		if _, again := w.Freeze(dates, zone, now, []karpenter.Reason{karpenter.Drifted}); !added || again {
 			t.Fatalf("%s in %s: added %v, and again %v", dates, zone, added, again)
 		}

@@ -29,7 +29,7 @@ func (w Week) Write() (Week, error) {
 		if len(list) > MaxEntries {
 			return w, ErrTooLong
 		}
-		for _, e := range w.missingEntries(fromEntries(list, w.Reasons), value) {
+		for _, e := range w.missingEntries(fromEntries(list, w.rules), value) {
 			list, dropped = placeEntry(list, dropped, e)
 		}
 	}
@@ -37,7 +37,7 @@ func (w Week) Write() (Week, error) {
 		return w, ErrTooLong
 	}
 	slices.SortStableFunc(list, func(left, right Entry) int { return cmp.Compare(uint(left.Origin), uint(right.Origin)) }) // Added sorts last
-	return fromEntries(list, w.Reasons), nil
+	return fromEntries(list, w.rules), nil
 }
 
 // narrowEntry returns entry i without the reasons for which it is stricter than the week. ok is false if no reason remains.
@@ -94,14 +94,19 @@ func (w Week) missingEntries(written Week, value Value) (out []Entry) {
 }
 
 // entriesOfCover returns an entry with the value for each schedule of a cover. The entries list the cover's reasons if the value would be
-// too strict for another reason. So does a window of 0 nodes, to show that it blocks Empty on purpose.
+// too strict for another reason, or if one of them is not implied. So does a window of 0 nodes, to show that it blocks Empty on purpose.
 func (w Week) entriesOfCover(c cover, value Value) (out []Entry) {
 	blocksAtTimes := value == Zero && c.times != Always
-	fitsAll := !slices.ContainsFunc(w.Reasons, func(r karpenter.Reason) bool { return !c.times.Within(w.timesAtMost(r, value)) })
+	implied := w.ImpliedReasons()
+	needsMore := slices.ContainsFunc(c.reasons, func(r karpenter.Reason) bool { return !slices.Contains(implied, r) })
+	fitsAll := !slices.ContainsFunc(implied, func(r karpenter.Reason) bool { return !c.times.Within(w.timesAtMost(r, value)) })
 	for _, schedule := range c.schedules {
 		spec := karpenter.Budget{Nodes: value.String(), Schedule: schedule.Schedule, Duration: schedule.Duration}
-		if blocksAtTimes || !fitsAll {
+		if blocksAtTimes || !fitsAll || needsMore {
 			spec.Reasons = Sorted(c.reasons)
+		} else if w.rules.ReasonsDefault {
+			spec.Reasons = implied
+			spec.ReasonsDefaulted = true
 		}
 		e := entryOf(spec, Added)
 		e.DurationText = schedule.DurationText
@@ -164,7 +169,8 @@ func (w Week) candidateCovers(unmet []demand, value Value) []cover {
 // which inherits the position of a similar dropped entry.
 func placeEntry(list, dropped []Entry, e Entry) (newList, stillDropped []Entry) {
 	equal := func(old Entry) bool {
-		return old.Value == e.Value && old.Times == e.Times && len(old.Reasons) > 0 && e.Reasons != nil
+		bothListReasons := !old.OmitsReasons() && !old.IsInert() && !e.OmitsReasons()
+		return old.Value == e.Value && old.Times == e.Times && bothListReasons
 	}
 	if i := slices.IndexFunc(list, equal); i >= 0 {
 		list[i].Reasons = slices.Concat(list[i].Reasons, e.Reasons)
@@ -172,7 +178,7 @@ func placeEntry(list, dropped []Entry, e Entry) (newList, stillDropped []Entry) 
 	}
 	if i := slices.IndexFunc(dropped, func(old Entry) bool { return old.Times == e.Times || old.Value == e.Value }); i >= 0 {
 		e.Origin = dropped[i].Origin
-		if slices.Equal(Sorted(dropped[i].Reasons), e.Reasons) {
+		if !dropped[i].OmitsReasons() && slices.Equal(Sorted(dropped[i].Reasons), e.Reasons) {
 			e.Reasons = dropped[i].Reasons // keeps the user's order
 		}
 		dropped = slices.Delete(dropped, i, i+1)

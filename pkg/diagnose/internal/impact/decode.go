@@ -54,7 +54,7 @@ func decodeChanges(all []diff.Change, question Question) (*changes, error) {
 		switch change.Kind {
 		case "NodePool":
 			err = addEdit(&decoded.pools, change, func(object map[string]any) (*karpenter.NodePool, error) {
-				return decodePool(change.Manifest, object, question)
+				return decodePool(change, object, question)
 			})
 		case "PodDisruptionBudget":
 			err = addEdit(&decoded.pdbs, change, decodePDB)
@@ -93,13 +93,24 @@ func decodeAs[T any](value any) (*T, error) {
 	return decoded, json.Unmarshal(data, decoded)
 }
 
+// poolCRDOf returns the CRD of the cluster's Karpenter, unless --karpenter-version or its default is newer: the same pull request may
+// upgrade Karpenter.
+func poolCRDOf(question Question) (diff.PoolCRD, error) {
+	rules, err := nodepoolfile.RulesOf(question.KarpenterVersion)
+	running := question.Cluster.Release
+	if running.Rules.Minor >= rules.Minor {
+		rules = running.Rules
+	}
+	return diff.PoolCRD{Rules: rules, Assumed: running.Text == ""}, err
+}
+
 // decodePool decodes a NodePool. Unless a Go caller passed it as a typed object, it rejects a partial object and an invalid template.
-func decodePool(file *revision.Manifest, object map[string]any, question Question) (*karpenter.NodePool, error) {
-	pool, err := nodepoolfile.Decode(file.APIVersion, revision.Encode(object), question.KarpenterVersion)
+func decodePool(change diff.Change, object map[string]any, question Question) (*karpenter.NodePool, error) {
+	pool, err := nodepoolfile.DecodeUnder(change.Manifest.APIVersion, revision.Encode(object), change.PoolRules)
 	if err != nil {
 		return nil, err
 	}
-	pool.OmitsNodes = karpenter.BudgetsWithoutNodes(file.JSON)
+	pool.OmitsNodes = karpenter.BudgetsWithoutNodes(change.Manifest.JSON)
 	if question.Request.Typed {
 		return &pool, nil
 	}

@@ -12,10 +12,13 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/impact/diff"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/plan"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/nodepoolfile"
 	"github.com/noderes/kubectl-noderes/pkg/internal/objectref"
+	"github.com/noderes/kubectl-noderes/pkg/internal/revision"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -120,7 +123,7 @@ func (a *assessment) checkPools(outlook *plan.Outlook, edits []edit[karpenter.No
 			continue
 		}
 		a.checkPoolForecast(outlook, change.Name)
-		old := a.before.Cluster.Pools[change.Name]
+		old := a.poolBefore(change.Change)
 		switch {
 		case old == nil:
 			newPools = append(newPools, *change.next)
@@ -138,6 +141,20 @@ func (a *assessment) checkPools(outlook *plan.Outlook, edits []edit[karpenter.No
 		}
 	}
 	return cmp.Or(beforeErr, afterErr)
+}
+
+// poolBefore returns the cluster's NodePool that a change edits, or nil. Its budgets get the same defaults as those after the change, so
+// that an old mistake does not look new if the cluster's version is unknown.
+func (a *assessment) poolBefore(change diff.Change) *karpenter.NodePool {
+	stored := a.before.Cluster.Pools[change.Name]
+	if stored == nil || change.PoolRules.ReasonsDefault == a.Cluster.Release.Rules.ReasonsDefault {
+		return stored
+	}
+	pool, err := nodepoolfile.Defaulted(revision.Encode(change.Before), change.PoolRules)
+	if err != nil {
+		return stored
+	}
+	return &pool
 }
 
 // checkPoolForecast reports the problems that the forecast shows for a NodePool, such as drifted nodes that cannot be replaced. It does

@@ -77,7 +77,11 @@ type assessment struct {
 
 // Check applies a change to a copy of the cluster, and returns what is new. [Conclude] then adds the verdict.
 func Check(question Question) (*Result, error) {
-	difference, err := diff.Of(question.Request, question.Cluster.Snap)
+	crd, err := poolCRDOf(question)
+	if err != nil {
+		return nil, err
+	}
+	difference, err := diff.Of(question.Request, question.Cluster.Snap, crd)
 	if err != nil {
 		return nil, err
 	}

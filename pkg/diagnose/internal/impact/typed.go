@@ -2,12 +2,12 @@ package impact
 
 import (
 	"encoding/json"
-	"reflect"
 	"slices"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/plan"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/nodepoolfile"
 	"github.com/noderes/kubectl-noderes/pkg/internal/objectref"
 	"github.com/noderes/kubectl-noderes/pkg/internal/revision"
 	"github.com/noderes/kubectl-noderes/pkg/manifest"
@@ -52,8 +52,7 @@ func RequestOf(files *plan.Files) *revision.Request {
 // lose an empty list, and that difference drifts nodes.
 func specOf(pool karpenter.NodePool) any {
 	var written struct{ Spec json.RawMessage }
-	decoded, err := karpenter.DecodeNodePool(pool.Raw)
-	if err == nil && reflect.DeepEqual(decoded.Spec, pool.Spec) && json.Unmarshal(pool.Raw, &written) == nil {
+	if nodepoolfile.MatchesRaw(&pool) && json.Unmarshal(pool.Raw, &written) == nil {
 		return written.Spec
 	}
 	return pool.Spec

@@ -96,9 +96,11 @@ func (s *search) recordDoubts(doubts []placement.Doubt, current placement.Size, 
 
 const daemonSetsFile = "cluster/daemonsets.json"
 
-// recordKarpenterGaps notes for the report that the forecast is less reliable if the DaemonSets were not read or Karpenter is not running.
+// recordKarpenterGaps notes for the report that the forecast is less reliable if a feature gate is not replayed, the DaemonSets were
+// not read or Karpenter is not running.
 func (s *search) recordKarpenterGaps() {
 	c := s.cluster
+	scaledown.RecordUnreplayedGates(c)
 	if s.baseline.cluster.Known.DaemonSets == nil {
 		c.Gaps.AddText(daemonSetsFile, "not read", "every DaemonSet that has a pod is assumed to run on every node", "list daemonsets")
 	}

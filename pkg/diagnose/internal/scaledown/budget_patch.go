@@ -24,6 +24,11 @@ func BudgetPatch(pool *karpenter.NodePool, rules karpenter.Rules, changed week.W
 		return nil, err
 	}
 	old := week.Of(pool, rules).Entries
+	for i := range written.Entries {
+		if e := &written.Entries[i]; wouldLookOmitted(e, old, rules) {
+			e.Reasons = week.Sorted(e.Reasons)
+		}
+	}
 	var edits, removals, additions []change.Op
 	for i := range old {
 		path := fmt.Sprint(budgetsPath, "/", i)
@@ -44,7 +49,25 @@ func BudgetPatch(pool *karpenter.NodePool, rules karpenter.Rules, changed week.W
 	if len(ops) == 0 {
 		return nil, nil
 	}
-	return change.JSONPatch(change.NodePool(pool.Name), ops...), nil
+	steps := change.JSONPatch(change.NodePool(pool.Name), ops...)
+	if rules.ReasonsDefault && len(pool.Raw) > 0 {
+		// The stored object would put the default reasons into the list for the user's manifest.
+		steps[0].Edits[0], err = steps[0].Edits[0].Resolved(pool.Raw)
+	}
+	return steps, err
+}
+
+// wouldLookOmitted reports whether a patch would store a deliberate list of reasons that cannot be told from the CRD's default. old are
+// the entries before the patch.
+func wouldLookOmitted(e *week.Entry, old []week.Entry, rules karpenter.Rules) bool {
+	if e.OmitsReasons() || !slices.Equal(e.Reasons, karpenter.DefaultReasons()) {
+		return false
+	}
+	if e.Origin == week.Added || !slices.Equal(e.Reasons, old[e.Origin].Reasons) {
+		return true
+	}
+	// The last-applied annotation shows the author of a list only until the budget changes.
+	return rules.ReasonsDefault && !reflect.DeepEqual(budgetFields(e), budgetFields(&old[e.Origin]))
 }
 
 // budgetGuardOp returns the JSON patch operation that tests whether the budget at path is still the given one. It compares the schedule,
@@ -79,7 +102,7 @@ func budgetFieldOps(path string, before, after *week.Entry) (ops []change.Op) {
 // budgetFields returns the fields that are set in a disruption budget, by their JSON names.
 func budgetFields(e *week.Entry) map[string]any {
 	fields := map[string]any{"nodes": e.Nodes}
-	if e.Reasons != nil {
+	if !e.OmitsReasons() {
 		fields["reasons"] = e.Reasons
 	}
 	if e.Schedule != nil {
@@ -95,7 +118,11 @@ func budgetFields(e *week.Entry) map[string]any {
 }
 
 func budgetEntry(e *week.Entry) report.BudgetEntry {
-	return report.BudgetEntry{Nodes: e.Nodes, Reasons: ReasonNames(e.Reasons), Schedule: e.ScheduleText(), Duration: e.DurationText}
+	entry := report.BudgetEntry{Nodes: e.Nodes, Schedule: e.ScheduleText(), Duration: e.DurationText}
+	if !e.OmitsReasons() {
+		entry.Reasons = ReasonNames(e.Reasons)
+	}
+	return entry
 }
 
 // ReasonNames converts disruption reasons to strings. A nil list stays nil, and an empty one stays empty.
@@ -131,7 +158,7 @@ func WithBudgets(c *Cluster, r check.Remedy) check.Remedy {
 		if e.Object != edits[i].Object {
 			continue
 		}
-		patched, err = PatchedNodePool(&patched, e)
+		patched, err = PatchedNodePool(&patched, c.Release.Rules, e)
 		if err != nil {
 			return r
 		}

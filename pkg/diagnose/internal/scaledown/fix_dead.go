@@ -49,9 +49,13 @@ func (o *Overlay) deadNodeReason(n *disruption.Node) string {
 			return "has been unreachable for " + FormatDuration(age.Truncate(time.Minute))
 		}
 	}
+	since := n.Node.CreationTimestamp
+	if reboot := n.NodeClaim.Condition(karpenter.ConditionRebooting); reboot != nil {
+		since = reboot.LastTransitionTime // a reboot empties a node, and resets its initialization
+	}
 	// A later --at does not show that the node failed to initialize until then.
-	age := o.origin.Snap.Manifest().CapturedAt.Sub(n.Node.CreationTimestamp.Time)
-	abandoned := !n.Initialized() && !n.Node.CreationTimestamp.IsZero() && age >= abandonedAfter
+	age := o.origin.Snap.Manifest().CapturedAt.Sub(since.Time)
+	abandoned := !n.Initialized() && !since.IsZero() && age >= abandonedAfter
 	if abandoned && o.origin.PodsErr == nil && !slices.ContainsFunc(n.Pods, disruption.IsReschedulable) {
 		return "is empty, and has not initialized in " + FormatDuration(age.Truncate(time.Minute))
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/price"
+	"github.com/noderes/kubectl-noderes/pkg/internal/nodepoolfile"
 )
 
 // Options are the user's inputs that supplement or override the snapshot.
@@ -45,18 +46,34 @@ type Options struct {
 func (c *Cluster) readPools(overrides []karpenter.NodePool) {
 	pools, err := DecodeCustomList(c.Snap, "nodepools.karpenter.sh", karpenter.DecodeNodePools)
 	c.PoolsErr = err
-	for _, p := range pools {
-		if raw, err := karpenter.WithDefaults(p.Raw, c.Release.Rules); err == nil {
-			if defaulted, err := karpenter.DecodeNodePool(raw); err == nil {
-				defaulted.OmitsNodes = karpenter.BudgetsWithoutNodes(p.Raw)
-				p = defaulted
+	rules := &c.Release.Rules
+	// Helm does not upgrade CRDs, so they can be older than the controller.
+	rules.ReasonsDefault = rules.ReasonsDefault && !slices.ContainsFunc(pools, isStoredWithoutReasons)
+	_, isRecorded := c.Snap.Now()
+	for _, pool := range pools {
+		written := pool.Raw
+		if isStored := isRecorded || pool.UID != ""; isStored && rules.ReasonsDefault {
+			written = nodepoolfile.AsWritten(pool.Raw)
+		}
+		if defaulted, err := nodepoolfile.Defaulted(written, *rules); err == nil {
+			pool = defaulted
+		}
+		c.Karpenter.Pools[pool.Name] = &pool
+	}
+	for _, pool := range overrides {
+		// A file is decoded before the cluster's version is known.
+		if rules.ReasonsDefault && nodepoolfile.MatchesRaw(&pool) {
+			if defaulted, err := nodepoolfile.Defaulted(pool.Raw, *rules); err == nil {
+				pool.Spec = defaulted.Spec
 			}
 		}
-		c.Karpenter.Pools[p.Name] = &p
+		c.Karpenter.Pools[pool.Name] = &pool
 	}
-	for i := range overrides {
-		c.Karpenter.Pools[overrides[i].Name] = &overrides[i]
-	}
+}
+
+// isStoredWithoutReasons reports whether an API server has stored a budget of the NodePool without filling in its reasons.
+func isStoredWithoutReasons(pool karpenter.NodePool) bool {
+	return pool.UID != "" && slices.ContainsFunc(pool.Disruption().Budgets, karpenter.Budget.OmitsReasons)
 }
 
 // NodePools returns the sorted names of Karpenter's NodePools.

@@ -21,6 +21,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
+	"github.com/noderes/kubectl-noderes/pkg/internal/nodepoolfile"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
@@ -121,8 +122,8 @@ func patchedCopy[T any](object *T, e change.Edit) (*T, error) {
 	return out, err
 }
 
-// PatchedNodePool returns a copy of the NodePool with the edit applied.
-func PatchedNodePool(pool *karpenter.NodePool, e change.Edit) (karpenter.NodePool, error) {
+// PatchedNodePool returns a copy of the NodePool with the edit and the CRD's defaults applied.
+func PatchedNodePool(pool *karpenter.NodePool, rules karpenter.Rules, e change.Edit) (karpenter.NodePool, error) {
 	data := []byte(pool.Raw)
 	err := error(nil)
 	if len(data) == 0 {
@@ -134,7 +135,7 @@ func PatchedNodePool(pool *karpenter.NodePool, e change.Edit) (karpenter.NodePoo
 	if err != nil {
 		return karpenter.NodePool{}, fmt.Errorf("%s: %w", e.Object, err)
 	}
-	return karpenter.DecodeNodePool(data)
+	return nodepoolfile.Defaulted(data, rules)
 }
 
 // editPool applies an edit to a NodePool. If the edit opens a future window in disruption budgets that never allowed a disruption reason,
@@ -144,7 +145,7 @@ func (o *Overlay) editPool(e change.Edit) error {
 		return snapshot.ErrNoTarget
 	}
 	original := o.Cluster.Pools[e.Name]
-	pool, err := PatchedNodePool(original, e)
+	pool, err := PatchedNodePool(original, o.Cluster.Rules, e)
 	if err != nil {
 		return err
 	}

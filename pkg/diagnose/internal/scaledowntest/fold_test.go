@@ -141,7 +141,7 @@ func TestSettled(t *testing.T) {
 		{"1.11.0", []string{"pod-do-not-disrupt@x proven", "several-pdbs@x proven"}, ""},
 		{"unknown", []string{"pod-do-not-disrupt@x proven", "several-pdbs@x likely"}, "Karpenter's version"},
 		{"1.12.0", []string{"pod-do-not-disrupt@x likely", "several-pdbs@x likely"}, "rules of Karpenter 1.12.0"},
-		{"1.16.0", []string{"pod-do-not-disrupt@x likely", "several-pdbs@x likely"}, "rules of Karpenter 1.16.0"},
+		{"1.99.0", []string{"pod-do-not-disrupt@x likely", "several-pdbs@x likely"}, "rules of Karpenter 1.99.0"},
 	} {
 		t.Run(c.version, func(t *testing.T) {
 			found, gaps := ruleCase{world: two(), version: c.version}.answer(t, report.PodDoNotDisrupt, report.SeveralPDBs)

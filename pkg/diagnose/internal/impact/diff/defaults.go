@@ -16,9 +16,7 @@ func fieldsOf(manifest *revision.Manifest) map[string]any {
 // provider applies the defaults.
 func withDefaults(kind string, data []byte) map[string]any {
 	if kind == "NodePool" {
-		if defaulted, err := karpenter.WithDefaults(data, karpenter.DefaultRules()); err == nil {
-			data = defaulted
-		}
+		return poolWithDefaults(data, karpenter.Rules{}) // those that every version has
 	}
 	object := revision.Decode(data)
 	spec := revision.MapAt(object, "spec")

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/objectref"
 	"github.com/noderes/kubectl-noderes/pkg/internal/revision"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -34,6 +35,8 @@ type Change struct {
 	Unread bool
 	// Keys are the relevant fields that differ.
 	Keys []revision.Key
+	// PoolRules default and validate a NodePool. Before and After lack the default reasons of its budgets.
+	PoolRules karpenter.Rules
 }
 
 type differ struct {
@@ -46,13 +49,13 @@ type differ struct {
 }
 
 // Of compares the files of a request with its base revision, or else with the cluster.
-func Of(request *revision.Request, snap *snapshot.Snapshot) (*Diff, error) {
+func Of(request *revision.Request, snap *snapshot.Snapshot, crd PoolCRD) (*Diff, error) {
 	var base revision.Tree
 	if request.Base != nil {
 		base = *request.Base
 	}
 	pairs := revision.Pairs(base, request.Head)
-	cluster := newStoredObjects(snap)
+	cluster := newStoredObjects(snap, crd)
 	d := &differ{request: request, cluster: cluster, namespaces: newNamespaces(request, cluster, pairs)}
 	for _, name := range request.MissingBases {
 		d.addUnchecked("--base "+name, report.ConsequenceUnknown, "it is missing or has no valid object, so no deletion was seen; check the path, and the step that writes it")

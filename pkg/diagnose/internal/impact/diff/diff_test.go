@@ -43,7 +43,7 @@ func diffOf(t *testing.T, base, head string) *Diff {
 	if err != nil {
 		t.Fatal(err)
 	}
-	diff, err := Of(&revision.Request{Base: new(treeOf(t, base)), Head: treeOf(t, head)}, snap)
+	diff, err := Of(&revision.Request{Base: new(treeOf(t, base)), Head: treeOf(t, head)}, snap, PoolCRD{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -21,7 +21,7 @@ func (d *differ) compareWithBase(object *definitions, edits []revision.Pair) err
 		return nil
 	}
 	stored, unread := d.cluster.get(object.Object)
-	edit, decided := definitionFor(stored, object.pairs)
+	edit, decided := d.definitionFor(stored, object.pairs)
 	if !decided {
 		edit = edits[0]
 	}
@@ -64,7 +64,7 @@ func isRelevantChange(pair revision.Pair) bool {
 
 // definitionFor returns the pair that applies to this cluster: the only one, or one whose base matches the stored object. decided is false
 // if several pairs could apply and their heads differ.
-func definitionFor(stored map[string]any, pairs []revision.Pair) (definition revision.Pair, decided bool) {
+func (d *differ) definitionFor(stored map[string]any, pairs []revision.Pair) (definition revision.Pair, decided bool) {
 	if len(pairs) == 1 {
 		return pairs[0], true
 	}
@@ -72,7 +72,7 @@ func definitionFor(stored map[string]any, pairs []revision.Pair) (definition rev
 		if stored == nil || pair.Base == nil {
 			return true
 		}
-		return len(changesFromStored(pair.Base.Ref(), stored, revision.FillUnknown(fieldsOf(pair.Base), stored))) > 0
+		return len(d.cluster.changesBy(pair.Base.Ref(), stored, revision.FillUnknown(fieldsOf(pair.Base), stored))) > 0
 	})
 	if len(candidates) == 0 {
 		candidates = pairs
@@ -116,7 +116,7 @@ func (d *differ) compareWithCluster(object *definitions, head *revision.Manifest
 // keysAgainstCluster returns the relevant fields in which a manifest differs from the cluster's object. It ignores spec.replicas if the
 // manifest omits it or an HPA scales the workload.
 func (d *differ) keysAgainstCluster(object *definitions, stored, after map[string]any) []revision.Key {
-	return slices.DeleteFunc(changesFromStored(object.Object, stored, after), func(key revision.Key) bool {
+	return slices.DeleteFunc(d.cluster.changesBy(object.Object, stored, after), func(key revision.Key) bool {
 		isReplicas := hasTemplate(object.Kind) && slices.Equal(key.Path, revision.Path{"spec", "replicas"})
 		return isReplicas && (key.New == nil || d.cluster.isAutoscaled(object.Object))
 	})
@@ -175,6 +175,7 @@ func (d *differ) applyDeletion(object *definitions, base *revision.Manifest, sto
 
 func (d *differ) addChange(object *definitions, change Change) {
 	d.namespaces.recordAssumption(object.Object, object.place)
+	change.PoolRules = d.cluster.poolRules(object.Object)
 	d.Changes = append(d.Changes, change)
 }
 

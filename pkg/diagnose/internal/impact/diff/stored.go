@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/internal/nodepoolfile"
 	"github.com/noderes/kubectl-noderes/pkg/internal/objectref"
 	"github.com/noderes/kubectl-noderes/pkg/internal/revision"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -15,6 +16,7 @@ type storedObjects struct {
 	snap  *snapshot.Snapshot
 	lists map[string]*storedList // by resource
 	hpas  facts.HPAs
+	crd   PoolCRD
 }
 
 type storedList struct {
@@ -24,9 +26,9 @@ type storedList struct {
 	complete bool
 }
 
-func newStoredObjects(snap *snapshot.Snapshot) *storedObjects {
+func newStoredObjects(snap *snapshot.Snapshot, crd PoolCRD) *storedObjects {
 	hpas, _ := facts.ReadHPAs(snap)
-	return &storedObjects{snap: snap, lists: map[string]*storedList{}, hpas: hpas}
+	return &storedObjects{snap: snap, lists: map[string]*storedList{}, hpas: hpas, crd: crd}
 }
 
 // listOf returns the cluster's objects of the same kind as object. It decodes each list once.
@@ -68,6 +70,9 @@ func (s *storedObjects) get(object objectref.Object) (stored map[string]any, unr
 	data := list.byName[object.Name][object.Namespace]
 	if data == nil {
 		return nil, !list.complete
+	}
+	if s.poolRules(object).ReasonsDefault {
+		data = nodepoolfile.AsWritten(data)
 	}
 	stored = withDefaults(object.Kind, data)
 	if hasTemplate(object.Kind) && len(revision.ListAt(TemplateOf(object.Kind, stored), "spec", "containers")) == 0 {

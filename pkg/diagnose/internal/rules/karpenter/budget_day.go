@@ -114,10 +114,10 @@ func (p *Pool) zeroBudgetFigure(group []ReasonState) report.Figure {
 	b := &p.Spec.Budgets[i]
 	text := fmt.Sprintf("spec.disruption.budgets[%d] allows %s nodes", i, strings.Replace(b.Nodes, "%", "% of", 1))
 	text += zeroBudgetTimesText(p, i, group[0])
-	if b.Reasons == nil && len(group) < len(p.budgets.states) {
+	if b.OmitsReasons() && len(group) < len(p.Week().ImpliedReasons()) {
 		text += "; it lists no reasons, so it covers " + joinStateReasons(group)
-	} else if b.Reasons == nil {
-		text += " for every reason"
+	} else if b.OmitsReasons() {
+		text += " for " + p.impliedReasonsText()
 		if name := p.emptyNode(); name != "" && !p.BudgetsOnly {
 			text += ", so even empty node " + name + " is not removed"
 		}

@@ -70,9 +70,10 @@ func isOnlyEmptyReason(reasons []karpenter.Reason) bool {
 	return slices.Equal(reasons, []karpenter.Reason{karpenter.Empty})
 }
 
-// unlimitedReasons returns the reasons that can disrupt the pool and that have no limit at some time.
+// unlimitedReasons returns the reasons that can disrupt the pool and that have no limit at some time, although the default
+// budget would limit them.
 func (c corrector) unlimitedReasons(w week.Week) []karpenter.Reason {
-	return slices.DeleteFunc(slices.Clone(w.Reasons), func(reason karpenter.Reason) bool {
+	return slices.DeleteFunc(w.ImpliedReasons(), func(reason karpenter.Reason) bool {
 		unused := reason == karpenter.Underutilized && c.onlyEmpty
 		return unused || !hasUnlimitedTime(w, reason)
 	})
@@ -119,7 +120,7 @@ func addLimits(w week.Week, unlimited []karpenter.Reason, blockOutsideWindow boo
 	var onlyInWindow []karpenter.Reason
 	var limits []week.Value // the keys of reasonsByLimit, in the order in which they were added
 	reasonsByLimit := map[week.Value][]karpenter.Reason{}
-	for _, reason := range week.Sorted(w.Reasons) {
+	for _, reason := range week.Sorted(w.ImpliedReasons()) {
 		limit, hasLimit := limitFor(w, reason)
 		needsLimit := slices.Contains(unlimited, reason)
 		if needsLimit && blockOutsideWindow && hasOwnWindow(w, reason, unlimited) {
@@ -177,7 +178,7 @@ func hasOwnWindow(w week.Week, reason karpenter.Reason, unlimited []karpenter.Re
 	if len(applying) != 1 || !applying[0].IsWindow() || applying[0].Value == week.Zero {
 		return false
 	}
-	if applying[0].Reasons == nil {
+	if applying[0].OmitsReasons() {
 		return len(w.Entries) == 1
 	}
 	return !slices.ContainsFunc(unlimited, func(other karpenter.Reason) bool { return other != reason && applying[0].AppliesTo(other) })

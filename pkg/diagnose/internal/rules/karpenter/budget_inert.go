@@ -37,7 +37,7 @@ func inertBudgetFinding(p *Pool, i int) check.Finding {
 	if b.IsInert() {
 		reason = "NoReasons"
 		why = "its reasons list is empty"
-		remedy = "List the reasons to limit. Without the field, the budget limits every reason."
+		remedy = "List the reasons to limit. Without the field, the budget limits " + p.impliedReasonsText() + "."
 		evidence = p.Field(budgetPath(i, "reasons"), "[]", "an empty list applies to no reason; an absent one to all")
 	} else {
 		reason = "NoDuration"
@@ -63,7 +63,7 @@ func inertBudgetFinding(p *Pool, i int) check.Finding {
 // a NodePool that has not been applied yet can show this.
 func (p *Pool) nodesOmitted(i int) []check.Finding {
 	b := &p.Spec.Budgets[i]
-	if unscoped := b.Schedule == nil && b.Reasons == nil; unscoped || !slices.Contains(p.Object.OmitsNodes, i) {
+	if unscoped := b.Schedule == nil && b.OmitsReasons(); unscoped || !slices.Contains(p.Object.OmitsNodes, i) {
 		return nil
 	}
 	f := check.NewFinding(report.BudgetInert, report.Proven, p.Subject(),

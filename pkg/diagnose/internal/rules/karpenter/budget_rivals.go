@@ -68,7 +68,7 @@ func overrideOf(w week.Week, i int, stricter func(left, right week.Value) bool) 
 	budgets := stricterBudgetsOf(w, i, stricter)
 	zeros := budgets.filter(func(other *week.Entry) bool { return other.Value == week.Zero })
 	// Budgets of 0 count if they block all of its reasons, or if it is a window that explicitly lists a blocked reason.
-	if blocked := budgets.coveredReasons(zeros, reasons); len(blocked) == len(reasons) || (e.Schedule != nil && e.Reasons != nil) {
+	if blocked := budgets.coveredReasons(zeros, reasons); len(blocked) == len(reasons) || (e.Schedule != nil && !e.OmitsReasons()) {
 		o.blockedReasons = blocked
 	}
 	o.reasons = budgets.coveredReasons(budgets.indexes, reasons)

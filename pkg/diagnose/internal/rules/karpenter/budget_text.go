@@ -46,6 +46,14 @@ func joinStateReasons(states []ReasonState) string {
 	return check.Join(out)
 }
 
+// impliedReasonsText names the reasons that a budget limits if it lists none.
+func (p *Pool) impliedReasonsText() string {
+	if p.Release.Rules.ReasonsDefault {
+		return "every reason except Unhealthy"
+	}
+	return "every reason"
+}
+
 // reasonsKey identifies the disruption reasons that a finding is about.
 func reasonsKey(states []ReasonState) string {
 	out := make([]string, len(states))
@@ -74,7 +82,7 @@ func budgetText(spec budget.Pool, i int) string {
 			text += " for " + scaledown.FormatDuration(b.Duration.Duration)
 		}
 	}
-	if b.Reasons != nil {
+	if !b.OmitsReasons() {
 		var reasons []string
 		for _, r := range b.Reasons {
 			reasons = append(reasons, string(r))

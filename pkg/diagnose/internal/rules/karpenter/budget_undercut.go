@@ -83,13 +83,13 @@ func (p *Pool) overriddenBudgetFinding(i int) (check.Finding, bool) {
 // evicted during the window.
 func (p *Pool) windowUnderZero(i int) (f check.Finding, found bool) {
 	w := p.Week()
-	if e := &w.Entries[i]; w.Invalid() || !e.IsWindow() || e.Reasons != nil {
+	if e := &w.Entries[i]; w.Invalid() || !e.IsWindow() || !e.OmitsReasons() {
 		return f, false
 	}
 	budgets := stricterBudgetsOf(w, i, week.Value.Below)
 	zeros := budgets.filter(func(other *week.Entry) bool { return other.Value == week.Zero && other.Times == week.Always })
-	blocked := budgets.coveredReasons(zeros, w.Reasons)
-	if len(blocked) == 0 || len(blocked) == len(w.Reasons) {
+	blocked := budgets.coveredReasons(zeros, w.ReasonsOf(i))
+	if len(blocked) == 0 || len(blocked) == len(w.ReasonsOf(i)) {
 		return f, false
 	}
 	o := override{reasons: blocked, blockedReasons: blocked, overriders: zeros}
@@ -120,7 +120,7 @@ func (p *Pool) neverAppliesFinding(i int) (f check.Finding, found bool) {
 	}
 	inFile := p.Stated(p.Object.Name)
 	// A budget without a schedule is not reported if a budget of 0 overrides it, or if it is in a cluster and lists no reasons.
-	unscopedInCluster := e.Reasons == nil && !inFile
+	unscopedInCluster := e.OmitsReasons() && !inFile
 	ignored := e.Schedule == nil && (unscopedInCluster || len(o.blockedReasons) > 0)
 	if len(o.overriders) == 0 || ignored {
 		return f, false
@@ -133,7 +133,7 @@ func (p *Pool) neverAppliesFinding(i int) (f check.Finding, found bool) {
 		fix = p.editor.patchFix
 	}
 	switch {
-	case e.Schedule == nil && e.Reasons == nil:
+	case e.Schedule == nil && e.OmitsReasons():
 		f.ShortFix = "remove one budget"
 		f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Remove budgets[%d], or give the lower budget a schedule or reasons.", i)}}
 	case e.Schedule == nil:

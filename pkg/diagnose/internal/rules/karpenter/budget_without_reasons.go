@@ -27,7 +27,7 @@ func budgetWithoutReasons(p *Pool) []check.Finding {
 	f := check.NewFinding(report.BudgetWithoutReasons, report.Proven, p.Subject(),
 		fmt.Sprintf("%s of NodePool %s %s no reasons, so it also blocks Empty %s, although removing an empty node moves no pod.", budgetTexts(p.Spec, windows),
 			p.Object.Name, check.Verb(len(windows), "lists", "list"), blocked),
-		p.BudgetEvidence(windows, "no reasons: limits every reason")...)
+		p.BudgetEvidence(windows, "no reasons: limits "+p.impliedReasonsText())...)
 	if s, ok := p.budgets.stateOf(karpenter.Empty); ok {
 		f.Figures = p.dayTimelineFigures(s)
 	}
@@ -44,7 +44,7 @@ func budgetWithoutReasons(p *Pool) []check.Finding {
 		f.Remedies = append(f.Remedies, p.editor.alternativeFix(weekEdit{withReasons(w, windows, []karpenter.Reason{karpenter.Drifted}), summary}))
 	}
 	if f.Severity != report.Info && p.BudgetsOnly { // only the budgets command fails on this warning
-		all := strings.Join(scaledown.ReasonNames(week.Sorted(w.Reasons)), ", ")
+		all := strings.Join(scaledown.ReasonNames(week.Sorted(w.ImpliedReasons())), ", ")
 		f.Remedies = append(f.Remedies, check.Instead("If blocking empty nodes is intended, state that with reasons: ["+all+"]."))
 	}
 	return []check.Finding{f}
@@ -53,7 +53,7 @@ func budgetWithoutReasons(p *Pool) []check.Finding {
 // windowsBlockingEmpty returns the indexes of the scheduled budgets of 0 that list no reasons.
 func windowsBlockingEmpty(w week.Week) (indexes []int) {
 	for i := range w.Entries {
-		if e := &w.Entries[i]; e.Schedule != nil && e.Reasons == nil && !e.NeverActive() && e.Value == week.Zero {
+		if e := &w.Entries[i]; e.Schedule != nil && e.OmitsReasons() && !e.NeverActive() && e.Value == week.Zero {
 			indexes = append(indexes, i)
 		}
 	}
@@ -78,7 +78,7 @@ func (c corrector) exemptEmpty(w week.Week) (weekEdit, bool) {
 	if len(windows) == 0 || w.Invalid() || wanted {
 		return weekEdit{}, false
 	}
-	others := slices.DeleteFunc(week.Sorted(w.Reasons), func(r karpenter.Reason) bool { return r == karpenter.Empty })
+	others := slices.DeleteFunc(week.Sorted(w.ImpliedReasons()), func(r karpenter.Reason) bool { return r == karpenter.Empty })
 	return weekEdit{withReasons(w, windows, others), "Exempt empty nodes from the disruption budget."}, true
 }
 

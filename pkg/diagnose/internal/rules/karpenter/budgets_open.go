@@ -74,7 +74,7 @@ func (p *Pool) openFindingFromSpec() check.Finding {
 		f.Cap(report.Likely) // nodes that were not read may use up the budgets
 	}
 	f.Headline = text
-	if len(active) == 1 && p.Spec.Budgets[active[0]].Reasons == nil {
+	if len(active) == 1 && p.Spec.Budgets[active[0]].OmitsReasons() {
 		if _, changes := p.Spec.Budgets[active[0]].NextChange(p.At); p.Spec.Budgets[active[0]].Schedule != nil && !changes {
 			f.Headline += ", always: the budget's window never closes"
 		}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -24,6 +25,14 @@ func (c *Cluster) capConfidence(findings []check.Finding) []check.Finding {
 		beyondBudgets = beyondBudgets || !strings.HasPrefix(string(f.Code), "budget")
 		if !c.Release.Exact || c.Release.Text == "" && differsByVersion[f.Code] {
 			f.Cap(report.Likely)
+		}
+	}
+	if beyondBudgets {
+		doubted := scaledown.RecordUnreplayedGates(c.Cluster)
+		for i := range findings {
+			if findings[i].Code.Has(doubted) {
+				findings[i].Cap(report.Likely)
+			}
 		}
 	}
 	rules := c.RulesName()

@@ -26,7 +26,7 @@ func (c *Cluster) IsRebooting(node string) bool {
 	})
 }
 
-// nodeRebooting reports that node repair reboots the node's instance instead of replacing it. Until it is back, no disruption method
+// nodeRebooting reports that node repair or drift reboots the node's instance instead of replacing it. Until it is back, no disruption method
 // considers it, and it counts against every budget (Karpenter 1.15, pkg/controllers/nodeclaim/reboot).
 func nodeRebooting(n *nodeCase) []check.Finding {
 	if !n.Release.Rules.Reboots || !n.State.Rebooting() || n.isLeaving() {
@@ -42,7 +42,7 @@ func nodeRebooting(n *nodeCase) []check.Finding {
 	e := n.claimField("status.conditions["+karpenter.ConditionRebooting+"]", cmp.Or(check.Truncate(c.Reason, 60), "True"), cmp.Or(check.Truncate(c.Message, 200), "the node is rebooted in place"))
 	e.At = c.LastTransitionTime
 	f := check.NewFinding(report.NodeRebooting, report.Proven, n.Subject(),
-		fmt.Sprintf("%s is being repaired by a reboot %s: %s; meanwhile Karpenter does not disrupt it, and it counts against every disruption budget of its NodePool.", n.Title(), n.Since(c.LastTransitionTime), stage), e)
+		fmt.Sprintf("%s is being rebooted in place %s: %s; meanwhile Karpenter does not disrupt it, and it counts against every disruption budget of its NodePool.", n.Title(), n.Since(c.LastTransitionTime), stage), e)
 	f.Headline = headline
 	return []check.Finding{f}
 }

@@ -64,8 +64,12 @@ func nodeClaimNotInitialized(n *nodeCase) []check.Finding {
 		state = fmt.Sprintf("is not initialized %s, and neither its conditions nor its node show why", since)
 		confidence = report.Likely
 	}
+	budgets := "it does not count toward disruption budgets"
+	if disruption.Counts(n.State, n.Release.Rules) {
+		budgets = "after its reboot it still counts against every disruption budget"
+	}
 	f := check.NewFinding(report.NodeClaimNotInitialized, confidence, n.Subject(),
-		fmt.Sprintf("%s %s: %s applies to it, and it does not count toward disruption budgets.", n.Title(), state, n.methodsForUninitializedText()), because...)
+		fmt.Sprintf("%s %s: %s applies to it, and %s.", n.Title(), state, n.methodsForUninitializedText(), budgets), because...)
 	blockers := append(n.blockersOf(disruption.CheckNotInitialized), n.blockersOf(disruption.CheckNoNode)...)
 	f.Because = append(f.Because, n.events.messageEvidence(disruptionBlocked, karpenter.BlockedEvent(blockers[0].Text, n.Release.Rules))...)
 	f.Headline = uninitializedHeadline(n.State, progress, waitingFor)

@@ -18,7 +18,11 @@ func (n *nodeCase) markTransient(found []check.Finding) []check.Finding {
 		f := &found[i]
 		switch f.Code {
 		case report.NodeClaimNotInitialized:
-			if n.Launching(n.State) {
+			if n.justRebooted() {
+				f.Title = "Starting"
+				f.Headline = "rebooted by Karpenter, and still starting"
+				passing.Wait(f, "A rebooted node takes a few minutes to initialize. If it takes longer than "+scaledown.FormatDuration(passing.Join)+", run this again.")
+			} else if n.Launching(n.State) {
 				f.Title = "Starting"
 				f.Headline = fmt.Sprintf("launched %s ago, and still starting", scaledown.FormatDuration(max(0, n.At.Sub(n.State.NodeClaim.CreationTimestamp.Time))))
 				passing.Wait(f, "A new node takes a few minutes to join and initialize. If it takes longer than "+scaledown.FormatDuration(passing.Join)+", run this again.")
@@ -53,6 +57,11 @@ func (n *nodeCase) markTransient(found []check.Finding) []check.Finding {
 		}
 	}
 	return found
+}
+
+// justRebooted reports whether the node is back from a reboot, and still has time to initialize.
+func (n *nodeCase) justRebooted() bool {
+	return n.State.Reinitializing() && n.At.Sub(n.State.NodeClaim.Condition(karpenter.ConditionRebooting).LastTransitionTime.Time) <= passing.Join
 }
 
 // timerOnlyPauses reports whether the node's consolidateAfter is a pause to wait for: it ends soon, or one rollout or

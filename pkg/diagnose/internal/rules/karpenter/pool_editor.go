@@ -54,7 +54,7 @@ func (editor poolEditor) alternativeFix(e weekEdit) check.Remedy {
 // budgetsAfter returns the budgets after a fix's patch, or the present ones if it has no patch.
 func (editor poolEditor) budgetsAfter(r check.Remedy) budget.Pool {
 	if edits := r.Steps.Edits(); len(edits) > 0 {
-		if patched, err := scaledown.PatchedNodePool(editor.pool, edits[0]); err == nil {
+		if patched, err := scaledown.PatchedNodePool(editor.pool, editor.rules, edits[0]); err == nil {
 			return budget.NewPool(patched.Disruption())
 		}
 	}

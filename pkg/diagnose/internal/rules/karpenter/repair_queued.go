@@ -11,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/support"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -44,7 +45,7 @@ func repairQueued(n *nodeCase) []check.Finding {
 	}
 	blocker := n.firstRepairBlocker(plan)
 	f := check.NewFinding(report.RepairQueued, confidence, n.Subject(),
-		fmt.Sprintf("%s is unhealthy (%s %s since %s) and %s%s: %s; %s.", n.Title(), plan.Policy.Type, plan.Policy.Status, check.UTC(plan.Since), when, condition, repairText(plan), blocker.text),
+		fmt.Sprintf("%s is unhealthy (%s %s since %s) and %s%s: %s; %s.", n.Title(), plan.Policy.Type, plan.Policy.Status, check.UTC(plan.Since), when, condition, repairText(plan, n.Release.Rules), blocker.text),
 		n.Field(fmt.Sprintf("status.conditions[%s]", plan.Policy.Type), string(plan.Policy.Status), "since "+check.UTC(plan.Since)))
 	if known {
 		f.Because = append(f.Because, gateEvidence)
@@ -66,7 +67,7 @@ func repairQueued(n *nodeCase) []check.Finding {
 }
 
 // repairText says how the node is repaired, and what happens to its pods.
-func repairText(plan disruption.RepairPlan) string {
+func repairText(plan disruption.RepairPlan, rules karpenter.Rules) string {
 	ends := "with no time limit"
 	after := ""
 	if plan.Drain != nil {
@@ -74,6 +75,9 @@ func repairText(plan disruption.RepairPlan) string {
 		after = ", and then deletes the remaining pods"
 	}
 	if plan.Reboot {
+		if plan.Drain != nil && rules.Has(support.RebootDeletesPods) {
+			ends += ", deletes the remaining pods"
+		}
 		return "Karpenter evicts its pods, respecting PodDisruptionBudgets, " + ends + ", and reboots the instance"
 	}
 	return "Karpenter launches a replacement if the pods need one, then evicts them, respecting PodDisruptionBudgets, " + ends + after

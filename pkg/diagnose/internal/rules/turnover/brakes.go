@@ -36,7 +36,7 @@ func (p replacedPool) turnoverFixes() []check.Remedy {
 	at := cmp.Or(last, p.cluster.At)
 	for _, correction := range p.owner.BudgetCorrection(p.NodePool, p.Reason, at) {
 		// A correction that only limits how many nodes go at once does not lower the rate.
-		corrected, err := scaledown.PatchedNodePool(p.nodePool, correction.Steps.Edits()[0])
+		corrected, err := scaledown.PatchedNodePool(p.nodePool, p.cluster.Release.Rules, correction.Steps.Edits()[0])
 		if err == nil && p.wouldBlock(&corrected, at) && fixes[0].Does() != report.ActionWait {
 			return append([]check.Remedy{scaledown.RedirectToSource(p.cluster, correction)}, fixes...)
 		}
@@ -231,7 +231,7 @@ func (p replacedPool) dailyWindowPatch(reason karpenter.Reason, opens time.Time)
 	if len(steps) == 0 {
 		return nil, 0
 	}
-	limited, err := scaledown.PatchedNodePool(p.nodePool, steps.Edits()[0])
+	limited, err := scaledown.PatchedNodePool(p.nodePool, rules, steps.Edits()[0])
 	if err != nil {
 		return nil, 0
 	}

@@ -1,4 +1,4 @@
-# What Karpenter waits for on a node that has joined: the message of the condition Initialized (Karpenter 1.15).
+# What Karpenter waits for on a node that has joined: the message of the condition Initialized (Karpenter 1.16).
 - reason: ResourceNotRegistered
   pattern: 'Resource "([^"]+)" was requested but not registered'
   key: '$1'
@@ -24,3 +24,10 @@
   fix: 'Find out why the node is NotReady. The usual cause is the CNI plugin.'
   examples:
   - 'Node status is NotReady'
+- reason: RebootDepartingPodsTerminating
+  pattern: 'deleted before the reboot are still terminating: ([^\s,]+)'
+  key: '$1'
+  fix: 'Find out why pod $1 does not terminate. The usual cause is a finalizer.'
+  shortFix: 'check the terminating pod'
+  examples:
+  - '2 pod(s) deleted before the reboot are still terminating: shop/db-0, shop/db-1'

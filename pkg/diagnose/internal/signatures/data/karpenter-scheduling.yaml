@@ -11,3 +11,9 @@
   values: {cause: 'The pod needs a new node, and no instance type of the NodePool meets its requests and requirements.'}
   examples:
   - 'no instance type has enough resources'
+- reason: HostPortConflict
+  pattern: 'pod hostport conflicts'
+  fix: 'Compare the pod''s hostPort with those of the DaemonSets.'
+  values: {cause: 'The pod needs a new node, on which a DaemonSet would take its hostPort.'}
+  examples:
+  - 'pod hostport conflicts with existing hostport configuration (existing-hostport-port=9100) (NodePool=default)'

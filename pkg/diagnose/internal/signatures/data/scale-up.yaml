@@ -153,6 +153,13 @@
   shortFix: allow larger instances
   examples:
     - no instance type satisfied resources {"cpu":"1"} and requirements x
+- reason: HostPortConflict
+  pattern: 'pod hostport conflicts with existing hostport configuration .{0,200}?hostport-port=([0-9]{1,5})'
+  headline: a DaemonSet would take hostPort $1 on a new node
+  fix: Give the pod another hostPort than $1, or keep that DaemonSet off the NodePool.
+  shortFix: change the hostPort
+  examples:
+    - pod hostport conflicts with existing hostport configuration (existing-hostport-ip=0.0.0.0, existing-hostport-port=9100) (NodePool=default)
 - reason: NoNodePool
   pattern: 'no (?:nodepools|provisioners) found'
   headline: Karpenter has no NodePool
@@ -230,6 +237,7 @@
   shortFix: add a toleration
   examples:
     - did not tolerate taint (taint=team=a:NoSchedule)
+    - did not tolerate taint (taint=team=a:NoSchedule) (NodePool=default)
 - reason: NewNodeTainted
   pattern: 'scale-up: .*taint \{([^}:]{1,300})'
   headline: new nodes have the taint $1
