@@ -177,7 +177,7 @@ func (s *still) controllerPods(ctx context.Context, t *testing.T) []any {
 	for i, address := range []string{"10.244.0.6", controllerAddress} {
 		pod := &corev1.Pod{
 			ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprintf("karpenter-%d", i), Labels: map[string]string{"app.kubernetes.io/name": "karpenter"}},
-			Spec: corev1.PodSpec{NodeName: "outside", Containers: []corev1.Container{{Name: "controller", Image: "registry.invalid/karpenter/controller:1.14.3",
+			Spec: corev1.PodSpec{NodeName: "outside", Containers: []corev1.Container{{Name: "controller", Image: "registry.invalid/karpenter/controller:1.16.0",
 				Ports: []corev1.ContainerPort{{Name: "http-metrics", ContainerPort: 8000}}}}},
 		}
 		pods := s.admin.CoreV1().Pods("kube-system")

@@ -88,8 +88,8 @@ func startCluster(s *scenario.Scenario, objects scenario.Objects, now time.Time,
 		return nil, err
 	}
 	c.state = state.NewCluster(c.clock, c.kube, c.provider, state.WithRepairPolicyMatcher(matcher))
-	c.prov = provisioning.NewProvisioner(c.kube, silent{}, c.provider, c.state, c.clock, nil, nil)
-	c.queue = disruption.NewQueue(c.kube, silent{}, c.state, c.clock, c.prov)
+	c.prov = provisioning.NewProvisioner(c.kube, silent{}, c.provider, c.state, c.clock, nil, nil, nil)
+	c.queue = disruption.NewQueue(c.kube, silent{}, c.state, c.clock, c.prov, nil)
 	c.cost = cost.NewClusterCost(c.ctx, c.provider, c.kube)
 	return c, c.fill(s, claims, objects.Nodes)
 }
@@ -270,7 +270,7 @@ func instanceTypes(s *scenario.Scenario) []*cloudprovider.InstanceType {
 		for key, price := range t.Prices {
 			zone, capacity, _ := strings.Cut(key, "/")
 			offerings = append(offerings, cloudprovider.Offering{
-				Available: true, Price: price,
+				Available: true, Compatible: true, Price: price,
 				Requirements: scheduling.NewLabelRequirements(map[string]string{v1.CapacityTypeLabelKey: capacity, corev1.LabelTopologyZone: zone}),
 			})
 		}

@@ -108,8 +108,8 @@ func (f *fleet) start(pods []corev1.Pod) (*disrupter, error) {
 		PreferencePolicy: options.PreferencePolicy(consolidation.Setting(pods, "PREFERENCE_POLICY")), MinValuesPolicy: options.MinValuesPolicy(consolidation.Setting(pods, "MIN_VALUES_POLICY"))})
 	c.provider.InstanceTypes = slices.Clone(f.types)
 	c.state = state.NewCluster(c.clock, c.kube, c.provider)
-	c.prov = provisioning.NewProvisioner(c.kube, silent{}, c.provider, c.state, c.clock, nil, nil)
-	c.queue = disruption.NewQueue(c.kube, silent{}, c.state, c.clock, c.prov)
+	c.prov = provisioning.NewProvisioner(c.kube, silent{}, c.provider, c.state, c.clock, nil, nil, nil)
+	c.queue = disruption.NewQueue(c.kube, silent{}, c.state, c.clock, c.prov, nil)
 	c.cost = cost.NewClusterCost(c.ctx, c.provider, c.kube)
 	for _, pool := range all[*v1.NodePool](f.store) {
 		c.cost.UpdateOfferings(c.ctx, pool, c.provider.InstanceTypes)
@@ -139,7 +139,7 @@ func (f *fleet) start(pods []corev1.Pod) (*disrupter, error) {
 func (d *disrupter) methods() []disruption.Method {
 	shared := disruption.MakeConsolidation(d.clock, d.state, d.kube, d.prov, d.provider, d.notes, d.queue)
 	valid := disruption.WithValidator(unchanged{})
-	return []disruption.Method{disruption.NewEmptiness(shared, valid), disruption.NewDrift(d.kube, d.state, d.prov, silent{}, d.clock),
+	return []disruption.Method{disruption.NewEmptiness(shared, valid), disruption.NewDrift(d.kube, d.state, d.prov, d.provider, silent{}, d.clock, nil),
 		disruption.NewMultiNodeConsolidation(shared, valid), disruption.NewSingleNodeConsolidation(shared, valid)}
 }
 

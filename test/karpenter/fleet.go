@@ -79,7 +79,7 @@ func newMarket() *market {
 						hourly *= 0.33 + 0.015*float64((f+i+2*z)%5)
 					}
 					hourly = math.Round(hourly*1e5) / 1e5
-					t.Offerings = append(t.Offerings, &cloudprovider.Offering{Available: true, Price: hourly,
+					t.Offerings = append(t.Offerings, &cloudprovider.Offering{Available: true, Compatible: true, Price: hourly,
 						Requirements: scheduling.NewLabelRequirements(map[string]string{corev1.LabelTopologyZone: zone, v1.CapacityTypeLabelKey: capacity})})
 					fmt.Fprintf(&text, "%s{instance_type=%q,zone=%q,capacity_type=%q} %v\n", price.OfferingPrice, t.Name, zone, capacity, hourly)
 				}

@@ -1,4 +1,4 @@
-// Command karpenter compares the replay of Karpenter's disruption with the real code of v1.15.0 on random scenarios. It prints the
+// Command karpenter compares the replay of Karpenter's disruption with the real code of v1.16.0 on random scenarios. It prints the
 // seed, and for each scenario on which the two differ the scenario and where; the exit status is 1 if there are any.
 package main
 
@@ -20,7 +20,7 @@ import (
 )
 
 // version is that of the real code.
-const version = "1.15.0"
+const version = "1.16.0"
 
 func main() {
 	n := flag.Int("n", 20000, "number of random scenarios")

@@ -233,7 +233,7 @@ func placesTypes() []*cloudprovider.InstanceType {
 	for name, size := range map[string][2]string{"small": {"2", "4Gi"}, "large": {"4", "8Gi"}} {
 		var offerings []cloudprovider.Offering
 		for _, zone := range []string{"zone-a", "zone-b"} {
-			offerings = append(offerings, cloudprovider.Offering{Available: true, Price: 1,
+			offerings = append(offerings, cloudprovider.Offering{Available: true, Compatible: true, Price: 1,
 				Requirements: scheduling.NewLabelRequirements(map[string]string{v1.CapacityTypeLabelKey: "on-demand", corev1.LabelTopologyZone: zone})})
 		}
 		out = append(out, fake.NewInstanceType(name, fake.WithOfferings(offerings...), fake.WithResources(corev1.ResourceList{

@@ -124,6 +124,9 @@ func (r random) placesNode(p *places, name string, pools []string) {
 	s := scenario.Node{Name: name, NodePool: of(r, pools...), InstanceType: of(r, "small", "large"), Zone: of(r, "zone-a", "zone-b"), CapacityType: "on-demand", CPU: "2", Memory: "4Gi", MaxPods: of(r, "4", "110"),
 		AgeSeconds: 3600, Consolidatable: "true", Labels: map[string]string{corev1.LabelHostname: name, corev1.LabelArchStable: "amd64", corev1.LabelOSStable: "linux"},
 		Unmanaged: r.chance(0.2), Uninitialized: r.chance(0.1), NodeClaimDeleting: r.chance(0.07), Rebooting: r.chance(0.08)}
+	if s.Uninitialized && r.chance(0.5) {
+		s.RebootedAgo = new(int64(60))
+	}
 	if r.chance(0.3) {
 		s.LastPodEventAgo = new(of[int64](r, 10, 60, 3000))
 	}
@@ -215,6 +218,10 @@ func (r random) placesPod(name, node string) corev1.Pod {
 		c.Ports = []corev1.ContainerPort{{HostPort: 8080, Protocol: corev1.ProtocolTCP, HostIP: of(r, "", "10.0.0.1", "10.0.0.2", "::")}}
 	}
 	pod.Spec.Containers = []corev1.Container{c}
+	if r.chance(0.08) {
+		pod.Spec.InitContainers = []corev1.Container{{Name: "init", RestartPolicy: of(r, nil, new(corev1.ContainerRestartPolicyAlways)),
+			Ports: []corev1.ContainerPort{{HostPort: 8080, Protocol: corev1.ProtocolTCP}}}}
+	}
 	for _, key := range []string{"dedicated", "other"} {
 		if r.chance(0.3) {
 			pod.Spec.Tolerations = append(pod.Spec.Tolerations, corev1.Toleration{Key: key, Operator: corev1.TolerationOpExists})

@@ -256,7 +256,8 @@ func (r random) node(name string, pools []string) scenario.Node {
 // sicken gives the node conditions that repair may look at.
 func (r random) sicken(n *scenario.Node) {
 	n.DoNotRepair = of(r, "", "", "", "true", "false")
-	if r.chance(0.3) {
+	// The real code crashes on a rebooted NodeClaim whose Node is missing, or is ignored for lack of an instance type.
+	if r.chance(0.3) && !n.NoNode && n.InstanceType != "" {
 		n.RebootedAgo = new(of[int64](r, 60, 600, 1799, 1800, 90000))
 	}
 	for range of(r, 1, 1, 2) {

@@ -177,8 +177,8 @@ func (c *cluster) methods(out *scenario.Output) error {
 	out.Methods = map[string]*scenario.Method{}
 	methods := map[string]disruption.Method{
 		"Emptiness":               disruption.NewEmptiness(base),
-		"StaticDrift":             disruption.NewStaticDrift(c.state, c.prov, c.provider, silent{}),
-		"Drift":                   disruption.NewDrift(c.kube, c.state, c.prov, silent{}, c.clock),
+		"StaticDrift":             disruption.NewStaticDrift(c.kube, c.state, c.prov, c.provider, silent{}, c.clock, nil),
+		"Drift":                   disruption.NewDrift(c.kube, c.state, c.prov, c.provider, silent{}, c.clock, nil),
 		"MultiNodeConsolidation":  disruption.NewMultiNodeConsolidation(base),
 		"SingleNodeConsolidation": disruption.NewSingleNodeConsolidation(base),
 	}

@@ -120,7 +120,7 @@ func (c *cluster) define(ctx context.Context, t *testing.T, binaries string) {
 	t.Helper()
 	cmd := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Dir}}", "sigs.k8s.io/karpenter")
 	cmd.Dir = filepath.Join(binaries, plane.Karpenter)
-	cmd.Env = append(cmd.Environ(), "GOWORK=off")
+	cmd.Env = append(cmd.Environ(), "GOWORK=off", "GOTOOLCHAIN=go1.27.5")
 	out, err := cmd.Output()
 	if err != nil {
 		t.Fatal(err)
@@ -176,7 +176,7 @@ func (c *cluster) controller(ctx context.Context, t *testing.T) {
 	})
 	pod := c.create(ctx, t, pods, "kube-system", fmt.Sprintf(`{"metadata":{"name":"karpenter-0","labels":{"app.kubernetes.io/name":"karpenter"}},
 		"spec":{"nodeName":%q,"tolerations":[{"operator":"Exists"}],
-			"containers":[{"name":"controller","image":"registry.invalid/karpenter/controller:1.14.1","ports":[{"name":"http-metrics","containerPort":8080}]}]}}`, controllerNode))
+			"containers":[{"name":"controller","image":"registry.invalid/karpenter/controller:1.16.0","ports":[{"name":"http-metrics","containerPort":8080}]}]}}`, controllerNode))
 	c.until(ctx, t, "Karpenter's pod", time.Minute, func() bool {
 		_, err := c.dynamic.Resource(pods).Namespace("kube-system").Patch(ctx, pod.GetName(), types.MergePatchType,
 			fmt.Appendf(nil, `{"status":{"phase":"Running","podIP":%q,"podIPs":[{"ip":%q}]}}`, controllerAddress, controllerAddress), metav1.PatchOptions{}, "status")

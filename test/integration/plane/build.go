@@ -21,7 +21,7 @@ import (
 const kubernetesVersion = "v1.37.2"
 
 // karpenterVersion is the version of binaries/karpenter/go.mod: Karpenter is told its own by the linker.
-const karpenterVersion = "1.14.1"
+const karpenterVersion = "1.16.0"
 
 // Those of binaries/containerd/go.mod and binaries/runc/go.mod.
 const (
@@ -76,7 +76,7 @@ var sources = []source{
 	},
 	{
 		module: "karpenter", part: Karpenter, packages: []string{"."}, programs: []string{"karpenter"},
-		ldflags: "-s -w -X sigs.k8s.io/karpenter/pkg/operator.Version=" + karpenterVersion,
+		ldflags: "-s -w -X sigs.k8s.io/karpenter/pkg/operator.Version=" + karpenterVersion, toolchain: "go1.27.5",
 	},
 	{
 		module: "kubernetes", part: Node, packages: []string{"k8s.io/kubernetes/cmd/kubelet"}, programs: []string{"kubelet"},

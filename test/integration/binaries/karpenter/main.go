@@ -25,8 +25,10 @@ import (
 
 	kwok "sigs.k8s.io/karpenter/kwok/cloudprovider"
 	v1 "sigs.k8s.io/karpenter/pkg/apis/v1"
+	"sigs.k8s.io/karpenter/pkg/cloudprovider"
 	"sigs.k8s.io/karpenter/pkg/cloudprovider/overlay"
 	"sigs.k8s.io/karpenter/pkg/controllers"
+	"sigs.k8s.io/karpenter/pkg/controllers/node/health"
 	"sigs.k8s.io/karpenter/pkg/controllers/nodeoverlay"
 	"sigs.k8s.io/karpenter/pkg/controllers/state"
 	"sigs.k8s.io/karpenter/pkg/events"
@@ -37,6 +39,10 @@ import (
 )
 
 func main() {
+	if err := cloudprovider.SetCapacityTypeClassResolver(kwok.CapacityTypes); err != nil {
+		panic(err)
+	}
+	cloudprovider.SetNodeClaimPriceProvider(kwok.NodeClaimPriceProvider{})
 	ctx := injection.WithOptionsOrDie(context.Background(), options.Injectables...)
 	logger := zapr.NewLogger(logging.NewLogger(ctx, "controller"))
 	log.SetLogger(logger)
@@ -53,8 +59,12 @@ func main() {
 	}
 	plain := kwok.NewCloudProvider(ctx, o.GetClient(), types)
 	provider := overlay.Decorate(plain, o.GetClient(), o.InstanceTypeStore)
-	cluster := state.NewCluster(o.Clock, o.GetClient(), provider)
-	o.WithControllers(ctx, controllers.NewControllers(ctx, o.Manager, o.Clock, o.GetClient(), o.EventRecorder, provider, plain, cluster, o.InstanceTypeStore)...).Start(ctx)
+	repairs, err := health.NewRepairPolicyMatcher(ctx, provider)
+	if err != nil {
+		panic(err)
+	}
+	cluster := state.NewCluster(o.Clock, o.GetClient(), provider, state.WithRepairPolicyMatcher(repairs))
+	o.WithControllers(ctx, controllers.NewControllers(ctx, o.Manager, o.Clock, o.GetClient(), o.EventRecorder, provider, plain, cluster, o.InstanceTypeStore, nil)...).Start(ctx)
 }
 
 // newOperator is operator.NewOperator at loopback, for one replica.
