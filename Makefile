@@ -182,6 +182,11 @@ check-api:
 update-api:
 	hack/check-api --update $(RELEASED) $(APIDIFF)
 
+## check-releases: fail if Kubernetes, Karpenter or Cluster Autoscaler has a newer release than the plugin supports
+.PHONY: check-releases
+check-releases:
+	$(GO) run ./hack/checkreleases
+
 ## check-workflows: check the GitHub workflows with actionlint
 check-workflows:
 	actionlint
@@ -232,7 +237,7 @@ conformance-all:
 	cd test/kubelet/older && $(GO) run -modfile 1.31.mod -tags nopodlevel . -n $(SCENARIOS) -seed $(SEED)
 	cd test/kubelet/older && $(GO) run -modfile 1.30.mod -tags nopodlevel . -n $(SCENARIOS) -seed $(SEED)
 
-## conformance-karpenter: compare the replay with the code of Karpenter 1.15, and the budgets of 2,000 wishes and fixes
+## conformance-karpenter: compare the replay with the code of Karpenter 1.16, and the budgets of 2,000 wishes and fixes
 conformance-karpenter: build conformance-karpenter-build
 	bin/conformance-karpenter -budgets $(BIN) -n 2000 -seed $(SEED)
 	bin/conformance-karpenter -n $(SCENARIOS) -seed $(SEED)
@@ -240,7 +245,7 @@ conformance-karpenter: build conformance-karpenter-build
 	bin/conformance-karpenter -consolidation -n $(SCENARIOS) -seed $(SEED)
 	bin/conformance-karpenter -forecast $(BIN) -n 1200 -seed $(SEED)
 
-# Karpenter 1.15 asks for a newer Go than the plugin; the go command fetches it.
+# Karpenter 1.16 asks for a newer Go than the plugin; the go command fetches it.
 conformance-karpenter-build:
 	cd test/karpenter && GOTOOLCHAIN=go1.27.5 $(GO) build -o ../../bin/conformance-karpenter .
 

@@ -13,7 +13,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [models, controllers, benchmarks, kubelets, textbook]
+        part: [releases, models, controllers, benchmarks, kubelets, textbook]
     runs-on: ubuntu-24.04
     timeout-minutes: 340
     # The labs install Debian packages as root, and mount file systems while they build a node's disk.
