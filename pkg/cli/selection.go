@@ -151,7 +151,9 @@ func (o *ExplainPodOptions) runSelection(ctx context.Context) (err error) {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		r, err := diagnose.Pod(s, pods[i].Namespace, pods[i].Name, options)
+		r, err := o.repo.ask(s, func(s *snapshot.Snapshot) (report.Report, error) {
+			return diagnose.Pod(s, pods[i].Namespace, pods[i].Name, options)
+		})
 		if err != nil {
 			errs = append(errs, err)
 			continue
@@ -169,7 +171,9 @@ func (o *ExplainPodOptions) runSelection(ctx context.Context) (err error) {
 	if err := o.values.checkOneRelease(reports); err != nil {
 		return err
 	}
-	o.addDiffs(s, reports, sel.Workloads)
+	if err := o.addDiffs(s, reports, sel.Workloads); err != nil {
+		return err
+	}
 	o.addressCommandsOfAll(reports, o.output)
 	list := report.NewList(report.PodReport, reports)
 	list.Selection = &report.Selection{

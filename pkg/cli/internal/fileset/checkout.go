@@ -23,6 +23,8 @@ import (
 type Checkout struct {
 	// Files are its YAML and JSON files in order, without kustomizations and the templates of charts.
 	Files []string
+	// Templates are those of charts and other tools. No build reads them.
+	Templates []string
 	// Overlays are the directories of the kustomizations that no other one uses.
 	Overlays []string
 	// Environments are those of the others that seem to be deployed too, and Doubtful those that may be.
@@ -35,6 +37,7 @@ type Checkout struct {
 	// encrypted has an empty text for the real path of each encrypted file.
 	encrypted map[string][]byte
 	contents  map[string][]byte
+	inputs    map[string][]string
 	// abandoned is set once a build has exceeded a bound. It may still run, so no other can.
 	abandoned error
 }
@@ -52,7 +55,7 @@ func OpenCheckout(dir string) (*Checkout, error) {
 		return nil, errors.New("not a directory")
 	}
 	root := realPath(dir)
-	c := &Checkout{kustomizations: map[string]string{}, encrypted: map[string][]byte{}, contents: map[string][]byte{}}
+	c := &Checkout{kustomizations: map[string]string{}, encrypted: map[string][]byte{}, contents: map[string][]byte{}, inputs: map[string][]string{}}
 	c.scanned = newCheckoutReader(location{dir: root, shownDir: ".", root: root}, c.encrypted)
 	if err := c.scanned.watchdog.run(c.scan); err != nil {
 		return nil, err
@@ -103,14 +106,15 @@ func (c *Checkout) visit(found string, entry fs.DirEntry, err error) error {
 	case err != nil:
 		return fmt.Errorf("%s: %w", name, withoutPath(err))
 	case entry.IsDir():
-		isTemplates := entry.Name() == "templates" && c.IsChart(path.Dir(name))
-		if name != "." && (isTemplates || IsToolDirectory(entry.Name())) {
+		if name != "." && IsToolDirectory(entry.Name()) {
 			return fs.SkipDir
 		}
 	case entry.Type()&fs.ModeSymlink != 0:
 		c.linkTargets = append(c.linkTargets, realPath(found))
 	case encryptedName().MatchString(entry.Name()):
 		c.encrypted[found] = []byte{}
+	case c.isTemplate(name):
+		c.Templates = append(c.Templates, name)
 	case IsKustomization(name):
 		c.kustomizations[path.Dir(name)] = name
 	case IsYAMLOrJSON(name) && entry.Type().IsRegular():
@@ -118,6 +122,18 @@ func (c *Checkout) visit(found string, entry fs.DirEntry, err error) error {
 	}
 	return nil
 }
+
+func (c *Checkout) isTemplate(name string) bool {
+	for dir := path.Dir(name); dir != "."; dir = path.Dir(dir) {
+		if path.Base(dir) == "templates" && c.IsChart(path.Dir(dir)) {
+			return true
+		}
+	}
+	return NeedsRendering(name) && !isTerraform(name)
+}
+
+// Kustomizations returns the files of all kustomizations, in order.
+func (c *Checkout) Kustomizations() []string { return slices.Sorted(maps.Values(c.kustomizations)) }
 
 func (c *Checkout) absolute(name string) string {
 	return filepath.Join(c.scanned.dir, filepath.FromSlash(name))
@@ -145,6 +161,22 @@ func (c *Checkout) Read(name string) ([]byte, error) {
 		c.contents[name] = text
 	}
 	return text, err
+}
+
+// Find returns the path from the root for one that a user has typed, from there or from the working directory.
+func (c *Checkout) Find(typed string) (string, error) {
+	file := resolve(c.scanned.dir, typed)
+	if fromHere := realPath(typed); !isRegular(file) && isRegular(fromHere) {
+		file = fromHere
+	}
+	file = realPath(file)
+	switch {
+	case !isInDir(file, c.scanned.dir):
+		return "", errors.New("it is outside the checkout")
+	case !isRegular(file):
+		return "", errors.New("the checkout has no such file")
+	}
+	return c.scanned.relative(file), nil
 }
 
 // IsChart reports whether a directory is a Helm chart.
@@ -185,8 +217,11 @@ func (c *Checkout) Glob(pattern string) (names []string) {
 // chart or a plugin, which no build includes.
 func (c *Checkout) Inputs(dir string) (names []string, isPartial bool) {
 	top := c.scanned.kustomizations[c.absolute(dir)]
-	if top == nil {
+	if top == nil || dir == "" {
 		return nil, false
+	}
+	if known := c.inputs[dir]; known != nil {
+		return known, hasMissingPart(top)
 	}
 	for _, k := range top.graph() {
 		for _, file := range slices.Sorted(maps.Keys(k.files)) {
@@ -197,7 +232,8 @@ func (c *Checkout) Inputs(dir string) (names []string, isPartial bool) {
 			names = append(names, chart.AdditionalValuesFiles...)
 		}
 	}
-	return slices.DeleteFunc(names, func(name string) bool { return name == "" }), hasMissingPart(top)
+	c.inputs[dir] = slices.Clip(slices.DeleteFunc(names, func(name string) bool { return name == "" }))
+	return c.inputs[dir], hasMissingPart(top)
 }
 
 // InflatedChart is an item of helmCharts, with paths from the root of the checkout.
@@ -301,20 +337,6 @@ func (c *Checkout) scanRecipe(r *reader, recipe Recipe) *kustomization {
 		s.addStandIn(recipe.StandIn)
 	}
 	return s.kustomization
-}
-
-// addStandIn gives an object to the deepest kustomization that lacks a part, so that all of the patches above apply to it.
-func (k *kustomization) addStandIn(object []byte) {
-	const name = "noderes-stand-in.json"
-	owner := k
-	for _, below := range k.graph() {
-		if len(below.missing) > 0 && !below.isComponent() {
-			owner = below
-		}
-	}
-	owner.spec.Resources = append(owner.spec.Resources, name)
-	owner.resourceTexts = append(owner.resourceTexts, object)
-	owner.files[filepath.Join(owner.dir, name)] = object
 }
 
 // Entries returns the files and kustomizations that Flux or Argo CD reads in a directory without a kustomization. Flux also builds the

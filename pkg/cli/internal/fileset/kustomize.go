@@ -53,6 +53,8 @@ type kustomization struct {
 	yamlTexts     []namedText
 	resourceTexts [][]byte
 	missing       []missingPart
+	// standIn has the kind and name of an object that was added in the place of a missing part.
+	standIn [2]string
 	// definition describes every input by its name, also one that could not be read.
 	definition map[string]any
 	size       buildSize

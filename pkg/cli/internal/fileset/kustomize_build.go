@@ -48,7 +48,11 @@ func (r *reader) newBuild(top *kustomization) *build {
 	for _, k := range b.graph {
 		spec := k.spec
 		if local != nil && (k.isComponent() || hasMissingPart(k)) {
-			spec, b.edits[r.relative(k.dir)] = local.split(k)
+			reached := k.graph()
+			if k.isComponent() {
+				reached = b.graph
+			}
+			spec, b.edits[r.relative(k.dir)] = local.withStandIn(reached).split(k)
 		}
 		b.files.setKustomization(k.dir, spec)
 	}

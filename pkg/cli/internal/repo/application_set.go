@@ -1,6 +1,7 @@
 package repo
 
 import (
+	"fmt"
 	"maps"
 	"path"
 	"slices"
@@ -24,32 +25,53 @@ type parameters map[string]string
 var (
 	action = lazyregexp.New(`\{\{.*?\}\}`)
 	// plainAction inserts one parameter, or one segment of the path. In JSON, a double quote is escaped.
-	plainAction = lazyregexp.New(`^\{\{-?\s*(?:\.?([A-Za-z_][\w.\[\]-]*?)|index \.path\.segments ([0-9]+))\s*(\|\s*quote\s*)?-?\}\}$`)
+	plainAction = lazyregexp.New(`^\{\{-?\s*(?:\.?([A-Za-z_][\w./\[\]-]*?)|index \.path\.segments ([0-9]+))\s*(\|\s*quote\s*)?-?\}\}$`)
 )
 
-// generate returns the Applications of an ApplicationSet. A generator that needs more than the checkout yields one, with wildcards.
-func (r *revised) generate(set document, namespace string) (applications []object) {
-	spec := revision.MapAt(set, "spec")
-	for _, generator := range revision.ListAt(spec, "generators") {
-		template := values.Merge(document{"apiVersion": set["apiVersion"], "kind": values.Application}, revision.MapAt(spec, "template"))
-		elements := r.elementsOf(generator)
-		if spec["templatePatch"] != nil || strings.Contains(string(revision.Encode(generator)), `"template":`) {
-			elements = []parameters{{}} // each Application may differ from the template in any field
+// generate returns the Applications of the ApplicationSet of a unit. A generator that needs more than the checkout yields one with
+// wildcards, and those whose names the cluster's tracking IDs have.
+func (r *revised) generate(manifest []byte, u *unit) []object {
+	return r.cached(fmt.Sprint(u.deployer.Namespace, r.unreadApplications, string(manifest)), u.inputs, func() (result build) {
+		set := revision.Decode(manifest)
+		spec := revision.MapAt(set, "spec")
+		template := revision.Encode(values.Merge(document{"apiVersion": set["apiVersion"], "kind": values.Application}, revision.MapAt(spec, "template")))
+		name := []byte(revision.TextAt(spec, "template", "metadata", "name"))
+		generators := expansion{revised: r, named: r.guessedElements(name)}
+		for _, generator := range revision.ListAt(spec, "generators") {
+			elements := generators.elementsOf(generator)
+			if mayChangeSource().MatchString(revision.TextAt(spec, "templatePatch")) || strings.Contains(string(revision.Encode(generator)), `"template":`) {
+				elements = []parameters{{}} // each Application may read other files than the template says
+			}
+			for _, element := range elements {
+				id := change.Object{APIVersion: revision.TextAt(set, "apiVersion"), Kind: values.Application, Namespace: u.deployer.Namespace, Name: string(element.fill(name))}
+				isGuessed := element[guessedMark] != ""
+				isListed := func(other object) bool { return other.Object == id }
+				if isGuessed && (!slices.Contains(r.unreadApplications, id.Name) || slices.ContainsFunc(result.objects, isListed)) {
+					continue
+				}
+				cluster := element[clusterMark]
+				isOfCluster := cluster != "" && cluster != "in-cluster" && strings.Contains(id.Name, cluster)
+				result.objects = append(result.objects, object{Object: id, json: element.fill(template), isGuessed: isGuessed, isOfCluster: isOfCluster})
+			}
 		}
-		for _, element := range elements {
-			text := element.fill(revision.Encode(template))
-			name := revision.TextAt(revision.Decode(text), "metadata", "name")
-			id := change.Object{APIVersion: revision.TextAt(set, "apiVersion"), Kind: values.Application, Namespace: namespace, Name: name}
-			applications = append(applications, object{Object: id, json: text})
-		}
-	}
-	return applications
+		return result
+	}).objects
+}
+
+// mayChangeSource matches a templatePatch that has a source or a destination, or that inserts whole mappings.
+var mayChangeSource = lazyregexp.New(`\bsources?\b|destination|toYaml|toJson`)
+
+// expansion turns the generators of one ApplicationSet into elements.
+type expansion struct {
+	*revised
+	// named stand in for the clusters, which only the hub knows.
+	named []parameters
 }
 
 // fill replaces the actions in a JSON text.
 func (p parameters) fill(text []byte) []byte {
 	return action().ReplaceAllFunc(text, func(found []byte) []byte {
-		match := plainAction().FindStringSubmatch(string(found))
+		match := plainAction().FindStringSubmatch(dotted(found))
 		if match == nil {
 			return []byte(wildcard)
 		}
@@ -68,6 +90,11 @@ func (p parameters) fill(text []byte) []byte {
 	})
 }
 
+var indexedKey = lazyregexp.New(`index (\.[\w.]+) \\?"([\w./-]+)\\?"`)
+
+// dotted writes an action such as {{index .metadata.labels "env"}} with the name of its parameter.
+func dotted(action []byte) string { return indexedKey().ReplaceAllString(string(action), "$1.$2") }
+
 func (p parameters) add(prefix string, fields document) parameters {
 	for key, value := range fields {
 		if nested, isMapping := value.(document); isMapping {
@@ -79,7 +106,7 @@ func (p parameters) add(prefix string, fields document) parameters {
 	return p
 }
 
-func (r *revised) elementsOf(generator any) (elements []parameters) {
+func (e expansion) elementsOf(generator any) (elements []parameters) {
 	git := revision.MapAt(generator, "git")
 	factors := revision.ListAt(generator, "matrix", "generators")
 	switch listed := revision.ListAt(generator, "list", "elements"); {
@@ -88,19 +115,23 @@ func (r *revised) elementsOf(generator any) (elements []parameters) {
 			elements = append(elements, parameters{}.add("", revision.MapAt(element)))
 		}
 		return elements
-	case git != nil && r.git.isCloneOf(values.RepositoryName(revision.TextAt(git, "repoURL"))) && !strings.Contains(string(revision.Encode(git)), "**"):
-		return slices.Concat(r.directoryElements(git), r.fileElements(git))
+	case git != nil && e.isOwnRepository(values.RepositoryName(revision.TextAt(git, "repoURL"))) && !strings.Contains(string(revision.Encode(git)), "**"):
+		return slices.Concat(e.directoryElements(git), e.fileElements(git))
 	case len(factors) == 2:
-		return r.product(factors[0], factors[1])
+		return e.product(factors[0], factors[1])
+	case revision.At(generator, "clusters") != nil:
+		return e.clusterElements(revision.MapAt(generator, "clusters", "values"))
+	case len(revision.ListAt(generator, "merge", "generators")) > 0:
+		return e.merged(revision.MapAt(generator, "merge"))
 	}
 	return []parameters{{}}
 }
 
 // product combines two generators. The second may use the parameters of the first.
-func (r *revised) product(first, second any) (elements []parameters) {
-	for _, left := range r.elementsOf(first) {
+func (e expansion) product(first, second any) (elements []parameters) {
+	for _, left := range e.elementsOf(first) {
 		filled := left.fill(revision.Encode(second))
-		rights := r.elementsOf(revision.Decode(filled))
+		rights := e.elementsOf(revision.Decode(filled))
 		if len(rights) == 0 && strings.Contains(string(filled), wildcard) {
 			rights = []parameters{{}}
 		}
@@ -171,6 +202,7 @@ func (r *revised) generatorFiles(parent any) (names []string) {
 	for _, generator := range revision.ListAt(parent, "generators") {
 		names = append(names, r.matchesOf(revision.ListAt(generator, "git", "files"))...)
 		names = append(names, r.generatorFiles(revision.At(generator, "matrix"))...)
+		names = append(names, r.generatorFiles(revision.At(generator, "merge"))...)
 	}
 	return names
 }

@@ -1,7 +1,6 @@
 package repo
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -69,12 +68,12 @@ func preferring[T any](items []T, has func(T) bool) []T {
 func (e *editor) yieldOf(u *unit) (object, bool) {
 	namespace := cmp.Or(u.build.Namespace, e.checkout.Namespace(u.dir))
 	isElsewhere := namespace != "" && e.id.Namespace != "" && namespace != e.id.Namespace && !strings.Contains(namespace, "${")
-	if u.isVague || u.isChart || isElsewhere || !slices.ContainsFunc(u.inputs, e.mayDefine) {
+	if u.isVague || u.isChart || isElsewhere || !slices.ContainsFunc(u.inputs, func(name string) bool { return e.mayDefine(name, e.id) }) {
 		return object{}, false
 	}
 	rendered := e.current.render(u)
 	found := rendered.find(e.id)
-	if _, isPartial := e.checkout.Inputs(u.dir); len(found) == 0 && (isPartial || rendered.err != nil) {
+	if len(found) == 0 && (e.isPartial(u) || rendered.err != nil) {
 		for _, name := range u.inputs {
 			for _, o := range e.current.parse(name).objects {
 				o.Namespace = cmp.Or(namespace, o.Namespace)
@@ -133,13 +132,13 @@ func isOtherStage(stages, own []string) bool {
 }
 
 // mayDefine reports whether a file has an object that a build could rename to the wanted one.
-func (e *editor) mayDefine(name string) bool {
-	if text, _ := e.current.read(name); !e.manifests[name] || !bytes.Contains(text, []byte(e.id.Kind)) {
+func (c *Cluster) mayDefine(name string, wanted change.Object) bool {
+	if !c.hasText(name, wanted.Kind) || !c.isManifest(name) {
 		return false
 	}
-	return slices.ContainsFunc(e.current.parse(name).objects, func(o object) bool { return mayBecome(o.Object, e.id) })
+	return slices.ContainsFunc(c.unedited.parse(name).objects, func(o object) bool { return mayBecome(o.Object, wanted) })
 }
 
 func mayBecome(source, built change.Object) bool {
-	return source.Kind == built.Kind && strings.Contains(built.Name, source.Name)
+	return source.Name != "" && source.Kind == built.Kind && strings.Contains(built.Name, source.Name)
 }

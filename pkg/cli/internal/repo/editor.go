@@ -27,13 +27,19 @@ type editor struct {
 	deployer *values.Source
 	branch   string
 
+	// given has the values of --values for its release, or is nil.
+	given *values.Source
+
 	unit *unit
 	// original is the checkout before the first change, and current after the latest.
 	original, current *revised
 	// expected has each changed document as it has to be in the end.
 	expected    map[view]document
 	editsValues bool
-	warnings    report.Cautions
+	// origin is where a build has shown the main value to stand, and overridden is why a value was not changed there.
+	origin     *scalar
+	overridden error
+	warnings   report.Cautions
 }
 
 func (e *editor) warn(format string, args ...any) {
@@ -57,11 +63,8 @@ func (c *Cluster) newEditor(id change.Object, fix Fix, edited map[string][]byte)
 	}
 	e.owner = c.appliedOwnerOf(metadataOf(e.stored))
 	e.deployer = c.liveDeployerOf(e.applied())
-	if err := e.findUnit(); err != nil {
-		return nil, err
-	}
-	e.original = e.current
-	return e, e.checkBranch()
+	e.given = c.givenValuesOf(e.deployer, fix)
+	return e, nil
 }
 
 // documentIn returns nil if a revision lacks the document.
@@ -84,7 +87,14 @@ func (e *editor) expectedOf(of view) document {
 	return e.documentIn(e.original, of)
 }
 
+// run identifies the object's source, edits it, and checks the result.
 func (e *editor) run() error {
+	if err := e.findUnit(); err != nil {
+		return err
+	}
+	if err := e.checkBranch(); err != nil {
+		return err
+	}
 	// A key is removed last, so that its mapping is still there for those that are added.
 	removes := func(key revision.Key) int {
 		if key.New == nil {
@@ -104,7 +114,10 @@ func (e *editor) run() error {
 		}
 	}
 	e.warnOfUnseenReaders()
-	return e.check()
+	if err := e.check(); err != nil {
+		return cmp.Or(e.overridden, err) // the user cannot act on the failure of a patch that the plugin has made up
+	}
+	return nil
 }
 
 // isInValues reports whether a field comes from a chart, and no patch sets it afterwards.
@@ -160,7 +173,7 @@ func (e *editor) changeValues(search func(keyFinder) ([]revision.Key, error)) er
 		}
 	}
 	switch {
-	case len(found) == 0 && e.unit.live != nil && len(e.unit.inputs) == 0:
+	case len(found) == 0 && e.unit.live != nil && !slices.ContainsFunc(pathsOf(e.unit.layers), func(name string) bool { return name != "" }):
 		return e.notInCheckout()
 	case len(found) == 0:
 		return reason
@@ -177,7 +190,7 @@ func (e *editor) changeValues(search func(keyFinder) ([]revision.Key, error)) er
 }
 
 func (e *editor) notInCheckout() error {
-	return fmt.Errorf("the checkout does not define this cluster's %s", e.unit.root().name())
+	return fmt.Errorf("the checkout does not define this cluster's %s as a manifest, so no build can check its values", e.unit.root().name())
 }
 
 // hasKeysIn reports whether a release of a unit has keys for the first change.
@@ -196,7 +209,7 @@ func (e *editor) changeKey(of view, key revision.Key) error {
 	}
 	present := valueAt(before, key.Path)
 	if !isSame(present, key.Old) {
-		return fmt.Errorf("%s in the files of %s differs from the cluster's, so the checkout is behind or ahead of it", fieldName(key.Path), e.unit.name())
+		return e.difference(of, key, present)
 	}
 	key.Old = present
 	e.expected[of] = revision.MapAt(withValue(before, key.Path, key.New))
@@ -205,6 +218,7 @@ func (e *editor) changeKey(of view, key revision.Key) error {
 		return e.override(of, key, fmt.Errorf("no file that only %s reads can set %s", e.unit.name(), fieldName(key.Path)))
 	}
 	origin, probed := e.findOrigin(of, key)
+	e.noteOrigin(origin, key)
 	switch {
 	case origin == nil && isSame(probed, key.New): // an anchor or a parameter also sets an earlier field
 		return nil
@@ -215,7 +229,8 @@ func (e *editor) changeKey(of view, key revision.Key) error {
 	case origin == nil:
 		return fmt.Errorf("no single value in the checkout sets %s", fieldName(key.Path))
 	}
-	if shared := e.sharing(origin.name); shared != nil {
+	if shared := e.sharing(origin.name); shared != nil && !e.isOverriddenByAllOthers(origin, key) {
+		e.overridden = shared
 		return e.override(of, key, shared)
 	}
 	if key.New == nil && of == objectView {
@@ -224,6 +239,24 @@ func (e *editor) changeKey(of view, key revision.Key) error {
 		}
 	}
 	return e.replace(origin, key)
+}
+
+// difference says that the checkout has another value than the cluster.
+func (e *editor) difference(of view, key revision.Key, present any) error {
+	if present != nil {
+		origin, _ := e.findOrigin(of, revision.Key{Path: key.Path, Old: present})
+		e.noteOrigin(origin, key)
+	}
+	if isSame(present, key.New) {
+		return fmt.Errorf("the checkout already has the fix for %s, so commit and deploy it", fieldName(key.Path))
+	}
+	return fmt.Errorf("%s in the files of %s differs from the cluster's, so the checkout is behind or ahead of it", fieldName(key.Path), e.unit.name())
+}
+
+func (e *editor) noteOrigin(origin *scalar, key revision.Key) {
+	if e.origin == nil && isSame(key.Old, e.mainKey().Old) {
+		e.origin = origin
+	}
 }
 
 // replace changes a scalar where it stands. In a patch or in values, a null removes what an earlier layer sets.

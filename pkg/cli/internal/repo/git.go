@@ -2,7 +2,9 @@ package repo
 
 import (
 	"cmp"
+	"encoding/hex"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -94,15 +96,20 @@ func (g gitState) ref(name string) string {
 	return ""
 }
 
-// isCloneOf reports whether the checkout may be one of a repository. Hosts have aliases, so only the owner and the name count.
-func (g gitState) isCloneOf(repository string) bool {
-	ownerAndName := func(address string) string {
-		parts := strings.Split(strings.ToLower(strings.TrimSuffix(strings.TrimSuffix(address, "/"), ".git")), "/")[1:]
-		parts = slices.DeleteFunc(parts, func(part string) bool { return part == "_git" }) // only the HTTPS address of Azure Repos has it
-		return strings.Join(parts[max(len(parts)-2, 0):], "/")
+// hasCommit reports whether the repository has an object whose name starts with some digits.
+func (g gitState) hasCommit(digits string) bool {
+	prefix, err := hex.DecodeString(digits)
+	if err != nil || len(prefix) == 0 {
+		return false
 	}
-	isSame := func(remote string) bool { return ownerAndName(remote) == ownerAndName(repository) }
-	return len(g.remotes) == 0 || strings.Contains(repository, wildcard) || slices.ContainsFunc(g.remotes, isSame)
+	objects := os.DirFS(filepath.Join(g.dir, "objects"))
+	// The patterns are valid.
+	loose, _ := fs.Glob(objects, digits[:2]+"/"+digits[2:]+"*")
+	indexes, _ := fs.Glob(objects, "pack/*.idx")
+	isListedIn := func(index string) bool {
+		return strings.Contains(readText(filepath.Join(g.dir, "objects", index)), string(prefix))
+	}
+	return strings.HasPrefix(g.commit, digits) || len(loose) > 0 || slices.ContainsFunc(indexes, isListedIn)
 }
 
 const remoteBranches = "remotes/origin/"

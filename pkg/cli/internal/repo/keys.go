@@ -25,9 +25,7 @@ type keyFinder struct {
 }
 
 func (e *editor) newKeyFinder(tree document) keyFinder {
-	f := keyFinder{editor: e, tree: tree}
-	f.outline, _ = values.Reduce(tree) // a tree that is too large has no key
-	return f
+	return keyFinder{editor: e, tree: tree, outline: e.outlineOf(tree)}
 }
 
 // targetOf describes an object, or one of its containers, for the search in an outline.
@@ -94,7 +92,16 @@ func (f keyFinder) amountKey(key revision.Key, target values.Target, field []str
 	match := f.outline.Resources(target)
 	block, err := sureKey(match, fieldName(key.Path))
 	if err != nil {
+		if pending, isFound := f.outline.Unapplied(target); isFound && pending.AmountKey(field) != nil {
+			key.Path = revision.Path(pending.AmountKey(field))
+			if present := valueAt(f.tree, key.Path); present != nil && !isSame(present, key.Old) {
+				return []revision.Key{key}, nil // the edit says how the checkout differs
+			}
+		}
 		return nil, err
+	}
+	if rival, exists := f.rivalOf(match.Entries[0], target); exists {
+		return nil, fmt.Errorf("key %s has the cluster's amounts, but %s seems to be the container's, so the checkout may be ahead", match.Entries[0].Key(), rival.Key())
 	}
 	if others := cmp.Or(strings.Join(match.Shared, ", "), f.otherWorkloadOf(block)); others != "" || match.ChartWide {
 		return nil, fmt.Errorf("key %s also sets the resources of %s", match.Entries[0].Key(), cmp.Or(others, "the release's other containers"))
@@ -108,6 +115,17 @@ func (f keyFinder) amountKey(key revision.Key, target values.Target, field []str
 		key.Old = nil
 	}
 	return []revision.Key{key}, nil
+}
+
+// rivalOf returns another block that may be the target's, if Git has changed it since the last sync. The inline values in the cluster
+// decide, as they do for the fix itself. Without those, the names do.
+func (f keyFinder) rivalOf(block values.Entry, target values.Target) (values.Entry, bool) {
+	if f.deployer != nil && len(f.deployer.Parts) == 1 {
+		if applied := f.deployer.Parts[0].Outline.Resources(target); applied.Sure && applied.Entries[0].HasValue() {
+			return applied.Entries[0], !slices.Equal(applied.Entries[0].Path, block.Path)
+		}
+	}
+	return f.outline.BetterNamed(target, block)
 }
 
 // otherWorkloadOf names another workload of the same deployer that seems to take its resources from a block, or returns "".
@@ -157,23 +175,16 @@ func (c *Cluster) workloads() (workloads []storedWorkload) {
 
 // variableKeys finds each setting that changes in an environment variable.
 func (f keyFinder) variableKeys(key revision.Key, target values.Target, name string) (keys []revision.Key, err error) {
-	before := values.SettingsOf(name, revision.TextAt(key.Old))
-	after := values.SettingsOf(name, revision.TextAt(key.New))
-	if len(before) == 0 || !slices.EqualFunc(before, after, func(left, right values.Setting) bool { return left.Name == right.Name }) {
-		return nil, fmt.Errorf("the key that adds to %s depends on the chart", name)
-	}
-	for i, old := range before {
-		if old == after[i] {
-			continue
-		}
-		changed, err := f.settingKey(target, old, after[i].Value)
+	settings, err := changedSettings(key, name)
+	for _, setting := range settings {
+		changed, err := f.settingKey(target, setting.old, setting.value)
 		if err != nil {
 			return nil, err
 		}
 		f.tree = revision.MapAt(withValue(f.tree, changed.Path, changed.New)) // one text can hold several settings
 		keys = append(keys, changed)
 	}
-	return keys, nil
+	return keys, err
 }
 
 func (f keyFinder) settingKey(target values.Target, old values.Setting, value string) (revision.Key, error) {
@@ -207,5 +218,8 @@ func (f keyFinder) countKey(key revision.Key, target values.Target) ([]revision.
 		return nil, fmt.Errorf("the values do not show that the chart accepts %s", field)
 	}
 	key.Path = path
+	if valueAt(f.tree, path) == nil { // only --values has the key
+		key.Old = nil
+	}
 	return []revision.Key{key}, nil
 }

@@ -17,6 +17,8 @@ type scalar struct {
 	node *yamledit.Node
 }
 
+func (s scalar) place() Place { return Place{File: s.name, Line: s.node.Line()} }
+
 // firstMark is a number that no file is likely to have, and that fits every integer field.
 const firstMark = 1_900_000_000
 
@@ -73,10 +75,14 @@ func (e *editor) open(name string) (f file, isEditable bool) {
 		return file{}, false
 	}
 	parsed, err := yamledit.Parse(text)
-	if err != nil || slices.ContainsFunc(parsed.Documents, func(root *yamledit.Node) bool { return root.TextAt("sops", "mac") != "" }) {
+	if err != nil || isSigned(parsed) {
 		return file{}, false
 	}
 	return file{name: name, parsed: parsed}, true
+}
+
+func isSigned(parsed *yamledit.File) bool {
+	return slices.ContainsFunc(parsed.Documents, func(root *yamledit.Node) bool { return root.TextAt("sops", "mac") != "" })
 }
 
 // inputsOf returns the files that can set the values of a document: those of its own build, and those of the deployers above it.

@@ -70,6 +70,10 @@ type generated struct {
 	kind   string
 	// sidecarFirst puts a container with the same resources before the one that the fix changes.
 	sidecarFirst bool
+	// sharesNamespace puts the environments into two clusters, each in namespace prod.
+	sharesNamespace bool
+	// mayNotReadApplications leaves them out of the cluster, and lacksApplications out of the checkout.
+	mayNotReadApplications, lacksApplications bool
 	// source returns that of an environment's Application. It is nil if kubectl applies the objects.
 	source func(environment string) string
 	// render builds an environment from the disk, as its tool would.
@@ -160,13 +164,20 @@ func (g *generated) read(dir, name string) (objects []document) {
 	return objects
 }
 
+func (g *generated) namespaceOf(environment string) string {
+	if g.sharesNamespace {
+		return "prod"
+	}
+	return environment
+}
+
 func folderSource(environment string) string { return "path: " + environment }
 
 func plainFolders(g *generated) {
 	for _, environment := range environments {
 		objects := g.manifestsOf(usual)
 		for _, object := range objects {
-			revision.MapAt(object, "metadata")["namespace"] = environment
+			revision.MapAt(object, "metadata")["namespace"] = g.namespaceOf(environment)
 		}
 		g.writeObjects(environment+"/api.yaml", objects)
 	}
@@ -180,7 +191,7 @@ func (g *generated) overlays(base size, patches ...any) {
 	g.write("base/kustomization.yaml", document{"resources": []any{"api.yaml"}})
 	prefix := pick(g.random, "", "eu-")
 	for _, environment := range environments {
-		kustomization := document{"resources": []any{"../base"}, "namespace": environment, "namePrefix": prefix}
+		kustomization := document{"resources": []any{"../base"}, "namespace": g.namespaceOf(environment), "namePrefix": prefix}
 		if environment == "prod" && len(patches) > 0 {
 			kustomization["patches"] = patches
 		}
@@ -250,7 +261,7 @@ func (g *generated) renderAll(dir string) map[string]document {
 }
 
 // TestDiffMakesTheFixAndNothingElse applies each diff with git, and builds every environment from the disk again. A checkout that
-// differs from the cluster must get no diff.
+// has other sizes than the cluster must get no diff, and neither must one in which nothing identifies prod.
 func TestDiffMakesTheFixAndNothingElse(t *testing.T) {
 	layouts := []func(*generated){plainFolders, inheritingOverlay, patchedOverlay, jsonPatchedOverlay, localChart}
 	subjects := []string{"memory", "cpu", "heap", "pdb"}
@@ -259,6 +270,9 @@ func TestDiffMakesTheFixAndNothingElse(t *testing.T) {
 		t.Run(fmt.Sprint(i, "-", subject), func(t *testing.T) {
 			random := rand.New(rand.NewPCG(*seed, uint64(i)))
 			g := &generated{T: t, random: random, files: files{}, kind: pick(random, "Deployment", "StatefulSet"), sidecarFirst: random.IntN(2) == 0}
+			g.sharesNamespace = random.IntN(2) == 0
+			g.mayNotReadApplications = random.IntN(2) == 0
+			g.lacksApplications = random.IntN(3) == 0
 			layouts[i%len(layouts)](g)
 			g.checkFix(subject, random.IntN(6) == 0)
 		})
@@ -268,9 +282,15 @@ func TestDiffMakesTheFixAndNothingElse(t *testing.T) {
 func (g *generated) checkFix(subject string, hasDrifted bool) {
 	var cluster []document
 	for _, environment := range environments {
-		if g.source != nil {
-			g.files["argocd/"+environment+".yaml"] = application(environment, g.source(environment))
-			cluster = append(cluster, decode(g.T, g.files["argocd/"+environment+".yaml"]))
+		if g.source == nil {
+			break
+		}
+		manifest := application(environment, g.source(environment))
+		if !g.lacksApplications {
+			g.files["argocd/"+environment+".yaml"] = manifest
+		}
+		if !g.mayNotReadApplications {
+			cluster = append(cluster, decode(g.T, manifest))
 		}
 	}
 	dir := g.files.save(g.T)
@@ -288,21 +308,55 @@ func (g *generated) checkFix(subject string, hasDrifted bool) {
 	if hasDrifted {
 		stored = g.patched(stored, editTo(size{limit: "700Mi", request: "300Mi", cpu: "700m", heap: "600m", budget: 7}))
 	}
+	if subject != "pdb" && g.random.IntN(2) == 0 { // an HPA has scaled prod, and its next image is committed, so only staging is like it
+		stored = g.withDrift(stored)
+		g.driftStaging(dir)
+		want["staging "+kind] = g.renderAll(dir)["staging "+kind]
+	}
 	if g.source != nil {
 		stored = trackedBy("prod", stored)
 	}
 	diff, err := diffOf(g.T, dir, Fix{Edits: []change.Edit{editTo(fixes[subject])}}, append(cluster, stored)...)
-	if hasDrifted != (err != nil) {
+	isDeployerKnown := g.source != nil && !(g.mayNotReadApplications && g.lacksApplications)
+	isSourceKnown := isDeployerKnown || (!g.sharesNamespace && g.files["chart/Chart.yaml"] == "")
+	if hasDiff := isSourceKnown && !hasDrifted; hasDiff != (err == nil) {
 		g.Fatalf("drifted: %t, error: %v, diff:\n%s\nfiles: %v", hasDrifted, err, diff.Patch(), g.files)
 	}
-	if hasDrifted {
+	if err != nil {
+		if len(diff.Places) == 0 {
+			g.Errorf("the refusal names no place: %v", err)
+		}
 		return
+	}
+	if isBranchKnown := g.source != nil && !g.mayNotReadApplications; !isBranchKnown && len(diff.Warnings) == 0 {
+		g.Error("the diff does not warn of the unknown branch")
 	}
 	gitApply(g.T, dir, diff)
 	byName := cmpopts.SortSlices(func(a, b any) bool { return revision.TextAt(a, "name") < revision.TextAt(b, "name") })
 	if difference := cmp.Diff(want, g.renderAll(dir), byName); difference != "" {
 		g.Errorf("objects after the diff (-want +got):\n%s\n%s", difference, diff.Patch())
 	}
+}
+
+func (g *generated) withDrift(workload document) document {
+	scaled := withValue(workload, []string{"spec", "replicas"}, 4)
+	return revision.MapAt(withValue(scaled, []string{"spec", "template", "spec", "containers", "[app]", "image"}, "registry.example.com/api:0"))
+}
+
+// driftStaging gives the folder of staging, if it has one, the replicas and the image of [generated.withDrift].
+func (g *generated) driftStaging(dir string) {
+	name := "staging/kustomization.yaml"
+	switch {
+	case g.files[name] != "":
+		g.write(name, values.Merge(g.read(dir, name)[0], decode(g.T, "{replicas: [{name: api, count: 4}], images: [{name: registry.example.com/api, newTag: '0'}]}")))
+	case g.files["staging/api.yaml"] != "":
+		name = "staging/api.yaml"
+		objects := g.read(dir, name)
+		g.write(name, g.withDrift(objects[0]), objects[1])
+	default:
+		return
+	}
+	noError(g.T, os.WriteFile(filepath.Join(dir, name), []byte(g.files[name]), 0o600))
 }
 
 func (g *generated) patched(object document, edit change.Edit) document {

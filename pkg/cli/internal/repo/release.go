@@ -1,6 +1,7 @@
 package repo
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -78,7 +79,7 @@ func (r *revised) renderChart(u *unit, deployer document) *rendering {
 			if r.isLocal(layer) {
 				r.mergeFile(&merged, layer.Path)
 			} else {
-				merged.hide(fmt.Errorf("a values file of %s is not in the checkout", title(u.deployer)))
+				merged.hide(cmp.Or(r.otherAddress(u.deployer, layer), fmt.Errorf("a values file of %s is not in the checkout", title(u.deployer))))
 			}
 		case values.ValuesFromLayer:
 			r.mergeValuesFrom(&merged, u, layer)

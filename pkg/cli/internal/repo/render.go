@@ -69,6 +69,8 @@ type object struct {
 	// inputs are the files of its build, and dir the directory of that build's kustomization, if it has one.
 	inputs []string
 	dir    string
+	// isGuessed is set for an Application that only a tracking ID shows, and isOfCluster for one that has the name of its cluster.
+	isGuessed, isOfCluster bool
 }
 
 // isSameObject ignores the API version, and a namespace that one of the two lacks.
@@ -104,7 +106,7 @@ func (r *revised) render(u *unit) *rendering {
 	case err != nil:
 		result.err = err
 	case u.deployer.Kind == values.ApplicationSet:
-		result.objects = r.generate(deployer, u.deployer.Namespace)
+		result.objects = r.generate(revision.Encode(deployer), u)
 	case u.isChart:
 		result = r.renderChart(u, deployer)
 	default:
@@ -300,8 +302,12 @@ var (
 	sizingKeys = lazyregexp.New(`(?m)^\s*(?:resources|replicaCount):`)
 )
 
-func isManifest(text []byte) bool {
-	return bytes.Contains(text, []byte("apiVersion")) && kindKey().Match(text)
+func (r *Repo) isManifest(name string) bool {
+	if _, isKnown := r.manifests[name]; !isKnown {
+		text, _ := r.checkout.Read(name) // a build that needs the file reports the error
+		r.manifests[name] = !fileset.IsKustomization(name) && r.hasText(name, "apiVersion") && (r.hasText(name, "\nkind:") || kindKey().Match(text))
+	}
+	return r.manifests[name]
 }
 
 func isValuesFile(name string, text []byte) bool {

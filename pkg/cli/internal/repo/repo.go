@@ -1,8 +1,14 @@
-// Package repo turns a fix into a diff of a checkout. It finds the scalar that sets each field, edits its bytes, and builds the result in
-// memory to check it. It declines wherever it is not sure, and its errors are sentences for the user that quote no value of a file.
+// Package repo turns a fix into a diff of a checkout. Repositories have more layouts than it can model, so naming the place does not depend
+// on the model, and only a diff needs proof.
 //
-// A [unit] is something that is deployed from the checkout, and a [revised] checkout is one with edited files. docs/reference/gitops.md has
-// the rules.
+//  1. The search (search.go) ranks the lines that could hold the present value, without building anything.
+//  2. The source is what the object's deployer reads (target.go), or else the one build that yields the object (content.go).
+//  3. An [editor] replaces a scalar where it stands, or overrides it in a file that is this environment's own (sharing.go).
+//  4. Another build must differ in only the intended fields (check.go).
+//  5. If one of these fails, the user gets the reason and the likeliest lines, and can confirm one (confirmed.go).
+//
+// A [unit] is something that is deployed from the checkout. Units are listed from unbuilt files, and built only if they bear on the object
+// (holders.go). A [revised] checkout is one with edited files. Errors are sentences for the user that quote no value of a file.
 package repo
 
 import (
@@ -21,11 +27,11 @@ import (
 type Repo struct {
 	checkout *fileset.Checkout
 	git      gitState
-	// manifests are the files with objects.
-	manifests map[string]bool
+	// confirmed is the place of --repo-file, if any.
+	confirmed Place
 	builds    map[string]build
-	// mentionsDeployer caches [Repo.mayHoldDeployer] for each file.
-	mentionsDeployer map[string]bool
+	// manifests caches [Repo.isManifest] for each file, and mentionsDeployer [Repo.mayHoldDeployer].
+	manifests, mentionsDeployer map[string]bool
 }
 
 // Open lists the files of a checkout. It is an error if there is nothing to deploy among them.
@@ -35,15 +41,11 @@ func Open(dir string) (*Repo, error) {
 		return nil, err
 	}
 	r := &Repo{checkout: checkout, git: readGit(dir), manifests: map[string]bool{}, builds: map[string]build{}, mentionsDeployer: map[string]bool{}}
-	hasValues := false
-	for _, name := range checkout.Files {
+	isDeployable := func(name string) bool {
 		text, _ := checkout.Read(name) // a build that needs the file reports the error
-		if isManifest(text) {
-			r.manifests[name] = true
-		}
-		hasValues = hasValues || isValuesFile(name, text)
+		return r.isManifest(name) || isValuesFile(name, text)
 	}
-	if len(r.manifests)+len(checkout.Overlays) == 0 && !hasValues {
+	if len(checkout.Overlays) == 0 && !slices.ContainsFunc(slices.Concat(checkout.Files, checkout.Templates), isDeployable) {
 		return nil, errors.New("it has no manifest, kustomization or Helm values")
 	}
 	return r, nil
@@ -59,88 +61,136 @@ type Fix struct {
 	Container string
 }
 
+func (f Fix) objects() (objects []change.Object) {
+	for _, edit := range f.Edits {
+		if !slices.Contains(objects, edit.Object) {
+			objects = append(objects, edit.Object)
+		}
+	}
+	if len(f.Settings) > 0 && !slices.Contains(objects, f.Workload) {
+		objects = append(objects, f.Workload)
+	}
+	return objects
+}
+
 // Diff is a fix as a change of files.
 type Diff struct {
 	Files []FileDiff
-	// InChart is set if it changes the values of a chart, which was not rendered.
-	InChart bool
+	// InChart is set if it changes the values of a chart, which was not rendered. Confirmed is set if it edits the confirmed place.
+	InChart, Confirmed bool
 	// Warnings say what is not known about it, and what else it changes.
 	Warnings report.Cautions
+	// Places are the likeliest lines for a diff that was declined.
+	Places []Place
 }
 
 // Cluster is a checkout together with the cluster that it is compared with.
 type Cluster struct {
 	*Repo
 	snap *snapshot.Snapshot
-	// sources are the deployers and custom resources that were read of the cluster.
-	sources []values.Source
+	// sources are the deployers and custom resources that were read of the cluster, and givenSources what --values has.
+	sources, givenSources []values.Source
 	// otherApplications have only their files. hasAllApplications is set if the cluster has no further ones.
 	otherApplications  []values.Source
 	hasAllApplications bool
-	units              []*unit
-	// readers has the units that read each file.
-	readers map[string][]*unit
-	// gitRepositories has the addresses of Flux's sources, by name.
+	// unreadApplications are the names in the tracking IDs of the edited objects, for which ApplicationSets are searched.
+	unreadApplications []string
+	// gitRepositories has the addresses of Flux's sources, by name. otherNames are those of the checkout's repository that no remote has.
 	gitRepositories map[string][]string
-	// vagueInputs has the files that each path with a wildcard can lead to.
-	vagueInputs map[string][]string
-	unedited    *revised
+	otherNames      []string
+
+	units []*unit
+	// readers has the units that read each file, and generated the Applications for named clusters.
+	readers   map[string][]*unit
+	generated map[string]bool
+	// builtHolders has the IDs of the units whose deployers come from a build.
+	builtHolders map[string]bool
+	unedited     *revised
 	// err is why the units are not all known.
 	err error
+
+	// These caches let the units be listed again. vagueInputs has the files that each path with a wildcard can lead to.
+	vagueInputs     map[string][]string
+	readersByFile   map[string][]object
+	unitsByManifest map[string][]*unit
 }
 
-// In finds what is deployed from the checkout, to this cluster and to others.
+// In prepares the diffs for the objects of a cluster.
 func (r *Repo) In(snap *snapshot.Snapshot) *Cluster {
-	c := &Cluster{Repo: r, snap: snap, readers: map[string][]*unit{}, gitRepositories: map[string][]string{}, vagueInputs: map[string][]string{}}
-	if data, err := snap.File(values.ManagersFile); err == nil {
-		c.sources, c.err = values.Decode(data)
-	}
-	if data, err := snap.File(values.ReadersFile); err == nil {
-		listed, err := values.Decode(data)
-		c.hasAllApplications = err == nil
-		c.otherApplications = slices.DeleteFunc(listed, func(other values.Source) bool {
-			return slices.ContainsFunc(c.sources, func(source values.Source) bool { return source.Is(other.Object) })
-		})
-	}
+	c := &Cluster{Repo: r, snap: snap, gitRepositories: map[string][]string{}, builtHolders: map[string]bool{},
+		vagueInputs: map[string][]string{}, readersByFile: map[string][]object{}, unitsByManifest: map[string][]*unit{}}
+	c.sources, _ = c.readSources(values.ManagersFile)
+	c.givenSources, _ = c.readSources(values.GivenFile)
+	c.sources = values.WithGivenDeployers(c.sources, c.givenSources)
+	c.otherApplications, c.hasAllApplications = c.readSources(values.ReadersFile)
+	c.otherApplications = slices.DeleteFunc(c.otherApplications, func(other values.Source) bool {
+		return slices.ContainsFunc(c.sources, func(source values.Source) bool { return source.Is(other.Object) })
+	})
 	c.unedited = c.revise(nil)
-	c.findUnits()
+	c.noteRepositories()
 	return c
+}
+
+func (c *Cluster) readSources(file string) (sources []values.Source, exists bool) {
+	data, err := c.snap.File(file)
+	if err != nil {
+		return nil, false
+	}
+	sources, err = values.Decode(data)
+	if err != nil {
+		c.err = fmt.Errorf("%s: %w", file, err)
+	}
+	return sources, true
 }
 
 // Diff returns the diff that makes a whole fix and changes nothing else, or the reason why there is none.
 func (c *Cluster) Diff(fix Fix) (Diff, error) {
-	if c.err != nil {
-		return Diff{}, c.err
+	diff, failed, err := c.diffWith(fix, c.confirmed)
+	if failed != nil {
+		diff.Places = failed.likeliestPlaces()
 	}
-	var objects []change.Object
-	for _, edit := range fix.Edits {
-		if !slices.Contains(objects, edit.Object) {
-			objects = append(objects, edit.Object)
-		}
-	}
-	if len(fix.Settings) > 0 && !slices.Contains(objects, fix.Workload) {
-		objects = append(objects, fix.Workload)
-	}
-	var diff Diff
+	return diff, err
+}
+
+// diffWith takes a confirmed place for the only object of a fix, or for the first of several that has no proven one. failed is the editor
+// of the object that has no diff.
+func (c *Cluster) diffWith(fix Fix, confirmed Place) (diff Diff, failed *editor, err error) {
+	objects := fix.objects()
 	edited := map[string][]byte{}
-	for _, object := range objects {
-		e, err := c.newEditor(object, fix, edited)
-		if err == nil {
+	for _, id := range objects {
+		e, err := c.newEditor(id, fix, edited)
+		if err != nil {
+			return Diff{}, nil, err
+		}
+		untouched := *e
+		mayConfirm := confirmed.File != "" && !diff.Confirmed
+		if !mayConfirm || len(objects) > 1 {
 			err = e.run()
 		}
-		if err != nil {
-			return Diff{}, err
+		if mayConfirm && (err != nil || len(objects) == 1) {
+			e = &untouched
+			diff.Confirmed = true
+			if err = e.editAt(confirmed); err != nil {
+				return Diff{}, nil, PlaceError{err}
+			}
 		}
-		edited = e.current.edited
+		if err == nil {
+			edited = e.current.edited
+			diff.Files, err = c.fileDiffs(edited)
+		}
+		if err != nil {
+			return Diff{}, e, err
+		}
 		diff.Warnings = diff.Warnings.And(e.warnings)
 		diff.InChart = diff.InChart || e.editsValues
 	}
-	var err error
-	diff.Files, err = c.fileDiffs(edited)
-	if err == nil && len(diff.Files) == 0 {
-		err = errors.New("the fix changes no field of a manifest")
+	switch {
+	case len(diff.Files) == 0:
+		return Diff{}, nil, errors.New("the fix changes no field of a manifest")
+	case confirmed.File != "" && !slices.ContainsFunc(diff.Files, func(f FileDiff) bool { return f.Path == confirmed.File }):
+		return Diff{}, nil, PlaceError{errors.New("each object of the fix has its place in another file")}
 	}
-	return diff, err
+	return diff, nil, nil
 }
 
 func title(object change.Object) string { return fmt.Sprintf("%s %s", object.Kind, object.Name) }

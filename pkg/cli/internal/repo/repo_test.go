@@ -56,11 +56,6 @@ func TestPlaces(t *testing.T) {
 		inline    = "chart: api, helm: {valuesObject: {resources: {limits: {memory: 256Mi}}}}"
 	)
 	chart := files{"chart/Chart.yaml": chartYAML, "chart/values.yaml": limitValues}
-	with := func(base, more files) files {
-		all := maps.Clone(base)
-		maps.Copy(all, more)
-		return all
-	}
 	plain := files{"prod/api.yaml": apiManifest}
 	tests := []struct {
 		name, source string
@@ -69,7 +64,7 @@ func TestPlaces(t *testing.T) {
 		file, declined string
 	}{
 		{name: "remote by another protocol", source: folder, files: with(plain, files{".git/config": originYAML}), file: "prod/api.yaml"},
-		{name: "another repository", source: folder, files: with(plain, files{".git/config": strings.Replace(originYAML, "gitops", "other", 1)}), declined: "not a remote"},
+		{name: "another repository", source: folder, files: with(plain, files{".git/config": strings.Replace(originYAML, "gitops", "other", 1)}), declined: "acme/gitops, but the checkout is a clone of git.example.com/acme/other"},
 		{name: "another environment's branch", source: folder + ", targetRevision: main", declined: "branch staging",
 			files: with(plain, files{".git/HEAD": "ref: refs/heads/staging", ".git/packed-refs": "a refs/remotes/origin/main\nb refs/remotes/origin/staging\n"})},
 		{name: "new branch", source: folder + ", targetRevision: main", file: "prod/api.yaml",
@@ -94,6 +89,16 @@ func TestPlaces(t *testing.T) {
 		{name: "other reader on an unknown branch", source: folder + ", targetRevision: live", declined: "Application dev",
 			files: with(plain, files{".git/HEAD": "ref: refs/heads/live", "apps/dev.yaml": application("dev", folder)})},
 		{name: "defaults and values that nothing reads", source: "path: chart, helm: {}", files: with(chart, files{"envs/qa/values.yaml": "a: 1\n"}), declined: "other environments"},
+		{name: "base of an overlay with its own size", source: folder, file: "prod/api.yaml", files: with(plain, files{"prod/kustomization.yaml": "resources: [api.yaml]",
+			"staging/kustomization.yaml": "resources: [../prod]\npatches: [{path: size.yaml}]", "staging/size.yaml": limitPatch})},
+		{name: "patch that points another Application to the folder", source: folder, declined: "Application dev", files: with(plain, files{"apps/dev.yaml": application("dev", "path: dev"),
+			"apps/kustomization.yaml": "resources: [dev.yaml]\npatches: [{target: {name: dev}, patch: '[{\"op\": \"add\", \"path\": \"/spec/source/path\", \"value\": \"prod\"}]'}]"})},
+		{name: "fix is already there", source: folder, files: files{"prod/api.yaml": strings.Replace(apiManifest, "256Mi", "1Gi", 1)}, declined: "already has the fix"},
+		{name: "only another key still has the amounts", source: withFile, declined: "api.resources",
+			files: with(chart, files{"chart/prod.yaml": "api: {resources: {limits: {memory: 300Mi}}}\n"})},
+		{name: "one of several remote bases", source: folder, file: "prod/a/size.yaml", files: files{"prod/kustomization.yaml": "resources: [a, b]",
+			"prod/a/size.yaml": limitPatch, "prod/a/kustomization.yaml": "resources: ['https://example.invalid/api.yaml']\npatches: [{path: size.yaml}]\n",
+			"prod/b/size.yaml": limitPatch, "prod/b/kustomization.yaml": "nameSuffix: -b\nresources: ['https://example.invalid/api.yaml']\npatches: [{path: size.yaml}]\n"}},
 		{name: "plugin", source: folder + ", plugin: {name: envsubst}", files: plain, declined: "plugin"},
 		{name: "signed by SOPS", source: folder, files: files{"prod/api.yaml": apiManifest + "sops: {mac: x}\n"}, declined: "no single value"},
 		{name: "credential after the line", source: folder, files: files{"prod/api.yaml": apiManifest + "        env: [{name: A, value: 'postgres://u:hunter2@db/x'}]\n"}, declined: "credential"},
@@ -213,11 +218,7 @@ func TestSourceByContent(t *testing.T) {
 			checkout["prod/kustomization.yaml"] = test.prod
 			stored := revision.MapAt(withValue(decode(t, apiManifest), []string{"metadata", "namespace"}, "prod"))
 			diff, err := diffOf(t, filepath.Join(checkout.save(t), test.folder), limitFix, stored)
-			var edited string
-			for _, file := range diff.Files {
-				edited += file.Path
-			}
-			if edited != test.file {
+			if edited := editedFiles(diff); edited != test.file {
 				t.Errorf("the diff edits %q, want %q: %v", edited, test.file, err)
 			}
 		})

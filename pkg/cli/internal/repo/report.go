@@ -3,171 +3,158 @@ package repo
 import (
 	"errors"
 	"fmt"
-	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 
-	corev1 "k8s.io/api/core/v1"
-
 	"github.com/noderes/kubectl-noderes/pkg/change"
-	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
-	"github.com/noderes/kubectl-noderes/pkg/internal/revision"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/report"
-	"github.com/noderes/kubectl-noderes/pkg/workload"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// AddDiff gives the fix that a report advises its diff, or the reason why it has none. apply then takes the place of the steps that say
-// where to make the change. A fix that changes no object stays as it is.
-func (c *Cluster) AddDiff(r *report.Report, apply change.Steps) {
-	if r.Answer == nil || !compose.AdvisesFix(*r.Answer) {
-		return
+// Rerun repeats the user's question.
+type Rerun struct {
+	// Command has every flag that the diff needs, but for --repo-file. It is empty if the question cannot be printed.
+	Command change.Steps
+	// Dir is the checkout, as the user wrote it.
+	Dir string
+}
+
+func (r Rerun) at(place Place) change.Steps {
+	if place.File == "" || len(r.Command) == 0 {
+		return r.Command
 	}
-	shown := r.Answer.Fix
-	lead := compose.LeadOf(*r)
-	remedy := remedyOf(shown, r.Findings)
-	fix, err := c.fixOf(*r, lead.Subject, remedy)
-	if err == nil && len(fix.Edits)+len(fix.Settings) == 0 {
-		return
+	return r.Command.Flags("--repo-file", place.String())
+}
+
+func (r Rerun) applyStep(confirmed Place) report.Step {
+	if len(r.Command) == 0 {
+		return report.Step{Manual: "Repeat your command with -o diff, and pipe it to git -C " + change.Quote(r.Dir) + " apply."}
+	}
+	return report.Step{Command: r.at(confirmed).Flags("-o", "diff").Pipe("git", "-C", r.Dir, "apply").String()}
+}
+
+// AddDiff gives the fix that a report advises, or its plan, a diff or the reason why it has none. A fix that changes no object stays as it
+// is. The only error is a [PlaceError].
+func (c *Cluster) AddDiff(r *report.Report, rerun Rerun) error {
+	fix, err := c.fixOf(*r)
+	if err == nil && len(fix.objects()) == 0 {
+		return nil
 	}
 	var diff Diff
 	if err == nil {
 		diff, err = c.Diff(fix)
 	}
+	shown := diff.forReport()
 	if err != nil {
-		shown.Diff = &report.Diff{Declined: err.Error()}
-		return
+		shown.Declined = err.Error()
 	}
-	shown.Diff = diff.forReport()
+	if len(diff.Places) > 0 && c.confirmed.File == "" {
+		if _, _, err := c.diffWith(fix, diff.Places[0]); err == nil {
+			shown.Command = rerun.at(diff.Places[0]).String()
+		}
+	}
+	switch apply := rerun.applyStep(c.confirmed); {
+	case r.Plan != nil:
+		r.Plan.Diff = shown
+		compose.ShowPlanDiff(r.Plan, apply, stepsBeyondDiff(r.Plan))
+	case err == nil:
+		showDiff(r, shown, apply, diff.Warnings)
+	default:
+		r.Answer.Fix.Diff = shown
+	}
+	if misplaced, isMisplaced := errors.AsType[PlaceError](err); isMisplaced {
+		return misplaced
+	}
+	return nil
+}
+
+// showDiff lets apply take the place of the steps that say where to make the change.
+func showDiff(r *report.Report, diff *report.Diff, apply report.Step, warnings report.Cautions) {
+	shown := r.Answer.Fix
 	// The remedy changes too, because -o wide lists one that differs from the answer's fix as an alternative.
+	remedy := remedyOf(shown, r.Findings)
 	remedy.Procedure = stepsWith(apply, remedy.Steps)
-	if len(remedy.Procedure) == 1 {
-		remedy.Command = remedy.Procedure[0].Command
+	if len(remedy.Procedure) == 1 && apply.Manual == "" {
+		remedy.Command = apply.Command
 		remedy.Procedure = nil
 	}
+	shown.Diff = diff
 	shown.Command = remedy.Command
 	shown.Steps = remedy.Procedure
 	shown.YAML = ""
 	for _, cautions := range []*report.Cautions{&shown.Cautions, &remedy.Cautions} {
-		*cautions = slices.DeleteFunc(slices.Clone(*cautions), func(caution report.Caution) bool { return caution.Kind == report.CautionReverted }).And(diff.Warnings)
+		*cautions = slices.DeleteFunc(slices.Clone(*cautions), func(caution report.Caution) bool { return caution.Kind == report.CautionReverted }).And(warnings)
 	}
 	shown.Caution = shown.Cautions.String()
 	remedy.Caution = remedy.Cautions.String()
 }
 
-// remedyOf returns the remedy that an answer shows, which has its typed steps.
-func remedyOf(shown *report.Fix, findings []report.Finding) *report.Remedy {
-	for _, finding := range findings {
-		for i, remedy := range finding.Remedies {
-			if remedy.Command == shown.Command && slices.Equal(remedy.Procedure, shown.Steps) && reflect.DeepEqual(remedy.Edits, shown.Edits) {
-				return &finding.Remedies[i]
-			}
+// stepsBeyondDiff returns the numbers of the steps of a plan that need more than a commit.
+func stepsBeyondDiff(plan *report.Plan) (numbers []string) {
+	for i, step := range plan.Steps {
+		if slices.ContainsFunc(step.Steps, func(part change.Step) bool { return !editsFiles(part) && !part.Optional }) {
+			numbers = append(numbers, strconv.Itoa(i+1))
 		}
 	}
-	return &report.Remedy{}
+	return numbers
 }
 
-// isInRepository reports whether a repository can hold an edit. The others change what runs, and remain steps of the fix.
-func isInRepository(edit change.Edit, step change.Step) bool {
-	isLive := slices.Contains([]string{"Pod", "Node", "NodeClaim", change.KubeletKind}, edit.Kind)
-	return step.InSource || !isLive
+func editsFiles(step change.Step) bool {
+	return step.InSource || slices.ContainsFunc(step.Edits, func(edit change.Edit) bool { return isInRepository(edit, step) })
 }
 
-// fixOf collects what a remedy changes in objects.
-func (c *Cluster) fixOf(r report.Report, subject report.Subject, remedy *report.Remedy) (Fix, error) {
-	fix := Fix{Settings: remedy.Settings, Container: subject.Container}
-	for _, step := range remedy.Steps {
-		for _, edit := range step.Edits {
-			if !isInRepository(edit, step) {
-				continue
-			}
-			if c.staysOutOfGit(edit, step, remedy.Cautions) {
-				return Fix{}, fmt.Errorf("a commit would not change %s, so the fix has a command", title(edit.Object))
-			}
-			fix.Edits = append(fix.Edits, edit)
-		}
+// Suggest points a report to --repo if its fix is a commit for Flux or Argo CD.
+func Suggest(snap *snapshot.Snapshot, r *report.Report) {
+	c := &Cluster{snap: snap}
+	fix, err := c.fixOf(*r)
+	isSynced := func(id change.Object) bool { return c.liveDeployerOf(c.storedMetadata(id)) != nil }
+	switch {
+	case err != nil || !slices.ContainsFunc(fix.objects(), isSynced) || slices.ContainsFunc(fix.Edits, addsOrRemovesObject):
+		return
+	case r.Plan != nil && r.Plan.Screen != nil:
+		compose.SuggestRepo(r.Plan.Screen)
+	case r.Answer != nil && r.Answer.Brief != nil:
+		r.Answer.Brief.SuggestsRepo = true
 	}
-	if len(fix.Settings) == 0 {
-		return fix, nil
-	}
-	pod := c.podOf(r)
-	if pod == nil {
-		return Fix{}, errors.New("the workload that has the program's settings is not known")
-	}
-	fix.Workload = workloadOf(pod, fix.Edits)
-	if fix.Container == "" && len(pod.Spec.Containers) == 1 {
-		fix.Container = pod.Spec.Containers[0].Name
-	}
-	return fix, nil
-}
-
-// staysOutOfGit reports whether a fix edits an object of Flux or Argo CD with kubectl on purpose, as for a field that they ignore.
-func (c *Cluster) staysOutOfGit(edit change.Edit, step change.Step, cautions report.Cautions) bool {
-	isReverted := slices.ContainsFunc(cautions, func(caution report.Caution) bool { return caution.Kind == report.CautionReverted })
-	if step.IsManual() || isReverted {
-		return false
-	}
-	stored, _ := c.snap.ObjectJSON(edit.Object) // an object that was not read is declined later
-	return c.liveDeployerOf(metadataOf(revision.Decode(stored))) != nil
-}
-
-func (c *Cluster) podOf(r report.Report) *corev1.Pod {
-	pods, _ := c.snap.Pods() // a report about a pod has read them
-	for i := range pods {
-		if r.Kind == report.PodReport && pods[i].Namespace == r.Metadata.Namespace && pods[i].Name == r.Metadata.Name {
-			return &pods[i]
-		}
-	}
-	return nil
-}
-
-// workloadOf returns the workload that a fix edits, or else the pod's own. That is the pod itself if nothing controls it.
-func workloadOf(pod *corev1.Pod, edits []change.Edit) change.Object {
-	for _, edit := range edits {
-		if _, isWorkload := workload.Selectable(edit.Kind); isWorkload || edit.Kind == values.Rollout {
-			return edit.Object
-		}
-	}
-	owner, isOwned := workload.Of(&pod.ObjectMeta)
-	if !isOwned {
-		return change.Pod(pod.Namespace, pod.Name)
-	}
-	return change.Object{APIVersion: owner.Kind.APIVersion(), Kind: owner.Kind.Kind, Namespace: pod.Namespace, Name: owner.Name}
 }
 
 // stepsWith returns the steps of a fix in which apply makes the edits of files. It is first if commands make the same edits in the cluster.
-func stepsWith(apply, steps change.Steps) (shown []report.Step) {
-	editsFiles := func(step change.Step) bool {
-		hasEdit := slices.ContainsFunc(step.Edits, func(edit change.Edit) bool { return isInRepository(edit, step) })
-		return step.IsManual() && (step.InSource || hasEdit)
-	}
-	first := max(slices.IndexFunc(steps, editsFiles), 0)
+func stepsWith(apply report.Step, steps change.Steps) (shown []report.Step) {
+	isReplaced := func(step change.Step) bool { return step.IsManual() && editsFiles(step) }
+	first := max(slices.IndexFunc(steps, isReplaced), 0)
 	for i, step := range steps {
 		if i == first {
-			shown = append(shown, report.Step{Command: apply.String()})
+			shown = append(shown, apply)
 		}
-		if manual, yaml := steps.Instructions(i); manual != "" && !editsFiles(step) {
+		if manual, yaml := steps.Instructions(i); manual != "" && !isReplaced(step) {
 			shown = append(shown, report.Step{Manual: manual, YAML: yaml, Command: step.Aid.String(), Optional: step.Optional})
 		} else if len(step.Pipeline) > 0 {
 			shown = append(shown, report.Step{Command: steps[i : i+1].String()})
 		}
 	}
 	if len(steps) == 0 {
-		shown = append(shown, report.Step{Command: apply.String()})
+		shown = append(shown, apply)
 	}
 	return shown
 }
 
 func (d Diff) forReport() *report.Diff {
-	result := &report.Diff{Patch: d.Patch(), InChart: d.InChart, Warnings: d.Warnings.Texts()}
+	result := &report.Diff{Patch: d.Patch(), InChart: d.InChart, Confirmed: d.Confirmed, Warnings: d.Warnings.Texts()}
 	for _, f := range d.Files {
 		result.Files = append(result.Files, f.Path)
 		for _, hunk := range f.Hunks {
 			result.Rows = append(result.Rows, hunk.row(f.Path))
 		}
 	}
-	result.Rows[0].Label = screen.Changes
+	if len(result.Rows) > 0 {
+		result.Rows[0].Label = screen.Changes
+	}
+	for _, place := range d.Places {
+		result.Places = append(result.Places, place.String())
+	}
 	return result
 }
 

@@ -2,6 +2,7 @@ package repo
 
 import (
 	"bytes"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -29,6 +30,12 @@ func (f files) save(t *testing.T) (dir string) {
 	return dir
 }
 
+func with(base, more files) files {
+	all := maps.Clone(base)
+	maps.Copy(all, more)
+	return all
+}
+
 func noError(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
@@ -45,6 +52,11 @@ func decode(t *testing.T, text string) (object document) {
 // diffOf asks for the diff of a fix in a checkout. stored are the objects of the cluster.
 func diffOf(t *testing.T, dir string, fix Fix, stored ...document) (Diff, error) {
 	t.Helper()
+	return clusterOf(t, dir, stored...).Diff(fix)
+}
+
+func clusterOf(t *testing.T, dir string, stored ...document) *Cluster {
+	t.Helper()
 	var items []any
 	for _, object := range stored {
 		uid := revision.TextAt(object, "kind") + revision.TextAt(object, "metadata", "name")
@@ -55,8 +67,11 @@ func diffOf(t *testing.T, dir string, fix Fix, stored ...document) (Diff, error)
 	noError(t, err)
 	checkout, err := Open(dir)
 	noError(t, err)
-	return checkout.In(snap).Diff(fix)
+	return checkout.In(snap)
 }
+
+// editedFiles returns the paths of a diff, separated by spaces.
+func editedFiles(diff Diff) string { return strings.Join(diff.forReport().Files, " ") }
 
 // gitApply lets the real git apply a diff.
 func gitApply(t *testing.T, dir string, diff Diff) {

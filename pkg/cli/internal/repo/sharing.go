@@ -10,6 +10,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/cli/internal/fileset"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
+	"github.com/noderes/kubectl-noderes/pkg/internal/revision"
 )
 
 // This file decides whether a file is this environment's own.
@@ -32,6 +33,27 @@ func (e *editor) hiddenSharing(name string) error {
 		return fmt.Errorf("%s may also have the values of other environments", name)
 	}
 	return e.whyUnfit(name)
+}
+
+// isOverriddenByAllOthers reports whether a value is in the unit's own directory, and builds show that its change reaches no other reader.
+func (e *editor) isOverriddenByAllOthers(origin *scalar, key revision.Key) bool {
+	const maxBuilds = 10
+	others := e.otherReaders(origin.name)
+	isOwnDirectory := func(dir string) bool { return !e.unit.isChart && isWithin(origin.name, dir) }
+	edit, err := origin.node.Replace(key.New)
+	if err != nil || key.New == nil || len(others) > maxBuilds || e.hiddenSharing(origin.name) != nil || !slices.ContainsFunc(append(pathsOf(e.unit.layers), e.unit.dir), isOwnDirectory) {
+		return false
+	}
+	next, err := e.with(origin.file, edit)
+	return err == nil && !slices.ContainsFunc(others, func(u *unit) bool {
+		if u.isVague || u.isChart || u.build.Plugin || e.isPartial(u) {
+			return true
+		}
+		before := e.current.render(u)
+		after := next.render(u)
+		isEqual := func(left, right object) bool { return bytes.Equal(left.json, right.json) }
+		return cmp.Or(before.err, after.err) != nil || !slices.EqualFunc(before.objects, after.objects, isEqual)
+	})
 }
 
 // whyUnfit returns an error if an edit of a file would not arrive, would not last, or may arrive elsewhere under another name.
@@ -106,7 +128,7 @@ func (e *editor) mayBeCommonValues(name string) bool {
 	}
 	isUnreadValues := func(other string) bool {
 		isBeside := path.Dir(other) == path.Dir(name) || path.Dir(other) == path.Dir(last)
-		mayBeOfChart := isBeside || (e.mayHaveUnseenReaders() && !e.checkout.IsChart(path.Dir(other)) && !e.manifests[other])
+		mayBeOfChart := isBeside || (e.mayHaveUnseenReaders() && !e.checkout.IsChart(path.Dir(other)) && !e.isManifest(other))
 		if !mayBeOfChart || len(e.readers[other]) > 0 || path.Ext(other) == ".json" || path.Base(other) == "Chart.yaml" {
 			return false
 		}

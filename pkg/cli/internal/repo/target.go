@@ -1,9 +1,11 @@
 package repo
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -21,13 +23,25 @@ func metadataOf(object document) *metav1.ObjectMeta {
 
 // findUnit sets e.unit, and the stand-in if the checkout has no manifest of the object.
 func (e *editor) findUnit() error {
+	e.buildHoldersOf(e.deployer)
+	err := e.chooseUnit()
+	if err == nil && e.buildHoldersAround(e.unit) {
+		e.unit = nil
+		e.current = e.revise(e.current.edited)
+		err = e.chooseUnit()
+	}
+	e.original = e.current
+	return cmp.Or(e.err, err)
+}
+
+func (e *editor) chooseUnit() error {
 	if e.deployer == nil {
 		if release := values.ReleaseOf(e.applied()); release != "" {
 			return fmt.Errorf("nothing says which files Helm release %s was installed from", release)
 		}
 		return e.findByContent(e.units)
 	}
-	units := e.unitsOfLive(e.deployer)
+	units := e.likeliestCopies(e.unitsOfLive(e.deployer))
 	if len(units) == 0 {
 		if err := e.findByContent(slices.DeleteFunc(slices.Clone(e.units), func(u *unit) bool { return !u.isPlainRoot() })); err != nil {
 			return fmt.Errorf("%s was not read, and %w", title(e.deployer.Object), err)
@@ -36,7 +50,7 @@ func (e *editor) findUnit() error {
 	}
 	for _, u := range units {
 		if u.parent != units[0].parent {
-			return fmt.Errorf("both %s and %s define %s", holderOf(units[0]), holderOf(u), title(u.deployer))
+			return definedTwice(units[0], u)
 		}
 	}
 	if err := e.findAmongSources(units); err != nil {
@@ -50,12 +64,43 @@ func (e *editor) findUnit() error {
 	return nil
 }
 
+// likeliestCopies drops those of several deployers with one name that cannot be the object's, with all of their sources.
+func (e *editor) likeliestCopies(units []*unit) []*unit {
+	all := slices.Clone(units)
+	inAnySource := func(has func(*unit) bool) func(*unit) bool {
+		return func(u *unit) bool {
+			return slices.ContainsFunc(all, func(source *unit) bool { return source.hasSameDeployer(u) && has(source) })
+		}
+	}
+	units = preferring(units, inAnySource(func(u *unit) bool { return len(u.inputs) > 0 || !e.isLocal(u.layers[0]) }))
+	units = preferring(units, func(u *unit) bool { return !u.manifest.isGuessed })
+	return slices.DeleteFunc(units, func(u *unit) bool { return u.manifest.isGuessed && !inAnySource(e.mayYield)(u) })
+}
+
+// mayYield reports whether a source of an Application has the object, or has a chart or remote base for its namespace.
+func (e *editor) mayYield(u *unit) bool {
+	namespace := cmp.Or(e.checkout.Namespace(u.dir), revision.TextAt(revision.Decode(u.manifest.json), "spec", "destination", "namespace"))
+	mayBeThere := namespace == e.id.Namespace || strings.Contains(namespace, wildcard)
+	rendered := e.current.render(u)
+	return len(rendered.find(e.id)) > 0 || (mayBeThere && (u.isChart || e.isPartial(u) || rendered.err != nil))
+}
+
 // applied returns the metadata of what a tool applies: the object, or the custom resource that it is generated from.
 func (e *editor) applied() *metav1.ObjectMeta {
 	if e.owner != nil {
 		return &e.owner.Metadata
 	}
 	return metadataOf(e.stored)
+}
+
+// definedTwice names the nearest holders in which two copies of a deployer differ.
+func definedTwice(first, second *unit) error {
+	deployer := title(first.deployer)
+	for holderOf(first) == holderOf(second) && len(first.chain()) > 2 && len(second.chain()) > 2 {
+		first = first.parent
+		second = second.parent
+	}
+	return fmt.Errorf("both %s and %s deploy %s", holderOf(first), holderOf(second), deployer)
 }
 
 // holderOf names what deploys the deployer of a unit, with its path.
@@ -76,10 +121,10 @@ func (e *editor) findAmongSources(units []*unit) error {
 		rendered := e.current.render(u)
 		_, isPartial := e.checkout.Inputs(u.dir)
 		switch {
-		case rendered.err != nil:
-			return rendered.err
 		case u.build.Plugin:
 			return fmt.Errorf("a plugin generates the objects of %s", u.name())
+		case rendered.err != nil:
+			return rendered.err
 		case len(rendered.find(e.id)) > 0:
 			direct = append(direct, u)
 		case isPartial || len(rendered.releases) > 0:
@@ -112,7 +157,7 @@ func (e *editor) notDeployedBy(u *unit) error {
 	}
 	layer := u.layers[0]
 	if layer.Path != "" && !e.isLocal(layer) {
-		return fmt.Errorf("%s reads %s, which is not a remote of the checkout", u.name(), layer.Repository)
+		return cmp.Or(e.otherAddress(u.deployer, layer), fmt.Errorf("%s reads %s, which is not the checkout", u.name(), layer.Repository))
 	}
 	if layer.Path != "" && len(u.inputs) == 0 {
 		return fmt.Errorf("%s reads %s, where the checkout has no manifest", u.name(), layer.Path)
@@ -135,6 +180,9 @@ func (e *editor) checkBranch() error {
 			return nil
 		}
 		if i := slices.IndexFunc(deployer.Layers, e.showsBranch); i >= 0 {
+			if err := e.otherAddress(deployer.Object, deployer.Layers[i]); err != nil {
+				e.warn("%v. Check that the repository was renamed, and not forked.", err)
+			}
 			e.branch = e.git.branchOf(deployer.Layers[i])
 			return e.git.checkBranch(deployer.Layers[i])
 		}

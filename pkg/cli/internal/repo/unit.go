@@ -1,7 +1,6 @@
 package repo
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"path"
@@ -9,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
-	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
 	"github.com/noderes/kubectl-noderes/pkg/internal/revision"
 )
@@ -21,6 +19,9 @@ type unit struct {
 	parent   *unit
 	deployer change.Object
 	live     *values.Source
+	// manifest is the deployer as its parent has it. id identifies the unit whenever the units are listed.
+	manifest object
+	id       string
 	// source is the index of the Application's source. layers are those of this source, and allLayers those of the deployer.
 	source            int
 	layers, allLayers []values.Layer
@@ -76,6 +77,10 @@ func (u *unit) root() *unit {
 // findUnits takes every overlay and loose file for a root, adds the deployers that only the cluster has, and then drops the roots that a
 // deployer reads.
 func (c *Cluster) findUnits() {
+	c.units = nil
+	c.readers = map[string][]*unit{}
+	c.generated = map[string]bool{}
+	c.unedited = c.revise(nil)
 	var roots []*unit
 	overlays := c.checkout.Overlays
 	if !slices.ContainsFunc(c.checkout.Files, c.mayHoldDeployer) { // otherwise the deployers say which bases are deployed
@@ -86,12 +91,9 @@ func (c *Cluster) findUnits() {
 		roots = append(roots, &unit{dir: dir, inputs: inputs})
 	}
 	for _, name := range c.checkout.Files {
-		if c.manifests[name] && !c.checkout.IsKustomized(name) {
+		if !c.checkout.IsKustomized(name) && c.isManifest(name) {
 			roots = append(roots, &unit{files: []string{name}, inputs: []string{name}})
 		}
-	}
-	for _, root := range roots {
-		c.noteGitRepositories(root)
 	}
 	for _, root := range roots {
 		c.addTree(root)
@@ -133,69 +135,45 @@ func (c *Cluster) dropRepeats(roots []*unit) {
 	}
 }
 
-func (c *Cluster) noteGitRepositories(root *unit) {
-	for _, o := range c.mentionedObjects(root) {
-		if o.Kind == "GitRepository" {
-			address := revision.TextAt(revision.Decode(o.json), "spec", "url")
-			c.gitRepositories[o.Name] = append(c.gitRepositories[o.Name], values.RepositoryName(variable().ReplaceAllString(address, wildcard)))
-		}
-	}
-}
-
-// mentionedObjects returns the unbuilt objects in those of a unit's files that may hold a deployer.
-func (c *Cluster) mentionedObjects(u *unit) (objects []object) {
-	for _, name := range u.inputs {
-		if c.mayHoldDeployer(name) {
-			objects = append(objects, c.unedited.parse(name).objects...)
-		}
-	}
-	return objects
-}
-
-var deployerKind = lazyregexp.New(`kind"?:\s*["']?(?:Application|HelmRelease|Kustomization|GitRepository)`)
-
-func (r *Repo) mayHoldDeployer(name string) bool {
-	mentions, known := r.mentionsDeployer[name]
-	if !known {
-		text, _ := r.checkout.Read(name) // a build that needs the file reports the error
-		hasGroup := bytes.Contains(text, []byte("argoproj.io/v")) || bytes.Contains(text, []byte("toolkit.fluxcd.io/v"))
-		mentions = hasGroup && deployerKind().Match(text)
-		r.mentionsDeployer[name] = mentions
-	}
-	return mentions
-}
-
 // addTree adds a unit, and those of the deployers that it deploys.
 func (c *Cluster) addTree(u *unit) {
-	if len(c.units) == maxUnits+len(c.manifests) {
+	if len(c.units) == maxUnits+len(c.checkout.Files) {
 		c.err = fmt.Errorf("the checkout has more than %d deployments", maxUnits)
 		return
 	}
+	u.id = fmt.Sprintln(cmp.Or(u.parent, &unit{}).id, u.name(), u.deployer.Namespace, u.source, pathsOf(u.layers))
 	c.units = append(c.units, u)
 	for _, name := range u.inputs {
 		if readers := c.readers[name]; len(readers) == 0 || readers[len(readers)-1] != u {
 			c.readers[name] = append(readers, u)
 		}
 	}
-	mayDeploy := u.deployer.Kind == values.ApplicationSet || (!u.isChart && slices.ContainsFunc(u.inputs, c.mayHoldDeployer))
-	if u.isVague || !mayDeploy || len(u.chain()) > maxDepth {
-		return
-	}
-	rendered := c.unedited.render(u)
-	objects := rendered.objects
-	if rendered.err != nil { // its deployers still read files
-		objects = c.mentionedObjects(u)
-	}
-	for _, o := range objects {
+	for _, o := range c.deployersIn(u) {
 		appliesItself := slices.ContainsFunc(u.chain(), func(above *unit) bool { return isSameObject(above.deployer, o.Object) })
-		if appliesItself {
+		if appliesItself || c.isRepeated(o) {
 			continue
 		}
-		for _, child := range c.unitsOfManifest(o) {
+		key := o.Namespace + string(o.json)
+		if _, isKnown := c.unitsByManifest[key]; !isKnown {
+			c.unitsByManifest[key] = c.unitsOfManifest(o)
+		}
+		for _, known := range c.unitsByManifest[key] {
+			child := *known
 			child.parent = u
-			c.addTree(child)
+			child.manifest = o
+			c.addTree(&child)
 		}
 	}
+}
+
+// isRepeated reports whether another hub already generates the same Application for the same named cluster.
+func (c *Cluster) isRepeated(o object) bool {
+	if !o.isOfCluster {
+		return false
+	}
+	isKnown := c.generated[string(o.json)]
+	c.generated[string(o.json)] = true
+	return isKnown
 }
 
 // unitsOfManifest returns nil for an object that is no deployer.
@@ -226,6 +204,9 @@ func (c *Cluster) unitsOf(id change.Object, layers []values.Layer, deployer docu
 		u.layers = append(u.layers, layer)
 		u.isChart = u.isChart || layer.Kind == values.ChartLayer
 		u.build = cmp.Or(u.build, layer.Build)
+		if strings.Contains(u.build.DefaultNamespace, wildcard) {
+			u.build.DefaultNamespace = ""
+		}
 		switch {
 		case !c.isLocal(layer):
 			continue
@@ -236,21 +217,6 @@ func (c *Cluster) unitsOf(id change.Object, layers []values.Layer, deployer docu
 		}
 	}
 	return units
-}
-
-// isLocal reports whether a layer is a file or directory of this checkout.
-func (c *Cluster) isLocal(layer values.Layer) bool {
-	if !layer.InRepository() || layer.Path == "" {
-		return false
-	}
-	if _, source, isOfFlux := strings.Cut(layer.Repository, " "); isOfFlux {
-		if !strings.HasPrefix(layer.Repository, "GitRepository ") { // an artifact may be packed from the checkout, which only a path suggests
-			return layer.Path != "."
-		}
-		addresses := c.gitRepositories[path.Base(source)]
-		return len(addresses) == 0 || slices.ContainsFunc(addresses, c.git.isCloneOf)
-	}
-	return c.git.isCloneOf(layer.Repository)
 }
 
 // addLayer adds the files of a layer to a unit.
@@ -272,7 +238,7 @@ func (c *Cluster) addLayer(u *unit, layer values.Layer, options document) {
 		u.dir = layer.Path
 	default:
 		u.files, u.kustomizations = c.checkout.Entries(layer.Path, layer.Build.Recursive, isFlux)
-		u.files = slices.DeleteFunc(u.files, func(name string) bool { return !c.manifests[name] || !isIncluded(name, options) })
+		u.files = slices.DeleteFunc(u.files, func(name string) bool { return !c.isManifest(name) || !isIncluded(name, options) })
 		inputs = slices.Clone(u.files)
 		for _, dir := range u.kustomizations {
 			ofDir, _ := c.checkout.Inputs(dir)
@@ -300,4 +266,12 @@ func (c *Cluster) addVagueLayer(u *unit, layer values.Layer) {
 	}
 	u.ownInputs = inputs
 	u.inputs = append(u.inputs, inputs...)
+}
+
+// isPartial reports whether the builds of a unit leave out a remote base, a chart or a plugin.
+func (c *Cluster) isPartial(u *unit) bool {
+	return slices.ContainsFunc(append([]string{u.dir}, u.kustomizations...), func(dir string) bool {
+		_, isPartial := c.checkout.Inputs(dir)
+		return isPartial
+	})
 }

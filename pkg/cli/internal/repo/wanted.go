@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/cli/internal/yamledit"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
@@ -20,7 +22,7 @@ import (
 func (c *Cluster) storedChange(id change.Object, edits []change.Edit) (stored document, keys []revision.Key, err error) {
 	edits = slices.DeleteFunc(slices.Clone(edits), func(edit change.Edit) bool { return edit.Object != id })
 	for i, edit := range edits {
-		if edit.Type == change.TypeCreate || edit.Type == change.TypeDelete {
+		if addsOrRemovesObject(edit) {
 			return nil, nil, fmt.Errorf("a diff cannot %s %s", edit.Type, title(id))
 		}
 		edits[i] = withoutArguments(edit)
@@ -36,6 +38,10 @@ func (c *Cluster) storedChange(id change.Object, edits []change.Edit) (stored do
 		namesNewItem := inItem && key.Path.Last() == "name" && key.Old == nil // the path of its other fields has the name
 		return namesNewItem || key.Path[0] == "status" || key.Path.String() == "metadata.generation"
 	}), nil
+}
+
+func addsOrRemovesObject(edit change.Edit) bool {
+	return edit.Type == change.TypeCreate || edit.Type == change.TypeDelete
 }
 
 func (c *Cluster) beforeAndAfter(id change.Object, edits []change.Edit) (before, after []byte, err error) {
@@ -176,4 +182,31 @@ func (e *editor) leaveOut(key revision.Key, reason string) error {
 	}
 	e.warn("The diff changes only the limit, because %s.", reason)
 	return nil
+}
+
+// settingChange gives a setting of the program a new value.
+type settingChange struct {
+	old   values.Setting
+	value string
+}
+
+// changedSettings returns those that a key changes in an environment variable. It is an error if it adds one.
+func changedSettings(key revision.Key, variable string) (changed []settingChange, err error) {
+	before := values.SettingsOf(variable, revision.TextAt(key.Old))
+	after := values.SettingsOf(variable, revision.TextAt(key.New))
+	if len(before) == 0 || !slices.EqualFunc(before, after, func(left, right values.Setting) bool { return left.Name == right.Name }) {
+		return nil, fmt.Errorf("the key that adds to %s depends on the chart", variable)
+	}
+	for i, old := range before {
+		if old != after[i] {
+			changed = append(changed, settingChange{old, after[i].Value})
+		}
+	}
+	return changed, nil
+}
+
+// storedMetadata is empty for an object that was not read.
+func (c *Cluster) storedMetadata(id change.Object) *metav1.ObjectMeta {
+	stored, _ := c.snap.ObjectJSON(id)
+	return metadataOf(revision.Decode(stored))
 }

@@ -24,15 +24,7 @@ func ReadSources(s *snapshot.Snapshot) Sources {
 		sources, _ := values.Decode(data)
 		return sources
 	}
-	all := Sources{Managers: read(values.ManagersFile)}
-	for _, given := range read(values.GivenFile) {
-		if !given.IsDeployer() {
-			all.ValuesFiles = append(all.ValuesFiles, given)
-			continue
-		}
-		// The manifest of a deployer stands in for one that was not read, for example because it is in another cluster.
-		all.Managers = slices.DeleteFunc(all.Managers, func(s values.Source) bool { return s.Unread != "" && given.Is(s.Object) })
-		all.Managers = append(all.Managers, given)
-	}
-	return all
+	given := read(values.GivenFile)
+	managers := values.WithGivenDeployers(read(values.ManagersFile), given)
+	return Sources{Managers: managers, ValuesFiles: slices.DeleteFunc(given, values.Source.IsDeployer)}
 }

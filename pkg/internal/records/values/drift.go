@@ -65,3 +65,23 @@ func isIdentifiedByName(block Entry, t Target) bool {
 	unnamedSidecar := len(t.Containers) > 1 && id.isSidecar && score < containerWordScore
 	return !block.isChartDefault() && !unnamedComponent && !unnamedSidecar
 }
+
+// BetterNamed returns a block with other amounts whose path fits the target better than that of a match. In values that may be ahead of the
+// cluster, it can be the target's own, so that the amounts of the match are equal by chance.
+func (o Outline) BetterNamed(t Target, matched Entry) (better Entry, found bool) {
+	id := identityOf(t)
+	least := max(id.affinity(matched).score+minLead, 0)
+	for _, e := range o.visibleTo(t) {
+		if a := id.affinity(e); e.Kind == Resources && !e.isEmpty() && !e.isChartDefault() && !a.namesOtherComponent && a.score >= least && !isOfOtherContainer(e, t) {
+			better = e
+			least = a.score
+			found = true
+		}
+	}
+	return better, found
+}
+
+// isOfOtherContainer reports whether a block explains the amounts of another container of the pod.
+func isOfOtherContainer(block Entry, t Target) bool {
+	return slices.ContainsFunc(t.Containers, func(other Container) bool { return other.Name != t.Container && block.Equals(other.Resources) })
+}

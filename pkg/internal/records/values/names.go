@@ -84,6 +84,9 @@ func wordsOf(name string) []string {
 	return words
 }
 
+// Words returns the words of some names, as the search for a key compares them.
+func Words(names ...string) []string { return wordsOf(strings.Join(names, " ")) }
+
 func stem(word string) string {
 	word = strings.ToLower(word)
 	if len(word) > 3 {

@@ -117,6 +117,18 @@ func GivenFor(given []Source, names ...string) *Source {
 	return nil
 }
 
+// WithGivenDeployers returns the managers with the deployers of --values. Each stands in for one that was not read, for example because it
+// is in another cluster.
+func WithGivenDeployers(managers, given []Source) []Source {
+	for _, deployer := range given {
+		wasRead := slices.ContainsFunc(managers, func(s Source) bool { return s.Unread == "" && deployer.Is(s.Object) })
+		if deployer.IsDeployer() && !wasRead {
+			managers = append(slices.DeleteFunc(managers, func(s Source) bool { return deployer.Is(s.Object) }), deployer)
+		}
+	}
+	return managers
+}
+
 // AsReader returns only the name of a deployer, and the files and directories that it reads.
 func (s Source) AsReader() Source {
 	return Source{Object: s.Object, Layers: slices.DeleteFunc(slices.Clone(s.Layers), func(l Layer) bool { return !l.InRepository() })}

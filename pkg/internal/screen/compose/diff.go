@@ -85,3 +85,30 @@ func diffCheckedText(diff *report.Diff) string {
 	}
 	return "files rebuilt"
 }
+
+// ShowPlanDiff makes the diff of a plan its action, or says why there is none. further are the steps that also need a command.
+func ShowPlanDiff(plan *report.Plan, apply report.Step, further []string) {
+	s := plan.Screen
+	diff := plan.Diff
+	if diff.Patch == "" {
+		note := screen.Row{Label: screen.Note, Text: "No diff: " + WhyNoDiff(*diff), Command: diff.Command}
+		if diff.Command != "" {
+			note.Text = sentences(note.Text, confirmText(*diff))
+		}
+		s.Action = append(s.Action, note)
+		s.Notes = rowsLabelled(s.Notes, screen.Also)
+		return
+	}
+	action := commitText + " It has the edits of all steps, and -o wide has their warnings."
+	if len(further) > 0 {
+		action += " Also run the other commands of step " + strings.Join(further, ", ") + "."
+	}
+	warnings := diff.Warnings
+	for _, row := range rowsLabelled(s.Action, screen.Warning) {
+		warnings = append([]string{row.Text}, warnings...)
+	}
+	rows := []screen.Row{screen.Fix.Row(action), screen.Warning.Row(sentences(warnings...)), screen.Changes.Row(strings.Join(diff.Files, ", ")), {Text: apply.Manual, Command: apply.Command}}
+	s.Action = withoutEmpty(append(rows, rowsLabelled(s.Action, screen.Verify)...))
+	s.Evidence = joinParts("; ", s.Evidence, diffCheckedText(diff))
+	s.EvidenceInFull = joinParts("; ", s.EvidenceInFull, diffCheckedText(diff))
+}

@@ -98,7 +98,7 @@ func WholePlan(plan *report.Plan) screen.Screen {
 		full.EvidenceInFull = short.EvidenceInFull
 		full.Facts = rowsLabelled(short.Facts, screen.Nodes)
 		full.Notes = rowsLabelled(short.Notes, screen.Also)
-		if len(plan.Steps) == 0 {
+		if len(plan.Steps) == 0 || plan.Diff != nil {
 			full.Action = short.Action
 		}
 	}
