@@ -133,7 +133,7 @@ func isOtherStage(stages, own []string) bool {
 
 // mayDefine reports whether a file has an object that a build could rename to the wanted one.
 func (c *Cluster) mayDefine(name string, wanted change.Object) bool {
-	if !c.hasText(name, wanted.Kind) || !c.isManifest(name) {
+	if !c.hasText(name, wanted.Kind) || !c.hasText(name, nameWord().FindAllString(wanted.Name, -1)...) || !c.isManifest(name) {
 		return false
 	}
 	return slices.ContainsFunc(c.unedited.parse(name).objects, func(o object) bool { return mayBecome(o.Object, wanted) })

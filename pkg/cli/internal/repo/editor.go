@@ -208,6 +208,9 @@ func (e *editor) changeKey(of view, key revision.Key) error {
 		return e.notDeployedBy(e.unit)
 	}
 	present := valueAt(before, key.Path)
+	if isSame(present, key.New) && !e.isMain(key) { // this part of the fix is already there
+		return nil
+	}
 	if !isSame(present, key.Old) {
 		return e.difference(of, key, present)
 	}
@@ -253,8 +256,14 @@ func (e *editor) difference(of view, key revision.Key, present any) error {
 	return fmt.Errorf("%s in the files of %s differs from the cluster's, so the checkout is behind or ahead of it", fieldName(key.Path), e.unit.name())
 }
 
+// isMain reports whether a key, which may be one of the values, makes the change by which the place is named.
+func (e *editor) isMain(key revision.Key) bool {
+	main := e.mainKey()
+	return len(e.keys) <= 1 || (isSame(key.Old, main.Old) && isSame(key.New, main.New))
+}
+
 func (e *editor) noteOrigin(origin *scalar, key revision.Key) {
-	if e.origin == nil && isSame(key.Old, e.mainKey().Old) {
+	if e.origin == nil && e.isMain(key) {
 		e.origin = origin
 	}
 }

@@ -85,6 +85,7 @@ func (c *Cluster) buildHolders(isWanted func(*unit) bool) (hasBuilt bool) {
 		for _, u := range c.units {
 			if !c.builtHolders[u.id] && c.isHolder(u) && isWanted(u) {
 				c.builtHolders[u.id] = true
+				addHolders(c.builtHolders, []*unit{u}) // its own deployer comes from their builds
 			}
 		}
 		if len(c.builtHolders) == before {

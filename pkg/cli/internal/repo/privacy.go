@@ -110,7 +110,11 @@ func privacyOfScalar(scalar *yamledit.Node) privacy {
 	isPrivate := func(node *yamledit.Node) bool {
 		return privateKey().MatchString(node.Key) || node.TextAt("kind") == "Secret"
 	}
-	if scalar.Key == "value" || slices.ContainsFunc(scalar.Lineage(), isPrivate) {
+	lineage := scalar.Lineage()
+	if namesEnvironment := strings.HasPrefix(scalar.Key, "env") && !strings.ContainsAny(scalar.Value, "=: "); namesEnvironment {
+		lineage = lineage[1:]
+	}
+	if scalar.Key == "value" || slices.ContainsFunc(lineage, isPrivate) {
 		return private
 	}
 	return ordinary

@@ -19,6 +19,8 @@ func TestDiffShowsNoPrivateValue(t *testing.T) {
 		"existingSecret: db\nlogin: plum7\n":                true,
 		"automountServiceAccountToken: false\n":             true,
 		"---\nstringData: {db: plum7}\nkind: Secret\n---\n": true,
+		"env: staging\n":                                    true,
+		"env: DB=plum7\n":                                   false,
 		"password: plum7\n":                                 false,
 		"args: [-p, plum7]\n":                               false,
 		"command: run plum7\n":                              false,

@@ -44,6 +44,8 @@ type search struct {
 	container string
 	// names are whole names, and words their parts. hints are the words of the namespace, the labels and the deployers' paths.
 	names, words, hints, stages []string
+	// chartDirs have a chart with the name in the object's labels.
+	chartDirs []string
 	// layerFiles has the files that the deployers read, with a score that grows with their precedence.
 	layerFiles map[string]float64
 }
@@ -79,10 +81,30 @@ func (e *editor) newSearch() *search {
 	}
 	for _, u := range e.unit.chain() {
 		s.addLayers(u.layers)
+		if u.isPlainRoot() {
+			s.addLayers([]values.Layer{{Kind: values.KustomizeLayer, Path: u.dir}})
+		}
 	}
+	s.chartDirs = e.chartsNamed(chart)
 	s.names = slices.DeleteFunc(s.names, func(name string) bool { return name == "" })
 	s.words = values.Words(append([]string{s.container, target.Labels["app.kubernetes.io/component"]}, s.names...)...)
 	return s
+}
+
+func (c *Cluster) chartsNamed(chart string) (dirs []string) {
+	for _, name := range c.checkout.Files {
+		if chart == "" || path.Base(name) != "Chart.yaml" || !c.hasText(name, chart) {
+			continue
+		}
+		if f, err := parseAny(c.unedited, name); err == nil && len(f.parsed.Documents) > 0 && f.parsed.Documents[0].TextAt("name") == chart {
+			dirs = append(dirs, path.Dir(name))
+		}
+	}
+	return dirs
+}
+
+func (s *search) isInChart(name string) bool {
+	return slices.ContainsFunc(s.chartDirs, func(dir string) bool { return isWithin(name, dir) })
 }
 
 // addLayers notes the files of some layers, in whichever repository they are said to be.
@@ -154,8 +176,8 @@ func best(candidates []candidate, count int) []candidate {
 
 // mayBeIn spares the parser the files that nothing connects with the object.
 func (s *search) mayBeIn(name string) bool {
-	isNamed := slices.ContainsFunc(s.names, func(own string) bool { return strings.Contains(name, own) })
-	hasName := s.hasText(name, s.names...)
+	isNamed := s.isInChart(name) || slices.ContainsFunc(s.names, func(own string) bool { return strings.Contains(name, own) })
+	hasName := s.hasText(name, s.names...) || s.mayDefine(name, s.id)
 	if hasScalar(s.key) && s.hasText(name, yamledit.TextOf(s.key.Old)) {
 		return isNamed || hasName || s.layerFiles[name] > 0 || sharedWords(values.Words(name), s.words) > 0
 	}
@@ -180,7 +202,11 @@ func (s *search) scalarsIn(f file) (found []candidate) {
 		if !hasValue && !(hasScalar(s.key) && amount().MatchString(node.Value)) {
 			continue
 		}
-		if fit := fitOf(node, s.key); fit == sameField || (fit == similarField && hasValue) {
+		fit := fitOf(node, s.key)
+		if hasValue && slices.Contains(s.key.Path, "env") { // a chart has its own key for a variable
+			fit = max(fit, similarField)
+		}
+		if fit == sameField || (fit == similarField && hasValue) {
 			c := s.rate(scalar{file: f, node: node})
 			c.hasValue = hasValue
 			c.score += float64(fit-sameField)*nameScore + s.scoreOfNeighbors(node)
@@ -198,7 +224,7 @@ func (s *search) manifestsIn(f file) (found []candidate) {
 	for _, root := range f.parsed.Documents {
 		id := objectOf(root)
 		isOfRelease := s.deployer != nil && len(s.deployer.Parts) > 0 && isSameObject(id, s.deployer.Object)
-		isValues := id.Kind == "" && s.layerFiles[f.name] > 0 && s.unit != nil && s.unit.isChart
+		isValues := id.Kind == "" && isValuesFile(f.name, nil) && (s.layerFiles[f.name] > 0 || s.isInChart(f.name))
 		if isOwn := mayBecome(id, s.id); isOwn || isOfRelease || isValues {
 			node, _ := root.Descend(s.key.Path)
 			c := s.rate(scalar{file: f, node: node})
@@ -218,7 +244,7 @@ func (s *search) rate(at scalar) candidate {
 	if slices.Contains(all, s.id.Name) {
 		c.score += wordScore
 	}
-	if slices.ContainsFunc(all, func(step string) bool { return slices.Contains(s.names, step) }) {
+	if s.isInChart(at.name) || slices.ContainsFunc(all, func(step string) bool { return slices.Contains(s.names, step) }) {
 		c.score += nameScore
 	}
 	words := values.Words(all...)
