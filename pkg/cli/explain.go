@@ -83,7 +83,7 @@ func (o *explainOptions) explainIn(ctx context.Context, s *snapshot.Snapshot, ki
 			errs = append(errs, lost)
 			continue
 		}
-		r, err := one(s, name)
+		r, err := o.repo.ask(s, func(s *snapshot.Snapshot) (report.Report, error) { return one(s, name) })
 		if lost != nil && err != nil { // nor does the past know it, or an event
 			err = lost
 		}
@@ -97,7 +97,9 @@ func (o *explainOptions) explainIn(ctx context.Context, s *snapshot.Snapshot, ki
 		return err
 	}
 	if len(reports) > 0 {
-		o.addDiffs(s, reports, nil)
+		if err := o.addDiffs(s, reports, nil); err != nil {
+			return err
+		}
 		o.addressCommandsOfAll(reports, o.output)
 		if err := o.write(o.Out, kind, reports, len(names) > 1); err != nil {
 			return err

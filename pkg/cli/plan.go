@@ -78,10 +78,11 @@ func NewCmdPlan(streams genericiooptions.IOStreams) *cobra.Command {
 	}
 	o.sourceOptions.addFlags(cmd)
 	o.values.addFlag(cmd)
+	o.repo.addFlag(cmd)
 	o.cluster.addConnectionFlags(cmd) // no debug pod flags, because plan reads no node files
 	o.addFailOnFlag(cmd)
-	o.addFormatFlags(cmd, "text, wide (with the commands), markdown, html, patch, kustomize, values, prices (a file for --prices), json, yaml",
-		formatText, formatWide, formatMarkdown, formatHTML, formatPatch, formatKustomize, formatValues, formatPrices, formatJSON, formatYAML, formatJSONPath)
+	o.addFormatFlags(cmd, "text, wide (with the commands), markdown, html, patch, kustomize, values, diff, prices (a file for --prices), json, yaml",
+		formatText, formatWide, formatMarkdown, formatHTML, formatPatch, formatKustomize, formatValues, formatDiff, formatPrices, formatJSON, formatYAML, formatJSONPath)
 	o.karpenter.addFlags(cmd)
 	o.karpenter.addPriceFlags(cmd)
 	o.manifests.addFlags(cmd, "string", "Manifests to check before they are applied: NodePools, NodeClasses, PodDisruptionBudgets, workloads and HPAs")
@@ -98,6 +99,9 @@ func NewCmdPlan(streams genericiooptions.IOStreams) *cobra.Command {
 func (o *planOptions) completeAndValidate(args []string) (err error) {
 	if err := errors.Join(o.explainOptions.complete(), o.history.complete()); err != nil {
 		return err
+	}
+	if len(o.manifests.files) > 0 && (o.repo.dir != "" || o.output == formatDiff) {
+		return errors.New("--filename and --kustomize check your own change: they take no --repo and no -o diff")
 	}
 	if o.drain.isAsked() {
 		return errors.Join(o.validateDrain(args), o.explainOptions.validate(), o.values.validate(), o.karpenter.validate())
@@ -151,8 +155,13 @@ func (o *planOptions) run(ctx context.Context) (err error) {
 		return o.printPriceFile(s)
 	}
 	line.say("simulating consolidation")
-	r, err := diagnose.Plan(s, options, diagnose.Options{At: o.at, Shrink: o.karpenter.options()})
+	r, err := o.repo.ask(s, func(s *snapshot.Snapshot) (report.Report, error) {
+		return diagnose.Plan(s, options, diagnose.Options{At: o.at, Shrink: o.karpenter.options()})
+	})
 	line.clear()
+	if err == nil {
+		err = o.addDiff(s, &r, append([]string{"plan"}, o.names...))
+	}
 	if err != nil {
 		return err
 	}
@@ -212,6 +221,8 @@ func (o *planOptions) printPlan(w io.Writer, r report.Report) error {
 	case formatHTML:
 		o.asked = o.argsOfPlan()
 		return o.writeHTML(w, []report.Report{r}, nil)
+	case formatDiff:
+		return o.writeDiff(w, []report.Report{r})
 	case formatValues:
 		return render.Values(w, []report.Report{r})
 	case formatPatch, formatKustomize:

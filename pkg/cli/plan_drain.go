@@ -130,8 +130,13 @@ func (o *planOptions) runDrain(ctx context.Context) (err error) {
 		line.say(fmt.Sprintf("simulating drains: %d of %d", done, of))
 		return ctx.Err()
 	}
-	r, err := o.drain.simulate(s, progress, diagnose.Options{At: o.at, Shrink: o.karpenter.options()})
+	r, err := o.repo.ask(s, func(s *snapshot.Snapshot) (report.Report, error) {
+		return o.drain.simulate(s, progress, diagnose.Options{At: o.at, Shrink: o.karpenter.options()})
+	})
 	line.clear()
+	if err == nil {
+		err = o.addDiff(s, &r, append([]string{"plan"}, o.drain.upgrade.question.Pools...))
+	}
 	if err != nil {
 		return err
 	}

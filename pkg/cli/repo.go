@@ -2,7 +2,6 @@ package cli
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -17,7 +16,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/cli/internal/repo"
-	"github.com/noderes/kubectl-noderes/pkg/collect"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -89,12 +87,6 @@ func (o *repoOptions) ask(s *snapshot.Snapshot, question func(*snapshot.Snapshot
 		return question(completed)
 	}
 	return r, nil
-}
-
-// read is [sourceOptions.read], with what a diff needs.
-func (o *explainOptions) read(ctx context.Context, want collect.Request) (*snapshot.Snapshot, map[string]error, error) {
-	want.Checkout = o.repo.checkout != nil
-	return o.sourceOptions.read(ctx, want)
 }
 
 // addDiffs gives the leading fix of each report its diff, or the reason why it has none. named are the workloads of the command line. It is
@@ -187,26 +179,34 @@ func isPipe(file string) bool {
 	return file == "-" || (err == nil && info.Mode()&fs.ModeNamedPipe != 0)
 }
 
-// writeDiff prints the diff of the first fix. Without one, it prints nothing and returns the reason.
+// writeDiff prints the diff of a plan or of the first fix. Without one, it prints nothing and returns the reason.
 func (o *outputOptions) writeDiff(w io.Writer, reports []report.Report) error {
 	fixed := slices.DeleteFunc(slices.Clone(reports), func(r report.Report) bool { return diffOf(r) == nil })
 	if len(fixed) == 0 {
 		return errors.New("no diff: the answer has no fix that edits an object; run the command without -o diff")
 	}
-	fix := fixed[0].Answer.Fix
+	first := fixed[0]
 	for _, other := range fixed[1:] {
-		if !maps.Equal(editedObjects(other.Answer.Fix), editedObjects(fix)) {
+		if !maps.Equal(editedObjects(other.Answer.Fix), editedObjects(first.Answer.Fix)) {
 			return errors.New("no diff: the answers have fixes of different objects; name one workload")
 		}
 	}
-	if err := writePatch(w, *fix.Diff); err != nil {
+	if err := writePatch(w, *diffOf(first)); err != nil {
 		return err
 	}
-	if warning := fix.Cautions.Harmful().String(); warning != "" {
-		printMessage(o.warnTo(), "warning: "+warning)
+	warnings, hasFurtherSteps := repo.Caveats(first)
+	if first.Plan == nil {
+		warnings = warnings.And(first.Answer.Fix.Cautions.Harmful())
+		hasFurtherSteps = hasFurtherSteps || len(first.Answer.Fix.Steps) > 1
 	}
-	if len(fix.Steps) > 1 {
-		printMessage(o.warnTo(), "note: the fix has further steps; run the command without -o diff to see them")
+	for _, text := range diffOf(first).Warnings {
+		warnings = warnings.Warn(report.CautionPrecondition, text)
+	}
+	if len(warnings) > 0 {
+		printMessage(o.warnTo(), "warning: "+warnings.String())
+	}
+	if hasFurtherSteps {
+		printMessage(o.warnTo(), "note: the fix has further steps; run the command with -o wide to see them")
 	}
 	return nil
 }

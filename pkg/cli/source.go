@@ -115,7 +115,8 @@ func (o *sourceOptions) read(ctx context.Context, want collect.Request) (*snapsh
 	}
 	if o.from == "" {
 		want.Bundle = o.saved != "" || o.cluster.output.embedsBundle()
-		want.Releases = len(o.values.args) > 0 || o.repo.dir != ""
+		want.Checkout = o.repo.dir != ""
+		want.Releases = len(o.values.args) > 0 || want.Checkout
 		onlyPlans := want.Plan && !o.cluster.answerFirst // a plan from a part of the cluster is of no use
 		want.KeepInterrupted = !onlyPlans && o.saved == ""
 		s, failed, client, err := o.readLive(ctx, want)

@@ -65,9 +65,9 @@ func patchesOf(reports []report.Report) patchSet {
 			continue
 		}
 		set.addSharedNames(r.Findings)
-		for _, remedy := range leadingRemedies(r) {
+		for _, remedy := range compose.LeadingRemedies(r) {
 			if set.addRemedy(remedy) && !isRecommended(remedy.Remedy, r) {
-				set.extraCodes = appendUnique(set.extraCodes, string(remedy.code))
+				set.extraCodes = appendUnique(set.extraCodes, string(remedy.Code))
 			}
 		}
 	}
@@ -93,7 +93,7 @@ func isRecommended(remedy report.Remedy, r report.Report) bool {
 	if r.Answer == nil || !compose.AdvisesFix(*r.Answer) {
 		return false
 	}
-	for _, edit := range editsOf(remedy) {
+	for _, edit := range compose.EditsOf(remedy) {
 		isSame := func(advised change.Edit) bool {
 			return advised.Object == edit.Object && bytes.Equal(advised.Patch, edit.Patch)
 		}
@@ -106,10 +106,10 @@ func isRecommended(remedy report.Remedy, r report.Report) bool {
 
 // addRemedy adds the edits of a remedy, and reports whether any was new. Its warning and manual steps become a comment on the first patch
 // that it changes.
-func (s *patchSet) addRemedy(remedy findingRemedy) (added bool) {
-	summary := strings.TrimSpace(remedy.Summary + " " + parenthesized(string(remedy.code)))
+func (s *patchSet) addRemedy(remedy compose.FindingRemedy) (added bool) {
+	summary := strings.TrimSpace(remedy.Summary + " " + parenthesized(string(remedy.Code)))
 	caution := strings.TrimSpace(warningText("", essentialWarning(remedy.Remedy)) + " " + otherManualSteps(remedy.Remedy))
-	for _, e := range podsLast(editsOf(remedy.Remedy)) {
+	for _, e := range podsLast(compose.EditsOf(remedy.Remedy)) {
 		p := s.addEdit(summary, e)
 		if p == nil {
 			continue
@@ -192,44 +192,6 @@ func otherManualSteps(r report.Remedy) string {
 		}
 	}
 	return strings.Join(sentences, " ")
-}
-
-// editsOf returns the edits of a remedy. If it has none, it derives one from the remedy's patch.
-func editsOf(r report.Remedy) []change.Edit {
-	if len(r.Edits) == 0 && r.Patch != "" {
-		if e, ok := change.EditOf(r.Patch); ok {
-			return []change.Edit{e}
-		}
-	}
-	return r.Edits
-}
-
-// findingRemedy is a remedy with the code of its finding.
-type findingRemedy struct {
-	report.Remedy
-	code report.Code
-}
-
-// leadingRemedies returns the first remedy with edits of each finding, starting with the lead. A finding's other remedies must not be
-// applied together with it. A remedy that is marked as an alternative is chosen only if the finding's first remedy is marked too. Findings
-// that are consequences of others are skipped.
-func leadingRemedies(r report.Report) []findingRemedy {
-	var out []findingRemedy
-	for _, f := range r.Findings {
-		i := slices.IndexFunc(f.Remedies, func(r report.Remedy) bool {
-			return len(editsOf(r)) > 0 && (!r.Alternative || f.Remedies[0].Alternative)
-		})
-		optional := f.Plays() == report.RoleHealthy && r.Verification == nil // a lower limit is an option, not a fix
-		switch {
-		case i < 0 || f.Consequence || optional || f.Subject.File != "":
-			continue
-		case f.Lead:
-			out = slices.Insert(out, 0, findingRemedy{f.Remedies[i], f.Code})
-		default:
-			out = append(out, findingRemedy{f.Remedies[i], f.Code})
-		}
-	}
-	return out
 }
 
 // mergeFields recursively adds the fields of more that into lacks, and reports whether it added any. List items are matched by name.

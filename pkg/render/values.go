@@ -10,6 +10,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/safeyaml"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -60,7 +61,7 @@ type valuesFix struct {
 func valuesFixes(reports []report.Report) (fixes []valuesFix) {
 	for _, r := range reports {
 		if r.Upgrade != nil {
-			for _, remedy := range leadingRemedies(r) {
+			for _, remedy := range compose.LeadingRemedies(r) {
 				if remedy.Values != nil {
 					fixes = append(fixes, valuesFix{*remedy.Values, remedy.Summary, remedy.Caution})
 				}

@@ -236,6 +236,9 @@ func (e *editor) changeKey(of view, key revision.Key) error {
 		e.overridden = shared
 		return e.override(of, key, shared)
 	}
+	if of != objectView && e.overridesBesideMain(of, key, origin) {
+		return nil
+	}
 	if key.New == nil && of == objectView {
 		if edit, err := origin.node.Remove(); err == nil && e.try(of, key, origin.file, edit) {
 			return nil

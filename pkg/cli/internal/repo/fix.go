@@ -17,7 +17,7 @@ import (
 
 // This file collects what a report asks to change in objects.
 
-// remediesOf returns those that a diff has to make: the steps of a plan, or the fix that the answer advises.
+// remediesOf returns those that a diff has to make: the steps of a plan, the fixes of a drain as in -o patch, or the fix that the answer advises.
 func remediesOf(r report.Report) (remedies []report.Remedy) {
 	if r.Plan != nil {
 		for _, step := range r.Plan.Steps {
@@ -25,10 +25,17 @@ func remediesOf(r report.Report) (remedies []report.Remedy) {
 		}
 		return remedies
 	}
-	if r.Answer == nil || !compose.AdvisesFix(*r.Answer) {
+	switch {
+	case r.Answer == nil || r.Answer.Fix == nil:
 		return nil
+	case r.Drain != nil || r.Upgrade != nil:
+		for _, leading := range compose.LeadingRemedies(r) {
+			remedies = append(remedies, leading.Remedy)
+		}
+	case compose.AdvisesFix(*r.Answer):
+		remedies = append(remedies, *remedyOf(r.Answer.Fix, r.Findings))
 	}
-	return []report.Remedy{*remedyOf(r.Answer.Fix, r.Findings)}
+	return remedies
 }
 
 func (c *Cluster) fixOf(r report.Report) (fix Fix, err error) {
@@ -36,7 +43,8 @@ func (c *Cluster) fixOf(r report.Report) (fix Fix, err error) {
 		fix.Settings = append(fix.Settings, remedy.Settings...)
 		for _, step := range remedy.Steps {
 			for _, edit := range step.Edits {
-				if !isInRepository(edit, step) {
+				isRepeated := r.Plan == nil && slices.ContainsFunc(fix.Edits, func(other change.Edit) bool { return reflect.DeepEqual(other, edit) })
+				if isRepeated || !isInRepository(edit, step) {
 					continue
 				}
 				if c.staysOutOfGit(edit, step, remedy.Cautions) {

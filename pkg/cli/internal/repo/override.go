@@ -50,6 +50,20 @@ func (e *editor) override(of view, key revision.Key, otherwise error) error {
 	return otherwise
 }
 
+// overridesBesideMain sets a value of an earlier values file in the later one that has the limit, and reports whether it did. A larger
+// request would not fit the limit of the earlier file.
+func (e *editor) overridesBesideMain(of view, key revision.Key, origin *scalar) bool {
+	if e.origin == nil || !e.unit.isChart || slices.Index(e.unit.inputs, origin.name) >= slices.Index(e.unit.inputs, e.origin.name) {
+		return false
+	}
+	f, isOwn := e.openOwn(e.origin.name)
+	if !isOwn {
+		return false
+	}
+	edit, err := f.parsed.Set(key.Path, key.New)
+	return err == nil && e.try(of, key, f, edit)
+}
+
 // openOwn is like [editor.open], for a file that nothing else reads.
 func (e *editor) openOwn(name string) (f file, isEditable bool) {
 	if e.sharing(name) != nil {

@@ -60,7 +60,7 @@ func (c *Cluster) AddDiff(r *report.Report, rerun Rerun) error {
 	case r.Plan != nil:
 		r.Plan.Diff = shown
 		compose.ShowPlanDiff(r.Plan, apply, stepsBeyondDiff(r.Plan))
-	case err == nil:
+	case err == nil && compose.AdvisesFix(*r.Answer):
 		showDiff(r, shown, apply, diff.Warnings)
 	default:
 		r.Answer.Fix.Diff = shown
@@ -76,7 +76,11 @@ func showDiff(r *report.Report, diff *report.Diff, apply report.Step, warnings r
 	shown := r.Answer.Fix
 	// The remedy changes too, because -o wide lists one that differs from the answer's fix as an alternative.
 	remedy := remedyOf(shown, r.Findings)
+	_, hasFurtherSteps := Caveats(*r)
 	remedy.Procedure = stepsWith(apply, remedy.Steps)
+	if isSummary := len(remedy.Steps) == 0; isSummary && hasFurtherSteps {
+		remedy.Procedure = append(remedy.Procedure, report.Step{Manual: "Take the steps that no commit can make. -o wide has them."})
+	}
 	if len(remedy.Procedure) == 1 && apply.Manual == "" {
 		remedy.Command = apply.Command
 		remedy.Procedure = nil
@@ -86,7 +90,7 @@ func showDiff(r *report.Report, diff *report.Diff, apply report.Step, warnings r
 	shown.Steps = remedy.Procedure
 	shown.YAML = ""
 	for _, cautions := range []*report.Cautions{&shown.Cautions, &remedy.Cautions} {
-		*cautions = slices.DeleteFunc(slices.Clone(*cautions), func(caution report.Caution) bool { return caution.Kind == report.CautionReverted }).And(warnings)
+		*cautions = withoutReverted(*cautions).And(warnings)
 	}
 	shown.Caution = shown.Cautions.String()
 	remedy.Caution = remedy.Cautions.String()
@@ -95,11 +99,28 @@ func showDiff(r *report.Report, diff *report.Diff, apply report.Step, warnings r
 // stepsBeyondDiff returns the numbers of the steps of a plan that need more than a commit.
 func stepsBeyondDiff(plan *report.Plan) (numbers []string) {
 	for i, step := range plan.Steps {
-		if slices.ContainsFunc(step.Steps, func(part change.Step) bool { return !editsFiles(part) && !part.Optional }) {
+		if needsMoreThanCommit(step.Steps) {
 			numbers = append(numbers, strconv.Itoa(i+1))
 		}
 	}
 	return numbers
+}
+
+func needsMoreThanCommit(steps change.Steps) bool {
+	return slices.ContainsFunc(steps, func(step change.Step) bool { return !editsFiles(step) && !step.Optional })
+}
+
+// Caveats returns the warnings of all fixes in a report's diff, and whether one of them has further steps.
+func Caveats(r report.Report) (warnings report.Cautions, hasFurtherSteps bool) {
+	for _, remedy := range remediesOf(r) {
+		warnings = warnings.And(withoutReverted(remedy.Cautions).Harmful())
+		hasFurtherSteps = hasFurtherSteps || needsMoreThanCommit(remedy.Steps)
+	}
+	return warnings, hasFurtherSteps
+}
+
+func withoutReverted(cautions report.Cautions) report.Cautions {
+	return slices.DeleteFunc(slices.Clone(cautions), func(caution report.Caution) bool { return caution.Kind == report.CautionReverted })
 }
 
 func editsFiles(step change.Step) bool {

@@ -26,12 +26,16 @@ func diffRows(fix report.Fix, form fixForm) []screen.Row {
 }
 
 // SuggestRepo adds the hint that a fix can be a diff.
-func SuggestRepo(s *screen.Screen) { s.More = joinParts("; ", "--repo DIR has the diff", s.More) }
+func SuggestRepo(s *screen.Screen) { s.More = joinParts("; ", "add --repo DIR for a diff", s.More) }
 
 // withDiff makes room for the warning of a diff, or says why there is none. That takes the place of another aside, which -o wide still has.
 func withDiff(brief screen.Brief, fix *report.Fix) screen.Brief {
 	if fix == nil || fix.Diff == nil {
 		return brief
+	}
+	if len(fix.Diff.Warnings) > 0 && brief.Note.Label == screen.Missing {
+		brief.Note = screen.Row{}
+		brief.HasMore = true
 	}
 	if fix.Diff.Declined != "" {
 		brief.HasMore = brief.HasMore || !brief.Note.IsEmpty()
@@ -66,9 +70,9 @@ func asksForPlace(fix report.Fix) bool {
 
 func confirmText(diff report.Diff) string {
 	if len(diff.Places) > 1 {
-		return "Name the right place to get its diff, for example:"
+		return "Check the likeliest places, and confirm one to get its diff:"
 	}
-	return "If this is the right place, get its diff:"
+	return "Check the likeliest place, and confirm it to get its diff:"
 }
 
 const commitText = "Apply the diff, then commit and push it."
