@@ -29,7 +29,15 @@ var templateKinds = []string{"Deployment", "StatefulSet", "DaemonSet", "ReplicaS
 // isWorkloadManifest reports whether an item of any kind has a pod template but no UID, as in a manifest that was never applied.
 func isWorkloadManifest(item objectstream.Item) bool {
 	hasTemplate := bytes.Contains(item.JSON, []byte(`"template":{`)) && bytes.Contains(item.JSON, []byte(`"containers":[`))
-	return item.Err == nil && hasTemplate && objectstream.String(item.JSON, "metadata", "uid") == ""
+	if item.Err != nil || !hasTemplate || objectstream.String(item.JSON, "metadata", "uid") != "" {
+		return false
+	}
+	// A template deeper in the object, as in the values of a HelmRelease, is only a part of a pod.
+	var fields struct {
+		Template any
+		Spec     struct{ Template, JobTemplate any }
+	}
+	return json.Unmarshal(item.JSON, &fields) != nil || fields.Template != nil || fields.Spec.Template != nil || fields.Spec.JobTemplate != nil
 }
 
 // sizesContainers reports whether the manifest of a custom resource has containers or a memory limit anywhere.
