@@ -74,8 +74,12 @@ func (c *collector) readWhereDrainedPodsGo(ctx context.Context) {
 		if list.resource == pdbs { // the caller reads them, and records a failure
 			continue
 		}
+		as := ofCluster
+		if list.resource == "deployments" { // untrimmed: a replacement pod comes from the template
+			as = ofNode
+		}
 		part.Go(func() {
-			if c.list(ctx, list.resource, list.path, url.Values{}, ofCluster) == nil {
+			if c.list(ctx, list.resource, list.path, url.Values{}, as) == nil {
 				c.store.setComplete(list.resource, true)
 			}
 		})
