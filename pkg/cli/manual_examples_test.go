@@ -119,7 +119,8 @@ var (
 )
 
 // expectedWarnings removes those that the stand-in API server causes: it runs no pods, and forbids what its recording lacks.
-var expectedWarnings = strings.NewReplacer("warning: could not read the files of node", "", "warning: Incomplete: forbidden to", "")
+var expectedWarnings = strings.NewReplacer("warning: could not read the files of node", "", "warning: Incomplete: forbidden to", "",
+	"warning: The cluster does not show which branch", "")
 
 func runExample(t *testing.T, e example, cmd *exec.Cmd, dir string) string {
 	t.Helper()

@@ -42,13 +42,13 @@ func TestDiffIsInEveryFormOfTheFix(t *testing.T) {
 func TestDiffPrintsNothingIfThereIsNone(t *testing.T) {
 	t.Parallel()
 	tests := map[string][]string{
-		"Deployment search":    {"deploy/search", "--repo", exampleRepo},
-		"no fix":               {"deploy/storefront", "--repo", exampleRepo},
-		"requires --repo":      {"deploy/checkout"},
-		"--repo-file requires": {"deploy/checkout", "--repo-file", "prod/size.yaml", "-o", "text"},
-		"512Mi":                {"deploy/checkout", "--repo", exampleRepo, "--repo-file", "prod/kustomization.yaml", "-o", "text"},
-		"no manifest":          {"deploy/checkout", "--repo", t.TempDir()},
-		"--repo=":              {"deploy/checkout", "--repo", filepath.Join(t.TempDir(), "missing")},
+		"Deployment shop/search": {"deploy/search", "--repo", exampleRepo},
+		"no fix":                 {"deploy/storefront", "--repo", exampleRepo},
+		"requires --repo":        {"deploy/checkout"},
+		"--repo-file requires":   {"deploy/checkout", "--repo-file", "prod/size.yaml", "-o", "text"},
+		"512Mi":                  {"deploy/checkout", "--repo", exampleRepo, "--repo-file", "prod/kustomization.yaml", "-o", "text"},
+		"no manifest":            {"deploy/checkout", "--repo", t.TempDir()},
+		"--repo=":                {"deploy/checkout", "--repo", filepath.Join(t.TempDir(), "missing")},
 	}
 	for reason, args := range tests {
 		status, out, errOut := runWithStatus(t, append([]string{"explain", "--from", "demo/shop", "-o", "diff"}, args...)...)
@@ -60,7 +60,7 @@ func TestDiffPrintsNothingIfThereIsNone(t *testing.T) {
 
 func TestDiffOfAPlanHasAllStepsOrNone(t *testing.T) {
 	t.Parallel()
-	args := []string{"plan", "data", "--from", "demo/fleet"}
+	args := []string{"plan", "general", "--from", "demo/fleet"}
 	fleet, err := demo.Open("fleet")
 	if err != nil {
 		t.Fatal(err)

@@ -65,7 +65,8 @@ func (e *editor) editAt(place Place) error {
 		return errors.New("SOPS has signed it, so edit it with sops")
 	}
 	_ = e.findUnit() // it only tells the object's own readers from the others
-	anchor, err := e.newSearch().anchorIn(f, place.Line)
+	s := e.newSearch()
+	anchor, err := s.anchorIn(f, place.Line)
 	if err != nil {
 		return err
 	}
@@ -84,6 +85,10 @@ func (e *editor) editAt(place Place) error {
 	ofSettings, err := editSettingsNear(anchor, settings)
 	if err != nil {
 		return err
+	}
+	isOwn := s.layerFiles[f.name] > 0 || len(e.otherReaders(f.name)) < len(e.readers[f.name])
+	if len(s.layerFiles) > 0 && !isOwn {
+		e.warn("Nothing shows that this cluster reads %s.", f.name)
 	}
 	e.warnAbout(scalar{file: f, node: anchor})
 	e.editsValues = objectOf(rootOf(anchor)).Kind != e.id.Kind && (e.unit == nil || e.unit.isChart)

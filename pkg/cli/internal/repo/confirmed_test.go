@@ -96,3 +96,11 @@ func TestUnfitPlaceIsAnError(t *testing.T) {
 		}
 	}
 }
+
+func TestConfirmedFileOfAnotherEnvironmentWarns(t *testing.T) {
+	c := pluginCluster(t, files{"prod/api.yaml": sizedManifest, "dev/values.yaml": "memoryLimit: 256Mi\nmemoryRequest: 256Mi\n"}.save(t))
+	noError(t, c.Confirm("dev/values.yaml"))
+	if diff, err := c.Diff(sizeFix); !strings.Contains(diff.Warnings.String(), "dev/values.yaml") {
+		t.Errorf("got warnings %v and error %v, want a warning about the file", diff.Warnings, err)
+	}
+}

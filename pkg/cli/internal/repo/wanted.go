@@ -29,7 +29,7 @@ func (c *Cluster) storedChange(id change.Object, edits []change.Edit) (stored do
 	}
 	before, after, err := c.beforeAndAfter(id, edits)
 	if err != nil {
-		return nil, nil, fmt.Errorf("too little is known of %s in the cluster", title(id))
+		return nil, nil, fmt.Errorf("%s was not read from the cluster, or only in part", title(id))
 	}
 	stored = revision.Decode(before)
 	keys = revision.Compare(stored, revision.Decode(after))
