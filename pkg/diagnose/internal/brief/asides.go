@@ -36,6 +36,10 @@ func chooseAsides(brief *screen.Brief, r report.Report, omittedFacts []report.Fi
 		brief.Also = append(brief.Also, note)
 		freeRows--
 	}
+	takesPodsDown := answer.Fix != nil && answer.Fix.Command != "" && answer.Fix.Cautions.Has(report.CautionAvailability)
+	if takesPodsDown && answer.Table != nil && answer.Code.Group() == report.GroupAdmission {
+		freeRows = 0 // the kubelet's table and that warning leave room for no further aside
+	}
 	alternatives, alternativeCount := alternativesOf(r)
 	shown := 0
 	if len(alternatives) > 0 && freeRows > 0 {

@@ -159,7 +159,7 @@ func (e evaluation) presentSizeFits() bool {
 // answer than Yes. A fix that needs no such check gets Yes.
 func RoomForReplicas(r check.Remedy) (answer facts.Answer, why string) {
 	in, ok := r.Intent.(*intent)
-	if !ok || in.pod.Snap == nil {
+	if !ok || in.pod.Snap == nil || in.want.Empty() {
 		return facts.Yes, ""
 	}
 	if wanted, _ := in.pod.Replicas(); wanted < 2 {

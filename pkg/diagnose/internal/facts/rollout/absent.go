@@ -32,6 +32,7 @@ func StrategyFor(pod *facts.Pod) Strategy {
 
 // AbsentReplicas returns how many wanted replicas of a Deployment or StatefulSet have no pod. active are the pods that were read, and the
 // status counts the others. While the workload's pods are rejected, it also counts each until then, so only Ready ones are taken from it.
+// The successor of a terminating pod is then absent too.
 func AbsentReplicas(owner *facts.Workload, active []*corev1.Pod, areRejected bool) int {
 	wanted, known := owner.Replicas()
 	if !known {
@@ -41,6 +42,7 @@ func AbsentReplicas(owner *facts.Workload, active []*corev1.Pod, areRejected boo
 	if areRejected {
 		ready, _ := owner.ReadyPods()
 		counted = int(ready)
+		active = slices.DeleteFunc(slices.Clone(active), func(pod *corev1.Pod) bool { return pod.DeletionTimestamp != nil })
 	}
 	return max(wanted-max(len(active), counted), 0)
 }

@@ -1,6 +1,7 @@
 package rollout_test
 
 import (
+	"maps"
 	"math/rand/v2"
 	"reflect"
 	"slices"
@@ -109,5 +110,34 @@ func TestNoCommandTakesTheRoomOfAWantedReplica(t *testing.T) {
 		if advised := fix.CheckChange(fix.Recreate(pod, "app", "", size, size))[0]; advised.Steps.Runnable() != hasCommand {
 			t.Errorf("%s CPUs: %s", cpus, advised.Summary)
 		}
+	}
+}
+
+// A rollout to 3 CPUs has just deleted one of four replicas. The node has room for four of 2 CPUs but not of 4, which needs no node files.
+func TestWholeCoresLeaveRoomWithoutNodeFiles(t *testing.T) {
+	scene := &numaScene{cpus: 3, replicas: 4}
+	scene.run("", 2, 0)
+	for range 3 {
+		scene.run("old", 2, 1)
+	}
+	scene.run("old", 2, 0).DeletionTimestamp = &scene.pods[0].CreationTimestamp
+	rejected := scene.add("new", 3)
+	rejected.Status = corev1.PodStatus{Phase: corev1.PodFailed, Reason: "SMTAlignmentError", Message: "Pod was rejected: SMT Alignment Error: requested 3 cpus not multiple cpus per core = 2"}
+	b := scene.bundle(t)
+	maps.DeleteFunc(b.Files, func(name, _ string) bool { return strings.HasPrefix(name, "nodes/") })
+	changes := explainPod(t, b, rejected.Name).Answer.Fix.Changes
+	if !slices.ContainsFunc(changes, func(c change.FieldChange) bool { return c.Field == "requests.cpu" && c.New == "2" }) {
+		t.Errorf("got %v", changes)
+	}
+}
+
+func TestLoopOnASlowNodeAsksForMoreTime(t *testing.T) {
+	scene := &numaScene{cpus: 5, replicas: 2}
+	rejected := scene.reject(4)
+	b := scene.bundle(t)
+	maps.DeleteFunc(b.Files, func(name, _ string) bool { return strings.HasPrefix(name, "nodes/") })
+	b.Files["gaps.json"] = `[{"path": "nodes/n1/root", "reason": "Timeout", "request": "read node files", "node": "n1"}]`
+	if answer := explainPod(t, b, rejected).Answer; answer.Code != report.TopologyAffinityRefused || !strings.Contains(answer.Fix.Command, "--timeout") {
+		t.Errorf("%s: %s", answer.Code, answer.Fix.Command)
 	}
 }

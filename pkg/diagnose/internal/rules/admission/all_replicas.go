@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc/node"
@@ -63,11 +64,33 @@ func (a *admissionReplay) replicasDue() int {
 	return max(rollout.AbsentOnNode(a.object), 1)
 }
 
+// outdatedReplicas returns the pods on the rejected pod's node that its rollout has yet to replace.
+func (a *admissionReplay) outdatedReplicas() []*corev1.Pod {
+	if !a.past || a.object == nil || a.object.Workload() == nil {
+		return nil
+	}
+	pod := a.object
+	return slices.DeleteFunc(slices.Clone(facts.ReplicasOf(pod)), func(replica *corev1.Pod) bool {
+		isHere := replica.Spec.NodeName == pod.Node.Name && replica.DeletionTimestamp == nil
+		return !isHere || pod.RevisionOf(replica, pod.Workload()) != facts.OutdatedRevision
+	})
+}
+
 // admitsAbsentReplicas reports whether the managers, started from input, admit all replicas that the rejected pod's node is due to get.
+// Those include the successors of its outdated pods.
 func (a *admissionReplay) admitsAbsentReplicas(n *nodeView, input managers.ReplayInput) bool {
+	outdated := a.outdatedReplicas()
 	count := a.replicasDue()
+	if len(outdated) > 0 {
+		count = rollout.AbsentOnNode(a.object) + len(outdated)
+	}
 	if count == 1 {
 		return true
+	}
+	var gone []types.UID
+	for _, old := range outdated {
+		input = input.WithoutPod(string(old.UID))
+		gone = append(gone, old.UID)
 	}
 	kubelet, err := input.Start()
 	if err != nil {
@@ -79,7 +102,7 @@ func (a *admissionReplay) admitsAbsentReplicas(n *nodeView, input managers.Repla
 		if !input.Budget.TrySpend(input.Config) {
 			return false
 		}
-		if result, admitErr := kubelet.Admit(n.managers.WithCurrentDeviceHints(node.Pod{Pod: pod}), nil); admitErr != nil || !result.Admit {
+		if result, admitErr := kubelet.Admit(n.managers.WithCurrentDeviceHints(node.Pod{Pod: pod}, gone...), nil); admitErr != nil || !result.Admit {
 			return false
 		}
 	}

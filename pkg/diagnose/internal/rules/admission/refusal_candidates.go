@@ -88,10 +88,10 @@ func (p *podView) wholeCoreFixes(pod *corev1.Pod, threadsPerCore int64, roundUp 
 	return []candidateFix{{combined, pod}}
 }
 
-// uncheckedFixes returns the remedies of the candidates, without simulating them.
+// uncheckedFixes returns the remedies of the candidates, without simulating the kubelet. The room for all replicas needs no node files.
 func uncheckedFixes(candidates []candidateFix) (out []check.Remedy) {
 	for _, candidate := range candidates {
-		out = append(out, candidate.Remedy)
+		out = append(out, forAllReplicas(candidate.Remedy))
 	}
 	return out
 }
@@ -104,12 +104,11 @@ func (a *admissionReplay) checkedFixes(n *nodeView, candidates []candidateFix) (
 		case facts.Yes:
 			candidate.Effect = replayedEffect
 			candidate.Check = a.admittedCheck()
-			candidate.Remedy = forAllReplicas(candidate.Remedy)
 		case facts.No:
 			candidate.Remedy = check.Remedy{Summary: candidate.Summary, Check: &report.Check{Outcome: report.Fails, Reason: nodefix.PodWouldBeRejected,
 				Detail: fmt.Sprintf("Node %s would reject that pod now: %s.", n.Name, rejection)}}
 		}
-		out = append(out, candidate.Remedy)
+		out = append(out, forAllReplicas(candidate.Remedy))
 	}
 	return out
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
 // cpuShortfall returns an upper bound on the number of missing CPUs, from the kubelet's message or else from the pod's requests.
@@ -69,6 +70,11 @@ func (p *podView) rejectionFromStatus(currentState string) []check.Finding {
 		weakerPolicy := check.Instead("Set topologyManagerPolicy=best-effort, which lets all pods span NUMA nodes.")
 		f.Remedies = append(f.Remedies, weakerPolicy.With(nodefix.SetKubelet(p.Node.Name, "topologyManagerPolicy")))
 	}
+	if len(offered) == 0 && p.nodeAnsweredTooLate() {
+		again := change.ExplainPod(p.Object.Namespace, p.Object.Name).Flags("--timeout=3m")
+		f.Remedies[0] = check.Next("The fix depends on the node's files, which did not arrive in time. Allow more time.", again)
+		f.Explains = append(f.Explains, report.AdmissionLoop)
+	}
 	if code == report.CPUsExhausted {
 		p.noteJustTerminated(&f, " the CPU Manager releases their CPUs after a delay.", "the kubelet had probably not released their CPUs yet")
 		p.host.heldForInit(&f, p.cpuShortfall(message))
@@ -92,6 +98,14 @@ func (p *podView) rejectionFromStatus(currentState string) []check.Finding {
 		p.Gaps.AddText("nodes/"+p.Node.Name+"/root/"+facts.KubeletDir, "the state at the time of the rejection is not recorded", "which resource was short on which NUMA node", "the kubelet's log from that time")
 	}
 	return []check.Finding{f}
+}
+
+// nodeAnsweredTooLate reports whether a timeout prevented the replay. A kubelet that keeps rejecting pods is slow to start a debug pod.
+func (p *podView) nodeAnsweredTooLate() bool {
+	_, err := p.managers.ReplayInput()
+	return err != nil && slices.ContainsFunc(p.Snap.FailedReads(), func(read snapshot.FailedRead) bool {
+		return read.Node == p.Node.Name && read.Reason == snapshot.ReasonTimeout
+	})
 }
 
 // classifyManagerRejection returns the code, confidence, explanation and headline for the reason and message with which a resource manager
