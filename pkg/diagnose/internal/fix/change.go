@@ -2,6 +2,7 @@ package fix
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -130,7 +131,9 @@ func requestsKeepingQOS(pod *facts.Pod, requests, limits corev1.ResourceList) co
 	if nextPodQOSClass(pod) != corev1.PodQOSGuaranteed {
 		return requests
 	}
-	return facts.MergeResourceLists(limits, requests)
+	following := maps.Clone(limits)
+	delete(following, corev1.ResourceEphemeralStorage) // it has no part in the QoS class
+	return facts.MergeResourceLists(following, requests)
 }
 
 // nextPodQOSClass returns the QoS class that a new pod would have without a fix. The template may have changed since this pod was created.
@@ -147,6 +150,8 @@ type intent struct {
 	want    change.Resources // empty to recreate the pod as it is
 	summary string
 	short   string // the fix in a few words, if any
+	// alsoCures names the further failures that the change ends. It follows the summary of any size.
+	alsoCures string
 	// needsNewPod rules out an in-place resize. noCopy rules out creating a second pod beside a bare pod.
 	needsNewPod, noCopy  bool
 	allReplicas, shrinks bool
@@ -254,7 +259,7 @@ func (in intent) buildPlan() plan {
 	if p, ok := in.planAddon(); ok {
 		return p
 	}
-	in.summary = check.Sentences(in.summary, in.otherContainersText())
+	in.summary = check.Sentences(in.summary, in.alsoCures)
 	p, ok := in.planWithoutEdit()
 	if !ok {
 		p = in.planAtSource()

@@ -23,8 +23,8 @@ func Correct(pod *facts.Pod, summary string, parts []change.Resources) check.Rem
 	return in.buildFix()
 }
 
-// RaiseTogether extends the fix of each OOMKilled container of a pod with the new limits of the other OOMKilled containers, and with a
-// higher CPU limit if its throttling lasts, so that one rollout fixes them all. It updates findings in place, before their fixes are checked.
+// RaiseTogether extends the fix of each failing container of a pod with those of the others, so that one rollout cures them all. It updates
+// findings in place, before their fixes are checked.
 func RaiseTogether(findings []check.Finding) {
 	var increases []intent
 	for _, f := range findings {
@@ -33,41 +33,18 @@ func RaiseTogether(findings []check.Finding) {
 			increases = append(increases, increase)
 		}
 	}
+	cures := curesOf(findings)
 	for i, f := range findings {
-		if !isOOMKill(f) {
-			continue
+		if isOOMKill(f) {
+			findings[i].Remedies = slices.Clone(f.Remedies) // findings can share them
+			for j, r := range f.Remedies {
+				findings[i].Remedies[j] = withOtherIncreases(r, increases)
+			}
 		}
-		findings[i].Remedies = slices.Clone(f.Remedies) // findings can share them
-		for j, r := range f.Remedies {
-			findings[i].Remedies[j] = withOtherIncreases(r, increases)
-		}
-		throttled := slices.IndexFunc(findings, func(other check.Finding) bool {
-			return other.Subject == f.Subject && other.Lasting && other.Severity != report.Info
-		})
-		if throttled >= 0 && !f.Past {
-			joinCPUFix(&findings[i], findings[throttled])
+		if isContainerFailure(f) {
+			joinCures(&findings[i], cures)
 		}
 	}
-}
-
-// joinCPUFix extends the first fix of a container's OOM kill with that of its throttling, if both are plain changes. They stay apart if the new
-// CPU limit would keep the memory fix from being applied as it is.
-func joinCPUFix(killed *check.Finding, throttled check.Finding) {
-	memory, hasMemoryFix := leadingPlainChange(*killed)
-	cpu, hasCPUFix := leadingPlainChange(throttled)
-	if !hasMemoryFix || !hasCPUFix || cpu.hasSizedSettings() || cpu.isNonResourceChange() {
-		return
-	}
-	both := memory
-	both.want.Own.Limits = facts.MergeResourceLists(cpu.want.Own.Limits, memory.want.Own.Limits)
-	both.want.Own.Requests = facts.MergeResourceLists(cpu.want.Own.Requests, memory.want.Own.Requests)
-	both.want.NoLimit = cpu.want.NoLimit
-	both.summary = check.Sentences(memory.summary, "The container is throttled too, so this also lifts limits.cpu.")
-	if e := both.evaluate(); e.rejection != nil || e.noFit != nil || e.plan.delivery != memory.buildPlan().delivery {
-		return
-	}
-	// The memory fix alone stays behind it, in case the API server denies the CPU limit.
-	killed.Remedies = slices.Insert(killed.Remedies, 0, replanned(killed.Remedies[0], memory, both))
 }
 
 // leadingPlainChange returns the intent of a finding's first fix, if that still has to change a container in a pod spec.
@@ -130,14 +107,17 @@ func withOtherIncreases(r check.Remedy, increases []intent) check.Remedy {
 		return r
 	}
 	in := *original
+	var names []string
 	for _, increase := range increases {
 		if increase.pod.Object == in.pod.Object && !increase.sharesContainer(in) {
 			in.want.Others = append(slices.Clip(in.want.Others), change.Resources{Container: increase.want.Container, Init: increase.want.Init, Own: increase.want.Own})
+			names = append(names, increase.want.Container)
 		}
 	}
-	if len(in.want.Others) == 0 {
+	if len(names) == 0 {
 		return r
 	}
+	in.alsoCures = fmt.Sprintf("This also raises %s, which %s killed too.", check.Join(names), check.Verb(len(names), "was", "were"))
 	return replanned(r, *original, in)
 }
 
@@ -153,18 +133,6 @@ func replanned(r check.Remedy, original, in intent) check.Remedy {
 	r.Changes = combined.Changes
 	r.Intent = combined.Intent
 	return r
-}
-
-// otherContainersText returns a sentence that names the additional containers whose limits a change raises, or "" if there are none.
-func (in intent) otherContainersText() string {
-	var names []string
-	for _, other := range in.want.Others {
-		names = append(names, other.Container)
-	}
-	if len(names) == 0 || in.corrects {
-		return ""
-	}
-	return fmt.Sprintf("This also raises %s, which %s killed too.", check.Join(names), check.Verb(len(names), "was", "were"))
 }
 
 // splitByContainer splits a change into one for each container.
