@@ -123,6 +123,9 @@ func (c *collector) followManagers(ctx context.Context, object *metav1.ObjectMet
 			c.mu.Lock()
 			c.managers = append(c.managers, source)
 			c.mu.Unlock()
+			if source.WorkloadRef != "" {
+				c.readOwner(ctx, workload.Ref{Kind: workload.Deployment, Namespace: ref.Namespace, Name: source.WorkloadRef})
+			}
 			if source.MayTakeFix() {
 				c.followManagers(ctx, &source.Metadata, depth+1)
 			}

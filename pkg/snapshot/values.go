@@ -51,7 +51,7 @@ func (o *savedObjects) addManagingResource(item objectstream.Item) bool {
 		return false
 	}
 	source, err := values.FromObject(item.JSON)
-	if err != nil || !(source.IsDeployer() || source.Template != nil || source.HasResources()) {
+	if err != nil || !(source.IsDeployer() || source.Template != nil || source.HasResources() || source.WorkloadRef != "") {
 		return false
 	}
 	o.managers = append(o.managers, source)

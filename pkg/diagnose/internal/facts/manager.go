@@ -88,7 +88,10 @@ func ManagerOfPod(pod *corev1.Pod, owner *Workload) Manager {
 }
 
 // Generates reports whether an operator or a provider derives the object from something else, and reverts any edit of it.
-func (m Manager) Generates() bool { return m.Provider || m.Operator || m.Owner != nil }
+func (m Manager) Generates() bool { return m.Provider || m.IsOperator() }
+
+// IsOperator reports whether the object is derived from a custom resource.
+func (m Manager) IsOperator() bool { return m.Operator || m.Owner != nil }
 
 // Known reports whether a tool or a custom resource is known to manage the object.
 func (m Manager) Known() bool { return m.Tool != "" || m.Owner != nil }

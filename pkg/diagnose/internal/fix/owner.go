@@ -26,12 +26,52 @@ func (in intent) planCustomOwner(controller *metav1.OwnerReference) plan {
 	p := plan{summary: in.summaryWithPlaceAndValues(where), unchecked: unknownOwnerCheck(controller)}
 	sources := facts.ReadSources(pod.Snap)
 	owner := sources.OriginOf(&pod.Object.ObjectMeta, nil).Generator
-	// A Rollout without resources of its own may refer to a Deployment for its template.
+	if owner != nil && owner.WorkloadRef != "" {
+		return in.planWorkloadRef(owner)
+	}
+	// Older bundles do not say whether a Rollout without resources refers to a Deployment.
 	ownerRead := owner != nil && owner.Unread == "" && (owner.Object.Kind != values.Rollout || owner.HasResources())
 	hasValues := pod.Manager().InValues && len(sources.ValuesFiles) > 0
 	if !runsOnce[controller.Kind] && (ownerRead || hasValues) {
 		p.summary = in.summary
 		p.steps = change.SetResources(change.Pod(pod.Object.Namespace, pod.Object.Name), in.want).InSource().In(where)
+	}
+	return p
+}
+
+// planWorkloadRef plans the change in the Deployment from which an Argo Rollout takes its template. The Rollout's own strategy then
+// replaces the pods.
+func (in intent) planWorkloadRef(rollout *values.Source) plan {
+	title := facts.KindAndName(rollout.Object.Kind, rollout.Object.Name)
+	object := facts.ObjectRefOf(workload.Ref{Kind: workload.Deployment, Namespace: in.pod.Object.Namespace, Name: rollout.WorkloadRef})
+	p := plan{unchecked: notChecked(UnknownOwner, "How %s replaces its pods is not simulated.", title)}
+	deployment := storedWorkload(in.pod.Snap, object)
+	if deployment == nil {
+		p.summary = in.summaryWithPlaceAndValues(fmt.Sprintf("Deployment %s, which has the template of %s", object.Name, title))
+		return p
+	}
+	isInjected := func(part change.Resources) bool {
+		return part.OfContainer() && facts.ContainerIn(deployment.Spec, part.Container) == nil
+	}
+	in.want.Others = slices.DeleteFunc(slices.Clone(in.want.Others), isInjected)
+	if isInjected(in.want) {
+		p.summary = in.summaryWithPlaceAndValues("the configuration of the admission webhook that adds container " + in.want.Container)
+		return p
+	}
+	missing, alreadySet := diffTemplateOfAllContainers(in, deployment)
+	if hasLimits := len(in.want.Own.Limits) > 0 && len(missing.Own.Limits) == 0; hasLimits { // the request alone is not worth another rollout
+		missing.Own.Requests = nil
+	}
+	if missing.Empty() {
+		return plan{summary: fmt.Sprintf("%s already has %s. Check whether %s is paused or aborted.", deployment.Title(), check.Join(alreadySet), title),
+			short: "finish the rollout", steps: change.Describe(rollout.Object), alreadyInTemplate: true}
+	}
+	in.want = missing
+	in = in.withRequestsPreserved(deployment.Spec)
+	p.summary = check.Sentences(in.summary, fmt.Sprintf("%s takes its template from %s.", title, deployment.Title()))
+	p.steps = change.SetResources(object, in.want)
+	if where := in.pod.SourceOf(deployment); where != "" {
+		p.steps = p.steps.InSource().In(where)
 	}
 	return p
 }

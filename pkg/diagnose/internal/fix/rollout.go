@@ -68,6 +68,13 @@ func manualRolloutCause(owner *facts.Workload) string {
 	return ""
 }
 
+const leaveToOperator = "Let the operator replace the pods, in its own order. If it does not, use its way to restart them."
+
+// IsLeftToOperator reports whether only an operator may delete a pod. It may be restarting another replica, or have to hand over a role first.
+func IsLeftToOperator(pod *facts.Pod) bool {
+	return facts.PodReady(pod.Object) && (pod.Manager().IsOperator() || facts.CustomResourceOwner(&pod.Object.ObjectMeta) != nil)
+}
+
 // deleteFailingPodsFollowUp returns the steps that delete the failing pods of a workload that does not replace pods by itself. Other Ready
 // replicas, except a DaemonSet's, are left to the user, because they must not all be deleted at once.
 func deleteFailingPodsFollowUp(pod *facts.Pod, w *facts.Workload) rolloutFollowUp {
@@ -88,6 +95,13 @@ func deleteFailingPodsFollowUp(pod *facts.Pod, w *facts.Workload) rolloutFollowU
 		default:
 			readyPods = append(readyPods, p.Name)
 		}
+	}
+	if pod.Manager().IsOperator() {
+		pods = slices.DeleteFunc(pods, facts.PodReady)
+		readyPods = nil
+	}
+	if len(pods) == 0 {
+		return rolloutFollowUp{explanation: leaveToOperator, manualText: leaveToOperator}
 	}
 	slices.SortFunc(pods, func(left, right *corev1.Pod) int { return strings.Compare(left.Name, right.Name) })
 	f := deletePodsFollowUp(why, pods...)
@@ -323,6 +337,9 @@ func planStalledRollout(pod *facts.Pod, w *facts.Workload) plan {
 		return plan{summary: fmt.Sprintf("This old pod stays until new pod %s is ready.", newest.Name), short: "check the new pod",
 			steps: change.ExplainPod(newest.Namespace, newest.Name)}
 	}
+	if manualRolloutCause(w) != "" && IsLeftToOperator(pod) {
+		return plan{summary: leaveToOperator, short: "wait for the operator", action: report.ActionWait}
+	}
 	return plan{summary: "Its rollout has not replaced this pod yet.", short: "wait for the rollout", steps: change.Rollout("status", w.Object).Flags("--watch=false")}
 }
 
@@ -336,8 +353,10 @@ func (in intent) planRestart() plan {
 		return plan{summary: check.Sentences(in.summary, StaticPodAdvice(pod.Object))}
 	case facts.IsBare(pod.Object):
 		return in.planRecreateBarePod("")
-	case restartable && in.allReplicas && len(followUpOf(pod, owner).steps) == 0:
+	case restartable && in.allReplicas && manualRolloutCause(owner) == "" && len(followUpOf(pod, owner).steps) == 0:
 		return plan{summary: in.summary, steps: change.Rollout("restart", owner.Object), delivery: deliverByRollout}
+	case IsLeftToOperator(pod):
+		return plan{summary: in.summary, steps: change.ByHand("Restart pod " + pod.Object.Name + " through its operator."), delivery: deliverFromPodSpec}
 	}
 	deletion := deletePodsFollowUp("", pod.Object)
 	return plan{summary: in.summary, cautions: deletion.cautions, steps: deletion.steps, delivery: deliverFromPodSpec}

@@ -10,6 +10,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/allowlist"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/intake"
@@ -52,6 +53,9 @@ type Source struct {
 	Metadata metav1.ObjectMeta `json:"metadata,omitzero"`
 	// Unread is why the object was not read.
 	Unread string `json:"unread,omitempty"`
+
+	// WorkloadRef is the Deployment from which a Rollout takes its template.
+	WorkloadRef string `json:"workloadRef,omitempty"`
 
 	// Parts is empty for an Application that renders no chart.
 	Parts []Part `json:"parts,omitempty"`
@@ -157,6 +161,9 @@ func FromObject(data []byte) (Source, error) {
 		if _, set := object.Spec["resources"]; !set && s.Object.GroupResource().Group == "monitoring.coreos.com" && slices.Contains(prometheusKinds, object.Kind) {
 			object.Spec = Merge(object.Spec, Tree{"resources": nil})
 		}
+		if ref, _ := object.Spec["workloadRef"].(Tree); object.Kind == Rollout && ref["kind"] == "Deployment" {
+			s.WorkloadRef, _ = ref["name"].(string)
+		}
 		err = s.add(Path{"spec"}, object.Spec, nil)
 	case object.Kind == HelmRelease:
 		s.Sync = helmReleaseSync(object.Metadata.Generation, object.Spec, object.Status)
@@ -188,6 +195,9 @@ func ParseDeployer(text []byte) (Source, bool) {
 
 // validate removes what the object cannot have had from the fields that name places.
 func (s *Source) validate() {
+	if len(validation.IsDNS1123Subdomain(s.WorkloadRef)) > 0 {
+		s.WorkloadRef = ""
+	}
 	s.Sync = s.Sync.validated()
 	s.Layers = validLayers(s.Layers)
 	s.Ignored = slices.DeleteFunc(s.Ignored, IgnoredField.invalid)

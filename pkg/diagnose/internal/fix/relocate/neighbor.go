@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/removals"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/drain"
@@ -83,10 +84,10 @@ func isReplica(pod *corev1.Pod) bool {
 	return owner != nil && slices.Contains([]string{"ReplicaSet", "StatefulSet", "ReplicationController"}, owner.Kind)
 }
 
-// isProtected reports whether a pod is critical, or an annotation or a PodDisruptionBudget that was read forbids its eviction.
+// isProtected reports whether a pod is critical or an operator's, or an annotation or a PodDisruptionBudget that was read forbids its eviction.
 func isProtected(pod *facts.Pod) bool {
 	doNotDisrupt := disruption.DoNotDisruptOf(pod.Object, karpenter.DefaultRules()).Holds(pod.At)
-	if managers.IsCritical(pod.Object) || doNotDisrupt || pod.Object.Annotations[autoscaler.SafeToEvict] == "false" {
+	if managers.IsCritical(pod.Object) || fix.IsLeftToOperator(pod) || doNotDisrupt || pod.Object.Annotations[autoscaler.SafeToEvict] == "false" {
 		return true
 	}
 	objects, _ := pod.Snap.PodDisruptionBudgets()

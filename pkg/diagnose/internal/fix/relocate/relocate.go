@@ -80,7 +80,7 @@ func canBeReplaced(pod *facts.Pod) bool {
 		return false
 	}
 	losesWork := facts.IsActivePod(pod.Object) && !isReplica(pod.Object) && !podfit.IsDaemon(pod.Object)
-	return facts.IsBare(pod.Object) || (pod.Replaced() && !losesWork)
+	return facts.IsBare(pod.Object) || (pod.Replaced() && !losesWork && !fix.IsLeftToOperator(pod))
 }
 
 // recreateHere returns the fix for a running pod whose node has a better place for it now.
