@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/api/resource"
 
@@ -46,11 +47,11 @@ func workloadCauseKey(r report.Report) string {
 
 // newSizes returns the requests and limits that a report's fix gives a workload, memory first. A removed limit is infinite.
 func newSizes(r report.Report) (sizes []float64) {
-	for _, field := range []string{"limits.memory", "requests.memory", "limits.cpu", "requests.cpu", "limits.ephemeral-storage", "requests.ephemeral-storage"} {
+	for _, field := range []string{"limits.memory", "requests.memory", "limits.cpu", "requests.cpu", "limits.ephemeral-storage", "requests.ephemeral-storage", "sizeLimit"} {
 		size := 0.0
 		for _, c := range r.Answer.Fix.Changes {
 			repeatsTemplate := c.Object.Kind == "Pod" && len(r.Answer.Fix.Edits) > 0 // advice without edits has only the pod's values
-			if c.Field != field || repeatsTemplate {
+			if !strings.HasSuffix(c.Field, field) || repeatsTemplate {
 				continue
 			}
 			if amount, err := resource.ParseQuantity(c.New); err == nil {

@@ -1,6 +1,7 @@
 package scan
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -116,9 +117,18 @@ func mergeByKey(rows []*row, key func(*row) (string, report.Subject, bool)) []*r
 // maxExamples is how many pods or nodes a row names.
 const maxExamples = 5
 
+// compareLastFailures puts the newer of a workload's equally severe failures first. An older one may be from before a fix.
+func compareLastFailures(left, right *row) int {
+	areDated := isEvent(left.finding) && !left.Last.IsZero() && !right.Last.IsZero()
+	if !areDated || left.Subject != right.Subject || left.Severity != right.Severity {
+		return 0
+	}
+	return right.Last.Compare(left.Last.Time)
+}
+
 // merge adds another row with the same cause to r. The merged row shows the finding of the worse one.
 func (r *row) merge(other *row) {
-	if compareRows(other, r) < 0 {
+	if cmp.Or(compareLastFailures(other, r), compareRows(other, r)) < 0 {
 		r.finding = other.finding
 		r.Code = other.Code
 		r.Answer = other.Answer

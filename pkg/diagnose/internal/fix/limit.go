@@ -30,6 +30,15 @@ func RaiseLimit(pod *facts.Pod, container, summary string, name corev1.ResourceN
 	return in.buildFix()
 }
 
+// RequestFollowsLimit reports whether a new limit raises a container's request: for its QoS class, its platform or a LimitRange's ratio.
+func RequestFollowsLimit(pod *facts.Pod, container string, name corev1.ResourceName, limit resource.Quantity) bool {
+	_, follows := containerChange(pod, container, nil, corev1.ResourceList{name: limit}).Own.Requests[name]
+	current, _ := pod.ContainerNamed(container)
+	least, _ := policy.MinRequestForLimit(name, limit, currentLimitRanges(pod))
+	request := current.Resources.Requests[name]
+	return follows || least > request.AsApproximateFloat64()
+}
+
 // shouldStayGuaranteed reports whether a fix should raise the request along with the limit. It should if the larger pod may fit on a node,
 // if a static resource manager places the pod by its QoS class, or if the pod is resized in place, which cannot change that class.
 func shouldStayGuaranteed(in intent) bool {

@@ -33,7 +33,8 @@ func Selection(list report.List) (screens []GroupScreen) {
 		workload, isAboutWorkload := removalsWorkload(group.first)
 		switch {
 		case isAboutWorkload:
-			if !hasFurtherProblem && (slices.Contains(shownWorkloads, workload) || removedPodsHaveAnswers(group.first, list)) {
+			isShown := slices.Contains(shownWorkloads, workload) || slices.ContainsFunc(screens, func(shown GroupScreen) bool { return haveSameChanges(shown.Report, group.first) })
+			if !hasFurtherProblem && (isShown || removedPodsHaveAnswers(group.first, list)) {
 				continue // other screens show all that this one would
 			}
 			shownWorkloads = append(shownWorkloads, workload)
@@ -132,6 +133,12 @@ func removalsWorkload(r report.Report) (report.Subject, bool) {
 		return report.Subject{}, false
 	}
 	return lead.Removals[0].Workload, true
+}
+
+func haveSameChanges(left, right report.Report) bool {
+	one := left.Answer.Fix
+	other := right.Answer.Fix
+	return one != nil && other != nil && len(one.Changes) > 0 && slices.Equal(one.Changes, other.Changes)
 }
 
 // removedPodsHaveAnswers reports whether each pod that an answer lists as removed still exists, and has a problem of its own in the list.

@@ -15,7 +15,11 @@ const recentRaise = 24 * time.Hour
 
 // LimitBeforeRecentChange returns the memory limit that a container had before a recent rollout, copy or resize, or 0.
 func LimitBeforeRecentChange(pod *facts.Pod, container string) uint64 {
-	change := pod.LimitChange(container, corev1.ResourceMemory)
+	return limitBefore(pod, container, corev1.ResourceMemory)
+}
+
+func limitBefore(pod *facts.Pod, container string, name corev1.ResourceName) uint64 {
+	change := pod.LimitChange(container, name)
 	if pod.At.Sub(cmp.Or(change.At, change.Applied)) >= recentRaise {
 		return 0
 	}

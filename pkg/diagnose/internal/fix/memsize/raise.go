@@ -62,7 +62,17 @@ func RaiseLimit(pod *facts.Pod, container facts.Container, podLevel bool, need N
 	if want <= limit {
 		want = NextLimitOnNode(pod, limit)
 	}
-	if replicas := healthyReplicaPeak(pod, container.Name, need.Replicas); guess && !podLevel && replicas.Count > 0 {
+	verb := "Raise"
+	earlier := LoweredFrom(pod, container.Name, corev1.ResourceMemory)
+	wasLowered := guess && earlier.Bytes > limit
+	if wasLowered && earlier.Failed {
+		want = NextLimitOnNode(pod, earlier.Bytes)
+	} else if wasLowered {
+		want = earlier.Bytes
+		verb = "Restore"
+		need.Why = fmt.Sprintf("it was recently lowered from %s.", Quantity(want))
+		measured = true
+	} else if replicas := healthyReplicaPeak(pod, container.Name, need.Replicas); guess && !podLevel && replicas.Count > 0 {
 		peakText := fmt.Sprintf("%s peaked at %s.", facts.HealthyReplicasText(replicas.Count), check.Bytes(replicas.Peak))
 		if replicas.Peak > limit {
 			want = WithHeadroom(replicas.Peak)
@@ -85,7 +95,7 @@ func RaiseLimit(pod *facts.Pod, container facts.Container, podLevel bool, need N
 	if !podLevel {
 		amounts = fix.CompleteResources(pod, container.Name, resourcesForTemplate(pod, container.Name, current, want, guess))
 	}
-	summary := fmt.Sprintf("Raise %s. %s", field, check.Capitalize(cmp.Or(need.Why, demandUnknown)))
+	summary := fmt.Sprintf("%s %s. %s", verb, field, check.Capitalize(cmp.Or(need.Why, demandUnknown)))
 	if need.Condition != "" { // the screen shows no changes for an alternative
 		summary = fmt.Sprintf("%s, raise %s to %s.", need.Condition, field, amounts.Limits.Memory())
 	}

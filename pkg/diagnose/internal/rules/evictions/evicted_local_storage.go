@@ -11,7 +11,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/nodepressure"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -32,7 +31,7 @@ func evictedLocalStorage(pod *facts.Pod) []check.Finding {
 	case eviction.EmptyDirLimit:
 		explanation = explainEmptyDirLimit(pod, evicted, limit)
 	case eviction.PodStorageLimit:
-		explanation = explainPodStorageLimit(pod, limit)
+		explanation = explainPodStorageLimit(pod, evicted, limit)
 	case eviction.ContainerStorageLimit:
 		subject = pod.Subject(evicted.Container)
 		explanation = explainContainerStorageLimit(pod, evicted, limit)
@@ -84,15 +83,15 @@ func explainEmptyDirLimit(pod *facts.Pod, evicted nodepressure.Eviction, limit s
 	if evicted.Volume == "" {
 		out.headline = "an emptyDir volume exceeded its sizeLimit"
 		out.remedies[0].Summary = "Raise the sizeLimit of the busiest emptyDir volume."
-	} else if size, ok := parseAndDouble(limit); ok {
-		out.remedies = []check.Remedy{raiseSizeLimitFix(pod, evicted.Volume, size)}
+	} else if fixes := storageLimitFixes(pod, evicted.Message); len(fixes) > 0 {
+		out.remedies = fixes
 	}
 	out.remedies[0].Effect = "The kubelet measures usage at most every 10s and evicts the whole pod. sizeLimit does not block writes, except with medium: Memory, where it sets the tmpfs size."
 	return out
 }
 
 // explainPodStorageLimit explains an eviction for exceeding the sum of the containers' ephemeral-storage limits.
-func explainPodStorageLimit(pod *facts.Pod, limit string) (out storageLimitExplanation) {
+func explainPodStorageLimit(pod *facts.Pod, evicted nodepressure.Eviction, limit string) (out storageLimitExplanation) {
 	out.countedUsage = "writable layers, logs and emptyDir volumes of all containers"
 	out.headline = "the pod exceeded its total ephemeral-storage limit of " + limit
 	var terms []string
@@ -105,12 +104,10 @@ func explainPodStorageLimit(pod *facts.Pod, limit string) (out storageLimitExpla
 	if len(terms) > 0 {
 		out.arithmetic = strings.Join(terms, ", ") + " → " + limit + " (only the largest init container counts)"
 	}
-	target := pod.OnlyContainerName()
-	if limited := containersWithStorageLimit(pod); target == "" && len(limited) == 1 {
-		target = limited[0]
-		out.headline = fmt.Sprintf("the pod exceeded %s of ephemeral-storage, the limit set only on %s", limit, target)
+	if limited := containersWithStorageLimit(pod); pod.OnlyContainerName() == "" && len(limited) == 1 {
+		out.headline = fmt.Sprintf("the pod exceeded %s of ephemeral-storage, the limit set only on %s", limit, limited[0])
 	}
-	out.remedies = doubleStorageLimitFixes(pod, target, limit, "Raise limits.ephemeral-storage of the container that writes the most. The kubelet does not report which container that is.")
+	out.remedies = storageFixesOrAdvice(pod, evicted.Message, "Raise limits.ephemeral-storage of the container that writes the most. The kubelet does not report which container that is.")
 	out.remedies[0].Effect = "The sum of the containers' limits applies to the whole pod, including emptyDir volumes."
 	return out
 }
@@ -127,7 +124,7 @@ func explainContainerStorageLimit(pod *facts.Pod, evicted nodepressure.Eviction,
 			out.because = append(out.because, pod.PodField(container.Field("spec")+".resources.limits.ephemeral-storage", check.QuantityOrNone(container.Resources.Limits, corev1.ResourceEphemeralStorage), ""))
 		}
 	}
-	out.remedies = doubleStorageLimitFixes(pod, evicted.Container, limit, "Raise limits.ephemeral-storage of container "+evicted.Container+".")
+	out.remedies = storageFixesOrAdvice(pod, evicted.Message, "Raise limits.ephemeral-storage of container "+evicted.Container+".")
 	out.remedies[0].Effect = "Volumes count toward the pod's total limit, but not toward a single container's limit."
 	return out
 }
@@ -143,16 +140,6 @@ func containersWithStorageLimit(pod *facts.Pod) (names []string) {
 	return names
 }
 
-// doubleStorageLimitFixes returns a fix that doubles a container's ephemeral-storage limit. If the limit cannot be parsed or container is
-// "", the fix only gives fallbackAdvice.
-func doubleStorageLimitFixes(pod *facts.Pod, container, limit, fallbackAdvice string) []check.Remedy {
-	size, ok := parseAndDouble(limit)
-	if !ok || container == "" {
-		return check.Remedy{Summary: fallbackAdvice}.WithInstead("Keep fewer temporary files and logs in the container.")
-	}
-	return []check.Remedy{fix.Change(pod, container, "Raise limits.ephemeral-storage. The size is a guess, so check usage afterwards.", nil, corev1.ResourceList{corev1.ResourceEphemeralStorage: size})}
-}
-
 // formatLimit formats a limit from the kubelet's message as a manifest would. The kubelet adds up the containers' limits, and prints 1Gi as
 // 1073741824.
 func formatLimit(text string) string {
@@ -164,17 +151,6 @@ func formatLimit(text string) string {
 		return binary
 	}
 	return text
-}
-
-// parseAndDouble returns twice the quantity in text.
-func parseAndDouble(text string) (resource.Quantity, bool) {
-	q, err := resource.ParseQuantity(text)
-	if err != nil || q.Sign() <= 0 {
-		return q, false
-	}
-	doubled := q.DeepCopy()
-	doubled.Add(q)
-	return doubled, true
 }
 
 func mediumText(m corev1.StorageMedium) string {

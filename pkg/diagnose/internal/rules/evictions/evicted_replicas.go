@@ -2,12 +2,9 @@ package evictions
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/api/resource"
-	resourcehelper "k8s.io/component-helpers/resource"
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup/eviction"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
@@ -15,7 +12,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/nodepressure"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/removals"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -39,8 +35,8 @@ var SizeAfterEvictions = check.Combiner[*facts.Pod]{Combine: func(pod *facts.Pod
 	return findings
 }}
 
-// withStorageLimitFix returns a fix that doubles the storage limit for which a replica of the pod's workload was last evicted. It returns
-// advice unchanged if the eviction message names no volume or container of this pod.
+// withStorageLimitFix returns a fix that raises the storage limit for which a replica of the pod's workload was last evicted. It returns
+// advice unchanged if the eviction message names a volume or container that this pod lacks.
 func withStorageLimitFix(pod *facts.Pod, advice []check.Remedy) []check.Remedy {
 	log := removals.Read(pod.Snap, pod.At)
 	for _, r := range slices.Backward(log.PodRemovalsOfWorkload(log.WorkloadOf(pod.Object))) {
@@ -51,28 +47,14 @@ func withStorageLimitFix(pod *facts.Pod, advice []check.Remedy) []check.Remedy {
 			break
 		}
 		message := eviction.ParseMessage(r.PodTrace.Event.Message)
-		limit := formatLimit(message.Limit)
-		size, known := parseAndDouble(limit)
-		hasVolume := slices.ContainsFunc(pod.Object.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == message.Volume && v.EmptyDir != nil })
-		_, hasContainer := pod.ContainerNamed(message.Container)
-		switch {
-		case known && hasVolume:
-			return []check.Remedy{raiseSizeLimitFix(pod, message.Volume, size)}
-		case known && hasContainer:
-			return doubleStorageLimitFixes(pod, message.Container, limit, advice[0].Summary)
+		isGone := message.Volume != "" && emptyDirIn(&pod.Object.Spec, message.Volume) == nil
+		isGone = isGone || (message.Container != "" && !facts.HasContainer(pod.Object, message.Container))
+		if fixes := storageLimitFixes(pod, message); len(fixes) > 0 && !isGone {
+			return fixes
 		}
 		break
 	}
 	return advice
-}
-
-// raiseSizeLimitFix raises the sizeLimit of an emptyDir volume to size.
-func raiseSizeLimitFix(pod *facts.Pod, volume string, size resource.Quantity) check.Remedy {
-	remedy := fix.ChangeVolume(pod, volume, fmt.Sprintf("Raise sizeLimit to %s. The size is a guess, so check usage afterwards.", size.String()), size)
-	if podLimit := resourcehelper.PodLimits(pod.Object, resourcehelper.PodResourcesOptions{})[corev1.ResourceEphemeralStorage]; !podLimit.IsZero() && podLimit.Cmp(size) <= 0 {
-		remedy.Summary += fmt.Sprintf(" Also raise limits.ephemeral-storage (%s), which includes the volume.", podLimit.String())
-	}
-	return remedy
 }
 
 // largestEviction returns the node-pressure eviction of a replica with the highest usage, among those whose usage exceeds this pod's
