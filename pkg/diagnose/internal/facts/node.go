@@ -198,8 +198,8 @@ func (n *Node) readSamples() {
 		n.Gaps.AddText(fmt.Sprintf("nodes/%s/samples/*/at.json", n.Name), "the last sample is not later than the first", "rates cannot be computed from the counters", "")
 		return
 	}
-	if longest := max(first.Length, last.Length); IsStalled(longest, interval) {
-		n.noteStalledRead(longest, interval)
+	if IsEitherStalled(first.Length, last.Length, interval) {
+		n.noteStalledRead(max(first.Length, last.Length), interval)
 		return
 	}
 	n.First = &first

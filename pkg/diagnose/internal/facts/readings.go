@@ -24,6 +24,13 @@ const (
 // of it.
 func IsStalled(length, interval time.Duration) bool { return length > interval/2 }
 
+// IsEitherStalled is [IsStalled] for two readings of the same files. If they take about as long, as on a busy node, each counter is read
+// equally late in both.
+func IsEitherStalled(first, last, interval time.Duration) bool {
+	areSimilar := (first-last).Abs() <= interval/5 && min(first, last) <= interval
+	return IsStalled(max(first, last), interval) && !areSimilar
+}
+
 // noteStalledRead records that a reading gives no rate.
 func (n *Node) noteStalledRead(length, interval time.Duration) {
 	reason := fmt.Sprintf("reading the node took %s, for an interval of %s", check.Duration(length), check.Duration(interval))

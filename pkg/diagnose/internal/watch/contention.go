@@ -83,8 +83,9 @@ func spansReplacement(from, until Sample) bool {
 
 // spansStalledRead reports whether one of two samples took too long for a rate between them. Over many intervals, the errors cancel out.
 func spansStalledRead(from, until Sample) bool {
-	longest := time.Duration(max(from.ReadMillis, until.ReadMillis)) * time.Millisecond
-	return facts.IsStalled(longest, time.Duration(until.Millis-from.Millis)*time.Millisecond)
+	first := time.Duration(from.ReadMillis) * time.Millisecond
+	last := time.Duration(until.ReadMillis) * time.Millisecond
+	return facts.IsEitherStalled(first, last, time.Duration(until.Millis-from.Millis)*time.Millisecond)
 }
 
 // peakCPU returns the highest average CPU usage between two consecutive samples.

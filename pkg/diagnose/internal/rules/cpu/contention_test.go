@@ -302,7 +302,7 @@ func contentionFamily() bundletest.Family {
 		{Name: "one reading, long pressure", On: starvedPod, Edit: func(b *bundletest.Bundle) {
 			b.Put("app", "cpu.pressure", "some avg10=70.00 avg60=65.00 avg300=60.00 total=100\nfull avg10=0.00 avg60=0.00 avg300=0.00 total=0")
 			b.OneReading()
-		}, Want: []string{weight + "likely"}, CauseConfidence: report.Possible, Has: details{Values: []string{"60%"}}, Wording: bundletest.InSummary},
+		}, Want: []string{weight + "likely"}, CauseConfidence: report.Possible, Has: details{Values: []string{"65%"}}, Wording: bundletest.InSummary},
 		{Name: "one reading, a short peak", On: starvedPod, Edit: func(b *bundletest.Bundle) {
 			b.Put("app", "cpu.pressure", "some avg10=70.00 avg60=65.00 avg300=6.00 total=100\nfull avg10=0.00 avg60=0.00 avg300=0.00 total=0")
 			b.OneReading()

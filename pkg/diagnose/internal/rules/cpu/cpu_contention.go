@@ -176,10 +176,10 @@ func (c *Pod) readPressure(w *Contention) bool {
 			c.Gaps.AddText("nodes/"+c.Node.Name+"/"+facts.CadvisorFile, "no "+kubeletstats.CPUWaiting+" of "+l.Label(), "how long it waited for a CPU since then; the kernel's averages are used instead", "two samples")
 		}
 		// Averages of the kernel: the last minute, if it has gone on for a while.
-		w.waited, w.window = min(now.Some.Avg60, now.Some.Avg300)/100, "the last minute"
+		w.waited, w.window = now.Some.Avg60/100, "the last minute"
 		w.pressure = []report.Evidence{c.FileEvidence(file, "some avg60", fmt.Sprintf("%.2f", now.Some.Avg60), "percent of the last 60 s in which a thread waited for a CPU"),
 			c.FileEvidence(file, "some avg300", fmt.Sprintf("%.2f", now.Some.Avg300), "percent of the last 300 s")}
-		return w.waited >= WaitingShare
+		return min(now.Some.Avg60, now.Some.Avg300)/100 >= WaitingShare
 	}
 	// The kubelet reads each cgroup at a different time, so its values for two cgroups are not exactly comparable.
 	w.sampled, w.together = true, some.Between.Kubelet == nil
@@ -266,7 +266,7 @@ func (w *Contention) outweighed() bool {
 func (w *Contention) fills() bool {
 	cpus := float64(w.set.Size())
 	rivalCPUs, rivalsKnown := w.rivalPodCPUs()
-	weightCannotHelp := w.minDemandCPUs() >= cpus || (rivalsKnown && rivalCPUs < WaitingShare)
+	weightCannotHelp := w.estimatedDemandCPUs() >= cpus || (rivalsKnown && rivalCPUs < WaitingShare)
 	return w.usedKnown && w.setKnown && (w.used >= busyShare*cpus || (w.used > cpus/2 && weightCannotHelp))
 }
 

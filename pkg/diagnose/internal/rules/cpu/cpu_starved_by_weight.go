@@ -150,9 +150,9 @@ func (w weightLevel) fairShareCPUs(cpus float64) float64 {
 	return cpus * float64(w.weight) / weights
 }
 
-// minDemandCPUs returns a lower bound on the container's CPU demand: its usage, plus one CPU for the time in which a thread waited, up to
-// its limit.
-func (c *Contention) minDemandCPUs() float64 {
+// estimatedDemandCPUs estimates the container's CPU demand: its usage, plus one CPU for the time in which a thread waited, up to
+// its limit. That is no lower bound, because a thread can wait long for little work.
+func (c *Contention) estimatedDemandCPUs() float64 {
 	if len(c.Levels) == 0 { // it has no cgroup now
 		return min(c.used+c.waited, cmp.Or(c.Resources.Limits.Cpu().AsApproximateFloat64(), math.Inf(1)))
 	}
@@ -164,7 +164,7 @@ func (c *Contention) minDemandCPUs() float64 {
 
 // limitClause returns the clause that says that the limit caps the demand, or "".
 func (c *Contention) limitClause() string {
-	if c.minDemandCPUs() < c.used+c.waited {
+	if c.estimatedDemandCPUs() < c.used+c.waited {
 		return ", which is its limit"
 	}
 	return ""
@@ -371,7 +371,7 @@ func (c *Contention) shareArithmetic() string {
 		parts = append(parts, fmt.Sprintf("%s × %s = %s", check.Percent(guaranteedShare), check.Plural(int64(c.set.Size()), "CPU"), check.Cores(guaranteedShare*float64(c.set.Size()))))
 	}
 	if c.usedKnown {
-		parts = append(parts, fmt.Sprintf("%s used + %s waited ≥ %s wanted%s", check.Cores(c.used), check.Percent(c.waited), check.Cores(c.minDemandCPUs()), c.limitClause()))
+		parts = append(parts, fmt.Sprintf("%s used + %s waited ≈ %s wanted%s", check.Cores(c.used), check.Percent(c.waited), check.Cores(c.estimatedDemandCPUs()), c.limitClause()))
 	}
 	return strings.Join(parts, "; ")
 }
@@ -429,7 +429,7 @@ func (p *Pod) raiseRequestFix(contention Contention, podSuffix string) check.Rem
 	r := check.Remedy{Summary: "Raise requests.cpu of container " + contention.Name + podSuffix + ". Its share of busy CPUs is proportional to the request."}
 	if !contention.usedKnown {
 		r.Summary += " No value is suggested, because the container's demand was not measured."
-	} else if contention.minDemandCPUs() > request.AsApproximateFloat64() {
+	} else if contention.estimatedDemandCPUs() > request.AsApproximateFloat64() {
 		want := cpulimit.RoundedQuantity(p.generousRequest(contention))
 		r = fix.Change(p.Pod, contention.Name, fmt.Sprintf("Raise requests.cpu%s. Busy CPUs are shared in proportion to requests.", podSuffix), corev1.ResourceList{corev1.ResourceCPU: want}, nil)
 	}
@@ -438,25 +438,25 @@ func (p *Pod) raiseRequestFix(contention Contention, podSuffix string) check.Rem
 	return r
 }
 
-// generousRequest returns a request between the container's minimum demand and what its runnable threads can use, as far as the node has
-// room. The minimum alone may be too little, because PSI only partly counts a thread that moves between CPUs.
+// generousRequest returns a request between the container's estimated demand and what its runnable threads can use, as far as the node has
+// room. The estimate alone may be too little, because PSI only partly counts a thread that moves between CPUs.
 func (p *Pod) generousRequest(contention Contention) float64 {
-	upperBound := min(contention.runnable, max(1, 2*contention.minDemandCPUs()))
+	upperBound := min(contention.runnable, max(1, 2*contention.estimatedDemandCPUs()))
 	if limit := contention.Resources.Limits.Cpu(); !limit.IsZero() {
 		upperBound = min(upperBound, limit.AsApproximateFloat64())
 	}
 	if free, known := p.Unrequested(corev1.ResourceCPU); known {
 		upperBound = min(upperBound, float64(free/100)/10) // millicores to CPUs, rounded down to 0.1
 	}
-	return max(contention.minDemandCPUs(), upperBound)
+	return max(contention.estimatedDemandCPUs(), upperBound)
 }
 
 // waitFigures shows how much of its demand a container got, and how long it waited.
 func (c *Contention) waitFigures() []report.Figure {
 	out := []report.Figure{{Name: "waiting", ShownAs: screen.CPU, Share: &c.waited, Text: "waited " + check.Percent(c.waited) + " of " + c.window}}
-	if c.usedKnown && c.minDemandCPUs() > 0 {
-		got := min(c.used/c.minDemandCPUs(), 1)
-		out = slices.Insert(out, 0, report.Figure{Name: "usage", Share: &got, Text: fmt.Sprintf("%s, but it needs at least %s", check.Cores(c.used), check.Cores(c.minDemandCPUs()))})
+	if c.usedKnown && c.estimatedDemandCPUs() > 0 {
+		got := min(c.used/c.estimatedDemandCPUs(), 1)
+		out = slices.Insert(out, 0, report.Figure{Name: "usage", Share: &got, Text: fmt.Sprintf("%s, of an estimated demand of %s", check.Cores(c.used), check.Cores(c.estimatedDemandCPUs()))})
 	}
 	return out
 }
@@ -471,7 +471,7 @@ func weightExplainsWait(c *Contention, hasRivals bool, guaranteedShare float64, 
 		return false // all siblings were read, and none competes
 	}
 	if weightsKnown && c.usedKnown && c.setKnown && c.complete() {
-		belowDemand := guaranteedShare*float64(c.set.Size()) < c.minDemandCPUs()
+		belowDemand := guaranteedShare*float64(c.set.Size()) < c.estimatedDemandCPUs()
 		return belowDemand && !c.getsEnoughCPU()
 	}
 	return !c.getsEnoughCPU()
