@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	jsonpatch "gopkg.in/evanphx/json-patch.v4"
 	appsv1 "k8s.io/api/apps/v1"
@@ -36,6 +37,8 @@ type numaLab struct {
 	// subject is what the user asked about. bare is its manifest, if it has no controller.
 	subject string
 	bare    *corev1.Pod
+	// defaultFlags makes each question start its own debug pod, with the default timeout.
+	defaultFlags bool
 }
 
 // viaAgent spares the node a debug pod for each question. A DaemonSet outlasts a drain.
@@ -140,14 +143,41 @@ func (l *numaLab) sh(t *testing.T, script string) {
 // ask returns the reports of a live run, and logs its screen. go test -artifacts keeps its bundle.
 func (l *numaLab) ask(t *testing.T, args ...string) []noderesreport.Report {
 	t.Helper()
+	if l.defaultFlags {
+		return askByDefault(t, args...)
+	}
 	bundle := filepath.Join(t.ArtifactDir(), args[0]+".tar.gz")
 	flags := []string{viaAgent, "--timeout=5m", "--save-bundle", bundle, "-o", "json"}
 	out, errs, runErr := plane.Noderes(t.Context(), plugin, t.TempDir(), live.kubeconfig, slices.Concat(args, flags)...)
 	screen, _, _ := plane.Noderes(t.Context(), plugin, t.TempDir(), "", args[0], args[1], "--from", bundle)
 	t.Logf("%s\n%s%s", strings.Join(args, " "), screen, errs)
+	if runErr != nil {
+		t.Fatal(runErr)
+	}
+	return reportsOf(t, out)
+}
+
+// askByDefault returns the reports of a live run without any flag but the format. go test -artifacts keeps them.
+func askByDefault(t *testing.T, args ...string) []noderesreport.Report {
+	t.Helper()
+	begin := time.Now()
+	out, errs, runErr := plane.Noderes(t.Context(), plugin, t.TempDir(), live.kubeconfig, append(args, "-o", "json")...)
+	name := args[0] + time.Now().Format("-150405") + ".json"
+	if err := os.WriteFile(filepath.Join(t.ArtifactDir(), name), out, 0o600); err != nil || len(out) == 0 {
+		t.Fatalf("%v: %v\n%s", args, errors.Join(err, runErr), errs)
+	}
+	reports := reportsOf(t, out)
+	answer := reports[0].Answer
+	t.Logf("%s, %.0f s: %s: %s. %s %v", strings.Join(args, " "), time.Since(begin).Seconds(),
+		answer.Heading(), answer.Headline, cmp.Or(answer.Fix, &noderesreport.Fix{}).Summary, reports[0].Incomplete)
+	return reports
+}
+
+func reportsOf(t *testing.T, out []byte) []noderesreport.Report {
+	t.Helper()
 	var single noderesreport.Report
 	var list noderesreport.List
-	if err := errors.Join(runErr, json.Unmarshal(out, &single), json.Unmarshal(out, &list)); err != nil {
+	if err := errors.Join(json.Unmarshal(out, &single), json.Unmarshal(out, &list)); err != nil {
 		t.Fatal(err)
 	}
 	if len(list.Items) > 0 {
@@ -180,7 +210,8 @@ func (l *numaLab) optionalFix(t *testing.T, subject string, code noderesreport.C
 	return noderesreport.Fix{}
 }
 
-func (l *numaLab) followToFixed(t *testing.T, advised noderesreport.Fix) {
+// followToFixed performs a fix, and returns the report of its Verify command.
+func (l *numaLab) followToFixed(t *testing.T, advised noderesreport.Fix) noderesreport.Report {
 	t.Helper()
 	verify, found := strings.CutPrefix(advised.Verify, "kubectl noderes ")
 	if !found {
@@ -196,9 +227,11 @@ func (l *numaLab) followToFixed(t *testing.T, advised noderesreport.Fix) {
 			l.sh(t, step.Command)
 		}
 	}
-	if answer := l.ask(t, strings.Fields(verify)...)[0].Answer; answer.State != noderesreport.StateFixed || answer.Heading() != "Fixed" {
+	verified := l.ask(t, strings.Fields(verify)...)[0]
+	if answer := verified.Answer; answer.State != noderesreport.StateFixed || answer.Heading() != "Fixed" {
 		t.Fatalf("verify says %s", answer.Heading())
 	}
+	return verified
 }
 
 var checkpointPath = regexp.MustCompile(`/[\w/]+_manager_state`)

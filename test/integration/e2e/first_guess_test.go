@@ -1,0 +1,94 @@
+//go:build unix
+
+package e2e
+
+import (
+	"bytes"
+	"slices"
+	"testing"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
+	"sigs.k8s.io/yaml"
+
+	"github.com/noderes/kubectl-noderes/pkg/collect/nodepod"
+	noderesreport "github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/test/integration/machine"
+)
+
+// TestFirstGuesses stages pods that exceed a storage limit, or have two failing containers. The first fix has to cure each, and the advice
+// of verify has to take back the requests that are not needed.
+func TestFirstGuesses(t *testing.T) {
+	lab := bootNUMALab(t, machine.TwoCPUs)
+	lab.defaultFlags = true
+	for document := range bytes.SplitSeq(testdata(t, "first-guesses.yaml"), []byte("\n---\n")) {
+		deployment := deploymentOf(t, document)
+		t.Run(deployment.Name, func(t *testing.T) {
+			t.Parallel()
+			subject := "deploy/" + deployment.Name
+			deploy(t, deployment)
+			defer lab.sh(t, "kubectl delete "+subject)
+			defer saveBundleOnFailure(t, subject)
+			awaitPod(t, deployment.Name, keepsFailing)
+			first := lab.ask(t, "explain", subject)[0].Answer.Fix
+			if first == nil {
+				t.Fatal("there is no fix")
+			}
+			verified := lab.followToFixed(t, *first)
+			if next := verified.Answer.Fix; next != nil && len(next.Edits) > 0 {
+				lab.sh(t, next.Command+"\nkubectl rollout status "+subject)
+				time.Sleep(time.Minute)
+				if slices.ContainsFunc(podsOfApp(t, deployment.Name), keepsFailing) {
+					t.Error("the lower amounts are too low")
+				}
+			}
+			wantNoWaste(t, deployment, verified.Verification.Containers)
+		})
+	}
+}
+
+func deploymentOf(t *testing.T, manifest []byte) *appsv1.Deployment {
+	t.Helper()
+	var pod corev1.Pod
+	if err := yaml.UnmarshalStrict(manifest, &pod); err != nil {
+		t.Fatal(err)
+	}
+	for i := range pod.Spec.Containers {
+		pod.Spec.Containers[i].Image = nodepod.DefaultImage
+	}
+	deployment := pinnedDeployment(pod.Name, "1")
+	deployment.Spec.Template.Spec.Containers = pod.Spec.Containers
+	deployment.Spec.Template.Spec.Volumes = pod.Spec.Volumes
+	return deployment
+}
+
+func keepsFailing(pod corev1.Pod) bool {
+	return hasFailed(pod) || slices.ContainsFunc(pod.Status.ContainerStatuses, func(status corev1.ContainerStatus) bool { return status.RestartCount > 1 })
+}
+
+// wantNoWaste checks that each changed request is at most 1.5 times the measured need, or the smallest that the plugin advises.
+func wantNoWaste(t *testing.T, original *appsv1.Deployment, measured []noderesreport.WatchedContainer) {
+	t.Helper()
+	now, err := live.client.AppsV1().Deployments(namespace).Get(t.Context(), original.Name, metav1.GetOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	smallest := map[corev1.ResourceName]float64{corev1.ResourceMemory: 32 << 20, corev1.ResourceCPU: 0.1}
+	for i, container := range now.Spec.Template.Spec.Containers {
+		need := map[corev1.ResourceName]float64{
+			corev1.ResourceMemory: float64(ptr.Deref(measured[i].PeakBytes, 0)), corev1.ResourceCPU: ptr.Deref(measured[i].PeakCPU, 0),
+		}
+		for name, request := range container.Resources.Requests {
+			if request.Equal(original.Spec.Template.Spec.Containers[i].Resources.Requests[name]) {
+				continue
+			}
+			t.Logf("%s requests %s of %s, which is %.2f times its need", container.Name, &request, name, request.AsApproximateFloat64()/need[name])
+			if request.AsApproximateFloat64() > max(1.5*need[name], smallest[name]) {
+				t.Error("that is too much")
+			}
+		}
+	}
+}
