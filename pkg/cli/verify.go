@@ -103,7 +103,8 @@ func newCmdVerify(streams genericiooptions.IOStreams, after func(time.Duration) 
 	flags.DurationVar(&o.interval, "interval", defaultInterval, "Longest time between samples")
 	flags.DurationVar(&o.watch.RolloutTimeout, "rollout-timeout", defaultRolloutTimeout, "How long to wait for the rollout. If not set, a rollout that makes progress gets up to 30m")
 	flags.StringVar(&o.nodes.Target, "target", "", "What the fix promised: admitted, pinned[=CONTAINER] or aligned for pods; nodes=N, cpus=N, cost=N, drifted=N or quiet=10m for a pool; gone for a node")
-	for _, name := range []string{"for", "target", "interval", "rollout-timeout"} {
+	flags.StringVar(&o.watch.ChangedFrom, "changed-from", "", "First wait until a field no longer has this value, such as app:limits.memory=256Mi")
+	for _, name := range []string{"for", "target", "changed-from", "interval", "rollout-timeout"} {
 		mustRegisterCompletion(cmd, name, cobra.NoFileCompletions)
 	}
 	o.addFromFlag(cmd)
@@ -223,6 +224,7 @@ func (o *verifyOptions) verifyPods(ctx context.Context) (r report.Report, s *sna
 	}
 	o.asked = []string{"verify", o.watch.Of.Argument(), "-n", r.Metadata.Namespace}
 	o.asked = append(o.asked, nonEmptyFlags("--target", o.watch.Target)...)
+	o.asked = append(o.asked, nonEmptyFlags("--changed-from", o.watch.ChangedFrom)...)
 	return r, s, err
 }
 

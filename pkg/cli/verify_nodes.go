@@ -36,6 +36,9 @@ func (o *verifyOptions) validateNodeFlags() error {
 	if o.watchesNodes() && o.history.since > 0 {
 		return errors.New("--since applies only to a pod or a workload")
 	}
+	if o.watchesNodes() && o.watch.ChangedFrom != "" {
+		return errors.New("--changed-from applies only to a pod or a workload")
+	}
 	return o.karpenter.validate()
 }
 

@@ -41,8 +41,8 @@ type scene struct {
 	at func(elapsed time.Duration, files map[string][]byte)
 	// start replaces fixedAt as the time of the first request.
 	start time.Time
-	// hangs selects the requests that get no response.
-	hangs func(*http.Request) bool
+	// hangs selects the requests that get no response, and fails those that get status 500.
+	hangs, fails func(*http.Request) bool
 
 	mu      sync.Mutex
 	elapsed time.Duration
@@ -141,6 +141,11 @@ func (s *scene) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		s.mu.Unlock()
 		_, _ = io.Copy(io.Discard, r.Body) // the server then notices a closed connection
 		<-r.Context().Done()
+		return
+	}
+	if s.fails != nil && s.fails(r) {
+		s.mu.Unlock()
+		w.WriteHeader(http.StatusInternalServerError)
 		return
 	}
 	cluster := &bundledCluster{files: s.files(), at: cmp.Or(s.start, fixedAt).Add(s.elapsed), version: "v1.37.2"}

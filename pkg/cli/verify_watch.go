@@ -235,6 +235,11 @@ func (w *watcher) collectPodsToExplain(ctx context.Context) (*snapshot.Snapshot,
 		want.Pods = append(want.Pods, types.NamespacedName{Namespace: w.watch.Of.Namespace, Name: name})
 	}
 	s, _, _, err := w.cluster.read(ctx, w.sampler.ShareDebugPods(want))
+	if err == nil && slices.ContainsFunc(s.FailedReads(), isWorthRetrying) {
+		if again, _, _, retryErr := w.cluster.read(ctx, w.sampler.ShareDebugPods(want)); retryErr == nil && len(again.FailedReads()) < len(s.FailedReads()) {
+			s = again
+		}
+	}
 	if collect.IsGone(err) {
 		return nil, w.deletedError()
 	}
@@ -246,4 +251,10 @@ func (w *watcher) collectPodsToExplain(ctx context.Context) (*snapshot.Snapshot,
 	}
 	w.observer.Inspect(s)
 	return s, nil
+}
+
+// isWorthRetrying reports whether a read got an error that may pass. One such error should not cost the result of a whole watch. A read
+// without any response was already sent twice, and a node was also read by the samples.
+func isWorthRetrying(read snapshot.FailedRead) bool {
+	return read.Reason == snapshot.ReasonUnreadable && read.Node == ""
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -12,13 +13,17 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/brief"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/cpu"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/lifecycle"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/memory"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/watch"
 	"github.com/noderes/kubectl-noderes/pkg/internal/runs"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/program"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -40,6 +45,8 @@ type WatchOptions struct {
 	RolloutLimit time.Duration
 	// Target is what a placement fix promised: admitted, pinned, pinned=CONTAINER or aligned. Without For, the watch ends with the rollout.
 	Target string
+	// ChangedFrom is a field with its value before the fix, such as app:limits.memory=256Mi. The watch first waits for any other value.
+	ChangedFrom string
 }
 
 // Watch follows a pod or a workload after a fix, one snapshot at a time.
@@ -47,7 +54,8 @@ type Watch struct{ log *watch.Log }
 
 // NewWatch returns a Watch that has observed nothing yet.
 func NewWatch(o WatchOptions) *Watch {
-	return &Watch{&watch.Log{Ref: o.Of, For: o.For, RolloutTimeout: o.RolloutTimeout, RolloutLimit: o.RolloutLimit, Target: watch.Target(o.Target)}}
+	return &Watch{&watch.Log{Ref: o.Of, For: o.For, RolloutTimeout: o.RolloutTimeout, RolloutLimit: o.RolloutLimit, Target: watch.Target(o.Target),
+		OldValue: watch.OldValue(o.ChangedFrom)}}
 }
 
 // Observe records the state of the watched workload and its pods from a snapshot, including their Prometheus history.
@@ -179,6 +187,7 @@ func Watched(s *snapshot.Snapshot, o WatchOptions) (report.Report, error) {
 		w.log.Target = target
 		w.log.For = o.For
 	}
+	w.log.OldValue = cmp.Or(watch.OldValue(o.ChangedFrom), w.log.OldValue)
 	if err = errors.Join(err, w.Observe(s)); err != nil {
 		return report.Report{}, err
 	}
@@ -197,7 +206,25 @@ func Watched(s *snapshot.Snapshot, o WatchOptions) (report.Report, error) {
 	}
 	dependencies := readDependenciesOf(r)
 	dependencies.watchComplete = verdict.IsComplete()
+	if verdict.State == report.StateFixed && dependencies.lacksOnlyLogs(s) {
+		return withoutLogsAsNextStep(dependencies.markIncomplete(s, r), verdict.Command()), nil
+	}
 	return dependencies.markIncomplete(s, r), nil
+}
+
+// lacksOnlyLogs reports whether a container's log could not be read, and every other read that matters succeeded or is forbidden.
+func (d readDependencies) lacksOnlyLogs(s *snapshot.Snapshot) bool {
+	failed := slices.DeleteFunc(slices.Clone(s.FailedReads()), func(read snapshot.FailedRead) bool {
+		return !d.includes(read) || toReportedRead(read).LacksPermission()
+	})
+	return len(failed) > 0 && !slices.ContainsFunc(failed, func(read snapshot.FailedRead) bool { return !strings.HasPrefix(read.Path, program.LogsFolder+"/") })
+}
+
+// withoutLogsAsNextStep leaves it to the user to accept a fix without the log, which may show that the program ran out of memory.
+func withoutLogsAsNextStep(r report.Report, verify change.Steps) report.Report {
+	next := check.Next("The log could not be read. To verify without it, use --no-inspect, which misses out-of-memory errors that the program survives.", verify.Flags("--no-inspect"))
+	r.Answer.Fix = check.SelectFix([]check.Remedy{next})
+	return brief.Add(r)
 }
 
 // choosePodToReport diagnoses the watched pods, and returns the first whose findings overrule the verdict from the samples, or else the
@@ -283,7 +310,7 @@ func undoOfWatchedFix(s *snapshot.Snapshot, pod *facts.Pod, verdict *watch.Verdi
 	findings := []check.Finding{{Remedies: []check.Remedy{verdict.Undo(s, pod)}}} // finalizeFixes works on findings
 	finalizeFixes(s, findings)
 	remedies := findings[0].Remedies
-	remedies[0].Verify = verdict.CommandText()
+	remedies[0].Verify = verdict.CommandAfter(pod, remedies[0])
 	undo := &report.Undo{Command: remedies[0].Steps.String()}
 	if !remedies[0].Steps.Runnable() {
 		undo.Irreversible = remedies[0].Summary
@@ -291,27 +318,36 @@ func undoOfWatchedFix(s *snapshot.Snapshot, pod *facts.Pod, verdict *watch.Verdi
 	return remedies, undo
 }
 
-// rightsizingRemedies returns the fixes that adjust limits and requests to the measured usage. If a guessed memory limit can be lowered
-// and the watched fix did not raise CPU, that fix comes first, as the next step. Otherwise the verdict's conclusion comes first.
+// rightsizingRemedies returns the fixes that adjust limits and requests to the measured usage. One fix lowers all that the watched fix made
+// too large, and comes first, as the next step. Without one, the verdict's conclusion comes first.
 // It also removes the fixes from the healthy findings, in place.
 func rightsizingRemedies(pod *facts.Pod, verdict *watch.Verdict, findings []check.Finding) []check.Remedy {
 	if verdict.Reason == watch.TargetReached { // no usage was measured
 		return []check.Remedy{verdict.Conclusion()}
 	}
+	demands := verdict.Demands()
+	lowering := memory.LowerLimitFixes(pod, demands)
+	lowersCPU := map[string]bool{}
+	for _, demand := range verdict.CPUDemands() {
+		if r, found := cpu.LowerRequestFix(pod, demand); found {
+			lowering = append(lowering, r)
+			lowersCPU[demand.Container] = true
+		}
+	}
+	lowering = fix.Together("Lower these amounts to the measured peaks, with headroom.", lowering...)
 	var cpuFixes []check.Remedy
 	for i, f := range findings {
-		if f.Reason == cputime.RequestDiffersFromUsage && verdict.CanSizeCPURequest(f.Subject.Container) {
+		if container := f.Subject.Container; f.Reason == cputime.RequestDiffersFromUsage && verdict.CanSizeCPURequest(container) && !lowersCPU[container] {
 			cpuFixes = append(cpuFixes, f.Remedies[0])
 		}
 		if f.Plays() == report.RoleHealthy { // these fixes are based on a single sample of a single pod
 			findings[i].Remedies = nil
 		}
 	}
-	memoryFixes := memory.LowerLimitFixes(pod, verdict.Demands())
-	conclusion := []check.Remedy{verdict.Conclusion()}
-	if verdict.RaisedCPU() || len(memoryFixes) == 0 {
-		return slices.Concat(conclusion, cpuFixes, memoryFixes)
+	isKnownRaise := len(lowersCPU) > 0 || slices.ContainsFunc(demands, func(demand watch.Demand) bool { return demand.FailedLimit > 0 })
+	if len(lowering) == 0 || (verdict.RaisedCPU() && !isKnownRaise) {
+		return slices.Concat([]check.Remedy{verdict.Conclusion()}, cpuFixes, lowering)
 	}
-	memoryFixes[0].Action = report.ActionNext
-	return append(memoryFixes, cpuFixes...)
+	lowering[0].Action = report.ActionNext
+	return append(lowering, cpuFixes...)
 }

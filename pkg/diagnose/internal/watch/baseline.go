@@ -51,7 +51,7 @@ func (b *baseline) keepIfSlowest(failure *Failure, underOtherSpec bool) {
 // occurred under another spec.
 func (b *baseline) addFailuresBeforeFix(p *Pod) {
 	for i := range p.Failures {
-		if failure := &p.Failures[i]; failure.BeforeFix {
+		if failure := &p.Failures[i]; failure.BeforeFix && !failure.isLostStatus() {
 			b.keepIfSlowest(failure, p.Resized)
 			b.latestTemplateFailed = b.latestTemplateFailed || (failure.Container != "" && !p.Resized)
 		}

@@ -51,6 +51,9 @@ func (v *Verdict) headline() string {
 	case StillRunning:
 		return "still running after " + v.coveredTimeText() + ", without a failure"
 	case NotSynced:
+		if v.log.hasOldValue {
+			return "the fix has not arrived: " + v.log.OldValue.unchangedText()
+		}
 		if !v.log.isFixUnapplied() {
 			return "still fails, but Git has a change of it that is not applied yet"
 		}

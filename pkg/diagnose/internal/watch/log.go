@@ -33,6 +33,7 @@ type Log struct {
 	// RolloutLimit extends that wait for a rollout that is not stuck.
 	RolloutLimit time.Duration `json:"rolloutLimitNanos,omitempty"`
 	Target       Target        `json:"target,omitempty"`
+	OldValue     OldValue      `json:"oldValue,omitempty"`
 
 	Started time.Time `json:"started"`
 	Now     time.Time `json:"now"`
@@ -78,6 +79,8 @@ type Log struct {
 	trouble fix.SyncTrouble
 	// syncSteps are what a person must do before that tool applies a commit.
 	syncSteps change.Steps
+	// hasOldValue is set while the change of OldValue has not arrived.
+	hasOldValue bool
 	// closed: the watch is over, so a further snapshot adds failures and peaks, but no time.
 	closed bool
 	// resizing: the latest snapshot or the one before it shows a resize that has not reached the containers.
@@ -162,6 +165,9 @@ type Failure struct {
 
 // OOM reports whether the container was OOMKilled.
 func (f Failure) OOM() bool { return f.Reason == facts.ReasonOOMKilled }
+
+// isLostStatus reports whether the kubelet only lost track of the container, as after an eviction. Nothing dates that.
+func (f Failure) isLostStatus() bool { return f.Reason == "ContainerStatusUnknown" && f.At.IsZero() }
 
 // RunTime returns how long the container ran before it failed, at most a year, or 0 if that is not known.
 func (f Failure) RunTime() time.Duration {
@@ -255,6 +261,9 @@ func (l *Log) Observe(s *snapshot.Snapshot, owner *facts.Workload, pods []corev1
 	} else if l.Ref.Kind.IsCustom() && len(pods) > 0 {
 		l.observeCustomSync(s, &pods[0])
 	}
+	if err := l.observeOldValue(pods, first); err != nil {
+		return err
+	}
 	if first {
 		l.observeEvents(s)
 	}
@@ -304,6 +313,9 @@ func (l *Log) observeVanished(pods []corev1.Pod) {
 	}
 }
 
+// earlierRevision matches no real revision, so a pod with it counts as an old one.
+const earlierRevision = "earlier"
+
 // findOrAddPod returns the log's entry for the pod, and adds one if needed. It returns nil if the log is full.
 func (l *Log) findOrAddPod(pod *corev1.Pod) *Pod {
 	if i := slices.IndexFunc(l.Pods, func(p Pod) bool { return p.UID == pod.UID && p.Name == pod.Name }); i >= 0 {
@@ -317,7 +329,7 @@ func (l *Log) findOrAddPod(pod *corev1.Pod) *Pod {
 		p.Template = l.Ref.Name + "-" + pod.Labels[appsv1.ControllerRevisionHashLabelKey]
 	}
 	if l.Workload != nil && l.Workload.LimitsPredate(pod) {
-		p.Revision = "earlier" // matches no real revision, so the pod counts as an old one
+		p.Revision = earlierRevision
 	}
 	l.Pods = append(l.Pods, p)
 	return &l.Pods[len(l.Pods)-1]

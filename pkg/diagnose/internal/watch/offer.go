@@ -31,6 +31,13 @@ func Command(ref workload.Ref, d time.Duration) change.Steps {
 
 // verifyCommand returns the command that repeats this watch for at least d, and at least as long as a verdict needs.
 func (v *Verdict) verifyCommand(d time.Duration) change.Steps {
+	if v.log.hasOldValue {
+		return v.log.OldValue.addTo(v.watchCommand(d))
+	}
+	return v.watchCommand(d)
+}
+
+func (v *Verdict) watchCommand(d time.Duration) change.Steps {
 	if v.log.onlyTarget() {
 		return v.log.Target.command(v.log.Ref, 0)
 	}
@@ -65,8 +72,10 @@ func (v *Verdict) AddVerifyCommands(pod *facts.Pod, findings []check.Finding) {
 // Command repeats the verification.
 func (v *Verdict) Command() change.Steps { return v.verifyCommand(0) }
 
-// CommandText returns the command that repeats the verification, for example after an undo.
-func (v *Verdict) CommandText() string { return v.verifyCommand(0).String() }
+// CommandAfter returns the command that repeats the verification after a further fix, such as an undo. pod may be nil.
+func (v *Verdict) CommandAfter(pod *facts.Pod, r check.Remedy) string {
+	return withOldValue(v.watchCommand(0), pod, r).String()
+}
 
 // addVerifyCommands adds a verify command to the fixes of CPU and memory findings, and of the watch's own finding. failsAfter returns a
 // container's time to failure.
@@ -87,7 +96,7 @@ func addVerifyCommands(pod *facts.Pod, findings []check.Finding, failsAfter func
 			if ref.IsPod() && facts.RolloutOfPod(pod.Object).Batch {
 				d = max(d, LongestWatchTime)
 			}
-			findings[i].Remedies[j].Verify = Command(ref, d).String()
+			findings[i].Remedies[j].Verify = withOldValue(Command(ref, d), pod, r).String()
 			findings[i].Remedies[j].VerifyWhen = whenToVerify(ref, pod, d)
 		}
 	}

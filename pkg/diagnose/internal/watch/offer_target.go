@@ -37,7 +37,7 @@ func AddTargets(s *snapshot.Snapshot, f *check.Finding) {
 	f.Remedies = slices.Clone(f.Remedies)
 	for i, r := range f.Remedies {
 		if ref, found := objectToPlace(pod, r); found && r.Does() == report.ActionFix && !check.Failed(r) {
-			f.Remedies[i].Verify = target.command(ref, 0).String()
+			f.Remedies[i].Verify = withOldValue(target.command(ref, 0), pod, r).String()
 		}
 	}
 }
@@ -51,7 +51,7 @@ func addFullWatch(pod *facts.Pod, f *check.Finding) {
 	f.Remedies = slices.Clone(f.Remedies)
 	for i, r := range f.Remedies {
 		if ref, found := objectToPlace(pod, r); found && len(r.Steps) > 0 && !r.Alternative && r.Does() == report.ActionFix && !check.Failed(r) {
-			f.Remedies[i].Verify = Command(ref, 0).String()
+			f.Remedies[i].Verify = withOldValue(Command(ref, 0), pod, r).String()
 		}
 	}
 }

@@ -34,6 +34,10 @@ func (l *Log) observeSync(s *snapshot.Snapshot, first bool) {
 	if l.trouble.Blocks || (l.gotFixWithin(timeout) && !l.isFixUnapplied() && !l.hasPendingChange()) {
 		return
 	}
+	l.awaitSyncFor(timeout)
+}
+
+func (l *Log) awaitSyncFor(timeout time.Duration) {
 	l.SyncTimeout = timeout
 	if setByUser := l.RolloutLimit == 0 && l.RolloutTimeout > 0; setByUser {
 		l.SyncTimeout = min(timeout, l.RolloutTimeout)
@@ -117,7 +121,7 @@ func (l *Log) expectsSync() bool { return l.SyncTimeout > 0 && !l.Synced }
 // that fails. It reports whether it did.
 func (v *Verdict) deferToSync() bool {
 	l := v.log
-	isOnItsWay := l.isFixUnapplied() || (v.failed() && l.hasPendingChange())
+	isOnItsWay := l.hasOldValue || l.isFixUnapplied() || (v.failed() && l.hasPendingChange())
 	if l.Synced || !isOnItsWay {
 		return false
 	}
@@ -144,6 +148,9 @@ func (v *Verdict) awaitSync() {
 // pendingSyncText returns a message that the expected GitOps sync has not changed the workload, or "" if no sync is expected.
 func (v *Verdict) pendingSyncText() string {
 	l := v.log
+	if l.hasOldValue {
+		return l.OldValue.unchangedText()
+	}
 	if !l.expectsSync() || !l.origin.Manager.Known() {
 		return ""
 	}
@@ -158,6 +165,9 @@ func (v *Verdict) pendingSyncText() string {
 func (v *Verdict) syncRemedy() check.Remedy {
 	l := v.log
 	r := check.Remedy{Summary: "Verify again after the sync.", Steps: v.verifyCommand(0)}
+	if l.hasOldValue {
+		r.Summary = "Check that the fix is pushed, and verify again after the sync. If you changed another field, leave out " + oldValueFlag + "."
+	}
 	if l.trouble.Blocks {
 		r = check.Remedy{Summary: check.Sentences(l.trouble.State, l.trouble.Advice), Steps: l.trouble.Inspect}
 	} else if len(l.syncSteps) > 0 {

@@ -148,15 +148,12 @@ func (v *Verdict) fail(reason report.Reason, p *Pod, container *Container) {
 // detectFailure fails the verdict if any pod or Job of the latest revision has failed since the fix, and reports whether one has.
 func (v *Verdict) detectFailure() bool {
 	latest := v.log.podsByRevision(true)
+	if p, failure := v.log.newestFailure(); failure != nil {
+		v.decidingFailure = failure
+		v.fail(v.classifyFailure(p), p, p.Container(failure.Container))
+		return true
+	}
 	for _, p := range latest {
-		if p.rejection() != nil && v.log.isLongRunning() {
-			continue
-		}
-		if i := slices.IndexFunc(p.Failures, func(f Failure) bool { return !f.BeforeFix }); i >= 0 {
-			v.decidingFailure = &p.Failures[i]
-			v.fail(v.classifyFailure(p), p, p.Container(v.decidingFailure.Container))
-			return true
-		}
 		for i := range p.Containers {
 			if container := &p.Containers[i]; container.Kills > container.KillsBefore {
 				v.fail(ProcessOOMKilled, p, container)
@@ -170,6 +167,21 @@ func (v *Verdict) detectFailure() bool {
 		v.fail(PodFailed, nil, nil)
 	}
 	return v.Final
+}
+
+// newestFailure returns the pod of the latest revision that began to fail last since the fix, with that failure, or nil.
+func (l *Log) newestFailure() (pod *Pod, newest *Failure) {
+	for _, p := range l.podsByRevision(true) {
+		i := slices.IndexFunc(p.Failures, func(f Failure) bool { return !f.BeforeFix })
+		if i < 0 || (p.rejection() != nil && l.isLongRunning()) {
+			continue
+		}
+		if newest == nil || p.Failures[i].At.After(newest.At) {
+			pod = p
+			newest = &p.Failures[i]
+		}
+	}
+	return pod, newest
 }
 
 // jobFailure returns the reason why the watched Job, or a Job of the watched CronJob, has failed, or "".

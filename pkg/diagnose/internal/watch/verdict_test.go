@@ -303,3 +303,13 @@ func TestDenialBlamesResourcesOnlyIfItNamesThem(t *testing.T) {
 		}
 	}
 }
+
+func TestNewestFailureDecides(t *testing.T) {
+	l := raised(3*time.Minute, flat)
+	ends("Error", 2*time.Minute)(l)
+	l.Pods = append(l.Pods, l.Pods[0])
+	ends(facts.ReasonOOMKilled, time.Minute)(l)
+	if v := l.Judge(); v.Pod != &l.Pods[1] {
+		t.Errorf("%s decides", v.Reason)
+	}
+}

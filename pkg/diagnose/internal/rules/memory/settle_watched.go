@@ -53,7 +53,7 @@ func lowerLimitForDemand(pod *facts.Pod, d watch.Demand) (r check.Remedy, savedB
 		files = max(files, d.Cache)
 	}
 	floor, settingsKnown := limitNeededBySettings(p, limit, d.Peak)
-	enough := max(sufficientLimit(d.Peak, files, floor, cacheStable), memsize.WithHeadroom(d.FailedLimit))
+	enough := max(sufficientLimit(d.Peak, files, floor, cacheStable), withBoundedHeadroom(d.FailedLimit))
 	oversized := limit > d.Peak/2*3 && enough < limit
 	if !settingsKnown || !filesKnown || !oversized {
 		return check.Remedy{}, 0, false
@@ -71,7 +71,7 @@ func lowerLimitAfterWatchFix(pod *facts.Pod, container facts.Container, d watch.
 		r.Warn(report.CautionPrecondition, "The peak is that of one run: other input, or a heap that follows the limit, may need more.")
 		return r
 	}
-	return memsize.WithSideEffect(r, "The peak covers only a watch of %s, so wait until the workload has seen its highest load.", check.Duration(d.WatchedFor))
+	return watch.WithShortWatchWarning(r, d.WatchedFor)
 }
 
 // sufficientLimit returns a limit that holds the peak and the page cache in use, and is at least floor and 32Mi. Too little room for page
@@ -81,13 +81,27 @@ func sufficientLimit(peak, files, floor uint64, cacheStable bool) uint64 {
 	if cacheStable {
 		spare /= 4
 	}
-	return max(memsize.WithHeadroom(peak), memsize.RoundUp(saturated(peak, files, spare)), floor, 32*memsize.Mi)
+	return max(withBoundedHeadroom(peak), roundUpWithin(saturated(peak, files, spare), saturated(peak, files)/2*3), floor, 32*memsize.Mi)
+}
+
+func withBoundedHeadroom(demand uint64) uint64 {
+	return roundUpWithin(saturated(demand, demand/4), demand/2*3)
+}
+
+// roundUpWithin rounds a size up to the usual unit, or only to 4Mi if that would exceed the bound.
+func roundUpWithin(bytes, bound uint64) uint64 {
+	const smallUnit = 4 * memsize.Mi
+	rounded := memsize.RoundUp(bytes)
+	for rounded > bound && rounded >= saturated(bytes, smallUnit) {
+		rounded -= smallUnit
+	}
+	return rounded
 }
 
 // lowerLimitFix lowers a limit, and raises the request to the peak.
 func lowerLimitFix(pod *facts.Pod, container facts.Container, peak, enough uint64) check.Remedy {
 	want := memsize.ResourcesForLimit(container.Resources, enough)
-	if request := memsize.RoundUp(peak); want.Requests == nil && memsize.Bytes(container.Resources.Requests) < request {
+	if request := min(memsize.RoundUp(peak), enough); want.Requests == nil && memsize.Bytes(container.Resources.Requests) < request {
 		want.Requests = corev1.ResourceList{corev1.ResourceMemory: *memsize.Quantity(request)}
 	}
 	return fix.Change(pod, container.Name, fmt.Sprintf("Lower limits.memory to %s, which holds the measured peak of %s with headroom.", memsize.Quantity(enough), memsize.FormatSize(peak)), want.Requests, want.Limits)
