@@ -326,7 +326,7 @@ soak: integration-karpenter-build
 
 ## e2e: run the plugin on real kubelets in emulated machines
 e2e: e2e-build
-	cd test/integration && $(GO) test -count=1 -timeout 120m -v ./e2e -run '$(RUN)' -node $(KUBELET)
+	cd test/integration && $(GO) test -count=1 -timeout 120m -v ./e2e -run '$(RUN)' -node $(KUBELET) $(E2E_FLAGS)
 
 e2e-build:
 	cd test/integration && $(GO) run . -timeout 60m $(KUBELET)
