@@ -102,6 +102,8 @@ type readDependencies struct {
 	usageMeasured bool
 	// watchComplete is true if the samples of a watch confirm a fix without its last reading.
 	watchComplete bool
+	// workarounds confirm a fix without the reads that failed.
+	workarounds []check.Remedy
 	// onlyEvents is true if a watch saw nodes go. It cannot run without the nodes and pods, and events show which pods moved.
 	onlyEvents bool
 	// onlyDrain is true for a simulated drain, which needs neither usage nor prices.
@@ -218,7 +220,7 @@ func (d readDependencies) markIncomplete(s *snapshot.Snapshot, r report.Report) 
 		return r
 	}
 	if len(r.Incomplete) > 0 {
-		r.Answer = check.Incomplete(r)
+		r.Answer = check.Incomplete(r, d.workarounds...)
 	}
 	return brief.Add(r)
 }

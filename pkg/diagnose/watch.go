@@ -13,7 +13,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/brief"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
@@ -206,8 +205,9 @@ func Watched(s *snapshot.Snapshot, o WatchOptions) (report.Report, error) {
 	}
 	dependencies := readDependenciesOf(r)
 	dependencies.watchComplete = verdict.IsComplete()
-	if verdict.State == report.StateFixed && dependencies.lacksOnlyLogs(s) {
-		return withoutLogsAsNextStep(dependencies.markIncomplete(s, r), verdict.Command()), nil
+	if dependencies.lacksOnlyLogs(s) {
+		const advice = "The log could not be read. To verify without it, use --no-inspect, which misses out-of-memory errors that the program survives."
+		dependencies.workarounds = []check.Remedy{check.Next(advice, verdict.Command().Flags("--no-inspect"))}
 	}
 	return dependencies.markIncomplete(s, r), nil
 }
@@ -218,13 +218,6 @@ func (d readDependencies) lacksOnlyLogs(s *snapshot.Snapshot) bool {
 		return !d.includes(read) || toReportedRead(read).LacksPermission()
 	})
 	return len(failed) > 0 && !slices.ContainsFunc(failed, func(read snapshot.FailedRead) bool { return !strings.HasPrefix(read.Path, program.LogsFolder+"/") })
-}
-
-// withoutLogsAsNextStep leaves it to the user to accept a fix without the log, which may show that the program ran out of memory.
-func withoutLogsAsNextStep(r report.Report, verify change.Steps) report.Report {
-	next := check.Next("The log could not be read. To verify without it, use --no-inspect, which misses out-of-memory errors that the program survives.", verify.Flags("--no-inspect"))
-	r.Answer.Fix = check.SelectFix([]check.Remedy{next})
-	return brief.Add(r)
 }
 
 // choosePodToReport diagnoses the watched pods, and returns the first whose findings overrule the verdict from the samples, or else the

@@ -8,8 +8,8 @@ import (
 )
 
 // Incomplete returns a copy of the report's answer, adjusted for its failed reads: a problem is still reported, but a healthy or "fixed"
-// result becomes unknown.
-func Incomplete(r report.Report) *report.Answer {
+// result becomes unknown. The workarounds then replace the advice of "fixed".
+func Incomplete(r report.Report, workarounds ...Remedy) *report.Answer {
 	if r.Answer == nil {
 		return nil
 	}
@@ -25,7 +25,8 @@ func Incomplete(r report.Report) *report.Answer {
 	switch {
 	case isVerify && a.State == report.StateFixed && retryMayHelp: // a missing permission alone does not withdraw "fixed"
 		a.State = report.StateTooEarly
-		a.Fix = nil
+		a.Fix = SelectFix(workarounds)
+		a.Action = report.ActionNext
 	case !isVerify && a.Role == report.RoleHealthy:
 		a.State = report.EvidenceMissing.State()
 	default:
