@@ -1,7 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -18,6 +20,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/client-go/rest"
+	"k8s.io/client-go/tools/clientcmd"
 	"sigs.k8s.io/yaml"
 
 	"github.com/noderes/kubectl-noderes/test/integration/plane"
@@ -38,16 +42,19 @@ const argoSettings = `
 // argoPatience allows for a slow machine on which all set-ups sync at once.
 const argoPatience = 8 * time.Minute
 
-// All nodes have this kubelet, which serves empty logs. verify does not say Fixed if it fails to read one.
+// All nodes of a cluster have one kubelet, which serves empty logs. verify does not say Fixed if it fails to read one.
 const (
-	logsHost = "192.0.2.10"
-	logsPort = "10250"
+	logsHostOfHub   = "192.0.2.10"
+	logsHostOfSpoke = "192.0.2.11"
+	logsPort        = "10250"
 )
 
 // withArgoCD is a hungry control plane with a real Argo CD, and a Helm repository that has the chart web.
 type withArgoCD struct {
 	*hungry
-	charts string
+	// hub runs Argo CD. It is the same control plane, unless this one is a spoke.
+	hub              *withArgoCD
+	charts, logsHost string
 }
 
 func startArgoCD(t *testing.T) *withArgoCD {
@@ -55,26 +62,36 @@ func startArgoCD(t *testing.T) *withArgoCD {
 	if err := plane.CheckIsolated(); err != nil {
 		prerequisite.Missing(t, "%v: run make integration-argocd", err)
 	}
-	a := &withArgoCD{hungry: startHungry(t)}
+	a := startDestination(t, logsHostOfHub)
+	a.hub = a
 	admin := a.terminalWithTools(t, "admin", "system:masters")
 	for _, kind := range []string{"application", "applicationset", "appproject"} {
 		admin.installCRD(t, filepath.Join(argoCRDs.file(t), kind+"-crd.yaml"))
 	}
-	a.serveMetricsAPI(t)
-	noError(t, a.ServeKubelet(logsHost, logsPort, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})))
-	roles, err := filepath.Abs("../../docs/rbac")
-	noError(t, err)
 	admin.write(t, "settings.yaml", "---"+argoSettings)
 	admin.must(t, "kubectl create namespace argocd && kubectl -n argocd create -f settings.yaml")
-	for _, role := range []string{"read-only", "gitops"} {
-		admin.must(t, fmt.Sprintf("kubectl apply -f '%s/%s.yaml' && kubectl create clusterrolebinding %[2]s --clusterrole noderes-%[2]s --user sre", roles, role))
-	}
 	server := httptest.NewServer(http.FileServer(http.Dir(filepath.Join(admin.dir, "charts"))))
 	t.Cleanup(server.Close)
 	a.charts = server.URL
 	writeTree(t, admin.dir, webChart("web"))
 	admin.must(t, "helm package web -d charts && helm repo index charts --url "+a.charts)
 	noError(t, a.StartArgoCD())
+	return a
+}
+
+// startDestination starts a cluster for workloads. Its user sre may read Applications, and its user developer may not.
+func startDestination(t *testing.T, logsHost string) *withArgoCD {
+	t.Helper()
+	a := &withArgoCD{hungry: startHungry(t), logsHost: logsHost}
+	admin := a.terminalWithTools(t, "admin", "system:masters")
+	a.serveMetricsAPI(t)
+	noError(t, a.ServeKubelet(logsHost, logsPort, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})))
+	roles, err := filepath.Abs("../../docs/rbac")
+	noError(t, err)
+	for _, role := range []string{"read-only", "gitops"} {
+		admin.must(t, fmt.Sprintf("kubectl apply -f '%s/%s.yaml' && kubectl create clusterrolebinding %[2]s --clusterrole noderes-%[2]s --user sre", roles, role))
+	}
+	admin.must(t, "kubectl create clusterrolebinding developer --clusterrole noderes-read-only --user developer")
 	var running sync.WaitGroup
 	t.Cleanup(running.Wait)
 	running.Go(func() { wait.UntilWithContext(t.Context(), a.reportSteadyUsage, 15*time.Second) })
@@ -84,6 +101,29 @@ func startArgoCD(t *testing.T) *withArgoCD {
 		}
 	})
 	return a
+}
+
+// startSpoke starts a cluster without Argo CD. The hub knows it twice, by two addresses, as the clusters of both environments.
+func (a *withArgoCD) startSpoke(t *testing.T, name string) *withArgoCD {
+	t.Helper()
+	spoke := startDestination(t, logsHostOfSpoke)
+	spoke.hub = a
+	kubeconfig, err := spoke.Kubeconfig("argocd", "system:masters")
+	noError(t, err)
+	config, err := clientcmd.BuildConfigFromFlags("", kubeconfig)
+	noError(t, err)
+	noError(t, rest.LoadTLSFiles(config))
+	access, err := json.Marshal(map[string]any{"tlsClientConfig": map[string]any{"serverName": "127.0.0.1", "caData": config.CAData, "certData": config.CertData, "keyData": config.KeyData}})
+	noError(t, err)
+	for cluster, server := range map[string]string{name: config.Host, name + "-dev": strings.Replace(config.Host, "127.0.0.1", "localhost", 1)} {
+		secret := &corev1.Secret{
+			ObjectMeta: metav1.ObjectMeta{Name: cluster, Labels: map[string]string{"argocd.argoproj.io/secret-type": "cluster", "scene": name}},
+			StringData: map[string]string{"name": cluster, "server": server, "config": string(access)},
+		}
+		_, err := a.admin.CoreV1().Secrets("argocd").Create(t.Context(), secret, metav1.CreateOptions{})
+		noError(t, err)
+	}
+	return spoke
 }
 
 // terminalWithTools returns a terminal that also has the programs with which a user changes a repository.
@@ -137,18 +177,26 @@ type argoScene struct {
 	t *testing.T
 	// operator may change the cluster and has the checkout. reader has only the documented roles.
 	operator, reader terminal
+	// onHub is kubectl for the namespace of Argo CD.
+	onHub string
 	// namespace has the failing workload, and otherNamespace another environment.
 	namespace, otherNamespace, checkout string
 }
 
 func (a *withArgoCD) deploy(t *testing.T, namespace string, setup argoSetup) *argoScene {
 	t.Helper()
+	if setup.hasHub {
+		a = a.startSpoke(t, namespace)
+	}
 	s := &argoScene{withArgoCD: a, argoSetup: setup, t: t, namespace: namespace, otherNamespace: namespace + "-dev",
-		operator: a.terminalWithTools(t, "admin", "system:masters"), reader: a.terminalOf(t, "sre")}
+		operator: a.terminalWithTools(t, "admin", "system:masters"), reader: a.terminalWithTools(t, cmp.Or(setup.user, "sre"))}
+	kubeconfig, err := a.hub.Kubeconfig("admin-"+namespace, "system:masters")
+	noError(t, err)
+	s.onHub = "kubectl --kubeconfig '" + kubeconfig + "' -n argocd "
 	s.checkout = filepath.Join(s.operator.dir, "gitops")
 	a.addNode(t, namespace, namespace, "16Gi")
-	_, err := a.admin.CoreV1().Nodes().PatchStatus(t.Context(), namespace, fmt.Appendf(nil,
-		`{"status":{"addresses":[{"type":"InternalIP","address":%q}],"daemonEndpoints":{"kubeletEndpoint":{"Port":%s}}}}`, logsHost, logsPort))
+	_, err = a.admin.CoreV1().Nodes().PatchStatus(t.Context(), namespace, fmt.Appendf(nil,
+		`{"status":{"addresses":[{"type":"InternalIP","address":%q}],"daemonEndpoints":{"kubeletEndpoint":{"Port":%s}}}}`, a.logsHost, logsPort))
 	noError(t, err)
 	a.ensureNamespace(t.Context(), t, s.namespace)
 	a.ensureNamespace(t.Context(), t, s.otherNamespace)
@@ -156,7 +204,7 @@ func (a *withArgoCD) deploy(t *testing.T, namespace string, setup argoSetup) *ar
 	s.write(setup.files)
 	s.shell("cd gitops && git add . && git commit -qm 'Deploy' && git tag v1.0.0 && git branch production && git push -qu origin main production v1.0.0")
 	s.operator.write(t, "root.yaml", "---\n"+s.expand(argoApplication("NAMESPACE-root", "argocd", inGit("apps", ""), automatedSync)))
-	s.shell("kubectl create -f root.yaml")
+	s.shell(s.onHub + "create -f root.yaml")
 	return s
 }
 
@@ -168,7 +216,7 @@ func (s *argoScene) expand(text string) string {
 func (s *argoScene) write(files map[string]string) {
 	s.t.Helper()
 	for name, text := range files {
-		writeTree(s.t, s.checkout, map[string]string{name: s.expand(text)})
+		writeTree(s.t, s.checkout, map[string]string{s.expand(name): s.expand(text)})
 	}
 }
 
@@ -207,7 +255,7 @@ func (s *argoScene) shell(command string) string {
 func (s *argoScene) push() {
 	s.t.Helper()
 	s.shell("cd gitops && git add . && git commit -q --allow-empty -m 'Change' && git push -q origin HEAD")
-	s.shell("kubectl -n argocd annotate applications --overwrite -l scene=" + s.namespace + " argocd.argoproj.io/refresh=normal")
+	s.shell(s.onHub + "annotate applications --overwrite -l scene=" + s.namespace + " argocd.argoproj.io/refresh=normal")
 }
 
 func (s *argoScene) patchApplication(patch string) {
@@ -230,7 +278,7 @@ func (s *argoScene) awaitPods(namespace, what string, done func([]corev1.Pod) bo
 		return err == nil && done(list.Items), nil
 	})
 	if err != nil {
-		s.t.Fatalf("waiting until %s: %v\n%s", what, err, s.shell("kubectl -n argocd get applications -o yaml -l scene="+s.namespace))
+		s.t.Fatalf("waiting until %s: %v\n%s", what, err, s.shell(s.onHub+"get applications -o yaml -l scene="+s.namespace))
 	}
 }
 

@@ -17,6 +17,10 @@ type argoSetup struct {
 	edits []argoEdit
 	// branch is the one that the Application follows, if that is not the default.
 	branch string
+	// user asks the plugin, if that is not sre. hasHub is set if Argo CD runs in another cluster. Either needs a diff, because no step can
+	// name the place.
+	user   string
+	hasHub bool
 	// syncsByHand is set if the Application has no automated sync.
 	syncsByHand bool
 	// failsAtOnce is set if the pod fails during the first sync.
@@ -119,6 +123,17 @@ func generatedSetup(generator, source string, edit argoEdit) argoSetup {
 		"spec: {goTemplate: true, generators: [" + generator + "], template: {" + applicationBody("{{.name}}", "{{.name}}", source, automatedSync) + "}}}"}}
 }
 
+// hubSetup has a folder for each cluster, with equal files, so that only the tracking ID tells them apart.
+func hubSetup() argoSetup {
+	setup := generatedSetup("{clusters: {selector: {matchLabels: {scene: NAMESPACE}}}}", inGit("clusters/{{.name}}", ""), argoEdit{})
+	setup.hasHub = true
+	manifest := webManifest("Deployment", "v1", usual)
+	return setup.with(map[string]string{
+		prodApp:                       strings.NewReplacer("https://kubernetes.default.svc", "{{.server}}", "{name: '{{.name}}'", "{name: 'web-{{.name}}'").Replace(setup.files[prodApp]),
+		"clusters/NAMESPACE/web.yaml": manifest, "clusters/NAMESPACE-dev/web.yaml": manifest,
+	})
+}
+
 func (s argoSetup) with(files map[string]string) argoSetup {
 	maps.Copy(s.files, files)
 	return s
@@ -162,6 +177,9 @@ func argoSetups() map[string]argoSetup {
 		}),
 		"waves": plainSetup("StatefulSet", "", automatedSync).changed(func(s *argoSetup) { s.failsAtOnce = true }).with(map[string]string{
 			"prod/later.yaml": "{apiVersion: v1, kind: ConfigMap, metadata: {name: later, annotations: {argocd.argoproj.io/sync-wave: '1'}}}"}),
+
+		"hub":        hubSetup(),
+		"unreadable": plainSetup("Deployment", "targetRevision: v1.0.0", automatedSync).changed(func(s *argoSetup) { s.user = "developer" }),
 
 		"overlay-patch": overlaySetup("patches: [{path: size.yaml}]", "", argoEdit{place: inOverlay.place, file: "prod/size.yaml", pointer: inContainer}).
 			with(map[string]string{"prod/size.yaml": webPatch(usual)}),

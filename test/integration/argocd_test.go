@@ -22,6 +22,7 @@ var withoutDiffs = flag.Bool("without-diffs", false, "make TestArgoCD follow the
 // whether the fix arrives, and whether it changes another environment.
 func TestArgoCD(t *testing.T) {
 	a := startArgoCD(t)
+	t.Run("drain", a.checkDrain) // first, so that no other workload runs on its nodes
 	setups := argoSetups()
 	var fixed, diffs atomic.Int32
 	t.Cleanup(func() { t.Logf("%d of %d set-ups are fixed; %d had a diff", fixed.Load(), len(setups), diffs.Load()) })
@@ -79,20 +80,38 @@ func (s *argoScene) explain() (answer syncedAnswer, hasDiff bool) {
 		s.shell("git -C gitops switch -q " + s.branch)
 	}
 	command := "kubectl noderes explain " + cmp.Or(s.subject, "deploy/web") + " -n " + s.namespace + " --access=api --sample=0"
-	if withRepo := command + " --repo " + s.checkout; !*withoutDiffs {
-		diff, err := s.try(s.reader, withRepo+" -o diff")
-		if err == nil {
-			s.t.Log(diff)
-			s.operator.write(s.t, "fix.diff", diff)
-			s.shell("git -C gitops apply ../fix.diff")
-			return s.answerOf(command), true
-		}
-		s.t.Logf("no diff: %v", err)
-	}
 	for _, file := range s.values {
 		command += " --values " + filepath.Join(s.checkout, file)
 	}
-	return s.answerOf(command), false
+	isUnread := s.hasHub || s.user != ""
+	if *withoutDiffs && !isUnread {
+		return s.answerOf(command), false
+	}
+	command += " --repo " + s.checkout
+	if isUnread {
+		if warning, err := s.try(s.reader, command+" -o diff 2>&1 >/dev/null"); err != nil || !strings.Contains(warning, "branch is unknown") {
+			s.t.Fatalf("got %q and error %v, want a diff with a warning of the branch", warning, err)
+		}
+	}
+	answer = s.answerOf(command)
+	hasDiff = s.applyDiff(&answer)
+	return answer, hasDiff
+}
+
+// applyDiff runs the printed pipe of an answer, and removes it from the steps. It reports whether there is one.
+func (s *argoScene) applyDiff(answer *syncedAnswer) bool {
+	s.t.Helper()
+	isPipe := func(step syncedStep) bool { return strings.Contains(step.Command, "-o diff") }
+	steps := append([]syncedStep{{Command: answer.Fix.Command}}, answer.Fix.Steps...)
+	i := slices.IndexFunc(steps, isPipe)
+	if i < 0 {
+		return false
+	}
+	_, err := s.try(s.reader, steps[i].Command)
+	noError(s.t, err)
+	s.t.Log(s.shell("git -C gitops diff"))
+	answer.Fix.Steps = slices.DeleteFunc(answer.Fix.Steps, isPipe)
+	return true
 }
 
 func (s *argoScene) answerOf(command string) syncedAnswer {
@@ -118,7 +137,7 @@ func (s *argoScene) answerOf(command string) syncedAnswer {
 func (s *argoScene) follow(answer syncedAnswer, hasDiff bool) {
 	s.t.Helper()
 	steps := answer.Fix.Steps
-	if len(steps) == 0 {
+	if len(steps) == 0 && !hasDiff {
 		steps = []syncedStep{{Command: answer.Fix.Command}}
 	}
 	for _, step := range steps {
