@@ -32,9 +32,9 @@ func (t *trial) tryEviction(r *replica) bool {
 		r.end(report.DrainBlocked, reason, why)
 		return true
 	}
-	if ends := r.now.DeletionTimestamp; ends != nil && !t.at.IsZero() && ends.After(t.at.Add(passing.PodStop)) {
-		r.Until = ends.Time
-		r.note(Ending, "its grace period lasts until "+check.UTC(ends.Time))
+	if EndsLate(r.now, t.latest) {
+		r.Until = r.now.DeletionTimestamp.Time
+		r.note(Ending, "its grace period lasts until "+check.UTC(r.Until))
 	}
 	t.terminate(r)
 	return true
@@ -115,7 +115,7 @@ func (t *trial) whyNeverGone(pod *corev1.Pod) (reason report.Reason, why string)
 	return "", ""
 }
 
-func (t *trial) isStuck(pod *corev1.Pod) bool { return isStuckAt(pod, t.at) }
+func (t *trial) isStuck(pod *corev1.Pod) bool { return isStuckAt(pod, t.latest) }
 
 // isStuckAt reports whether a pod has outlived its grace period. One that a finalizer keeps has usually finished.
 func isStuckAt(pod *corev1.Pod, at time.Time) bool {

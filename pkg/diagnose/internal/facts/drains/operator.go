@@ -70,7 +70,7 @@ func (t *trial) guardOf(r *replica) operators.Guard {
 	hasMoved := func(other *replica) bool { return other.group == r.group && other.now != other.Pod.Pod }
 	if host := t.shared.view.Host(r.now.Spec.NodeName); host != nil && !slices.ContainsFunc(t.affected, hasMoved) {
 		since := CordonedAt(host.Node)
-		guard.IsOverdue = !since.IsZero() && t.at.After(since.Add(passing.Drain))
+		guard.IsOverdue = !since.IsZero() && t.latest.After(since.Add(passing.Drain))
 	}
 	return guard
 }

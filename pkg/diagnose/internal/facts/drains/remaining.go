@@ -20,7 +20,7 @@ type Remaining struct {
 	// Taint keeps new pods away. Since is when it was set, or zero if that is not known.
 	Taint corev1.Taint
 	Since time.Time
-	// Stuck have outlived their grace period, the oldest first. Ending are within it, the last to end first.
+	// Stuck have outlived their grace period, the oldest first. Ending are within it.
 	Stuck, Ending []*corev1.Pod
 	// Returned tolerate the taint, and have replaced an evicted pod.
 	Returned []*corev1.Pod
@@ -43,6 +43,11 @@ func CordonedAt(node *corev1.Node) time.Time {
 	return time.Time{}
 }
 
+type remainingKey struct {
+	node *corev1.Node
+	at   time.Time
+}
+
 // RemainingOn says why each pod is still on a node, whoever drains it. It is empty for a node that accepts pods.
 func RemainingOn(s *snapshot.Snapshot, node *corev1.Node, at time.Time) Remaining {
 	left := Remaining{Taint: cordonTaint, Since: CordonedAt(node), at: at}
@@ -53,7 +58,13 @@ func RemainingOn(s *snapshot.Snapshot, node *corev1.Node, at time.Time) Remainin
 	} else if !node.Spec.Unschedulable {
 		return Remaining{}
 	}
-	c := Of(s)
+	return s.Derived(remainingKey{node, at}, func() any { return Of(s).sortRemaining(node, left) }).(Remaining)
+}
+
+// sortRemaining adds the pods of a node to what is known of its taint.
+func (c *Cluster) sortRemaining(node *corev1.Node, left Remaining) Remaining {
+	at := left.at
+	isScaledDown := left.Taint.Key == autoscaler.ToBeDeletedTaint
 	c.readEvents(node.Name, &left)
 	for _, pod := range c.Simulate(Request{Nodes: []string{node.Name}, At: at}).Pods {
 		if pod.PreemptedBy == nil {
@@ -69,9 +80,6 @@ func RemainingOn(s *snapshot.Snapshot, node *corev1.Node, at time.Time) Remainin
 	}
 	slices.SortStableFunc(left.Stuck, func(first, second *corev1.Pod) int {
 		return first.DeletionTimestamp.Compare(second.DeletionTimestamp.Time)
-	})
-	slices.SortStableFunc(left.Ending, func(first, second *corev1.Pod) int {
-		return second.DeletionTimestamp.Compare(first.DeletionTimestamp.Time)
 	})
 	return left
 }
@@ -116,7 +124,7 @@ func (c *Cluster) readEvents(node string, left *Remaining) {
 	if left.Since.IsZero() {
 		left.Since = cordoned
 	}
-	if stopped.After(left.Since) {
+	if hasClock := !c.clock(left.at).IsZero(); hasClock && stopped.After(left.Since) { // without one, the last event always looks new
 		left.LastStop = stopped
 	}
 }
@@ -125,4 +133,18 @@ func (c *Cluster) readEvents(node string, left *Remaining) {
 func (r Remaining) ShowsDrain() bool {
 	isLeaving := len(r.Stuck)+len(r.Ending)+len(r.Returned) > 0 || passing.Within(passing.Drain, r.LastStop, r.at)
 	return isLeaving || (len(r.Held) > 0 && len(r.Untouched) == 0)
+}
+
+// DescribeEnding says until when the last of some terminating pods may run. pods must not be empty.
+func DescribeEnding(pods []*corev1.Pod) string {
+	last := slices.MaxFunc(pods, func(first, second *corev1.Pod) int {
+		return first.DeletionTimestamp.Compare(second.DeletionTimestamp.Time)
+	})
+	ends := last.DeletionTimestamp.UTC().Format("2006-01-02 15:04")
+	return "Pod " + last.Namespace + "/" + last.Name + " is terminating, and its terminationGracePeriodSeconds last until " + ends + " UTC."
+}
+
+// EndsLate reports whether a pod has been deleted, and may take longer than usual to stop.
+func EndsLate(pod *corev1.Pod, at time.Time) bool {
+	return pod.DeletionTimestamp != nil && pod.DeletionTimestamp.After(at.Add(passing.PodStop))
 }

@@ -1,6 +1,7 @@
 package drains
 
 import (
+	"cmp"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -29,6 +30,8 @@ type trial struct {
 	random  *rand.Rand
 	// at is zero if the time of the snapshot is not known. No state then counts as passing.
 	at time.Time
+	// latest is at, or else the newest timestamp of the snapshot. At least that much time has passed.
+	latest time.Time
 	// byKarpenter is set while Karpenter drains.
 	byKarpenter bool
 	// upgraded has the nodes whose turn in an upgrade is over. It is nil for a single drain.
@@ -50,9 +53,11 @@ type trial struct {
 }
 
 func (c *Cluster) newTrial(request Request, order order) *trial {
+	newest, _ := c.snap.Now()
+	at := c.clock(request.At)
 	return &trial{
 		Cluster: c, scheduler: c.scheduling().start(c.snap, request.Nodes), request: request, order: order,
-		random: rand.New(rand.NewPCG(order.seed, 0)), at: c.clock(request.At), byKarpenter: request.Karpenter != nil,
+		random: rand.New(rand.NewPCG(order.seed, 0)), at: at, latest: cmp.Or(at, newest), byKarpenter: request.Karpenter != nil,
 		followed: map[*corev1.Pod]*replica{}, groups: map[workload.Subject]*group{}, budgets: map[*policyv1.PodDisruptionBudget]*budget{},
 		quotasNow: maps.Clone(c.quotas), jobFailures: map[*batchv1.Job]int32{},
 	}
@@ -99,7 +104,7 @@ func (t *trial) run() Result {
 // dropEndingPods frees the room of the pods on other nodes that are about to be gone, unless their replacements need it.
 func (t *trial) dropEndingPods() {
 	for _, pod := range t.terminating {
-		endsSoon := !t.at.IsZero() && pod.DeletionTimestamp.Sub(t.at).Abs() <= passing.PodStop
+		endsSoon := pod.DeletionTimestamp.Sub(t.latest).Abs() <= passing.PodStop
 		if !endsSoon || t.isDrained(pod.Spec.NodeName) || t.isSilent(pod.Spec.NodeName) || t.isRecreatedLater(pod) {
 			continue
 		}

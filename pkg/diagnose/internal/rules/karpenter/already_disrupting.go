@@ -2,11 +2,13 @@ package karpenter
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/drains"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
@@ -53,6 +55,10 @@ func alreadyDisrupting(n *nodeCase) []check.Finding {
 	f := check.NewFinding(report.AlreadyDisrupting, report.Proven, n.Subject(), fmt.Sprintf("%s %s; meanwhile it counts against every disruption budget of its NodePool.", n.Title(), text), because...)
 	f.Headline = headline
 	f.Figures = departureFigures(scaledown.DepartureOf(n.Cluster.Cluster, n.State))
+	ending := slices.DeleteFunc(slices.Clone(n.State.Pods), func(pod *corev1.Pod) bool { return !drains.EndsLate(pod, n.At) })
+	if deleting && len(ending) > 0 {
+		f.Remedies = []check.Remedy{check.Wait(drains.DescribeEnding(ending))}
+	}
 	return []check.Finding{f}
 }
 

@@ -121,9 +121,7 @@ func nodeCordoned(n *Node) []check.Finding {
 		f.Figures = append(f.Figures, report.Figure{Name: "drain", Text: blockers})
 		f.Remedies = append(f.Remedies, check.Remedy{Summary: "To empty the node, drain it with the flags that its pods need.", Steps: nodefix.DrainCommand(n.Node)})
 	}
-	if !n.NoClock {
-		describeDrain(n, &f, program == "")
-	}
+	describeDrain(n, &f, program == "")
 	return []check.Finding{f}
 }
 
@@ -136,15 +134,14 @@ func describeDrain(n *Node, f *check.Finding, advisesUncordon bool) {
 		f.ShortFix = "let the drain finish"
 	}
 	since := drains.CordonedAt(n.Object)
-	if passing.Within(passing.Drain, since, n.At) {
+	if !n.NoClock && passing.Within(passing.Drain, since, n.At) {
 		passing.Mark(f)
 	}
 	advise := func(remedy check.Remedy) { f.Remedies = slices.Insert(f.Remedies, 0, remedy) }
 	switch {
 	case len(left.Ending) > 0:
-		pod := left.Ending[0]
-		f.Headline = check.Headline("a drain waits for pod " + pod.Namespace + "/" + pod.Name + " to terminate")
-		advise(check.Wait("Its terminationGracePeriodSeconds elapse at " + pod.DeletionTimestamp.UTC().Format("2006-01-02 15:04") + " UTC. The kubelet then kills it."))
+		f.Headline = "a drain waits for " + check.Plural(len(left.Ending), "pod") + " to terminate"
+		advise(check.Wait(drains.DescribeEnding(left.Ending)))
 	case f.Passing:
 		advise(check.Wait(fmt.Sprintf("A drain may be in progress: the node was cordoned %s ago.", check.Duration(max(0, n.At.Sub(since))))))
 	case isDrained:
