@@ -1,8 +1,13 @@
 package collect
 
 import (
+	"bytes"
 	"fmt"
+	"net/http"
+	"strings"
 	"testing"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/platform"
 )
 
 var forOneDrain = Request{Removal: WholeCluster, Plan: true, Drain: true}
@@ -40,5 +45,34 @@ func TestDrainKeepsTheTemplatesOfReplicaSetsInUse(t *testing.T) {
 	sets, err := snap.ReplicaSets()
 	if err != nil || len(sets) != 1 || sets[0].Name != "web-new" || len(sets[0].Spec.Template.Spec.Containers) != 1 {
 		t.Errorf("got %+v, %v", sets, err)
+	}
+}
+
+func TestDrainReadsVirtualMachinesWherePodsRunThem(t *testing.T) {
+	const resource = "virtualmachineinstances"
+	for _, test := range []struct{ hasPod, isForbidden bool }{{false, false}, {true, false}, {true, true}} {
+		s := newServer(t)
+		s.add(resource, "shop", "erp", map[string]any{
+			"apiVersion": "kubevirt.io/v1", "kind": "VirtualMachineInstance", "spec": map[string]any{"evictionStrategy": "LiveMigrate", "volumes": []any{"hush"}},
+		})
+		if test.hasPod {
+			owner := map[string]any{"apiVersion": "kubevirt.io/v1", "kind": "VirtualMachineInstance", "name": "erp"}
+			s.add("pods", "shop", "erp", map[string]any{"metadata": map[string]any{"namespace": "shop", "name": "erp", "ownerReferences": []any{owner}}})
+		}
+		s.answer = func(w http.ResponseWriter, r *http.Request) bool {
+			denies := test.isForbidden && strings.HasSuffix(r.URL.Path, resource)
+			if denies {
+				w.WriteHeader(http.StatusForbidden)
+			}
+			return denies
+		}
+		snap, _, err := Collect(t.Context(), s.client(t), forOneDrain)
+		if err != nil || len(snap.FailedReads()) > 0 {
+			t.Fatal(err, snap.FailedReads())
+		}
+		data, _ := snap.CustomList(platform.VirtualMachines)
+		if wasRead := bytes.Contains(data, []byte("LiveMigrate")); wasRead != (test.hasPod && !test.isForbidden) || bytes.Contains(data, []byte("hush")) {
+			t.Errorf("%+v: %s", test, data)
+		}
 	}
 }

@@ -1,4 +1,4 @@
-// Package drains compares plan --drain with the real kubectl drain, controllers and scheduler.
+// Package drains compares plan --drain and plan --upgrade with the real kubectl drain, controllers and scheduler.
 package drains
 
 import (
@@ -95,8 +95,13 @@ func (c *cluster) create(t *testing.T, scenes []scene, manifestsOf func(scene) [
 	for _, s := range scenes {
 		manifests = append(manifests, manifestsOf(s)...)
 	}
+	c.createAll(t, manifests...)
+}
+
+func (c *cluster) createAll(t *testing.T, manifests ...string) {
+	t.Helper()
 	command := c.kubectl(t.Context(), "create", "--validate=false", "-f", "-")
-	command.Stdin = strings.NewReader("---\n" + strings.Join(manifests, "\n---\n"))
+	command.Stdin = strings.NewReader("---\n" + strings.ReplaceAll(strings.Join(manifests, "\n---\n"), "\t", " "))
 	if out, err := command.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
