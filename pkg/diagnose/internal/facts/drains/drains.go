@@ -76,7 +76,8 @@ const (
 	EmptyDirLost        report.Reason = "EmptyDirLost"
 	EphemeralVolumeLost report.Reason = "EphemeralVolumeLost"
 	NewRevision         report.Reason = "NewRevision"
-	Forced              report.Reason = "Forced" // Karpenter deletes it at the node's deadline
+	RareHarm            report.Reason = "RareHarm" // only a few orders of an upgrade harm it
+	Forced              report.Reason = "Forced"   // Karpenter deletes it at the node's deadline
 
 	OperatorActs   report.Reason = "OperatorActs"
 	VirtualMachine report.Reason = "VirtualMachine"

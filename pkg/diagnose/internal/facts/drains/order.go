@@ -26,10 +26,10 @@ var orders = []order{
 	{},
 	{smallFirst: true, waitsBetweenNodes: true, failingPodsRecover: true, reversesNodes: true},
 	{seed: 1},
-	{seed: 2, waitsBetweenNodes: true, reversesNodes: true},
-	{seed: 3, shufflesNodes: true},
-	{seed: 4, waitsBetweenNodes: true, shufflesNodes: true},
-	{seed: 5, shufflesNodes: true},
+	{seed: 2, waitsBetweenNodes: true},
+	{seed: 3},
+	{seed: 4, waitsBetweenNodes: true},
+	{seed: 5},
 }
 
 // ManyPods is the size of a drain from which its repetitions are kept few.
@@ -42,6 +42,20 @@ func ordersFor(nodes, pods int) []order {
 		return orders[:2]
 	}
 	return orders
+}
+
+// upgradeOrders returns as many orders as a fixed effort allows. A quarter take the nodes by name, a quarter in reverse, and the others
+// shuffle them.
+func upgradeOrders(pods int) []order {
+	const (
+		maxOrders = 24
+		maxPods   = 12000
+	)
+	all := slices.Clone(orders[:2])
+	for i := len(all); i < min(maxOrders, maxPods/max(pods, 1)); i++ {
+		all = append(all, order{seed: uint64(i), reversesNodes: i%4 == 1, shufflesNodes: i%4 > 1})
+	}
+	return all
 }
 
 // inNamelessOrder sorts pods by what can change their outcome, because the API server lists them by name.

@@ -63,11 +63,15 @@ func (e Effect) isSame(other Effect) bool {
 // Effects has those of each workload that an upgrade meets, the worst first. A workload without any just moves.
 type Effects map[workload.Subject][]Effect
 
-// Upgrade simulates an upgrade in a copy of the cluster. Where the order can matter, it tries several, and reports the harm of all.
+// Upgrade simulates an upgrade in a copy of the cluster. Where the order can matter, it tries several.
 func (c *Cluster) Upgrade(request UpgradeRequest) (Effects, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	var runs []Effects
+	pods := 0
+	for _, node := range request.Nodes {
+		pods += len(c.podsByNode[node])
+	}
+	var runs sample
 	for tried := orders[:1]; len(runs) < len(tried); {
 		u := c.newUpgrade(request, tried[len(runs)])
 		if err := u.run(); err != nil {
@@ -75,30 +79,8 @@ func (c *Cluster) Upgrade(request UpgradeRequest) (Effects, error) {
 		}
 		runs = append(runs, u.effects)
 		if u.hasThawed || (u.isTight && u.hasNodeInPlace) {
-			tried = ordersFor(len(u.shared.view.Hosts), 0)
+			tried = upgradeOrders(pods)
 		}
 	}
-	return merged(runs), nil
-}
-
-// merged joins the effects of several orders. Of the harmless ones, it keeps those of the first.
-func merged(runs []Effects) Effects {
-	all := Effects{}
-	for i, run := range runs {
-		for owner, effects := range run {
-			known := all[owner]
-			for _, effect := range effects {
-				isWanted := i == 0 || effect.Outcome.Rank() <= report.UpgradeUnknown.Rank()
-				if !isWanted || slices.ContainsFunc(known, effect.isSame) {
-					continue
-				}
-				hasOutcome := func(other Effect) bool { return other.Outcome == effect.Outcome }
-				effect.Possible = slices.ContainsFunc(runs, func(other Effects) bool { return !slices.ContainsFunc(other[owner], hasOutcome) })
-				known = append(known, effect)
-			}
-			slices.SortStableFunc(known, func(left, right Effect) int { return left.Outcome.Rank() - right.Outcome.Rank() })
-			all[owner] = known
-		}
-	}
-	return all
+	return runs.merged(), nil
 }

@@ -128,6 +128,9 @@ type recordedUpgrade struct {
 
 func TestRecordedUpgrades(t *testing.T) {
 	isHarm := func(outcome report.UpgradeOutcome) bool { return outcome.Severity() == report.Warning }
+	isNamed := func(effect drains.Effect) bool {
+		return isHarm(effect.Outcome) || effect.Cause.Reason == drains.RareHarm
+	}
 	for _, recorded := range readRecordings[recordedUpgrade](t, "upgrades", 10) {
 		effects := upgradeOf(t, snapshotOf(t, recorded.Cluster, recorded.CapturedAt), false)
 		if len(effects) != len(recorded.Outcomes) {
@@ -136,7 +139,7 @@ func TestRecordedUpgrades(t *testing.T) {
 		for owner, own := range effects {
 			worst := append(own, drains.Effect{Outcome: report.UpgradeMoves})[0]
 			seen := recorded.Outcomes[owner.Namespace+"/"+owner.Kind+"/"+owner.Name]
-			if !slices.Contains(seen, worst.Outcome) || isHarm(worst.Outcome) != slices.ContainsFunc(seen, isHarm) {
+			if !slices.Contains(seen, worst.Outcome) || (slices.ContainsFunc(seen, isHarm) && !slices.ContainsFunc(own, isNamed)) {
 				t.Errorf("%s: %v is %s, but was %v", recorded.ID, owner, worst.Outcome, seen)
 			}
 		}

@@ -19,10 +19,20 @@ func (r *repairs) describe(d *check.Draft) {
 	if table := r.table(); len(table.Rows) > 0 {
 		d.Table = table
 	}
-	if text := r.restartsText(); text != "" && len(d.Table.Rows) > d.Table.MaxLines {
+	var unlucky []string
+	for _, effect := range r.before.where(isRareHarm) {
+		if len(r.obstaclesOf[effect.Cause.Workload]) == 0 {
+			unlucky = appendNew(unlucky, nameOf(effect.Cause.Workload))
+		}
+	}
+	if len(unlucky) > 0 {
+		d.Figures = []report.Figure{report.FigureNote.Row("A few of the simulated orders harm " + screen.FirstNames(unlucky) + ".")}
+	} else if text := r.restartsText(); text != "" && len(d.Table.Rows) > d.Table.MaxLines {
 		d.Figures = []report.Figure{report.FigureNote.Row(text)}
 	}
 }
+
+func isRareHarm(effect drains.Effect) bool { return effect.Cause.Reason == drains.RareHarm }
 
 // countText counts what stands in the way.
 func (r *repairs) countText() string {
@@ -50,7 +60,7 @@ func (r *repairs) countText() string {
 	case others > 0:
 		return fmt.Sprint(others, check.Verb(others, " NodePool or node needs", " NodePools or nodes need"), " attention")
 	}
-	return "none of " + workloads + " needs a change"
+	return workloads + " checked"
 }
 
 // strategyText names the strategy that was assumed.
@@ -118,6 +128,9 @@ func (r *repairs) addHarmlessRows(table *screen.Table) {
 		text := string(first.Outcome) + ": " + shortCause(first.Cause.Root())
 		if r.accepts(first) {
 			text += " (" + shortAccepted + ")"
+		}
+		if i := slices.IndexFunc(effects, isRareHarm); i > 0 {
+			text += "; " + effects[i].Cause.Why
 		}
 		table.Add(nameOf(subject), text, "")
 	}
