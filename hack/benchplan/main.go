@@ -2,7 +2,8 @@
 
 // Benchplan runs plan on a generated cluster and on one of a tenth of its size. It fails if a search is cut short, or if the
 // larger takes too much CPU time or memory. explain nodepool and scan show the same search, so on the larger they may take little more.
-// Simulated drains may take no more. Each figure of the larger cluster is the median of several alternating runs.
+// Simulated drains may take no more, and an upgrade twice the time.
+// Each figure of the larger cluster is the median of several alternating runs.
 package main
 
 import (
@@ -36,6 +37,8 @@ var rivals = []struct {
 	{"scan -A", 1.1, 1.1},
 	{"plan --drain node-0001", 0.5, 1},
 	{"plan --drain-each", 1, 1},
+	{"plan --upgrade", 2, 1},
+	{"plan --upgrade=in-place", 2, 1},
 }
 
 func main() {
@@ -91,7 +94,26 @@ func bench(binary string, nodes, runs int) error {
 			err = errors.Join(err, fmt.Errorf("the bounds of %s are %.1f and %.1f times", rival.command, rival.mostCPU, rival.mostMemory))
 		}
 	}
-	return err
+	return errors.Join(err, compareWholeDrains(binary, dir, runs))
+}
+
+// compareWholeDrains drains all nodes together, in both clusters.
+func compareWholeDrains(binary, dir string, runs int) error {
+	const mostDrainGrowth = 15
+	samples := map[string][]cost{}
+	for _, size := range slices.Repeat([]string{"small", "large"}, runs) {
+		_, took, err := run(binary, filepath.Join(dir, size), "plan", "--drain", "karpenter.sh/registered=true")
+		if err != nil {
+			return err
+		}
+		samples[size] = append(samples[size], took)
+	}
+	growth := median(samples["large"]).cpu.Seconds() / median(samples["small"]).cpu.Seconds()
+	fmt.Printf("a drain of ten times the nodes takes %.1f times the CPU time\n", growth)
+	if growth > mostDrainGrowth {
+		return fmt.Errorf("the bound of that drain is %d times", mostDrainGrowth)
+	}
+	return nil
 }
 
 // measure returns the median cost of plan and of each rival, by command. first is a run of plan, which counts too.
