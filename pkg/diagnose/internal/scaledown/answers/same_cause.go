@@ -35,7 +35,7 @@ func (c *Cluster) joinFixes(f check.Finding, fix check.Remedy) (_ check.Remedy, 
 	var others []string
 	for range maxCulprits - 1 {
 		next, found := c.nextCulpritFix(f, fix)
-		if !found {
+		if !found || fix.Cautions.And(next.Cautions).Has(report.CautionDataLoss) { // an unknown gain is not worth a lost pod
 			break
 		}
 		edits := next.Steps.Edits()
