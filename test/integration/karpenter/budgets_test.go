@@ -49,7 +49,7 @@ func TestBudgets(t *testing.T) {
 			})
 		}
 	}
-	t.Run("the default list, written out", func(t *testing.T) {
+	t.Run("written", func(t *testing.T) {
 		const budgets = `[{"nodes":"10%"},{"nodes":"0",` + officeHours + `,"reasons":["Empty","Drifted","Underutilized"]}]`
 		c.applyUnchanged(ctx, t, "written", budgets, false)
 		c.followBudgetFix(ctx, t, "written", "")
