@@ -78,11 +78,11 @@ func RecentLosses(c *Cluster, pool string) (losses, advice string) {
 	for _, departure := range left {
 		counts[departure.Reason]++
 	}
-	reasons := DisruptionsText(counts)
-	if len(counts) == 1 {
-		reasons = string(left[0].Reason)
+	nodes := "nodes"
+	if len(counts) > 1 {
+		nodes = check.Plural(len(left), "node")
 	}
-	return fmt.Sprintf("%s left in the last hour (%s)", check.Plural(len(left), "node"), reasons), slowDownOf(c, pool, left)
+	return nodes + " removed in the last hour: " + DisruptionsText(counts), slowDownOf(c, pool, left)
 }
 
 // slowDownOf returns the advice for the most common reason among the departures. Empty nodes count only if no other node left, because
