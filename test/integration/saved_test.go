@@ -25,7 +25,7 @@ func TestSaveCommand(t *testing.T) {
 		s.loadWorkers(t)
 		admin := s.terminalOfUser(t, "admin", "system:masters")
 		t.Run("no PDB", func(t *testing.T) {
-			s.compareSaved(t, admin, "top nodepools", "scan -A", "plan --drain-each", "plan --drain worker-1")
+			s.compareSaved(t, admin, "top nodepools", "scan -A", "plan --upgrade", "plan --drain-each", "plan --drain worker-1")
 		})
 		t.Run("PDBs are forbidden", func(t *testing.T) {
 			admin.must(t, "kubectl create clusterrole reader --verb=list --resource=nodes,pods,sts,ds,cm && kubectl create clusterrolebinding reader --clusterrole=reader --user=reader")
@@ -38,7 +38,7 @@ func TestSaveCommand(t *testing.T) {
 		t.Run("Cluster Autoscaler", func(t *testing.T) {
 			s.runAutoscaler(t.Context(), t, "worker-0", 3)
 			admin.must(t, "kubectl create pdb web -n shop --selector app=web --max-unavailable 0")
-			s.compareSaved(t, admin, "top nodepools", "scan -A", "plan", "plan --drain-each")
+			s.compareSaved(t, admin, "top nodepools", "scan -A", "plan", "plan --upgrade", "plan --drain-each")
 		})
 	})
 	t.Run("Karpenter", func(t *testing.T) {
@@ -49,7 +49,7 @@ func TestSaveCommand(t *testing.T) {
 			t.Errorf("the nodes have no price: %v\n%s", err, out)
 		}
 		s.metrics = nil // only these have the prices
-		s.compareSaved(t, admin, "top nodepools", "scan -A", "plan", "plan --drain-each")
+		s.compareSaved(t, admin, "top nodepools", "scan -A", "plan", "plan --upgrade", "plan --drain-each")
 	})
 }
 
