@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"k8s.io/utils/ptr"
+
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/week"
@@ -112,10 +114,11 @@ func (p *Pool) neverAppliesFinding(i int) (f check.Finding, found bool) {
 	e := &w.Entries[i]
 	o := overrideOf(w, i, week.Value.Below)
 	// If no budget is stricter at every pool size, compare a scheduled budget with the others at the current size.
-	atCurrentSize := len(o.overriders) == 0 && e.Schedule != nil && p.NodesKnown() && p.budgets.nodeCount() > 0
+	size := p.currentSize()
+	atCurrentSize := len(o.overriders) == 0 && e.Schedule != nil && size > 0
 	if atCurrentSize {
 		o = overrideOf(w, i, func(left, right week.Value) bool {
-			return left.Of(p.budgets.nodeCount()) < right.Of(p.budgets.nodeCount())
+			return left.Of(size) < right.Of(size)
 		})
 	}
 	inFile := p.Stated(p.Object.Name)
@@ -129,7 +132,7 @@ func (p *Pool) neverAppliesFinding(i int) (f check.Finding, found bool) {
 	fix := p.sharedWarningFix
 	if atCurrentSize {
 		f.Severity = report.Info
-		f.Summary += " This holds for the current " + nodeCountText(p.budgets) + "."
+		f.Summary += " This holds for the current " + check.Plural(size, "node") + "."
 		fix = p.editor.patchFix
 	}
 	switch {
@@ -161,6 +164,15 @@ func (p *Pool) neverAppliesFinding(i int) (f check.Finding, found bool) {
 		f.Remedies = append(f.Remedies, check.Instead("If the window is a cap for another size of the pool, keep it."))
 	}
 	return f, true
+}
+
+// currentSize returns the number of the pool's nodes, or 0 if that is unknown. Without the nodes, it is the one in the pool's status.
+func (p *Pool) currentSize() int {
+	if p.NodesKnown() {
+		return p.budgets.nodeCount()
+	}
+	counted := p.Object.Status.Resources["nodes"]
+	return int(max(counted.Value(), ptr.Deref(p.Object.Status.Nodes, 0)))
 }
 
 // keepZeroAlternative returns the alternative fix for a user who wants the budget of 0 to apply during window i too.
