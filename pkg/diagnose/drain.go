@@ -14,6 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/drain"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/topic"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -82,7 +83,7 @@ func (d DrainOptions) simulate(asked drain.Simulation) (drain.Simulated, error) 
 func (d DrainOptions) nodesIn(s *snapshot.Snapshot) (chosen []string, err error) {
 	nodes, err := s.Nodes()
 	if err != nil {
-		return nil, fmt.Errorf("a drain cannot be simulated without the nodes: %w", err)
+		return nil, noNodesError("a drain", err)
 	}
 	var known []string
 	for i := range nodes {
@@ -107,4 +108,13 @@ func (d DrainOptions) nodesIn(s *snapshot.Snapshot) (chosen []string, err error)
 		return nil, errors.New("there is no node to drain")
 	}
 	return nil, fmt.Errorf("none of the %s matches the selector %q", check.Plural(len(known), "node"), d.Selector)
+}
+
+// noNodesError returns the error of a simulation whose nodes were not read.
+func noNodesError(simulation string, err error) error {
+	text := simulation + " cannot be simulated without the nodes"
+	if snapshot.Reason(err) == snapshot.ReasonNotCollected {
+		return fmt.Errorf("%w: %w", topic.Unsaved(text), snapshot.ErrNotCollected)
+	}
+	return fmt.Errorf("%s: %w", text, err)
 }

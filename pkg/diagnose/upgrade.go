@@ -71,7 +71,7 @@ func Upgrade(s *snapshot.Snapshot, u UpgradeOptions, o Options) (report.Report, 
 func (u UpgradeOptions) nodesIn(c *scaledown.Cluster) (chosen []*corev1.Node, err error) {
 	nodes, err := c.Snap.Nodes()
 	if err != nil {
-		return nil, fmt.Errorf("an upgrade cannot be simulated without the nodes: %w", err)
+		return nil, noNodesError("an upgrade", err)
 	}
 	known := slices.Collect(maps.Keys(c.Karpenter.Pools))
 	for i := range nodes {

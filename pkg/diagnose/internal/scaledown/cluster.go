@@ -39,7 +39,7 @@ type Cluster struct {
 	Nodes []*disruption.Node
 	// Unlaunched are NodeClaims without an instance.
 	Unlaunched []*karpenter.NodeClaim
-	// Matching finds the PodDisruptionBudgets of a pod. It is empty if PDBsErr is set.
+	// Matching finds the PodDisruptionBudgets of a pod. It may lack some if PDBsErr is set.
 	Matching disruption.PDBs
 
 	// NodesErr and the other errors are set if the list could not be read, or was read only in part.

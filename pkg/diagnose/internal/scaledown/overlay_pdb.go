@@ -97,7 +97,8 @@ func (o *Overlay) storePDB(pdb policyv1.PodDisruptionBudget) {
 
 // indexPDBs rebuilds the simulator's index of PodDisruptionBudgets if any were edited.
 func (o *Overlay) indexPDBs() (err error) {
-	if o.pdbsEdited && o.origin.PDBsErr == nil {
+	isIndexed := o.origin.PDBsErr == nil || len(o.origin.Matching) > 0 // a partial list is indexed too
+	if o.pdbsEdited && isIndexed {
 		o.Cluster.PDBs, err = disruption.NewPDBs(o.PDBs)
 	}
 	o.pdbsEdited = false
