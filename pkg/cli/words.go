@@ -84,6 +84,10 @@ var missingFlagHints = []struct{ command, flags, hint string }{
 	{"collect", "A all-namespaces", "node/NAME collects a node and its pods in all namespaces"},
 	{"explain", "since until", sinceHint},
 	{"top nodes", "since until", sinceHint},
+	{"top workloads", "since until", "top workloads shows the present; for the past, use top pods --since=12h"},
+	{"top nodepools", "since until", "top nodepools shows the present; for the past, use explain nodepool --since=12h"},
+	{"top nodes", "A all-namespaces", "top nodes always counts the pods of all namespaces"},
+	{"top", "at", "top shows the present, or the time at which its input was saved"},
 	{"placement", "l selector", "placement takes node names: use top nodes -l SELECTOR to find them"},
 }
 
