@@ -2,9 +2,11 @@ package cli
 
 import (
 	"net/http"
+	"os"
 	"strings"
 	"testing"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/topic"
 	"github.com/noderes/kubectl-noderes/test/tlstest"
 )
 
@@ -69,5 +71,12 @@ func TestRecommendSuggestsCommandsThatAnswer(t *testing.T) {
 	for _, suggestion := range suggestions {
 		line, _, _ := strings.Cut(suggestion, "\n")
 		run(t, ExitReport, strings.Fields(line)...)
+	}
+}
+
+func TestManualHasTheSaveCommand(t *testing.T) {
+	page, err := os.ReadFile("../../docs/inputs.md")
+	if command := topic.Cluster().Steps.String(); !strings.Contains(string(page), command) {
+		t.Errorf("docs/inputs.md lacks this command: %v\n%s", err, command)
 	}
 }

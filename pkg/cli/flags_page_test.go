@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	flagsPage  = "../../docs/flags.md"
+	flagsPage  = "../../docs/reference/flags.md"
 	flagsBegin = "<!-- flags: made from the commands by `make update-golden` -->\n"
 )
 
