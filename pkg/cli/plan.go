@@ -18,6 +18,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/render"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/topic"
 )
 
 type planOptions struct {
@@ -201,9 +202,19 @@ func (o *planOptions) exitForPlan(r report.Report) error {
 		needsForecast = r.Plan.Applied.Simulated
 	}
 	if r.Plan.Settled == nil && needsForecast { // a check that did not run has not passed
-		return errors.Join(errors.New("too little was read to simulate consolidation"), o.checkComplete([]report.Report{r}, false))
+		return errors.Join(o.noForecastError(r), o.checkComplete([]report.Report{r}, false))
 	}
 	return o.exitFor([]report.Report{r}, o.failsOn(r.Plan.Severity))
+}
+
+// noForecastError returns the error for a plan without a forecast. If the input lacks objects, it leads to the command that saves them.
+func (o *planOptions) noForecastError(r report.Report) error {
+	const text = "too little was read to simulate consolidation"
+	isUnsaved := func(gap report.Gap) bool { return gap.Failure == report.FailureNotCollected }
+	if o.from != "" && slices.ContainsFunc(r.Gaps, isUnsaved) {
+		return topic.Unsaved(text)
+	}
+	return errors.New(text)
 }
 
 func (o *planOptions) printPriceFile(s *snapshot.Snapshot) error {

@@ -29,6 +29,6 @@ var ErrUnsaved = errors.New("the input lacks objects")
 // Unsaved is an [ErrUnsaved] with its own text.
 type Unsaved string
 
-func (e Unsaved) Error() string { return string(e) }
+func (u Unsaved) Error() string { return string(u) }
 
 func (Unsaved) Unwrap() error { return ErrUnsaved }
