@@ -1,5 +1,22 @@
 // Package collect reads one moment of a live cluster into a snapshot. It chooses what to read, judges nothing, and notes what it cannot
 // have as a gap. internal/apiclient sends the requests, and internal/debugpods owns the debug pods.
+//
+// # For contributors
+//
+// read_plan.go derives the files and samples of a node from the question and the access, and a bundle only adds to them. If a fix needs
+// another node or moves a neighbor, the caller adds [WithAllNodes] or [WithAllPDBs], and asks again.
+//
+// [Collect] runs the steps in steps.go. A step starts its reads in the background, so a request waits only for a result that it needs. Each
+// part of the shared state has its own type:
+//
+//   - objectStore: the redacted API objects, until they are written to the snapshot.
+//   - eventLists: one list of events for each namespace.
+//   - kubeletReader and usageReader: the reads of kubelets and of the Metrics API.
+//   - pendingPods: what the selected pods wait for.
+//   - subjectErrors: why an object that the user named could not be read.
+//
+// A live table keeps only the pod fields in pod_shape_fields.go. Pods that are equal in those are decoded once, and enter the snapshot as
+// replicas.
 package collect
 
 import (

@@ -20,4 +20,10 @@
 //   - The messages of other programs: the tables of package signatures.
 //   - Whether a container is short of CPU, as the cause of a failed probe: findCPUShortage in rules/termination.
 //   - The connection flags in commands: report.Report.Connect, which package cli calls.
+//   - The rules that need only a spec: manifest_report.go. coverage.ExplainSpec says what a sound spec becomes, and [SummarizeManifests]
+//     joins many reports.
+//   - Wrong units: facts/typos finds them, and diagnosis.CorrectUnits is their one fix.
+//   - Reservations that partial kubelet settings leave unknown: askDespiteOmissions, which answers only if the verdict holds for small and
+//     large ones.
+//   - What a rejected pod is: pkg/internal/rejection. rules/admission/remedy_loss.go orders its fixes.
 package diagnose

@@ -1,5 +1,13 @@
 // Package dump opens what --from is given: a bundle, saved objects, the output of kubectl describe, or the dump of another collector.
 // Each collector's layout has an adapter that lists the paths it wants; no other file is opened, and links are never followed.
+//
+// Package fileset finds the manifests, but two steps stay here. This package lists the entries, because they may be in an archive. It also
+// streams files into snapshot.Builder, because any of them may be a large or truncated list, which manifest.Decode must reject. Both
+// packages decode YAML with safeyaml.ObjectToJSON. Below a dump's depth, fileset lists the files, and each is tried on an empty builder
+// first.
+//
+// A snapshot has one object of each name. Differing manifests of a name, and manifests beside a cluster, therefore become a
+// snapshot.Variant: a small snapshot on which the same rules run. A machine's files are added last, and only if the question needs them.
 package dump
 
 import (

@@ -1,5 +1,11 @@
 // Package check is what every rule shares: the form of a rule, the order of findings, the answer made from them,
 // and the formatting of numbers and lists.
+//
+// [Order] sorts the findings, and breaks ties by their measured harm. [Lead] picks the lead by the tiers that the [Question] has, and
+// prefers a finding's root cause. [Mark] flags findings that repeat another one. The question may reword a copy of the lead, which is a
+// [Draft], and [NewAnswer] builds the answer from that.
+//
+// Rules work on a [Remedy], which has steps but no command or patch. [Remedy.Output] derives those once, when the report is built.
 package check
 
 import (

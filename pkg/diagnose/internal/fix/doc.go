@@ -13,4 +13,18 @@
 //   - What the state of Flux or Argo CD means for a fix: [SyncTroubleOf].
 //   - The key or field where the fix of a managed object goes: managed.Router.
 //   - The commands for a node: package nodefix.
+//   - The fixes that only move pods: package relocate.
+//
+// Every fix takes these steps:
+//
+//  1. Read the present template: template.go, profile.Present and [RespectEdits].
+//  2. Edit it, and add the steps that bring the edit to the pod unless they release other changes: intent.templateEditSteps,
+//     intent.planRollout and intent.withPendingChanges.
+//  3. Admit the new pod: admit.go, check.go and server.go. A request that would move by default is written out. After a refusal,
+//     server_outage.go withholds a command that deletes a Ready pod first.
+//  4. Compare the pods that are admitted before and after, or else the objects: [Changes] and [AsAdmitted].
+//  5. Deliver: managed.Router.Deliver.
+//
+// Only this package may patch a pod template. A scale-down fix uses [EditTemplate], which knows paused rollouts, OnDelete and partitions. A
+// change of the update strategy is a step without an edit, so that no patch contains it, unless it is the whole fix (own_old_pod.go).
 package fix

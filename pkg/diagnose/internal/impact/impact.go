@@ -4,6 +4,10 @@
 //
 // It has no list of risks. It reports the difference between the forecasts without and with the change, and the findings that the rules
 // have only with it. The part about pods needs no autoscaler.
+//
+// Package revision compares the files with those of --base, and knows no cluster. Package diff drops what is unchanged, and says what is
+// not known. Package podfit says whether a pod fits, and "unknown" never passes. rules/proposed has the rules about what does not exist
+// yet, such as the next pod of a changed workload.
 package impact
 
 import (

@@ -15,4 +15,8 @@
 //   - The pods that keep restarting consolidateAfter: [Overlay.ChurnOn].
 //   - Whether a NodePool's limits keep pods Pending: [LimitHoldOf].
 //   - Whether turnover is so high that no fix may add evictions: package turnover, asked through HasDisruptiveTurnover.
+//
+// blocker_table.go has a row for each check of package disruption, which the rules, the search and scan all read. [Judge] subtracts the
+// forecast without some edits from the forecast with them, and every saving is read from that [Effect]. Running timers decide only the
+// timing of a plan. A fix that frees nodes carries a [Target], with which package nodewatch compares each poll of verify.
 package scaledown

@@ -1,4 +1,6 @@
 // Package watch decides whether a fix worked. A [Log] takes in one snapshot after another, and [Log.Judge] gives the verdict on them.
+//
+// [AddTargets] gives every placement fix its verify command.
 package watch
 
 import (

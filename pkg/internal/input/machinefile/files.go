@@ -1,5 +1,8 @@
 // Package machinefile finds the description of a machine in texts: the output of lscpu and numactl -H, and the kubelet's settings. It
 // turns them into the files that a bundle has for a node.
+//
+// If no kubelet ran there, the node is Planned, and package facts derives its Node object. diagnosis.Assumed lists what an answer about it
+// assumes, and keeps its findings from being proven.
 package machinefile
 
 import (

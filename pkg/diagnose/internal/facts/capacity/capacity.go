@@ -1,5 +1,7 @@
 // Package capacity is the account of where the CPU, memory, pod slots and extended resources of nodes go. It divides each pod's requests
 // and each node's remainder, and only then adds them up.
+//
+// top, explain node and plan take their sums from it. scaledown.Overview adds pools and prices, and simulates nothing.
 package capacity
 
 import (

@@ -11,6 +11,9 @@
 //   - [RemainingOn] says why a node that is being drained is not empty yet.
 //
 // A trial is one run in one order. It follows each pod as a replica, and keeps a budget for each PodDisruptionBudget.
+//
+// A pod's filter is counted once for a snapshot. Each trial forks it, and passes it only the changes that concern it. The consolidation
+// simulators keep their own scheduling.
 package drains
 
 import (

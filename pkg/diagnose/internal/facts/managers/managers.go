@@ -1,5 +1,9 @@
 // Package managers holds the facts about a kubelet's CPU, Memory and Topology Manager: their checkpoints, which
 // container has which CPUs, whether the kubelet can start, and the input of a replay.
+//
+// [Node.Restart] is the one simulated restart, for rules, fixes and --set. [Sequence] admits several pods in order, for placement -f and
+// for replicas. facts.Node.OwnsCPUs decides what is exclusive. The managers of package alloc record each admission in a trace, whose
+// choices a report has unchanged, so that make conformance can compare them with the kubelet's.
 package managers
 
 import (

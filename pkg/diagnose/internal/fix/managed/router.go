@@ -1,4 +1,7 @@
 // Package managed redirects a fix for an object that Helm, Argo CD, Flux or an operator manages to the key where the change persists.
+//
+// facts.Origin.Layers lists the places that can set a field, in the order of their precedence. arrival.go handles a pinned revision and an
+// ignored field, which come first on the screen because no commit would arrive.
 package managed
 
 import (

@@ -1,9 +1,9 @@
 package karpenter
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
-	"cmp"
 
 	corev1 "k8s.io/api/core/v1"
 

@@ -1,5 +1,9 @@
 // Package answers answers the questions about scale-down: it runs the rules of both autoscalers, checks their fixes, and shows the
 // results of the search in package plan for a node, a pool or the whole cluster.
+//
+// It simulates nothing itself. For a node, it asks the planner to try the fix of the leading finding, and to search if that is not enough.
+// For a pool, it starts with the search. motion.go joins the nodes that left a pool with the forecast, and rules/turnover names the setting
+// that controls a replacement.
 package answers
 
 import (
