@@ -272,7 +272,12 @@ integration-scheduler: integration-build
 ## integration-drains: compare plan --drain with kubectl drain in DRAINS generated clusters
 .PHONY: integration-drains
 integration-drains: integration-build
-	cd test/integration && $(GO) test -count=1 -timeout 20m -v ./drains -scenes $(or $(DRAINS),16)
+	cd test/integration && $(GO) test -count=1 -timeout 20m -v ./drains -skip '^TestUpgrade' -scenes $(or $(DRAINS),16)
+
+## integration-upgrades: apply the fixes of plan --upgrade, and then upgrade every node with both strategies
+.PHONY: integration-upgrades
+integration-upgrades: integration-build
+	cd test/integration && $(GO) test -count=1 -timeout 19m -v ./drains -run '^TestUpgrade'
 
 ## integration-rollouts: paste the fixes of 72 generated workloads, and wait for their rollouts
 .PHONY: integration-rollouts
@@ -293,7 +298,7 @@ integration-terminals: integration-build
 integration-flux:
 	cd test/integration && $(GO) run . -timeout 60m flux && $(GO) test -count=1 -timeout 20m -parallel 6 -run '^TestFlux$$'
 
-## integration-argocd: follow the fixes of 23 set-ups under a real Argo CD, and verify them
+## integration-argocd: follow the fixes of 25 set-ups and a drain under a real Argo CD, and verify them
 .PHONY: integration-argocd
 integration-argocd: integration-build build
 	cd / && $(GO) mod download github.com/argoproj/argo-cd/v3@v3.4.3
