@@ -33,7 +33,7 @@ func (r *reader) environmentsAmong(dirs []string) (environments, doubtful []*kus
 		}
 		hasOwnNamespace := base.spec.Namespace != "" && !hasWord(r.relative(dir)+"/"+filepath.Base(dir), baseNames)
 		switch {
-		case isNamedAsEnvironment(dir), hasOwnNamespace && isMoved[base]:
+		case IsNamedAsEnvironment(dir), hasOwnNamespace && isMoved[base]:
 			environments = append(environments, base)
 		case hasOwnNamespace:
 			doubtful = append(doubtful, base)
@@ -42,8 +42,8 @@ func (r *reader) environmentsAmong(dirs []string) (environments, doubtful []*kus
 	return environments, doubtful
 }
 
-// isNamedAsEnvironment reports whether a directory has the name or the parent of an environment, and is not named as a base.
-func isNamedAsEnvironment(dir string) bool {
+// IsNamedAsEnvironment reports whether a directory has the name or the parent of an environment, and is not named as a base.
+func IsNamedAsEnvironment(dir string) bool {
 	name := filepath.Base(dir)
 	return !hasWord(name, baseNames) && (len(StagesIn(name)) > 0 || slices.Contains(environmentHomes, filepath.Base(filepath.Dir(dir))))
 }

@@ -9,8 +9,6 @@ import (
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
-	"github.com/noderes/kubectl-noderes/pkg/cli/internal/fileset"
-	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/internal/revision"
 )
 
@@ -32,7 +30,9 @@ func (e *editor) findByContent(units []*unit) error {
 		}
 	}
 	rivals = preferring(rivals, func(r rival) bool { return !r.isPlainRoot() || !e.git.ignores(e.entry(r.unit)) })
-	rivals = preferring(rivals, func(r rival) bool { return r.object.Namespace == e.id.Namespace })
+	if slices.ContainsFunc(rivals, e.hasNamespace) {
+		rivals = slices.DeleteFunc(rivals, func(r rival) bool { return !e.hasNamespace(r) && !e.mayGetNamespace(r) })
+	}
 	rivals = preferring(rivals, func(r rival) bool {
 		return !r.isPlainRoot() || !slices.Contains(e.checkout.Doubtful, r.dir) || e.hasPresentValues(r)
 	})
@@ -47,11 +47,13 @@ func (e *editor) findByContent(units []*unit) error {
 		return fmt.Errorf("both %s and %s define %s", rivals[0].name(), rivals[1].name(), title(e.id))
 	case e.isOtherEnvironment(rivals[0]):
 		return fmt.Errorf("only %s defines %s, which seems to be for another environment", rivals[0].name(), title(e.id))
-	case e.git.isBelowRoot && rivals[0].dir != "" && rivals[0].object.Namespace != e.id.Namespace:
+	case e.git.isBelowRoot && rivals[0].dir != "" && !e.hasNamespace(rivals[0]):
 		return errors.New("the folder is not the root of its Git checkout, and may be the base of overlays outside it")
 	}
 	return e.findAmongSources([]*unit{rivals[0].unit})
 }
+
+func (e *editor) hasNamespace(r rival) bool { return r.object.Namespace == e.id.Namespace }
 
 // preferring returns the items that have a property, or all if none has it.
 func preferring[T any](items []T, has func(T) bool) []T {
@@ -92,43 +94,6 @@ func (e *editor) yieldOf(u *unit) (object, bool) {
 func (e *editor) hasPresentValues(r rival) bool {
 	built := revision.Decode(r.object.json)
 	return !slices.ContainsFunc(e.keys, func(key revision.Key) bool { return !isSame(valueAt(built, key.Path), key.Old) })
-}
-
-var environmentLabel = lazyregexp.New(`(?i)(?:^|[/._-])(?:env|environment|stage|variant|overlay|cluster|region|zone|site|tenant)(?:-name)?$`)
-
-// environmentLabels returns the labels of an object that say where it runs.
-func environmentLabels(object document) map[string]string {
-	labels := metadataOf(object).Labels
-	maps.DeleteFunc(labels, func(key, value string) bool {
-		namesStage := len(fileset.StagesIn(value)) > 0 && !strings.ContainsAny(value, "0123456789") // unlike a version such as 1.2-dev
-		return !namesStage && !environmentLabel().MatchString(key)
-	})
-	return labels
-}
-
-// isOtherEnvironment reports whether a label or the path of a unit names another environment than the cluster's object does.
-func (e *editor) isOtherEnvironment(r rival) bool {
-	stored := environmentLabels(e.stored)
-	for key, value := range environmentLabels(revision.Decode(r.object.json)) {
-		if cmp.Or(stored[key], value) != value {
-			return true
-		}
-	}
-	namespaceNamesStage := len(fileset.StagesIn(r.object.Namespace)) > 0
-	return !namespaceNamesStage && isOtherStage(fileset.StagesIn(r.name()), e.stages())
-}
-
-// stages returns those that the namespace, the labels and the deployers of the object mention.
-func (e *editor) stages() []string {
-	names := slices.AppendSeq([]string{e.id.Namespace}, maps.Values(environmentLabels(e.stored)))
-	for _, deployer := range e.liveChainOf(e.deployer) {
-		names = append(append(names, deployer.Object.Name), pathsOf(deployer.Layers)...)
-	}
-	return fileset.StagesIn(strings.Join(names, "/"))
-}
-
-func isOtherStage(stages, own []string) bool {
-	return len(stages) > 0 && len(own) > 0 && !slices.ContainsFunc(stages, func(stage string) bool { return slices.Contains(own, stage) })
 }
 
 // mayDefine reports whether a file has an object that a build could rename to the wanted one.

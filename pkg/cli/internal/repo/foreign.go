@@ -17,6 +17,7 @@ import (
 var (
 	leadingComments = lazyregexp.New(`\A\x{feff}?(?:[ \t]*(?:#.*|---\s*?)?\r?\n)+`)
 	generatedMark   = lazyregexp.New(`(?i)do(?: not|n't) (?:edit|modify)|(?:is|was|code|#|automatically) generated\b|auto-?generated|@generated`)
+	helmSource      = lazyregexp.New(`# Source: ([\w.-]+)(/templates/\S+)`)
 )
 
 // whyForeign returns an error if a file is generated, ignored by Git, or in another repository.
@@ -25,6 +26,8 @@ func (r *Repo) whyForeign(name string) error {
 	switch {
 	case generatedMark().Match(leadingComments().Find(text)):
 		return fmt.Errorf("%s says that it is generated", name)
+	case r.isRenderedChart(text):
+		return fmt.Errorf("%s is rendered from a chart of the checkout", name)
 	case r.git.ignores(name):
 		return fmt.Errorf("%s is ignored by Git", name)
 	}
@@ -35,6 +38,16 @@ func (r *Repo) whyForeign(name string) error {
 		}
 	}
 	return nil
+}
+
+// isRenderedChart reports whether a text is the output of helm template for a chart of the checkout. That of another chart is often copied
+// once, and then edited.
+func (r *Repo) isRenderedChart(text []byte) bool {
+	source := helmSource().FindSubmatch(leadingComments().Find(text))
+	return source != nil && slices.ContainsFunc(r.checkout.Templates, func(template string) bool {
+		chart, isSource := strings.CutSuffix("./"+template, string(source[2]))
+		return isSource && r.hasText(path.Join(chart, "Chart.yaml"), string(source[1]))
+	})
 }
 
 // ignores reports whether a file or one of its directories matches the rules of .gitignore, and the file is not tracked in spite of them.

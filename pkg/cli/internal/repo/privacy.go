@@ -85,6 +85,9 @@ func privacyOfLine(text string, scalars []*yamledit.Node) (level privacy) {
 	for _, scalar := range scalars {
 		level = max(level, privacyOfScalar(scalar))
 	}
+	if hasPrivateComment(text) {
+		return private
+	}
 	hasFreeText := strings.Contains(text, "#") || strings.Contains(text, "{{") || (len(scalars) == 0 && !withoutValue().MatchString(text))
 	switch {
 	case hasControl(text):
@@ -95,6 +98,16 @@ func privacyOfLine(text string, scalars []*yamledit.Node) (level privacy) {
 		return private
 	}
 	return max(level, ordinary)
+}
+
+// hasPrivateComment reports whether a line ends with a private value that was commented out.
+func hasPrivateComment(line string) bool {
+	_, comment, _ := strings.Cut(line, "#")
+	if !strings.Contains(comment, ":") {
+		return false
+	}
+	file, err := yamledit.Parse([]byte(strings.TrimLeft(comment, "# ")))
+	return err == nil && slices.ContainsFunc(file.Nodes(), func(node *yamledit.Node) bool { return node.IsScalar() && privacyOfScalar(node) == private })
 }
 
 func privacyOfScalar(scalar *yamledit.Node) privacy {
@@ -111,7 +124,8 @@ func privacyOfScalar(scalar *yamledit.Node) privacy {
 		return privateKey().MatchString(node.Key) || node.TextAt("kind") == "Secret"
 	}
 	lineage := scalar.Lineage()
-	if namesEnvironment := strings.HasPrefix(scalar.Key, "env") && !strings.ContainsAny(scalar.Value, "=: "); namesEnvironment {
+	isEnvironmentKey := strings.HasPrefix(scalar.Key, "env") || (strings.HasSuffix(scalar.Key, "Env") && namesStage(scalar.Value))
+	if namesEnvironment := isEnvironmentKey && !strings.ContainsAny(scalar.Value, "=: "); namesEnvironment {
 		lineage = lineage[1:]
 	}
 	if scalar.Key == "value" || slices.ContainsFunc(lineage, isPrivate) {

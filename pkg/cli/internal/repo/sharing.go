@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/noderes/kubectl-noderes/pkg/cli/internal/fileset"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
 	"github.com/noderes/kubectl-noderes/pkg/internal/revision"
 )
@@ -31,8 +31,41 @@ func (e *editor) hiddenSharing(name string) error {
 		return fmt.Errorf("%s is not a file of %s", name, e.unit.name())
 	case e.mayBeCommonValues(name):
 		return fmt.Errorf("%s may also have the values of other environments", name)
+	case e.isSharedByTemplates(name):
+		return fmt.Errorf("a chart writes several Applications that read %s", name)
 	}
 	return e.whyUnfit(name)
+}
+
+var (
+	applicationLoop = lazyregexp.New(`(?s)\{\{-?\s*range\b.*kind: Application\b`)
+	literalPath     = lazyregexp.New(`(?m)^[ -]*path: ["']?([\w./-]+)["']?\s*$`)
+)
+
+// isSharedByTemplates reports whether the templates of charts give several Applications the directory of a manifest. Charts are not rendered,
+// so those Applications are no units, unless the cluster has listed them.
+func (e *editor) isSharedByTemplates(name string) bool {
+	if e.hasAllApplications || e.unit.isChart || !slices.Contains(e.unit.inputs, name) {
+		return false
+	}
+	dir := cmp.Or(e.unit.dir, path.Dir(name))
+	applications := 0
+	for _, template := range e.checkout.Templates {
+		if !e.mayHoldDeployer(template) {
+			continue
+		}
+		text, _ := e.checkout.Read(template) // mayHoldDeployer has read it
+		for _, match := range literalPath().FindAllSubmatch(text, -1) {
+			if path.Clean(string(match[1])) != dir {
+				continue
+			}
+			applications++
+			if applications > 1 || applicationLoop().Match(text) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // isOverriddenByAllOthers reports whether a value is in the unit's own directory, and builds show that its change reaches no other reader.
@@ -157,7 +190,7 @@ func (e *editor) hasOtherRelease() bool {
 func (e *editor) warnOfUnseenReaders() {
 	for _, name := range e.unit.inputs {
 		isEdited := !bytes.Equal(e.current.edited[name], e.original.edited[name])
-		if isEdited && e.mayHaveUnseenReaders() && len(fileset.StagesIn(name)) == 0 {
+		if isEdited && e.mayHaveUnseenReaders() && !namesStage(name) {
 			e.warn("The checkout does not define %s. Check that no other deployer reads %s.", e.unit.name(), name)
 		}
 	}
