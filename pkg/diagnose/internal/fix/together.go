@@ -101,6 +101,7 @@ func joinCures(f *check.Finding, cures []cure) {
 		return
 	}
 	all := original
+	isJoined := false
 	for _, other := range cures {
 		wider, isWider := all.withCure(other, isOOMKill(*f))
 		if !isWider {
@@ -108,9 +109,10 @@ func joinCures(f *check.Finding, cures []cure) {
 		}
 		if e := wider.evaluate(); e.rejection == nil && e.noFit == nil && e.plan.delivery == original.buildPlan().delivery {
 			all = wider
+			isJoined = true
 		}
 	}
-	if all.alsoCures != original.alsoCures { // the fix alone stays behind it, in case the API server denies the rest
+	if isJoined { // the fix alone stays behind it, in case the API server denies the rest
 		f.Remedies = append([]check.Remedy{replanned(f.Remedies[0], original, all)}, f.Remedies...)
 	}
 }

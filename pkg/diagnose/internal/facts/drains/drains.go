@@ -78,6 +78,7 @@ const (
 	JobRestarts         report.Reason = "JobRestarts"
 	EmptyDirLost        report.Reason = "EmptyDirLost"
 	EphemeralVolumeLost report.Reason = "EphemeralVolumeLost"
+	HostPathLeft        report.Reason = "HostPathLeft"
 	NewRevision         report.Reason = "NewRevision"
 	RareHarm            report.Reason = "RareHarm" // only a few orders of an upgrade harm it
 	Forced              report.Reason = "Forced"   // Karpenter deletes it at the node's deadline

@@ -31,7 +31,9 @@ func (t *trial) addEditedReplicas() {
 		return
 	}
 	for _, pod := range t.request.Edited.Added {
-		t.addBystander(pod).countHealthy(-1)
+		r := t.addBystander(pod)
+		r.isCreated = false // a ResourceQuota may refuse it
+		r.countHealthy(-1)
 	}
 }
 

@@ -66,6 +66,9 @@ func (u *upgrade) recordCosts(r *replica) {
 	interrupt := func(reason report.Reason, why string) {
 		u.record(report.UpgradeInterrupted, r.with(report.DrainInterrupted, reason, why))
 	}
+	if leavesWith(isHostDirectory)(r.Pod) { // first, so that its row shows this and not a brief outage
+		interrupt(HostPathLeft, "any hostPath data does not move with it")
+	}
 	switch pod := u.conclude(r); pod.Outcome {
 	case report.DrainLost:
 		u.record(report.UpgradeLost, pod)

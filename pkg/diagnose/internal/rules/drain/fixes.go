@@ -70,7 +70,7 @@ func fixesFor(c *scaledown.Cluster, cause drains.Pod) []scaledown.FixOption {
 	case drains.OperatorActs:
 		return advise("check its health", check.Next(check.Capitalize(cause.Why)+". Check that the operator reports all data as healthy, and then add --accept unknown.", nil))
 	default:
-		return advise("read more", readMore())
+		return advise("get more data", readMore())
 	}
 }
 

@@ -111,7 +111,10 @@ func afterMakingRoom(remedy check.Remedy, replica drains.Pod) check.Remedy {
 
 func (s Simulation) checkAfterFix(before drains.Pod, after drains.Result) *report.Check {
 	groups := slices.DeleteFunc(byWorkload(after), func(group workloadPods) bool { return !s.isObstacle(group.outcome()) })
-	isStillBlocked := func(pod drains.Pod) bool { return pod.Workload == before.Workload && pod.Reason == before.Reason }
+	isStillBlocked := func(pod drains.Pod) bool {
+		awaitsRefusedPod := pod.Outcome == report.DrainBlocked && pod.Root().Reason == drains.NotCreated
+		return pod.Workload == before.Workload && (pod.Reason == before.Reason || awaitsRefusedPod)
+	}
 	if slices.ContainsFunc(after.Pods, isStillBlocked) {
 		return &report.Check{Outcome: report.Fails, Reason: "StillBlocked", Detail: "Simulated: the drain still hangs."}
 	}

@@ -141,7 +141,7 @@ func (r *repairs) summaryFinding(others []check.Finding) check.Finding {
 		}
 	}
 	summary = check.Sentences(summary, r.outlook())
-	if len(r.edits()) > 0 {
+	if slices.ContainsFunc(r.obstacles, func(o *obstacle) bool { return len(o.fixes[0].Steps) > 0 }) {
 		summary += " -o wide has the commands."
 	}
 	f.Remedies = []check.Remedy{{Summary: summary, Cautions: r.warnings()}}

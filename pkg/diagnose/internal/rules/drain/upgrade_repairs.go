@@ -31,6 +31,9 @@ func (o *obstacle) hasCause(cause drains.Pod) bool {
 	isOfVolume := func(pod drains.Pod) bool {
 		return pod.Reason == drains.VolumeLost || (pod.Room != nil && pod.Room.IsTied)
 	}
+	if awaitsFailingPod := o.cause.Reason == drains.RevisionFails && cause.Reason == drains.NotCreated; awaitsFailingPod {
+		return true
+	}
 	return (isOfVolume(o.cause) && isOfVolume(cause)) || (o.cause.Reason == cause.Reason && slices.Equal(pdbNames(o.cause.PDBs), pdbNames(cause.PDBs)))
 }
 
