@@ -13,6 +13,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/collect"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
@@ -174,7 +175,8 @@ func (o *ExplainPodOptions) hintForOverview(kind, name, namespace string) error 
 		if o.allNamespaces {
 			scope = []string{"-A"}
 		}
-		return hint("to see the nodes that PDBs block", append([]string{"top", "workloads", "--sort-by", "blocks"}, scope...)...)
+		return errors.Join(hint("to see the nodes that PDBs block", append([]string{"top", "workloads", "--sort-by", "blocks"}, scope...)...),
+			hint("to see which PDBs would block a drain, with their fixes", "plan", "--upgrade"))
 	}
 	return nil
 }
@@ -214,4 +216,30 @@ func (o *ExplainPodOptions) explainCommand(namespace string, subject ...string) 
 		words = append(words, "-A")
 	}
 	return o.commandOnSameSource(words...)
+}
+
+// hintForOtherSubject suggests what an input has under a name that was not found: a node, or a pod whose owner it does not show. s may be nil.
+func hintForOtherSubject(err error, s *snapshot.Snapshot) error {
+	if s == nil {
+		return nil
+	}
+	var name string
+	if missing, isPod := errors.AsType[*diagnose.NotFoundError](err); isPod && missing.What == "pods" {
+		name = missing.Name
+	} else if missing, isWorkload := errors.AsType[*workload.NotFoundError](err); isWorkload {
+		name = missing.Ref.Name
+	} else {
+		return nil
+	}
+	nodes, _ := s.Nodes() // an input can lack either list
+	if slices.ContainsFunc(nodes, func(node corev1.Node) bool { return node.Name == name }) {
+		return fmt.Errorf("a node has that name: ask for node/%s", name)
+	}
+	pods, _ := s.Pods()
+	for i := range pods {
+		if pod := &pods[i]; len(pod.OwnerReferences) == 0 && strings.HasPrefix(pod.Name, name+"-") {
+			return fmt.Errorf("the input has a pod with a similar name, and does not show its owner: ask for pod/%s -n %s", pod.Name, pod.Namespace)
+		}
+	}
+	return nil
 }

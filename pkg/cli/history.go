@@ -163,6 +163,9 @@ func (o *historyOptions) withSinceHint(err error, s *snapshot.Snapshot, live boo
 	if failure := eventListFailure(s); failure != nil && mayBeInHistory {
 		return errors.Join(err, failure)
 	}
+	if hint := hintForOtherSubject(err, s); hint != nil && !live {
+		return errors.Join(err, hint)
+	}
 	if o.since > 0 || !mayBeInHistory {
 		return err
 	}

@@ -82,6 +82,7 @@ var missingFlagHints = []struct{ command, flags, hint string }{
 	{"explain", "w watch", "to watch pods, use top pods --watch"},
 	{"collect", "f filename", "use -o FILE to name the bundle"},
 	{"collect", "A all-namespaces", "node/NAME collects a node and its pods in all namespaces"},
+	{"collect", "from f filename", "collect reads a cluster; for a redacted copy of a saved file, use scan -A --from FILE -o html"},
 	{"explain", "since until", sinceHint},
 	{"top nodes", "since until", sinceHint},
 	{"top workloads", "since until", "top workloads shows the present; for history, use top pods --since=12h"},
