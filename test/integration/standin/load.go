@@ -3,6 +3,7 @@ package standin
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -75,17 +76,12 @@ func Load(ctx context.Context, client kubernetes.Interface, recorded *snapshot.S
 
 // Complete fills in the commands of probes and hooks, which no recording keeps and the API server wants.
 func Complete(spec *corev1.PodSpec) {
-	for _, containers := range [][]corev1.Container{spec.InitContainers, spec.Containers} {
-		for _, c := range containers {
-			for i, mount := range c.VolumeMounts {
-				if mount.MountPath == "" {
-					c.VolumeMounts[i].MountPath = "/left-out/" + strconv.Itoa(i)
-				}
+	for _, c := range slices.Concat(spec.InitContainers, spec.Containers) {
+		for i, mount := range c.VolumeMounts {
+			if mount.MountPath == "" {
+				c.VolumeMounts[i].MountPath = "/left-out/" + strconv.Itoa(i)
 			}
 		}
-	}
-	for i := range spec.Containers {
-		c := &spec.Containers[i]
 		for _, probe := range []*corev1.Probe{c.LivenessProbe, c.ReadinessProbe, c.StartupProbe} {
 			if probe != nil {
 				if probe.ProbeHandler == (corev1.ProbeHandler{}) {
