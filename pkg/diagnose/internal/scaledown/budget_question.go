@@ -50,8 +50,11 @@ func BudgetQuestionOf(c *Cluster) BudgetQuestion { return c.options.Budgets }
 func HasOnlyPools(c *Cluster) bool {
 	_, recorded := c.Snap.Now()
 	hasLivePod := func(pod corev1.Pod) bool { return !snapshot.HasOnlySpec(&pod) }
-	// The events of kubectl describe nodepool have only ages, so they do not show which budgets are active.
-	showsMoment := func(e corev1.Event) bool { return e.InvolvedObject.Kind != "NodePool" || !facts.LastSeen(e).IsZero() }
+	// Events that kubectl printed have only ages, so they do not show which budgets are active. Those about a node's size name no blocker.
+	showsMoment := func(e corev1.Event) bool {
+		namesNoOtherBlocker := e.InvolvedObject.Kind == "NodePool" || e.Reason == "Unconsolidatable"
+		return !namesNoOtherBlocker || !facts.LastSeen(e).IsZero()
+	}
 	hasNoNodes := c.NodesErr != nil && len(c.Nodes)+len(c.Unlaunched) == 0
 	return !recorded && hasNoNodes && !slices.ContainsFunc(c.Events, showsMoment) && !slices.ContainsFunc(c.Pods, hasLivePod)
 }
