@@ -13,6 +13,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/internal/debugpod"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/mask"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -199,7 +200,8 @@ func TestSweepScanListsWhatExplainWarnsAbout(t *testing.T) {
 				continue // docs/limits.md: the pod is Ready, so the scan examines it only if it measures its node
 			}
 			// The pods on a node that is not ready share its row, and those that a pool keeps evicting share the pool's.
-			if !has(all.Findings, lead.Code, report.NodeNotReady) && !(lead.Code == report.WorkloadEvicted && has(all.Findings, report.HighTurnover)) {
+			// The remaining pods of a workload share the row of those that the kubelet evicted.
+			if !has(all.Findings, lead.Code, report.NodeNotReady, diagnosis.CodeOfEvictedPods(lead)) && !(lead.Code == report.WorkloadEvicted && has(all.Findings, report.HighTurnover)) {
 				t.Errorf("%s %s: scan has no row for %s", recording.name, key, lead.Code)
 			}
 		}

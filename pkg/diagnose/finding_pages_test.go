@@ -21,7 +21,8 @@ func TestSweepFindingPagesShowRealOutput(t *testing.T) {
 		eachReport(t, func(_ string, r report.Report) {
 			for _, f := range r.Findings {
 				entry, _ := report.Lookup(f.Code)
-				isException := len(r.Incomplete) > 0 || (f.Passing && entry.Severity != report.Info)
+				lacksFix := f.Code.Has(report.Liftable) && r.Kind == report.NodeReport && r.Answer.Action == report.ActionNext
+				isException := len(r.Incomplete) > 0 || lacksFix || (f.Passing && entry.Severity != report.Info)
 				isTypical := f.Lead && r.Answer.Reason != report.PodsInTrouble && !isException
 				if _, known := examples[f.Code]; known || (leading && !isTypical) {
 					continue

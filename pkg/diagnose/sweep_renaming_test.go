@@ -15,6 +15,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/internal/debugpod"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -46,12 +47,20 @@ func newRenaming(s *snapshot.Snapshot, files map[string]string) renaming {
 	var containers, fixed []string
 	pods, _ := s.Pods()
 	pdbs, _ := s.PodDisruptionBudgets()
+	// Only its name ties the event of a rejected pod to the controller that is still replacing it.
+	retrying := map[string]bool{}
+	for _, p := range pods {
+		if facts.IsRetry(s, &p) {
+			retrying[metav1.GetControllerOf(&p).Name] = true
+		}
+	}
 	for _, p := range pods {
 		system := p.Namespace == "kube-system" || strings.Contains(p.Name, "karpenter") || strings.Contains(p.Name, "autoscaler")
 		// The name of a StatefulSet's pod is its identity, and an operator may name a PDB after the pod that it guards.
 		owner := metav1.GetControllerOf(&p)
 		namesPDB := slices.ContainsFunc(pdbs, func(pdb policyv1.PodDisruptionBudget) bool { return pdb.Name == p.Name })
-		if !system && !debugpod.Is(&p) && !namesPDB && (owner == nil || owner.Kind != "StatefulSet") {
+		namesOwner := owner != nil && (owner.Kind == "StatefulSet" || retrying[owner.Name])
+		if !system && !debugpod.Is(&p) && !namesPDB && !namesOwner {
 			objects = append(objects, p.Name)
 		}
 		all := slices.Concat(p.Spec.InitContainers, p.Spec.Containers)
