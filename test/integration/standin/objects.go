@@ -60,6 +60,7 @@ func LoadObjects(ctx context.Context, client dynamic.Interface, recorded *snapsh
 			if err != nil {
 				return nil, fmt.Errorf("%s: %w", path, err)
 			}
+			copyStoredBudgets(made.Object, item)
 			for _, field := range given {
 				value, ok, _ := unstructured.NestedFieldNoCopy(made.Object, "metadata", field)
 				meta := item["metadata"].(map[string]any)
@@ -77,6 +78,14 @@ func LoadObjects(ctx context.Context, client dynamic.Interface, recorded *snapsh
 		}
 	}
 	return files, nil
+}
+
+// copyStoredBudgets gives a recorded NodePool the budgets of the stored one, because the CRD fills in their reasons.
+func copyStoredBudgets(stored, recorded map[string]any) {
+	path := []string{"spec", "disruption", "budgets"}
+	if budgets, found, _ := unstructured.NestedSlice(stored, path...); found {
+		_ = unstructured.SetNestedSlice(recorded, budgets, path...)
+	}
 }
 
 // completeConditions fills in what the API server wants of each condition, and a bundle made by hand may lack.
