@@ -238,7 +238,7 @@ func (n *nodeView) loop(g refusedGroup, subject report.Subject) (check.Finding, 
 		if i >= most-1 && i < len(g.pods)-1 {
 			continue
 		}
-		e := report.Evidence{Source: "api:pods/" + p.Namespace + "/" + p.Name, Field: "status.reason", Value: p.Status.Reason, Means: "created " + check.UTC(p.CreationTimestamp.Time), At: p.CreationTimestamp}
+		e := rejectedPodEvidence(p, "created "+check.UTC(p.CreationTimestamp.Time))
 		f.Because = append(f.Because, e)
 	}
 	if len(g.gone) > 0 {
@@ -358,4 +358,8 @@ func deleteFailedPods(namespace, node string) change.Steps {
 
 func objectOf(ref workload.Ref) change.Object {
 	return change.Object{APIVersion: ref.Kind.APIVersion(), Kind: ref.Kind.Kind, Namespace: ref.Namespace, Name: ref.Name}
+}
+
+func rejectedPodEvidence(pod *corev1.Pod, meaning string) report.Evidence {
+	return report.Evidence{Source: "api:pods/" + pod.Namespace + "/" + pod.Name, Field: "status.reason", Value: pod.Status.Reason, Means: meaning, At: pod.CreationTimestamp}
 }

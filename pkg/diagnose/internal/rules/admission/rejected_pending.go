@@ -11,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/internal/rejection"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -23,9 +24,19 @@ func init() {
 
 // nextRejection is a Pending pod of a rejection loop, as it will be in a moment.
 type nextRejection struct {
-	pod *facts.Pod
-	// event is the rejection of its predecessor.
-	event corev1.Event
+	pod      *facts.Pod
+	previous predecessor
+}
+
+// predecessor is a rejected pod of the same controller.
+type predecessor struct {
+	reason, message string
+	evidence        report.Evidence
+}
+
+func (p predecessor) wasRejectedByManagers() bool {
+	return p.reason == "TopologyAffinityError" || p.reason == "SMTAlignmentError" ||
+		facts.RejectedForManagerShortage(corev1.PodStatus{Reason: p.reason, Message: p.message})
 }
 
 // AwaitsRejection reports whether a Pending pod is about to be rejected as its predecessor was.
@@ -36,45 +47,61 @@ var nextRejectionOf = facts.MemoizePerPod(func(pod *facts.Pod) *nextRejection {
 	if pod.Snap == nil || !facts.AwaitsAdmission(pod.Object) {
 		return nil
 	}
-	events := predecessorRejections(pod)
-	if len(events) == 0 {
+	earlier := predecessors(pod)
+	if len(earlier) == 0 {
 		return nil
 	}
-	last := events[len(events)-1]
+	last := earlier[len(earlier)-1]
 	failed := pod.Object.DeepCopy()
-	failed.Status = corev1.PodStatus{Phase: corev1.PodFailed, Reason: last.Reason, Message: "Pod was rejected: " + last.Message, QOSClass: failed.Status.QOSClass}
-	rejection := ""
+	failed.Status = corev1.PodStatus{Phase: corev1.PodFailed, Reason: last.reason, Message: last.message, QOSClass: failed.Status.QOSClass}
+	reason := ""
 	replay, err := managers.Of(pod.Node).StartReplacement()
 	if err == nil {
-		rejection, err = replay.Admit(failed)
+		reason, err = replay.Admit(failed)
 	}
 	// Without a replay, only the repetition suggests that this pod fares no better.
-	if repeats := err != nil && len(events) > 1; rejection != last.Reason && !repeats {
+	if repeats := err != nil && len(earlier) > 1; reason != last.reason && !repeats {
 		return nil
 	}
-	next := &nextRejection{pod: facts.NewPodWithoutCgroups(pod.Node, failed), event: last}
+	next := &nextRejection{pod: facts.NewPodWithoutCgroups(pod.Node, failed), previous: last}
 	next.pod.OfWorkload = pod.OfWorkload
 	return next
 })
 
-// predecessorRejections returns the recent events with which the pod's kubelet rejected pods of the same controller, oldest first.
-func predecessorRejections(pod *facts.Pod) []corev1.Event {
+// predecessors returns the pods of the same controller that the resource managers of the pod's kubelet have just rejected, oldest first.
+// A StatefulSet leaves only their events, and a busy kubelet drops events, so both sources count.
+func predecessors(pod *facts.Pod) (found []predecessor) {
 	owner := metav1.GetControllerOfNoCopy(pod.Object)
 	if owner == nil {
 		return nil
 	}
-	return pod.EventsOf(func(event *corev1.Event) bool {
+	const meaning = "the previous pod; this one is still Pending"
+	isAboutPeer := func(event *corev1.Event) bool {
 		object := event.InvolvedObject
-		isPeer := object.Kind == "Pod" && object.Namespace == pod.Object.Namespace && isNamedAfter(object.Name, owner.Name)
 		isHere := cmp.Or(event.Source.Host, pod.Node.Name) == pod.Node.Name
-		isRecent := pod.Object.CreationTimestamp.Sub(facts.LastSeen(*event)) <= longestPause
-		byManagers := event.Reason == "TopologyAffinityError" || event.Reason == "SMTAlignmentError" ||
-			facts.RejectedForManagerShortage(corev1.PodStatus{Reason: event.Reason, Message: event.Message})
-		return isPeer && isHere && isRecent && byManagers
-	}, facts.ManagerRejections...)
+		return isHere && object.Kind == "Pod" && object.Namespace == pod.Object.Namespace && isNamedAfter(object.Name, owner.Name)
+	}
+	hasEvent := map[string]bool{}
+	for _, event := range pod.EventsOf(isAboutPeer, facts.ManagerRejections...) {
+		hasEvent[event.InvolvedObject.Name] = true
+		found = append(found, predecessor{event.Reason, "Pod was rejected: " + event.Message, facts.EventEvidence(event, meaning)})
+	}
+	for i := range pod.Node.Pods {
+		peer := &pod.Node.Pods[i]
+		controller := metav1.GetControllerOfNoCopy(peer)
+		isPeer := controller != nil && controller.Name == owner.Name && peer.Namespace == pod.Object.Namespace
+		if isPeer && rejection.BeforeStart(peer) && !hasEvent[peer.Name] {
+			found = append(found, predecessor{peer.Status.Reason, peer.Status.Message, rejectedPodEvidence(peer, meaning)})
+		}
+	}
+	found = slices.DeleteFunc(found, func(p predecessor) bool {
+		return !p.wasRejectedByManagers() || pod.Object.CreationTimestamp.Sub(p.evidence.At.Time) > longestPause
+	})
+	slices.SortStableFunc(found, func(a, b predecessor) int { return a.evidence.At.Compare(b.evidence.At.Time) })
+	return found
 }
 
-// pendingRejection explains such a pod like a rejected one. The event takes the place of the status that it does not have yet.
+// pendingRejection explains such a pod like a rejected one. Its predecessor's status takes the place of the one that it does not have yet.
 func pendingRejection(pod *podView) []check.Finding {
 	next := nextRejectionOf(pod.Pod)
 	if next == nil {
@@ -83,7 +110,7 @@ func pendingRejection(pod *podView) []check.Finding {
 	view := podOf(next.pod)
 	findings := slices.DeleteFunc(refusedPod(view), func(f check.Finding) bool { return f.Code == report.RefusalUnexplained })
 	for _, group := range view.host.refusedGroups([]corev1.Pod{*view.Object}) {
-		if len(view.PodEvents(next.event.Reason)) == 0 { // the pod stands for its predecessor, and adds none to the count
+		if len(view.PodEvents(next.previous.reason)) == 0 { // the pod stands for its predecessor, and adds none to the count
 			group.gone = group.gone[min(1, len(group.gone)):]
 		}
 		if loop, found := view.host.loop(group, view.Subject("")); found {
@@ -93,7 +120,7 @@ func pendingRejection(pod *podView) []check.Finding {
 	for i := range findings {
 		f := &findings[i]
 		because := slices.DeleteFunc(slices.Clone(f.Because), func(e report.Evidence) bool { return e.Field == "status.reason" || e.Field == "status.message" })
-		f.Because = append([]report.Evidence{facts.EventEvidence(next.event, "the previous pod; this one is still Pending")}, because...)
+		f.Because = append([]report.Evidence{next.previous.evidence}, because...)
 		f.Cap(report.Likely)
 	}
 	return findings

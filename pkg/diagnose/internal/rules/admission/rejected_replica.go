@@ -30,7 +30,7 @@ func inWorkload(pod *facts.Pod, findings []check.Finding) []check.Finding {
 	if next := nextRejectionOf(pod); next != nil && slices.ContainsFunc(findings, isRejection) {
 		pod = next.pod
 		findings = slices.DeleteFunc(findings, func(f check.Finding) bool { return listsRejections(f) || f.Code.Group() == report.GroupStart })
-		findings[slices.IndexFunc(findings, isRejection)].Title = next.event.Reason
+		findings[slices.IndexFunc(findings, isRejection)].Title = next.previous.reason
 	} else if IsHistory(pod) && !check.Has(findings, report.ReadmissionRefused) {
 		return asHistory(pod, findings)
 	} else if current := successorOfTemplate(pod); current != nil && !check.Has(findings, report.ReadmissionRefused) {
