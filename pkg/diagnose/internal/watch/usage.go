@@ -112,7 +112,7 @@ func (v *Verdict) computeTimes(runs []run) {
 	stored := map[string]time.Duration{} // the longest history of each container
 	for _, r := range runs {
 		if !r.Started.IsZero() {
-			oldest[r.Name] = max(oldest[r.Name], v.log.Now.Sub(r.Started))
+			oldest[r.Name] = max(oldest[r.Name], v.log.Now.Sub(r.Started)+r.ClockAhead)
 		}
 		stored[r.Name] = max(stored[r.Name], r.Stored.span())
 		if len(r.series) > 0 {
