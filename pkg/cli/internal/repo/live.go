@@ -89,6 +89,8 @@ func (c *Cluster) isUnitOf(u *unit, source *values.Source) bool {
 	switch {
 	case above == nil, above == source:
 		return true
+	case u.parent.live != nil: // the parent may be known only from the list of all Applications
+		return u.parent.live.Is(above.Object)
 	case !u.parent.isPlainRoot():
 		return c.isUnitOf(u.parent, above)
 	case len(above.Layers) == 0:

@@ -83,6 +83,19 @@ func TestListedApplicationsAreReaders(t *testing.T) {
 	}
 }
 
+func TestParentApplicationIsKnownOnlyFromTheList(t *testing.T) {
+	prod := application("prod", "path: api")
+	dir := files{"api/api.yaml": apiManifest, "apps/prod.yaml": prod}.save(t)
+	child := withValue(decode(t, prod), []string{"metadata", "annotations", values.TrackingID}, "root:argoproj.io/Application:argocd/prod")
+	c := clusterOf(t, dir, revision.MapAt(child), trackedBy("prod", decode(t, apiManifest)))
+	root, _ := values.ParseDeployer([]byte(application("root", "path: apps")))
+	listed, err := c.snap.WithCompleteFiles(map[string][]byte{values.ReadersFile: values.Encode([]values.Source{root.AsReader()})})
+	noError(t, err)
+	if diff, err := c.In(listed).Diff(limitFix); editedFiles(diff) != "api/api.yaml" || len(diff.Warnings) > 0 {
+		t.Errorf("got %+v and error %v, want a diff without a warning", diff, err)
+	}
+}
+
 func TestOtherClustersAreNotBuilt(t *testing.T) {
 	checkout := files{}
 	for _, cluster := range []string{"prod", "eu", "us"} {
