@@ -200,7 +200,7 @@ func (a *withArgoCD) deploy(t *testing.T, namespace string, setup argoSetup) *ar
 	noError(t, err)
 	a.ensureNamespace(t.Context(), t, s.namespace)
 	a.ensureNamespace(t.Context(), t, s.otherNamespace)
-	s.shell("git init -q --bare -b main origin.git && git init -q -b main gitops && git -C gitops remote add origin " + s.expand("REPO"))
+	s.shell("git init -q --bare -b main " + s.namespace + ".git && git init -q -b main gitops && git -C gitops remote add origin " + s.expand("REPO"))
 	s.write(setup.files)
 	s.shell("cd gitops && git add . && git commit -qm 'Deploy' && git tag v1.0.0 && git branch production && git push -qu origin main production v1.0.0")
 	s.operator.write(t, "root.yaml", "---\n"+s.expand(argoApplication("NAMESPACE-root", "argocd", inGit("apps", ""), automatedSync)))
@@ -209,7 +209,7 @@ func (a *withArgoCD) deploy(t *testing.T, namespace string, setup argoSetup) *ar
 }
 
 func (s *argoScene) expand(text string) string {
-	return strings.NewReplacer("NAMESPACE", s.namespace, "REPO", "file://"+filepath.Join(s.operator.dir, "origin.git"), "CHARTS", s.charts).Replace(text)
+	return strings.NewReplacer("NAMESPACE", s.namespace, "REPO", "file://"+filepath.Join(s.operator.dir, s.namespace+".git"), "CHARTS", s.charts).Replace(text)
 }
 
 // write writes files to the checkout.

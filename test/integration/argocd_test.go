@@ -18,6 +18,9 @@ import (
 
 var withoutDiffs = flag.Bool("without-diffs", false, "make TestArgoCD follow the printed steps even where --repo has a diff")
 
+// setupsWithoutDiff need a command or a manual edit.
+var setupsWithoutDiff = []string{"chart-default", "ignored", "inline-patch", "set-element", "set-parameter"}
+
 // TestArgoCD follows the fix of an OOMKilled workload in each set-up, pushes it, and at once runs the printed verify. A real Argo CD judges
 // whether the fix arrives, and whether it changes another environment.
 func TestArgoCD(t *testing.T) {
@@ -35,6 +38,8 @@ func TestArgoCD(t *testing.T) {
 			answer, hasDiff := s.explain()
 			if hasDiff {
 				diffs.Add(1)
+			} else if !*withoutDiffs && !slices.Contains(setupsWithoutDiff, name) {
+				t.Error("the fix has no diff")
 			}
 			s.follow(answer, hasDiff)
 			if verdict := s.answerOf(answer.Fix.Verify); verdict.State != "fixed" {
