@@ -7,6 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/internal/week"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -55,7 +56,8 @@ func HasOnlyPools(c *Cluster) bool {
 		namesNoOtherBlocker := e.InvolvedObject.Kind == "NodePool" || e.Reason == "Unconsolidatable"
 		return !namesNoOtherBlocker || !facts.LastSeen(e).IsZero()
 	}
-	hasNoNodes := c.NodesErr != nil && len(c.Nodes)+len(c.Unlaunched) == 0
+	showsItsPool := func(n *disruption.Node) bool { return n.Node == nil || len(n.Node.Labels) > 0 } // an event gives only a node's name
+	hasNoNodes := c.NodesErr != nil && len(c.Unlaunched) == 0 && !slices.ContainsFunc(c.Nodes, showsItsPool)
 	return !recorded && hasNoNodes && !slices.ContainsFunc(c.Events, showsMoment) && !slices.ContainsFunc(c.Pods, hasLivePod)
 }
 
