@@ -137,8 +137,6 @@ type Container struct {
 	// Started is when its latest run began, and Finished when it succeeded.
 	Started  time.Time `json:"started,omitzero"`
 	Finished time.Time `json:"finished,omitzero"`
-	// ClockAhead is how much later Started is than the first reading that showed the run. The node has its own clock, and a reading takes time.
-	ClockAhead time.Duration `json:"clockAheadNanos,omitempty"`
 
 	// Peak is its highest usage without page cache, and Cache the most page cache. ExactPeak is set if the kernel recorded the peak, so
 	// that no spike between two samples is missing.

@@ -41,7 +41,7 @@ func (l *Log) update(p *Pod, pod *corev1.Pod) {
 		if container.Status != nil {
 			l.updateFromContainerStatus(p, pod, container)
 		}
-		p.Container(container.Name).update(container, facts.EffectiveLimits(&pod.Spec, container.Name), l.Now)
+		p.Container(container.Name).update(container, facts.EffectiveLimits(&pod.Spec, container.Name))
 	}
 	isPodFailure := func(failure Failure) bool { return failure.Container == "" }
 	if podFailedByItself(pod) && !slices.ContainsFunc(p.Failures, isPodFailure) {
@@ -119,7 +119,7 @@ func limitsOnly(container facts.Container, limits corev1.ResourceList) Container
 // is the result.
 func (l *Log) isLongRunning() bool { return !l.Ref.IsPod() && !l.Rollout.Batch }
 
-func (c *Container) update(container facts.Container, limits corev1.ResourceList, now time.Time) {
+func (c *Container) update(container facts.Container, limits corev1.ResourceList) {
 	c.MemoryLimit = memsize.Bytes(limits)
 	c.MilliCPU = limits.Cpu().MilliValue()
 	if container.Status == nil {
@@ -127,9 +127,6 @@ func (c *Container) update(container facts.Container, limits corev1.ResourceList
 	}
 	c.Restarts = container.Status.RestartCount
 	if running := container.Status.State.Running; running != nil {
-		if isNewRun := !c.Started.Equal(running.StartedAt.Time); isNewRun {
-			c.ClockAhead = max(running.StartedAt.Sub(now), 0)
-		}
 		c.Started = running.StartedAt.UTC()
 	} else if end := container.Status.State.Terminated; end != nil && end.ExitCode == 0 {
 		c.Started = end.StartedAt.UTC()

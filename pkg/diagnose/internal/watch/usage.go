@@ -112,7 +112,7 @@ func (v *Verdict) computeTimes(runs []run) {
 	stored := map[string]time.Duration{} // the longest history of each container
 	for _, r := range runs {
 		if !r.Started.IsZero() {
-			oldest[r.Name] = max(oldest[r.Name], v.log.Now.Sub(r.Started)+r.ClockAhead)
+			oldest[r.Name] = max(oldest[r.Name], v.log.Now.Sub(r.Started))
 		}
 		stored[r.Name] = max(stored[r.Name], r.Stored.span())
 		if len(r.series) > 0 {
@@ -126,7 +126,10 @@ func (v *Verdict) computeTimes(runs []run) {
 	}
 	// The container with the least data bounds both the watched time and the history.
 	for i, r := range runs {
-		v.Watched = min(v.Watched, oldest[r.Name]) // all pods may have been replaced since the rollout
+		// A smaller difference comes from a slow reading or the node's clock, and would make a whole watch end too early.
+		if wereReplaced := v.Watched-oldest[r.Name] > statusDelay; wereReplaced {
+			v.Watched = oldest[r.Name]
+		}
 		if i == 0 || stored[r.Name] < v.HistorySpan {
 			v.HistorySpan = stored[r.Name]
 		}
