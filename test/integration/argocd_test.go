@@ -19,7 +19,7 @@ import (
 var withoutDiffs = flag.Bool("without-diffs", false, "make TestArgoCD follow the printed steps even where --repo has a diff")
 
 // setupsWithoutDiff need a command or a manual edit.
-var setupsWithoutDiff = []string{"chart-default", "ignored", "inline-patch", "set-element", "set-parameter"}
+var setupsWithoutDiff = []string{"ignored", "inline-patch", "set-element", "set-parameter"}
 
 // TestArgoCD follows the fix of an OOMKilled workload in each set-up, pushes it, and at once runs the printed verify. A real Argo CD judges
 // whether the fix arrives, and whether it changes another environment.

@@ -1,9 +1,11 @@
-# A Guaranteed container writes 70Mi to its writable layer.
-metadata: {name: layer}
+# A Guaranteed container writes 70Mi to a volume without a limit. This node reports no usage for a writable layer.
+metadata: {name: scratch}
 spec:
+  volumes: [{name: scratch, emptyDir: {}}]
   containers:
     - name: app
-      command: [sh, -c, "dd if=/dev/zero of=/data bs=1M count=70; sleep 86400"]
+      command: [sh, -c, "dd if=/dev/zero of=/scratch/data bs=1M count=70; sleep 86400"]
+      volumeMounts: [{name: scratch, mountPath: /scratch}]
       resources:
         requests: {cpu: 400m, memory: 128Mi, ephemeral-storage: 15Mi}
         limits: {cpu: 400m, memory: 128Mi, ephemeral-storage: 15Mi}
