@@ -97,7 +97,7 @@ func predecessors(pod *facts.Pod) (found []predecessor) {
 	found = slices.DeleteFunc(found, func(p predecessor) bool {
 		return !p.wasRejectedByManagers() || pod.Object.CreationTimestamp.Sub(p.evidence.At.Time) > longestPause
 	})
-	slices.SortStableFunc(found, func(a, b predecessor) int { return a.evidence.At.Compare(b.evidence.At.Time) })
+	slices.SortStableFunc(found, func(left, right predecessor) int { return left.evidence.At.Compare(right.evidence.At.Time) })
 	return found
 }
 
