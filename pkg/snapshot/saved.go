@@ -124,7 +124,7 @@ func readObjects(r io.Reader, name string) (*Snapshot, error) {
 		b.SavedByHand()
 	}
 	for _, path := range []string{"cluster", "nodes"} {
-		b.Gap(Gap{Path: path, Reason: ReasonNotCollected, Detail: "not saved; run kubectl noderes collect"})
+		b.Gap(Gap{Path: path, Reason: ReasonNotCollected, Detail: "the input has only API objects; kubectl noderes collect also reads the node"})
 	}
 	return b.Build(m)
 }

@@ -81,7 +81,7 @@ func SyncTroubleOf(s *snapshot.Snapshot, origin facts.Origin, owner *facts.Workl
 func SyncSteps(s *snapshot.Snapshot, origin facts.Origin, owner *facts.Workload) (steps change.Steps) {
 	for _, step := range slices.Backward(origin.Route()) {
 		if step.SyncFor(s, owner).State == values.AwaitsWorkload {
-			steps = steps.Then(change.ByHand("Terminate the running sync in Argo CD (argocd app terminate-op)."))
+			steps = steps.Then(change.ByHand("Terminate the running sync, in Argo CD or with argocd app terminate-op."))
 		}
 		if step.Sync().Manual {
 			steps = steps.Then(change.ByHand("Sync " + step.Manager.Release() + " as you usually do. It has no automated sync."))

@@ -126,7 +126,7 @@ func (m MissingRoom) describeMisfit() string {
 	switch misfit := m.Closest.Reason(); misfit.Predicate {
 	case podfit.NodeResources:
 		if m.IsRestricted {
-			return "no eligible node has room for " + Amount(misfit.Insufficient)
+			return "no node that it may use has room for " + Amount(misfit.Insufficient)
 		}
 		return "no other node has room for " + Amount(misfit.Insufficient)
 	case podfit.NodePorts:
