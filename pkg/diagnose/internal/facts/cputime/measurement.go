@@ -57,6 +57,8 @@ type Measurement struct {
 	MaxConfidence report.Confidence
 	// ThrottlingEnded means that the counters are totals, and newer data show that the throttling is over.
 	ThrottlingEnded bool
+	// NeverSlept means that enough threads to use the quota were runnable throughout the sample.
+	NeverSlept bool
 	// Evidence quotes the source. It is a function because top never needs it.
 	Evidence func() []report.Evidence
 
@@ -153,7 +155,7 @@ func (m Measurement) AtLimit() bool {
 
 // Steady reports whether the container's CPU demand is continuously at its quota, rather than bursty.
 func (m Measurement) Steady() bool {
-	return !m.Intermittent() && (m.AtLimit() || m.Ratio >= AtQuotaShare)
+	return !m.Intermittent() && (m.AtLimit() || m.Ratio >= AtQuotaShare || m.NeverSlept)
 }
 
 // Reason classifies throttling as sustained, which can make probes fail, or occasional. It is empty if only recent usage is known.

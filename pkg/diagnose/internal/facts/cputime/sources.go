@@ -8,6 +8,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/inuse"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
 	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
 )
 
@@ -65,7 +66,20 @@ func measureCgroups(pod *facts.Pod, container Container) Measurement {
 			worst = m
 		}
 	}
-	return worst.WithContainer(pod, container)
+	worst = worst.WithContainer(pod, container)
+	looksBursty := worst.Limited() && worst.IsThrottled() && !worst.Steady()
+	if looksBursty && worst.Sampled() {
+		worst.NeverSlept = float64(countSleeplessThreads(pod, container)) >= worst.LimitCPUs()
+	}
+	return worst
+}
+
+// countSleeplessThreads counts the threads that ran or waited for a CPU throughout the sample. The counters of the cgroup cannot tell
+// such threads from bursts if other work keeps them from using the quota.
+func countSleeplessThreads(pod *facts.Pod, container Container) int {
+	const throughout = 0.9 // the threads and the clock are read at different moments
+	activity, _ := profile.Of(pod, container.Container).ThreadActivity()
+	return activity.CountBusy(throughout)
 }
 
 // measureLifetimeCounters measures throttling from a container's lifetime counters in cAdvisor or cgroup v1. One reading does not show

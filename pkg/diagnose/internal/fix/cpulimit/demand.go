@@ -218,10 +218,14 @@ func (d demand) describeThreads(n int, pool threadPool, tooMany bool) string {
 
 // causeConfidence returns how certain it is that the measurement separates steady demand from bursts.
 func (d demand) causeConfidence() report.Confidence {
+	const nearQuotaShare = 0.9
+	staysNearQuota := !d.Intermittent() && d.UsedOfQuota >= nearQuotaShare
 	cumulative := d.Window == cputime.Lifetime || d.Window == cputime.EarlierRuns
 	switch {
 	case !d.Steady() && (cumulative || !d.HasUsage):
 		return report.Possible // Steady demand between idle phases would look the same.
+	case !d.Steady() && staysNearQuota:
+		return report.Likely // Steady demand that sometimes waits for a CPU leaves as much unused.
 	case !d.HasUsage:
 		return report.Likely
 	}

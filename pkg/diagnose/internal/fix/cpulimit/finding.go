@@ -115,6 +115,8 @@ func describeUsagePattern(m cputime.Measurement) string {
 		return fmt.Sprintf("it ran in only %s of the time, and then used %s", check.Percent(m.ActiveShare), used)
 	case m.AtLimit():
 		return "usage reaches the limit (" + used + ")"
+	case m.NeverSlept:
+		return "its threads never slept, but got only " + used
 	case m.Steady():
 		return "nearly every period is throttled, with " + used + " used"
 	}

@@ -99,6 +99,32 @@ func TestCauseAndFirstFix(t *testing.T) {
 	}
 }
 
+// On a crowded node, a busy loop waits for a CPU in some periods, and so leaves a part of its quota unused.
+func TestUnusedQuotaAloneProvesNoBursts(t *testing.T) {
+	for name, tc := range map[string]struct {
+		load       load
+		code       report.Code
+		confidence report.Confidence
+	}{
+		"a thread that never sleeps":     {load{0.2, 0.188, 261, 1, running("sh", 1, 1), nil}, report.CPUQuotaThrottled, report.Proven},
+		"two that get half of the quota": {load{1.5, 0.75, 90, 2, running("sh", 2, 2), nil}, report.CPUQuotaThrottled, report.Proven},
+		"too few for the quota":          {load{2, 1.2, 90, 3, running("sh", 3, 1), nil}, report.CPUQuotaBurstThrottled, report.Proven},
+		"children that were not seen":    {load{0.2, 0.188, 261, 1, running("sh", 1, 0), nil}, report.CPUQuotaBurstThrottled, report.Likely},
+		"a thread that mostly sleeps":    {load{0.2, 0.1, 90, 1, running("sh", 1, 0), nil}, report.CPUQuotaBurstThrottled, report.Proven},
+	} {
+		t.Run(name, func(t *testing.T) {
+			all := findings(tc.load.bundle(t), false)
+			i := slices.IndexFunc(all, func(f report.Finding) bool { return f.Code == tc.code })
+			if i < 0 {
+				t.Fatalf("no finding %s", tc.code)
+			}
+			if got := all[i].CauseConfidence; got != tc.confidence {
+				t.Errorf("the cause is %s, want %s", got, tc.confidence)
+			}
+		})
+	}
+}
+
 // The processes of an exec share the container's quota. Here they add a CPU's worth of throttled time, and 9 to pids.current.
 func TestExecIsNotCountedAsDemand(t *testing.T) {
 	for threads := 1; threads <= 3; threads++ {
