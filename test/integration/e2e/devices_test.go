@@ -77,7 +77,11 @@ func TestDevices(t *testing.T) {
 	seeded := rand.New(rand.NewPCG(35, 1))
 	verdicts := compareWithKubelet(t, bundle, seeded, 0)
 
-	fix := noderes(t, "", "explain", "pod", "misfit", "--from", bundle, "-o", "jsonpath={.answer.fix.command}")
+	// The first fix changes the policy of the kubelet, which the other tests share. Its alternative requests fewer NICs.
+	fix := noderes(t, "", "explain", "pod", "misfit", "--from", bundle, "-o", "jsonpath={.findings[*].remedies[?(@.alternative==true)].command}")
+	if len(bytes.TrimSpace(fix)) == 0 {
+		t.Fatal("no alternative has a command")
+	}
 	cmd := exec.CommandContext(t.Context(), "bash", "-eo", "pipefail", "-c", string(fix))
 	cmd.Env = append(os.Environ(), "KUBECONFIG="+live.kubeconfig)
 	if out, err := cmd.CombinedOutput(); err != nil {

@@ -18,6 +18,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
+// longSample is for tests that need a rate. Reading an emulated node can take over half of the default interval, and then gives none.
+const longSample = "--sample=30s"
+
 // report is what is read of one of the plugin.
 type report struct {
 	Findings []struct{ Code, Confidence, Summary string }
@@ -35,8 +38,12 @@ func TestExplain(t *testing.T) {
 		"pod-level": {"cpu-quota-throttled", "200m"},
 	} {
 		t.Run(pod, func(t *testing.T) {
-			bundle := filepath.Join(t.TempDir(), "bundle.tar.gz")
-			text := noderes(t, live.kubeconfig, "explain", "pod", pod, "--save-bundle", bundle)
+			bundle := filepath.Join(t.ArtifactDir(), "bundle.tar.gz")
+			args := []string{"explain", "pod", pod, "--save-bundle", bundle}
+			if want.code == "cpu-quota-throttled" {
+				args = append(args, longSample)
+			}
+			text := noderes(t, live.kubeconfig, args...)
 			noNodePod(t)
 			if again := noderes(t, "", "explain", "pod", pod, "--from", bundle); !bytes.Equal(text, again) {
 				t.Errorf("live:\n%s\nfrom the bundle:\n%s", text, again)
@@ -44,7 +51,7 @@ func TestExplain(t *testing.T) {
 			r := reportOf(t, noderes(t, "", "explain", "pod", pod, "--from", bundle, "-o", "json"))
 			i := slices.IndexFunc(r.Findings, func(f struct{ Code, Confidence, Summary string }) bool { return f.Code == want.code })
 			if i < 0 || r.Findings[i].Confidence != "proven" || !strings.Contains(r.Findings[i].Summary, want.says) {
-				t.Errorf("want %s, proven, %q:\n%s", want.code, want.says, text)
+				t.Errorf("want %s, proven, %q:\n%s\ngaps: %+v", want.code, want.says, text, r.Gaps)
 			}
 			t.Logf("%s", text)
 		})

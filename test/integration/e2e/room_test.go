@@ -143,7 +143,7 @@ func watched(t *testing.T) (untouched func()) {
 // throttled explains the pod of that name, and returns the gaps of the report. Whole says whether the node's own files were to be read.
 func throttled(t *testing.T, whole bool, flags ...string) (gaps string) {
 	t.Helper()
-	r := reportOf(t, noderes(t, live.kubeconfig, append([]string{"explain", "pod", "throttled", "-o", "json"}, flags...)...))
+	r := reportOf(t, noderes(t, live.kubeconfig, append([]string{"explain", "pod", "throttled", "-o", "json", longSample}, flags...)...))
 	noNodePod(t)
 	if !slices.ContainsFunc(r.Findings, func(f struct{ Code, Confidence, Summary string }) bool {
 		return f.Code == "cpu-quota-throttled" && f.Confidence == "proven"
