@@ -6,8 +6,6 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // Kind is how long a container runs, by which the managers share out its resources.
@@ -128,7 +126,7 @@ func memoryRequests(list, allocated corev1.ResourceList) ([]MemoryRequest, error
 }
 
 func sortRequests(requests []MemoryRequest) {
-	sorting.SortFunc(requests, func(a, b MemoryRequest) int { return strings.Compare(string(a.Type), string(b.Type)) })
+	slices.SortFunc(requests, func(a, b MemoryRequest) int { return strings.Compare(string(a.Type), string(b.Type)) })
 }
 
 func (p *PodRequests) podLevelTotals(rr *corev1.ResourceRequirements) {

@@ -12,8 +12,6 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // Bounds of what is listed below one container's group.
@@ -182,7 +180,7 @@ func (t Tree) Pod(pod *corev1.Pod) (PodGroups, error) {
 	for _, child := range byID {
 		groups.Unknown = append(groups.Unknown, child)
 	}
-	sorting.SortFunc(groups.Unknown, func(a, b Group) int { return strings.Compare(a.Path, b.Path) })
+	slices.SortFunc(groups.Unknown, func(a, b Group) int { return strings.Compare(a.Path, b.Path) })
 	return groups, nil
 }
 

@@ -4,10 +4,9 @@ import (
 	"errors"
 	"io/fs"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // Process is what /proc/PID tells of a process that bears on its threads' share
@@ -68,7 +67,7 @@ func Processes(fsys fs.FS) ([]Process, error) {
 			out = append(out, p)
 		}
 	}
-	sorting.SortFunc(out, func(a, b Process) int { return a.PID - b.PID })
+	slices.SortFunc(out, func(a, b Process) int { return a.PID - b.PID })
 	return out, nil
 }
 

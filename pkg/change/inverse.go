@@ -12,8 +12,6 @@ import (
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/strategicpatch"
-
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 var errNotRead = errors.New("an old value was not read")
@@ -147,7 +145,7 @@ func (exact inverter) invertList(path []string, patch, old []any, mergeKey strin
 		restored = append(restored, fields)
 	}
 	if byOldIndex := func(a, b any) int { return oldIndex(a) - oldIndex(b) }; !slices.IsSortedFunc(restored, byOldIndex) {
-		sorting.SortFunc(restored, byOldIndex)
+		slices.SortFunc(restored, byOldIndex)
 		for _, item := range old {
 			order = append(order, map[string]any{mergeKey: keyOf(item)})
 		}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -37,7 +36,7 @@ func sortScan(r *report.Report, by string) {
 	for i := range order {
 		order[i] = i
 	}
-	sorting.SortStableFunc(order, func(a, b int) int { return compare(rows[a], rows[b]) })
+	slices.SortStableFunc(order, func(a, b int) int { return compare(rows[a], rows[b]) })
 	for to, from := range order {
 		r.Scan.Rows[to] = rows[from]
 		r.Findings[to] = findings[from]

@@ -18,7 +18,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/collect/nodepod"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -419,7 +418,7 @@ func (c *censusState) chooseNodes() []string {
 		}
 	}
 	c.unhealthyNodes = len(names)
-	for _, name := range sorting.SortedFunc(maps.Keys(c.sample.pods), compareHashes) {
+	for _, name := range slices.SortedFunc(maps.Keys(c.sample.pods), compareHashes) {
 		add(name)
 	}
 	return names

@@ -8,7 +8,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/podscope"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
@@ -31,7 +30,7 @@ func (c *collector) writeCollected() error {
 		return err
 	}
 	if len(c.listedPods) > 0 {
-		sorting.SortStableFunc(c.listedPods, func(left, right podscope.Scope) int { return strings.Compare(left.Fields, right.Fields) })
+		slices.SortStableFunc(c.listedPods, func(left, right podscope.Scope) int { return strings.Compare(left.Fields, right.Fields) })
 		if err := c.builder.Add(podscope.File, c.listedPods.Encode()); err != nil {
 			return err
 		}

@@ -19,7 +19,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/history"
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -201,7 +200,7 @@ func historySubjects(store *objectStore, want Request, chosen []selectedPod, uid
 		slices.Sort(pods)
 		out = append(out, prometheus.Subject{Namespace: namespace, Pods: strings.Join(slices.Compact(pods), "|"), Match: want.History.Match})
 	}
-	sorting.SortFunc(out, func(left, right prometheus.Subject) int { return strings.Compare(left.Namespace, right.Namespace) })
+	slices.SortFunc(out, func(left, right prometheus.Subject) int { return strings.Compare(left.Namespace, right.Namespace) })
 	if want.History.Since == 0 { // without --since, the time limit is too short to query the peers
 		return out
 	}
@@ -370,7 +369,7 @@ func (c *Client) findPrometheusServices(ctx context.Context) ([]history.Service,
 			return nil, err
 		}
 	}
-	sorting.SortFunc(services, func(left, right corev1.Service) int {
+	slices.SortFunc(services, func(left, right corev1.Service) int {
 		return strings.Compare(left.Namespace+"/"+left.Name, right.Namespace+"/"+right.Name)
 	})
 	services = slices.CompactFunc(services, func(left, right corev1.Service) bool {

@@ -19,7 +19,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/debugpods"
 	"github.com/noderes/kubectl-noderes/pkg/collect/reader"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
@@ -41,7 +40,7 @@ func (s *subjects) add(node string, pod types.NamespacedName) {
 func (s *subjects) on(node string) []types.NamespacedName {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return sorting.SortedFunc(slices.Values(s.byNode[node]), func(a, b types.NamespacedName) int { return strings.Compare(a.String(), b.String()) })
+	return slices.SortedFunc(slices.Values(s.byNode[node]), func(a, b types.NamespacedName) int { return strings.Compare(a.String(), b.String()) })
 }
 
 // target is a running container whose own cgroup is to be read.

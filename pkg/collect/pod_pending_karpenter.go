@@ -11,7 +11,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
@@ -63,7 +62,7 @@ func (c *collector) listIfAllowed(ctx context.Context, resource, path string) {
 // readPodsOfNewNodes reads, in the background, the pods of Karpenter's newest nodes. They show how much of a new node DaemonSets take.
 func (c *collector) readPodsOfNewNodes(ctx context.Context) {
 	claims := slices.DeleteFunc(storedNodeClaims(c.store), func(claim karpenter.NodeClaim) bool { return claim.Status.NodeName == "" })
-	sorting.SortStableFunc(claims, func(left, right karpenter.NodeClaim) int {
+	slices.SortStableFunc(claims, func(left, right karpenter.NodeClaim) int {
 		return right.CreationTimestamp.Compare(left.CreationTimestamp.Time)
 	})
 	for _, claim := range claims[:min(len(claims), maxNewNodes)] {

@@ -19,7 +19,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/podscope"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -275,7 +274,7 @@ func (s *selected) cut(most int) {
 	for i, health := range workload.HealthOfAll(objects, s.explained) {
 		s.pods[i].look = health
 	}
-	sorting.SortFunc(s.pods, func(a, b selectedPod) int { return a.look.Compare(b.look) })
+	slices.SortFunc(s.pods, func(a, b selectedPod) int { return a.look.Compare(b.look) })
 	distinct := slices.CompactFunc(s.pods, func(a, b selectedPod) bool { return a.name == b.name })
 	s.total -= len(s.pods) - len(distinct) // named by two workloads
 	s.pods = slices.Clone(distinct[:min(len(distinct), most)])

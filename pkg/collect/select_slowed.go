@@ -14,7 +14,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -61,7 +60,7 @@ func (c *collector) rankBySlowness(ctx context.Context, pods []selectedPod) {
 	for i := range pods {
 		pods[i].look = pods[i].look.With(found.Pods[pods[i].name.String()])
 	}
-	sorting.SortFunc(pods, func(left, right selectedPod) int { return left.look.Compare(right.look) })
+	slices.SortFunc(pods, func(left, right selectedPod) int { return left.look.Compare(right.look) })
 }
 
 // fetchCountersForRanking reads the cAdvisor counters of the first maxRankingKubelets nodes concurrently, and returns them in the order of
@@ -93,7 +92,7 @@ func nodesByActivePodCount(pods []selectedPod) []string {
 			podsPerNode[pod.node]++
 		}
 	}
-	return sorting.SortedFunc(maps.Keys(podsPerNode), func(a, b string) int { return cmp.Or(cmp.Compare(podsPerNode[b], podsPerNode[a]), cmp.Compare(a, b)) })
+	return slices.SortedFunc(maps.Keys(podsPerNode), func(a, b string) int { return cmp.Or(cmp.Compare(podsPerNode[b], podsPerNode[a]), cmp.Compare(a, b)) })
 }
 
 // findPodsNearLimits returns the pods with a container at 90% or more of its CPU or memory limit, according to the Metrics API.

@@ -9,8 +9,6 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
-
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // This file has the steps of Collect, in their order. A function whose name begins with start only starts reads in the background.
@@ -86,7 +84,7 @@ func (c *collector) startSubjectReads(ctx context.Context, want Request, selecte
 // readNamedPods reads the pods and templates that a request names, and adds the nodes of the pods to nodes.
 func (c *collector) readNamedPods(ctx context.Context, want Request, nodes map[string]bool) {
 	byName := func(left, right types.NamespacedName) int { return strings.Compare(left.String(), right.String()) }
-	pods := slices.Compact(sorting.SortedFunc(slices.Values(want.Pods), byName))
+	pods := slices.Compact(slices.SortedFunc(slices.Values(want.Pods), byName))
 	nodeOfPod := make([]string, len(pods))
 	var reads sync.WaitGroup
 	for i, pod := range pods {

@@ -14,7 +14,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/podscope"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
@@ -111,7 +110,7 @@ func (t *Top) startSummaryReads(ctx context.Context, c *collector, pods []listed
 			delete(podCounts, node.Name)
 		}
 	}
-	names := sorting.SortedFunc(maps.Keys(podCounts), func(left, right string) int {
+	names := slices.SortedFunc(maps.Keys(podCounts), func(left, right string) int {
 		return cmp.Or(podCounts[right]-podCounts[left], cmp.Compare(left, right))
 	})
 	for _, name := range names[:min(len(names), t.maxNodes())] {

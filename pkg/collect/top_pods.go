@@ -16,7 +16,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/collect/nodepod"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
@@ -40,7 +39,7 @@ func (t *Top) chooseNodes(ctx context.Context, c *collector) (chosen []topNode, 
 		return chosen, 0, err
 	}
 	nodes, err := t.listByNode(ctx, c)
-	sorting.SortFunc(nodes, func(left, right topNode) int {
+	slices.SortFunc(nodes, func(left, right topNode) int {
 		return cmp.Or(cmp.Compare(len(right.listed), len(left.listed)), cmp.Compare(left.name, right.name))
 	})
 	nodeLimit := min(len(nodes), t.maxNodes())

@@ -13,7 +13,6 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -107,7 +106,7 @@ func (c *collector) readLastStoppedPods(ctx context.Context, events []traceEvent
 }
 
 func latestFirst(events []traceEvent) []traceEvent {
-	return sorting.SortedStableFunc(slices.Values(events), func(left, right traceEvent) int { return right.lastSeen().Compare(left.lastSeen()) })
+	return slices.SortedStableFunc(slices.Values(events), func(left, right traceEvent) int { return right.lastSeen().Compare(left.lastSeen()) })
 }
 
 // readEmptyWorkload reads why the pods of a workload without pods were removed. For a Job, which may be deleted too, it also stores the
@@ -402,7 +401,7 @@ func workloadsWithRepeatedRemovals(traces workloadTraces) []workload.Subject {
 			counts[owner] = count
 		}
 	}
-	return sorting.SortedFunc(maps.Keys(counts), func(left, right workload.Subject) int {
+	return slices.SortedFunc(maps.Keys(counts), func(left, right workload.Subject) int {
 		if counts[left] != counts[right] {
 			return counts[right] - counts[left]
 		}

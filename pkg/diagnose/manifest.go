@@ -17,7 +17,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/units"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/scan"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/intake"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -48,7 +47,7 @@ func Manifests(s *snapshot.Snapshot, sel workload.Selection, o Options) []report
 			out[i] = withUnreadWorkloads(s, out[i])
 		}
 	}
-	sorting.SortStableFunc(out, mostSevereFirst)
+	slices.SortStableFunc(out, mostSevereFirst)
 	return out
 }
 

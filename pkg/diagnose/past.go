@@ -17,7 +17,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/past"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/removed"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/termination"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -81,7 +80,7 @@ func GonePods(s *snapshot.Snapshot, o Options) []report.Report {
 			out = append(out, r)
 		}
 	}
-	sorting.SortStableFunc(out, func(left, right report.Report) int {
+	slices.SortStableFunc(out, func(left, right report.Report) int {
 		return left.Findings[0].Severity.Rank() - right.Findings[0].Severity.Rank()
 	})
 	return out
@@ -141,7 +140,7 @@ func explainByEvents(s *snapshot.Snapshot, o Options, namespace, name string) (r
 	if len(events) == 0 && !wasRemoved {
 		return report.Report{}, false
 	}
-	sorting.SortStableFunc(events, func(left, right corev1.Event) int { return facts.LastSeen(left).Compare(facts.LastSeen(right)) })
+	slices.SortStableFunc(events, func(left, right corev1.Event) int { return facts.LastSeen(left).Compare(facts.LastSeen(right)) })
 	pod := lifecycle.PodOfEvents(namespace, name, events)
 	n := facts.NewNode(s, cmp.Or(pod.Spec.NodeName, removal.Node), o.At)
 	podFacts := facts.NewPodWithoutCgroups(n, pod)

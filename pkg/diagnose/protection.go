@@ -13,7 +13,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/scan"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/podscope"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -67,7 +66,7 @@ func (s *scanner) protectedWorkloads(pods map[string]*corev1.Pod) (protected []r
 			protected = append(protected, report.ProtectedWorkload{Subject: scan.SubjectOf(of.subject), Owner: of.owner, KeptNodes: *kept})
 		}
 	}
-	sorting.SortStableFunc(protected, func(left, right report.ProtectedWorkload) int { return right.Nodes - left.Nodes })
+	slices.SortStableFunc(protected, func(left, right report.ProtectedWorkload) int { return right.Nodes - left.Nodes })
 	return protected
 }
 

@@ -16,7 +16,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/cpu"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/top"
 	"github.com/noderes/kubectl-noderes/pkg/internal/debugpod"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -101,7 +100,7 @@ func (s *scanner) podsWithEvidence(pods map[string]*corev1.Pod) ([]*corev1.Pod, 
 		}
 	}
 	// Sort by node, because the rules read a node's files once for all of its pods.
-	sorting.SortFunc(names, func(a, b string) int {
+	slices.SortFunc(names, func(a, b string) int {
 		return cmp.Or(cmp.Compare(pods[a].Spec.NodeName, pods[b].Spec.NodeName), cmp.Compare(a, b))
 	})
 	names = s.limitUnremarkablePods(names, func(name string) bool { return usage.unremarkable[name] && !failedBefore[name] })

@@ -18,7 +18,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/admission"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/top"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/podscope"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -168,7 +167,7 @@ func Select(s *snapshot.Snapshot, sel workload.Selection) (Selected, error) {
 	if out.slowed == nil && sel.Most > 0 && len(out.Pods) > sel.Most {
 		out.slowed = slowedOnNodes(s, out.Pods)
 	}
-	sorting.SortStableFunc(out.Pods, func(a, b corev1.Pod) int { return out.health(&a).Compare(out.health(&b)) })
+	slices.SortStableFunc(out.Pods, func(a, b corev1.Pod) int { return out.health(&a).Compare(out.health(&b)) })
 	return out, errors.Join(errs...)
 }
 

@@ -13,7 +13,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/drain"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -95,7 +94,7 @@ func (u UpgradeOptions) nodesIn(c *scaledown.Cluster) (chosen []*corev1.Node, er
 	if len(chosen) == 0 {
 		return nil, errors.New("there is no node to upgrade")
 	}
-	sorting.SortFunc(chosen, func(left, right *corev1.Node) int { return strings.Compare(left.Name, right.Name) })
+	slices.SortFunc(chosen, func(left, right *corev1.Node) int { return strings.Compare(left.Name, right.Name) })
 	return slices.CompactFunc(chosen, func(left, right *corev1.Node) bool { return left.Name == right.Name }), nil
 }
 

@@ -8,7 +8,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/inputs"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -78,7 +77,7 @@ func barePodReports(s *snapshot.Snapshot, pod *corev1.Pod, o Options) (reports [
 		}
 		reports = append(reports, manifestReport(s, manifestPod{Pod: pod, snap: variant.Snapshot, file: variant.File}, o))
 	}
-	sorting.SortStableFunc(reports, mostSevereFirst)
+	slices.SortStableFunc(reports, mostSevereFirst)
 	return reports
 }
 
@@ -95,7 +94,7 @@ func nodePoolReports(s *snapshot.Snapshot, name string, o Options) (reports []re
 		}
 		reports = append(reports, withFile(r, variant.File))
 	}
-	sorting.SortStableFunc(reports, mostSevereFirst)
+	slices.SortStableFunc(reports, mostSevereFirst)
 	return reports, nil
 }
 

@@ -8,7 +8,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/lifecycle"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -39,7 +38,7 @@ func Verdicts(reports []report.Report) []report.Verdict {
 		groups[i].reports = append(groups[i].reports, r)
 		groups[i].weight = slices.MinFunc([][]int{groups[i].weight, weigh(r)}, slices.Compare)
 	}
-	sorting.SortStableFunc(groups, func(a, b group) int { return slices.Compare(a.weight, b.weight) })
+	slices.SortStableFunc(groups, func(a, b group) int { return slices.Compare(a.weight, b.weight) })
 	moveFixesAhead(groups, func(g group) report.Report { return g.reports[0] })
 	verdicts := make([]report.Verdict, 0, len(groups))
 	n := 0

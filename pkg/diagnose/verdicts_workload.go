@@ -13,7 +13,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/lifecycle"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -69,7 +68,7 @@ func newSizes(r report.Report) (sizes []float64) {
 // sortReplicas orders the reports of replicas with one cause. The largest change leads, unless it is a guess and another replica shows a fix
 // that needs no other size.
 func sortReplicas(reports []report.Report) {
-	sorting.SortStableFunc(reports, largestChangeFirst)
+	slices.SortStableFunc(reports, largestChangeFirst)
 	needsNoSize := func(r report.Report) bool { return fixCertainty(r) == knownFix && slices.Max(newSizes(r)) == 0 }
 	if i := slices.IndexFunc(reports, needsNoSize); i > 0 && fixCertainty(reports[0]) == guessedFix {
 		moveBefore(reports, i, 0)

@@ -16,7 +16,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/termination"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/watch"
 	"github.com/noderes/kubectl-noderes/pkg/internal/runs"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -237,7 +236,7 @@ func (w *Wait) selectPodsToRecord(pods []corev1.Pod) []corev1.Pod {
 		}
 		return 1
 	}
-	sorting.SortStableFunc(live, func(left, right corev1.Pod) int { return rank(left) - rank(right) })
+	slices.SortStableFunc(live, func(left, right corev1.Pod) int { return rank(left) - rank(right) })
 	live = live[:min(len(live), maxRecordedPods)]
 	w.followedPods = nil
 	for i := range live {

@@ -8,7 +8,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // Join puts nodes and NodeClaims together by providerID, and the pods to their nodes, in order of name. unlaunched are NodeClaims
@@ -45,13 +44,13 @@ func Join(nodes []corev1.Node, claims []karpenter.NodeClaim, pods []corev1.Pod) 
 		}
 		state.Node = node
 		state.Pods = bound[node.Name]
-		sorting.SortFunc(state.Pods, byName)
+		slices.SortFunc(state.Pods, byName)
 	}
 	for _, state := range byProvider {
 		state.Marked, state.Queued = Marks(state)
 		joined = append(joined, state)
 	}
-	sorting.SortFunc(joined, func(a, b *Node) int { return cmp.Compare(a.Name(), b.Name()) })
+	slices.SortFunc(joined, func(a, b *Node) int { return cmp.Compare(a.Name(), b.Name()) })
 	return joined, unlaunched
 }
 

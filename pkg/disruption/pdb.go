@@ -16,7 +16,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // PDBs are the PodDisruptionBudgets of a cluster (pkg/utils/pdb/pdb.go).
@@ -44,7 +43,7 @@ func NewPDBs(objects []policyv1.PodDisruptionBudget) (PDBs, error) {
 		}
 		out = append(out, item)
 	}
-	sorting.SortFunc(out, func(a, b pdb) int {
+	slices.SortFunc(out, func(a, b pdb) int {
 		return cmp.Or(cmp.Compare(a.object.Namespace, b.object.Namespace), cmp.Compare(a.object.Name, b.object.Name))
 	})
 	return out, nil

@@ -10,8 +10,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // Point is a value at one moment, in milliseconds since 1970.
@@ -143,7 +141,7 @@ func parseAnswer(data []byte) (series []Series, warning string, err error) {
 	out := make([]Series, 0, len(answer.Data.Result))
 	for _, r := range answer.Data.Result {
 		points := slices.DeleteFunc(r.Values, func(p Point) bool { return math.IsNaN(p.Value) || math.IsInf(p.Value, 0) })
-		sorting.SortStableFunc(points, func(left, right Point) int { return int(min(max(left.Millis-right.Millis, -1), 1)) })
+		slices.SortStableFunc(points, func(left, right Point) int { return int(min(max(left.Millis-right.Millis, -1), 1)) })
 		out = append(out, Series{r.Metric, points})
 	}
 	return out, answer.warning(), nil

@@ -6,8 +6,6 @@ import (
 	"math"
 	"slices"
 	"time"
-
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // AutoscalerFolder is where a bundle has the history of Cluster Autoscaler's metrics, and AutoscalerIndexFile the list of its queries.
@@ -109,7 +107,7 @@ func (a *Autoscaler) setClusterResizes(all []Series) {
 	for _, id := range slices.Sorted(maps.Keys(changes)) {
 		a.Cluster = append(a.Cluster, changes[id]...)
 	}
-	sorting.SortStableFunc(a.Cluster, func(left, right Resize) int { return left.At.Compare(right.At) })
+	slices.SortStableFunc(a.Cluster, func(left, right Resize) int { return left.At.Compare(right.At) })
 }
 
 // setGroupResizes fills a.Groups and a.Peaks from the target sizes of the node groups. It merges the series of successive leaders.

@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/types"
-
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // End is a container's termination, or several that the data cannot separate.
@@ -53,7 +51,7 @@ func (h *History) Ends(pod types.NamespacedName, container string) []End {
 			h.markOOM(out, g)
 		}
 	}
-	sorting.SortStableFunc(out, func(left, right End) int { return left.At.Compare(right.At) })
+	slices.SortStableFunc(out, func(left, right End) int { return left.At.Compare(right.At) })
 	return out
 }
 
@@ -203,7 +201,7 @@ func (h *History) markOOM(ends []End, g Growth) {
 // the id label.
 func (h *History) endsByCgroups(pod types.NamespacedName, container string) []End {
 	tracks := slices.Clone(h.tracks[CPUSeconds][key{pod, container}])
-	sorting.SortFunc(tracks, func(left, right Track) int { return left.Points[0].At().Compare(right.Points[0].At()) })
+	slices.SortFunc(tracks, func(left, right Track) int { return left.Points[0].At().Compare(right.Points[0].At()) })
 	var out []End
 	for i, t := range tracks[min(1, len(tracks)):] {
 		previous := tracks[i]

@@ -5,8 +5,6 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/types"
-
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // Growth is what a counter grew by between two of its values.
@@ -47,7 +45,7 @@ func (h *History) Growths(metric string, pod types.NamespacedName, container str
 		}
 		out = append(out, h.growthsOfTrack(t)...)
 	}
-	sorting.SortStableFunc(out, func(left, right Growth) int { return left.Until.Compare(right.Until) })
+	slices.SortStableFunc(out, func(left, right Growth) int { return left.Until.Compare(right.Until) })
 	return out
 }
 

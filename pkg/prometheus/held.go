@@ -5,8 +5,6 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/types"
-
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // Highest returns a container's highest value in a time range, or that of the pod's cgroup if container is "". A sample covers the step
@@ -111,7 +109,7 @@ func (h *History) Lives(metric string, pod types.NamespacedName, container strin
 			out = append(out, Life{points})
 		}
 	}
-	sorting.SortFunc(out, func(left, right Life) int { return int(min(max(left.Points[0].Millis-right.Points[0].Millis, -1), 1)) })
+	slices.SortFunc(out, func(left, right Life) int { return int(min(max(left.Points[0].Millis-right.Points[0].Millis, -1), 1)) })
 	return out
 }
 

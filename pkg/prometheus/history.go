@@ -13,8 +13,6 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/types"
-
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // Folder is where a bundle has the answers, and IndexFile the list of them.
@@ -236,7 +234,7 @@ func trackNameOf(s podSeries, isKubeStateMetric bool) string {
 // sortAndDeduplicate sorts points by time, and keeps the highest of those with the same time. Such duplicates come from two servers that
 // scrape the same target.
 func sortAndDeduplicate(points []Point) []Point {
-	sorting.SortFunc(points, func(left, right Point) int {
+	slices.SortFunc(points, func(left, right Point) int {
 		switch {
 		case left.Millis != right.Millis:
 			return int(min(max(left.Millis-right.Millis, -1), 1))
@@ -258,7 +256,7 @@ func (h *History) Pods() []types.NamespacedName {
 			seen[at.pod] = true
 		}
 	}
-	return sorting.SortedFunc(maps.Keys(seen), func(left, right types.NamespacedName) int { return strings.Compare(left.String(), right.String()) })
+	return slices.SortedFunc(maps.Keys(seen), func(left, right types.NamespacedName) int { return strings.Compare(left.String(), right.String()) })
 }
 
 // Seen divides the window into cells, and reports for each whether the pod has any sample in it.

@@ -12,8 +12,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // KarpenterFolder is where a bundle has the history of Karpenter's metrics, and KarpenterIndexFile the list of its queries.
@@ -150,7 +148,7 @@ func controllerSeries(file func(string) ([]byte, error), folder, controller stri
 	}
 	var labels []map[string]string
 	for _, s := range all {
-		sorting.SortStableFunc(s.Points, func(left, right Point) int { return cmp.Compare(left.Millis, right.Millis) })
+		slices.SortStableFunc(s.Points, func(left, right Point) int { return cmp.Compare(left.Millis, right.Millis) })
 		labels = append(labels, s.Labels)
 	}
 	if label, clusters := severalClusters(labels); label != "" {

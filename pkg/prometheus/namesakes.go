@@ -10,7 +10,6 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // podSeries is a series with the query that returned it. It has points, and names a pod.
@@ -140,7 +139,7 @@ func podInstancesByName(all []podSeries) map[types.NamespacedName][]*podInstance
 		}
 	}
 	for _, list := range byName {
-		sorting.SortStableFunc(list, func(left, right *podInstance) int { return int(min(max(left.first-right.first, -1), 1)) })
+		slices.SortStableFunc(list, func(left, right *podInstance) int { return int(min(max(left.first-right.first, -1), 1)) })
 	}
 	return byName
 }

@@ -8,8 +8,6 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/types"
-
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // Stay is the time that one pod spent on one node, by its first and last sample. A sample can be a step later than what it shows.
@@ -73,7 +71,7 @@ func mergeStays(all []Stay) []Stay {
 		}
 		joined[identity{s.Pod, s.UID}] = s
 	}
-	return sorting.SortedFunc(maps.Values(joined), func(left, right Stay) int {
+	return slices.SortedFunc(maps.Values(joined), func(left, right Stay) int {
 		return cmp.Or(cmp.Compare(left.Pod.String(), right.Pod.String()), left.Last.Compare(right.Last), cmp.Compare(left.UID, right.UID))
 	})
 }

@@ -3,12 +3,11 @@ package prometheus
 import (
 	"cmp"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
 	"k8s.io/apimachinery/pkg/types"
-
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // Total is a container's usage and restarts over a past time range. Missing values are NaN or nil.
@@ -136,7 +135,7 @@ func (t Totals) Sorted() []Total {
 	for _, total := range t {
 		out = append(out, *total)
 	}
-	sorting.SortFunc(out, func(left, right Total) int {
+	slices.SortFunc(out, func(left, right Total) int {
 		return cmp.Or(strings.Compare(left.Pod.Namespace, right.Pod.Namespace), strings.Compare(left.Pod.Name, right.Pod.Name), strings.Compare(left.Container, right.Container))
 	})
 	return out

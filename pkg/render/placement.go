@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -91,7 +90,7 @@ func devices(all []report.PlacementDevice) table {
 		}
 		ids[key] = append(ids[key], Escape(d.ID))
 	}
-	for _, key := range sorting.SortedFunc(maps.Keys(ids), func(a, b [3]string) int { return slices.Compare(a[:], b[:]) }) {
+	for _, key := range slices.SortedFunc(maps.Keys(ids), func(a, b [3]string) int { return slices.Compare(a[:], b[:]) }) {
 		const most = 2
 		shown := strings.Join(ids[key][:min(len(ids[key]), most)], ", ")
 		if more := len(ids[key]) - most; more > 0 {

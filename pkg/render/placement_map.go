@@ -3,10 +3,10 @@ package render
 import (
 	"cmp"
 	"maps"
+	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -59,7 +59,7 @@ func (m marks) others(containers []report.PlacementContainer) string {
 		delete(marks, c.Namespace+"/"+c.Pod+"/"+c.Container)
 	}
 	var parts []string
-	for _, owner := range sorting.SortedFunc(maps.Keys(marks), func(a, b string) int {
+	for _, owner := range slices.SortedFunc(maps.Keys(marks), func(a, b string) int {
 		return cmp.Or(cmp.Compare(len(marks[a]), len(marks[b])), cmp.Compare(marks[a], marks[b]))
 	}) {
 		parts = append(parts, marks[owner]+" "+owner)

@@ -8,7 +8,6 @@ import (
 	"github.com/charmbracelet/lipgloss"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // writeTable writes a table of an answer below a blank line.
@@ -106,7 +105,7 @@ func (l tableLayout) makeRoom(cells int) {
 		}
 	}
 	gain := func(i int) int { return l.widths[i] - len(l.table.Columns[i].Head) }
-	sorting.SortStableFunc(others, func(left, right int) int { return gain(right) - gain(left) })
+	slices.SortStableFunc(others, func(left, right int) int { return gain(right) - gain(left) })
 	for _, i := range others {
 		if lacking := cells - l.roomToWrap(); lacking > 0 {
 			l.widths[i] = l.widestCell(i, l.widths[i]-lacking)

@@ -13,7 +13,6 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -49,7 +48,7 @@ func newAccountView(account report.Account) accountView {
 		view.resources = append(view.resources, resourcePods)
 	}
 	extended := extendedResources(account.Resources)
-	sorting.SortStableFunc(extended, func(left, right string) int {
+	slices.SortStableFunc(extended, func(left, right string) int {
 		return cmp.Compare(requestedShare(account.Resources[right]), requestedShare(account.Resources[left]))
 	})
 	view.resources = append(view.resources, extended...)
@@ -233,7 +232,7 @@ func nodesByReason[R ~string](resources map[string]report.ResourceAccount, textO
 	}
 	var texts []string
 	mostFirst := func(left, right R) int { return cmp.Or(nodes[right]-nodes[left], cmp.Compare(left, right)) }
-	for i, reason := range sorting.SortedFunc(maps.Keys(nodes), mostFirst) {
+	for i, reason := range slices.SortedFunc(maps.Keys(nodes), mostFirst) {
 		number := strconv.Itoa(nodes[reason])
 		if i == 0 {
 			number = countOf(nodes[reason], "node")

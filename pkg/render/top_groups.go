@@ -10,7 +10,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -123,7 +122,7 @@ func poolsTable(top report.Top, colors *palette) table {
 	extended := extendedResources(top.Account.Resources)
 	requested := func(name string) int64 { return min(top.Account.Resources[name].Requested, 1) }
 	// A narrow terminal drops the last ones, so those without any request come last.
-	sorting.SortStableFunc(extended, func(left, right string) int { return cmp.Compare(requested(right), requested(left)) })
+	slices.SortStableFunc(extended, func(left, right string) int { return cmp.Compare(requested(right), requested(left)) })
 	for _, name := range extended {
 		b.addColumn(column{head: resourceHead(name, extended), figure: true, sparse: true, extra: true}, func(row *pool) string { return colors.requestedCell(&row.Account, name) })
 	}

@@ -3,8 +3,6 @@ package report
 import (
 	"slices"
 	"strings"
-
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // CautionKind is the kind of risk that a fix carries.
@@ -66,7 +64,7 @@ func (c Cautions) And(more Cautions) Cautions {
 			out = append(out, one)
 		}
 	}
-	sorting.SortStableFunc(out, func(left, right Caution) int { return left.Kind.Rank() - right.Kind.Rank() })
+	slices.SortStableFunc(out, func(left, right Caution) int { return left.Kind.Rank() - right.Kind.Rank() })
 	return out
 }
 

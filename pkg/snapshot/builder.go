@@ -4,9 +4,8 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"sync"
-
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // Builder fills a snapshot in memory, within the limits of a bundle. It is safe
@@ -69,7 +68,7 @@ func (b *Builder) Build(m Manifest) (*Snapshot, error) {
 		return nil, fmt.Errorf("%s: %w", manifestName, err)
 	}
 	gaps := append([]FailedRead{}, b.gaps...)
-	sorting.SortFunc(gaps, func(x, y FailedRead) int {
+	slices.SortFunc(gaps, func(x, y FailedRead) int {
 		return cmp.Or(cmp.Compare(x.Path, y.Path), cmp.Compare(x.Reason, y.Reason), cmp.Compare(x.Detail, y.Detail),
 			cmp.Compare(y.Request, x.Request), cmp.Compare(x.Node, y.Node))
 	})

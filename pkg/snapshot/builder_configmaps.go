@@ -12,7 +12,6 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/objectstream"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/program"
 )
 
@@ -58,7 +57,7 @@ func (b *Builder) addConfigMaps() error {
 	if len(used) == 0 {
 		return nil
 	}
-	items := sorting.SortedFunc(maps.Values(used), func(left, right *corev1.ConfigMap) int {
+	items := slices.SortedFunc(maps.Values(used), func(left, right *corev1.ConfigMap) int {
 		return cmp.Or(cmp.Compare(left.Namespace, right.Namespace), cmp.Compare(left.Name, right.Name))
 	})
 	data, err := json.Marshal(map[string]any{"items": items})

@@ -10,7 +10,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/objectstream"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/inputs"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 var (
@@ -78,7 +77,7 @@ func (l *manifestLog) record(file, listKind string, item objectstream.Item, stat
 }
 
 func sortedNames(copies map[objectName][]*filedManifest) []objectName {
-	return sorting.SortedFunc(maps.Keys(copies), func(left, right objectName) int {
+	return slices.SortedFunc(maps.Keys(copies), func(left, right objectName) int {
 		return cmp.Or(cmp.Compare(left.kind, right.kind), cmp.Compare(left.namespace, right.namespace), cmp.Compare(left.name, right.name))
 	})
 }

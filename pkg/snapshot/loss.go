@@ -10,7 +10,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/intake"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/objectstream"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // skippedItems records the items of a list that could not be read.
@@ -141,6 +140,6 @@ func (s *Snapshot) FailedParses() []FailedRead {
 			reads = append(reads, FailedRead{Gap: gap, Request: defaultRequestText(gap)})
 		}
 	}
-	sorting.SortFunc(reads, func(left, right FailedRead) int { return strings.Compare(left.Path, right.Path) })
+	slices.SortFunc(reads, func(left, right FailedRead) int { return strings.Compare(left.Path, right.Path) })
 	return reads
 }

@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // tree is how a bundle's files are read, whole. Paths are slash-separated bundle
@@ -41,7 +39,7 @@ func (t anyTree) ReadDir(name string) ([]fs.DirEntry, error) {
 		return nil, pathError("readdir", name, ErrTooManyEntries)
 	}
 	if byName := func(a, b fs.DirEntry) int { return strings.Compare(a.Name(), b.Name()) }; !slices.IsSortedFunc(entries, byName) {
-		entries = sorting.SortedFunc(slices.Values(entries), byName)
+		entries = slices.SortedFunc(slices.Values(entries), byName)
 	}
 	return entries, err
 }

@@ -9,8 +9,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // CensusFile is the bundle path of the census. Such a bundle has only some of the counted pods.
@@ -175,7 +173,7 @@ func (c *Census) Close() {
 		return cmp.Or(left.examples[0].health.Compare(right.examples[0].health), strings.Compare(left.key, right.key))
 	}
 	// Keep those with the most pods.
-	sorting.SortFunc(c.Looks, func(left, right *Look) int {
+	slices.SortFunc(c.Looks, func(left, right *Look) int {
 		return cmp.Or(cmp.Compare(right.Pods, left.Pods), leastHealthyFirst(left, right))
 	})
 	for _, look := range c.Looks[min(len(c.Looks), maxLooks):] {
@@ -183,7 +181,7 @@ func (c *Census) Close() {
 		delete(c.byKey, look.key)
 	}
 	c.Looks = slices.Clip(c.Looks[:min(len(c.Looks), maxLooks)])
-	sorting.SortFunc(c.Looks, leastHealthyFirst)
+	slices.SortFunc(c.Looks, leastHealthyFirst)
 	for _, look := range c.Looks {
 		look.Judged = nil
 		for _, example := range look.examples {

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"slices"
 	"strings"
-
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 const (
@@ -40,7 +38,7 @@ func Nearest(names []string, asked string) []string {
 		}
 		found = append(found, near{name, d})
 	}
-	sorting.SortFunc(found, func(a, b near) int { return cmp.Or(cmp.Compare(a.distance, b.distance), cmp.Compare(a.name, b.name)) })
+	slices.SortFunc(found, func(a, b near) int { return cmp.Or(cmp.Compare(a.distance, b.distance), cmp.Compare(a.name, b.name)) })
 	var out []string
 	for _, n := range slices.Compact(found) {
 		if out = append(out, n.name); len(out) == mostNearest {

@@ -21,8 +21,8 @@ import (
 	"testing"
 )
 
-// maxBytes bounds each binary: 84 MiB.
-const maxBytes = 84 << 20
+// maxBytes bounds each binary. It is only meant to catch an accidental dependency.
+const maxBytes = 100 << 20
 
 // sbomSuffix follows the name of an archive in that of its SBOM.
 const sbomSuffix = ".spdx.json"

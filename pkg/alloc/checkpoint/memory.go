@@ -6,8 +6,6 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // MemoryState is the content of memory_manager_state. Sizes are bytes.
@@ -68,7 +66,7 @@ func (s MemoryState) Nodes() []int { return slices.Sorted(maps.Keys(s.MachineSta
 // SortedBlocks returns blocks in the order of type, nodes and size.
 func SortedBlocks(blocks []Block) []Block {
 	sorted := slices.Clone(blocks)
-	sorting.SortStableFunc(sorted, func(a, b Block) int {
+	slices.SortStableFunc(sorted, func(a, b Block) int {
 		return cmp.Or(cmp.Compare(a.Type, b.Type), slices.Compare(a.NUMAAffinity, b.NUMAAffinity), cmp.Compare(a.Size, b.Size))
 	})
 	return sorted

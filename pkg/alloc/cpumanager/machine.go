@@ -7,7 +7,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/alloc/cpuset"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/hint"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/topology"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // machine is a topology in a form that is quick to count in: CPUs, cores, sockets, NUMA nodes and uncore caches have places in
@@ -59,7 +58,7 @@ func newMachine(t *topology.Topology) *machine {
 		for id, cpus := range byID {
 			groups = append(groups, group{id: id, cpus: cpus})
 		}
-		sorting.SortFunc(groups, func(a, b group) int { return cmp.Compare(a.id, b.id) })
+		slices.SortFunc(groups, func(a, b group) int { return cmp.Compare(a.id, b.id) })
 		for g := range groups {
 			for _, i := range groups[g].cpus {
 				set(&m.cpus[i], int16(g))

@@ -3,6 +3,7 @@ package cpumanager
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc"
@@ -10,7 +11,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/alloc/hint"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/topology"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/trace"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // Config is what the CPU manager is started with.
@@ -316,7 +316,7 @@ func (m *Manager) RemoveStale(active func(uid, container string) bool) {
 			}
 		}
 	}
-	sorting.SortFunc(stale, func(a, b entry) int {
+	slices.SortFunc(stale, func(a, b entry) int {
 		if a.uid != b.uid {
 			return strings.Compare(a.uid, b.uid)
 		}

@@ -13,7 +13,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/alloc/node"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/podresources"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/trace"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // MaxRuns bounds the admissions that are tried for one node.
@@ -184,7 +183,7 @@ func (r *replay) orders() []order {
 
 func grouped(pods []Pod, at func(Pod) time.Time) [][]Pod {
 	pods = slices.Clone(pods)
-	sorting.SortStableFunc(pods, func(a, b Pod) int { return at(a).Compare(at(b)) })
+	slices.SortStableFunc(pods, func(a, b Pod) int { return at(a).Compare(at(b)) })
 	var groups [][]Pod
 	for i, p := range pods {
 		if i > 0 && at(p).Equal(at(pods[i-1])) {

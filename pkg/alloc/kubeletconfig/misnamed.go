@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"slices"
 	"strings"
-
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // knownFields are the fields of KubeletConfiguration v1beta1 in kubelets 1.34 to 1.38. No field was removed before 1.34.
@@ -75,6 +73,6 @@ func (c Config) Misnamed() []Misnamed {
 			out = append(out, Misnamed{name, knownFields[i]})
 		}
 	}
-	sorting.SortFunc(out, func(left, right Misnamed) int { return cmp.Compare(left.Field, right.Field) })
+	slices.SortFunc(out, func(left, right Misnamed) int { return cmp.Compare(left.Field, right.Field) })
 	return out
 }

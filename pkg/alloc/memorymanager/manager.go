@@ -2,6 +2,7 @@ package memorymanager
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -10,7 +11,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/alloc/hint"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/kubeletconfig"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/topology"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // Config is what the memory manager is started with.
@@ -176,7 +176,7 @@ func (m *Manager) RemoveStale(active func(uid, container string) bool) error {
 			}
 		}
 	}
-	sorting.SortFunc(stale, func(a, b entry) int {
+	slices.SortFunc(stale, func(a, b entry) int {
 		if a.uid != b.uid {
 			return strings.Compare(a.uid, b.uid)
 		}

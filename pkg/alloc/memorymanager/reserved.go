@@ -12,7 +12,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc/kubeletconfig"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/topology"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 type reservedMemory map[int]map[corev1.ResourceName]uint64
@@ -104,7 +103,7 @@ func emptyNodes(nodes []topology.NUMANode, reserved reservedMemory) []Node {
 			n.add(name, total, reserved[from.ID][name], 0)
 		}
 		n.add(corev1.ResourceMemory, from.MemTotal, reserved[from.ID][corev1.ResourceMemory], huge)
-		sorting.SortFunc(n.Tables, func(a, b Table) int { return strings.Compare(string(a.Type), string(b.Type)) })
+		slices.SortFunc(n.Tables, func(a, b Table) int { return strings.Compare(string(a.Type), string(b.Type)) })
 		list = append(list, n)
 	}
 	return list

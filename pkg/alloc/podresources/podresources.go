@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // Resources is the answer to List and to GetAllocatableResources.
@@ -116,7 +114,7 @@ func Read(data []byte) (*Resources, error) {
 		}
 		r.CPUs = ints(f.Allocatable.CPUs)
 	}
-	sorting.SortFunc(r.Devices, compare)
+	slices.SortFunc(r.Devices, compare)
 	return r, nil
 }
 
@@ -145,7 +143,7 @@ func flatten(list []devices) ([]Device, error) {
 			out = append(out, Device{Resource: d.Resource, ID: id, Nodes: slices.Clone(nodes)})
 		}
 	}
-	sorting.SortStableFunc(out, compare)
+	slices.SortStableFunc(out, compare)
 	merged := out[:0]
 	for _, d := range out {
 		if last := len(merged) - 1; last >= 0 && compare(merged[last], d) == 0 {

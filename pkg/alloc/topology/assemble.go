@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // thread is a usable CPU with what tells its core from others. Two threads are of one core if all but the CPU is equal
@@ -95,7 +93,7 @@ func (t *Topology) assemble(threads []thread, caches func(cpu int) ([]levelCache
 			t.CPUs = append(t.CPUs, cpu)
 		}
 	}
-	sorting.SortFunc(t.CPUs, func(a, b CPU) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortFunc(t.CPUs, func(a, b CPU) int { return cmp.Compare(a.ID, b.ID) })
 	t.count()
 	return nil
 }
@@ -129,7 +127,7 @@ func (t *Topology) group(id func(CPU) int) []Group {
 		}
 		groups[i].CPUs.Add(c.ID)
 	}
-	sorting.SortFunc(groups, func(a, b Group) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortFunc(groups, func(a, b Group) int { return cmp.Compare(a.ID, b.ID) })
 	return groups
 }
 

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc/cpuset"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // New makes a topology from CPUs and NUMA nodes that are known otherwise, as cpumanager/topology.Discover does from cadvisor's: of each
@@ -14,7 +13,7 @@ import (
 // the socket's id for it. A node's own list of CPUs is filled in. CPUs of nodes that are not listed are left out.
 func New(cpus []CPU, nodes []NUMANode) (*Topology, error) {
 	t := &Topology{NUMANodes: slices.Clone(nodes)}
-	sorting.SortStableFunc(t.NUMANodes, func(a, b NUMANode) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortStableFunc(t.NUMANodes, func(a, b NUMANode) int { return cmp.Compare(a.ID, b.ID) })
 	for i := range t.NUMANodes {
 		t.NUMANodes[i].CPUs = cpuset.Set{}
 		if i > 0 && t.NUMANodes[i].ID == t.NUMANodes[i-1].ID {
@@ -54,7 +53,7 @@ func New(cpus []CPU, nodes []NUMANode) (*Topology, error) {
 			c.UncoreCache = c.Socket
 		}
 	}
-	sorting.SortFunc(t.CPUs, func(a, b CPU) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortFunc(t.CPUs, func(a, b CPU) int { return cmp.Compare(a.ID, b.ID) })
 	t.count()
 	return t, nil
 }

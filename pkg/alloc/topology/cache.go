@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"io/fs"
 	"math/bits"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc/cpuset"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/internal/cut"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // errNoCache says that cadvisor would give up on the caches of a CPU.
@@ -159,7 +159,7 @@ func (l *cacheList) add(c Cache) {
 
 func (l *cacheList) sorted() []Cache {
 	first := func(s cpuset.Set) int { id, _ := s.First(); return id }
-	sorting.SortStableFunc(l.list, func(a, b Cache) int {
+	slices.SortStableFunc(l.list, func(a, b Cache) int {
 		return cmp.Or(cmp.Compare(a.Level, b.Level), cmp.Compare(a.Type, b.Type), cmp.Compare(first(a.Shared), first(b.Shared)))
 	})
 	return l.list

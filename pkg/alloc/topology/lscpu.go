@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc/cpuset"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // FromLscpu reads the table of lscpu -p or -e with any columns, as long as CPU, Core and Socket are among them; the last line before the
@@ -64,7 +63,7 @@ func fromLscpu(text []byte, nodeOf func(lscpuRow) (int, error)) (*Topology, erro
 	}
 	t.Kernel.Online = List{online, true}
 	t.Kernel.Offline = List{offline, table.hasOnline}
-	sorting.SortFunc(t.Kernel.CPUs, func(a, b KernelCPU) int { return a.ID - b.ID })
+	slices.SortFunc(t.Kernel.CPUs, func(a, b KernelCPU) int { return a.ID - b.ID })
 
 	shared := t.lscpuCaches(table, rows)
 	var threads []thread
@@ -139,6 +138,6 @@ func (t *Topology) lscpuCaches(table lscpuTable, rows map[int]lscpuRow) []map[in
 
 // byName orders CPU ids as their folders are listed: cpu1, cpu10, cpu2.
 func byName(ids []int) []int {
-	sorting.SortFunc(ids, func(a, b int) int { return strings.Compare(strconv.Itoa(a), strconv.Itoa(b)) })
+	slices.SortFunc(ids, func(a, b int) int { return strings.Compare(strconv.Itoa(a), strconv.Itoa(b)) })
 	return ids
 }

@@ -3,11 +3,11 @@ package topology
 import (
 	"fmt"
 	"io/fs"
+	"slices"
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc/cpuset"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // FromSysfs reads the machine from a tree that is rooted at the node's "/": sys/devices/system/{cpu,node} and proc/{cpuinfo,meminfo}.
@@ -200,7 +200,7 @@ func (t *Topology) readCPUs(fsys fs.FS, cpus []numbered, online onlineCPUs) (map
 			keys[c.id] = key
 		}
 	}
-	sorting.SortFunc(t.Kernel.CPUs, func(a, b KernelCPU) int { return a.ID - b.ID })
+	slices.SortFunc(t.Kernel.CPUs, func(a, b KernelCPU) int { return a.ID - b.ID })
 	return keys, nil
 }
 

@@ -8,7 +8,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/alloc/cpuset"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/hint"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/topology"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // Choice is the choice of NUMA nodes for one container, or for the whole pod under pod scope.
@@ -185,7 +184,7 @@ func (r *round) choice(container string, onlyPreferred bool) Choice {
 		set.CrossesSockets = r.crossesSockets(set.NUMANodes)
 		choice.Sets = append(choice.Sets, set)
 	}
-	sorting.SortStableFunc(choice.Sets, func(left, right NUMASet) int {
+	slices.SortStableFunc(choice.Sets, func(left, right NUMASet) int {
 		return cmp.Or(left.rank()-right.rank(), cmp.Compare(r.shortfall(left), r.shortfall(right)), len(left.NUMANodes)-len(right.NUMANodes))
 	})
 	if len(choice.Sets) > maxSets {

@@ -7,8 +7,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	helper "k8s.io/component-helpers/resource"
-
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // Candidate is a pod as the kubelet weighs it for eviction.
@@ -58,7 +56,7 @@ func Critical(pod *corev1.Pod) bool {
 // given; the kubelet's own order of those is arbitrary.
 func Rank(pods []Candidate, processes bool) []Candidate {
 	out := slices.Clone(pods)
-	sorting.SortStableFunc(out, func(a, b Candidate) int { return compare(a, b, processes) })
+	slices.SortStableFunc(out, func(a, b Candidate) int { return compare(a, b, processes) })
 	return out
 }
 

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"slices"
 	"time"
-
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // The log's clock stops while a machine is suspended or paused, and it does not follow when the time is set. Its dates can then be
@@ -127,7 +125,7 @@ func (p *parser) syncPoints() []syncPoint {
 }
 
 func sortSyncPoints(points []syncPoint) {
-	sorting.SortStableFunc(points, func(left, right syncPoint) int { return left.logged.Compare(right.logged) })
+	slices.SortStableFunc(points, func(left, right syncPoint) int { return left.logged.Compare(right.logged) })
 }
 
 // correctTime returns the true time of a logged timestamp. It returns false if the clock may have jumped between that timestamp and the

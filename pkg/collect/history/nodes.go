@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 )
 
@@ -75,6 +74,6 @@ func (a Answers) nodesOfEndedPods(index prometheus.Index) []string {
 		}
 	}
 	nodes := slices.Sorted(maps.Keys(lastEndByNode))
-	sorting.SortStableFunc(nodes, func(a, b string) int { return lastEndByNode[b].Compare(lastEndByNode[a]) })
+	slices.SortStableFunc(nodes, func(a, b string) int { return lastEndByNode[b].Compare(lastEndByNode[a]) })
 	return nodes[:min(len(nodes), maxNodes)]
 }

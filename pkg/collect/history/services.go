@@ -8,8 +8,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
-
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // serviceSignature identifies a kind of server by the labels of its Service.
@@ -130,7 +128,7 @@ func Find(services []corev1.Service) []Service {
 		service := Service{NamespacedName: name, Port: port, Path: knownServices[rank].path, Selector: s.Spec.Selector}
 		all = append(all, ranked{Service: service, rank: rank})
 	}
-	sorting.SortFunc(all, func(left, right ranked) int {
+	slices.SortFunc(all, func(left, right ranked) int {
 		return cmp.Or(left.rank-right.rank, strings.Compare(left.String(), right.String()))
 	})
 	var out []Service

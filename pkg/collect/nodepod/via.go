@@ -9,7 +9,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
@@ -95,7 +94,7 @@ func Views(spec *corev1.PodSpec) []View {
 			views = append(views, *best)
 		}
 	}
-	sorting.SortStableFunc(views, func(left, right View) int { return cmp.Compare(right.mountedPaths, left.mountedPaths) })
+	slices.SortStableFunc(views, func(left, right View) int { return cmp.Compare(right.mountedPaths, left.mountedPaths) })
 	return views
 }
 
@@ -169,7 +168,7 @@ func (a *Agents) Add(pod *corev1.Pod) {
 // DaemonSets come first, because they also run on other nodes.
 func (a Agents) Flags() string {
 	const maxFlags = 3
-	sorting.SortFunc(a, func(left, right agent) int {
+	slices.SortFunc(a, func(left, right agent) int {
 		return cmp.Or(compareTrueFirst(left.via.DaemonSet, right.via.DaemonSet), cmp.Compare(right.mountedPaths, left.mountedPaths), strings.Compare(left.via.String(), right.via.String()))
 	})
 	var flags []string

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -51,12 +50,12 @@ func Rank(judged []Judged, at time.Time, into *report.Scan) []report.Finding {
 		r.listAsBlocker()
 		slices.Sort(r.AcceptedBy)
 		r.AcceptedBy = slices.Compact(r.AcceptedBy)
-		sorting.SortFunc(r.Workloads, compareSubjects)
+		slices.SortFunc(r.Workloads, compareSubjects)
 		if len(r.Workloads) == 1 && r.Workloads[0] == r.Subject {
 			r.Workloads = nil
 		}
 	}
-	sorting.SortStableFunc(rows, func(left, right *row) int {
+	slices.SortStableFunc(rows, func(left, right *row) int {
 		return cmp.Or(cmp.Compare(left.urgency(), right.urgency()), compareWorstBlockers(left.KeptBy, right.KeptBy), compareRows(left, right))
 	})
 	into.Rows = make([]report.ScanRow, len(rows))

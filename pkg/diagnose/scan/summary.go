@@ -8,7 +8,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -44,7 +43,7 @@ func blockersByObject(rows []report.ScanRow) (kept []report.ScanBlocker) {
 			kept[i].Summary += ", and " + check.Plural(others, "more cause")
 		}
 	}
-	sorting.SortStableFunc(kept, compareBlockers)
+	slices.SortStableFunc(kept, compareBlockers)
 	return kept
 }
 

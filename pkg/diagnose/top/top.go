@@ -13,7 +13,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -113,7 +112,7 @@ func sortRows[R any](rows []R, columns []column[R], by string, byName func(a, b 
 			values[i] = value(&rows[i])
 		}
 	}
-	sorting.SortFunc(order, func(left, right int) int {
+	slices.SortFunc(order, func(left, right int) int {
 		if byValue := values[left].compare(values[right]); byValue != 0 {
 			return byValue
 		}

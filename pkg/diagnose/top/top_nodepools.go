@@ -15,7 +15,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/capacity"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/platform"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/topic"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -149,7 +148,7 @@ func (l *ledger) poolRow(name string, nodes []*corev1.Node, byNode map[string]*c
 
 // setLargestWorkloads names the workloads that request the most of each resource, and that leave the most of it idle.
 func setLargestWorkloads(account *report.Account, byWorkload map[workload.Subject]*capacity.Sum) {
-	for _, owner := range sorting.SortedFunc(maps.Keys(byWorkload), compareOwners) {
+	for _, owner := range slices.SortedFunc(maps.Keys(byWorkload), compareOwners) {
 		larger := func(largest *report.WorkloadAmount, amount int64) *report.WorkloadAmount {
 			if amount == 0 || (largest != nil && largest.Amount >= amount) {
 				return largest

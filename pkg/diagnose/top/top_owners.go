@@ -15,7 +15,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/capacity"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/podscope"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -121,7 +120,7 @@ func ownerRows(top *report.Top, s *snapshot.Snapshot, o Options, noun string, ow
 	wanted := newWantedNames(o.Names)
 	rows := []report.TopOwner{}
 	var known []string
-	for _, owner := range sorting.SortedFunc(maps.Keys(sums), compareOwners) {
+	for _, owner := range slices.SortedFunc(maps.Keys(sums), compareOwners) {
 		known = append(known, owner.Name)
 		if !wanted.takeOwner(owner) || !hasKind(owner, o.Kind) {
 			continue

@@ -4,8 +4,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // addGroup parses a value of --nodes and adds its node group. The format is MIN:MAX:NAME, or MIN:MAX:TYPE:REGION:NAME at Hetzner. The name
@@ -38,7 +36,7 @@ func (s *Settings) addGroup(text string) error {
 // has none.
 func MergeGroups(status, declared []Group) []Group {
 	if len(status) == 0 {
-		return sorting.SortedFunc(slices.Values(declared), func(left, right Group) int { return strings.Compare(left.Name, right.Name) })
+		return slices.SortedFunc(slices.Values(declared), func(left, right Group) int { return strings.Compare(left.Name, right.Name) })
 	}
 	types := map[string]string{}
 	for _, g := range declared {

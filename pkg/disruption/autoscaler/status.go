@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"go.yaml.in/yaml/v2"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/safeyaml"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // Status is what the autoscaler last wrote of itself into its ConfigMap (clusterstate/api/types.go). It has no reason for a single node.
@@ -119,7 +119,7 @@ func ParseStatus(text []byte) (Status, error) {
 			return Status{}, ErrNothingYet
 		}
 		s.Namespace = namespace
-		sorting.SortStableFunc(s.Groups, func(a, b Group) int { return cmp.Compare(a.Name, b.Name) })
+		slices.SortStableFunc(s.Groups, func(a, b Group) int { return cmp.Compare(a.Name, b.Name) })
 		return s, nil
 	}
 	var w statusText
@@ -138,7 +138,7 @@ func ParseStatus(text []byte) (Status, error) {
 		s.Groups = append(s.Groups, Group{Name: g.Name, Target: g.Health.CloudProviderTarget, Min: g.Health.MinSize, Max: g.Health.MaxSize,
 			Health: g.Health.health(), ScaleUp: g.ScaleUp.condition(), Backoff: g.ScaleUp.BackoffInfo.text(), ScaleDown: g.ScaleDown.condition()})
 	}
-	sorting.SortStableFunc(s.Groups, func(a, b Group) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortStableFunc(s.Groups, func(a, b Group) int { return cmp.Compare(a.Name, b.Name) })
 	return s, nil
 }
 

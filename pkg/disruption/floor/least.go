@@ -3,8 +3,6 @@ package floor
 import (
 	"math"
 	"slices"
-
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // endless is what a node holds where that is not known.
@@ -27,7 +25,7 @@ func Least(need int64, holds []int64) (b Bound, ok bool) {
 		return b, true
 	}
 	sorted := slices.Clone(holds)
-	sorting.SortFunc(sorted, func(x, y int64) int {
+	slices.SortFunc(sorted, func(x, y int64) int {
 		switch {
 		case x > y:
 			return -1

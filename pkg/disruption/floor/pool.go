@@ -8,7 +8,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // Kind is what makes a floor.
@@ -94,7 +93,7 @@ func Of(nodes []*disruption.Node) *Pool {
 // Floors are all that could be computed, the highest first.
 func (p *Pool) Floors() []Floor {
 	floors := slices.Concat(p.byRequests(), p.byLargePods(), p.bySelection(), p.byTopology())
-	sorting.SortStableFunc(floors, func(a, b Floor) int { return cmp.Compare(b.Nodes, a.Nodes) })
+	slices.SortStableFunc(floors, func(a, b Floor) int { return cmp.Compare(b.Nodes, a.Nodes) })
 	return floors
 }
 
@@ -132,7 +131,7 @@ func (p *Pool) byRequests() []Floor {
 			out = append(out, Floor{By: Requests, Bound: b, Resource: name, Pods: p.requesting(name, 1)})
 		}
 	}
-	sorting.SortStableFunc(out, func(a, b Floor) int { return cmp.Compare(b.Nodes, a.Nodes) })
+	slices.SortStableFunc(out, func(a, b Floor) int { return cmp.Compare(b.Nodes, a.Nodes) })
 	return out
 }
 

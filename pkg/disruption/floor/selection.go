@@ -6,8 +6,6 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // mostLabels bounds how many labels, and values of one, are looked at.
@@ -65,7 +63,7 @@ func (p *Pool) selection(label string, byValue map[string][]int) Floor {
 	for _, i := range counted {
 		f.Pods = append(f.Pods, p.Pods[i])
 	}
-	sorting.SortStableFunc(f.Values, func(a, b Value) int { return cmp.Compare(b.Nodes, a.Nodes) })
+	slices.SortStableFunc(f.Values, func(a, b Value) int { return cmp.Compare(b.Nodes, a.Nodes) })
 	f.Need = int64(f.Nodes)
 	return f
 }

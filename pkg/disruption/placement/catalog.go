@@ -13,7 +13,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/platform"
 )
 
@@ -80,7 +79,7 @@ func (s *simulator) newCatalogBuilder() *catalogBuilder {
 		}
 	}
 	catalogBuilder.zones = karpenterZones(s.hosts, s.pools)
-	catalogBuilder.samples = sorting.SortedFunc(maps.Values(byName), func(left, right *sampleNode) int { return cmp.Compare(left.name, right.name) })
+	catalogBuilder.samples = slices.SortedFunc(maps.Values(byName), func(left, right *sampleNode) int { return cmp.Compare(left.name, right.name) })
 	return catalogBuilder
 }
 
@@ -135,7 +134,7 @@ func (c *catalogBuilder) offerings(name string, prices disruption.Offerings) []o
 			}
 		}
 	}
-	sorting.SortFunc(out, func(left, right offering) int {
+	slices.SortFunc(out, func(left, right offering) int {
 		return cmp.Or(cmp.Compare(left.price, right.price), cmp.Compare(left.Zone, right.Zone), cmp.Compare(left.CapacityType, right.CapacityType))
 	})
 	return out

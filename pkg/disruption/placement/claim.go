@@ -9,7 +9,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/requirement"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // claim is a new node in a scheduling simulation. Each pod narrows its labels and instance types
@@ -26,7 +25,7 @@ type claim struct {
 // placeOnNewNode puts the pod on the emptiest new node that fits it, or else on an additional node from the first NodePool that can launch
 // one. It returns nil if none can.
 func (t *trial) placeOnNewNode(r *resident, attempt *schedulingAttempt, rules []topologyRule) *claim {
-	sorting.SortStableFunc(t.claims, func(left, right *claim) int { return len(left.pods) - len(right.pods) })
+	slices.SortStableFunc(t.claims, func(left, right *claim) int { return len(left.pods) - len(right.pods) })
 	var notShared PoolRefusal
 	for _, c := range t.claims {
 		notShared = t.addToClaim(c, r, attempt, rules)

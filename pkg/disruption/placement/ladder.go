@@ -9,7 +9,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/requirement"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // relaxationPlan lists the attempts to schedule a pod, from all of its constraints down to the required ones. Karpenter treats a preference
@@ -171,7 +170,7 @@ func (s *simulator) constraintsOf(pod *corev1.Pod, scheduler bool) *constraints 
 	}
 	if a.NodeAffinity != nil && honorPreferences {
 		c.nodePreferences = slices.Clone(a.NodeAffinity.PreferredDuringSchedulingIgnoredDuringExecution)
-		sorting.SortStableFunc(c.nodePreferences, func(left, right corev1.PreferredSchedulingTerm) int { return cmp.Compare(right.Weight, left.Weight) })
+		slices.SortStableFunc(c.nodePreferences, func(left, right corev1.PreferredSchedulingTerm) int { return cmp.Compare(right.Weight, left.Weight) })
 	}
 	// addTerms adds the required terms to c, and returns the preferred ones, the heaviest first.
 	addTerms := func(kind ConstraintKind, required []corev1.PodAffinityTerm, preferred []corev1.WeightedPodAffinityTerm) (out []*group) {
@@ -181,7 +180,7 @@ func (s *simulator) constraintsOf(pod *corev1.Pod, scheduler bool) *constraints 
 		if !honorPreferences {
 			return nil
 		}
-		for _, term := range sorting.SortedStableFunc(slices.Values(preferred), func(left, right corev1.WeightedPodAffinityTerm) int { return cmp.Compare(right.Weight, left.Weight) }) {
+		for _, term := range slices.SortedStableFunc(slices.Values(preferred), func(left, right corev1.WeightedPodAffinityTerm) int { return cmp.Compare(right.Weight, left.Weight) }) {
 			g := s.affinityGroup(pod, kind, term.PodAffinityTerm)
 			g.preferred = true
 			out = append(out, g)

@@ -8,7 +8,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // Need is why a pod has no place on the nodes that stay, at its turn in a simulation: larger pods have taken theirs already.
@@ -106,7 +105,7 @@ func (t *trial) explainNoFit(r *resident, attempt *schedulingAttempt) *Need {
 		}
 	}
 	// The later a constraint is checked, the closer its nodes came to taking the pod.
-	sorting.SortStableFunc(need.All, func(left, right Constraint) int {
+	slices.SortStableFunc(need.All, func(left, right Constraint) int {
 		return cmp.Or(slices.Index(constraintCheckOrder, right.Kind)-slices.Index(constraintCheckOrder, left.Kind), right.Nodes-left.Nodes)
 	})
 	isCause := func(c Constraint) bool { return c.Kind != ByTaint || c.Preferred || tolerationHelps[c.Key] }

@@ -1,6 +1,7 @@
 package placement
 
 import (
+	"slices"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -8,7 +9,6 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // Known is what is known beside the cluster's nodes, and what of it is not known whole. A nil list is not known.
@@ -242,7 +242,7 @@ func newPlanner(cluster *disruption.Cluster, known Known, m *memo) *Planner {
 			p.targets = append(p.targets, p.newTarget(n))
 		}
 	}
-	sorting.SortStableFunc(p.targets, func(a, b *target) int {
+	slices.SortStableFunc(p.targets, func(a, b *target) int {
 		switch {
 		case a.node.Initialized() == b.node.Initialized():
 			return 0

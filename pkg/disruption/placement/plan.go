@@ -6,7 +6,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // plan simulates the node's deletion. For a node that is not Karpenter's only kube-scheduler's required constraints count, and nobody
@@ -52,7 +51,7 @@ func (p *Planner) plan(a *Answer, n *disruption.Node, move []*corev1.Pod) {
 				a.Protected = append(a.Protected, m.To)
 			}
 		}
-		sorting.SortStableFunc(a.Protected, byName)
+		slices.SortStableFunc(a.Protected, byName)
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // Reason is why some of the targets do not take a pod.
@@ -86,7 +85,7 @@ func (p *Planner) groupsOf(s *shape) []*reasonGroup {
 			full[check] = g
 		}
 	}
-	sorting.SortStableFunc(s.groups, func(a, b *reasonGroup) int { return int(a.reason.Check - b.reason.Check) })
+	slices.SortStableFunc(s.groups, func(a, b *reasonGroup) int { return int(a.reason.Check - b.reason.Check) })
 	return s.groups
 }
 

@@ -9,7 +9,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/internal/requirement"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/platform"
 )
 
@@ -122,6 +121,6 @@ func (p *Planner) AfterTimers(n *disruption.Node) (destinations []*disruption.No
 			destinations = append(destinations, m.To)
 		}
 	}
-	sorting.SortStableFunc(destinations, byName)
+	slices.SortStableFunc(destinations, byName)
 	return destinations, nil
 }

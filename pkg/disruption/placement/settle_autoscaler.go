@@ -5,8 +5,6 @@ import (
 	"slices"
 
 	policyv1 "k8s.io/api/policy/v1"
-
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 type nodeGroup struct {
@@ -117,7 +115,7 @@ func (s *settler) candidates() (out []groupMember) {
 			}
 		}
 	}
-	sorting.SortStableFunc(out, func(left, right groupMember) int {
+	slices.SortStableFunc(out, func(left, right groupMember) int {
 		return cmp.Or(s.scaleDownRank(left)-s.scaleDownRank(right), len(left.residents)-len(right.residents))
 	})
 	return out

@@ -10,7 +10,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // provision schedules the pending pods and finishes the running deletions. A node whose drain is blocked stays, and keeps consuming the
@@ -128,7 +127,7 @@ func (s *settler) driftCandidates() []*host {
 			hosts = append(hosts, h)
 		}
 	}
-	sorting.SortStableFunc(hosts, compareDrifted)
+	slices.SortStableFunc(hosts, compareDrifted)
 	return hosts
 }
 
@@ -209,7 +208,7 @@ func (s *settler) consolidationCandidates() (empty, occupied []*host) {
 // sortCandidates sorts hosts in place into the order in which Karpenter tries them. Their candidate state must be computed already. Ties,
 // which Karpenter breaks at random, are broken by name.
 func sortCandidates(hosts []*host) []*host {
-	sorting.SortFunc(hosts, func(left, right *host) int {
+	slices.SortFunc(hosts, func(left, right *host) int {
 		return cmp.Or(compareCandidates(left, right), left.index-right.index)
 	})
 	return hosts

@@ -11,14 +11,13 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // scaleUp adds nodes to Cluster Autoscaler's groups for the pods that are still pending. Groups with small nodes come first, which
 // approximates the least-waste expander.
 func (s *settler) scaleUp() {
 	groups := s.growableGroups()
-	sorting.SortStableFunc(groups, func(left, right *nodeGroup) int {
+	slices.SortStableFunc(groups, func(left, right *nodeGroup) int {
 		return cmp.Compare(left.sample().allocatable.at(s.cpu), right.sample().allocatable.at(s.cpu))
 	})
 	for _, group := range groups {

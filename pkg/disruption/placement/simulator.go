@@ -9,7 +9,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // simulator is the cluster as trials see it. A trial leaves it as it found it; only Settle, on a simulator of its own, carries one out.
@@ -218,7 +217,7 @@ func (s *simulator) rankPods() {
 	for i, r := range sorted {
 		r.rank = i // the original position, which breaks ties below
 	}
-	sorting.SortFunc(sorted, func(left, right *resident) int {
+	slices.SortFunc(sorted, func(left, right *resident) int {
 		if by := cmp.Or(cmp.Compare(right.need.most.at(s.cpu), left.need.most.at(s.cpu)), cmp.Compare(right.need.most.at(s.memory), left.need.most.at(s.memory))); by != 0 {
 			return by
 		}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/requirement"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/platform"
 )
 
@@ -62,7 +61,7 @@ func (s *simulator) readTemplates() []*template {
 		}
 		out = append(out, t)
 	}
-	sorting.SortFunc(out, func(left, right *template) int {
+	slices.SortFunc(out, func(left, right *template) int {
 		return cmp.Or(cmp.Compare(right.weight(), left.weight()), cmp.Compare(right.Name, left.Name))
 	})
 	return out

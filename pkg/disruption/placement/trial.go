@@ -7,7 +7,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/internal/requirement"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // trialRequest asks where pods would go if hosts left.
@@ -116,7 +115,7 @@ func (t *trial) startQueue() []*resident {
 			queue = append(queue, r)
 		}
 	}
-	sorting.SortFunc(queue, func(left, right *resident) int { return left.rank - right.rank })
+	slices.SortFunc(queue, func(left, right *resident) int { return left.rank - right.rank })
 	for _, r := range queue {
 		r.trial = t.id
 		r.placedAt = podLocation{}

@@ -14,7 +14,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/intake"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // File is the bundle's file of results.
@@ -117,7 +116,7 @@ func (l Log) Find(r Request) *Result {
 // Encode returns the results as the content of [File], sorted by key.
 func (l Log) Encode() []byte {
 	sorted := append(Log{}, l...)
-	sorting.SortFunc(sorted, func(left, right Result) int { return cmp.Compare(left.Key, right.Key) })
+	slices.SortFunc(sorted, func(left, right Result) int { return cmp.Compare(left.Key, right.Key) })
 	data, _ := json.Marshal(sorted) // it has only strings and quantities
 	return append(data, '\n')
 }

@@ -7,8 +7,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	scheduling "k8s.io/component-helpers/scheduling/corev1"
 	"k8s.io/utils/ptr"
-
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // Victims returns the pods of a lower priority that the scheduler would preempt for the resources and host ports of a pod, or nil if that
@@ -34,7 +32,7 @@ func (v Verdict) Victims(pod *corev1.Pod) (victims []*corev1.Pod) {
 		return nil
 	}
 	// As many as possible return, the most important first.
-	sorting.SortStableFunc(candidates, func(left, right *corev1.Pod) int {
+	slices.SortStableFunc(candidates, func(left, right *corev1.Pod) int {
 		return cmp.Compare(scheduling.PodPriority(right), scheduling.PodPriority(left))
 	})
 	for _, candidate := range candidates {

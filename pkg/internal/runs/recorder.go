@@ -9,7 +9,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // Recorder joins the samples of nodes with the statuses of pods. It is safe for concurrent use, and its zero value is empty.
@@ -135,7 +134,7 @@ func (r *recording) addProcesses(list []Process) {
 	if len(list) == 0 {
 		return
 	}
-	sorting.SortFunc(list, func(left, right Process) int {
+	slices.SortFunc(list, func(left, right Process) int {
 		return cmp.Or(cmp.Compare(right.RSS, left.RSS), cmp.Compare(left.PID, right.PID))
 	})
 	list = list[:min(len(list), maxProcesses)]

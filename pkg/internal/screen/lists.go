@@ -4,9 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
-
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // maxNames is the length up to which the default screen shows a whole list.
@@ -31,7 +30,7 @@ func (l *Lists) Join(names []string) string {
 func (l Lists) Shorten(screen *Screen) {
 	var pairs []string
 	longestFirst := func(left, right string) int { return cmp.Compare(len(right), len(left)) }
-	for _, text := range sorting.SortedFunc(maps.Keys(l), longestFirst) {
+	for _, text := range slices.SortedFunc(maps.Keys(l), longestFirst) {
 		pairs = append(pairs, text, Abbreviate(l[text]))
 	}
 	replacer := strings.NewReplacer(pairs...)

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // Row is a part of the week in which the same is allowed.
@@ -35,7 +34,7 @@ func (w Week) Rows(offset int) (rows []Row) {
 			last.When = "otherwise"
 		}
 	}
-	sorting.SortStableFunc(all, byStart)
+	slices.SortStableFunc(all, byStart)
 	for _, win := range all {
 		row := w.row(win.text, win.times, parts)
 		// A row omits the budgets that the last row names too, unless it has no others.
@@ -215,7 +214,7 @@ func windowsOf(times Times, offset int) (out []window) {
 	for _, hours := range dailyHours {
 		out = append(out, windowOnDays(daysWith[hours], hours, offset))
 	}
-	sorting.SortStableFunc(out, byStart)
+	slices.SortStableFunc(out, byStart)
 	return out
 }
 

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // MaxEntries is the longest list that the CRD accepts.
@@ -37,7 +36,7 @@ func (w Week) Write() (Week, error) {
 	if len(list) > MaxEntries {
 		return w, ErrTooLong
 	}
-	sorting.SortStableFunc(list, func(left, right Entry) int { return cmp.Compare(uint(left.Origin), uint(right.Origin)) }) // Added sorts last
+	slices.SortStableFunc(list, func(left, right Entry) int { return cmp.Compare(uint(left.Origin), uint(right.Origin)) }) // Added sorts last
 	return fromEntries(list, w.rules), nil
 }
 
@@ -63,7 +62,7 @@ func (w Week) distinctValues() (values []Value) {
 			values = append(values, value)
 		}
 	}
-	sorting.SortStableFunc(values, func(left, right Value) int { return cmp.Compare(left.N, right.N) })
+	slices.SortStableFunc(values, func(left, right Value) int { return cmp.Compare(left.N, right.N) })
 	return values
 }
 

@@ -7,7 +7,6 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/render"
 	"github.com/noderes/kubectl-noderes/pkg/render/page/markup"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -125,7 +124,7 @@ func spreadOut(moments []moment) []moment {
 		maxTotalGap = 0.25 // limits the sum of the gaps, so that a mark stays near its time
 	)
 	gap := min(wantedGap, maxTotalGap/float64(len(moments)))
-	sorting.SortStableFunc(moments, func(left, right moment) int { return cmp.Compare(left.at, right.at) })
+	slices.SortStableFunc(moments, func(left, right moment) int { return cmp.Compare(left.at, right.at) })
 	earliest := margin
 	for i := range moments {
 		moments[i].at = max(moments[i].at, earliest)

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/render"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -63,7 +62,7 @@ func (r dayRun) agreesWith(other dayRun) bool {
 
 // mergeSpans sorts spans, and merges those that touch or overlap and allow the same number of nodes.
 func mergeSpans(spans []span) (joined []span) {
-	sorting.SortFunc(spans, func(left, right span) int { return cmp.Compare(left.from, right.from) })
+	slices.SortFunc(spans, func(left, right span) int { return cmp.Compare(left.from, right.from) })
 	for _, s := range spans {
 		if n := len(joined); n > 0 && joined[n-1].nodes == s.nodes && joined[n-1].to >= s.from {
 			joined[n-1].to = max(joined[n-1].to, s.to)

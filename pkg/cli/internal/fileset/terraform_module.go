@@ -8,8 +8,6 @@ import (
 	"strings"
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"
-
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 var terraformSuffixes = []string{".tf", ".tf.json", ".tofu", ".tofu.json"}
@@ -45,7 +43,7 @@ func (r *reader) loadModule(dir string) *module {
 	if filepath.Dir(r.namedFile) == dir && !slices.Contains(paths, r.namedFile) {
 		paths = append(paths, r.namedFile)
 	}
-	sorting.SortStableFunc(paths, func(a, b string) int { return r.precedence(a) - r.precedence(b) })
+	slices.SortStableFunc(paths, func(a, b string) int { return r.precedence(a) - r.precedence(b) })
 	for _, path := range paths {
 		file, err := parseTerraformFile(path)
 		if err != nil {

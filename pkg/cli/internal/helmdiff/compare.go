@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // Action is what an upgrade does to an object.
@@ -59,7 +57,7 @@ func diffObjects(before, after map[identity]tree) (objects []Object) {
 	all := maps.Clone(before)
 	maps.Copy(all, after)
 	secrets := slices.Concat(secretValues(before), secretValues(after))
-	for _, id := range sorting.SortedFunc(maps.Keys(all), func(left, right identity) int {
+	for _, id := range slices.SortedFunc(maps.Keys(all), func(left, right identity) int {
 		return cmp.Or(cmp.Compare(left.title(), right.title()), cmp.Compare(left.group, right.group))
 	}) {
 		old := before[id]

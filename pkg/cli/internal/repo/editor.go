@@ -9,7 +9,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cli/internal/yamledit"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
 	"github.com/noderes/kubectl-noderes/pkg/internal/revision"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -109,7 +108,7 @@ func (e *editor) run() error {
 		}
 		return 0
 	}
-	sorting.SortStableFunc(e.keys, func(left, right revision.Key) int { return cmp.Compare(removes(left), removes(right)) })
+	slices.SortStableFunc(e.keys, func(left, right revision.Key) int { return cmp.Compare(removes(left), removes(right)) })
 	for _, key := range e.keys {
 		if err := e.changeField(key); err != nil {
 			return err

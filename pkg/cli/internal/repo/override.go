@@ -10,7 +10,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cli/internal/yamledit"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
 	"github.com/noderes/kubectl-noderes/pkg/internal/revision"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // This file proposes new lines for a value that is inherited or not set. Only a build shows which of them has the effect.
@@ -102,7 +101,7 @@ type placed struct {
 }
 
 func deepestFirst(places []placed) (sequences []iter.Seq[proposal]) {
-	sorting.SortStableFunc(places, func(left, right placed) int { return cmp.Compare(right.depth, left.depth) })
+	slices.SortStableFunc(places, func(left, right placed) int { return cmp.Compare(right.depth, left.depth) })
 	for _, place := range places {
 		sequences = append(sequences, place.proposals)
 	}

@@ -11,7 +11,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cli/internal/yamledit"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
 	"github.com/noderes/kubectl-noderes/pkg/internal/revision"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
@@ -167,7 +166,7 @@ type ranking struct{ best, bestNamed []candidate }
 func (r *ranking) add(found []candidate) {
 	found = slices.DeleteFunc(found, func(c candidate) bool { return c.isOthers })
 	named := append(r.bestNamed, found...)
-	sorting.SortStableFunc(named, func(left, right candidate) int { return cmp.Compare(right.nameScore, left.nameScore) })
+	slices.SortStableFunc(named, func(left, right candidate) int { return cmp.Compare(right.nameScore, left.nameScore) })
 	r.bestNamed = slices.Clone(named[:min(len(named), 2)])
 	r.best = best(append(r.best, found...), maxPlaces)
 }
@@ -196,7 +195,7 @@ func (s *search) candidates() ranking {
 // best returns the first candidates by their scores, as far as they are close to the best.
 func best(candidates []candidate, count int) []candidate {
 	candidates = slices.DeleteFunc(candidates, func(c candidate) bool { return c.score <= 0 })
-	sorting.SortStableFunc(candidates, func(left, right candidate) int { return cmp.Compare(right.score, left.score) })
+	slices.SortStableFunc(candidates, func(left, right candidate) int { return cmp.Compare(right.score, left.score) })
 	for i, c := range candidates {
 		if i == count || candidates[0].score-c.score > maxShortfall {
 			return slices.Delete(candidates, i, len(candidates))

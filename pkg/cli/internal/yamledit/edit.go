@@ -9,8 +9,6 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
-
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // Edit replaces some ranges of a file's bytes.
@@ -28,7 +26,7 @@ var ErrForm = errors.New("its YAML has a form that cannot be edited in place")
 func (f *File) Apply(edit Edit) ([]byte, error) {
 	var text []byte
 	copied := 0
-	for _, part := range sorting.SortedStableFunc(slices.Values(edit), func(left, right splice) int { return cmp.Compare(left.start, right.start) }) {
+	for _, part := range slices.SortedStableFunc(slices.Values(edit), func(left, right splice) int { return cmp.Compare(left.start, right.start) }) {
 		if part.start < copied {
 			return nil, ErrForm
 		}

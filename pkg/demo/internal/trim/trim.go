@@ -9,8 +9,6 @@ import (
 	"strconv"
 	"strings"
 	"testing/fstest"
-
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // kept are the files of a recording that explaining its pods needs, as
@@ -170,7 +168,7 @@ func trim(recording fs.FS) (fstest.MapFS, error) {
 			gaps = append(gaps, gap{Path: name, Reason: "TooLarge", Detail: "left out to keep the embedded recording small"})
 		}
 	}
-	sorting.SortFunc(gaps, func(a, b gap) int { return strings.Compare(a.Path, b.Path) })
+	slices.SortFunc(gaps, func(a, b gap) int { return strings.Compare(a.Path, b.Path) })
 	data, err := json.Marshal(gaps)
 	if err != nil {
 		return nil, err

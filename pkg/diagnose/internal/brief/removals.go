@@ -9,7 +9,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -147,7 +146,7 @@ func groupByCause(removals []report.Removal) (groups [][]report.Removal) {
 		}
 		groups[i] = append(groups[i], removal)
 	}
-	sorting.SortStableFunc(groups, func(left, right []report.Removal) int { return len(right) - len(left) })
+	slices.SortStableFunc(groups, func(left, right []report.Removal) int { return len(right) - len(left) })
 	return groups
 }
 

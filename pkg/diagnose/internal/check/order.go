@@ -4,14 +4,13 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 // Order sorts findings in place by severity, relevance, confidence, position in the catalogue of codes, measured harm and subject name.
 // The sort is stable, so containers keep the order of the pod spec. Within a severity, a cause then moves ahead of its effects.
 func Order(findings []Finding) {
-	sorting.SortStableFunc(findings, func(left, right Finding) int {
+	slices.SortStableFunc(findings, func(left, right Finding) int {
 		return cmp.Or(
 			cmp.Compare(left.Severity.Rank(), right.Severity.Rank()),
 			cmp.Compare(relevanceRank(left), relevanceRank(right)),

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -137,7 +136,7 @@ func confirmationStep(f Finding, usable []Remedy) []Remedy {
 // sortMatching sorts the fixes for which match returns true by the outcome of their checks, and leaves the others in their positions.
 func sortMatching(remedies []Remedy, match func(Remedy) bool) {
 	ranked := slices.DeleteFunc(slices.Clone(remedies), func(r Remedy) bool { return !match(r) })
-	sorting.SortStableFunc(ranked, func(left, right Remedy) int { return cmp.Compare(checkRankOf(left), checkRankOf(right)) })
+	slices.SortStableFunc(ranked, func(left, right Remedy) int { return cmp.Compare(checkRankOf(left), checkRankOf(right)) })
 	for i, r := range remedies {
 		if match(r) {
 			remedies[i] = ranked[0]

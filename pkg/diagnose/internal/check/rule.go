@@ -9,7 +9,8 @@
 package check
 
 import (
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
+	"slices"
+
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -54,7 +55,7 @@ func RegistryOf[S, V any](convert func(S) V, lists ...*[]Rule[S]) func(find func
 	return func(find func(V) []Finding, codes ...report.Code) {
 		for _, list := range lists {
 			*list = append(*list, Rule[S]{Codes: codes, Find: func(s S) []Finding { return find(convert(s)) }})
-			sorting.SortStableFunc(*list, func(left, right Rule[S]) int { return left.Codes[0].Position() - right.Codes[0].Position() })
+			slices.SortStableFunc(*list, func(left, right Rule[S]) int { return left.Codes[0].Position() - right.Codes[0].Position() })
 		}
 	}
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -38,7 +37,7 @@ func (p Placed) ByImportance() []report.WhatIfContainer {
 	for _, container := range facts.ContainersOf(p.Pod) {
 		requests[container.Name] = container.Resources.Requests.Cpu().MilliValue()
 	}
-	return sorting.SortedStableFunc(slices.Values(p.Containers), func(left, right report.WhatIfContainer) int {
+	return slices.SortedStableFunc(slices.Values(p.Containers), func(left, right report.WhatIfContainer) int {
 		return cmp.Or(last[left.Init]-last[right.Init], last[!left.Exclusive]-last[!right.Exclusive], cmp.Compare(requests[right.Name], requests[left.Name]))
 	})
 }

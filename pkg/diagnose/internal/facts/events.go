@@ -9,7 +9,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -36,7 +35,7 @@ func (n *Node) EventsOf(match func(*corev1.Event) bool, reasons ...string) []cor
 			out = append(out, *e)
 		}
 	}
-	sorting.SortStableFunc(out, func(left, right corev1.Event) int { return LastSeen(left).Compare(LastSeen(right)) })
+	slices.SortStableFunc(out, func(left, right corev1.Event) int { return LastSeen(left).Compare(LastSeen(right)) })
 	return out
 }
 

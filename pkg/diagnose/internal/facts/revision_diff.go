@@ -10,8 +10,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/api/resource"
-
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // DifferenceKind groups the fields of a pod template by the failures that they can cause.
@@ -78,7 +76,7 @@ func PodSpecDifferences(old, updated *corev1.PodSpec) []Difference {
 		}
 		out = append(out, d)
 	}
-	sorting.SortStableFunc(out, func(left, right Difference) int { return int(left.Kind - right.Kind) })
+	slices.SortStableFunc(out, func(left, right Difference) int { return int(left.Kind - right.Kind) })
 	return out
 }
 
@@ -150,7 +148,7 @@ func differingFields(old, updated any, except ...string) []string {
 
 func sortedKeyUnion[K ~string, V any](a, b map[K]V) []K {
 	keys := slices.AppendSeq(slices.Collect(maps.Keys(a)), maps.Keys(b))
-	sorting.SortFunc(keys, func(x, y K) int { return strings.Compare(string(x), string(y)) })
+	slices.SortFunc(keys, func(x, y K) int { return strings.Compare(string(x), string(y)) })
 	return slices.Compact(keys)
 }
 

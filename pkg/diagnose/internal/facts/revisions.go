@@ -14,7 +14,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -232,7 +231,7 @@ func (w *Workload) ownedJobs(s *snapshot.Snapshot) []*batchv1.Job {
 			out = append(out, &all[i])
 		}
 	}
-	sorting.SortStableFunc(out, func(left, right *batchv1.Job) int {
+	slices.SortStableFunc(out, func(left, right *batchv1.Job) int {
 		return left.CreationTimestamp.Compare(right.CreationTimestamp.Time)
 	})
 	return out
@@ -296,7 +295,7 @@ func (w *Workload) Revisions(s *snapshot.Snapshot) []Revision {
 		}
 	}
 	all = append(all, w.controllerRevisions(s)...)
-	sorting.SortStableFunc(all, func(left, right Revision) int { return cmp.Compare(right.Number, left.Number) })
+	slices.SortStableFunc(all, func(left, right Revision) int { return cmp.Compare(right.Number, left.Number) })
 	return all
 }
 

@@ -15,7 +15,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -104,7 +103,7 @@ func deleteFailingPodsFollowUp(pod *facts.Pod, w *facts.Workload) rolloutFollowU
 	if len(pods) == 0 {
 		return rolloutFollowUp{explanation: leaveToOperator, manualText: leaveToOperator}
 	}
-	sorting.SortFunc(pods, func(left, right *corev1.Pod) int { return strings.Compare(left.Name, right.Name) })
+	slices.SortFunc(pods, func(left, right *corev1.Pod) int { return strings.Compare(left.Name, right.Name) })
 	f := deletePodsFollowUp(why, pods...)
 	f.heldBy = manualRolloutCause(w)
 	if len(readyPods) > 0 {
@@ -299,7 +298,7 @@ func podsBlockingRollout(pod *facts.Pod, w *facts.Workload, minIndex int32, incl
 	if includeSelf && len(out) == 0 { // The pod is not among the replicas.
 		out = append(out, pod.Object)
 	}
-	sorting.SortFunc(out, func(left, right *corev1.Pod) int { return strings.Compare(left.Name, right.Name) })
+	slices.SortFunc(out, func(left, right *corev1.Pod) int { return strings.Compare(left.Name, right.Name) })
 	return out
 }
 

@@ -14,7 +14,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/policy"
 	"github.com/noderes/kubectl-noderes/pkg/internal/dryrun"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // mutator names whatever changes a pod on admission. The API server does not say which webhook or policy did.
@@ -191,7 +190,7 @@ func resourceValues(pod *dryrun.Pod) map[resourceField]string {
 }
 
 func sortedFields(amounts map[resourceField]string) []resourceField {
-	return sorting.SortedFunc(maps.Keys(amounts), func(left, right resourceField) int {
+	return slices.SortedFunc(maps.Keys(amounts), func(left, right resourceField) int {
 		return cmp.Or(cmp.Compare(left.container, right.container), cmp.Compare(left.String(), right.String()))
 	})
 }

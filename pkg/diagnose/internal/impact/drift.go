@@ -12,7 +12,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/allowlist"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/nodeclass"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -179,7 +178,7 @@ func changedHashFields(left, right *karpenter.NodeClaimTemplate) (fields []strin
 }
 
 func sortedTaints(taints []corev1.Taint) []corev1.Taint {
-	return sorting.SortedFunc(slices.Values(taints), func(left, right corev1.Taint) int { return cmp.Compare(left.ToString(), right.ToString()) })
+	return slices.SortedFunc(slices.Values(taints), func(left, right corev1.Taint) int { return cmp.Compare(left.ToString(), right.ToString()) })
 }
 
 // hashAnnotations returns a copy of the annotations with the values hashed as in a snapshot, so that the two can be compared.

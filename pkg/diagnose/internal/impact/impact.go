@@ -26,7 +26,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/internal/revision"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -174,7 +173,7 @@ func (a *assessment) rankConsequences() {
 		a.result.Unchecked[i].Accepted = accepts(string(a.result.Unchecked[i].Kind))
 	}
 	kinds := report.ConsequenceKinds()
-	sorting.SortStableFunc(a.result.Consequences, func(left, right report.PlanConsequence) int {
+	slices.SortStableFunc(a.result.Consequences, func(left, right report.PlanConsequence) int {
 		return cmp.Or(urgency(left)-urgency(right), slices.Index(kinds, left.Kind)-slices.Index(kinds, right.Kind))
 	})
 }

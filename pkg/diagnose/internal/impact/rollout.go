@@ -13,7 +13,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/impact/diff"
 	"github.com/noderes/kubectl-noderes/pkg/internal/objectref"
 	"github.com/noderes/kubectl-noderes/pkg/internal/revision"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -75,7 +74,7 @@ func keyOf(workload objectref.Object) objectref.Object {
 // unchangedRollout returns the Rollout of a workload in its current state, without any change.
 func (w *workloads) unchangedRollout(object objectref.Object) *Rollout {
 	rollout := &Rollout{Object: keyOf(object), pods: w.podsOf[keyOf(object)], stored: w.stored[keyOf(object)], LimitRanges: w.limitRanges[object.Namespace]}
-	sorting.SortFunc(rollout.pods, compareForScaleIn)
+	slices.SortFunc(rollout.pods, compareForScaleIn)
 	if len(rollout.pods) > 0 {
 		rollout.newestPod = slices.MaxFunc(rollout.pods, func(left, right *corev1.Pod) int { return left.CreationTimestamp.Compare(right.CreationTimestamp.Time) })
 		rollout.setTemplates(templates{old: rollout.newestPod, next: rollout.newestPod})

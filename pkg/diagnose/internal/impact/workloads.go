@@ -14,7 +14,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/objectref"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -96,7 +95,7 @@ func (a *assessment) applyWorkloads(objects *changes) (*workloads, error) {
 		a.rollOut(schedule, obstacles, rollout)
 	}
 	// DaemonSets and Jobs follow, so that they see the nodes as the rollouts above leave them.
-	for _, rollout := range sorting.SortedStableFunc(slices.Values(all.rollouts), deletedFirstAndNewLast) {
+	for _, rollout := range slices.SortedStableFunc(slices.Values(all.rollouts), deletedFirstAndNewLast) {
 		if rollout.Kind == "DaemonSet" {
 			obstacles.report(rollout)
 			all.rejections[rollout] = a.rollOutDaemonSet(schedule, rollout)

@@ -9,7 +9,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -112,7 +111,7 @@ func (c *candidates) fixesFor(b scaledown.Block, isNeed bool) []*candidateFix {
 			all = append(all, candidate)
 		}
 	}
-	sorting.SortStableFunc(all, func(left, right *candidateFix) int { return cmp.Compare(left.tier, right.tier) })
+	slices.SortStableFunc(all, func(left, right *candidateFix) int { return cmp.Compare(left.tier, right.tier) })
 	c.linkAndShareFixes(all)
 	c.byBlock[id] = all
 	return all

@@ -17,7 +17,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -113,7 +112,7 @@ func (s *search) findOversized() {
 			s.oversized = append(s.oversized, sizing)
 		}
 	}
-	sorting.SortStableFunc(s.oversized, func(left, right *rightsizing) int { return cmp.Compare(right.freedCost, left.freedCost) })
+	slices.SortStableFunc(s.oversized, func(left, right *rightsizing) int { return cmp.Compare(right.freedCost, left.freedCost) })
 	for _, sizing := range s.oversized {
 		for _, n := range sizing.nodes {
 			s.oversizedOn[n.Name()] = append(s.oversizedOn[n.Name()], sizing)

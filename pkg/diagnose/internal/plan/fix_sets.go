@@ -11,7 +11,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -91,7 +90,7 @@ func (s *fixSet) changeCount() float64 {
 
 // newFixSet sorts the fixes, so that equal sets get the same key.
 func newFixSet(fixes []*candidateFix) *fixSet {
-	fixes = sorting.SortedStableFunc(slices.Values(fixes), func(left, right *candidateFix) int {
+	fixes = slices.SortedStableFunc(slices.Values(fixes), func(left, right *candidateFix) int {
 		return cmp.Or(left.risk.Rank()-right.risk.Rank(), cmp.Compare(left.key, right.key))
 	})
 	var keys []string
@@ -156,7 +155,7 @@ func (s *search) candidateFixSets(from *forecast) *fixSetCollector {
 		}
 	}
 	collector.addLowerRequestSets()
-	sorting.SortFunc(collector.fixSets, func(left, right *fixSet) int {
+	slices.SortFunc(collector.fixSets, func(left, right *fixSet) int {
 		return cmp.Or(left.level.compare(right.level), cmp.Compare(right.nodeCost/right.changeCount(), left.nodeCost/left.changeCount()), cmp.Compare(left.key, right.key))
 	})
 	s.collectors[from] = collector

@@ -17,7 +17,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -108,7 +107,7 @@ func (u *usage) demands(nodes []*disruption.Node) (out demands) {
 	for _, d := range byObject {
 		d.setIdleNodes(len(nodes), allocatable)
 	}
-	out.all = sorting.SortedFunc(maps.Values(byObject), func(left, right *demand) int {
+	out.all = slices.SortedFunc(maps.Values(byObject), func(left, right *demand) int {
 		return cmp.Or(cmp.Compare(right.idleNodes, left.idleNodes), cmp.Compare(left.object.Namespace, right.object.Namespace), cmp.Compare(left.object.Name, right.object.Name), cmp.Compare(left.object.Kind, right.object.Kind))
 	})
 	return out

@@ -9,7 +9,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -44,7 +43,7 @@ func (s *search) keptNodesByCause(f *forecast) []report.PlanKept {
 		}
 		out = append(out, cause)
 	}
-	sorting.SortFunc(out, func(left, right report.PlanKept) int {
+	slices.SortFunc(out, func(left, right report.PlanKept) int {
 		return cmp.Or(right.Nodes-left.Nodes, cmp.Compare(left.Reason, right.Reason), cmp.Compare(left.Key, right.Key), cmp.Compare(left.Detail, right.Detail))
 	})
 	return out

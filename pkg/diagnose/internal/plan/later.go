@@ -3,6 +3,7 @@ package plan
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -11,7 +12,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -63,7 +63,7 @@ func (f *forecast) nextBlockerExpiries() []blockerExpiry {
 	}
 	add(blockerExpiry{at: lastEndByCheck[disruption.CheckPodDoNotDisrupt], summary: "timed do-not-disrupt annotations have expired"})
 	add(blockerExpiry{at: lastEndByCheck[disruption.CheckNotConsolidatable], summary: "consolidateAfter has elapsed, if no pod is added or removed"})
-	sorted := sorting.SortedFunc(maps.Values(moments), func(left, right blockerExpiry) int { return left.at.Compare(right.at) })
+	sorted := slices.SortedFunc(maps.Values(moments), func(left, right blockerExpiry) int { return left.at.Compare(right.at) })
 	return sorted[:min(len(sorted), maxLaterMoments)]
 }
 

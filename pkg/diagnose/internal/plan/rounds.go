@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // maxSingleSteps are chosen one by one. After that, the fix sets of one level are one step.
@@ -126,7 +125,7 @@ func (s *search) combineWithFollowUps(current *forecast, first *fixSet) []*fixSe
 		}
 		delete(s.collectors, afterFirst) // it holds a whole simulation
 	}
-	sorting.SortStableFunc(joined, func(left, right *fixSet) int {
+	slices.SortStableFunc(joined, func(left, right *fixSet) int {
 		return cmp.Or(left.level.compare(right.level), len(left.fixes)-len(right.fixes))
 	})
 	s.followUpSets[first] = joined

@@ -11,7 +11,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -249,7 +248,7 @@ func firstSteps(plan *report.Plan) *screen.Table {
 func keptTable(kept []report.PlanKept) *screen.Table {
 	const maxLines = 4
 	kept = slices.Clone(kept)
-	sorting.SortStableFunc(kept, func(left, right report.PlanKept) int { return right.NodesOfReason - left.NodesOfReason })
+	slices.SortStableFunc(kept, func(left, right report.PlanKept) int { return right.NodesOfReason - left.NodesOfReason })
 	objects := map[report.Reason]map[string]bool{}
 	var firsts []report.PlanKept
 	for _, cause := range kept {

@@ -1,6 +1,7 @@
 package scaledown
 
 import (
+	"slices"
 	"sync"
 	"time"
 
@@ -11,7 +12,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -31,7 +31,7 @@ func groupActivity(c *Cluster, name string) *Activity {
 		activity.Removals = append(activity.Removals, c.turnovers.groups[group.Name].Recent...)
 		members = append(members, GroupsOf(c).Of(group).Nodes...)
 	}
-	sorting.SortStableFunc(activity.Removals, func(left, right turnover.Disruption) int { return left.At.Compare(right.At) })
+	slices.SortStableFunc(activity.Removals, func(left, right turnover.Disruption) int { return left.At.Compare(right.At) })
 	for _, removal := range activity.Removals {
 		if removal.Gone {
 			activity.Departures = append(activity.Departures, newDeparture(report.StageLeft, removal))

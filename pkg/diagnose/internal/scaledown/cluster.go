@@ -1,6 +1,7 @@
 package scaledown
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -16,7 +17,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/price"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/internal/support"
 	"github.com/noderes/kubectl-noderes/pkg/internal/week"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -192,7 +192,7 @@ func (c *Cluster) EventsOn(kind, name string) []corev1.Event {
 			out = append(out, c.Events[i])
 		}
 	}
-	sorting.SortStableFunc(out, func(left, right corev1.Event) int {
+	slices.SortStableFunc(out, func(left, right corev1.Event) int {
 		if by := facts.LastSeen(left).Compare(facts.LastSeen(right)); by != 0 {
 			return by
 		}

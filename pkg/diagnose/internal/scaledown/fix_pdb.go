@@ -16,7 +16,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/operators"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -232,7 +231,7 @@ func (o *Overlay) DropDuplicates(pdbsPerPod ...[]*policyv1.PodDisruptionBudget) 
 		}
 		// Sort the strictest budget first: it requires the most healthy pods.
 		pdbs = slices.Clone(pdbs)
-		sorting.SortStableFunc(pdbs, func(left, right *policyv1.PodDisruptionBudget) int {
+		slices.SortStableFunc(pdbs, func(left, right *policyv1.PodDisruptionBudget) int {
 			return cmp.Compare(right.Status.DesiredHealthy, left.Status.DesiredHealthy)
 		})
 		if strictest := pdbs[0].Namespace + "/" + pdbs[0].Name; !slices.Contains(kept, strictest) { // pods can share their budgets

@@ -6,7 +6,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -36,7 +35,7 @@ func CollapseFindings(owner report.Subject, findings []check.Finding) []check.Fi
 	var out []check.Finding
 	for _, code := range codes {
 		// The most severe findings are kept, whatever the names of their nodes.
-		sorting.SortStableFunc(byCode[code], func(left, right check.Finding) int { return left.Severity.Rank() - right.Severity.Rank() })
+		slices.SortStableFunc(byCode[code], func(left, right check.Finding) int { return left.Severity.Rank() - right.Severity.Rank() })
 		sameCode, distinct := distinctCausesFirst(byCode[code])
 		keepCount := min(maxPerCode, max(distinct, MaxSameCause)) // one for each cause, if there is room
 		if len(sameCode) <= keepCount+1 {                         // a summary of one finding would save nothing

@@ -11,14 +11,13 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // PassEnds returns the last of each group of times that Karpenter does not tell apart. If another timer ends while it validates a command,
 // it drops a replacement that is no longer needed, and starts over.
 func PassEnds(times []time.Time) (ends []time.Time) {
 	var groupStart time.Time
-	for _, at := range sorting.SortedFunc(slices.Values(times), time.Time.Compare) {
+	for _, at := range slices.SortedFunc(slices.Values(times), time.Time.Compare) {
 		last := len(ends) - 1
 		if last >= 0 && at.Sub(ends[last]) <= passing.DisruptionPass && at.Sub(groupStart) <= shortWait {
 			ends[last] = at

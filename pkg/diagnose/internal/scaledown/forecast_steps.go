@@ -11,7 +11,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -106,7 +105,7 @@ func (f forecastNames) moves(all []placement.Move) (grouped []report.ForecastMov
 		grouped[i].Pods = append(grouped[i].Pods, PodName(move.Pod))
 	}
 	name := func(move report.ForecastMove) string { return cmp.Or(move.To, &report.ForecastNode{}).Name }
-	sorting.SortStableFunc(grouped, func(left, right report.ForecastMove) int { return cmp.Compare(name(left), name(right)) })
+	slices.SortStableFunc(grouped, func(left, right report.ForecastMove) int { return cmp.Compare(name(left), name(right)) })
 	return grouped
 }
 

@@ -12,7 +12,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -267,7 +266,7 @@ func GroupsNamed(c *Cluster, name string) (out []*autoscaler.Group) {
 			out = append(out, m.Group)
 		}
 	}
-	sorting.SortFunc(out, func(left, right *autoscaler.Group) int { return cmp.Compare(left.Name, right.Name) })
+	slices.SortFunc(out, func(left, right *autoscaler.Group) int { return cmp.Compare(left.Name, right.Name) })
 	return out
 }
 

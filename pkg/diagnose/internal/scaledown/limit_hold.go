@@ -16,7 +16,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -158,7 +157,7 @@ func emptyNodesOf(s *snapshot.Snapshot, pool string) (models []podfit.Host) {
 			models = append(models, host.Emptied())
 		}
 	}
-	sorting.SortStableFunc(models, func(left, right podfit.Host) int {
+	slices.SortStableFunc(models, func(left, right podfit.Host) int {
 		return left.Node.Status.Capacity.Cpu().Cmp(*right.Node.Status.Capacity.Cpu())
 	})
 	return models

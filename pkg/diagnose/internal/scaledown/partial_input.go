@@ -2,6 +2,7 @@ package scaledown
 
 import (
 	"cmp"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -9,7 +10,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/topic"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -67,11 +67,11 @@ func withUnlinkedNodes(joined []*disruption.Node, nodes []corev1.Node, pods []co
 		}
 	}
 	for _, node := range unlinked {
-		sorting.SortFunc(node.Pods, func(left, right *corev1.Pod) int {
+		slices.SortFunc(node.Pods, func(left, right *corev1.Pod) int {
 			return cmp.Or(cmp.Compare(left.Namespace, right.Namespace), cmp.Compare(left.Name, right.Name))
 		})
 		joined = append(joined, node)
 	}
-	sorting.SortFunc(joined, func(left, right *disruption.Node) int { return cmp.Compare(left.Name(), right.Name()) })
+	slices.SortFunc(joined, func(left, right *disruption.Node) int { return cmp.Compare(left.Name(), right.Name()) })
 	return joined
 }

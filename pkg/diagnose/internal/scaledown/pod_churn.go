@@ -11,7 +11,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -140,7 +139,7 @@ func timerRestarts(node *disruption.Node, scheduled []timerRestart, now time.Tim
 	}
 	recorded := node.NodeClaim.Status.LastPodEventTime.Time
 	byTime := func(left, right timerRestart) int { return left.At.Compare(right.At) }
-	sorting.SortStableFunc(scheduled, byTime)
+	slices.SortStableFunc(scheduled, byTime)
 	for _, run := range slices.Backward(scheduled) {
 		if _, known := runTimes[run.workload]; !known {
 			runTimes[run.workload] = max(recorded.Sub(run.At), 0)
@@ -154,7 +153,7 @@ func timerRestarts(node *disruption.Node, scheduled []timerRestart, now time.Tim
 		}
 	}
 	restarts = append(restarts, timerRestart{PodEvent: PodEvent{At: recorded}})
-	sorting.SortStableFunc(restarts, byTime)
+	slices.SortStableFunc(restarts, byTime)
 	return restarts
 }
 

@@ -2,12 +2,12 @@ package scaledown
 
 import (
 	"math"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // PodEvent is a change of a pod that restarts its node's consolidateAfter (Karpenter 1.14, pkg/controllers/nodeclaim/podevents). Its time
@@ -39,7 +39,7 @@ func PodEventsOf(node *disruption.Node, until time.Time) (events []PodEvent) {
 			add(PodEvent{At: deletedAt(pod), Pod: pod, What: "was deleted"})
 		}
 	}
-	sorting.SortStableFunc(events, func(left, right PodEvent) int { return left.At.Compare(right.At) })
+	slices.SortStableFunc(events, func(left, right PodEvent) int { return left.At.Compare(right.At) })
 	return events
 }
 

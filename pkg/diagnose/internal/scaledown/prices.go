@@ -19,7 +19,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/price"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -177,7 +176,7 @@ func PriceFile(c *Cluster) string {
 		out.WriteString("# Only listed types are tried as replacements. Add others with their cpu_cores and memory_gib.\n")
 	}
 	out.WriteString("instance_type,zone,capacity_type,usd_per_hour,cpu_cores,memory_gib\n")
-	for _, l := range sorting.SortedFunc(maps.Keys(nodes), comparePriceLines) {
+	for _, l := range slices.SortedFunc(maps.Keys(nodes), comparePriceLines) {
 		prices := pricesByZone(&c.Karpenter, nodes[l])
 		for _, zone := range slices.Sorted(maps.Keys(prices)) {
 			fmt.Fprintf(&out, "%s,%s,%s,%s,, # %s\n", l.instanceType, zone, l.capacityType, prices[zone], sizeText(priceSourcesOf(c).instanceSize(nodes[l][0])))

@@ -8,7 +8,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown/turnover"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -17,7 +16,7 @@ type launchIndex []*disruption.Node
 
 func indexLaunches(nodes []*disruption.Node) launchIndex {
 	index := slices.DeleteFunc(slices.Clone(nodes), func(node *disruption.Node) bool { return !node.Managed() || node.MarkedForDeletion() })
-	sorting.SortStableFunc(index, func(left, right *disruption.Node) int {
+	slices.SortStableFunc(index, func(left, right *disruption.Node) int {
 		return compareCreation(left, right.NodeClaim.CreationTimestamp.Time)
 	})
 	return index

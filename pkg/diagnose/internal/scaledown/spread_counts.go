@@ -3,13 +3,13 @@ package scaledown
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"strconv"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // SpreadCounts are the replicas of a workload in each domain of a topology spread constraint, the most first.
@@ -35,7 +35,7 @@ func SpreadCountsOf(c *Cluster, pod *corev1.Pod, key string) (counts SpreadCount
 			}
 		}
 		delete(byDomain, "")
-		c.spreads[id] = sorting.SortedFunc(maps.Values(byDomain), func(left, right int) int { return right - left })
+		c.spreads[id] = slices.SortedFunc(maps.Values(byDomain), func(left, right int) int { return right - left })
 	}
 	counts.Pods = c.spreads[id]
 	return counts

@@ -7,7 +7,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/capacity"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -99,7 +98,7 @@ func (t *Tally) NoteNeed(node string, code report.Code, reason string) {
 
 // Needs returns why nodes are needed, the most common reason first.
 func (t *Tally) Needs() []Need {
-	return sorting.SortedStableFunc(slices.Values(t.needs), func(left, right Need) int { return len(right.Nodes) - len(left.Nodes) })
+	return slices.SortedStableFunc(slices.Values(t.needs), func(left, right Need) int { return len(right.Nodes) - len(left.Nodes) })
 }
 
 // SortFindings moves to the front the findings whose causes block the most removable nodes, because [CollapseFindings] keeps only the
@@ -115,7 +114,7 @@ func (t *Tally) SortFindings(found []check.Finding) {
 		key := example{b.Code, b.Key, b.Example}
 		freeable[key] = max(freeable[key], b.Freeable)
 	}
-	sorting.SortStableFunc(found, func(left, right check.Finding) int {
+	slices.SortStableFunc(found, func(left, right check.Finding) int {
 		return freeable[example{right.Code, right.Key, right.Subject.Name}] - freeable[example{left.Code, left.Key, left.Subject.Name}]
 	})
 }
@@ -129,7 +128,7 @@ func (t *Tally) Summary() (out *report.PoolSummary, blocking []Blocking) {
 	for _, b := range t.blocking {
 		blocking = append(blocking, *b)
 	}
-	sorting.SortFunc(blocking, func(left, right Blocking) int {
+	slices.SortFunc(blocking, func(left, right Blocking) int {
 		return cmp.Or(right.Nodes-left.Nodes, severityRank(left.Code)-severityRank(right.Code), cmp.Compare(left.Name, right.Name))
 	})
 	// The summary lists the blockers first, by their number of nodes, and then the other causes.
@@ -137,7 +136,7 @@ func (t *Tally) Summary() (out *report.PoolSummary, blocking []Blocking) {
 		out.Causes = append(out.Causes, b.Row())
 	}
 	out.Causes = append(out.Causes, t.sortedKeptCauses()...)
-	sorting.SortStableFunc(blocking, func(left, right Blocking) int { return right.Freeable - left.Freeable })
+	slices.SortStableFunc(blocking, func(left, right Blocking) int { return right.Freeable - left.Freeable })
 	return out, blocking
 }
 
@@ -147,7 +146,7 @@ func (t *Tally) sortedKeptCauses() (causes []report.PoolCause) {
 		cause.Nodes = nodes
 		causes = append(causes, cause)
 	}
-	sorting.SortFunc(causes, func(left, right report.PoolCause) int {
+	slices.SortFunc(causes, func(left, right report.PoolCause) int {
 		return cmp.Or(right.Nodes-left.Nodes, cmp.Compare(left.Summary, right.Summary), cmp.Compare(left.Code, right.Code))
 	})
 	return causes

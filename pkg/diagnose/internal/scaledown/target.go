@@ -15,7 +15,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -159,7 +158,7 @@ func VerifyPool(c *Cluster, effect Effect, preferred string, starts time.Time) s
 	with := SettledStates(c, effect.with)
 	pools := slices.Concat(c.NodePools(), c.NodeGroups())
 	freed := func(pool string) int { return without[pool].Nodes - with[pool].Nodes }
-	sorting.SortStableFunc(pools, func(left, right string) int { return freed(right) - freed(left) })
+	slices.SortStableFunc(pools, func(left, right string) int { return freed(right) - freed(left) })
 	for _, pool := range slices.Insert(pools, 0, preferred) {
 		if target, gains := TargetBetween(without[pool], with[pool]); gains {
 			return VerifyCommand("nodepool", pool, target, timeToRemove(c, effect.Frees, starts)).String()

@@ -11,7 +11,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -313,7 +312,7 @@ func measuredContainersInOrder(all []report.WatchedContainer, changes []facts.Di
 		return 1
 	}
 	measured := slices.DeleteFunc(slices.Clone(all), func(container report.WatchedContainer) bool { return container.PeakBytes == nil })
-	sorting.SortStableFunc(measured, func(left, right report.WatchedContainer) int {
+	slices.SortStableFunc(measured, func(left, right report.WatchedContainer) int {
 		return cmp.Or(changedFirst(left)-changedFirst(right), cmp.Compare(*right.PeakBytes, *left.PeakBytes))
 	})
 	return measured

@@ -14,7 +14,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/cpulimit"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -48,7 +47,7 @@ func (v *Verdict) PodsToExplain(limit int) []*Pod {
 		}
 		return sum
 	}
-	sorting.SortStableFunc(pods, func(left, right *Pod) int { return cmp.Compare(peak(right), peak(left)) })
+	slices.SortStableFunc(pods, func(left, right *Pod) int { return cmp.Compare(peak(right), peak(left)) })
 	switch {
 	case v.failed() && v.Pod != nil && v.Pod.rejection() != nil: // a StatefulSet has already replaced it
 		pods = slices.DeleteFunc(pods, func(p *Pod) bool { return p.Admitted })
@@ -56,7 +55,7 @@ func (v *Verdict) PodsToExplain(limit int) []*Pod {
 		pods = nil // only the pod that decided the verdict is explained
 	case v.Reason == RolloutIncomplete && v.Final && v.log.RolledOut.IsZero():
 		pods = slices.DeleteFunc(slices.Clone(v.before.oldPods), func(p *Pod) bool { return !p.Live })
-		sorting.SortStableFunc(pods, func(left, right *Pod) int { return len(right.Failures) - len(left.Failures) })
+		slices.SortStableFunc(pods, func(left, right *Pod) int { return len(right.Failures) - len(left.Failures) })
 	}
 	if v.Pod != nil {
 		pods = slices.Insert(slices.DeleteFunc(pods, func(p *Pod) bool { return p == v.Pod }), 0, v.Pod)

@@ -13,7 +13,6 @@ import (
 	jsonpatch "gopkg.in/evanphx/json-patch.v4"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc/kubeletconfig"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // Notes say how a node's configuration was put together. They are stored at [NotesPath].
@@ -125,7 +124,7 @@ func (f *Files) chooseSources() (chosen []source, overruled []string) {
 		}
 		chosen = append(chosen, one)
 	}
-	sorting.SortStableFunc(chosen, func(left, right source) int {
+	slices.SortStableFunc(chosen, func(left, right source) int {
 		return cmp.Or(cmp.Compare(left.form, right.form), cmp.Compare(left.file, right.file))
 	})
 	return chosen, overruled

@@ -7,8 +7,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
-
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // Match is the result of a search. Without Entries, the tree has no such key.
@@ -82,7 +80,7 @@ func chooseBest(candidates []candidate) Match {
 	if len(candidates) == 0 {
 		return Match{}
 	}
-	sorting.SortStableFunc(candidates, func(left, right candidate) int { return cmp.Compare(right.total(), left.total()) })
+	slices.SortStableFunc(candidates, func(left, right candidate) int { return cmp.Compare(right.total(), left.total()) })
 	const maxNamed = 3
 	best := candidates[0]
 	m := Match{Entries: []Entry{best.Entry}}

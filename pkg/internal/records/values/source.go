@@ -18,7 +18,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/safeyaml"
 	"github.com/noderes/kubectl-noderes/pkg/internal/objectref"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/writers"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // The files of a bundle, each a list of [Source].
@@ -252,7 +251,7 @@ func splitKey(key string) Path {
 
 // Encode writes sources as the file of a bundle, in a fixed order.
 func Encode(sources []Source) []byte {
-	sources = sorting.SortedFunc(slices.Values(sources), func(left, right Source) int {
+	sources = slices.SortedFunc(slices.Values(sources), func(left, right Source) int {
 		return cmp.Or(cmp.Compare(left.Release, right.Release), cmp.Compare(left.Object.String(), right.Object.String()))
 	})
 	data, _ := json.Marshal(sources) // every field has a JSON form

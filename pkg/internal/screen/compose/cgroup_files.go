@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -54,7 +53,7 @@ func cgroupFilesTable(pod *report.PodCgroups, files []report.CgroupFile, wide bo
 		position := func(file report.CgroupFile) int {
 			return slices.IndexFunc(pod.Files, func(other report.CgroupFile) bool { return other.File == file.File })
 		}
-		sorting.SortStableFunc(files, func(left, right report.CgroupFile) int { return position(left) - position(right) })
+		slices.SortStableFunc(files, func(left, right report.CgroupFile) int { return position(left) - position(right) })
 	}
 	for i, file := range files {
 		spec := specOf(file)

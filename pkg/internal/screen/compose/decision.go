@@ -10,7 +10,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/alloc/cpuset"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/trace"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -85,7 +84,7 @@ func shownChoices(all []trace.Choice, container string) (shown []trace.Choice, o
 }
 
 func decisionTable(decision *report.Decision, choices []trace.Choice, columns []numaColumn) *screen.Table {
-	columns = sorting.SortedFunc(slices.Values(columns), func(left, right numaColumn) int {
+	columns = slices.SortedFunc(slices.Values(columns), func(left, right numaColumn) int {
 		return cmp.Or(len(left[0])-len(right[0]), slices.Compare(left.ids(), right.ids()))
 	})
 	table := &screen.Table{Columns: screen.Columns(basisHeads[decision.Basis], "NEEDS"), Noun: "container", Essential: true, WithMap: true}

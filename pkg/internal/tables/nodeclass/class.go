@@ -12,7 +12,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/allowlist"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/mask"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // Class is a NodeClass as the API server would store it, with one spelling for values that the provider hashes alike.
@@ -142,7 +141,7 @@ func normalize(value any) {
 		for _, item := range value {
 			normalize(item)
 		}
-		sorting.SortFunc(value, func(a, b any) int { return strings.Compare(canonicalJSON(a), canonicalJSON(b)) })
+		slices.SortFunc(value, func(a, b any) int { return strings.Compare(canonicalJSON(a), canonicalJSON(b)) })
 	case map[string]any:
 		maps.DeleteFunc(value, func(_ string, field any) bool { return field == nil })
 		for _, field := range value {

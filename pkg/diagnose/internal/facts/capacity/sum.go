@@ -2,6 +2,7 @@ package capacity
 
 import (
 	"cmp"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -10,7 +11,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -163,7 +163,7 @@ func Largest(pods []*corev1.Pod, name corev1.ResourceName, nameOf func(*corev1.P
 		}
 		add(&holders[index[holder]].Requested, requested)
 	}
-	sorting.SortFunc(holders, func(left, right Holder) int {
+	slices.SortFunc(holders, func(left, right Holder) int {
 		return cmp.Or(cmp.Compare(right.Requested, left.Requested), cmp.Compare(left.Name, right.Name))
 	})
 	return holders

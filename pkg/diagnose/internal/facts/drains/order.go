@@ -6,8 +6,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	schedulinghelpers "k8s.io/component-helpers/scheduling/corev1"
-
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // order is one way in which the choices of a drain can fall. None depends on the name of a pod.
@@ -73,7 +71,7 @@ func (t *trial) inNamelessOrder(pods []*corev1.Pod) []*replica {
 			int64(len(r.budgets)), int64(r.group.served), r.group.placement, pod.CreationTimestamp.Unix(),
 		}
 	}
-	sorting.SortStableFunc(replicas, func(left, right *replica) int { return slices.Compare(traits[left], traits[right]) })
+	slices.SortStableFunc(replicas, func(left, right *replica) int { return slices.Compare(traits[left], traits[right]) })
 	return replicas
 }
 
@@ -93,7 +91,7 @@ func (t *trial) sortQueue(queue []*replica) {
 	for _, r := range queue {
 		r.place = t.placeOf(r)
 	}
-	sorting.SortStableFunc(queue, func(left, right *replica) int {
+	slices.SortStableFunc(queue, func(left, right *replica) int {
 		byPriority := cmp.Compare(schedulinghelpers.PodPriority(right.now), schedulinghelpers.PodPriority(left.now))
 		return cmp.Or(creationTurn(left.now)-creationTurn(right.now), byPriority, cmp.Compare(left.place, right.place))
 	})

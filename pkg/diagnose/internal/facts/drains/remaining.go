@@ -11,7 +11,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -79,7 +78,7 @@ func (c *Cluster) sortRemaining(node *corev1.Node, left Remaining) Remaining {
 		left.Untouched = append(left.Untouched, left.Returned...)
 		left.Returned = nil
 	}
-	sorting.SortStableFunc(left.Stuck, func(first, second *corev1.Pod) int {
+	slices.SortStableFunc(left.Stuck, func(first, second *corev1.Pod) int {
 		return first.DeletionTimestamp.Compare(second.DeletionTimestamp.Time)
 	})
 	return left

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -62,7 +61,7 @@ func (s sample) merged() Effects {
 					known = append(known, effect)
 				}
 			}
-			sorting.SortStableFunc(known, func(left, right Effect) int { return left.Outcome.Rank() - right.Outcome.Rank() })
+			slices.SortStableFunc(known, func(left, right Effect) int { return left.Outcome.Rank() - right.Outcome.Rank() })
 			all[owner] = known
 		}
 	}

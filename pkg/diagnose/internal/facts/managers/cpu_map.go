@@ -14,7 +14,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -38,7 +37,7 @@ const (
 // the suffix of its name if all names end in a distinct letter, such as "-a". Otherwise letters are assigned in the order of the names.
 func NewCPUMap(machine *topology.Topology, reserved cpuset.Set, holders []CPUHolder) CPUMap {
 	m := CPUMap{topology: machine, reserved: reserved, holders: slices.Clone(holders), unassignedState: cpusFree}
-	sorting.SortStableFunc(m.holders, func(left, right CPUHolder) int { return strings.Compare(left.Name, right.Name) })
+	slices.SortStableFunc(m.holders, func(left, right CPUHolder) int { return strings.Compare(left.Name, right.Name) })
 	useSuffixes := true
 	var byName, byOrder []string
 	for i, h := range m.holders {
@@ -217,7 +216,7 @@ func (m CPUMap) Figures(nodes []topology.NUMANode) []report.Figure {
 		}
 		nodes = slices.Clone(nodes)
 		// NUMA nodes with at least one holder come first.
-		sorting.SortStableFunc(nodes, func(left, right topology.NUMANode) int { return min(holderCount(right), 1) - min(holderCount(left), 1) })
+		slices.SortStableFunc(nodes, func(left, right topology.NUMANode) int { return min(holderCount(right), 1) - min(holderCount(left), 1) })
 		omitted++ // the last row is needed for the count of omitted nodes
 		nodes = nodes[:maxRows-1]
 	}

@@ -17,7 +17,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/deviceplugin"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -97,7 +96,7 @@ func devicesFromPodResources(r *podresources.Resources) pluginDevices {
 }
 
 func sortedDevices(devices map[deviceKey]*Device) []Device {
-	keys := sorting.SortedFunc(maps.Keys(devices), func(left, right deviceKey) int {
+	keys := slices.SortedFunc(maps.Keys(devices), func(left, right deviceKey) int {
 		return cmp.Or(cmp.Compare(left.resource, right.resource), cmp.Compare(left.id, right.id))
 	})
 	out := make([]Device, len(keys))

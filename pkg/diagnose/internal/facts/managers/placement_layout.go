@@ -2,11 +2,11 @@ package managers
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc/cpuset"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/topology"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -48,7 +48,7 @@ func (n *Node) Layout() []report.PlacementGroup {
 		sets[p] = sets[p].Union(core.CPUs)
 		g.Cores = append(g.Cores, threads(core, use))
 	}
-	sorting.SortStableFunc(order, func(a, b place) int {
+	slices.SortStableFunc(order, func(a, b place) int {
 		return cmp.Or(cmp.Compare(a.socket, b.socket), cmp.Compare(a.node, b.node))
 	})
 	var out []report.PlacementGroup

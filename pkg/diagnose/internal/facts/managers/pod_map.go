@@ -6,7 +6,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/alloc/topology"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -28,14 +27,14 @@ func PodMapFigures(pod *facts.Pod) []report.Figure {
 		nodes = slices.DeleteFunc(slices.Clone(nodes), func(node topology.NUMANode) bool { return node.CPUs.Intersection(own).IsEmpty() })
 	}
 	asked, _ := pod.AssignedCPUs(pod.UID, pod.Only)
-	nodes = sorting.SortedStableFunc(slices.Values(nodes), func(left, right topology.NUMANode) int {
+	nodes = slices.SortedStableFunc(slices.Values(nodes), func(left, right topology.NUMANode) int {
 		return right.CPUs.Intersection(asked).Size() - left.CPUs.Intersection(asked).Size()
 	})
 	shown := nodes[:min(len(nodes), maxRows)]
 	if len(shown) == 0 { // the checkpoint names CPUs that the machine lacks
 		return nil
 	}
-	sorting.SortFunc(shown, func(left, right topology.NUMANode) int { return left.ID - right.ID })
+	slices.SortFunc(shown, func(left, right topology.NUMANode) int { return left.ID - right.ID })
 	figures := m.rowsWithLegend(shown, false, fewHolders)
 	last := &figures[len(figures)-1]
 	for _, node := range shown {

@@ -15,7 +15,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/alloc/topology"
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // ReplayInput is what a replay of the node's CPU, memory and topology manager
@@ -54,7 +53,7 @@ func (n *Node) replayInputWith(state func() (node.State, error)) (ReplayInput, e
 	for _, holder := range facts.Holders(n.Node) {
 		input.Pods = append(input.Pods, KubeletPod(holder))
 	}
-	sorting.SortStableFunc(input.Pods, func(a, b node.Pod) int {
+	slices.SortStableFunc(input.Pods, func(a, b node.Pod) int {
 		return cmp.Or(a.CreationTimestamp.Compare(b.CreationTimestamp.Time), cmp.Compare(a.UID, b.UID))
 	})
 	return input, nil

@@ -14,7 +14,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/alloc/podresources"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -132,7 +131,7 @@ func (n *Node) SimulatedPlacement() *report.Placement {
 		}
 	}
 	// The letters of a map follow the names.
-	sorting.SortStableFunc(placement.Containers, func(left, right report.PlacementContainer) int {
+	slices.SortStableFunc(placement.Containers, func(left, right report.PlacementContainer) int {
 		return cmp.Or(cmp.Compare(left.Namespace, right.Namespace), cmp.Compare(left.Pod, right.Pod))
 	})
 	return placement

@@ -14,7 +14,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cgroup/eviction"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -54,7 +53,7 @@ func Signals(n *facts.Node) []Signal {
 			out = append(out, s)
 		}
 	}
-	sorting.SortStableFunc(out, func(left, right Signal) int { return signalRank(left.Name) - signalRank(right.Name) })
+	slices.SortStableFunc(out, func(left, right Signal) int { return signalRank(left.Name) - signalRank(right.Name) })
 	return out
 }
 
@@ -224,7 +223,7 @@ func CompareWithThresholds(n *facts.Node) []Pressure {
 			}
 		}
 	}
-	sorting.SortStableFunc(out, func(left, right Pressure) int {
+	slices.SortStableFunc(out, func(left, right Pressure) int {
 		switch {
 		case left.ThresholdMet() != right.ThresholdMet():
 			return boolToInt(right.ThresholdMet()) - boolToInt(left.ThresholdMet())

@@ -6,7 +6,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // byPod indexes processes by pod UID, then by container ID.
@@ -44,7 +43,7 @@ func Unlisted(pod *facts.Pod, container facts.Container) []cgroup.Process {
 			out = append(out, list...)
 		}
 	}
-	sorting.SortFunc(out, func(left, right cgroup.Process) int { return left.PID - right.PID })
+	slices.SortFunc(out, func(left, right cgroup.Process) int { return left.PID - right.PID })
 	return out
 }
 

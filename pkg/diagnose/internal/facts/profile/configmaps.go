@@ -12,7 +12,6 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/program"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -150,7 +149,7 @@ func (p *Profile) mountedFileFlags() []Flag {
 			out = append(out, flagsInMountedFile(p, entry, mount.ConfigMap, key, data[key])...)
 		}
 	}
-	sorting.SortStableFunc(out, func(left, right Flag) int {
+	slices.SortStableFunc(out, func(left, right Flag) int {
 		return cmp.Or(cmp.Compare(left.Bytes, right.Bytes), cmp.Compare(left.Number, right.Number))
 	})
 	return out

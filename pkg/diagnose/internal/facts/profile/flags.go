@@ -11,7 +11,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/program"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -311,7 +310,7 @@ func precedenceOfVariable(s program.Setting) flagPrecedence {
 
 // sortByPrecedence sorts flags in place from lowest to highest precedence, and returns them.
 func sortByPrecedence(flags []Flag) []Flag {
-	sorting.SortStableFunc(flags, func(left, right Flag) int { return cmp.Compare(left.precedence, right.precedence) })
+	slices.SortStableFunc(flags, func(left, right Flag) int { return cmp.Compare(left.precedence, right.precedence) })
 	return flags
 }
 

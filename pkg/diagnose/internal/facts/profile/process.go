@@ -11,7 +11,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cgroup/kernlog"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/procs"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/program"
 )
 
@@ -54,7 +53,7 @@ func (p Process) PrivateMemory() uint64 {
 func (p Process) ReadByExec() bool { return strings.HasPrefix(p.dir, program.ContainerFolder("")) }
 
 func sortByRSSDescending(list []Process) []Process {
-	sorting.SortStableFunc(list, func(left, right Process) int { return cmp.Compare(right.RSS, left.RSS) })
+	slices.SortStableFunc(list, func(left, right Process) int { return cmp.Compare(right.RSS, left.RSS) })
 	return list
 }
 

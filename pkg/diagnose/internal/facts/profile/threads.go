@@ -3,12 +3,12 @@ package profile
 import (
 	"cmp"
 	"io/fs"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // Thread holds the scheduler statistics of one thread between two readings.
@@ -90,7 +90,7 @@ func (p *Profile) ThreadActivity() (Activity, bool) {
 			}
 		}
 	}
-	sorting.SortStableFunc(a.Threads, func(left, right Thread) int { return cmp.Compare(right.Ran+right.Waited, left.Ran+left.Waited) })
+	slices.SortStableFunc(a.Threads, func(left, right Thread) int { return cmp.Compare(right.Ran+right.Waited, left.Ran+left.Waited) })
 	a.Complete = len(a.Threads) >= threadCount
 	return a, len(a.Threads) > 0
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -135,7 +134,7 @@ func (l *Log) readClaims() {
 			linkClaimToNode(c, l.nodes[object.Status.NodeName])
 		}
 	}
-	sorting.SortStableFunc(l.claims, func(left, right *nodeClaim) int { return left.removedAt.Compare(right.removedAt) })
+	slices.SortStableFunc(l.claims, func(left, right *nodeClaim) int { return left.removedAt.Compare(right.removedAt) })
 	l.claims.linkByTime(l.nodes)
 }
 

@@ -9,7 +9,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -146,7 +145,7 @@ func firstSimultaneousStop(pods []*podInstance) time.Time {
 		at, _ := pod.possibleDrainTime()
 		return at
 	}
-	sorting.SortStableFunc(pods, func(left, right *podInstance) int { return timeOf(left).Compare(timeOf(right)) })
+	slices.SortStableFunc(pods, func(left, right *podInstance) int { return timeOf(left).Compare(timeOf(right)) })
 	for i := 1; i < len(pods); i++ {
 		if pods[i].controller != pods[i-1].controller && timeOf(pods[i]).Sub(timeOf(pods[i-1])) <= sameActionWindow {
 			return timeOf(pods[i-1])

@@ -6,7 +6,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/internal/objectref"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -66,7 +65,7 @@ func (l *Log) GroupByCause(all []Record) (groups []Group) {
 		slices.Reverse(groups[i].Records)
 		groups[i].Harm = l.harmOf(groups[i].Records)
 	}
-	sorting.SortStableFunc(groups, func(left, right Group) int {
+	slices.SortStableFunc(groups, func(left, right Group) int {
 		if left.Harm != right.Harm {
 			return int(right.Harm - left.Harm)
 		}

@@ -12,7 +12,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -125,8 +124,8 @@ func indexByController(controllers map[workload.Subject]*controllerPods, all []*
 		}
 	}
 	for _, c := range controllers {
-		sorting.SortStableFunc(c.byCreation, func(left, right *podInstance) int { return left.createdAt.Compare(right.createdAt) })
-		sorting.SortStableFunc(c.byStop, func(left, right *podInstance) int { return left.stopEvent.At.Compare(right.stopEvent.At) })
+		slices.SortStableFunc(c.byCreation, func(left, right *podInstance) int { return left.createdAt.Compare(right.createdAt) })
+		slices.SortStableFunc(c.byStop, func(left, right *podInstance) int { return left.stopEvent.At.Compare(right.stopEvent.At) })
 		c.pairReplacements()
 	}
 }
@@ -163,7 +162,7 @@ func splitByInstance(events timeline, object *corev1.Pod, now time.Time, name, c
 		}
 		pod.events = append(pod.events, event)
 	}
-	sorting.SortStableFunc(instances, func(left, right *podInstance) int { return left.createdBy().Compare(right.createdBy()) })
+	slices.SortStableFunc(instances, func(left, right *podInstance) int { return left.createdBy().Compare(right.createdBy()) })
 	for i := 1; i < len(instances); i++ {
 		instances[i-1].successor = instances[i]
 	}

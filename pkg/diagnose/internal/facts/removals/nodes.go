@@ -8,7 +8,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -128,7 +127,7 @@ func (l *Log) readNodes(pods []*podInstance) {
 	actors := l.findSilentDrainers()
 	for _, n := range l.nodes {
 		n.periods = slices.Concat(n.announcedPeriods(), l.claims.terminationPeriods(n), n.cordonPeriods(actors), n.deletionPeriods())
-		sorting.SortStableFunc(n.periods, func(left, right removalPeriod) int { return left.at.Compare(right.at) })
+		slices.SortStableFunc(n.periods, func(left, right removalPeriod) int { return left.at.Compare(right.at) })
 	}
 }
 
@@ -293,7 +292,7 @@ func (n *nodeTimeline) cordonSigns() (signs []cordonSign) {
 			signs = append(signs, cordonSign{evidence: evidence, delay: sameActionWindow})
 		}
 	}
-	sorting.SortStableFunc(signs, func(left, right cordonSign) int { return left.evidence.At.Compare(right.evidence.At.Time) })
+	slices.SortStableFunc(signs, func(left, right cordonSign) int { return left.evidence.At.Compare(right.evidence.At.Time) })
 	return signs
 }
 

@@ -9,7 +9,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -88,7 +87,7 @@ func (l *Log) PodOf(r Record) *corev1.Pod {
 
 // Sort sorts removal records by time, oldest first, and then by namespace, name and UID.
 func Sort(all []Record) {
-	sorting.SortFunc(all, func(left, right Record) int {
+	slices.SortFunc(all, func(left, right Record) int {
 		return cmp.Or(left.At.Compare(right.At.Time), cmp.Compare(left.Subject.Namespace, right.Subject.Namespace), cmp.Compare(left.Subject.Name, right.Subject.Name), cmp.Compare(left.UID, right.UID))
 	})
 }

@@ -13,7 +13,6 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -184,12 +183,12 @@ func (l *Log) indexEvents() {
 		return cmp.Or(left.At.Compare(right.At), cmp.Compare(left.Event.Name, right.Event.Name), cmp.Compare(left.Event.Reason, right.Event.Reason))
 	}
 	for _, all := range l.events {
-		sorting.SortStableFunc(all, byTime)
+		slices.SortStableFunc(all, byTime)
 	}
 	for _, all := range l.combinedEvents {
-		sorting.SortStableFunc(all, byTime)
+		slices.SortStableFunc(all, byTime)
 	}
-	sorting.SortStableFunc(l.nodeFailures, byTime)
+	slices.SortStableFunc(l.nodeFailures, byTime)
 }
 
 // indexEvent stores an event under its involved object, and also under the pod or workload that its message names.
@@ -231,7 +230,7 @@ func podKey(pod *corev1.Pod) workload.Subject {
 
 // sortedKeys returns the keys sorted by namespace, name and kind, so that results do not depend on map iteration order.
 func sortedKeys[V any](all map[workload.Subject]V) []workload.Subject {
-	return sorting.SortedFunc(maps.Keys(all), func(left, right workload.Subject) int {
+	return slices.SortedFunc(maps.Keys(all), func(left, right workload.Subject) int {
 		return cmp.Or(cmp.Compare(left.Namespace, right.Namespace), cmp.Compare(left.Name, right.Name), cmp.Compare(left.Kind, right.Kind))
 	})
 }

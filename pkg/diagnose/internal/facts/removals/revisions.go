@@ -12,7 +12,6 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -67,7 +66,7 @@ func (l *Log) readRevisions() {
 		default:
 			all = l.replicaSetRevisions(owner, sets[owner])
 		}
-		sorting.SortStableFunc(all, func(left, right revision) int {
+		slices.SortStableFunc(all, func(left, right revision) int {
 			return cmp.Or(left.at.Compare(right.at), cmp.Compare(left.number, right.number))
 		})
 		l.revisions[owner] = all

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -24,7 +23,7 @@ func (l *Log) markUndoneScaleIns(pods []*podInstance) {
 		}
 	}
 	for owner, records := range scaleIns {
-		sorting.SortStableFunc(records, func(left, right *Record) int { return left.At.Compare(right.At.Time) })
+		slices.SortStableFunc(records, func(left, right *Record) int { return left.At.Compare(right.At.Time) })
 		hpa, _ := l.hpaOf(owner)
 		first, scaleOut, found := l.rescalesOf(hpa).findLoop(records)
 		if !found {

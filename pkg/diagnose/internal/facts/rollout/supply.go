@@ -16,7 +16,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/platform"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -63,7 +62,7 @@ func (s *Supply) Offer(pod *corev1.Pod, from podfit.Host) (offer Offer) {
 		return Offer{Serverless: true}
 	}
 	offer.Unknown = s.unreadAutoscaler(from.Node)
-	pools := sorting.SortedFunc(maps.Values(s.growth.Pools), func(left, right *karpenter.NodePool) int {
+	pools := slices.SortedFunc(maps.Values(s.growth.Pools), func(left, right *karpenter.NodePool) int {
 		return cmp.Or(cmp.Compare(ptr.Deref(right.Spec.Weight, 0), ptr.Deref(left.Spec.Weight, 0)), cmp.Compare(left.Name, right.Name))
 	})
 	for _, pool := range pools {

@@ -12,7 +12,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -205,7 +204,7 @@ func (resize containerResize) changedAmounts() (paths [][]string) {
 	}
 	add("limits", resize.old.Limits, resize.new.Limits)
 	add("requests", resize.old.Requests, resize.new.Requests)
-	sorting.SortFunc(paths, slices.Compare)
+	slices.SortFunc(paths, slices.Compare)
 	return paths
 }
 

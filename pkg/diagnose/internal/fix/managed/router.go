@@ -15,7 +15,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -111,7 +110,7 @@ func (r *routing) routeAllSteps(original change.Steps, pod *facts.Pod) change.St
 
 // withUpgradeSteps inserts the steps that upgrade each release after the last step that changes its values, and adds their warnings.
 func (r *routing) withUpgradeSteps(steps change.Steps) change.Steps {
-	sorting.SortStableFunc(r.releaseChanges, func(left, right *releaseChange) int { return cmp.Compare(left.endIndex, right.endIndex) })
+	slices.SortStableFunc(r.releaseChanges, func(left, right *releaseChange) int { return cmp.Compare(left.endIndex, right.endIndex) })
 	for _, c := range slices.Backward(r.releaseChanges) { // backward, so that an insertion does not shift the remaining indexes
 		steps = slices.Insert(steps, c.endIndex, r.upgradeSteps(c)...)
 		r.remedy.Cautions = r.remedy.Cautions.And(c.findInlineValues().cautions)

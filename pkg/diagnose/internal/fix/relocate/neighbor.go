@@ -18,7 +18,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/drain"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -75,7 +74,7 @@ func (s search) neighbors() (pods []*corev1.Pod) {
 			pods = append(pods, other.Pod)
 		}
 	}
-	sorting.SortStableFunc(pods, func(left, right *corev1.Pod) int { return s.pod.RequestsOf(left).CPUs - s.pod.RequestsOf(right).CPUs })
+	slices.SortStableFunc(pods, func(left, right *corev1.Pod) int { return s.pod.RequestsOf(left).CPUs - s.pod.RequestsOf(right).CPUs })
 	return pods[:min(maxTried, len(pods))]
 }
 

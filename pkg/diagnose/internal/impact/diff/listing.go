@@ -11,7 +11,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/mask"
 	"github.com/noderes/kubectl-noderes/pkg/internal/objectref"
 	"github.com/noderes/kubectl-noderes/pkg/internal/revision"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -44,7 +43,7 @@ func describeChange(name string, action report.ObjectAction, keys []revision.Key
 		}
 		return 1
 	}
-	keys = sorting.SortedStableFunc(slices.Values(keys), func(left, right revision.Key) int { return cmp.Compare(rank(left), rank(right)) })
+	keys = slices.SortedStableFunc(slices.Values(keys), func(left, right revision.Key) int { return cmp.Compare(rank(left), rank(right)) })
 	listed := report.PlanChange{Object: name, Action: action, MoreKeys: max(len(keys)-maxKeys, 0)}
 	for _, key := range keys[:min(len(keys), maxKeys)] {
 		entry := report.PlanKey{Key: check.Truncate(key.Path.String(), maxKeyRunes)}

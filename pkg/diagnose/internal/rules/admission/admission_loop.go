@@ -16,7 +16,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/rollout"
 	"github.com/noderes/kubectl-noderes/pkg/internal/rejection"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -74,7 +73,7 @@ func (n *nodeView) refusedGroups(pods []corev1.Pod) []refusedGroup {
 	var out []refusedGroup
 	for _, k := range slices.Sorted(maps.Keys(groups)) {
 		g := groups[k]
-		sorting.SortStableFunc(g.pods, func(a, b *corev1.Pod) int {
+		slices.SortStableFunc(g.pods, func(a, b *corev1.Pod) int {
 			return cmp.Or(a.CreationTimestamp.Compare(b.CreationTimestamp.Time), cmp.Compare(a.Name, b.Name))
 		})
 		known := map[string]bool{}
@@ -115,7 +114,7 @@ func (g *refusedGroup) keepLastRun() {
 	for _, p := range g.gone {
 		times = append(times, p.at)
 	}
-	sorting.SortFunc(times, time.Time.Compare)
+	slices.SortFunc(times, time.Time.Compare)
 	g.last = times[len(times)-1]
 	g.first = g.last
 	for _, at := range slices.Backward(times) {

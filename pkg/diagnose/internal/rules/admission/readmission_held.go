@@ -3,6 +3,7 @@ package admission
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc/memorymanager"
@@ -10,7 +11,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -76,7 +76,7 @@ func (c *podView) readmittedHeld(m managers.ReplayInput, pod node.Pod) *admissio
 		}
 	}
 	then.Pods = append(then.Pods, pod)
-	sorting.SortStableFunc(then.Pods, func(a, b node.Pod) int {
+	slices.SortStableFunc(then.Pods, func(a, b node.Pod) int {
 		return cmp.Or(a.CreationTimestamp.Compare(b.CreationTimestamp.Time), cmp.Compare(a.UID, b.UID))
 	})
 	n, err := node.Start(then.Config, then.Recorded, then.Pods...)

@@ -14,7 +14,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -107,7 +106,7 @@ func (n *nodeView) cpusExhausted(a *admissionReplay, container string, subject r
 // are as many as the pod lacked.
 func (n *nodeView) heldForInit(f *check.Finding, lacking int) {
 	holds := n.managers.InitContainerCPUsByPod()
-	sorting.SortStableFunc(holds, func(a, b managers.InitHold) int { return cmp.Compare(b.CPUs.Size(), a.CPUs.Size()) })
+	slices.SortStableFunc(holds, func(a, b managers.InitHold) int { return cmp.Compare(b.CPUs.Size(), a.CPUs.Size()) })
 	var texts []string
 	for _, h := range holds {
 		lacking -= h.CPUs.Size()

@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc/cpuset"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -90,11 +90,11 @@ func (r resourceHints) groupEqualNodes(maxGroups int) [][]int {
 		key := freeAndTotal{r.free[id], r.total[id]}
 		groups[key] = append(groups[key], id)
 	}
-	keys := sorting.SortedFunc(maps.Keys(groups), func(left, right freeAndTotal) int {
+	keys := slices.SortedFunc(maps.Keys(groups), func(left, right freeAndTotal) int {
 		return cmp.Or(cmp.Compare(right.free, left.free), cmp.Compare(right.total, left.total))
 	})
 	keys = keys[:min(maxGroups, len(keys))]
-	sorting.SortFunc(keys, func(left, right freeAndTotal) int { return cmp.Compare(groups[left][0], groups[right][0]) })
+	slices.SortFunc(keys, func(left, right freeAndTotal) int { return cmp.Compare(groups[left][0], groups[right][0]) })
 	var out [][]int
 	for _, key := range keys {
 		out = append(out, groups[key])

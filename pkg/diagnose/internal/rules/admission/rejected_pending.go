@@ -12,7 +12,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
 	"github.com/noderes/kubectl-noderes/pkg/internal/rejection"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -98,7 +97,7 @@ func predecessors(pod *facts.Pod) (found []predecessor) {
 	found = slices.DeleteFunc(found, func(p predecessor) bool {
 		return !p.wasRejectedByManagers() || pod.Object.CreationTimestamp.Sub(p.evidence.At.Time) > longestPause
 	})
-	sorting.SortStableFunc(found, func(left, right predecessor) int { return left.evidence.At.Compare(right.evidence.At.Time) })
+	slices.SortStableFunc(found, func(left, right predecessor) int { return left.evidence.At.Compare(right.evidence.At.Time) })
 	return found
 }
 

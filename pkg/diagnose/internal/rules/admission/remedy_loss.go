@@ -11,7 +11,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -85,7 +84,7 @@ func rankByCost(remedies []check.Remedy) []check.Remedy {
 			ranked = append(ranked, r)
 		}
 	}
-	sorting.SortStableFunc(ranked, func(left, right check.Remedy) int { return int(costOf(left) - costOf(right)) })
+	slices.SortStableFunc(ranked, func(left, right check.Remedy) int { return int(costOf(left) - costOf(right)) })
 	first := slices.IndexFunc(ranked, func(r check.Remedy) bool { return !check.Failed(r) && !r.Alternative })
 	if first < 0 {
 		return ranked

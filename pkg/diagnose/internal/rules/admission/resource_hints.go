@@ -10,7 +10,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/alloc/hint"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // resourceHints is what one resource wants of the NUMA nodes: the hints that its
@@ -93,7 +92,7 @@ func (w resourceHints) least() (n int, known bool) {
 // most is the largest free amount of a set of k nodes, and that set.
 func (w resourceHints) most(k int) (sum uint64, nodes []int) {
 	all := w.nodes()
-	sorting.SortStableFunc(all, func(a, b int) int {
+	slices.SortStableFunc(all, func(a, b int) int {
 		switch {
 		case w.free[a] > w.free[b]:
 			return -1

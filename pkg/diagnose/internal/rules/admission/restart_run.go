@@ -10,7 +10,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/alloc/topology"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -57,7 +56,7 @@ func (r *restartRun) beforeAndAfter(later []recreationChange) *report.Readmitted
 		}
 		out.Pods = append(out.Pods, row)
 	}
-	sorting.SortStableFunc(out.Pods, func(left, right report.RestartedPod) int { return effectRank(left.Effect) - effectRank(right.Effect) })
+	slices.SortStableFunc(out.Pods, func(left, right report.RestartedPod) int { return effectRank(left.Effect) - effectRank(right.Effect) })
 	return out
 }
 

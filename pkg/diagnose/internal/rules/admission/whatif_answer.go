@@ -15,7 +15,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -315,7 +314,7 @@ func placementFigures(placed diagnosis.Placed) []report.Figure {
 // nodeFigures shows the verdicts of the first nodes, starting with those that admit the pod.
 func nodeFigures(nodes []nodeAnswer) []report.Figure {
 	sorted := slices.Clone(nodes)
-	sorting.SortStableFunc(sorted, func(left, right nodeAnswer) int {
+	slices.SortStableFunc(sorted, func(left, right nodeAnswer) int {
 		return left.rank() - right.rank()
 	})
 	var out []report.Figure

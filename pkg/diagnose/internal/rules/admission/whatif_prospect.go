@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // nodeSuitability says how close a node is to being able to run the pod.
@@ -54,7 +53,7 @@ func (w *whatIf) missingResources() (missing []string) {
 
 // sortedBySuitability puts the most promising node first.
 func sortedBySuitability(nodes []nodeAnswer) []nodeAnswer {
-	return sorting.SortedStableFunc(slices.Values(nodes), func(left, right nodeAnswer) int {
+	return slices.SortedStableFunc(slices.Values(nodes), func(left, right nodeAnswer) int {
 		switch {
 		case left.suitability.excluded == right.suitability.excluded:
 			return cmp.Compare(left.suitability.shortfall, right.suitability.shortfall)

@@ -9,7 +9,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -25,7 +24,7 @@ type scaleUpSeries struct {
 // currentScaleUpSeries returns the scale-ups that have kept scale-down in cooldown without a break until now.
 func (c Cluster) currentScaleUpSeries() (out scaleUpSeries) {
 	periods := slices.DeleteFunc(c.cooldowns(), func(period cooldown) bool { return period.flag != autoscaler.FlagDelayAfterAdd })
-	sorting.SortStableFunc(periods, func(left, right cooldown) int { return right.start.Compare(left.start) })
+	slices.SortStableFunc(periods, func(left, right cooldown) int { return right.start.Compare(left.start) })
 	next := c.At
 	for _, period := range periods {
 		if !period.end().After(next) {

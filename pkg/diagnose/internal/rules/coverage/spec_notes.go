@@ -19,7 +19,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -41,7 +40,7 @@ func specNotes(pod *facts.Pod, qos corev1.PodQOSClass, defaulted bool) []screen.
 			}
 		}
 	}
-	sorting.SortStableFunc(notes, func(left, right screen.SpecNote) int { return cmp.Compare(left.Kind, right.Kind) })
+	slices.SortStableFunc(notes, func(left, right screen.SpecNote) int { return cmp.Compare(left.Kind, right.Kind) })
 	return notes
 }
 

@@ -9,7 +9,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -24,7 +23,7 @@ func SoundSpecs() check.Finding {
 // DescribeSoundSpecs gives the draft a row for each report of a sound manifest, those with a note first.
 func DescribeSoundSpecs(reports []report.Report, d *check.Draft) *screen.Spec {
 	reports = slices.Clone(reports)
-	sorting.SortStableFunc(reports, func(left, right report.Report) int { return cmp.Compare(left.Spec.FirstNote(), right.Spec.FirstNote()) })
+	slices.SortStableFunc(reports, func(left, right report.Report) int { return cmp.Compare(left.Spec.FirstNote(), right.Spec.FirstNote()) })
 	d.Table = overviewTable(reports, int(screen.NoNote))
 	d.Headline = "no mistake in the specs"
 	d.Proof = "pod specs"

@@ -13,7 +13,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 )
 
 // PoolState is the shared pool of a node and who uses it.
@@ -65,7 +64,7 @@ func (n *Node) sharedPoolState() (PoolState, bool) {
 			p.add(pod, func(container string) bool { return owns[cgroup.PodUID(pod)+"/"+container] })
 		}
 	}
-	sorting.SortStableFunc(p.terms, func(a, b poolTerm) int { return compareDesc(float64(a.milli), float64(b.milli)) })
+	slices.SortStableFunc(p.terms, func(a, b poolTerm) int { return compareDesc(float64(a.milli), float64(b.milli)) })
 	return p, !p.exclusive.IsEmpty()
 }
 
@@ -169,6 +168,6 @@ func (o cpuOwner) name() string {
 
 func (p PoolState) biggestOwners() []cpuOwner {
 	owners := slices.Clone(p.owners)
-	sorting.SortStableFunc(owners, func(a, b cpuOwner) int { return b.set.Size() - a.set.Size() })
+	slices.SortStableFunc(owners, func(a, b cpuOwner) int { return b.set.Size() - a.set.Size() })
 	return owners[:min(len(owners), shownTerms)]
 }

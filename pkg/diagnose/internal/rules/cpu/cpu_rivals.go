@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
+	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc/cpuset"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
@@ -101,7 +101,7 @@ func (c *Pod) findRivals(r *weightLevel, w Contention) {
 			r.rivals = append(r.rivals, rival{name: c.groupName(g), group: g, weight: weight, usec: usec, cpus: cpus, between: between})
 		}
 	}
-	sorting.SortStableFunc(r.rivals, func(a, b rival) int { return compareDesc(a.cpus, b.cpus) })
+	slices.SortStableFunc(r.rivals, func(a, b rival) int { return compareDesc(a.cpus, b.cpus) })
 }
 
 // isEmptyQOSClass reports whether a cgroup is that of a QoS class without pods. It keeps the CPU time of earlier pods.

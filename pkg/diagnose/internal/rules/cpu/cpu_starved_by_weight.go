@@ -16,7 +16,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/cpulimit"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -134,7 +133,7 @@ func (w weightLevel) fairShareCPUs(cpus float64) float64 {
 		return 0
 	}
 	// Sort by usage per weight, so that the siblings that use less than their share come first.
-	rivals := sorting.SortedFunc(slices.Values(w.rivals), func(left, right rival) int {
+	rivals := slices.SortedFunc(slices.Values(w.rivals), func(left, right rival) int {
 		return cmp.Compare(left.cpus*float64(right.weight), right.cpus*float64(left.weight))
 	})
 	weights := float64(w.weight)
@@ -275,7 +274,7 @@ func (c *Contention) siblingsByUsage() []weighedSibling {
 			}
 		}
 	}
-	sorting.SortStableFunc(all, func(left, right weighedSibling) int { return compareDesc(left.cpus, right.cpus) })
+	slices.SortStableFunc(all, func(left, right weighedSibling) int { return compareDesc(left.cpus, right.cpus) })
 	return all
 }
 

@@ -12,7 +12,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/inuse"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -126,7 +125,7 @@ func (n *Node) usageFromKubelet(usage nodeCPUUsage) (nodeCPUUsage, bool) {
 }
 
 func sortConsumers(list []cpuConsumer) {
-	sorting.SortStableFunc(list, func(left, right cpuConsumer) int { return compareDesc(left.cpus, right.cpus) })
+	slices.SortStableFunc(list, func(left, right cpuConsumer) int { return compareDesc(left.cpus, right.cpus) })
 }
 
 // podByUID returns the pod whose cgroup has a given UID, or nil.

@@ -13,7 +13,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -85,7 +84,7 @@ func (n *Node) waitingPods() []*corev1.Pod {
 			out = append(out, &n.Pods[i])
 		}
 	}
-	sorting.SortStableFunc(out, func(left, right *corev1.Pod) int { return cmp.Compare(cpuRequest(left), cpuRequest(right)) })
+	slices.SortStableFunc(out, func(left, right *corev1.Pod) int { return cmp.Compare(cpuRequest(left), cpuRequest(right)) })
 	return out
 }
 
@@ -102,7 +101,7 @@ func (n *Node) starvedContainers() []starvedContainer {
 			out = append(out, starvedContainer{pod, s})
 		}
 	}
-	sorting.SortStableFunc(out, func(left, right starvedContainer) int {
+	slices.SortStableFunc(out, func(left, right starvedContainer) int {
 		return cmp.Or(cmp.Compare(cpuRequest(left.pod), cpuRequest(right.pod)), cmp.Compare(right.waited, left.waited))
 	})
 	return out

@@ -10,7 +10,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/drains"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -141,7 +140,7 @@ func byWorkload(result drains.Result) (groups []workloadPods) {
 		}
 		return pod.Outcome.Rank()
 	}
-	sorting.SortStableFunc(pods, func(left, right drains.Pod) int {
+	slices.SortStableFunc(pods, func(left, right drains.Pod) int {
 		byName := cmp.Or(strings.Compare(left.Workload.Namespace, right.Workload.Namespace), strings.Compare(left.Workload.Name, right.Workload.Name))
 		return cmp.Or(rank(left)-rank(right), urgency(right)-urgency(left), byName)
 	})

@@ -11,7 +11,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/drains"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/platform"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -51,7 +50,7 @@ func (s Simulation) Each(progress func(done int) error) (Simulated, error) {
 		s.addRun(out.Drain, []string{node}, result)
 		all.add(node, result)
 	}
-	sorting.SortStableFunc(all.causes, func(left, right *sharedCause) int {
+	slices.SortStableFunc(all.causes, func(left, right *sharedCause) int {
 		return cmp.Or(s.rankOf(left.Outcome)-s.rankOf(right.Outcome), urgency(right.Pod)-urgency(left.Pod), len(right.nodes)-len(left.nodes))
 	})
 	out.Findings = all.findings()

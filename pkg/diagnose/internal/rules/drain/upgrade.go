@@ -12,7 +12,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/drains"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -102,7 +101,7 @@ func (u Upgrade) forecast(request drains.UpgradeRequest, overlay *scaledown.Over
 	for _, block := range blocks {
 		f.addBlock(u.Cluster, block)
 	}
-	f.subjects = sorting.SortedFunc(maps.Keys(effects), func(left, right workload.Subject) int {
+	f.subjects = slices.SortedFunc(maps.Keys(effects), func(left, right workload.Subject) int {
 		byOutcome := worstOutcome(effects[left]).Rank() - worstOutcome(effects[right]).Rank()
 		return cmp.Or(byOutcome, strings.Compare(left.Namespace, right.Namespace), strings.Compare(left.Name, right.Name), strings.Compare(left.Kind, right.Kind))
 	})

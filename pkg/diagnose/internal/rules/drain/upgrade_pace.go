@@ -13,7 +13,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -76,7 +75,7 @@ func (r *repairs) nodePools() (pools []report.UpgradeNodePool) {
 // paceFigures has a row for the NodePools of each pace. Those that wait for a window come first, and then the fastest.
 func (r *repairs) paceFigures() (figures []report.Figure) {
 	paces := r.before.paces
-	names := sorting.SortedFunc(maps.Keys(paces), func(left, right string) int {
+	names := slices.SortedFunc(maps.Keys(paces), func(left, right string) int {
 		return cmp.Or(paces[right].Starts.Compare(paces[left].Starts), paces[right].MostAtOnce-paces[left].MostAtOnce, cmp.Compare(left, right))
 	})
 	deadlines := r.deadlines()

@@ -11,7 +11,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -46,7 +45,7 @@ const (
 // table has a row for each subject that does more than move. Beside an obstacle, the screen only counts those that need no change.
 func (r *repairs) table() *screen.Table {
 	rows := slices.Concat(r.obstacleRows(), r.unreadRows(), r.harmlessRows())
-	sorting.SortStableFunc(rows, func(left, right row) int { return cmp.Compare(left.rank, right.rank) })
+	slices.SortStableFunc(rows, func(left, right row) int { return cmp.Compare(left.rank, right.rank) })
 	table := newWorkloadTable()
 	notable := 0
 	for _, one := range rows {

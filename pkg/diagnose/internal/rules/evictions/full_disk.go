@@ -13,7 +13,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/nodepressure"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -225,7 +224,7 @@ func diskBreakdownFigure(n *facts.Node) (report.Figure, bool) {
 		bytes uint64
 		what  string
 	}{{images, "images"}, {pods, "pods"}, {rest, "other files"}}
-	sorting.SortStableFunc(parts, func(a, b struct {
+	slices.SortStableFunc(parts, func(a, b struct {
 		bytes uint64
 		what  string
 	}) int {

@@ -12,7 +12,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/budget"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -91,8 +90,8 @@ func (p *Pool) allowedNowText() (text string, anyAllowed bool) {
 		return groups[0].amount + " can be disrupted at a time" + groups[0].until, anyAllowed
 	}
 	// List the groups that allow disruptions first, and shorter amounts before longer ones.
-	sorting.SortStableFunc(groups, func(left, right allowedAmountGroup) int { return len(left.amount) - len(right.amount) })
-	sorting.SortStableFunc(groups, func(left, right allowedAmountGroup) int {
+	slices.SortStableFunc(groups, func(left, right allowedAmountGroup) int { return len(left.amount) - len(right.amount) })
+	slices.SortStableFunc(groups, func(left, right allowedAmountGroup) int {
 		if left.closed == right.closed {
 			return 0
 		} else if right.closed {

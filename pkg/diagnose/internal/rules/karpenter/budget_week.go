@@ -9,7 +9,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/internal/week"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -104,7 +103,7 @@ func (p *Pool) Calendar(length time.Duration) (out []report.CalendarSegment) {
 			moments = append(moments, window.From, window.To)
 		}
 	}
-	sorting.SortFunc(moments, time.Time.Compare)
+	slices.SortFunc(moments, time.Time.Compare)
 	moments = slices.CompactFunc(moments, time.Time.Equal)
 	for _, reason := range w.Reasons {
 		for i, from := range moments[:len(moments)-1] {

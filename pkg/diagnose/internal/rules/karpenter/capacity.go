@@ -12,7 +12,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/floor"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -67,7 +66,7 @@ func sizesOf(nodes []*disruption.Node) []report.NodeSize {
 	for name, n := range count {
 		out = append(out, report.NodeSize{InstanceType: name, Nodes: n})
 	}
-	sorting.SortFunc(out, func(a, b report.NodeSize) int {
+	slices.SortFunc(out, func(a, b report.NodeSize) int {
 		return cmp.Or(cmp.Compare(b.Nodes, a.Nodes), cmp.Compare(a.InstanceType, b.InstanceType))
 	})
 	if len(out) > mostSizes {

@@ -3,13 +3,13 @@ package karpenter
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -96,7 +96,7 @@ func (c *Cluster) consolidatable() []*nodeCase {
 			out = append(out, k)
 		}
 	}
-	sorting.SortStableFunc(out, func(a, b *nodeCase) int {
+	slices.SortStableFunc(out, func(a, b *nodeCase) int {
 		return cmp.Or(a.timer().Ends.Compare(b.timer().Ends), cmp.Compare(a.State.Name(), b.State.Name()))
 	})
 	c.candidates = &out

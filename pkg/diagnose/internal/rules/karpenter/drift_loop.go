@@ -13,7 +13,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -51,7 +50,7 @@ func driftLoop(p *Pool) []check.Finding {
 			drifted = append(drifted, driftedNode{n.NodeClaim, c.Reason, c.LastTransitionTime})
 		}
 	}
-	sorting.SortStableFunc(drifted, func(left, right driftedNode) int {
+	slices.SortStableFunc(drifted, func(left, right driftedNode) int {
 		return left.claim.CreationTimestamp.Compare(right.claim.CreationTimestamp.Time)
 	})
 	for _, recent := range slices.Backward(drifted) {

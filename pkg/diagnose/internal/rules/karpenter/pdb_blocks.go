@@ -9,7 +9,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -43,6 +42,6 @@ func (n *nodeCase) blockingPDBs() (keys []types.NamespacedName) {
 	for _, b := range n.blockersOf(disruption.CheckPDB) {
 		keys = append(keys, b.PDBs[0])
 	}
-	sorting.SortFunc(keys, func(left, right types.NamespacedName) int { return cmp.Compare(n.pdbsOf[left], n.pdbsOf[right]) })
+	slices.SortFunc(keys, func(left, right types.NamespacedName) int { return cmp.Compare(n.pdbsOf[left], n.pdbsOf[right]) })
 	return slices.Compact(keys)
 }

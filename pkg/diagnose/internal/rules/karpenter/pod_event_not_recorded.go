@@ -15,7 +15,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/internal/debugpod"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -42,7 +41,7 @@ func podEventNotRecorded(n *nodeCase) []check.Finding {
 	}
 	timer := disruption.TimerOf(n.pool.Object, claim, at)
 	events := slices.DeleteFunc(append(n.podEvents(), stoppedSince(n.Node, n.indexPodEvents(), recorded)...), func(e scaledown.PodEvent) bool { return e.At.After(at) })
-	sorting.SortStableFunc(events, func(left, right scaledown.PodEvent) int { return left.At.Compare(right.At) })
+	slices.SortStableFunc(events, func(left, right scaledown.PodEvent) int { return left.At.Compare(right.At) })
 	if recorded.IsZero() || len(events) == 0 || (timer.State != disruption.TimerRunning && timer.State != disruption.TimerElapsed) {
 		return nil
 	}

@@ -15,7 +15,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/platform"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -205,7 +204,7 @@ func mergeFailure(existing *filterFailure, f filterFailure) {
 }
 
 func (fs filterFailures) sort() {
-	sorting.SortStableFunc(fs.list, func(left, right filterFailure) int {
+	slices.SortStableFunc(fs.list, func(left, right filterFailure) int {
 		return cmp.Or(cmp.Compare(left.rank, right.rank), cmp.Compare(right.nodes, left.nodes))
 	})
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/platform"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -107,7 +106,7 @@ func labelValuesByFrequency(nodes []corev1.Node, key string) []string {
 	}
 	mostCommonFirst := func(a, b string) int { return cmp.Or(cmp.Compare(counts[b], counts[a]), cmp.Compare(a, b)) }
 	var values []string
-	for _, value := range sorting.SortedFunc(maps.Keys(counts), mostCommonFirst) {
+	for _, value := range slices.SortedFunc(maps.Keys(counts), mostCommonFirst) {
 		values = append(values, cmp.Or(value, `""`))
 	}
 	return values

@@ -18,7 +18,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -113,7 +112,7 @@ func (a *capacityAnalysis) addPodSlots(pod *facts.Pod, eligible []podfit.Host) {
 
 // addShortfalls compares the pod's request for each named resource with what the eligible nodes have, until there are maxFigures figures.
 func (a *capacityAnalysis) addShortfalls(pod *facts.Pod, eligible []podfit.Host, names []corev1.ResourceName, hasAllPods bool) {
-	sorting.SortStableFunc(names, func(left, right corev1.ResourceName) int {
+	slices.SortStableFunc(names, func(left, right corev1.ResourceName) int {
 		return cmp.Compare(scarcityOf(pod, eligible, left), scarcityOf(pod, eligible, right))
 	})
 	a.exceedsAllNodes = len(names) > 0 && scarcityOf(pod, eligible, names[0]) != inUse

@@ -12,7 +12,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -33,7 +32,7 @@ func unevenSpread(pod *facts.Pod) (explanation, bool) {
 
 // explainSkew explains a constraint if placing the pod in one of the domains would exceed maxSkew.
 func explainSkew(pod *facts.Pod, spread *podfit.Spread, nodes []corev1.Node) (explanation, bool) {
-	emptiestFirst := sorting.SortedFunc(maps.Keys(spread.Pods), func(a, b string) int {
+	emptiestFirst := slices.SortedFunc(maps.Keys(spread.Pods), func(a, b string) int {
 		return cmp.Or(cmp.Compare(spread.Pods[a], spread.Pods[b]), cmp.Compare(a, b))
 	})
 	var counts, allowed []string

@@ -14,7 +14,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -49,7 +48,7 @@ func execProbeCause(exhausted exhaustedLimit) (cause, bool) {
 	if len(fields) == 0 || !severalProcesses || !exhausted.usage.mayBeAnon() {
 		return cause{}, false
 	}
-	sorting.SortFunc(large, func(left, right profile.Process) int { return left.PID - right.PID })
+	slices.SortFunc(large, func(left, right profile.Process) int { return left.PID - right.PID })
 	execProcesses, because := exhausted.processesStartedByExec(large)
 	if len(execProcesses) == 0 || len(execProcesses) == len(exhausted.processes) {
 		return cause{}, false

@@ -9,7 +9,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/program"
 )
 
@@ -39,7 +38,7 @@ func (e exhaustedLimit) processGroups() []processGroup {
 		}
 		out[i] = processGroup{processes: append(out[i].processes, p), bytes: saturated(out[i].bytes, p.PrivateMemory())}
 	}
-	sorting.SortStableFunc(out, func(left, right processGroup) int { return cmp.Compare(right.bytes, left.bytes) })
+	slices.SortStableFunc(out, func(left, right processGroup) int { return cmp.Compare(right.bytes, left.bytes) })
 	return out
 }
 

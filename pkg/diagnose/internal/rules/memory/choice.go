@@ -8,7 +8,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/cgroup/kernlog"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -43,7 +42,7 @@ func choiceOf(n *facts.Node, k kernlog.Kill) (choice, bool) {
 	}
 	// Of equals the kernel takes the later one.
 	slices.Reverse(t.rows)
-	sorting.SortStableFunc(t.rows, func(a, b victimRow) int { return cmp.Compare(b.badness, a.badness) })
+	slices.SortStableFunc(t.rows, func(a, b victimRow) int { return cmp.Compare(b.badness, a.badness) })
 	t.chosen = slices.IndexFunc(t.rows, func(r victimRow) bool { return r.PID == k.PID })
 	return t, true
 }

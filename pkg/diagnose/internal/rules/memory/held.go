@@ -11,7 +11,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -24,7 +23,7 @@ func largestPrograms(k kernlog.Kill) string {
 	const maxShown = 3
 	names, pages, count := residentPagesByProgram(k)
 	largestName, _ := largestProcess(k)
-	sorting.SortStableFunc(names, func(a, b string) int { return cmp.Compare(pages[b], pages[a]) })
+	slices.SortStableFunc(names, func(a, b string) int { return cmp.Compare(pages[b], pages[a]) })
 	var parts []string
 	for _, name := range names[:min(maxShown, len(names))] {
 		size := check.Bytes(pages[name] * k.PageKB() << 10)

@@ -10,7 +10,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -103,7 +102,7 @@ func rankForOOM(n *facts.Node) (oomQueue, bool) {
 		q.processes = append(q.processes, inQueue{Process: p, owner: o, task: task, badness: task.Badness(q.total)})
 	}
 	// Of equals the kernel takes the later one in its list, most often the younger.
-	sorting.SortStableFunc(q.processes, func(a, b inQueue) int {
+	slices.SortStableFunc(q.processes, func(a, b inQueue) int {
 		return cmp.Or(cmp.Compare(b.badness, a.badness), cmp.Compare(b.PID, a.PID))
 	})
 	return q, len(q.processes) > 0

@@ -3,6 +3,7 @@ package memory
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -12,7 +13,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/watch"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -28,7 +28,7 @@ func LowerLimitFixes(pod *facts.Pod, demands []watch.Demand) []check.Remedy {
 			all = append(all, saving{savedBytes, r})
 		}
 	}
-	sorting.SortStableFunc(all, func(left, right saving) int { return cmp.Compare(right.bytes, left.bytes) })
+	slices.SortStableFunc(all, func(left, right saving) int { return cmp.Compare(right.bytes, left.bytes) })
 	var out []check.Remedy
 	for _, s := range all {
 		out = append(out, s.remedy)

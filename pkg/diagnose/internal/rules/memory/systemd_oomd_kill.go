@@ -18,7 +18,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memcg"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -63,7 +62,7 @@ func oomdKills(pod *facts.Pod) []oomdKill {
 			out = append(out, oomdKill{UserKill: k, container: name})
 		}
 	}
-	sorting.SortStableFunc(out, func(left, right oomdKill) int { return left.Time.Wall.Compare(right.Time.Wall) })
+	slices.SortStableFunc(out, func(left, right oomdKill) int { return left.Time.Wall.Compare(right.Time.Wall) })
 	return out
 }
 

@@ -3,6 +3,7 @@ package nodes
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -10,7 +11,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -56,7 +56,7 @@ func (n *Node) suspects(unreachableAt time.Time) []suspect {
 	if len(out) > maxSuspects {
 		return nil
 	}
-	sorting.SortStableFunc(out, func(left, right suspect) int { return cmp.Compare(left.startedBefore, right.startedBefore) })
+	slices.SortStableFunc(out, func(left, right suspect) int { return cmp.Compare(left.startedBefore, right.startedBefore) })
 	return out
 }
 

@@ -2,6 +2,7 @@ package placement
 
 import (
 	"fmt"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -13,7 +14,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -34,7 +34,7 @@ func exclusiveCPUs(pod *podView) []check.Finding {
 		out = append(out, exclusiveCPUsFinding(pod, container, pinned))
 	}
 	// List running containers before completed init containers, because they answer the question.
-	sorting.SortStableFunc(out, func(left, right check.Finding) int { return trueLast[left.Past] - trueLast[right.Past] })
+	slices.SortStableFunc(out, func(left, right check.Finding) int { return trueLast[left.Past] - trueLast[right.Past] })
 	return out
 }
 

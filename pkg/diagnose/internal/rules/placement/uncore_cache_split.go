@@ -8,7 +8,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/alloc/topology"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -81,7 +80,7 @@ func cachesOf(topo *topology.Topology, node, set cpuset.Set) (touched, least int
 			parts = append(parts, fmt.Sprintf("%s %s in the cache of CPUs %s", check.Noun(here.Size(), "CPU"), here, u.CPUs))
 		}
 	}
-	sorting.SortFunc(sizes, func(a, b int) int { return b - a })
+	slices.SortFunc(sizes, func(a, b int) int { return b - a })
 	for room := 0; least < len(sizes) && room < set.Intersection(node).Size(); least++ {
 		room += sizes[least]
 	}

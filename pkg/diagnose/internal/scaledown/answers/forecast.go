@@ -13,7 +13,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -58,7 +57,7 @@ func (c *Cluster) completeSteps(steps []report.ForecastStep) []report.ForecastSt
 			step.FromText = c.Clock(step.From.Time)
 		}
 	}
-	sorting.SortStableFunc(steps, func(left, right report.ForecastStep) int { return left.From.Compare(right.From.Time) })
+	slices.SortStableFunc(steps, func(left, right report.ForecastStep) int { return left.From.Compare(right.From.Time) })
 	for i := range steps {
 		steps[i].Order = i + 1
 	}

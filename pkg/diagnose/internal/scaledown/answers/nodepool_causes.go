@@ -8,7 +8,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -69,7 +68,7 @@ func orderedCauses(result scaledown.PoolFindings, lead check.Finding) []report.P
 		}
 		return 2
 	}
-	sorting.SortStableFunc(causes, func(left, right report.PoolCause) int { return distance(left) - distance(right) })
+	slices.SortStableFunc(causes, func(left, right report.PoolCause) int { return distance(left) - distance(right) })
 	return causes
 }
 

@@ -6,7 +6,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/plan"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -45,6 +44,6 @@ func (c *Cluster) poolWarnings(pools []string) (warnings []plan.PoolWarning) {
 			}
 		}
 	}
-	sorting.SortStableFunc(warnings, func(left, right plan.PoolWarning) int { return left.Severity.Rank() - right.Severity.Rank() })
+	slices.SortStableFunc(warnings, func(left, right plan.PoolWarning) int { return left.Severity.Rank() - right.Severity.Rank() })
 	return warnings
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -123,7 +122,7 @@ func (w *Watch) judgePods(moved map[report.Subject]move) (out podOutcome) {
 		}
 	}
 	for _, pods := range [][]*corev1.Pod{out.waitingPods, out.failedBefore, out.untracedPods} {
-		sorting.SortFunc(pods, func(left, right *corev1.Pod) int {
+		slices.SortFunc(pods, func(left, right *corev1.Pod) int {
 			return cmp.Or(left.CreationTimestamp.Compare(right.CreationTimestamp.Time), cmp.Compare(scaledown.PodName(left), scaledown.PodName(right)))
 		})
 	}

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/removals"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -64,5 +63,5 @@ func (p *Pool) findSurges(log *removals.Log, lifecycles []*nodeLifecycle) {
 			p.Surges = append(p.Surges, surge.Workload)
 		}
 	}
-	sorting.SortFunc(p.Surges, compareSubjects)
+	slices.SortFunc(p.Surges, compareSubjects)
 }

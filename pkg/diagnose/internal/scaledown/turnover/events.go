@@ -8,7 +8,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -47,8 +46,8 @@ func (p *Pool) countEvents(lifecycles []*nodeLifecycle, at time.Time) {
 		}
 	}
 	slices.Sort(p.Drift)
-	sorting.SortStableFunc(removals, func(left, right *nodeLifecycle) int { return left.removed.Compare(right.removed) })
-	sorting.SortStableFunc(launches, func(left, right *nodeLifecycle) int { return left.launched.Compare(right.launched) })
+	slices.SortStableFunc(removals, func(left, right *nodeLifecycle) int { return left.removed.Compare(right.removed) })
+	slices.SortStableFunc(launches, func(left, right *nodeLifecycle) int { return left.launched.Compare(right.launched) })
 	p.Launched = len(launches)
 	p.Size = peakNodeCount(lifecycles, from, p.AllLaunchesKnown)
 	p.Type = commonInstanceType(launches)
@@ -158,7 +157,7 @@ func peakNodeCount(lifecycles []*nodeLifecycle, from time.Time, launchesRecorded
 			steps = append(steps, step{at: l.removed, by: 1})
 		}
 	}
-	sorting.SortStableFunc(steps, func(left, right step) int { return right.at.Compare(left.at) })
+	slices.SortStableFunc(steps, func(left, right step) int { return right.at.Compare(left.at) })
 	peak := size
 	for _, s := range steps { // go back in time from the current size, undoing each launch and removal
 		size += s.by

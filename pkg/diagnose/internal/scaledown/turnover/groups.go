@@ -12,7 +12,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/removals"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -84,7 +83,7 @@ func parseScaleUps(events []corev1.Event, at time.Time) map[string][]scaleUp {
 		}
 	}
 	for name, ups := range scaleUps {
-		sorting.SortStableFunc(ups, func(left, right scaleUp) int { return left.at.Compare(right.at) })
+		slices.SortStableFunc(ups, func(left, right scaleUp) int { return left.at.Compare(right.at) })
 		// Each pod that triggers a scale-up has its own event. Count the scale-up once.
 		scaleUps[name] = slices.CompactFunc(ups, func(left, right scaleUp) bool {
 			return left.to == right.to && left.at.Sub(right.at).Abs() <= maxScaleUpEventSpread

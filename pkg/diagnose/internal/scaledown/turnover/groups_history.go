@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -95,7 +94,7 @@ func (p *Pool) countResizes(resizes []prometheus.Resize, step time.Duration) {
 	var lastLaunch time.Time
 	removed := 0
 	// At equal timestamps, removals sort before launches, because --scale-down-delay-after-add makes the other order unlikely.
-	for _, r := range sorting.SortedStableFunc(slices.Values(resizes), func(left, right prometheus.Resize) int { return cmp.Or(left.At.Compare(right.At), left.By-right.By) }) {
+	for _, r := range slices.SortedStableFunc(slices.Values(resizes), func(left, right prometheus.Resize) int { return cmp.Or(left.At.Compare(right.At), left.By-right.By) }) {
 		if r.By > 0 {
 			launches = append(launches, &nodeLifecycle{launched: r.At})
 			lastLaunch = r.At

@@ -15,7 +15,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/removals"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
-	"github.com/noderes/kubectl-noderes/pkg/internal/sorting"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -149,7 +148,7 @@ func Read(in Input) map[string]*Pool {
 			removed = append(removed, l)
 		}
 	}
-	sorting.SortStableFunc(removed, func(left, right *nodeLifecycle) int { return left.removed.Compare(right.removed) })
+	slices.SortStableFunc(removed, func(left, right *nodeLifecycle) int { return left.removed.Compare(right.removed) })
 	for name := range in.Pools {
 		out[name] = &Pool{Turnover: report.Turnover{NodePool: name}}
 	}
@@ -205,7 +204,7 @@ func (p *Pool) setRange(source string, from, until time.Time) {
 
 // ReasonsByFrequency returns the keys of counts, the most frequent first.
 func ReasonsByFrequency(counts map[report.Reason]int) []report.Reason {
-	return sorting.SortedFunc(maps.Keys(counts), func(left, right report.Reason) int {
+	return slices.SortedFunc(maps.Keys(counts), func(left, right report.Reason) int {
 		return cmp.Or(counts[right]-counts[left], cmp.Compare(left, right))
 	})
 }
@@ -241,7 +240,7 @@ func (p *Pool) findExpiringWorkloads(pool *karpenter.NodePool, lifecycles []*nod
 			}
 		}
 	}
-	p.LongRunningWorkloads = sorting.SortedFunc(maps.Keys(seen), compareSubjects)
+	p.LongRunningWorkloads = slices.SortedFunc(maps.Keys(seen), compareSubjects)
 }
 
 func compareSubjects(left, right report.Subject) int {
@@ -295,7 +294,7 @@ func addEvictions(in Input, log *removals.Log, pools map[string]*Pool, removed [
 		for subject, pods := range byWorkload {
 			p.Workloads = append(p.Workloads, report.TurnoverWorkload{Subject: subject, Pods: pods})
 		}
-		sorting.SortFunc(p.Workloads, func(left, right report.TurnoverWorkload) int {
+		slices.SortFunc(p.Workloads, func(left, right report.TurnoverWorkload) int {
 			return cmp.Or(right.Pods-left.Pods, compareSubjects(left.Subject, right.Subject))
 		})
 	}
