@@ -33,6 +33,8 @@ type Answer struct {
 	// Action is what the answer asks of its reader. If the fix has Safer advice, it is the action of that advice.
 	Action Action `json:"action,omitempty"`
 	Fix    *Fix   `json:"fix,omitempty"`
+	// Rollback is set if a return to an earlier revision is safer than Fix. The screen then leads with it, and Fix is its alternative.
+	Rollback *Fix `json:"rollback,omitempty"`
 	// SlowDown is that of the finding. For a pool, it also counts the nodes that left in the last hour.
 	SlowDown string `json:"slowDown,omitempty"`
 	// Unread names the missing data, and the flag or RBAC permission that helps most.

@@ -1,6 +1,10 @@
 package report
 
-import "github.com/noderes/kubectl-noderes/pkg/change"
+import (
+	"slices"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+)
 
 // Connect adds the connection flags, such as --context, to every command in the report, so that they address the cluster that was read. It
 // adds a warning wherever a command still lacks a flag.
@@ -17,7 +21,7 @@ func (r *Report) Connect(c change.Connection) {
 		return cautions
 	}
 	for _, a := range r.answers() {
-		if f := a.Fix; f != nil {
+		for _, f := range a.fixes() {
 			f.Cautions = withCaveats(f.Cautions, f.Command+"\n"+f.Verify)
 			f.Caution = f.Cautions.String()
 		}
@@ -57,7 +61,7 @@ func (r *Report) eachCommand(visit func(command *string)) {
 		if a.Record != nil {
 			visit(&a.Record.Command)
 		}
-		if f := a.Fix; f != nil {
+		for _, f := range a.fixes() {
 			steps(f.Steps)
 			steps(f.Readings)
 			visit(&f.Command)
@@ -110,6 +114,10 @@ func (r *Report) answers() (all []*Answer) {
 		}
 	}
 	return all
+}
+
+func (a *Answer) fixes() []*Fix {
+	return slices.DeleteFunc([]*Fix{a.Fix, a.Rollback}, func(f *Fix) bool { return f == nil })
 }
 
 func (r *Report) remedies() (all []*Remedy) {
