@@ -8,6 +8,15 @@ import (
 	"time"
 )
 
+// WithInstanceTypes gives Karpenter these instance types, in the JSON of its kwok provider. Nodes then report the capacity of their type,
+// and the annotations in binaries/karpenter/cloud.go make launches fail.
+func WithInstanceTypes(catalogue []byte) Option {
+	return func(p *Plane) error {
+		p.instanceTypes = p.path("instance-types.json")
+		return os.WriteFile(p.instanceTypes, catalogue, 0o600)
+	}
+}
+
 // StartKarpenter starts Karpenter with its kwok provider and these feature gates, and returns when it is ready. Its CRDs have to be
 // served. ctx bounds the wait.
 func (p *Plane) StartKarpenter(ctx context.Context, gates string) (*Process, error) {
@@ -16,7 +25,7 @@ func (p *Plane) StartKarpenter(ctx context.Context, gates string) (*Process, err
 		return nil, err
 	}
 	// Karpenter has no flag for it.
-	process, err := p.launchWith([]string{"KUBECONFIG=" + config}, "karpenter",
+	process, err := p.launchWith([]string{"KUBECONFIG=" + config, "INSTANCE_TYPES_FILE_PATH=" + p.instanceTypes}, "karpenter",
 		"--metrics-port="+p.ports["karpenter"], "--health-probe-port="+p.ports["karpenter-probes"], "--feature-gates="+gates)
 	if err != nil {
 		return nil, err

@@ -30,6 +30,7 @@ type Plane struct {
 	authorization   string // the API server's flag
 	controllerFlags []string
 	kwokFlags       []string
+	instanceTypes   string // Karpenter's file, "" for kwok's own types
 }
 
 // WithoutHeartbeats keeps nodes Ready without leases. On a loaded machine kwok renews them late, and its retries delay all its other work.

@@ -1,5 +1,5 @@
-// Command karpenter is Karpenter with its kwok provider. It differs from the operator that the module has for it only in where it
-// listens: at loopback, with its metrics and probes, and not at every address.
+// Command karpenter is Karpenter with its kwok provider. Unlike the module's own operator, it serves its metrics and probes only on
+// loopback, and a test can make its launches fail.
 package main
 
 import (
@@ -53,11 +53,10 @@ func main() {
 	if err != nil {
 		panic(err)
 	}
-	types, err := kwok.ConstructInstanceTypes(ctx)
+	plain, err := newProvider(ctx, o.GetClient())
 	if err != nil {
 		panic(err)
 	}
-	plain := kwok.NewCloudProvider(ctx, o.GetClient(), types)
 	provider := overlay.Decorate(plain, o.GetClient(), o.InstanceTypeStore)
 	repairs, err := health.NewRepairPolicyMatcher(ctx, provider)
 	if err != nil {
