@@ -45,7 +45,7 @@ func TestContainerBesideAKindNode(t *testing.T) {
 		"[ 4000.000000] Memory cgroup out of memory: Killed process 7 (mysqld) total-vm:4kB, anon-rss:3kB, file-rss:2kB\n",
 		"/system.slice/docker-"+strings.Repeat("c", 64)+".scope")
 	for providerID, want := range map[string]bool{"": true, "kind://docker/kind/smt2": false, "k3s://k3d-dev-server-0": false} {
-		if got := has(nodeWithLog(t, log, providerID).Findings, report.ServiceMemoryLimitOOM); got != want {
+		if got := bundletest.HasCode(nodeWithLog(t, log, providerID).Findings, report.ServiceMemoryLimitOOM); got != want {
 			t.Errorf("provider %q: the kill counts as the node's: %t", providerID, got)
 		}
 	}

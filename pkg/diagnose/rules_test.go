@@ -11,10 +11,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-func has(findings []report.Finding, codes ...report.Code) bool {
-	return slices.ContainsFunc(findings, func(f report.Finding) bool { return slices.Contains(codes, f.Code) })
-}
-
 func families() []bundletest.Family {
 	return []bundletest.Family{nodesFamily(), evidenceFamily(), cgroupsFamily(), startCheckedFamily()}
 }

@@ -52,7 +52,7 @@ func TestUsageFromTheMetricsAPI(t *testing.T) {
 		t.Errorf("%+v, missing %q", pods, r.Scan.Missing)
 	}
 	full, err := Pod(s, "shop", "web-0", Options{})
-	if err != nil || !has(full.Findings, report.MemoryNearLimit) || !has(full.Findings, report.CPUQuotaThrottled) ||
+	if err != nil || !bundletest.HasCode(full.Findings, report.MemoryNearLimit) || !bundletest.HasCode(full.Findings, report.CPUQuotaThrottled) ||
 		full.Answer.Confidence == report.Proven || !strings.Contains(full.Answer.Proof, "Metrics API") {
 		t.Errorf("%+v, %v", full.Answer, err)
 	}

@@ -40,7 +40,7 @@ func TestCountersOfAFirstMomentMeasureNoThrottling(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		byExplain := has(explained.Findings, report.CPUNotThrottled)
+		byExplain := bundletest.HasCode(explained.Findings, report.CPUNotThrottled)
 		byScan := scanOfShop(t, bundle.Open()).Scan.Pods.Measured == 1
 		if byExplain != measured || byScan != measured {
 			t.Errorf("%d periods count as measured: %v in explain and %v in scan, want %v", periods, byExplain, byScan, measured)

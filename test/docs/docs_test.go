@@ -60,7 +60,7 @@ func deadLinks(path string, pages map[string]string) (dead []string) {
 }
 
 func TestLinks(t *testing.T) {
-	pages := read(t, "*.md", "docs/*.md", "docs/*/*.md")
+	pages := read(t, "*.md", "docs/*.md", "docs/*/*.md", "test/*.md")
 	for path := range pages {
 		if dead := deadLinks(path, pages); len(dead) > 0 {
 			t.Errorf("%s has dead links: %q", path, dead)

@@ -1,0 +1,2 @@
+// Package questions tests single answers of package diagnose through its exported functions.
+package questions
