@@ -91,21 +91,31 @@ func (t *target) readAllocatable(p *Planner) {
 	}
 }
 
+var renamedLabels = slices.Sorted(maps.Keys(requirement.Renamed))
+
 func (t *target) readLabels() {
 	labels := maps.Clone(t.node.Labels())
 	if labels == nil {
 		labels = map[string]string{}
 	}
-	for old, stable := range requirement.Renamed {
+	// The zone has several other names, so the stable names are completed first.
+	for _, old := range renamedLabels {
 		oldValue, hasOld := labels[old]
-		value, has := labels[stable]
-		switch {
-		case has && hasOld:
+		if !hasOld {
+			continue
+		}
+		stable := requirement.Renamed[old]
+		oldValue = requirement.NormalizeValue(old, oldValue)
+		if value, has := labels[stable]; has {
 			t.ambiguous = t.ambiguous || oldValue != value
-		case has:
-			labels[old] = value
-		case hasOld:
+		} else {
 			labels[stable] = oldValue
+		}
+	}
+	for old, stable := range requirement.Renamed {
+		_, hasOld := labels[old]
+		if value, has := labels[stable]; has && !hasOld {
+			labels[old] = value
 		}
 	}
 	name := t.node.Name()

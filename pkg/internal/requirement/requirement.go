@@ -119,6 +119,9 @@ type Set map[string]Values
 
 // Add intersects the set's requirement on a label with v, in place.
 func (s Set) Add(key string, v Values) {
+	if i := slices.Index(v.list, ""); i >= 0 {
+		v.list = In(slices.Replace(slices.Clone(v.list), i, i+1, NormalizeValue(key, ""))...).list
+	}
 	key = NormalizeLabel(key)
 	if existing, ok := s[key]; ok {
 		v = v.Intersect(existing)
@@ -193,13 +196,21 @@ func (s Set) Narrow(pod Set, provided func(key string) bool) (narrowed Set, chan
 	return narrowed, changed, conflict
 }
 
-// Renamed are old names of labels and the names that replaced them (pkg/apis/v1/labels.go:NormalizedLabels).
+const (
+	ebsZoneLabel       = "topology.ebs.csi.aws.com/zone"
+	azureDiskZoneLabel = "topology.disk.csi.azure.com/zone"
+)
+
+// Renamed are old names of labels and the names that replaced them (pkg/apis/v1/labels.go:NormalizedLabels). The providers for AWS and
+// Azure add the zone labels of their disk drivers.
 var Renamed = map[string]string{
 	corev1.LabelFailureDomainBetaZone:   corev1.LabelTopologyZone,
 	corev1.LabelFailureDomainBetaRegion: corev1.LabelTopologyRegion,
 	"beta.kubernetes.io/arch":           corev1.LabelArchStable,
 	"beta.kubernetes.io/os":             corev1.LabelOSStable,
 	corev1.LabelInstanceType:            corev1.LabelInstanceTypeStable,
+	ebsZoneLabel:                        corev1.LabelTopologyZone,
+	azureDiskZoneLabel:                  corev1.LabelTopologyZone,
 }
 
 // NormalizeLabel returns the current name of a deprecated node label, and any other key unchanged.
@@ -208,4 +219,13 @@ func NormalizeLabel(key string) string {
 		return stable
 	}
 	return key
+}
+
+// NormalizeValue returns the value that a label has under its current name (NormalizedLabelValues). Outside the availability zones, Azure's
+// disk driver writes "" where the node's zone is "0".
+func NormalizeValue(key, value string) string {
+	if key == azureDiskZoneLabel && value == "" {
+		return "0"
+	}
+	return value
 }

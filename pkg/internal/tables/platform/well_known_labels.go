@@ -24,8 +24,14 @@ var coreLabels = []string{
 // wellKnownPrefixes are what each provider adds, by API group. They come from labels.go of the providers for AWS and Azure, and from the user
 // guide of EKS Auto Mode. Managed node groups have other labels in the same domains, such as eks.amazonaws.com/nodegroup.
 var wellKnownPrefixes = map[string][]string{
-	"karpenter.k8s.aws": {"karpenter.k8s.aws/instance-", "karpenter.k8s.aws/capacity-reservation-", "karpenter.k8s.aws/placement-group-", zoneIDLabel},
-	autoModeGroup:       {"eks.amazonaws.com/instance-", "eks.amazonaws.com/capacity-reservation-", "eks.amazonaws.com/placement-group-", zoneIDLabel},
+	"karpenter.k8s.aws": {
+		"karpenter.k8s.aws/instance-", "karpenter.k8s.aws/capacity-reservation-", "karpenter.k8s.aws/placement-group-",
+		"karpenter.k8s.aws/nitro-sandbox", zoneIDLabel,
+	},
+	autoModeGroup: {
+		"eks.amazonaws.com/instance-", "eks.amazonaws.com/capacity-reservation-", "eks.amazonaws.com/placement-group-",
+		"eks.amazonaws.com/nitro-sandbox", zoneIDLabel,
+	},
 	"karpenter.azure.com": {
 		"karpenter.azure.com/sku-", "karpenter.azure.com/placement-scope", "kubernetes.azure.com/sku-", "kubernetes.azure.com/cluster",
 		"kubernetes.azure.com/mode", "kubernetes.azure.com/scalesetpriority", "kubernetes.azure.com/priority", "kubernetes.azure.com/os-sku",
