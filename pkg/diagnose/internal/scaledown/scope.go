@@ -49,14 +49,14 @@ func (s Scope) MayRun(pod *corev1.Pod) bool {
 		return !hasSelector || !HasPlaceFor(s.cluster, pod)
 	}
 	return s.members[pod.Spec.NodeName] ||
-		slices.ContainsFunc(s.templates, func(pool *karpenter.NodePool) bool { return rollout.MayTake(s.cluster.Snap, pool, pod) }) ||
+		slices.ContainsFunc(s.templates, func(pool *karpenter.NodePool) bool { return rollout.FitOf(s.cluster.Snap, pool, pod).IsEligible() }) ||
 		slices.ContainsFunc(s.nodes, func(node *corev1.Node) bool { return podfit.IsNodeEligible(pod, node) })
 }
 
 // HasPlaceFor reports whether a pod selects any node or NodePool.
 func HasPlaceFor(c *Cluster, pod *corev1.Pod) bool {
 	for _, pool := range c.Karpenter.Pools {
-		if rollout.MayTake(c.Snap, pool, pod) {
+		if rollout.FitOf(c.Snap, pool, pod).IsEligible() {
 			return true
 		}
 	}

@@ -91,7 +91,7 @@ func (g Growth) OwnPool() (pool *karpenter.NodePool, grows bool) {
 	if pool == nil {
 		return nil, name != "" && g.poolsUnread
 	}
-	return pool, launchesForPods(pool)
+	return pool, len(OwnObstacles(pool)) == 0
 }
 
 // CanLaunch reports whether Karpenter launches nodes from a NodePool at all: it is neither being deleted nor NotReady.
@@ -99,15 +99,13 @@ func CanLaunch(pool *karpenter.NodePool) bool {
 	return pool.DeletionTimestamp == nil && placement.PoolReady(pool)
 }
 
-func launchesForPods(pool *karpenter.NodePool) bool { return !pool.IsStatic() && CanLaunch(pool) }
-
 // Launches reports whether Fargate, Autopilot or the NodePool of the present node can launch a node that is large enough for a pod.
 func (g Growth) Launches(pod *corev1.Pod) bool {
 	pool, grows := g.OwnPool()
 	if g.serverless || !grows {
 		return g.serverless
 	}
-	if pool != nil && (g.cannotHold(pool, pod) || !MayTake(g.Snap, pool, pod)) {
+	if pool != nil && !FitOf(g.Snap, pool, pod).OK() {
 		return false
 	}
 	need := g.neededNodeShare(pod)
@@ -140,8 +138,7 @@ func (g Growth) poolsFor(pod *corev1.Pod) (pools []*karpenter.NodePool) {
 		pools = append(pools, own)
 	}
 	for _, pool := range g.Pools {
-		requests := podfit.Requests(pod)
-		if pool != own && launchesForPods(pool) && hasRoomFor(pool, requests) && !g.cannotHold(pool, pod) && MayTake(g.Snap, pool, pod) {
+		if pool != own && FitOf(g.Snap, pool, pod).OK() {
 			pools = append(pools, pool)
 		}
 	}

@@ -1,12 +1,15 @@
 package rollout
 
 import (
+	"maps"
 	"math"
 	"slices"
 	"strconv"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
@@ -28,20 +31,85 @@ var (
 	ec2Type   = lazyregexp.New(`^([a-z][3-9][a-z-]*)\.(\w+)$`)
 )
 
-// cannotHold reports whether a requirement of a NodePool allows only instances that lack the CPUs, memory or GPUs for a pod.
-func (g Growth) cannotHold(pool *karpenter.NodePool, pod *corev1.Pod) bool {
-	requests := podfit.Requests(pod)
-	return slices.ContainsFunc(pool.Spec.Template.Spec.Requirements, func(r karpenter.Requirement) bool {
-		values := r.Values
-		if r.Operator == corev1.NodeSelectorOpDoesNotExist {
-			return slices.Contains(gpuCountLabels, r.Key) && needsGPU(requests)
+// instanceObstacles returns the requirement of a NodePool that allows only instances without a GPU, and the one that allows only those with
+// too little CPU or memory for some requests.
+func (g Growth) instanceObstacles(pool *karpenter.NodePool, requests corev1.ResourceList) (obstacles []PoolObstacle) {
+	find := func(kind PoolObstacleKind, names ...corev1.ResourceName) {
+		wanted := corev1.ResourceList{}
+		for _, name := range names {
+			if amountOf(requests, name) > 0 {
+				wanted[name] = requests[name]
+			}
 		}
-		if r.Operator == corev1.NodeSelectorOpLt {
-			values = []string{strconv.FormatInt(largestNumber(values)-1, 10)}
+		own := pool.Spec.Template.Spec.Requirements
+		i := slices.IndexFunc(own, func(r karpenter.Requirement) bool { return len(wanted) > 0 && g.excludes(r, wanted) })
+		if i < 0 {
+			return
 		}
-		mayHold := func(value string) bool { return !g.isTooSmallFor(r.Key, value, requests) }
-		return boundsAbove(r.Operator) && !slices.ContainsFunc(values, mayHold)
-	})
+		lacking := slices.Sorted(maps.Keys(wanted))
+		suffices := func(name corev1.ResourceName) bool {
+			return !g.excludes(own[i], corev1.ResourceList{name: wanted[name]})
+		}
+		if alone := slices.DeleteFunc(slices.Clone(lacking), suffices); len(alone) > 0 {
+			lacking = alone
+		}
+		obstacles = append(obstacles, PoolObstacle{Kind: kind, Resources: lacking, Offered: podfit.RequiredLabel{Field: RequirementsField, Requirement: own[i].NodeSelectorRequirement}})
+	}
+	find(PoolLacksDevice, gpus...)
+	if len(obstacles) == 0 {
+		find(PoolTooSmall, append([]corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory}, gpus...)...)
+	}
+	return obstacles
+}
+
+// excludes reports whether a requirement allows only instances that lack the CPUs, memory or GPUs for some requests.
+func (g Growth) excludes(r karpenter.Requirement, requests corev1.ResourceList) bool {
+	values := r.Values
+	if r.Operator == corev1.NodeSelectorOpDoesNotExist {
+		return slices.Contains(gpuCountLabels, r.Key) && needsGPU(requests)
+	}
+	if r.Operator == corev1.NodeSelectorOpLt {
+		values = []string{strconv.FormatInt(largestNumber(values)-1, 10)}
+	}
+	mayHold := func(value string) bool { return !g.isTooSmallFor(r.Key, value, requests) }
+	return boundsAbove(r.Operator) && !slices.ContainsFunc(values, mayHold)
+}
+
+// smallestNodeFor returns the least that a node of a NodePool for some requests counts against the pool's limits.
+func (g Growth) smallestNodeFor(pool *karpenter.NodePool, requests corev1.ResourceList) corev1.ResourceList {
+	if _, limitsCPU := pool.Spec.Limits[corev1.ResourceCPU]; !limitsCPU {
+		return requests
+	}
+	least := requests
+	for _, r := range pool.Spec.Template.Spec.Requirements {
+		var counts []int64
+		for _, value := range r.Values {
+			if r.Operator == corev1.NodeSelectorOpIn && !g.isTooSmallFor(r.Key, value, requests) {
+				counts = append(counts, g.cpusOf(r.Key, value))
+			}
+		}
+		if len(counts) > 0 && slices.Min(counts) > least.Cpu().Value() {
+			least = facts.MergeResourceLists(least, corev1.ResourceList{corev1.ResourceCPU: *resource.NewQuantity(slices.Min(counts), resource.DecimalSI)})
+		}
+	}
+	return least
+}
+
+// cpusOf returns how many CPUs an instance with a label has, or 0 if neither the label nor a node shows that.
+func (g Growth) cpusOf(key, value string) int64 {
+	if slices.Contains(cpuLabels, key) {
+		return largestNumber([]string{value})
+	}
+	if !slices.Contains(typeLabels, key) {
+		return 0
+	}
+	if node := g.nodeOfType(value); node != nil {
+		return node.Status.Capacity.Cpu().Value()
+	}
+	if parts := ec2Type().FindStringSubmatch(value); parts != nil {
+		return int64(4 * xlargeMultiple(parts[2]))
+	}
+	return 0
 }
 
 func needsGPU(requests corev1.ResourceList) bool {

@@ -91,18 +91,6 @@ func hasRoomForNode(pool *karpenter.NodePool, current *corev1.Node, need nodeSha
 	return hasRoomFor(pool, added)
 }
 
-// hasRoomFor reports whether a pool's limits leave room for one more node that has at least these amounts.
-func hasRoomFor(pool *karpenter.NodePool, added corev1.ResourceList) bool {
-	for name := range pool.Spec.Limits {
-		left := amountOf(pool.Spec.Limits, name) - amountOf(pool.Status.Resources, name)
-		everyNodeCounts := name == corev1.ResourceCPU || name == corev1.ResourceMemory || name == "nodes"
-		if amountOf(added, name) > left || (everyNodeCounts && left <= 0) {
-			return false
-		}
-	}
-	return true
-}
-
 var (
 	cpuLabels  = []string{"karpenter.k8s.aws/instance-cpu", "eks.amazonaws.com/instance-cpu", "karpenter.azure.com/sku-cpu"}
 	sizeLabels = []string{"karpenter.k8s.aws/instance-size", "eks.amazonaws.com/instance-size"}

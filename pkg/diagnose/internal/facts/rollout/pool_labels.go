@@ -13,33 +13,99 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// MayTake reports whether neither the taints nor the labels of a NodePool's new nodes exclude a pod. The snapshot may be nil.
-func MayTake(s *snapshot.Snapshot, pool *karpenter.NodePool, pod *corev1.Pod) bool {
-	tainted := &corev1.Node{Spec: corev1.NodeSpec{Taints: pool.Spec.Template.Spec.Taints}}
-	if _, untolerated := podfit.UntoleratedTaint(pod, tainted); untolerated {
-		return false
+// labelObstacles returns the label for which a NodePool cannot launch a node for a pod, or else the volume that its nodes cannot reach.
+func labelObstacles(s *snapshot.Snapshot, pool *karpenter.NodePool, pod *corev1.Pod) []PoolObstacle {
+	offered := offeredLabels(s, pool)
+	terms := requiredTerms(pod)
+	_, conflict := firstSatisfiableTerm(offered, terms, classOf(pool).IsWellKnownLabel)
+	if conflict.Key != "" {
+		return []PoolObstacle{{Kind: PoolLabel, Required: podfit.RequiredLabel{Requirement: conflict}, Offered: offeredLabel(pool, offered, conflict.Key)}}
 	}
-	_, found := firstSatisfiableTerm(s, pool, pod)
-	return found
+	if len(terms) == 0 { // only matchFields, which name a node
+		byName := corev1.NodeSelectorRequirement{Key: corev1.LabelHostname, Operator: corev1.NodeSelectorOpExists}
+		return []PoolObstacle{{Kind: PoolLabel, Required: podfit.RequiredLabel{Requirement: byName}}}
+	}
+	// A disk driver may set any label on a new node, but none has the name of an old one.
+	mayBeSet := func(key string) bool { return key != corev1.LabelHostname }
+	for _, volume := range boundVolumes(s, pod) {
+		if _, conflict := firstSatisfiableTerm(offered, volumeTerms(volume), mayBeSet); conflict.Key != "" {
+			return []PoolObstacle{{Kind: PoolVolume, Volume: volume.Name, Required: podfit.RequiredLabel{Requirement: conflict}, Offered: offeredLabel(pool, offered, conflict.Key)}}
+		}
+	}
+	return nil
 }
 
-// firstSatisfiableTerm returns the first of a pod's alternative requirements for which a NodePool can launch a node.
-func firstSatisfiableTerm(s *snapshot.Snapshot, pool *karpenter.NodePool, pod *corev1.Pod) (_ []corev1.NodeSelectorRequirement, found bool) {
+func classOf(pool *karpenter.NodePool) platform.NodeClass {
+	return platform.NodeClass(pool.Spec.Template.Spec.NodeClassRef)
+}
+
+// offeredLabels returns the labels that a new node of a NodePool can have.
+func offeredLabels(s *snapshot.Snapshot, pool *karpenter.NodePool) requirement.Set {
 	template := &pool.Spec.Template
-	class := platform.NodeClass(template.Spec.NodeClassRef)
-	offered := requirement.Set{}.AddLabels(template.Metadata.Labels).AddLabels(class.FixedLabels(pool.Name))
+	offered := requirement.Set{}.AddLabels(template.Metadata.Labels).AddLabels(classOf(pool).FixedLabels(pool.Name))
 	for _, own := range template.Spec.Requirements {
 		offered.Add(own.Key, requirement.Of(own.NodeSelectorRequirement))
 	}
 	if os := operatingSystemOf(s, pool.Name); offered.Get(corev1.LabelOSStable).Allows(os) {
 		offered.Add(corev1.LabelOSStable, requirement.In(os))
 	}
-	for _, term := range requiredTerms(pod) {
-		if _, _, conflict := offered.Narrow(requirement.Set{}.AddAll(term), class.IsWellKnownLabel); conflict == "" {
-			return term, true
+	return offered
+}
+
+// Fields of a NodePool that decide the labels of its nodes.
+const (
+	RequirementsField = "spec.template.spec.requirements"
+	LabelsField       = "spec.template.metadata.labels"
+	nodeClassField    = "spec.template.spec.nodeClassRef"
+	nameField         = "metadata.name"
+)
+
+// offeredLabel returns where a NodePool defines a label, and how.
+func offeredLabel(pool *karpenter.NodePool, offered requirement.Set, key string) podfit.RequiredLabel {
+	key = requirement.NormalizeLabel(key)
+	values, isDefined := offered[key]
+	if !isDefined {
+		return podfit.RequiredLabel{}
+	}
+	label := podfit.RequiredLabel{Field: nodeClassField, Requirement: corev1.NodeSelectorRequirement{Key: key, Operator: corev1.NodeSelectorOpIn, Values: values.Only()}}
+	if _, isLabel := pool.Spec.Template.Metadata.Labels[key]; isLabel {
+		label.Field = LabelsField
+	} else if key == karpenter.NodePoolLabel {
+		label.Field = nameField
+	}
+	for _, own := range pool.Spec.Template.Spec.Requirements {
+		if requirement.NormalizeLabel(own.Key) == key {
+			return podfit.RequiredLabel{Field: RequirementsField, Requirement: own.NodeSelectorRequirement}
 		}
 	}
-	return nil, false
+	return label
+}
+
+// firstSatisfiableTerm returns the first of some alternative requirements that a node with the offered labels can meet. If there is none,
+// conflict is the expression on which the first alternative fails. mayBeSet says which undefined labels the node can get.
+func firstSatisfiableTerm(offered requirement.Set, terms [][]corev1.NodeSelectorRequirement, mayBeSet func(string) bool) (_ []corev1.NodeSelectorRequirement, conflict corev1.NodeSelectorRequirement) {
+	for _, term := range terms {
+		_, _, key := offered.Narrow(requirement.Set{}.AddAll(term), mayBeSet)
+		if key == "" {
+			return term, corev1.NodeSelectorRequirement{}
+		}
+		isConflict := func(expression corev1.NodeSelectorRequirement) bool {
+			return requirement.NormalizeLabel(expression.Key) == key
+		}
+		if conflict.Key == "" {
+			conflict = term[slices.IndexFunc(term, isConflict)]
+		}
+	}
+	return nil, conflict
+}
+
+func volumeTerms(volume *corev1.PersistentVolume) (terms [][]corev1.NodeSelectorRequirement) {
+	if affinity := volume.Spec.NodeAffinity; affinity != nil && affinity.Required != nil {
+		for _, term := range affinity.Required.NodeSelectorTerms {
+			terms = append(terms, term.MatchExpressions)
+		}
+	}
+	return terms
 }
 
 // requiredTerms returns the alternatives of a pod's required node affinity, each with its nodeSelector.

@@ -66,7 +66,7 @@ func (s *Supply) Offer(pod *corev1.Pod, from podfit.Host) (offer Offer) {
 		return cmp.Or(cmp.Compare(ptr.Deref(right.Spec.Weight, 0), ptr.Deref(left.Spec.Weight, 0)), cmp.Compare(left.Name, right.Name))
 	})
 	for _, pool := range pools {
-		if launchesForPods(pool) && MayTake(s.growth.Snap, pool, pod) && !s.growth.cannotHold(pool, pod) {
+		if FitOf(s.growth.Snap, pool, pod).Without(PoolLimit).OK() {
 			s.offerFromPool(&offer, pool, pod, from)
 		}
 	}
@@ -83,7 +83,7 @@ func (s *Supply) Take(node NewNode) {
 	}
 	pool := *s.growth.Pools[node.Pool]
 	pool.Status.Resources = facts.MergeResourceLists(pool.Status.Resources, nil)
-	for name, amount := range capacityOf(node.Node) {
+	for name, amount := range CapacityOf(node.Node) {
 		amount = amount.DeepCopy()
 		amount.Add(pool.Status.Resources[name])
 		pool.Status.Resources[name] = amount
@@ -100,7 +100,7 @@ func (s *Supply) CanReplace(node *corev1.Node) bool {
 		return true
 	}
 	if pool.IsStatic() {
-		return hasRoomFor(pool, capacityOf(node))
+		return hasRoomFor(pool, CapacityOf(node))
 	}
 	for name := range pool.Spec.Limits {
 		if amountOf(pool.Status.Resources, name) > amountOf(pool.Spec.Limits, name) {
@@ -133,7 +133,7 @@ func (s *Supply) offerFromPool(offer *Offer, pool *karpenter.NodePool, pod *core
 		growth := s.growth
 		growth.Host = model
 		model.Node = enlarged(model.Node, growth.neededNodeShare(pod).largest())
-		hasRoom := hasRoomFor(pool, capacityOf(model.Node))
+		hasRoom := hasRoomFor(pool, CapacityOf(model.Node))
 		if !hasRoom {
 			offer.FullPool = cmp.Or(offer.FullPool, pool.Name)
 		}
@@ -208,8 +208,8 @@ func (s *Supply) nodeOfPool(pool *karpenter.NodePool, model *corev1.Node, pod *c
 	node := &corev1.Node{Spec: corev1.NodeSpec{Taints: pool.Spec.Template.Spec.Taints}}
 	node.Status = corev1.NodeStatus{Capacity: model.Status.Capacity, Allocatable: model.Status.Allocatable}
 	node.Labels = labels.Merge(model.Labels, pool.Spec.Template.Metadata.Labels)
-	maps.Copy(node.Labels, platform.NodeClass(pool.Spec.Template.Spec.NodeClassRef).FixedLabels(pool.Name))
-	term, _ := firstSatisfiableTerm(s.growth.Snap, pool, pod)
+	maps.Copy(node.Labels, classOf(pool).FixedLabels(pool.Name))
+	term, _ := firstSatisfiableTerm(offeredLabels(s.growth.Snap, pool), requiredTerms(pod), classOf(pool).IsWellKnownLabel)
 	for _, expression := range term {
 		required := podfit.RequiredLabel{Requirement: expression}
 		key := required.Requirement.Key
@@ -241,13 +241,6 @@ func enlarged(node *corev1.Node, multiple float64) *corev1.Node {
 	larger := *node
 	larger.Status = corev1.NodeStatus{Capacity: scaled(node.Status.Capacity), Allocatable: scaled(node.Status.Allocatable)}
 	return &larger
-}
-
-// capacityOf returns what a node counts against the limits of a NodePool.
-func capacityOf(node *corev1.Node) corev1.ResourceList {
-	capacity := facts.MergeResourceLists(node.Status.Allocatable, node.Status.Capacity)
-	capacity["nodes"] = *resource.NewQuantity(1, resource.DecimalSI)
-	return capacity
 }
 
 // nodeModels are present nodes without their workloads, which stand for the new nodes of their pools.

@@ -8,6 +8,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/rollout"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -17,8 +18,7 @@ var launchErrors = signatures.Load("karpenter-launch")
 
 // launchError returns why a NodeClaim got no instance, from its Launched condition or its last warning.
 func (c *Cluster) launchError(claim *karpenter.NodeClaim) string {
-	condition := claim.Condition(karpenter.ConditionLaunched)
-	if failed := condition != nil && condition.Status != "True" && condition.Reason != "AwaitingReconciliation"; failed && condition.Message != "" {
+	if condition := rollout.LaunchError(claim); condition != nil {
 		return condition.Reason + ": " + condition.Message
 	}
 	var last corev1.Event

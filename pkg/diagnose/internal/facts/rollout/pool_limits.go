@@ -1,0 +1,86 @@
+package rollout
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+)
+
+// nodesResource is the name under which spec.limits counts nodes.
+const nodesResource corev1.ResourceName = "nodes"
+
+// UsedByPool returns how much of a resource the NodePool uses according to its status, and whether the status has that value.
+func UsedByPool(pool *karpenter.NodePool, name corev1.ResourceName) (resource.Quantity, bool) {
+	if used, ok := pool.Status.Resources[name]; ok {
+		return used.DeepCopy(), true
+	}
+	if name == nodesResource && pool.Status.Nodes != nil {
+		return *resource.NewQuantity(*pool.Status.Nodes, resource.DecimalSI), true
+	}
+	return resource.Quantity{}, false
+}
+
+// hasRoomFor reports whether a pool's limits leave room for one more node that has at least these amounts.
+func hasRoomFor(pool *karpenter.NodePool, added corev1.ResourceList) bool {
+	return len(limitsExceededBy(pool, added)) == 0
+}
+
+// limitsExceededBy returns the limits that leave no room for one more node with at least these amounts, sorted.
+func limitsExceededBy(pool *karpenter.NodePool, added corev1.ResourceList) []corev1.ResourceName {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(pool.Spec.Limits)), func(name corev1.ResourceName) bool {
+		used, _ := UsedByPool(pool, name)
+		left := amountOf(pool.Spec.Limits, name) - used.AsApproximateFloat64()
+		everyNodeCounts := name == corev1.ResourceCPU || name == corev1.ResourceMemory || name == nodesResource
+		return amountOf(added, name) <= left && (!everyNodeCounts || left > 0)
+	})
+}
+
+// CapacityOf returns what a node counts against the limits of a NodePool.
+func CapacityOf(node *corev1.Node) corev1.ResourceList {
+	capacity := facts.MergeResourceLists(node.Status.Allocatable, node.Status.Capacity)
+	capacity[nodesResource] = *resource.NewQuantity(1, resource.DecimalSI)
+	return capacity
+}
+
+// SmallestModelFor returns the smallest node of a pool that would hold a pod beside its DaemonSet pods, emptied.
+func SmallestModelFor(s *snapshot.Snapshot, pool string, pod *corev1.Pod) (_ podfit.Host, found bool) {
+	for _, model := range emptyNodesOf(s, pool) {
+		if len(model.CheckAlone(pod).Misfits) == 0 {
+			return model.Emptied(), true
+		}
+	}
+	return podfit.Host{}, false
+}
+
+type emptyNodesKey struct{ pool string }
+
+// emptyNodesOf returns an emptied node of the pool for each instance type, capacity type and zone, the smallest first.
+func emptyNodesOf(s *snapshot.Snapshot, pool string) []podfit.Host {
+	return s.Derived(emptyNodesKey{pool}, func() any {
+		var models []podfit.Host
+		seen := map[string]bool{}
+		for _, host := range facts.SchedulerView(s).Hosts {
+			node := host.Node
+			if node.Labels[karpenter.NodePoolLabel] != pool || node.Spec.Unschedulable || node.Status.Capacity.Cpu().IsZero() {
+				continue
+			}
+			kind := fmt.Sprintln(node.Labels[corev1.LabelInstanceTypeStable], node.Labels[karpenter.CapacityTypeLabel], node.Labels[corev1.LabelTopologyZone], len(node.Spec.Taints))
+			if !seen[kind] {
+				seen[kind] = true
+				models = append(models, host.Emptied())
+			}
+		}
+		slices.SortStableFunc(models, func(left, right podfit.Host) int {
+			return left.Node.Status.Capacity.Cpu().Cmp(*right.Node.Status.Capacity.Cpu())
+		})
+		return models
+	}).([]podfit.Host)
+}
