@@ -7,8 +7,8 @@ import (
 	"errors"
 	"net/url"
 
-	"google.golang.org/protobuf/encoding/protowire"
 	corev1 "k8s.io/api/core/v1"
+	metricsv1beta1 "k8s.io/metrics/pkg/apis/metrics/v1beta1"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
@@ -58,33 +58,21 @@ type containerUsage struct {
 	} `json:"usage"`
 }
 
-// Unmarshal decodes the protobuf of k8s.io/metrics, which is not imported for the size of the binary.
-func (p *podUsage) Unmarshal(message []byte) error {
-	const fieldContainers = 4
-	metadata := fieldAt(message, fieldMetadata)
-	p.Metadata.Name = string(fieldAt(metadata, 1))
-	p.Metadata.Namespace = string(fieldAt(metadata, 3))
-	return apiclient.EachField(message, func(number protowire.Number, container []byte) error {
-		if number != fieldContainers {
-			return nil
+func usageOf(metrics *metricsv1beta1.PodMetrics) podUsage {
+	usage := podUsage{Containers: make([]containerUsage, len(metrics.Containers))}
+	usage.Metadata.Name = metrics.Name
+	usage.Metadata.Namespace = metrics.Namespace
+	for i, container := range metrics.Containers {
+		kept := &usage.Containers[i]
+		kept.Name = container.Name
+		if cpu, ok := container.Usage[corev1.ResourceCPU]; ok {
+			kept.Usage.CPU = cpu.String()
 		}
-		p.Containers = append(p.Containers, containerUsage{})
-		return apiclient.EachField(container, p.Containers[len(p.Containers)-1].setField)
-	})
-}
-
-func (c *containerUsage) setField(number protowire.Number, field []byte) error {
-	if number == 1 {
-		c.Name = string(field)
-		return nil
+		if memory, ok := container.Usage[corev1.ResourceMemory]; ok {
+			kept.Usage.Memory = memory.String()
+		}
 	}
-	switch quantity := fieldAt(fieldAt(field, 2), 1); corev1.ResourceName(fieldAt(field, 1)) { // an entry of the map usage
-	case corev1.ResourceCPU:
-		c.Usage.CPU = string(quantity)
-	case corev1.ResourceMemory:
-		c.Usage.Memory = string(quantity)
-	}
-	return nil
+	return usage
 }
 
 // listPodUsage adds a list of PodMetrics to the snapshot. The general redaction would take longer than listing the pods.
@@ -93,8 +81,13 @@ func listPodUsage(ctx context.Context, c *collector, path string, query url.Valu
 	encoder := json.NewEncoder(list)
 	separator := ""
 	err := c.client.api.Each(ctx, path, query, apiclient.Protobuf, func(item apiclient.ListItem) error {
-		var usage podUsage
-		if err := item.Decode(&usage); err != nil {
+		if !item.Protobuf {
+			if err := snapshot.CheckQuantities(item.Data); err != nil {
+				return err
+			}
+		}
+		var metrics metricsv1beta1.PodMetrics
+		if err := item.Decode(&metrics); err != nil {
 			return errors.New("a list item is not the usage of a pod")
 		}
 		if list.Len() > snapshot.MaxFileBytes {
@@ -102,7 +95,7 @@ func listPodUsage(ctx context.Context, c *collector, path string, query url.Valu
 		}
 		list.WriteString(separator)
 		separator = ","
-		return encoder.Encode(&usage)
+		return encoder.Encode(usageOf(&metrics))
 	})
 	if err != nil {
 		return err

@@ -71,6 +71,21 @@ func TestTopFallsBackToMetricsAPI(t *testing.T) {
 	}
 }
 
+func TestEndlessUsageIsAGap(t *testing.T) {
+	s := namespaceUser(t, http.StatusOK)
+	others := s.answer
+	s.answer = func(w http.ResponseWriter, r *http.Request) bool {
+		if !strings.Contains(r.URL.Path, "metrics.k8s.io") {
+			return others(w, r)
+		}
+		fmt.Fprint(w, `{"items":[{"metadata":{"name":"web-0","namespace":"shop"},"containers":[{"name":"app","usage":{"cpu":"1e-999999999"}}]}]}`)
+		return true
+	}
+	if row, gaps := webRow(t, s, AccessAPI); row.CPU.Used != nil || !strings.Contains(fmt.Sprint(gaps), "1e-999999999") {
+		t.Errorf("%+v, %v", row, gaps)
+	}
+}
+
 func TestTopAndScanByExec(t *testing.T) {
 	s := namespaceUser(t, http.StatusNotFound)
 	var execs atomic.Int32

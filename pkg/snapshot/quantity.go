@@ -18,7 +18,7 @@ var endlessQuantity = lazyregexp.New(`^[+-]?[0-9.]+[eE][+-]?0*[1-9][0-9]{5,}$`)
 
 // quantityFields are the fields of pods, nodes and workloads below which
 // quantities stand. A label may look like one: 12e345678.
-var quantityFields = []string{"resources", "requests", "limits", "capacity", "allocatable", "allocatedResources", "overhead", "sizeLimit", "divisor"}
+var quantityFields = []string{"resources", "requests", "limits", "capacity", "allocatable", "allocatedResources", "overhead", "sizeLimit", "divisor", "usage"}
 
 // CheckQuantities refuses JSON with a quantity that cannot be parsed or summed
 // in any time. It is for objects of the API that come from strangers.
