@@ -48,7 +48,7 @@ GOLANGCI_LINT ?= $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lin
 LINTED_SINCE ?= c5af32a
 APIDIFF ?= golang.org/x/exp/cmd/apidiff@v0.0.0-20261121134650-e1094eeca1b5
 # The last commit whose Go API and answers are promised.
-RELEASED ?= 075c20b9
+RELEASED ?= 74023427
 DIST ?= dist
 # Where `make install` puts the plugin.
 BINDIR ?= $(HOME)/.local/bin
@@ -159,7 +159,8 @@ vet-platforms:
 
 ## check-compatibility: fail if a script gets another result than from commit RELEASED, except for hack/corrections.txt
 check-compatibility:
-	hack/compare -corrections hack/corrections.txt -sets cases,programs,inputs,demo -o json,patch,diff,fail-on-critical,fail-on-warning,fail-on-info $(RELEASED)
+	hack/compare -corrections hack/corrections.txt -sets cases,programs,inputs,demo \
+		-o json,jsonl,csv,prometheus,text-no-headers,wide-no-headers,patch,diff,fail-on-critical,fail-on-warning,fail-on-info $(RELEASED)
 
 ## sweeps: check properties on every recorded case
 sweeps:

@@ -14,7 +14,7 @@ import (
 // matchedFields are the JSON fields whose values scripts compare.
 var matchedFields = []string{"answer.state", "key", "code"}
 
-// breaks lists what a script would notice, in words that stay the same from run to run.
+// breaks lists the changed values that a script would notice, in words that stay the same from run to run.
 func (p pair) breaks() (found []string) {
 	if p.was.Status != p.now.Status {
 		return []string{fmt.Sprintf("%s exits %d -> %d", p.format, p.was.Status, p.now.Status)}
@@ -55,6 +55,14 @@ func breaksOf(pairs []pair) string {
 	var all []string
 	for _, p := range pairs {
 		all = append(all, p.breaks()...)
+	}
+	for _, d := range differencesOf(pairs) {
+		switch d.kind {
+		case lostField:
+			all = append(all, "lost "+d.what)
+		case changedShape:
+			all = append(all, d.what)
+		}
 	}
 	slices.Sort(all)
 	return strings.Join(slices.Compact(all), "; ")

@@ -26,6 +26,14 @@ func TestWhatBreaksAScript(t *testing.T) {
 		{"fail-on-info", "", "", "", 2, "fail-on-info exits 0 -> 2"},
 		{"patch", patch, "Raise", "Increase", 0, ""},
 		{"patch", patch, "1Gi", "2Gi", 0, "patch becomes " + editsOf("patch", "memory: 2Gi\n")},
+		{"json", document, `"summary"`, `"text"`, 0, "lost json .answer.summary"},
+		{"json", document, `"A."`, `["A."]`, 0, "json .answer.summary: string -> list"},
+		{"csv", "code,name\n", ",name", "", 0, "lost csv .name"},
+		{"csv", "code,name\n", "name", "name,age", 0, ""},
+		{"prometheus", "# TYPE pods gauge\n", "pods", "pod_count", 0, "lost prometheus .pods"},
+		{"text-no-headers", "web  1  2Gi\n", "  2Gi", "", 0, "text-no-headers .row: 3 columns -> 2 columns"},
+		{"text-no-headers", "web  1  2Gi\n", "1  2Gi", "2Gi   1", 0, "text-no-headers .row: another order of columns"},
+		{"text-no-headers", "web  1  2Gi\n", "2Gi", "3Gi", 0, ""},
 		{"diff", "+a\n", "+a\n", "", 0, "diff becomes empty"},
 	} {
 		now := output{Stdout: strings.Replace(test.text, test.from, test.to, 1), Status: test.status}

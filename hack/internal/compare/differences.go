@@ -54,25 +54,26 @@ type difference struct {
 // summary lists the runs that show each difference.
 type summary map[difference][]string
 
-// add records how one run differs. Another lead or fix changes most of a report, so what follows from it is not listed.
 func (s summary) add(name string, pairs []pair) {
+	for _, d := range differencesOf(pairs) {
+		s[d] = append(s[d], name)
+	}
+}
+
+// differencesOf returns how one run differs. Another lead or fix changes most of a report, so what follows from it is left out.
+func differencesOf(pairs []pair) []difference {
 	found := map[difference]bool{}
+	kinds := map[kind]bool{}
 	for _, p := range pairs {
 		for _, d := range p.differences() {
 			found[d] = true
+			kinds[d.kind] = true
 		}
-	}
-	kinds := map[kind]bool{}
-	for d := range found {
-		kinds[d.kind] = true
 	}
 	hasOtherAnswer := kinds[exitStatus] || kinds[lead] || kinds[fixEdits]
-	for d := range found {
-		followsFromAnswer := (d.kind >= otherJSON && hasOtherAnswer) || (d.kind == lostField && kinds[lead])
-		if !followsFromAnswer {
-			s[d] = append(s[d], name)
-		}
-	}
+	return slices.DeleteFunc(slices.Collect(maps.Keys(found)), func(d difference) bool {
+		return (d.kind >= otherJSON && hasOtherAnswer) || (d.kind == lostField && kinds[lead])
+	})
 }
 
 func (s summary) print(w io.Writer, all bool) {

@@ -18,7 +18,8 @@ const usage = `Usage: hack/compare [flags] OLD [NEW]
 
 OLD and NEW are git revisions or binaries. NEW defaults to the working tree. Output is cached by the
 hash of the binary and of the input. The exit status is 1 for a changed exit status, state, key, code,
-patch or diff that -corrections does not list, and 2 for an error.
+patch or diff, a lost field or a changed shape that -corrections does not list,
+and 2 for an error.
 
 `
 

@@ -29,8 +29,7 @@ func shapeOf(format, text string) shape {
 			s["."+name] = fmt.Sprint("column ", i+1)
 		}
 	case rowFormats[0], rowFormats[1]:
-		if row, _, _ := strings.Cut(text, "\n"); row != "" {
-			cells := slices.DeleteFunc(strings.Split(row, "  "), func(cell string) bool { return cell == "" })
+		if cells := firstRow(text); len(cells) > 0 {
 			s[".row"] = fmt.Sprint(len(cells), " columns")
 		}
 	case "prometheus":
@@ -41,6 +40,24 @@ func shapeOf(format, text string) shape {
 		}
 	}
 	return s
+}
+
+// firstRow returns the cells of the first row of a table.
+func firstRow(table string) []string {
+	row, _, _ := strings.Cut(table, "\n")
+	cells := strings.Split(row, "  ")
+	for i := range cells {
+		cells[i] = strings.TrimSpace(cells[i])
+	}
+	return slices.DeleteFunc(cells, func(cell string) bool { return cell == "" })
+}
+
+// reordersColumns reports whether a table without headers has the same cells in another order.
+func (p pair) reordersColumns() bool {
+	was := firstRow(p.was.Stdout)
+	now := firstRow(p.now.Stdout)
+	hasSameCells := slices.Equal(slices.Sorted(slices.Values(was)), slices.Sorted(slices.Values(now)))
+	return slices.Contains(rowFormats, p.format) && hasSameCells && !slices.Equal(was, now)
 }
 
 func (s shape) addDocuments(documents []string, decode func([]byte, any) error) {
@@ -75,6 +92,9 @@ func (s shape) add(path string, value any) {
 
 // shapeDifferences returns the fields that have another type now, and the outermost of those that no longer occur at all.
 func (p pair) shapeDifferences() (found []difference) {
+	if p.reordersColumns() {
+		return []difference{{changedShape, p.format + " .row: another order of columns"}}
+	}
 	now := shapeOf(p.format, p.now.Stdout)
 	for path, before := range shapeOf(p.format, p.was.Stdout) {
 		parent := path[:max(0, strings.LastIndexAny(path, ".["))]
