@@ -2,7 +2,9 @@ package scripts
 
 import (
 	"fmt"
+	"io/fs"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -71,6 +73,32 @@ func TestTableOfChecks(t *testing.T) {
 		}
 		seen[c.name] = true
 		tierOfGroup[c.group] = c.tier
+	}
+}
+
+// A check that selects several tests would still pass if one of them were renamed.
+func TestSelectedTestsExist(t *testing.T) {
+	declaration := regexp.MustCompile(`(?m)^func (Test\w+)\(`)
+	var declared []string
+	for _, dir := range []string{"cmd", "pkg", "test"} {
+		err := filepath.WalkDir(filepath.Join(root, dir), func(path string, _ fs.DirEntry, err error) error {
+			if strings.HasSuffix(path, "_test.go") {
+				declared = append(declared, names(declaration, read(t, path))...)
+			}
+			return err
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	selected := names(regexp.MustCompile(`\b(Test[A-Z]\w+)`), read(t, filepath.Join(root, "Makefile"))+read(t, filepath.Join(root, ".ci/checks")))
+	if len(selected) < 10 {
+		t.Fatalf("only %q are selected by name", selected)
+	}
+	for _, prefix := range selected {
+		if !slices.ContainsFunc(declared, func(name string) bool { return strings.HasPrefix(name, prefix) }) {
+			t.Errorf("a check selects %s, which does not exist", prefix)
+		}
 	}
 }
 

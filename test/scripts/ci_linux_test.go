@@ -15,12 +15,15 @@ import (
 	"github.com/noderes/kubectl-noderes/test/prerequisite"
 )
 
-// The stand-in for make fails for the target $FAIL, edits the code for $EDIT, and waits for a child for those in $HANG. That for timeout
-// shortens the limit of $LATE.
+// The stand-in for make fails for the target $FAIL, edits the code for $EDIT, finds no tests for $EMPTY, is killed for $KILL, and waits for a
+// child for those in $HANG. That for timeout shortens the limit of $LATE.
 const (
 	stubMake = `echo "$1" >>"$HOME/ran"
 printf '=== RUN   TestA\n    a_test.go:1: no java\n--- SKIP: TestA (0.00s)\n'
 [ "$1" != "$EDIT" ] || echo more >>main.go
+[ "$1" != "$EMPTY" ] || printf 'ok  \texample.com/a\t0.01s [no tests to run]\n'
+[ "$1" != "$KILL" ] || kill -KILL $$
+env >"$HOME/environment"
 case " $HANG " in *" $1 "*) sleep 60 & echo $! >>"$HOME/children"; wait ;; esac
 [ "$1" != "$FAIL" ]`
 	stubTimeout = `real=$(PATH=/usr/bin:/bin; command -v timeout)
@@ -38,7 +41,7 @@ func newCIMachine(t *testing.T) ciMachine {
 	prerequisite.Program(t, "bash")
 	prerequisite.Program(t, "timeout", "--kill-after=1s", "60", "true")
 	m := ciMachine{t, t.TempDir(), t.TempDir()}
-	for _, file := range []string{".ci/run", ".ci/checks", ".ci/tools.sh"} {
+	for _, file := range []string{".ci/run", ".ci/checks", ".ci/tools.sh", "Makefile"} {
 		write(t, filepath.Join(m.repository, file), read(t, filepath.Join(root, file)))
 	}
 	for program, body := range map[string]string{"go": "", "apt-get": "", "dpkg": "", "micromamba": "", "make": stubMake, "timeout": stubTimeout} {
@@ -114,6 +117,25 @@ func TestCIFailsWithAnyCheck(t *testing.T) {
 	}
 	// bash counts its running time from this value.
 	m.expectRow(m.expect("env SECONDS=86400 .ci/run", 1), "test change timeout")
+}
+
+func TestCITellsWhyACheckDidNotPass(t *testing.T) {
+	m := newCIMachine(t)
+	m.expectRow(m.expect("EMPTY=sweeps .ci/run sweeps", 1, "sweeps"), "sweeps change empty")
+	m.expectRow(m.expect("KILL=sweeps .ci/run sweeps", 1, "sweeps"), "sweeps change killed")
+}
+
+func TestCIInheritsNoSelector(t *testing.T) {
+	m := newCIMachine(t)
+	const selectors = "PACKAGES=chosen RUN=chosen SCENES=chosen ONLY=chosen E2E_FLAGS=chosen MAKEFLAGS=SKIP=chosen NODERES_PLUGIN=chosen"
+	m.expect(selectors+" VERSION=v1.2.3 GOFLAGS='-run=chosen -mod=mod -short' .ci/run race", 0, "race")
+	environment := read(t, filepath.Join(m.home, "environment"))
+	if strings.Contains(environment, "chosen") || strings.Contains(environment, "-short") {
+		t.Errorf("a selector reached the check:\n%s", environment)
+	}
+	if !strings.Contains(environment, "VERSION=v1.2.3") || !strings.Contains(environment, "-mod=mod") {
+		t.Errorf("a setting was lost:\n%s", environment)
+	}
 }
 
 func TestCIResumesOnTheSameCode(t *testing.T) {
