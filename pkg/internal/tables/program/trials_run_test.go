@@ -52,7 +52,12 @@ func runSandboxed(t *testing.T, script string, env map[string]string) string {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, "unshare", "--map-root-user", "--mount", "--net", "--ipc", "--pid", "--kill-child", "--mount-proc", "sh", "-ec", sandbox, "sh", *installed, script)
+	namespaces := []string{"--mount", "--net", "--ipc", "--pid", "--kill-child", "--mount-proc"}
+	// Root needs no user namespace. In one, the kernel would reject the mounts of /proc and /etc, parts of which a container covers.
+	if os.Geteuid() != 0 {
+		namespaces = append(namespaces, "--map-root-user")
+	}
+	cmd := exec.CommandContext(ctx, "unshare", append(namespaces, "sh", "-ec", sandbox, "sh", *installed, script)...)
 	cmd.Dir = t.TempDir()
 	cmd.Env = []string{"PATH=/usr/sbin:/usr/bin", "LANG=C.UTF-8", "JAVA_HOME=/usr/lib/jvm/default-java", "HOME=" + cmd.Dir, "TMPDIR=" + cmd.Dir, "CONDA=" + *installed + "/conda/bin"}
 	for name, value := range env {
