@@ -485,6 +485,4 @@ smoke:
 
 ## publish: upload what dist wrote as the release VERSION, if the tiers change and release have passed
 publish:
-	.ci/run --status change release
-	gh release create '$(VERSION)' --verify-tag --generate-notes $(if $(findstring -,$(VERSION)),--prerelease) \
-		$(DIST)/*.tar.gz $(DIST)/*.zip $(DIST)/*.spdx.json $(DIST)/checksums.txt $(DIST)/noderes.yaml
+	@hack/publish '$(DIST)' '$(VERSION)'

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Usage: .ci/tools.sh DIRECTORY TOOL...
 # Installs the tools of .ci/checks that are not on the PATH: from conda-forge into DIRECTORY/bin, and as root from Debian.
+# The versions from conda-forge are fixed, so that a new release of a tool cannot stop one of the plugin.
 # If an installation fails, so does the check that needs the program.
 set -uo pipefail
 tools=$1
@@ -44,13 +45,15 @@ provide() {
 		shells) provide zsh pwsh busybox ;;
 		runtimes) provide java node ;;
 		busybox | chromium | jq | npm | patch | zsh) debian "$tool" ;;
-		actionlint | goreleaser | syft) conda "$tool" "$tool" ;;
+		actionlint) conda actionlint actionlint=1.7.12 ;;
+		goreleaser) conda goreleaser goreleaser=2.11.2 ;;
+		syft) conda syft syft=1.44.0 ;;
 		golangci-lint) conda golangci-lint golangci-lint=2.12.2 ;;
-		helm) conda helm kubernetes-helm ;;
-		helm3) conda helm3 kubernetes-helm=3 helm ;;
+		helm) conda helm kubernetes-helm=4.2.0 ;;
+		helm3) conda helm3 kubernetes-helm=3.19.0 helm ;;
 		java) debian java default-jre-headless ;;
 		node) debian node nodejs ;;
-		pwsh) conda pwsh powershell ;;
+		pwsh) conda pwsh powershell=7.6.6 ;;
 		qemu-aarch64) debian qemu-aarch64 qemu-user ;;
 		victoria-metrics) unpack victoria-metrics ;;
 		argocd)
@@ -60,7 +63,7 @@ provide() {
 			debian ip iproute2
 			;;
 		kubectl)
-			conda kubectl kubernetes-client
+			conda kubectl kubernetes-client=1.34.3
 			has kubectl || go build -C test/kubectl -o "$tools/bin/kubectl" .
 			;;
 		wine)

@@ -110,8 +110,13 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:
-      - uses: golang/govulncheck-action@v1
+      - uses: actions/checkout@v5
         with:
-          go-version-input: "1.26"
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.26"
           check-latest: true
-          go-package: ./cmd/...
+          cache: false
+      # A later version may need a newer Go than the one whose library it is to check.
+      - run: go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./cmd/...

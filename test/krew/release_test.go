@@ -4,6 +4,7 @@ import (
 	"archive/tar"
 	"archive/zip"
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"context"
 	"crypto/sha256"
@@ -70,7 +71,7 @@ func (r release) archive() string {
 // project's release page.
 func (r release) served(t *testing.T, server string) string {
 	t.Helper()
-	const page = "https://github.com/noderes/kubectl-noderes/releases/download/"
+	page := "https://github.com/" + cmp.Or(os.Getenv("GITHUB_REPOSITORY"), "noderes/kubectl-noderes") + "/releases/download/"
 	if n := strings.Count(string(r.manifest), page+r.version+"/"); n != len(r.sums) {
 		t.Fatalf("%d archives, %d addresses in the manifest", len(r.sums), n)
 	}
