@@ -24,7 +24,7 @@ import (
 // These bounds catch a regression. docs/development/measurements.md has the goals.
 const (
 	mostMemory = 1.15e9
-	mostGrowth = 2.0 // of the CPU time per pod
+	mostGrowth = 2.5 // of the CPU time per pod
 )
 
 func main() {

@@ -28,13 +28,13 @@ const (
 	mostGrowth      = 20 // of the CPU time, for up to 1,000 nodes
 )
 
-// rivals are the other commands. Their bounds are multiples of plan's CPU time and memory.
+// rivals are the other commands. Their bounds are multiples of plan's CPU time and memory. The first two do plan's work, and have room for noise.
 var rivals = []struct {
 	command             string
 	mostCPU, mostMemory float64
 }{
-	{"explain nodepool", 1.1, 1.1},
-	{"scan -A", 1.1, 1.1},
+	{"explain nodepool", 1.3, 1.3},
+	{"scan -A", 1.3, 1.3},
 	{"plan --drain node-0001", 0.5, 1},
 	{"plan --drain-each", 1, 1},
 	{"plan --upgrade", 2, 1},

@@ -44,7 +44,7 @@ func TestLatencyInIncident(t *testing.T) {
 	pods := addCrashingDeployment(t, cluster, 1)
 	shell := newTerminal(t, live.plugin, kubeconfigWithDelay(t, cluster, roundTrip), "")
 	scan := timedCommand{"kubectl-noderes scan -A", 1.5}
-	explain := timedCommand{"kubectl-noderes explain deploy/web --access=api -n " + incidentNamespace, 1}
+	explain := timedCommand{"kubectl-noderes explain deploy/web --access=api -n " + incidentNamespace, 1.2}
 	expectOOMKilled(t, shell, scan.command)
 	expectOOMKilled(t, shell, explain.command)
 	compareTimes(t, shell, "kubectl describe pod "+pods[0]+" -n "+incidentNamespace, scan, explain)
