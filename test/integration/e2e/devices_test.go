@@ -21,8 +21,10 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/yaml"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/nodepod"
+	noderesreport "github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/test/integration/machine"
 	"github.com/noderes/kubectl-noderes/test/integration/plane"
@@ -77,7 +79,7 @@ func TestDevices(t *testing.T) {
 	seeded := rand.New(rand.NewPCG(35, 1))
 	verdicts := compareWithKubelet(t, bundle, seeded, 0)
 
-	// The first fix changes the policy of the kubelet, which the other tests share. Its alternative requests fewer NICs.
+	// The first fix changes the policy of the kubelet, and so comes last. Its alternative requests fewer NICs.
 	fix := noderes(t, "", "explain", "pod", "misfit", "--from", bundle, "-o", "jsonpath={.findings[*].remedies[?(@.alternative==true)].command}")
 	if len(bytes.TrimSpace(fix)) == 0 {
 		t.Fatal("no alternative has a command")
@@ -105,6 +107,32 @@ func TestDevices(t *testing.T) {
 	}
 	if err != nil {
 		t.Error(err)
+	}
+	remove(t, "holder")
+	followFirstFixOfMisfit(t)
+}
+
+// followFirstFixOfMisfit stages the rejection again, and changes the kubelet as the screen says.
+func followFirstFixOfMisfit(t *testing.T) {
+	t.Helper()
+	// The next test then boots a node with the original settings.
+	live.podsMade = nil
+	create(t, devicePod("aligned", container("app", "2", 1, 0)))
+	misfit := devicePod("misfit", container("app", "2", 2, 0))
+	misfit.Labels = map[string]string{"app": misfit.Name}
+	remove(t, misfit.Name)
+	create(t, misfit)
+	config, err := yaml.YAMLToJSON(testdata(t, "kubelet.yaml", "two-sockets.yaml"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	lab := newNUMALab(t, config)
+	lab.defaultFlags = true
+	lab.bare = misfit
+	lab.startAgent(t)
+	lab.follow(t, lab.firstFix(t, "pod/misfit", noderesreport.TopologyAffinityRefused))
+	if reason := admission(t, misfit.Name); reason != "" {
+		t.Errorf("after the first fix, the pod is rejected with %s", reason)
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/nodepod"
+	noderesreport "github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
@@ -41,6 +42,7 @@ func TestExplain(t *testing.T) {
 			bundle := filepath.Join(t.ArtifactDir(), "bundle.tar.gz")
 			args := []string{"explain", "pod", pod, "--save-bundle", bundle}
 			if want.code == "cpu-quota-throttled" {
+				wantThrottledByDefault(t, pod)
 				args = append(args, longSample)
 			}
 			text := noderes(t, live.kubeconfig, args...)
@@ -55,6 +57,16 @@ func TestExplain(t *testing.T) {
 			}
 			t.Logf("%s", text)
 		})
+	}
+}
+
+// wantThrottledByDefault requires the code without a longer sample. Its confidence then depends on the speed of the node.
+func wantThrottledByDefault(t *testing.T, pod string) {
+	t.Helper()
+	answer := askByDefault(t, "explain", "pod", pod)[0].Answer
+	noNodePod(t)
+	if answer.Code != noderesreport.CPUQuotaThrottled {
+		t.Errorf("with default flags, pod %s gets %s", pod, answer.Code)
 	}
 }
 

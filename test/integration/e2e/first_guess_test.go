@@ -80,10 +80,13 @@ func containersOf(t *testing.T, deployment string) []corev1.Container {
 }
 
 // wantLoweredGuesses prints each changed request as a multiple of the measured need. One above the goal has to be lower than the first guess,
-// or the smallest that the plugin advises. The goal is no bound, because the advice leaves room for the page cache.
+// or the smallest that the plugin advises. The bound is higher than the goal, because the advice leaves room for the page cache.
 func wantLoweredGuesses(t *testing.T, original *appsv1.Deployment, guessed []corev1.Container, measured []noderesreport.WatchedContainer) {
 	t.Helper()
-	const goal = 1.5
+	const (
+		goal  = 1.5
+		bound = 3
+	)
 	smallest := map[corev1.ResourceName]float64{corev1.ResourceMemory: 32 << 20, corev1.ResourceCPU: 0.1}
 	for i, container := range containersOf(t, original.Name) {
 		need := map[corev1.ResourceName]float64{
@@ -98,6 +101,9 @@ func wantLoweredGuesses(t *testing.T, original *appsv1.Deployment, guessed []cor
 			t.Logf("%s requests %s of %s, which is %.2f times its need (goal %.1f); the guess was %s", container.Name, &request, name, amount/need[name], goal, &guess)
 			if amount > max(goal*need[name], smallest[name]) && request.Cmp(guess) >= 0 {
 				t.Error("the guess was not lowered")
+			}
+			if amount > max(bound*need[name], smallest[name]) {
+				t.Errorf("want at most %d times the need", bound)
 			}
 		}
 	}

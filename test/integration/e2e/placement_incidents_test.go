@@ -79,9 +79,14 @@ func TestPlacementIncidents(t *testing.T) {
 			begin := time.Now()
 			answer := askByDefault(t, "explain", lab.subject)[0].Answer
 			took = time.Since(begin)
-			if err := incident.cure(t, lab, answer); err != nil {
+			complete := withPrintedTimeout(t, answer, lab.subject)
+			switch err := incident.cure(t, lab, complete); {
+			case err != nil:
 				outcome = "not cured: " + err.Error()
-			} else {
+				t.Fail()
+			case complete != answer:
+				outcome = "cured only with the printed --timeout: " + complete.Fix.Summary
+			default:
 				outcome = "cured: " + answer.Fix.Summary
 				cured++
 			}

@@ -26,6 +26,7 @@ func TestNodeWithoutRoom(t *testing.T) {
 			fill(t, "filler", corev1.ResourceList{name: left(t, name)})
 			defer unfill(t, "filler")
 			untouched := watched(t)
+			wantThrottledByDefault(t, "throttled")
 			throttled(t, true)
 			throttled(t, true, "--node-pod-priority-class=system-node-critical")
 			untouched()
@@ -39,6 +40,7 @@ func TestNodeWithoutRoom(t *testing.T) {
 			defer unfill(t, name)
 		}
 		untouched := watched(t)
+		wantThrottledByDefault(t, "throttled")
 		const via = "--via=pod/default/filler-0"
 		if gaps := throttled(t, false); !strings.Contains(gaps, via) {
 			t.Errorf("%s is not among the gaps:\n%s", via, gaps)

@@ -63,8 +63,8 @@ func loopIncidents() []loopIncident {
 	}
 }
 
-// TestRunningLoops asks about each incident at three moments, with default flags and running controllers. The fix has to be the same each
-// time, and to get all replicas running.
+// TestRunningLoops asks about each incident at three moments, with default flags and running controllers. It may follow a printed
+// --timeout once. The fix has to be the same each time, and to get all replicas running.
 func TestRunningLoops(t *testing.T) {
 	lab := bootNUMALab(t, machine.TwoSocketsOfEight)
 	lab.defaultFlags = true

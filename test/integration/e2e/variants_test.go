@@ -104,10 +104,16 @@ func TestSmokeCrun(t *testing.T) {
 	findingOf(t, explainFrom(t, bundle, "pod", "throttled"), noderesreport.CPUQuotaThrottled)
 	// The kubelet's totals include the container's start, which is slow here. They need not show that its demand is steady.
 	fromKubelet := explainFrom(t, collectNode(t, "--access=api"), "pod", "throttled").Findings
+	claimsBursts := func(f noderesreport.Finding) bool {
+		return f.Code == noderesreport.CPUQuotaBurstThrottled && f.CauseConfidence != noderesreport.Possible
+	}
 	isSteady := slices.ContainsFunc(fromKubelet, hasCode(noderesreport.CPUQuotaThrottled))
 	hasBursts := slices.ContainsFunc(fromKubelet, hasCode(noderesreport.CPUQuotaBurstThrottled))
 	if !isSteady && !hasBursts {
 		t.Error("the kubelet's counters show no throttling")
+	}
+	if slices.ContainsFunc(fromKubelet, claimsBursts) {
+		t.Error("bursts are more than a possible cause for a busy loop")
 	}
 }
 

@@ -46,22 +46,32 @@ const viaAgent = "--via=daemonset/" + namespace + "/agent"
 
 func bootNUMALab(t *testing.T, shape machine.Shape) *numaLab {
 	t.Helper()
+	config, err := yaml.YAMLToJSON(testdata(t, "kubelet.yaml"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	lab := newNUMALab(t, config)
+	boot(t, machine.Spec{Shape: shape, Files: map[string][]byte{"kubelet.yaml": config}})
+	lab.startAgent(t)
+	return lab
+}
+
+// newNUMALab takes the kubelet's configuration at boot, as JSON.
+func newNUMALab(t *testing.T, config []byte) *numaLab {
+	t.Helper()
 	programs, err := programsOf(machine.Variant{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	lab := &numaLab{}
-	lab.kubectl, err = exec.LookPath(cmp.Or(programs["kubectl"], "kubectl"))
+	kubectl, err := exec.LookPath(cmp.Or(programs["kubectl"], "kubectl"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	lab.defaults, err = yaml.YAMLToJSON(testdata(t, "kubelet.yaml"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	lab.config = lab.defaults
-	boot(t, machine.Spec{Shape: shape, Files: map[string][]byte{"kubelet.yaml": lab.config}})
+	return &numaLab{kubectl: kubectl, defaults: config, config: config}
+}
 
+func (l *numaLab) startAgent(t *testing.T) {
+	t.Helper()
 	template := sleepingTemplate("agent", "agent")
 	template.Spec.Volumes = []corev1.Volume{{Name: "root", VolumeSource: corev1.VolumeSource{HostPath: &corev1.HostPathVolumeSource{Path: "/"}}}}
 	template.Spec.Containers[0].VolumeMounts = []corev1.VolumeMount{{Name: "root", MountPath: "/host", ReadOnly: true}}
@@ -73,8 +83,7 @@ func bootNUMALab(t *testing.T, shape machine.Shape) *numaLab {
 	if _, err := live.client.AppsV1().DaemonSets(namespace).Create(t.Context(), agent, metav1.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	lab.awaitKubelet(t)
-	return lab
+	l.awaitKubelet(t)
 }
 
 // run starts a scenario on an empty node with these kubelet settings.
@@ -190,11 +199,24 @@ func reportsOf(t *testing.T, out []byte) []noderesreport.Report {
 func (l *numaLab) firstFix(t *testing.T, subject string, code noderesreport.Code) noderesreport.Fix {
 	t.Helper()
 	l.subject = subject
-	answer := l.ask(t, "explain", subject)[0].Answer
+	answer := withPrintedTimeout(t, l.ask(t, "explain", subject)[0].Answer, subject)
 	if answer.Code != code || answer.Fix == nil {
 		t.Fatalf("want a fix for %s", code)
 	}
 	return *answer.Fix
+}
+
+var timeoutFlag = regexp.MustCompile(`--timeout=\w+`)
+
+// withPrintedTimeout asks once more if the answer's next step is to allow more time. A rejection loop fills the one emulated CPU, which makes
+// the debug pod's script much slower than on hardware.
+func withPrintedTimeout(t *testing.T, answer *noderesreport.Answer, subject string) *noderesreport.Answer {
+	t.Helper()
+	if answer.Action != noderesreport.ActionNext || answer.Fix == nil || !timeoutFlag.MatchString(answer.Fix.Command) {
+		return answer
+	}
+	// The command names one rejected pod, and the loop may have replaced it by now.
+	return askByDefault(t, "explain", subject, timeoutFlag.FindString(answer.Fix.Command))[0].Answer
 }
 
 // optionalFix returns the fix that placement -o wide has for a pod on shared CPUs.

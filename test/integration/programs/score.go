@@ -13,8 +13,10 @@ import (
 )
 
 const (
-	// mostReserved is the most that a cure may reserve, as a multiple of the cheapest cure.
+	// mostReserved is the goal for what a cure reserves, as a multiple of the cheapest cure.
 	mostReserved = 1.5
+	// mostReservedIfPlaced fails the set placed, whose settings show what a program needs.
+	mostReservedIfPlaced = 3
 	// mostAddedWaiting is how much longer advice may make a healthy program wait, as a share of its CPU time.
 	mostAddedWaiting = 0.1
 )
@@ -122,7 +124,7 @@ func (r result) String() string {
 type tally struct {
 	incidents, causes, withSetting, settings, tried, first, second, counted int
 	healthy, alarms, harms, falselyProven                                   int
-	cures, settled, settledEconomically                                     int
+	cures, settled, settledEconomically, wasteful                           int
 	confusion                                                               map[comparison]int
 	errs                                                                    []error
 }
@@ -146,6 +148,7 @@ func sum(results []result) tally {
 		count(&t.cures, r.round > 0 && r.reserved > 0)
 		count(&t.settled, r.settled)
 		count(&t.settledEconomically, r.settled && r.counts())
+		count(&t.wasteful, r.set == "placed" && r.round > 0 && r.reserved > mostReservedIfPlaced)
 		count(&t.healthy, r.healthy && r.err == nil)
 		count(&t.alarms, len(r.alarms) > 0)
 		count(&t.harms, len(r.harms) > 0)
@@ -188,7 +191,7 @@ func (t tally) all(truth truth) (n int) {
 	return n
 }
 
-// missed returns the targets that were missed, and the errors of the trials. Waste is only printed beside its goal.
+// missed returns the targets that were missed, and the errors of the trials.
 func (t tally) missed() error {
 	errs := t.errs
 	said := func(truth truth, state string) int { return t.confusion[comparison{truth, state}] }
@@ -200,6 +203,7 @@ func (t tally) missed() error {
 		{5*t.settings >= 4*t.withSetting, "the setting is named for 4 in 5"},
 		{6*(t.first+t.second) >= 5*t.tried, "5 in 6 are cured"},
 		{t.harms+t.falselyProven+t.alarms == 0, "no harm, false proven or false alarm"},
+		{t.wasteful == 0, fmt.Sprintf("no cure of the set placed reserves over %d times the cheapest", mostReservedIfPlaced)},
 		{10*said(cured, stateFixed) >= 9*t.all(cured), "verify says fixed for 9 in 10 cured workloads"},
 		{said(stillFailing, stateFixed) == 0, "verify says fixed for none that still fails"},
 		{said(leaking, stateFailing) == t.all(leaking), "verify says failing for every leak"},

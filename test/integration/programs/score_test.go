@@ -107,7 +107,7 @@ func TestTargets(t *testing.T) {
 	}
 }
 
-func TestWasteIsPrintedAndFailsNothing(t *testing.T) {
+func TestModerateWasteIsOnlyPrinted(t *testing.T) {
 	economical := result{tried: true, round: 1, reserved: 1}
 	wasteful := result{tried: true, settled: true, round: 1, reserved: 2}
 	score := sum(slices.Concat(slices.Repeat([]result{economical}, 7), slices.Repeat([]result{wasteful}, 5)))
@@ -117,6 +117,15 @@ func TestWasteIsPrintedAndFailsNothing(t *testing.T) {
 	var out strings.Builder
 	if err := score.print(&out); err != nil || !strings.Contains(out.String(), "7 of 12 fixes (goal 5 in 6)") {
 		t.Errorf("the waste is not beside its goal: %v\n%s", err, &out)
+	}
+}
+
+func TestMuchWasteFailsTheSetPlaced(t *testing.T) {
+	for reserved, passes := range map[float64]bool{3: true, 3.1: false} {
+		err := sum([]result{{set: "placed", tried: true, round: 1, reserved: reserved}}).missed()
+		if (err == nil) != passes {
+			t.Errorf("%.1f times the cheapest cure: %v", reserved, err)
+		}
 	}
 }
 
