@@ -98,7 +98,7 @@ func Node(s *snapshot.Snapshot, name string, o Options) (report.Report, error) {
 		resources = nil // they would show the default reservation
 	}
 	findings, answer := withFinalizedFixes(s, assumed.Apply(q)).Answer()
-	r := withFailedReads(s, withoutPlaceholderNames(report.Report{
+	r := withNodeWarnings(n, report.Report{
 		APIVersion:    report.APIVersion,
 		Kind:          report.NodeReport,
 		Metadata:      nodeMetadata(n),
@@ -112,8 +112,8 @@ func Node(s *snapshot.Snapshot, name string, o Options) (report.Report, error) {
 		NodeResources: resources,
 		Gaps:          assumed.Gaps(gaps),
 		Assumptions:   assumed.Report,
-	}))
-	return withBudgetMistakes(s, r, o), nil
+	})
+	return withBudgetMistakes(s, withFailedReads(s, withoutPlaceholderNames(r)), o), nil
 }
 
 // nodeQuestion asks what is wrong with a node itself, for explain and for scan.

@@ -25,7 +25,7 @@ func Verdicts(reports []report.Report) []report.Verdict {
 	index := map[string]int{}
 	var groups []group
 	for _, r := range reports {
-		key := cmp.Or(workloadCauseKey(r), verdictKey(r)+fixKey(r)+servingKey(r))
+		key := cmp.Or(workloadCauseKey(r), verdictKey(r)+fixKey(r)+servingKey(r)+unexplainedKey(r))
 		if r.Decision != nil && r.Answer.Code.Group() == report.GroupPlacement && r.Answer.Table != nil { // each pod has its own CPUs
 			key += strconv.Quote(r.Metadata.Namespace + "/" + r.Metadata.Name)
 		}
@@ -66,7 +66,7 @@ func Verdicts(reports []report.Report) []report.Verdict {
 
 // weigh is what a report is compared by, the worst first: the gravity of its
 // first finding, how many critical ones and how many warnings there are, how sure
-// the first is and its place in the catalogue.
+// the first is, its place in the catalogue, and how many warnings are unexplained.
 func weigh(r report.Report) []int {
 	if len(r.Findings) == 0 {
 		return []int{len(report.Severities())}
@@ -82,7 +82,7 @@ func weigh(r report.Report) []int {
 	if lifecycle.Waiting(check.Finding{Finding: first}) { // it does not run: worse than all that is only noted
 		first.Severity = report.Warning
 	}
-	return []int{first.Severity.Rank(), -count[report.Critical], -count[report.Warning], first.Confidence.Rank(), first.Code.Position()}
+	return []int{first.Severity.Rank(), -count[report.Critical], -count[report.Warning], first.Confidence.Rank(), first.Code.Position(), -len(unexplainedOf(r))}
 }
 
 func verdictKey(r report.Report) string {
@@ -124,4 +124,19 @@ func servingKey(r report.Report) string {
 		return ""
 	}
 	return strconv.Quote(r.Answer.Title)
+}
+
+// unexplainedKey keeps a pod with an unexplained warning apart from the pods without it.
+func unexplainedKey(r report.Report) string {
+	if quotes := unexplainedOf(r); len(quotes) > 0 {
+		return strconv.Quote(quotes[0].Field)
+	}
+	return ""
+}
+
+func unexplainedOf(r report.Report) []report.Evidence {
+	if r.Answer == nil {
+		return nil
+	}
+	return r.Answer.Unexplained
 }

@@ -37,6 +37,8 @@ type Answer struct {
 	Rollback *Fix `json:"rollback,omitempty"`
 	// SlowDown is that of the finding. For a pool, it also counts the nodes that left in the last hour.
 	SlowDown string `json:"slowDown,omitempty"`
+	// Unexplained quotes the subject's events and conditions that speak against the answer, and that no finding explains.
+	Unexplained []Evidence `json:"unexplained,omitempty"`
 	// Unread names the missing data, and the flag or RBAC permission that helps most.
 	Unread string `json:"unread,omitempty"`
 	// UnreadCommand asks the same question with the access that reads that data.

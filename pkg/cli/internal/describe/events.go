@@ -1,6 +1,7 @@
 package describe
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -87,8 +88,11 @@ func splitSource(text string) (source, message string) {
 }
 
 // eventsAt converts the parsed events to API events, with their ages turned into timestamps relative to now.
-// If now is zero, the timestamps stay unset.
+// If now is zero, the timestamps stay unset, and only the order says which event is the newest.
 func (o *object) eventsAt(now time.Time) []corev1.Event {
+	if !slices.ContainsFunc(o.events, func(e event) bool { return !e.hasAge }) {
+		slices.SortStableFunc(o.events, func(left, right event) int { return cmp.Compare(right.lastAge, left.lastAge) })
+	}
 	var out []corev1.Event
 	for _, e := range o.events {
 		if o.pod != nil && e.InvolvedObject.Name == "" {

@@ -21,7 +21,11 @@ func chooseAsides(brief *screen.Brief, r report.Report, omittedFacts []report.Fi
 		freeRows--
 	}
 	caveats, others := notesOf(r)
-	if len(caveats) > 0 {
+	if note := quoteUnexplained(brief, answer); !note.IsEmpty() {
+		brief.Also = append(brief.Also, note)
+		freeRows--
+	}
+	if len(caveats) > 0 && freeRows > 0 {
 		brief.Note = caveats[0]
 		freeRows--
 	}

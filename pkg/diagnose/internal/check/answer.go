@@ -25,6 +25,8 @@ type Draft struct {
 	Gaps []report.Gap
 	// Unread, if set, names what the input lacks, in place of the gaps. UnreadFlag is the flag that supplies it, if one does.
 	Unread, UnreadFlag string
+	// Unexplained are quotes from package warnings. The screen shows the first, whatever the answer's action.
+	Unexplained []report.Evidence
 	// Record offers to record the next run.
 	Record *report.RunOffer
 	// OtherProblems counts the other findings that are critical or warnings.
@@ -81,7 +83,7 @@ func NewAnswer(d Draft) *report.Answer {
 		State: d.State, Title: d.Heading(), Status: d.Status, Subject: d.SubjectText, Headline: d.Headline,
 		Code: d.Code, Reason: d.Reason, Role: d.Role, Confidence: d.Confidence, CauseConfidence: d.CauseConfidence,
 		Proof: d.Proof, Figures: d.Figures, Table: d.Table, Action: actionOf(d, unread != ""), Fix: SelectFix(d.Remedies), SlowDown: d.SlowDown,
-		Unread: unread, UnreadCommand: command, UnreadAction: advice.Action, Record: d.Record, More: d.OtherProblems,
+		Unread: unread, UnreadCommand: command, UnreadAction: advice.Action, Record: d.Record, More: d.OtherProblems, Unexplained: d.Unexplained,
 		Gap: screen.Gap{Sources: advice.Sources, Why: advice.Why, Flag: advice.Flag, Needed: advice.Needed, LiveCommand: liveCommand(d, advice)},
 	}
 }

@@ -19,12 +19,15 @@ const (
 
 // PodEvents returns the pod's events that have one of the reasons, oldest first.
 func (p *Pod) PodEvents(reasons ...string) []corev1.Event {
-	return p.EventsOf(func(e *corev1.Event) bool {
-		o := e.InvolvedObject
-		sameName := o.Kind == "Pod" && o.Namespace == p.Object.Namespace && o.Name == p.Object.Name
-		sameUID := o.UID == "" || o.UID == p.Object.UID || string(o.UID) == p.UID
-		return sameName && sameUID
-	}, reasons...)
+	return p.EventsOf(p.IsPodEvent, reasons...)
+}
+
+// IsPodEvent reports whether an event is about this pod, and not an earlier one of its name.
+func (p *Pod) IsPodEvent(e *corev1.Event) bool {
+	o := e.InvolvedObject
+	sameName := o.Kind == "Pod" && o.Namespace == p.Object.Namespace && o.Name == p.Object.Name
+	sameUID := o.UID == "" || o.UID == p.Object.UID || string(o.UID) == p.UID
+	return sameName && sameUID
 }
 
 // EventsOf returns the snapshot's events that have one of the reasons and satisfy match, ordered by their last occurrence.
