@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// WithInstanceTypes gives Karpenter these instance types, in the JSON of its kwok provider. Nodes then report the capacity of their type,
-// and the annotations in binaries/karpenter/cloud.go make launches fail.
+// WithInstanceTypes gives Karpenter these instance types, in the JSON of its kwok provider. They get the labels of EC2, nodes report their
+// capacity, and the annotations in binaries/karpenter/cloud.go make launches fail.
 func WithInstanceTypes(catalogue []byte) Option {
 	return func(p *Plane) error {
 		p.instanceTypes = p.path("instance-types.json")

@@ -17,6 +17,7 @@ import (
 	kwokoptions "sigs.k8s.io/karpenter/kwok/options"
 	v1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 	"sigs.k8s.io/karpenter/pkg/cloudprovider"
+	"sigs.k8s.io/karpenter/pkg/scheduling"
 )
 
 // Annotations of a KWOKNodeClass that make its launches fail.
@@ -39,9 +40,20 @@ func newProvider(ctx context.Context, api client.Client) (cloudprovider.CloudPro
 	capacities := map[string]corev1.ResourceList{}
 	for _, instanceType := range instanceTypes {
 		capacities[instanceType.Name] = instanceType.Capacity
+		addEC2Labels(instanceType)
 	}
 	nodes := &sizingClient{Client: api, capacities: capacities}
 	return &fallibleCloud{CloudProvider: kwok.NewCloudProvider(ctx, nodes, instanceTypes), api: nodes}, nil
+}
+
+// addEC2Labels lets a NodePool select a type such as m7i.xlarge as it would on AWS.
+func addEC2Labels(instanceType *cloudprovider.InstanceType) {
+	family, _, _ := strings.Cut(instanceType.Name, ".")
+	for name, value := range map[string]string{"category": family[:1], "family": family, "cpu": instanceType.Capacity.Cpu().String()} {
+		key := "karpenter.k8s.aws/instance-" + name
+		v1.WellKnownLabels.Insert(key)
+		instanceType.Requirements.Add(scheduling.NewRequirement(key, corev1.NodeSelectorOpIn, value))
+	}
 }
 
 // sizingClient gives each new node the capacity of its instance type. kwok reports the requests of the NodeClaim instead, with which a
