@@ -12,13 +12,11 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
@@ -41,13 +39,6 @@ const argoSettings = `
 
 // argoPatience allows for a slow machine on which all set-ups sync at once.
 const argoPatience = 8 * time.Minute
-
-// All nodes of a cluster have one kubelet, which serves empty logs. verify does not say Fixed if it fails to read one.
-const (
-	logsHostOfHub   = "192.0.2.10"
-	logsHostOfSpoke = "192.0.2.11"
-	logsPort        = "10250"
-)
 
 // withArgoCD is a hungry control plane with a real Argo CD, and a Helm repository that has the chart web.
 type withArgoCD struct {
@@ -79,22 +70,11 @@ func startArgoCD(t *testing.T) *withArgoCD {
 	return a
 }
 
-// startDestination starts a cluster for workloads. Its user sre may read Applications, and its user developer may not.
+// startDestination starts a cluster for workloads.
 func startDestination(t *testing.T, logsHost string) *withArgoCD {
 	t.Helper()
 	a := &withArgoCD{hungry: startHungry(t), logsHost: logsHost}
-	admin := a.terminalWithTools(t, "admin", "system:masters")
-	a.serveMetricsAPI(t)
-	noError(t, a.ServeKubelet(logsHost, logsPort, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})))
-	roles, err := filepath.Abs("../../docs/rbac")
-	noError(t, err)
-	for _, role := range []string{"read-only", "gitops"} {
-		admin.must(t, fmt.Sprintf("kubectl apply -f '%s/%s.yaml' && kubectl create clusterrolebinding %[2]s --clusterrole noderes-%[2]s --user sre", roles, role))
-	}
-	admin.must(t, "kubectl create clusterrolebinding developer --clusterrole noderes-read-only --user developer")
-	var running sync.WaitGroup
-	t.Cleanup(running.Wait)
-	running.Go(func() { wait.UntilWithContext(t.Context(), a.reportSteadyUsage, 15*time.Second) })
+	a.supportVerify(t, logsHost)
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Log(a.Logs())
@@ -140,19 +120,6 @@ func (a *withArgoCD) terminalWithTools(t *testing.T, user string, groups ...stri
 	return shell
 }
 
-// reportSteadyUsage plays the metrics server. A failed request is repeated at the next tick.
-func (h *hungry) reportSteadyUsage(ctx context.Context) {
-	list, err := h.admin.CoreV1().Pods("").List(ctx, metav1.ListOptions{})
-	if err != nil {
-		return
-	}
-	for _, pod := range slices.DeleteFunc(list.Items, func(pod corev1.Pod) bool { return !isReady(&pod) }) {
-		metrics := fmt.Appendf(nil, `{"apiVersion":"metrics.k8s.io/v1beta1","kind":"PodMetrics","metadata":{"name":%q,"labels":{"app":%q}},
-			"timestamp":%q,"window":"15s","containers":[{"name":"app","usage":{"cpu":"5m","memory":"240Mi"}}]}`, pod.Name, pod.Labels["app"], time.Now().UTC().Format(time.RFC3339))
-		_ = h.admin.CoreV1().RESTClient().Patch(types.ApplyPatchType).AbsPath(podMetricsPath(pod.Namespace), pod.Name).Param("fieldManager", "load").Body(metrics).Do(ctx).Error()
-	}
-}
-
 // writeTree writes files below dir. One in flow style is written as people write YAML.
 func writeTree(t *testing.T, dir string, files map[string]string) {
 	t.Helper()
@@ -195,10 +162,7 @@ func (a *withArgoCD) deploy(t *testing.T, namespace string, setup argoSetup) *ar
 	s.onHub = "kubectl --kubeconfig '" + kubeconfig + "' -n argocd "
 	s.checkout = filepath.Join(s.operator.dir, "gitops")
 	// The pods of other set-ups run there too, and verify would see them replaced if the node were deleted.
-	a.addPermanentNode(t, namespace, namespace, "16Gi")
-	_, err = a.admin.CoreV1().Nodes().PatchStatus(t.Context(), namespace, fmt.Appendf(nil,
-		`{"status":{"addresses":[{"type":"InternalIP","address":%q}],"daemonEndpoints":{"kubeletEndpoint":{"Port":%s}}}}`, a.logsHost, logsPort))
-	noError(t, err)
+	a.addNodeWithLogs(t, namespace, namespace, a.logsHost)
 	a.ensureNamespace(t.Context(), t, s.namespace)
 	a.ensureNamespace(t.Context(), t, s.otherNamespace)
 	s.shell("git init -q --bare -b main " + s.namespace + ".git && git init -q -b main gitops && git -C gitops remote add origin " + s.expand("REPO"))
@@ -230,18 +194,7 @@ func (s *argoScene) read(name string) string {
 
 // try runs a command that may take long, and returns its standard output.
 func (s *argoScene) try(user terminal, command string) (string, error) {
-	ctx, cancel := context.WithTimeout(s.t.Context(), 2*argoPatience)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, "/bin/bash", "-e", "-o", "pipefail", "-c", command)
-	cmd.Dir = user.dir
-	cmd.Env = user.env
-	var stderr strings.Builder
-	cmd.Stderr = &stderr
-	out, err := cmd.Output()
-	if err != nil {
-		err = fmt.Errorf("%s: %w: %s", command, err, &stderr)
-	}
-	return string(out), err
+	return user.runFor(s.t.Context(), 2*argoPatience, command)
 }
 
 // shell runs a command as the operator.

@@ -26,6 +26,7 @@ var setupsWithoutDiff = []string{"ignored", "inline-patch", "set-element", "set-
 func TestArgoCD(t *testing.T) {
 	a := startArgoCD(t)
 	t.Run("drain", a.checkDrain) // first, so that no other workload runs on its nodes
+	t.Run("bad-rollout", a.revertBadRollout)
 	setups := argoSetups()
 	var fixed, diffs atomic.Int32
 	t.Cleanup(func() { t.Logf("%d of %d set-ups are fixed; %d had a diff", fixed.Load(), len(setups), diffs.Load()) })

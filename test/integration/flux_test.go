@@ -14,6 +14,7 @@ import (
 // TestFlux follows the printed fix in each state of a HelmRelease or Kustomization. The real controllers judge whether it lands.
 func TestFlux(t *testing.T) {
 	f := startFlux(t)
+	t.Run("bad-rollout", revertBadRolloutOfFlux)
 	scenes := map[string]func(*fluxScene){
 		"inline":                 fixesInlineValues,
 		"in-git":                 fixesReleaseInGit,

@@ -102,6 +102,10 @@ func (h *hungry) syncPods(ctx context.Context) {
 			continue
 		case strings.HasSuffix(pod.Spec.Containers[0].Image, ":"+brokenTag), h.awaitsDisk(ctx, pod):
 			continue
+		case leaks(pod):
+			if advanceLeakingPod(pod, list.Items) {
+				_, _ = pods.UpdateStatus(ctx, pod, metav1.UpdateOptions{})
+			}
 		case pod.Status.Phase == corev1.PodPending, pod.Status.Phase == corev1.PodRunning && isReady(pod) == killed:
 			setStatus(pod, killed)
 			_, _ = pods.UpdateStatus(ctx, pod, metav1.UpdateOptions{})

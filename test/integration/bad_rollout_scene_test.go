@@ -1,0 +1,174 @@
+package main
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+)
+
+// A badChange is what makes the pods of a template OOMKilled at any memory limit. Its value is how the screen names it.
+type badChange string
+
+const (
+	noBadChange badChange = ""
+	badImage    badChange = "2.0.0-leaks"
+	badVariable badChange = "CACHE_ENTRIES"
+	badArgument badChange = "args"
+)
+
+// leaks reports whether the pod has a bad change. The bad variable and argument have the planted secret, which no output may show.
+func leaks(pod *corev1.Pod) bool {
+	app := pod.Spec.Containers[0]
+	hasBadVariable := slices.Contains(app.Env, corev1.EnvVar{Name: string(badVariable), Value: plantedSecret})
+	return strings.HasSuffix(app.Image, ":"+string(badImage)) || hasBadVariable || slices.Contains(app.Args, "--mode="+plantedSecret)
+}
+
+// advanceLeakingPod plays the kubelet for a pod that leaks, and reports whether that changed its status.
+//
+// With a readiness probe, the pod is killed before it is Ready. Without one, it is Ready until then, so the rollout replaces a second pod.
+// A real kubelet leaves it to chance how far that goes. Here the first pod is killed once the second exists, which starts only then.
+func advanceLeakingPod(pod *corev1.Pod, all []corev1.Pod) bool {
+	others := slices.DeleteFunc(slices.Clone(all), func(other corev1.Pod) bool {
+		return other.Namespace != pod.Namespace || other.UID == pod.UID || !leaks(&other)
+	})
+	if pod.Status.Phase == corev1.PodPending {
+		if slices.ContainsFunc(others, func(other corev1.Pod) bool { return isReady(&other) }) {
+			return false
+		}
+		setStatus(pod, pod.Spec.Containers[0].ReadinessProbe != nil)
+		return true
+	}
+	if !isReady(pod) || len(others) == 0 {
+		return false
+	}
+	started := pod.Status.ContainerStatuses[0].State.Running.StartedAt
+	if time.Since(started.Time) < 3*time.Second {
+		return false
+	}
+	setStatus(pod, true)
+	pod.Status.ContainerStatuses[0].LastTerminationState.Terminated.StartedAt = started
+	return true
+}
+
+// badRollout is a workload named web with three pods, whose last revision has a bad change.
+type badRollout struct {
+	kind     string
+	hasProbe bool
+	// helm is the program that deploys it, or "" for kubectl.
+	helm   string
+	change badChange
+	// goodRevisions precede the bad change. If wasRaised, a higher limit has followed it in vain.
+	goodRevisions int
+	wasRaised     bool
+}
+
+const badRolloutReplicas = 3
+
+// generateBadRollouts returns each kind with and without a probe, by kubectl and by Helm. The seed decides the rest.
+func generateBadRollouts(seed uint64) (all []badRollout) {
+	rng := rand.New(rand.NewPCG(seed, 0))
+	changes := []badChange{badImage, badVariable, badArgument}
+	firstChange := rng.IntN(len(changes))
+	for _, kind := range []string{"Deployment", "StatefulSet", "DaemonSet"} {
+		for _, hasProbe := range []bool{true, false} {
+			for _, helm := range []string{"", pick(rng, "helm", "helm", "helm3")} {
+				// A StatefulSet does not replace its stuck pod, so a raise would not reach it.
+				canRaise := hasProbe && kind != "StatefulSet"
+				all = append(all, badRollout{kind: kind, hasProbe: hasProbe, helm: helm, change: changes[(firstChange+len(all))%len(changes)],
+					goodRevisions: pick(rng, 1, 2), wasRaised: canRaise && rng.IntN(2) == 0})
+			}
+		}
+	}
+	return all
+}
+
+func (s badRollout) name() string {
+	name := strings.ToLower(s.kind)
+	if s.hasProbe {
+		name += "-probe"
+	}
+	if s.helm != "" {
+		name += "-helm"
+	}
+	return name
+}
+
+func (s badRollout) subject() string { return strings.ToLower(s.kind) + "/web" }
+
+// manifest returns the workload at a version of its image, with a change and a memory limit. NAMESPACE selects its nodes.
+func (s badRollout) manifest(version int, change badChange, limit string) string {
+	values := map[badChange]string{badImage: fmt.Sprintf("1.%d.0", version), badVariable: "small", badArgument: "lazy"}
+	if change == badImage {
+		values[change] = string(badImage)
+	} else if change != noBadChange {
+		values[change] = plantedSecret
+	}
+	container := fmt.Sprintf("name: app, image: 'app.invalid/app:%s', env: [{name: %s, value: %s}], args: ['--mode=%s'], "+
+		"resources: {requests: {memory: 256Mi}, limits: {memory: %s}}", values[badImage], badVariable, values[badVariable], values[badArgument], limit)
+	if s.hasProbe {
+		container += ", readinessProbe: {tcpSocket: {port: 8080}}"
+	}
+	var replicas string
+	if s.kind != "DaemonSet" {
+		replicas = fmt.Sprintf("replicas: %d, ", badRolloutReplicas)
+	}
+	return fmt.Sprintf("{apiVersion: apps/v1, kind: %s, metadata: {name: web}, spec: {%sselector: {matchLabels: {app: web}}, template: {"+
+		"metadata: {labels: {app: web}, annotations: {%s: 'true'}}, spec: {nodeSelector: {for: NAMESPACE}, containers: [{%s}]}}}}", s.kind, replicas, backsOff, container)
+}
+
+// Memory limits of the workload. The steady usage is well below the first.
+const (
+	usualLimit  = "512Mi"
+	raisedLimit = "2Gi"
+)
+
+// goodManifest returns the last revision that works.
+func (s badRollout) goodManifest() string {
+	return s.manifest(s.goodRevisions, noBadChange, usualLimit)
+}
+
+func (s badRollout) badManifest(limit string) string {
+	return s.manifest(s.goodRevisions, s.change, limit)
+}
+
+// servingPods returns the UIDs of the pods that are Ready and will stay so.
+func servingPods(pods []corev1.Pod) (uids []string) {
+	for i := range pods {
+		if pod := &pods[i]; isReady(pod) && !leaks(pod) && pod.DeletionTimestamp == nil {
+			uids = append(uids, string(pod.UID))
+		}
+	}
+	return uids
+}
+
+// allServe returns a condition: there are only serving pods, which have this version of the image and the usual limit.
+func allServe(version int) func([]corev1.Pod) bool {
+	differs := func(pod corev1.Pod) bool {
+		return pod.Spec.Containers[0].Image != fmt.Sprintf("app.invalid/app:1.%d.0", version) || memoryLimit(&pod).String() != usualLimit
+	}
+	return func(pods []corev1.Pod) bool {
+		return len(pods) == badRolloutReplicas && len(servingPods(pods)) == len(pods) && !slices.ContainsFunc(pods, differs)
+	}
+}
+
+// isStuck returns a condition: the rollout has gone as far as it can, and its pods were killed at this limit.
+func (s badRollout) isStuck(limit string) func([]corev1.Pod) bool {
+	wantKilled := 2
+	if s.hasProbe {
+		wantKilled = 1
+	}
+	wantPods := badRolloutReplicas
+	if s.kind == "Deployment" {
+		wantPods++ // the surge
+	}
+	return func(pods []corev1.Pod) bool {
+		killed := slices.DeleteFunc(slices.Clone(pods), func(pod corev1.Pod) bool {
+			return !leaks(&pod) || pod.Status.Phase != corev1.PodRunning || isReady(&pod) || memoryLimit(&pod).String() != limit
+		})
+		return len(pods) == wantPods && len(killed) == wantKilled && len(servingPods(pods)) == wantPods-wantKilled
+	}
+}
