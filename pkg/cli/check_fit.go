@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 
+	"k8s.io/apimachinery/pkg/types"
+
 	"github.com/noderes/kubectl-noderes/pkg/collect"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -29,17 +31,39 @@ func (o *clusterOptions) checkFixes(ctx context.Context, client *collect.Client,
 	if o.check.reports == nil {
 		return s
 	}
+	reports := o.check.reports(s)
+	if complete := o.withRevisionsOfThrottledPods(ctx, client, s, reports); complete != s {
+		s = complete
+		reports = o.check.reports(s)
+	}
 	// Each read can put another fix first, which may need another read.
 	pending := slices.Clone(laterReads)
 	for {
-		reports := o.check.reports(s)
 		i := slices.IndexFunc(pending, func(read laterRead) bool { return slices.ContainsFunc(reports, read.isNeededBy) })
 		if i < 0 {
 			return o.dryRunFixes(ctx, client, s, reports)
 		}
 		s = o.withLaterRead(ctx, client, s, pending[i])
 		pending = slices.Delete(pending, i, i+1)
+		reports = o.check.reports(s)
 	}
+}
+
+// withRevisionsOfThrottledPods adds what shows the rollout before the throttling. Only the answer tells a throttled pod from a healthy one.
+func (o *clusterOptions) withRevisionsOfThrottledPods(ctx context.Context, client *collect.Client, s *snapshot.Snapshot, reports []report.Report) *snapshot.Snapshot {
+	var pods []types.NamespacedName
+	for _, r := range reports {
+		if r.Kind == report.PodReport && r.Answer != nil && r.Answer.Code.Has(report.Throttling) && r.Answer.Role == report.RoleCause {
+			pods = append(pods, types.NamespacedName{Namespace: r.Metadata.Namespace, Name: r.Metadata.Name})
+		}
+	}
+	if len(pods) == 0 {
+		return s
+	}
+	add := func(ctx context.Context, client *collect.Client, s *snapshot.Snapshot) (*snapshot.Snapshot, error) {
+		return collect.WithRevisions(ctx, client, s, pods)
+	}
+	return o.withLaterRead(ctx, client, s, laterRead{progress: "reading earlier revisions", add: add})
 }
 
 func (read laterRead) isNeededBy(r report.Report) bool {

@@ -164,6 +164,8 @@ type collector struct {
 	readsRemoval bool
 	// readsProtections is set if the report says which nodes the selected pods keep.
 	readsProtections bool
+	// readsReplicas is set if the report compares a killed pod with the other pods of its workload.
+	readsReplicas bool
 }
 
 func newCollector(ctx context.Context, client *Client, want Request) *collector {
@@ -180,6 +182,7 @@ func newCollector(ctx context.Context, client *Client, want Request) *collector 
 
 		objectsOnly: want.ObjectsOnly, readsReleases: want.Releases, hasCheckout: want.Checkout, readsRemoval: want.Removal != NoRemoval,
 		readsProtections: !want.ObjectsOnly && !want.Placement && want.Watched == nil,
+		readsReplicas:    !want.ObjectsOnly && want.Watched == nil && want.Census == nil,
 	}
 	if want.Census != nil {
 		c.counting = newCensusState(*want.Census)

@@ -164,8 +164,12 @@ func (s *objectStore) writeTo(builder *snapshot.Builder) error {
 			return err
 		}
 		if _, listed := s.complete[resource]; !listed { // otherwise the list is complete, or already has a gap
-			builder.Gap(snapshot.Gap{Path: file, Reason: snapshot.ReasonRefused, Detail: "only the objects related to the selected pods and nodes"})
+			builder.Gap(partialListGap(file))
 		}
 	}
 	return nil
+}
+
+func partialListGap(file string) snapshot.Gap {
+	return snapshot.Gap{Path: file, Reason: snapshot.ReasonRefused, Detail: "only the objects related to the selected pods and nodes"}
 }

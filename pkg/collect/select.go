@@ -212,6 +212,8 @@ func (c *collector) workload(ctx context.Context, ref workload.Ref, all *selecte
 func (c *collector) controlled(ctx context.Context, owner workload.Owner, kind workload.Kind, query url.Values) (map[types.UID]bool, string, error) {
 	sets := map[types.UID]bool{}
 	var waiting metav1.ObjectMeta // the newest Job that lacks its pod
+	list := revisionList{store: c.store, resource: kind.Resource}
+	defer list.finish()
 	err := c.client.api.Each(ctx, resourcePath(kind, owner.Ref.Namespace), query, apiclient.WholeObjects, func(l apiclient.ListItem) error {
 		var set metav1.PartialObjectMetadata
 		if err := l.Decode(&set); err != nil {
@@ -224,7 +226,7 @@ func (c *collector) controlled(ctx context.Context, owner workload.Owner, kind w
 		if kind.Kind == workload.Job.Kind && !set.CreationTimestamp.Before(&waiting.CreationTimestamp) && jobWaitsForPod(l.Data) {
 			waiting = set.ObjectMeta
 		}
-		return c.store.redactAndPut(kind.Resource, l.Data)
+		return list.add(l.Data)
 	})
 	if err != nil {
 		return nil, "", apiclient.WrapError(err, "", fmt.Sprintf("list %s in namespace %q", kind.QualifiedResource(), owner.Ref.Namespace))

@@ -98,6 +98,9 @@ func redactClusterFile(name string, data []byte, inScope func(string) bool) []by
 	if !isSharedResource(resource) {
 		return nil
 	}
+	if holdsRevisions(resource) {
+		return redactRevisions(data, resource, inScope)
+	}
 	return redactList(data, resource, inScope)
 }
 
