@@ -207,8 +207,10 @@ func (o *outputOptions) reports(w io.Writer, reports []report.Report) error {
 	case formatName:
 		return render.Names(w, reports)
 	case formatPatch, formatKustomize:
+		o.warnOfGuesses(reports)
 		return o.writePatches(w, reports)
 	case formatValues:
+		o.warnOfGuesses(reports)
 		return render.Values(w, reports)
 	case formatDiff:
 		return o.writeDiff(w, reports)

@@ -14,6 +14,7 @@ import (
 func checkPodFixes(pod *facts.Pod, findings []check.Finding) {
 	placement.CheckSettings(pod, findings)
 	fix.RaiseTogether(findings)
+	fix.RestoreCuts(findings)
 	for i, f := range findings {
 		if !slices.ContainsFunc(f.Remedies, func(r check.Remedy) bool { return r.Intent != nil }) {
 			continue

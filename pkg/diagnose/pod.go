@@ -126,7 +126,8 @@ func podQuestion(c *facts.Pod, o Options) check.Question {
 		},
 		Tiers: func(r check.Ranking) []check.Tier { return podTiers(r, coverage.Healthy(c, r.Findings)) },
 		Gaps:  c.Gaps.List,
-		Describe: func(findings []check.Finding, _ int, d *check.Draft) {
+		Describe: func(findings []check.Finding, lead int, d *check.Draft) {
+			describeChange(c, findings, lead, d, o.ForEdits)
 			describePod(c, findings, d)
 			if history == nil {
 				suggestSinceFlag(c, findings, d)

@@ -66,11 +66,14 @@ func newSizes(r report.Report) (sizes []float64) {
 }
 
 // sortReplicas orders the reports of replicas with one cause. The largest change leads, unless it is a guess and another replica shows a fix
-// that needs no other size.
+// that needs no other size, or a rollback.
 func sortReplicas(reports []report.Report) {
 	slices.SortStableFunc(reports, largestChangeFirst)
 	needsNoSize := func(r report.Report) bool { return fixCertainty(r) == knownFix && slices.Max(newSizes(r)) == 0 }
 	if i := slices.IndexFunc(reports, needsNoSize); i > 0 && fixCertainty(reports[0]) == guessedFix {
+		moveBefore(reports, i, 0)
+	}
+	if i := slices.IndexFunc(reports, func(r report.Report) bool { return r.Answer.Rollback != nil }); i > 0 && fixCertainty(reports[0]) != knownFix {
 		moveBefore(reports, i, 0)
 	}
 }

@@ -4,6 +4,7 @@ package brief
 
 import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -18,15 +19,16 @@ func Add(r report.Report) report.Report {
 	}
 	r.Answer = &answer
 
-	brief := &screen.Brief{Advice: adviceOf(r)}
-	omittedFacts := chooseFacts(brief, r)
+	shown := compose.WithAdvised(r)
+	brief := &screen.Brief{Advice: adviceOf(shown)}
+	omittedFacts := chooseFacts(brief, shown)
 	if r.Spec != nil && r.Spec.Table != nil {
 		brief.Table = r.Spec.Table
 		brief.HasMore = true
 	}
-	chooseAsides(brief, r, omittedFacts)
-	choosePlacementAsides(brief, r, omittedFacts)
-	chooseFurtherProblems(brief, r)
+	chooseAsides(brief, shown, omittedFacts)
+	choosePlacementAsides(brief, shown, omittedFacts)
+	chooseFurtherProblems(brief, shown)
 	answer.Brief = brief
 	return r
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -27,7 +28,9 @@ func chooseFurtherProblems(brief *screen.Brief, r report.Report) {
 	}
 	for i, finding := range r.Findings {
 		if i != r.LeadIndex() && finding.Severity == report.Info && len(finding.Removals) > 0 && !finding.Repeats {
-			texts = append(texts, removalsText(finding, r))
+			if !isShownAsApplied(finding, *r.Answer) {
+				texts = append(texts, removalsText(finding, r))
+			}
 		}
 		if i != r.LeadIndex() && isPendingRejection(finding, r) {
 			texts = append(texts, headlineWithSubject(finding, r))
@@ -48,6 +51,12 @@ func chooseFurtherProblems(brief *screen.Brief, r report.Report) {
 		brief.Also = append(brief.Also, screen.Also.Row(compose.Protection(*r.Protected)))
 	}
 	brief.MoreFindings = len(texts) - shown
+}
+
+// isShownAsApplied reports whether a finding has only the removals of a rollout, which the answer's Applied row stands for.
+func isShownAsApplied(finding report.Finding, answer report.Answer) bool {
+	hasOtherCause := slices.ContainsFunc(finding.Removals, func(removal report.Removal) bool { return removal.Cause != trace.Rollout })
+	return !hasOtherCause && report.Figures(answer.Figures).Has(check.FigureApplied)
 }
 
 // Reassures reports whether the answer of a report asks for no action, or reaches no conclusion.

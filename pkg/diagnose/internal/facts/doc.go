@@ -7,7 +7,7 @@
 //   - Which pods hold a node's resources, and which only stand for a wanted replica: [HoldsResources].
 //   - The kubelet's whole admission of a new pod: managers.Admit.
 //   - A pod's workload, and its rollout and revisions: [Workload], [Rollout] and [PodSpecDifferences].
-//   - Which limit changed, when and from what: [Pod.LimitChange].
+//   - What changed in a template or a limit, when and by which tool: package changed. An in-place resize: [Pod.Resize].
 //   - The tool that manages an object, and the first place that nothing overwrites: [ManagerOf] and [Origin].
 //   - The replicas at which an HPA settles: [HPA.Settle].
 //   - Who removed a pod or node: removals.Log. workload.Owners finds the workload of a pod that is gone.

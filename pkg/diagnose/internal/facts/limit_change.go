@@ -47,31 +47,6 @@ func EffectiveLimits(spec *corev1.PodSpec, container string) corev1.ResourceList
 	return MergeResourceLists(PodLevelResources(spec).Limits, own.Limits)
 }
 
-// LimitChange returns the last change of a container's effective limit: by a resize, by a fix that copied the pod, or by a rollout.
-func (p *Pod) LimitChange(container string, name corev1.ResourceName) LimitChange {
-	change := p.Resize(container, name)
-	if change.Resize >= PodResized {
-		return change
-	}
-	if old, copied := LimitsBeforeCopy(p.Object, container)[name]; copied {
-		return LimitChange{From: old, At: p.Object.CreationTimestamp.Time}
-	}
-	owner := WorkloadOf(p)
-	if owner == nil || owner.Spec == nil {
-		return change
-	}
-	limit := EffectiveLimits(&p.Object.Spec, container)[name]
-	revisions := owner.Revisions(p.Snap)
-	if p.Revision(owner) != CurrentRevision {
-		revisions = slices.DeleteFunc(revisions, func(r Revision) bool { return r.Created.After(p.Object.CreationTimestamp.Time) })
-	}
-	// A revision that only changed something else, such as the image, is passed over.
-	if i := slices.IndexFunc(revisions, func(r Revision) bool { return !limit.Equal(EffectiveLimits(r.Spec, container)[name]) }); i > 0 {
-		return LimitChange{From: EffectiveLimits(revisions[i].Spec, container)[name], At: revisions[i-1].Created}
-	}
-	return change
-}
-
 // Resize is [ResizeOf] with the pod's events, and with the template from which the pod got its first limit.
 func (p *Pod) Resize(container string, name corev1.ResourceName) LimitChange {
 	change := ResizeOf(p.Object, container, name, p.resizeEvents()...)

@@ -223,11 +223,26 @@ func (metadata markers) firstValue(keys ...string) (value string) {
 // writtenBy reports whether one of these field managers has written a part of the spec. A trailing * in a name matches any suffix.
 func (metadata markers) writtenBy(managers ...string) bool {
 	wroteSpec := func(e metav1.ManagedFieldsEntry) bool {
-		named := slices.ContainsFunc(managers, func(name string) bool {
-			prefix, wildcard := strings.CutSuffix(name, "*")
-			return e.Manager == name || (wildcard && strings.HasPrefix(e.Manager, prefix))
-		})
+		named := isOneOf(e.Manager, managers)
 		return named && e.Subresource == "" && e.FieldsV1 != nil && strings.Contains(e.FieldsV1.String(), `"f:spec"`)
 	}
 	return slices.ContainsFunc(metadata.metas(), func(m *metav1.ObjectMeta) bool { return slices.ContainsFunc(m.ManagedFields, wroteSpec) })
+}
+
+// isOneOf reports whether a field manager has one of the names. A trailing * in a name matches any suffix.
+func isOneOf(manager string, names []string) bool {
+	return slices.ContainsFunc(names, func(name string) bool {
+		prefix, wildcard := strings.CutSuffix(name, "*")
+		return manager == name || (wildcard && strings.HasPrefix(manager, prefix))
+	})
+}
+
+// clientsAndDeployers are the field managers that write only what a person or a repository gives them, apart from those in toolSignatures.
+// A web console writes under the name of the browser.
+var clientsAndDeployers = []string{"kubectl", "kubectl-*", "oc", "k9s", "Mozilla", "helm-controller", "kustomize-controller", "kapp", "before-first-apply"}
+
+// IsUnknownController reports whether a field manager is neither a known client nor a deployer, and so may act by itself.
+func IsUnknownController(manager string) bool {
+	isDeployer := slices.ContainsFunc(toolSignatures, func(s toolSignature) bool { return isOneOf(manager, s.fieldManagers) })
+	return manager != "" && !isDeployer && !isOneOf(manager, clientsAndDeployers)
 }

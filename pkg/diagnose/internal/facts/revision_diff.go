@@ -38,7 +38,12 @@ type Difference struct {
 	// Resource and Limit identify a request or limit.
 	Resource corev1.ResourceName
 	Limit    bool
+	// Added and Removed are set for a container, variable, request or limit that only one of the templates has.
+	Added, Removed bool
 }
+
+// HasValues reports whether the field is a request, a limit or an image, whose values are known.
+func (d Difference) HasValues() bool { return d.Kind <= ImageDifference }
 
 // Amounts returns the old and new value of a changed request or limit, in cores or bytes. A value that is not set is 0.
 func (d Difference) Amounts() (old, updated float64) {
@@ -63,11 +68,11 @@ func PodSpecDifferences(old, updated *corev1.PodSpec) []Difference {
 			out = append(out, containerDifferences(before[i].Container, container.Container, container.Init)...)
 			before = slices.Delete(slices.Clone(before), i, i+1)
 		} else {
-			out = append(out, Difference{Kind: ProgramDifference, Field: "container " + container.Name})
+			out = append(out, Difference{Kind: ProgramDifference, Field: "container " + container.Name, Added: true})
 		}
 	}
 	for _, removed := range before { // the loop above left only the containers that updated lacks
-		out = append(out, Difference{Kind: ProgramDifference, Field: "container " + removed.Name})
+		out = append(out, Difference{Kind: ProgramDifference, Field: "container " + removed.Name, Removed: true})
 	}
 	for _, field := range differingFields(old, updated, "containers", "initContainers") {
 		d := Difference{Kind: ProgramDifference, Field: field}
@@ -86,9 +91,7 @@ func containerDifferences(old, updated corev1.Container, init bool) []Difference
 	if old.Image != updated.Image {
 		out = append(out, Difference{Kind: ImageDifference, Field: "image", Old: old.Image, New: updated.Image})
 	}
-	for _, name := range differingEnvVars(old.Env, updated.Env) {
-		out = append(out, Difference{Kind: ProgramDifference, Field: "env " + name})
-	}
+	out = append(out, envDifferences(old.Env, updated.Env)...)
 	for _, field := range differingFields(old, updated, "resources", "image", "env") {
 		out = append(out, Difference{Kind: ProgramDifference, Field: field})
 	}
@@ -114,14 +117,17 @@ func resourceDifferences(old, updated corev1.ResourceList, isLimit bool) []Diffe
 	var out []Difference
 	for _, name := range sortedKeyUnion(old, updated) {
 		if oldQuantity := old[name]; !oldQuantity.Equal(updated[name]) {
-			out = append(out, Difference{Field: prefix + string(name), Old: text(old, name), New: text(updated, name), Resource: name, Limit: isLimit})
+			d := Difference{Field: prefix + string(name), Old: text(old, name), New: text(updated, name), Resource: name, Limit: isLimit}
+			d.Added = d.Old == ""
+			d.Removed = d.New == ""
+			out = append(out, d)
 		}
 	}
 	return out
 }
 
-// differingEnvVars returns the sorted names of the environment variables that were added, removed or changed.
-func differingEnvVars(old, updated []corev1.EnvVar) []string {
+// envDifferences lists the environment variables that were added, removed or changed, by name.
+func envDifferences(old, updated []corev1.EnvVar) (differences []Difference) {
 	byName := func(env []corev1.EnvVar) map[string]corev1.EnvVar {
 		out := map[string]corev1.EnvVar{}
 		for _, e := range env {
@@ -131,7 +137,14 @@ func differingEnvVars(old, updated []corev1.EnvVar) []string {
 	}
 	a := byName(old)
 	b := byName(updated)
-	return slices.DeleteFunc(sortedKeyUnion(a, b), func(name string) bool { return equality.Semantic.DeepEqual(a[name], b[name]) })
+	for _, name := range sortedKeyUnion(a, b) {
+		before, existed := a[name]
+		after, exists := b[name]
+		if !equality.Semantic.DeepEqual(before, after) {
+			differences = append(differences, Difference{Kind: ProgramDifference, Field: "env " + name, Added: !existed, Removed: !exists})
+		}
+	}
+	return differences
 }
 
 // differingFields names the JSON fields in which two values of one API type differ.

@@ -68,14 +68,10 @@ func neverTerminated(p *corev1.Pod, container string) bool {
 func (r replicaIndex) find(from *Node, key replicaKey) []*Pod {
 	var out []*Pod
 	for _, p := range from.Snap.Replicas(key.workload) {
-		name := p.Spec.NodeName
-		if name == "" || (key.container != "" && !neverTerminated(p, key.container)) {
+		if p.Spec.NodeName == "" || (key.container != "" && !neverTerminated(p, key.container)) {
 			continue
 		}
-		if r.nodes[name] == nil {
-			r.nodes[name] = NewNode(from.Snap, name, from.At)
-		}
-		if sibling := NewPod(r.nodes[name], p); sibling.GroupsErr == nil && !sibling.Sandboxed {
+		if sibling := r.factsOf(from, p); sibling.GroupsErr == nil && !sibling.Sandboxed {
 			out = append(out, sibling)
 		}
 		if len(out) > maxSiblings {
@@ -84,6 +80,19 @@ func (r replicaIndex) find(from *Node, key replicaKey) []*Pod {
 	}
 	r.found[key] = out
 	return out
+}
+
+func (r replicaIndex) factsOf(from *Node, pod *corev1.Pod) *Pod {
+	name := pod.Spec.NodeName
+	if r.nodes[name] == nil {
+		r.nodes[name] = NewNode(from.Snap, name, from.At)
+	}
+	return NewPod(r.nodes[name], pod)
+}
+
+// Replica returns the facts of a replica on any node. Its failed reads are not added to this pod's report.
+func (p *Pod) Replica(replica *corev1.Pod) *Pod {
+	return replicaIndexOf(p.Node).factsOf(p.Node, replica)
 }
 
 // HealthyReplicasText returns "its healthy replica" or "its N healthy replicas".

@@ -125,13 +125,3 @@ func (o Origin) UnappliedTo(owner *Workload, container string) Unapplied {
 	found.Limits = differing
 	return found
 }
-
-// RevertedChanges returns what the workload's last change would have set, if that change was rolled back. A rollback gives an older
-// revision the highest number. It is therefore detected by a previous revision that was created later than the current one.
-func (w *Workload) RevertedChanges(s *snapshot.Snapshot) []Difference {
-	revisions := w.Revisions(s)
-	if len(revisions) < 2 || !revisions[1].Created.After(revisions[0].Created) {
-		return nil
-	}
-	return PodSpecDifferences(revisions[0].Spec, revisions[1].Spec)
-}

@@ -75,7 +75,7 @@ func EditTemplate(pod *facts.Pod, w *facts.Workload, patch TemplatePatch, r chec
 			r.Cautions = r.Cautions.And(next.cautions)
 			return r
 		}
-		whyNotRolledOut = "it is paused, and resuming it also rolls out " + describePending(pending.Fields, pending.Unseen, true)
+		whyNotRolledOut = "it is paused, and resuming it also rolls out " + pending.Describe(true)
 	}
 	r.Steps = r.Steps.Then(change.ByHand("Then roll the change out to the pods of " + w.Title() + ": " + whyNotRolledOut + "."))
 	r.Check = &report.Check{Outcome: report.NotChecked, Reason: RolloutHeld, Detail: "The patch alone does not reach the running pods."}

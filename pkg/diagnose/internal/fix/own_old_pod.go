@@ -55,7 +55,7 @@ func MakeWayFor(pod *facts.Pod) (check.Remedy, bool) {
 // restOfRollout describes what remains of the rollout that created a pod, if old pods go first.
 func restOfRollout(pod *facts.Pod) rollout.Rollout {
 	old := slices.DeleteFunc(slices.Clone(facts.ReplicasOf(pod)), func(replica *corev1.Pod) bool {
-		return revisionHash(replica) == revisionHash(pod.Object)
+		return facts.RevisionHash(replica) == facts.RevisionHash(pod.Object)
 	})
 	return rollout.Rollout{
 		Cluster: facts.TrialCluster(pod), Old: old, New: &corev1.Pod{ObjectMeta: pod.Object.ObjectMeta, Spec: pod.Object.Spec},
@@ -148,7 +148,7 @@ func unfinishedReplicas(pod *facts.Pod) rollout.Rollout {
 		Strategy: rollout.Strategy{Desired: strategy.Desired, Absent: strategy.Absent},
 	}
 	for _, replica := range facts.ReplicasOf(pod) {
-		if revisionHash(replica) == revisionHash(pod.Object) && replica.Spec.NodeName != "" {
+		if facts.RevisionHash(replica) == facts.RevisionHash(pod.Object) && replica.Spec.NodeName != "" {
 			rest.Strategy.Desired--
 		} else {
 			rest.Old = append(rest.Old, replica)

@@ -1,7 +1,6 @@
 package fix
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -11,6 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/changed"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -18,25 +18,24 @@ import (
 // This file finds the other template changes, made since the running pods started, that a fix would roll out too.
 
 // pendingOf returns the changes in the workload's current template that an active pod does not have yet.
-var pendingOf = facts.MemoizePerPod(func(pod *facts.Pod) facts.Pending {
-	owner := facts.WorkloadOf(pod)
-	if owner == nil || !facts.IsActivePod(pod.Object) {
-		return facts.Pending{}
+var pendingOf = facts.MemoizePerPod(func(pod *facts.Pod) changed.Pending {
+	if !facts.IsActivePod(pod.Object) {
+		return changed.Pending{}
 	}
-	return pod.PendingFor(pod.Object, owner)
+	return changed.PendingFor(pod, pod.Object)
 })
 
 // pendingInRollout returns the template changes that this pod, or any other replica that the fix replaces, does not have yet.
-var pendingInRollout = facts.MemoizePerPod(func(pod *facts.Pod) facts.Pending {
+var pendingInRollout = facts.MemoizePerPod(func(pod *facts.Pod) changed.Pending {
 	all := pendingOf(pod)
 	owner := facts.WorkloadOf(pod)
-	compared := map[string]bool{revisionHash(pod.Object): facts.IsActivePod(pod.Object)}
+	compared := map[string]bool{facts.RevisionHash(pod.Object): facts.IsActivePod(pod.Object)}
 	for _, p := range replacedReplicas(pod, owner) {
-		if compared[revisionHash(p)] {
+		if compared[facts.RevisionHash(p)] {
 			continue
 		}
-		compared[revisionHash(p)] = true
-		pending := pod.PendingFor(p, owner)
+		compared[facts.RevisionHash(p)] = true
+		pending := changed.PendingFor(pod, p)
 		all.Unseen = all.Unseen || pending.Unseen
 		for _, d := range pending.Fields {
 			if !slices.Contains(all.Fields, d) {
@@ -65,7 +64,7 @@ func (in intent) withPendingChanges(p plan) plan {
 		return p
 	}
 	// Earlier template changes reach the pods through a rollout, or when a pod is deleted from a workload that has no automatic rollout.
-	var pending facts.Pending
+	var pending changed.Pending
 	var heldBy string
 	createsNewPod := p.delivery == deliverFromPodSpec || p.delivery == deliverFromTemplate
 	switch {
@@ -81,7 +80,7 @@ func (in intent) withPendingChanges(p plan) plan {
 		return p
 	}
 	severalContainers := len(owner.Spec.InitContainers)+len(owner.Spec.Containers) > 1
-	list := describePending(others, pending.Unseen, severalContainers)
+	list := changed.Pending{Fields: others, Unseen: pending.Unseen}.Describe(severalContainers)
 	onlySizingChanges := !pending.Unseen && !slices.ContainsFunc(others, func(d facts.Difference) bool { return !in.isSizingDifference(d) })
 	switch {
 	case heldBy != "" && !onlySizingChanges && !in.mayReleaseRollout:
@@ -142,29 +141,6 @@ func (in intent) isSettingDifference(d facts.Difference) bool {
 	return slices.ContainsFunc(template.Env, func(e corev1.EnvVar) bool {
 		return d.Field == "env "+e.Name && len(values.SettingsOf(e.Name, e.Value)) > 0
 	})
-}
-
-// describePending returns a phrase that lists the template changes that are not rolled out yet. unseen adds a mention of changes that
-// were not read, and nameContainers adds the container's name to each change.
-func describePending(fields []facts.Difference, unseen, nameContainers bool) string {
-	const maxName = 200
-	var texts []string
-	for _, d := range fields {
-		text := check.Truncate(d.Field, maxName)
-		if d.Kind == facts.ResourcesDifference || d.Kind == facts.ImageDifference {
-			text += fmt.Sprintf(" %s instead of %s", check.Truncate(cmp.Or(d.New, change.None), maxName), check.Truncate(cmp.Or(d.Old, change.None), maxName))
-		} else {
-			text = "a change of " + text
-		}
-		if d.Container != "" && nameContainers {
-			text += " in container " + d.Container
-		}
-		texts = append(texts, text)
-	}
-	if unseen {
-		texts = append(texts, "a change that the plugin does not read, such as a variable's value or an annotation")
-	}
-	return check.Join(texts)
 }
 
 // planWithoutRollout plans a fix that does not trigger a held rollout: an in-place resize of the failing pods if possible, else advice.

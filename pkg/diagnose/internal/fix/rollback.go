@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
@@ -12,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/changed"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/policy"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -49,15 +49,18 @@ func Rollback(s *snapshot.Snapshot, regression Regression, pod *facts.Pod) check
 	}
 	patch, restorable := restoringPatch(w, regression.Fields)
 	if where := facts.ManagerOf(w.Meta, &corev1.Pod{ObjectMeta: w.Template.ObjectMeta}).Source(w.Title()); where != "" {
+		if !restorable && !regression.HasOtherChanges && pod != nil {
+			return regression.withRevertInSource(r, pod, where, "the failed upgrade")
+		}
 		r.Summary += " Revert the change in " + where + "."
 		r.Steps = patch.InSource().In(where)
 		return r
 	}
 	switch {
 	case regression.canUndoRollout():
-		r.Summary = fmt.Sprintf("Roll back to revision %d, which restores %s.", regression.Revision, describeRestoredFields(regression.Fields))
-		r.Steps = change.Rollout("undo", w.Object).Flags("--to-revision=" + strconv.FormatInt(regression.Revision, 10))
-		r.Warn(report.CautionRollout, "It replaces the pods, and also reverts any change of arguments and variables, which were not read.")
+		r.Summary = fmt.Sprintf("Roll back to revision %d, which reverts: %s.", regression.Revision, changed.Describe(regression.Fields, false))
+		r.Steps = regression.undoSteps()
+		r.Warn(report.CautionRollout, "It replaces the pods, and also reverts any change that was not read.")
 	case restorable:
 		r.Steps = patch
 		r.Warn(report.CautionRollout, "It replaces the pods.")
@@ -129,8 +132,7 @@ func (regression Regression) canUndoRollout() bool {
 	if regression.Revision == 0 || regression.HasOtherChanges {
 		return false
 	}
-	paused := regression.Workload.Deployment != nil && regression.Workload.Deployment.Spec.Paused // kubectl rejects the undo
-	return !paused && slices.ContainsFunc(regression.Fields, func(d facts.Difference) bool { return d.Kind != facts.ResourcesDifference })
+	return !regression.isPaused() && slices.ContainsFunc(regression.Fields, func(d facts.Difference) bool { return d.Kind != facts.ResourcesDifference })
 }
 
 // describeRestoredFields names up to three fields, with the old values of resources and images, and counts the rest.
@@ -138,10 +140,13 @@ func describeRestoredFields(fields []facts.Difference) string {
 	const maxNamed = 3
 	var names []string
 	for _, d := range fields[:min(len(fields), maxNamed)] {
-		if neitherResourceNorImage := d.Kind > facts.ImageDifference; neitherResourceNorImage {
-			names = append(names, check.Truncate(d.Field, 60))
-		} else {
+		switch {
+		case d.HasValues():
 			names = append(names, d.Field+": "+cmp.Or(check.Truncate(d.Old, 120), "none"))
+		case d.Added:
+			names = append(names, "the template without "+check.Truncate(d.Field, 60))
+		default:
+			names = append(names, check.Truncate(d.Field, 60))
 		}
 	}
 	if more := len(fields) - maxNamed; more > 0 {
@@ -168,15 +173,18 @@ func oldResources(fields []facts.Difference) (change.Resources, bool) {
 	return want, true
 }
 
-// restoringPatch returns a patch that sets resources and images to their old values. It returns false if any other field changed.
+// restoringPatch returns a patch that sets resources and images to their old values. It returns false if any other field changed, or none.
 func restoringPatch(owner *facts.Workload, fields []facts.Difference) (change.Steps, bool) {
+	if len(fields) == 0 {
+		return nil, false
+	}
 	if want, ok := oldResources(fields); ok {
 		return change.SetResources(owner.Object, want), true
 	}
 	spec := map[string][]any{}
 	containers := map[string]map[string]any{}
 	for _, d := range fields {
-		if neitherResourceNorImage := d.Kind > facts.ImageDifference; neitherResourceNorImage {
+		if !d.HasValues() {
 			return nil, false
 		}
 		containerPatch := containers[d.Container]

@@ -121,7 +121,7 @@ var replicasWithSameFailure = facts.MemoizePerPod(func(pod *facts.Pod) []*corev1
 	failures := lastFailures(pod.Object)
 	return slices.DeleteFunc(slices.Clone(facts.ReplicasOf(pod)), func(p *corev1.Pod) bool {
 		sameFailure := slices.ContainsFunc(lastFailures(p), func(f containerFailure) bool { return slices.Contains(failures, f) })
-		return p != pod.Object && (!sameFailure || p.DeletionTimestamp != nil || revisionHash(p) != revisionHash(pod.Object))
+		return p != pod.Object && (!sameFailure || p.DeletionTimestamp != nil || facts.RevisionHash(p) != facts.RevisionHash(pod.Object))
 	})
 })
 

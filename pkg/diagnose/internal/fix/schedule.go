@@ -8,6 +8,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/changed"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/policy"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/rollout"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
@@ -236,7 +237,7 @@ func (e *evaluation) checkNewPlacement() {
 	}
 	// No node that was read matches. A replica that already has the current template and is Unschedulable shows that the rollout is stuck.
 	for _, p := range facts.ReplicasOf(pod) {
-		if rollout.IsUnschedulable(p) && len(pod.PendingFor(p, owner).Fields) == 0 && !canProvisionNode(pod, e.predictedPod) {
+		if rollout.IsUnschedulable(p) && len(changed.PendingFor(pod, p).Fields) == 0 && !canProvisionNode(pod, e.predictedPod) {
 			e.rejection = &policy.Violation{Reason: RolloutUnschedulable, RejectedBy: "the rollout of " + owner.Title(),
 				Detail: "is stuck: pod " + p.Name + " of the present template is Unschedulable"}
 			return

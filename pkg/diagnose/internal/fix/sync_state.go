@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/changed"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -114,11 +114,11 @@ func unsyncedWorkloadChanges(s *snapshot.Snapshot, origin facts.Origin, owner *f
 	}
 	severalContainers := len(owner.Spec.InitContainers)+len(owner.Spec.Containers) > 1
 	if origin.Sync().State == values.RolledBack {
-		reverted := slices.DeleteFunc(owner.RevertedChanges(s), func(d facts.Difference) bool {
+		reverted := slices.DeleteFunc(changed.HistoryOf(s, owner).Reverted(), func(d facts.Difference) bool {
 			return d.Kind == facts.ResourcesDifference && d.Container == container
 		})
 		if len(reverted) > 0 {
-			return []string{describeReverted(reverted, severalContainers)}
+			return []string{changed.Describe(reverted, severalContainers)}
 		}
 	}
 	for _, spec := range slices.Concat(owner.Spec.InitContainers, owner.Spec.Containers) {
@@ -131,21 +131,6 @@ func unsyncedWorkloadChanges(s *snapshot.Snapshot, origin facts.Origin, owner *f
 		}
 	}
 	return changes
-}
-
-// describeReverted lists the first changes of an upgrade that was rolled back. An image is named without its registry.
-func describeReverted(reverted []facts.Difference, nameContainers bool) string {
-	const maxNamed = 2
-	shown := slices.Clone(reverted[:min(len(reverted), maxNamed)])
-	for i, d := range shown {
-		shown[i].Old = d.Old[strings.LastIndexByte(d.Old, '/')+1:]
-		shown[i].New = d.New[strings.LastIndexByte(d.New, '/')+1:]
-	}
-	text := describePending(shown, false, nameContainers)
-	if more := len(reverted) - maxNamed; more > 0 {
-		text += ", and " + check.Plural(more, "more field")
-	}
-	return text
 }
 
 func describeLimits(unapplied facts.Unapplied) string {

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 
@@ -275,9 +274,7 @@ func planNotRolledOut(pod *facts.Pod, w *facts.Workload, alreadyFixed string) pl
 	case pod.Ended() && !isRetriedWithOldTemplate(pod, w):
 		return planDeleteOldPod(pod, alreadyFixed)
 	case pod.Revision(w) == facts.CurrentRevision:
-		return plan{summary: alreadyFixed + " The pod is of that revision, so an admission webhook or an in-place resize changed it: correct the value there.",
-			short: "check the webhook or resize",
-			steps: change.Get(change.Pod(pod.Object.Namespace, pod.Object.Name)).Flags("--show-managed-fields"), unchecked: notChecked(PodDiffersFromTemplate, "Something changes the pods of %s after the template.", w.Title())}
+		return planChangedAfterTemplate(pod, w, alreadyFixed)
 	}
 	followUp := followUpOf(pod, w)
 	if len(followUp.steps) > 0 {
@@ -285,6 +282,22 @@ func planNotRolledOut(pod *facts.Pod, w *facts.Workload, alreadyFixed string) pl
 	}
 	p := planStalledRollout(pod, w)
 	p.summary = check.Sentences(alreadyFixed, p.summary)
+	return p
+}
+
+// planChangedAfterTemplate plans the search for what changed a pod of the present template. A pod's managedFields show a resize, but
+// never a webhook.
+func planChangedAfterTemplate(pod *facts.Pod, w *facts.Workload, alreadyFixed string) plan {
+	p := plan{unchecked: notChecked(PodDiffersFromTemplate, "Something changes the pods of %s after the template.", w.Title())}
+	if pod.MayBeResized() {
+		p.summary = alreadyFixed + " The pod is of that revision, so an admission webhook or an in-place resize changed it: correct the value there."
+		p.short = "check the webhook or resize"
+		p.steps = change.Get(change.Pod(pod.Object.Namespace, pod.Object.Name)).Flags("--show-managed-fields")
+		return p
+	}
+	p.summary = alreadyFixed + " The pod is of that revision, so most likely an admission webhook changed it. Find the webhook, and correct the value there."
+	p.short = "check the webhooks"
+	p.steps = change.Inspect("", "get", "mutatingwebhookconfigurations")
 	return p
 }
 
@@ -319,15 +332,10 @@ func (in intent) fixedReplicaName() string {
 	if !podFacts.Ended() || hasFix(podFacts.Object) {
 		return ""
 	}
-	if newest := podFacts.NewestReplica(); revisionHash(newest) != revisionHash(podFacts.Object) && hasFix(newest) {
+	if newest := podFacts.NewestReplica(); facts.RevisionHash(newest) != facts.RevisionHash(podFacts.Object) && hasFix(newest) {
 		return newest.Name
 	}
 	return ""
-}
-
-// revisionHash returns the pod's labels pod-template-hash and controller-revision-hash, concatenated.
-func revisionHash(p *corev1.Pod) string {
-	return p.Labels[appsv1.DefaultDeploymentUniqueLabelKey] + p.Labels[appsv1.ControllerRevisionHashLabelKey]
 }
 
 // limitDropped reports whether a newer revision removed a limit that the pod has and the template lacks.

@@ -42,7 +42,7 @@ func CheckRollouts(s *snapshot.Snapshot, r check.Remedy) check.Remedy {
 // rollout has not got far, and the rollback keeps that pod.
 func checkRollback(pod *facts.Pod, w *facts.Workload, edits []change.Edit, r check.Remedy) check.Remedy {
 	r.RolloutChecked = true
-	isEarlier := func(other *corev1.Pod) bool { return revisionHash(other) != revisionHash(pod.Object) }
+	isEarlier := func(other *corev1.Pod) bool { return facts.RevisionHash(other) != facts.RevisionHash(pod.Object) }
 	if pod.Node.Object == nil || slices.ContainsFunc(facts.ReplicasOf(pod), isEarlier) {
 		return r
 	}

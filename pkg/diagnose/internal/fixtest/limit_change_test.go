@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/changed"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -27,7 +28,7 @@ func TestResizeIsOfOneResource(t *testing.T) {
 	for metadata, want := range map[string]facts.ResizeSign{"": facts.PodResized, resizeEntry("cpu"): facts.LimitResized, resizeEntry("memory"): facts.NotResized} {
 		pod := oomKilled(time.Second, time.Minute, false)
 		pod.metadata = metadata
-		if got := factsOfFirstPod(t, pod.String(), event).LimitChange("app", corev1.ResourceCPU); got.Resize != want {
+		if got := changed.Limit(factsOfFirstPod(t, pod.String(), event), "app", corev1.ResourceCPU); got.Resize != want {
 			t.Errorf("%s: got %+v, want %d", metadata, got, want)
 		}
 	}
@@ -59,7 +60,7 @@ func TestLimitChangeLooksPastRevisionsThatKeptTheLimit(t *testing.T) {
 				name, fmt.Sprintf(ownedBy, "Deployment", "web"), ago(time.Duration(9-i)*time.Hour), i+1, spec))
 			deployment := "{apiVersion: apps/v1, kind: Deployment, metadata: {name: web, uid: web, namespace: shop}, spec: {template: {spec: " + spec + "}}}"
 			pod := "{apiVersion: v1, kind: Pod, metadata: {name: web, " + fmt.Sprintf(ownedBy, "ReplicaSet", name) + "}, spec: " + spec + "}"
-			got := factsOfFirstPod(t, append(sets, deployment, pod)...).LimitChange("app", corev1.ResourceMemory)
+			got := changed.Limit(factsOfFirstPod(t, append(sets, deployment, pod)...), "app", corev1.ResourceMemory)
 			if isThatRaise := got.From.String() == "128Mi" && noon.Sub(got.At) == 7*time.Hour; isThatRaise != (limit == "512Mi") {
 				t.Errorf("%s: from %s at %s", spec, &got.From, got.At)
 			}

@@ -3,52 +3,65 @@ package watch
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/changed"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// observeRevisions records when the latest revision was created, and which revision it replaced. That is the newest one with a Ready pod,
-// or else the newest with a failed pod, or else the direct predecessor. A revision that was superseded before it ran is not a useful
-// baseline.
-func (l *Log) observeRevisions(all []facts.Revision) {
-	l.Previous = nil
-	l.olderRevisions = nil
-	l.revisionCreated = time.Time{}
-	latest := slices.IndexFunc(all, func(r facts.Revision) bool {
-		return len(facts.PodSpecDifferences(r.Spec, &l.Workload.Template.Spec)) == 0
-	})
-	if latest >= 0 {
-		l.revisionCreated = all[latest].Created
-		all = slices.Delete(slices.Clone(all), latest, latest+1)
-	}
-	old := l.podsByRevision(false)
-	for _, ran := range []func(*Pod) bool{(*Pod).wasServing, (*Pod).hasFailed} {
-		for i, r := range all {
-			if slices.ContainsFunc(old, func(p *Pod) bool { return p.templateName() == r.Name && ran(p) }) && l.mayBePrevious(all, i) {
-				l.Previous = &all[i]
-				l.olderRevisions = all[i+1:]
-				return
-			}
+// observeHistory records the latest revision, and the one that it replaced. That is the newest one with a Ready pod, or else the newest
+// with a failed pod, or else the direct predecessor. A revision that was superseded before it ran is not a useful baseline.
+func (l *Log) observeHistory(history changed.History) {
+	latest, older := history.Latest()
+	l.revisionCreated = latest.Created
+	l.hidden = latest.Hidden
+	hasPod := func(ran func(*Pod) bool) func(int) bool {
+		return func(i int) bool {
+			pods := l.oldPodsOf(older[i])
+			hasOnlyLeftovers := i > 0 && !slices.ContainsFunc(pods, func(p *Pod) bool { return p.WasLive })
+			return slices.ContainsFunc(pods, ran) && !hasOnlyLeftovers
 		}
 	}
-	if len(all) > 0 {
-		l.Previous = &all[0]
-		l.olderRevisions = all[1:]
+	l.Previous = nil
+	l.olderRevisions = nil
+	if len(older) > 0 {
+		i := max(changed.Baseline(older, hasPod((*Pod).wasServing), hasPod((*Pod).hasFailed)), 0)
+		l.Previous = &older[i]
+		l.olderRevisions = older[i+1:]
 	}
 }
 
-// mayBePrevious reports whether earlier[i] directly precedes the latest revision, or still had live pods during the watch. Other revisions
-// have only leftover pods.
-func (l *Log) mayBePrevious(earlier []facts.Revision, i int) bool {
-	return i == 0 || slices.ContainsFunc(l.Pods, func(p Pod) bool { return p.templateName() == earlier[i].Name && p.WasLive })
+func (l *Log) oldPodsOf(r facts.Revision) []*Pod {
+	return slices.DeleteFunc(l.podsByRevision(false), func(p *Pod) bool { return p.templateName() != r.Name })
+}
+
+// changesSince returns the fields in which the workload's template differs from an earlier revision.
+func (l *Log) changesSince(r facts.Revision) []facts.Difference {
+	return changed.Fields(r, facts.Revision{Spec: &l.Workload.Template.Spec, Hidden: l.hidden})
+}
+
+// SeenWell counts, by the name of their revision, the old pods that were Ready without a failure when the watch last saw them, and older
+// than the failing run. It leaves out a revision of which any pod has failed.
+func (v *Verdict) SeenWell() map[string]int {
+	well := map[string]int{}
+	var unwell []string
+	for _, p := range v.before.oldPods {
+		outlasted := v.decidingFailure == nil || v.log.Started.Sub(p.Created) > v.decidingFailure.RunTime()
+		if p.hasFailed() {
+			unwell = append(unwell, p.templateName())
+		} else if p.wasServing() && outlasted {
+			well[p.templateName()]++
+		}
+	}
+	for _, name := range unwell {
+		delete(well, name)
+	}
+	return well
 }
 
 func (p *Pod) templateName() string { return cmp.Or(p.Template, p.Revision) }
@@ -59,7 +72,7 @@ func (p *Pod) hasFailed() bool      { return len(p.Failures) > 0 }
 // those of a new one. It returns false if the changes are unknown.
 func (l *Log) latestChanges() ([]facts.Difference, bool) {
 	if l.Previous != nil {
-		return facts.PodSpecDifferences(l.Previous.Spec, &l.Workload.Template.Spec), true
+		return l.changesSince(*l.Previous), true
 	}
 	old := l.podsByRevision(false)
 	latest := l.podsByRevision(true)
@@ -169,48 +182,10 @@ func (v *Verdict) changeFigure() []report.Figure {
 	case len(v.changes) == 0:
 		return nil
 	}
-	text := v.describeChanges()
+	severalContainers := slices.ContainsFunc(v.log.Pods, func(p Pod) bool { return len(p.Containers) > 1 })
+	text := changed.Describe(v.shownChanges(), severalContainers)
 	if pendingSync != "" && v.failed() {
 		text += "; since then, " + pendingSync
 	}
 	return []report.Figure{{Name: "applied", Text: text}}
-}
-
-// describeChanges lists the first few changed fields. If a request and its limit have the same old and new values, the values are printed
-// once.
-func (v *Verdict) describeChanges() string {
-	const maxNamed = 3
-	multiContainer := slices.ContainsFunc(v.log.Pods, func(p Pod) bool { return len(p.Containers) > 1 })
-	changes := v.shownChanges()
-	listed := changes[:min(len(changes), maxNamed)]
-	var parts []string
-	for i, d := range listed {
-		text := check.Truncate(d.Field, 60)
-		if sharesValuesWithNext := i+1 < len(listed) && isSameResourceChange(d, listed[i+1]); sharesValuesWithNext {
-			parts = append(parts, text)
-			continue
-		}
-		if hasShortValues := d.Kind <= facts.ImageDifference; hasShortValues {
-			text += " " + shortValue(d.Old) + " → " + shortValue(d.New)
-		}
-		if multiContainer && d.Container != "" {
-			text += " in " + d.Container
-		}
-		parts = append(parts, text)
-	}
-	if more := len(changes) - maxNamed; more > 0 {
-		parts = append(parts, check.Plural(more, "more field"))
-	}
-	return strings.Join(parts, ", ")
-}
-
-// isSameResourceChange reports whether two fields of one container's resource changed from the same old value to the same new value.
-func isSameResourceChange(left, right facts.Difference) bool {
-	sameResource := left.Kind == facts.ResourcesDifference && left.Container == right.Container && left.Resource == right.Resource
-	return sameResource && left.Old == right.Old && left.New == right.New
-}
-
-// shortValue returns a quantity or an image for display, without the image's registry and path. It returns "none" for an empty value.
-func shortValue(value string) string {
-	return cmp.Or(check.Truncate(value[strings.LastIndexByte(value, '/')+1:], 40), "none")
 }

@@ -19,7 +19,9 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/changed"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
+	"github.com/noderes/kubectl-noderes/pkg/internal/records/hidden"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -71,8 +73,9 @@ type Log struct {
 	Previous *facts.Revision `json:"-"`
 	// olderRevisions are the revisions before Previous.
 	olderRevisions []facts.Revision
-	// revisionCreated is when the latest revision was created, if that is known.
+	// revisionCreated is when the latest revision was created, if that is known. hidden has the groups of its variables and arguments.
 	revisionCreated time.Time
+	hidden          hidden.Groups
 	// denial is why the API server rejects the latest revision's pods, and deniedAt its last known time.
 	denial   facts.Denial
 	deniedAt time.Time
@@ -258,7 +261,7 @@ func (l *Log) Observe(s *snapshot.Snapshot, owner *facts.Workload, pods []corev1
 	}
 	l.observeProgress(pods)
 	if owner != nil {
-		l.observeRevisions(owner.Revisions(s))
+		l.observeHistory(changed.HistoryOf(s, owner))
 		l.observeDenial(s, pods)
 		l.observeSync(s, first)
 	} else if l.Ref.Kind.IsCustom() && len(pods) > 0 {

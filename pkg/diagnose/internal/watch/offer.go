@@ -77,6 +77,14 @@ func (v *Verdict) CommandAfter(pod *facts.Pod, r check.Remedy) string {
 	return withOldValue(v.watchCommand(0), pod, r).String()
 }
 
+// CommandAfterRollback returns the command that verifies the return of a pod's workload to an earlier revision.
+func CommandAfterRollback(pod *facts.Pod, container string, r check.Remedy) string {
+	owner := pod.Workload()
+	kind, _ := workload.Selectable(owner.Kind)
+	watched := min(requiredWatchTime(timeToFailure(pod, container, nil)), LongestWatchTime) // that revision is known to work
+	return withOldValue(Command(workload.Ref{Kind: kind, Namespace: owner.Namespace, Name: owner.Name}, watched), pod, r).String()
+}
+
 // addVerifyCommands adds a verify command to the fixes of CPU and memory findings, and of the watch's own finding. failsAfter returns a
 // container's time to failure.
 func addVerifyCommands(pod *facts.Pod, findings []check.Finding, failsAfter func(container string) time.Duration) {

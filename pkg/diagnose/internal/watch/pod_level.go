@@ -1,12 +1,9 @@
 package watch
 
 import (
-	"slices"
-
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/changed"
 )
-
-func isPodResources(d facts.Difference) bool { return d.Container == "" && d.Field == "resources" }
 
 // podLevelChanges returns the pod-level requests and limits that the latest revision changed.
 func (l *Log) podLevelChanges() []facts.Difference {
@@ -33,9 +30,8 @@ func (l *Log) inheritedChanges(container string) (inherited []facts.Difference) 
 
 // shownChanges returns the changed fields, with each pod-level request and limit as a field of its own.
 func (v *Verdict) shownChanges() []facts.Difference {
-	shown := v.log.podLevelChanges()
-	for i := range shown {
-		shown[i].Field = "resources." + shown[i].Field
+	if v.log.Previous == nil {
+		return v.changes
 	}
-	return append(shown, slices.DeleteFunc(slices.Clone(v.changes), isPodResources)...)
+	return changed.WithPodAmounts(v.changes, v.log.Previous.Spec, &v.log.Workload.Template.Spec)
 }

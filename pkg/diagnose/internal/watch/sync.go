@@ -60,9 +60,7 @@ func (l *Log) gotFixWithin(recently time.Duration) bool {
 
 // repeatsOlderRevision reports whether the template equals one before the previous one, as after a revert that also changed an annotation.
 func (l *Log) repeatsOlderRevision() bool {
-	return slices.ContainsFunc(l.olderRevisions, func(r facts.Revision) bool {
-		return len(facts.PodSpecDifferences(r.Spec, &l.Workload.Template.Spec)) == 0
-	})
+	return slices.ContainsFunc(l.olderRevisions, func(r facts.Revision) bool { return len(l.changesSince(r)) == 0 })
 }
 
 // fieldsOfFixes are the fields of a pod or a container that fixes edit, apart from amounts, placement and a program's settings.

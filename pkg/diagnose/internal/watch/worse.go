@@ -8,6 +8,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/changed"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
@@ -149,7 +150,7 @@ func (s symptom) canCause(d facts.Difference) bool {
 		return false
 	case d.Kind == facts.ResourcesDifference:
 		return s.limitIsTooLow(d)
-	case isPodResources(d):
+	case changed.IsPodResources(d):
 		return slices.ContainsFunc(s.log.podLevelChanges(), s.limitIsTooLow)
 	}
 	return d.Kind != facts.PlacementDifference && s.failsFromTheStart()
@@ -157,7 +158,7 @@ func (s symptom) canCause(d facts.Difference) bool {
 
 // canBlockNewPods reports whether a field can be why new pods are rejected or cannot be scheduled.
 func (s symptom) canBlockNewPods(d facts.Difference) bool {
-	if isPodResources(d) {
+	if changed.IsPodResources(d) {
 		return slices.ContainsFunc(s.log.podLevelChanges(), s.canBlockNewPods)
 	}
 	before, now := d.Amounts()

@@ -36,8 +36,8 @@ func (e entry) created(onlyKubectl bool) bool {
 	return e.spec["f:selector"] != nil || e.spec["."] != nil || (fromManifest && onlyKubectl)
 }
 
-// Reduce returns the part of decoded managedFields that the rules need: the managers of the spec, the images that they own, the requests
-// and limits that they apply, and the fields that kubectl has edited. It is idempotent.
+// Reduce returns the part of decoded managedFields that the rules need: the managers of the spec, the images, requests and limits that
+// they own, and the fields that kubectl has edited or added. It is idempotent.
 func Reduce(managedFields []any) (kept []any) {
 	entries := specWriters(managedFields)
 	var applied []fieldSet
@@ -54,7 +54,7 @@ func Reduce(managedFields []any) (kept []any) {
 		if e.isKubectl() && (!created || len(applied) > 0) {
 			spec = pruner{onlyRendered: created}.prune(nil, e.spec, applied)
 		} else if !e.isKubectl() {
-			spec = keepImages(nil, e.spec, e.applies)
+			spec = keepImagesAndAmounts(nil, e.spec)
 		}
 		item := fieldSet{"manager": mask.Text(e.manager), "fieldsV1": fieldSet{"f:spec": spec}}
 		if e.applies {
@@ -96,8 +96,8 @@ func convert(from, to any) bool {
 	return err == nil && json.Unmarshal(data, to) == nil
 }
 
-// keepImages reduces a field set to the images of containers. If withAmounts is set, it also keeps their requests and limits.
-func keepImages(path []string, set fieldSet, withAmounts bool) fieldSet {
+// keepImagesAndAmounts reduces a field set to the images, requests and limits of containers.
+func keepImagesAndAmounts(path []string, set fieldSet) fieldSet {
 	kept := fieldSet{}
 	for key, value := range set {
 		below, isSet := value.(fieldSet)
@@ -105,10 +105,10 @@ func keepImages(path []string, set fieldSet, withAmounts bool) fieldSet {
 		switch e, complete := editAt(childPath); {
 		case !isSet:
 			continue
-		case complete && e.Container != "" && e.Field == "image", complete && withAmounts && e.IsAmount():
+		case complete && e.Container != "" && e.Field == "image", complete && e.IsAmount():
 			kept[key] = fieldSet{}
 		case !complete:
-			below = keepImages(childPath, below, withAmounts) // the path does not identify a field yet
+			below = keepImagesAndAmounts(childPath, below) // the path does not identify a field yet
 			if len(below) > 0 && mask.Text(key) == key {
 				kept[key] = below
 			}
@@ -146,6 +146,8 @@ func (p pruner) prune(path []string, set fieldSet, applied []fieldSet) fieldSet 
 			kept[key] = fieldSet{}
 		case mayDifferFromSource(below, appliedBelow) && (!p.onlyRendered || e.Field == "image"):
 			kept[key] = fieldSet{}
+		case strings.HasPrefix(e.Field, "env ") && below["."] != nil && !p.onlyRendered: // it is no edit, but shows who added the variable
+			kept[key] = fieldSet{".": fieldSet{}}
 		}
 	}
 	return kept
@@ -237,13 +239,39 @@ func nameOf(key string) string {
 
 // KubectlEdits lists the fields that kubectl has set, and that the tool which applies the object may set too.
 func KubectlEdits(entries []metav1.ManagedFieldsEntry) []Edit {
-	return fieldsOf(slices.DeleteFunc(Reduced(entries), func(e metav1.ManagedFieldsEntry) bool { return !entry{manager: e.Manager}.isKubectl() }))
+	ofKubectl := slices.DeleteFunc(Reduced(entries), func(e metav1.ManagedFieldsEntry) bool { return !entry{manager: e.Manager}.isKubectl() })
+	return fieldsOf(ofKubectl, false)
+}
+
+// OnlyManager returns the one manager that owns all of the fields, or "" if there is none. A field whose owners are not recorded can only
+// belong to the sole manager of the spec.
+func OnlyManager(entries []metav1.ManagedFieldsEntry, fields []Edit) string {
+	reduced := Reduced(entries)
+	var all, owners []string
+	recorded := map[Edit]bool{}
+	for i, e := range reduced {
+		all = append(all, e.Manager)
+		for _, field := range fieldsOf(reduced[i:i+1], true) {
+			if slices.Contains(fields, field) {
+				recorded[field] = true
+				owners = append(owners, e.Manager)
+			}
+		}
+	}
+	if len(fields) == 0 || slices.ContainsFunc(fields, func(field Edit) bool { return !recorded[field] }) {
+		owners = all
+	}
+	slices.Sort(owners)
+	if len(slices.Compact(owners)) != 1 {
+		return ""
+	}
+	return owners[0]
 }
 
 // ImageOwners lists the managers that are known to own a container's image.
 func ImageOwners(entries []metav1.ManagedFieldsEntry, container string) (managers []string) {
 	for _, e := range Reduced(entries) {
-		if slices.Contains(fieldsOf([]metav1.ManagedFieldsEntry{e}), Edit{container, "image"}) {
+		if slices.Contains(fieldsOf([]metav1.ManagedFieldsEntry{e}, false), Edit{container, "image"}) {
 			managers = append(managers, e.Manager)
 		}
 	}
@@ -254,7 +282,7 @@ func ImageOwners(entries []metav1.ManagedFieldsEntry, container string) (manager
 // requests and limits are unknown, or amounts is empty, applying any part of the container counts.
 func Appliers(entries []metav1.ManagedFieldsEntry, container string, amounts []string) (managers []string) {
 	for _, m := range Reduced(entries) {
-		owned := slices.DeleteFunc(fieldsOf([]metav1.ManagedFieldsEntry{m}), func(e Edit) bool { return e.Container != container })
+		owned := slices.DeleteFunc(fieldsOf([]metav1.ManagedFieldsEntry{m}, false), func(e Edit) bool { return e.Container != container })
 		conflicts := len(owned) > 0 || entry{manager: m.Manager}.isKubectl()
 		if len(amounts) > 0 && slices.ContainsFunc(owned, Edit.IsAmount) {
 			conflicts = slices.ContainsFunc(owned, func(e Edit) bool { return slices.Contains(amounts, e.Field) })
@@ -266,16 +294,21 @@ func Appliers(entries []metav1.ManagedFieldsEntry, container string, amounts []s
 	return managers
 }
 
-// fieldsOf returns each field that the reduced managedFields entries own, without duplicates.
-func fieldsOf(reduced []metav1.ManagedFieldsEntry) (edits []Edit) {
+// fieldsOf returns each field that the reduced managedFields entries own, without duplicates. withAdded includes the variables that
+// kubectl has added.
+func fieldsOf(reduced []metav1.ManagedFieldsEntry, withAdded bool) (edits []Edit) {
 	var visit func(path []string, set fieldSet)
 	visit = func(path []string, set fieldSet) {
+		if set["."] != nil && !withAdded {
+			return
+		}
 		if e, complete := editAt(path); complete && !slices.Contains(edits, e) {
 			edits = append(edits, e)
 		}
 		for _, key := range slices.Sorted(maps.Keys(set)) {
-			below, _ := set[key].(fieldSet)
-			visit(append(slices.Clip(path), key), below)
+			if below, _ := set[key].(fieldSet); key != "." {
+				visit(append(slices.Clip(path), key), below)
+			}
 		}
 	}
 	for _, e := range reduced {

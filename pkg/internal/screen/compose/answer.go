@@ -31,6 +31,7 @@ func inFile(name string, r report.Report) string {
 
 // Answer returns the screen of an answer. severity is that of the answer's lead finding.
 func Answer(answer report.Answer, severity report.Severity) screen.Screen {
+	answer = Advised(answer)
 	brief := withDiff(briefOf(answer), answer.Fix)
 	s := screen.Screen{
 		Title: answer.Heading(), Subject: answer.Subject, Headline: brief.Headline, Tone: toneOf(answer, severity),
@@ -48,7 +49,7 @@ func Answer(answer report.Answer, severity report.Severity) screen.Screen {
 	s.Evidence = joinParts("; ", Evidence(answer, 1), form.checked)
 	s.EvidenceInFull = joinParts("; ", Evidence(answer, 2), form.checked)
 	s.More = moreText(form.omitted, brief)
-	if brief.SuggestsRepo {
+	if brief.SuggestsRepo && answer.Rollback == nil {
 		SuggestRepo(&s)
 	}
 	return s

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/changed"
 )
 
 // HeapBeforeRaise returns the heap that the workload's template set before a rollout raised it, and the time of that rollout. It returns 0
@@ -13,18 +14,12 @@ func (p *Profile) HeapBeforeRaise() (uint64, time.Time) {
 	if owner == nil || owner.Spec == nil || p.Pod.Revision(owner) != facts.CurrentRevision {
 		return 0, time.Time{}
 	}
-	revisions := owner.Revisions(p.Pod.Snap)
-	for i := 1; i < len(revisions); i++ {
-		after := p.heapIn(revisions[i-1])
-		before := p.heapIn(revisions[i])
-		if before < after {
-			return before, revisions[i-1].Created
-		}
-		if before > after {
-			break
-		}
+	history := changed.HistoryOf(p.Pod.Snap, owner)
+	step, found := history.LastStep(func(r facts.Revision) bool { return p.heapIn(r) != p.heapIn(history.Revisions[0]) })
+	if !found || p.heapIn(step.From) > p.heapIn(step.To) {
+		return 0, time.Time{}
 	}
-	return 0, time.Time{}
+	return p.heapIn(step.From), step.At
 }
 
 // heapIn returns the heap that a revision gives the container, or 0 if that is not known.

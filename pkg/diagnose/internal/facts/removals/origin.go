@@ -1,20 +1,18 @@
 package removals
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/changed"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -34,7 +32,7 @@ func (l *Log) OriginOf(r Record) Origin {
 	switch {
 	case r.revision != nil:
 		owner := keyOf(r.Workload)
-		return originOfRollout(l.workloads[owner], l.events[owner], r.revision)
+		return originOfRollout(changed.HistoryOf(l.snap, new(l.workloads[owner])), l.events[owner], r.revision)
 	case r.undoneBy != nil:
 		hpa := facts.KindAndName("HPA", r.undoneBy.Event.InvolvedObject.Name)
 		return Origin{Text: fmt.Sprintf("a client keeps lowering spec.replicas, and %s sets it back to %s", hpa, check.Truncate(r.undoneBy.Size, 10)),
@@ -52,7 +50,7 @@ func (l *Log) OriginOf(r Record) Origin {
 }
 
 // originOfRollout describes how the old and new pod templates differ, and which tool made the change.
-func originOfRollout(owner facts.Workload, events timeline, change *revisionChange) Origin {
+func originOfRollout(history changed.History, events timeline, change *revisionChange) Origin {
 	if reloaded, ok := events.last(trace.Revises, change.at.Add(-sameActionWindow), change.at.Add(sameActionWindow)); ok {
 		name, kind, _ := strings.Cut(reloaded.Detail, "' of type '")
 		return Origin{reloadedText(kind, name), []report.Evidence{reloaded.evidence()}}
@@ -60,25 +58,18 @@ func originOfRollout(owner facts.Workload, events timeline, change *revisionChan
 	if change.oldTemplate == nil || change.template == nil || len(change.oldTemplate.Spec.Containers) == 0 || len(change.template.Spec.Containers) == 0 {
 		return Origin{}
 	}
-	fields := facts.PodSpecDifferences(&change.oldTemplate.Spec, &change.template.Spec)
-	annotations := differingKeys(change.oldTemplate.Annotations, change.template.Annotations)
-	switch {
-	case len(fields) > 0:
-		return Origin{Text: describeFields(fields) + fieldManagerSuffix(owner, change, fields[0])}
-	case len(annotations) > 0:
-		return Origin{Text: describeAnnotations(annotations, change.template.Annotations)}
+	to := history.RevisionWith(change.template)
+	switch diff := changed.Between(history.RevisionWith(change.oldTemplate), to); {
+	case len(diff.Fields) == 1 && strings.HasPrefix(diff.Fields[0].Field, "env STAKATER_"):
+		return Origin{Text: "Reloader changed the variable " + check.Truncate(strings.TrimPrefix(diff.Fields[0].Field, "env "), 70)}
+	case len(diff.Fields) > 0:
+		return Origin{Text: "applied " + changed.Applied("", history.Writer(to, diff.Fields), changed.Describe(diff.Fields, false))}
+	case len(diff.Annotations) > 0:
+		return Origin{Text: describeAnnotations(diff.Annotations, change.template.Annotations)}
+	case len(diff.Labels) > 0:
+		return Origin{Text: "only the label " + check.Truncate(diff.Labels[0], 80) + andMore(diff.Labels) + " changed"}
 	}
-	labels := slices.DeleteFunc(differingKeys(change.oldTemplate.Labels, change.template.Labels), func(key string) bool { return strings.HasSuffix(key, "pod-template-hash") })
-	if len(labels) > 0 {
-		return Origin{Text: "only the label " + check.Truncate(labels[0], 80) + andMore(labels) + " changed"}
-	}
-	return Origin{Text: "the templates differ in a value that was not collected, such as an argument or a variable"}
-}
-
-func differingKeys(old, updated map[string]string) []string {
-	keys := slices.AppendSeq(slices.Collect(maps.Keys(old)), maps.Keys(updated))
-	slices.Sort(keys)
-	return slices.DeleteFunc(slices.Compact(keys), func(key string) bool { return old[key] == updated[key] })
+	return Origin{Text: "it changed " + changed.UnreadValue}
 }
 
 func andMore[T any](all []T) string {
@@ -86,29 +77,6 @@ func andMore[T any](all []T) string {
 		return ""
 	}
 	return fmt.Sprintf(" and %d more", len(all)-1)
-}
-
-func describeFields(fields []facts.Difference) string {
-	first := fields[0]
-	name := check.Truncate(first.Field, 60)
-	if variable, byReloader := strings.CutPrefix(first.Field, "env STAKATER_"); byReloader && len(fields) == 1 {
-		return "Reloader changed the variable STAKATER_" + check.Truncate(variable, 60)
-	}
-	if first.Old+first.New == "" {
-		return name + andMore(fields) + " changed"
-	}
-	old := cmp.Or(first.Old, "<none>")
-	updated := cmp.Or(first.New, "<none>")
-	// Omit the part of the image's path that did not change.
-	if repository := old[:strings.LastIndexByte(old, '/')+1]; first.Kind == facts.ImageDifference && strings.HasPrefix(updated, repository) {
-		old = old[len(repository):]
-		updated = updated[len(repository):]
-	}
-	text := fmt.Sprintf("%s changed from %s to %s", name, check.Truncate(old, 40), check.Truncate(updated, 40))
-	if len(fields) > 1 {
-		text += ", with " + check.Plural(len(fields)-1, "other field")
-	}
-	return text
 }
 
 // describeAnnotations describes a rollout that changed only annotations, which is how tools restart a workload.
@@ -128,37 +96,6 @@ func describeAnnotations(keys []string, updated map[string]string) string {
 func reloadedText(kind, name string) string {
 	kind = cmp.Or(map[string]string{"SECRET": "Secret", "CONFIGMAP": "ConfigMap", "SECRETPROVIDERCLASS": "SecretProviderClass"}[kind], kind)
 	return "Reloader restarted it for " + facts.KindAndName(kind, name)
-}
-
-// fieldManagerSuffix returns ", by MANAGER" for the field manager that wrote a field of the workload's current template. That is the only
-// manager of the spec or, for an image, the only manager of that image. It returns "" if the manager is ambiguous or unknown.
-func fieldManagerSuffix(object facts.Workload, change *revisionChange, field facts.Difference) string {
-	if object.Spec == nil || len(facts.PodSpecDifferences(object.Spec, &change.template.Spec)) > 0 {
-		return ""
-	}
-	writers := slices.DeleteFunc(slices.Clone(object.Meta.ManagedFields), func(entry metav1.ManagedFieldsEntry) bool {
-		return entry.Subresource != "" || entry.FieldsV1 == nil || !bytes.Contains(entry.FieldsV1.GetRawBytes(), []byte(`"f:spec"`))
-	})
-	if len(writers) > 1 && field.Kind == facts.ImageDifference {
-		writers = slices.DeleteFunc(writers, func(entry metav1.ManagedFieldsEntry) bool { return !ownsImage(entry, field.Container) })
-	}
-	if len(writers) != 1 {
-		return ""
-	}
-	return ", by " + check.Truncate(writers[0].Manager, 40)
-}
-
-func ownsImage(entry metav1.ManagedFieldsEntry, container string) bool {
-	var fields map[string]any
-	_ = json.Unmarshal(entry.FieldsV1.GetRawBytes(), &fields) // An entry that cannot be decoded owns no fields.
-	for _, key := range []string{"f:spec", "f:template", "f:spec", "f:containers", `k:{"name":"` + container + `"}`, "f:image"} {
-		child, ok := fields[key].(map[string]any)
-		if !ok {
-			return false
-		}
-		fields = child
-	}
-	return true
 }
 
 // Surge is a rollout whose additional pod made Karpenter launch a node.

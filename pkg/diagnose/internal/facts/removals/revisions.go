@@ -12,6 +12,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/changed"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -178,7 +179,7 @@ func (l *Log) wasRecreating(pod *podInstance, at, next time.Time) bool {
 func (l *Log) controllerRevisions(owner workload.Subject) (all []revision) {
 	object, wasRead := l.workloads[owner]
 	if wasRead {
-		for _, r := range object.Revisions(l.snap) {
+		for _, r := range changed.HistoryOf(l.snap, &object).Revisions {
 			all = append(all, revision{at: r.Created, name: r.Name, number: r.Number, template: r.Template, evidence: report.Evidence{
 				Source: "api:" + workload.ControllerRevisions + "/" + owner.Namespace + "/" + r.Name, Field: "revision", Value: strconv.FormatInt(r.Number, 10),
 				Means: "the template changed while the pod ran", At: metav1.NewTime(r.Created)}})

@@ -8,6 +8,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/changed"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
 )
 
@@ -39,7 +40,7 @@ func (e exhaustedLimit) limitBeforeRaise() uint64 {
 	if limit := memsize.LimitBeforeRecentChange(e.Pod, e.Container.Name); limit > 0 {
 		return limit
 	}
-	change := e.Pod.LimitChange(e.Container.Name, corev1.ResourceMemory)
+	change := changed.Limit(e.Pod, e.Container.Name, corev1.ResourceMemory)
 	if kills := oomOf(e.Pod).of(e.Container.Name); len(kills) > 0 && change.Resize != facts.NotResized {
 		return kills[0].limitBytes()
 	}

@@ -181,11 +181,11 @@ func TestOriginOfARollout(t *testing.T) {
 			`spec: {template: {metadata: {annotations: {%s}}, spec: {containers: [{name: app, image: %q}]}}}}`, name, created, revision, annotations, image)
 	}
 	for want, next := range map[string]string{
-		"from app:1 to app:2, by argocd-controller": set("web-77c9", 2, 90, "checksum/config: a", "r.example/app:2"),
-		"kubectl rollout restart":                   set("web-77c9", 2, 90, "checksum/config: a, kubectl.kubernetes.io/restartedAt: now", "r.example/app:1"),
-		"checksum/config":                           set("web-77c9", 2, 90, "checksum/config: b", "r.example/app:1"),
-		"ConfigMap settings":                        set("web-77c9", 2, 90, `checksum/config: a, reloader.stakater.com/last-reloaded-from: '{"type":"CONFIGMAP","name":"settings"}'`, "r.example/app:1"),
-		"not collected":                             set("web-77c9", 2, 90, "checksum/config: a", "r.example/app:1"),
+		"by argocd-controller: image 1 → 2": set("web-77c9", 2, 90, "checksum/config: a", "r.example/app:2"),
+		"kubectl rollout restart":           set("web-77c9", 2, 90, "checksum/config: a, kubectl.kubernetes.io/restartedAt: now", "r.example/app:1"),
+		"checksum/config":                   set("web-77c9", 2, 90, "checksum/config: b", "r.example/app:1"),
+		"ConfigMap settings":                set("web-77c9", 2, 90, `checksum/config: a, reloader.stakater.com/last-reloaded-from: '{"type":"CONFIGMAP","name":"settings"}'`, "r.example/app:1"),
+		"unread value":                      set("web-77c9", 2, 90, "checksum/config: a", "r.example/app:1"),
 	} {
 		s := removalstest.Snapshot(t, set("web-5d8f", 1, -999, "checksum/config: a", "r.example/app:1"), next, "100 ReplicaSet/web-5d8f - SuccessfulDelete Deleted pod: web-5d8f-bbbbb",
 			`Deployment/web {metadata: {managedFields: [{manager: argocd-controller, fieldsV1: {"f:spec": {}}}]}, spec: {template: {spec: {containers: [{name: app, image: "r.example/app:2"}]}}}}`)

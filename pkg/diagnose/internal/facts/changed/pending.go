@@ -1,46 +1,51 @@
-package facts
+package changed
 
 import (
 	"maps"
 	"slices"
-	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 )
 
 // Pending is how a pod differs from its workload's current template: the changes that it gets when it is replaced.
 type Pending struct {
-	Fields []Difference
+	Fields []facts.Difference
 	// Unseen is true if the template has changed, but only in fields that a snapshot does not keep.
 	Unseen bool
 }
 
-// PendingFor returns the changes in the workload's template that a pod does not have yet.
-func (p *Pod) PendingFor(pod *corev1.Pod, owner *Workload) Pending {
-	if owner.Spec == nil || owner.Kind == "Job" || owner.Kind == "CronJob" {
+// PendingFor returns the changes in the template of the pod's workload that replica does not have yet.
+func PendingFor(pod *facts.Pod, replica *corev1.Pod) Pending {
+	owner := pod.Workload()
+	if owner == nil || owner.Spec == nil || owner.Kind == "Job" || owner.Kind == "CronJob" {
 		return Pending{}
 	}
+	h := HistoryOf(pod.Snap, owner)
+	own := h.indexOf(replica)
 	changedWhilePaused := templateChangedWhilePaused(owner.Deployment)
-	revision := p.RevisionOf(pod, owner)
-	if revision == CurrentRevision {
-		return Pending{Unseen: changedWhilePaused}
-	}
-	if neverChanged := owner.Meta.Generation == 1; revision == UnknownRevision && neverChanged {
+	revision := pod.RevisionOf(replica, owner)
+	if neverChanged := owner.Meta.Generation == 1; revision == facts.UnknownRevision && neverChanged {
 		return Pending{}
 	}
-	before := inferPodTemplate(&pod.Spec, owner.Spec)
-	if owner.Deployment != nil && revision == OutdatedRevision { // the pod's ReplicaSet has the exact template
-		before = &FindNamed(p.Snap.ReplicaSets, pod.Namespace, metav1.GetControllerOfNoCopy(pod).Name).Spec.Template.Spec
+	var fields []facts.Difference
+	if owner.Deployment != nil && revision == facts.OutdatedRevision { // the pod's ReplicaSet has the exact template
+		set := facts.FindNamed(pod.Snap.ReplicaSets, replica.Namespace, metav1.GetControllerOfNoCopy(replica).Name)
+		fields = facts.PodSpecDifferences(&set.Spec.Template.Spec, owner.Spec)
+	} else if revision != facts.CurrentRevision {
+		fields = facts.PodSpecDifferences(inferPodTemplate(&replica.Spec, owner.Spec), owner.Spec)
 	}
-	fields := PodSpecDifferences(before, owner.Spec)
-	changed := revision == OutdatedRevision || changedWhilePaused
+	if own > 0 {
+		fields = withHiddenFields(fields, h.Revisions[own], h.Revisions[0])
+	}
 	// A change without a visible difference is in a field that the snapshot does not keep, unless it was only a rollout restart.
-	unseen := changed && len(fields) == 0 && !onlyRestarted(owner.Revisions(p.Snap), pod)
-	return Pending{Fields: fields, Unseen: unseen}
+	isOutdated := revision == facts.OutdatedRevision && (owner.Deployment != nil || !h.onlyRestartedSince(own))
+	return Pending{Fields: fields, Unseen: (isOutdated || changedWhilePaused) && len(fields) == 0}
 }
 
 // templateChangedWhilePaused reports whether d is a paused Deployment whose template has changed. Such a Deployment counts none of its pods
@@ -50,23 +55,18 @@ func templateChangedWhilePaused(d *appsv1.Deployment) bool {
 	return statusIsCurrent && d.Spec.Paused && d.Status.UpdatedReplicas == 0
 }
 
-// onlyRestarted reports whether every revision after the pod's was created by kubectl rollout restart. That command changes only the
-// restartedAt annotation, so a revision that keeps its predecessor's value has another change. revisions are sorted newest first.
-func onlyRestarted(revisions []Revision, pod *corev1.Pod) bool {
-	hash := pod.Labels[appsv1.ControllerRevisionHashLabelKey] // for a StatefulSet, the label holds the revision's whole name
-	podIndex := slices.IndexFunc(revisions, func(r Revision) bool { return r.Name == hash || strings.HasSuffix(r.Name, "-"+hash) })
-	if podIndex <= 0 { // the pod's revision is unknown, or is the newest
-		return false
-	}
-	for i := range podIndex {
-		newer := revisions[i]
-		older := revisions[i+1]
-		consecutive := newer.Number == older.Number+1
-		if !consecutive || newer.RestartedAt <= older.RestartedAt {
+// onlyRestartedSince reports whether kubectl rollout restart created every revision after the one at index own. That command changes only
+// its annotation, so a revision that keeps its predecessor's value has another change.
+func (h History) onlyRestartedSince(own int) bool {
+	const restartedAt = "kubectl.kubernetes.io/restartedAt"
+	for i := range own {
+		newer := h.Revisions[i]
+		older := h.Revisions[i+1]
+		if newer.Number != older.Number+1 || newer.Template.Annotations[restartedAt] <= older.Template.Annotations[restartedAt] {
 			return false
 		}
 	}
-	return true
+	return own > 0
 }
 
 // inferPodTemplate approximates the template that a pod was created from. It copies the current template, and replaces the fields that the
@@ -95,7 +95,7 @@ func inferPodTemplate(pod, template *corev1.PodSpec) *corev1.PodSpec {
 // resources that only the pod has.
 func containersWithPodValues(containers []corev1.Container, pod *corev1.PodSpec) (out []corev1.Container) {
 	for _, container := range containers {
-		running := ContainerIn(pod, container.Name)
+		running := facts.ContainerIn(pod, container.Name)
 		if running == nil {
 			continue
 		}

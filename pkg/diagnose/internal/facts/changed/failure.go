@@ -1,0 +1,126 @@
+package changed
+
+import (
+	"slices"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+)
+
+// Failure is what happens to a container, in the form that lets older pods be compared with it.
+type Failure struct {
+	Container string
+	// Resource is the one that the container lacks.
+	Resource corev1.ResourceName
+	// Run is how long the failing run lasted.
+	Run time.Duration
+	// In reports whether another replica has the failure, and when that last occurred. The time is zero for a failure that lasts.
+	In func(*corev1.Pod) (facts.Answer, time.Time)
+	// SeenWell counts, by the name of their revision, the pods that a watch saw well until they were replaced.
+	SeenWell map[string]int
+}
+
+// Fare is how the pods of a revision fare.
+type Fare struct {
+	// Well counts the pods that are Ready without the failure for longer than the failing run, or the Jobs that completed.
+	Well int
+	// Running is the shortest time for which those pods have run. It is 0 if they no longer do.
+	Running time.Duration
+	// ready counts the Ready pods that are not known to have the failure.
+	ready int
+	// shared is set if the revision has the failure too.
+	shared bool
+}
+
+// fareOf judges the revision at index i, which is not the newest. Its failure counts as shared if it occurred after the next revision
+// began, or in half of the pods.
+func (h History) fareOf(i int, failure Failure, now time.Time) (fare Fare) {
+	r := h.Revisions[i]
+	superseded := h.since(i - 1)
+	failed := 0
+	for _, pod := range h.podsOf(r) {
+		hasFailure, at := failure.In(pod)
+		if hasFailure == facts.Yes {
+			failed++
+			fare.shared = fare.shared || at.IsZero() || at.After(superseded)
+			continue
+		}
+		if !isServing(pod) {
+			continue
+		}
+		fare.ready++
+		if ran := uptime(pod, now); hasFailure == facts.No && ran > failure.Run {
+			if fare.Well == 0 || ran < fare.Running {
+				fare.Running = ran
+			}
+			fare.Well++
+		}
+	}
+	if completed := r.CompletedJobs(); len(r.Jobs) > 0 {
+		fare = Fare{Well: completed, ready: completed, shared: fare.shared}
+	} else if fare.ready == 0 {
+		fare.Well = failure.SeenWell[r.Name]
+	}
+	if fare.shared || (failed > 0 && failed >= fare.ready) {
+		return Fare{shared: true}
+	}
+	return fare
+}
+
+func isServing(pod *corev1.Pod) bool {
+	return facts.IsActivePod(pod) && pod.DeletionTimestamp == nil && facts.PodReady(pod)
+}
+
+// uptime returns for how long all running containers of a pod have run, or 0 if that is not known.
+func uptime(pod *corev1.Pod, now time.Time) time.Duration {
+	var lastStart time.Time
+	for _, container := range facts.ContainersOf(pod) {
+		if container.Running() && container.Status.State.Running.StartedAt.After(lastStart) {
+			lastStart = container.Status.State.Running.StartedAt.Time
+		}
+	}
+	if lastStart.IsZero() {
+		return 0
+	}
+	return now.Sub(lastStart)
+}
+
+// OlderPodsWork reports whether Ready pods of an older revision run without the failure, whatever the revisions differ in. If the snapshot
+// has no pod of another revision, the workload's status decides.
+func OlderPodsWork(pod *facts.Pod, failure Failure) bool {
+	owner := pod.Workload()
+	if owner == nil || owner.Spec == nil || pod.Revision(owner) == facts.OutdatedRevision {
+		return false
+	}
+	others := slices.DeleteFunc(slices.Clone(facts.ReplicasOf(pod)), func(replica *corev1.Pod) bool {
+		return facts.RevisionHash(replica) == facts.RevisionHash(pod.Object)
+	})
+	if len(others) == 0 {
+		return countsOlderPods(owner)
+	}
+	return slices.ContainsFunc(others, func(replica *corev1.Pod) bool {
+		if !isServing(replica) || replica.CreationTimestamp.After(pod.Object.CreationTimestamp.Time) {
+			return false
+		}
+		hasFailure, _ := failure.In(replica)
+		return hasFailure != facts.Yes
+	})
+}
+
+// countsOlderPods reports whether a workload's status has both Ready pods and an unfinished rollout.
+func countsOlderPods(owner *facts.Workload) bool {
+	var status appsv1.DeploymentStatus
+	switch {
+	case owner.Deployment != nil:
+		status = owner.Deployment.Status
+	case owner.StatefulSet != nil:
+		status = appsv1.DeploymentStatus{Replicas: owner.StatefulSet.Status.Replicas, UpdatedReplicas: owner.StatefulSet.Status.UpdatedReplicas}
+	case owner.DaemonSet != nil:
+		status = appsv1.DeploymentStatus{Replicas: owner.DaemonSet.Status.CurrentNumberScheduled, UpdatedReplicas: owner.DaemonSet.Status.UpdatedNumberScheduled}
+	}
+	ready, _ := owner.ReadyPods()
+	return ready > 0 && status.UpdatedReplicas > 0 && status.Replicas > status.UpdatedReplicas
+}
