@@ -3,10 +3,13 @@ package collect
 import (
 	"context"
 	"encoding/json"
+	"maps"
+	"net/http"
 	"net/url"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
@@ -17,21 +20,46 @@ import (
 // maxNewNodes limits the newest Karpenter nodes whose pods a scan lists.
 const maxNewNodes = 5
 
-// startKarpenterReads starts reading the NodePools and NodeClaims, if Karpenter has reported on a pod that still has no node. The pods'
-// events must have been read.
+// startKarpenterReads starts reading the NodePools for an unschedulable pod, and then their NodeClaims and events. Karpenter writes no event
+// for a pod while no pool is Ready. The pods' events must have been read.
 func (c *collector) startKarpenterReads(ctx context.Context) {
-	if c.readsRemoval || c.objectsOnly || !awaitsKarpenter(c.store) {
+	if c.readsRemoval || c.objectsOnly {
 		return
 	}
-	if c.firstTime(NodePools) {
-		c.work.Go(func() { c.listIfAllowed(ctx, NodePools, nodePoolsPath) })
+	isReported := awaitsKarpenter(c.store)
+	if isReported {
+		c.work.Go(func() { c.readNodeClaimsForPods(ctx, isReported) })
+	} else if !c.pending.unschedulable {
+		return
 	}
 	c.work.Go(func() {
-		c.listIfAllowed(ctx, NodeClaims, karpenterGroup+"/v1/nodeclaims")
-		if c.counting != nil { // other questions list all pods
-			c.readPodsOfNewNodes(ctx)
+		if c.firstTime(NodePools) {
+			c.listIfAllowed(ctx, NodePools, nodePoolsPath, isReported)
 		}
+		if len(maps.Collect(c.store.all(NodePools))) == 0 {
+			return
+		}
+		if !isReported {
+			c.work.Go(func() { c.readNodeClaimsForPods(ctx, isReported) })
+		}
+		c.readLaunchEvents(ctx)
 	})
+}
+
+func (c *collector) readNodeClaimsForPods(ctx context.Context, isReported bool) {
+	c.listIfAllowed(ctx, NodeClaims, karpenterGroup+"/v1/nodeclaims", isReported)
+	if c.counting != nil && isReported { // other questions list all pods
+		c.readPodsOfNewNodes(ctx)
+	}
+}
+
+// readLaunchEvents reads the events that say why a NodePool has no instance type, or why its NodeClaims were deleted. They only add detail,
+// so a failure leaves no gap, which would cast doubt on the pods' own events.
+func (c *collector) readLaunchEvents(ctx context.Context) {
+	events, _ := c.events.matching(ctx, metav1.NamespaceDefault, func(event *corev1.Event) bool {
+		return event.InvolvedObject.Kind != "Pod" && (event.Reason == "NoCompatibleInstanceTypes" || event.Reason == "InsufficientCapacityError")
+	})
+	c.storeFoundEvents(metav1.NamespaceDefault, events, own, nil)
 }
 
 func awaitsKarpenter(store *objectStore) bool {
@@ -48,10 +76,12 @@ func awaitsKarpenter(store *objectStore) bool {
 	})
 }
 
-// listIfAllowed lists a resource cluster-wide. A refusal leaves a gap that makes no report incomplete.
-func (c *collector) listIfAllowed(ctx context.Context, resource, path string) {
+// listIfAllowed lists a resource of Karpenter cluster-wide. A refusal leaves a gap that makes no report incomplete. So does any other
+// failure, unless Karpenter has reported on a pod.
+func (c *collector) listIfAllowed(ctx context.Context, resource, path string, isReported bool) {
 	err := c.list(ctx, resource, path, nil, ofCluster)
-	if !apiclient.Refuses(err) {
+	isSettled := err == nil || apiclient.HasStatus(err, http.StatusNotFound)
+	if isSettled || (isReported && !apiclient.Refuses(err)) {
 		c.settle(resource, err)
 		return
 	}

@@ -1,14 +1,18 @@
 package impact
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"reflect"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/rollout"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/plan"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
@@ -84,20 +88,50 @@ func (a *assessment) addPending(workload string, pods []*corev1.Pod, headline st
 		a.result.Pending = append(a.result.Pending, pod.Namespace+"/"+pod.Name)
 	}
 	whyNoNewNode := "no autoscaler was found that would add one"
-	if len(a.after.Cluster.Pools) > 0 {
-		whyNoNewNode = "no NodePool can launch one within its requirements and limits"
+	closest := a.closestNode(pods)
+	advice := adviceFor(closest.Reason()) + ", or add a node that fits"
+	if fits := rollout.PoolsFor(a.Cluster.Snap, a.after.Cluster.Pools, pods[0]); len(fits) > 0 {
+		whyNoNewNode = describePools(fits)
+		advice = cmp.Or(adviceForPool(fits[0], pods[0]), advice)
 	} else if len(a.Cluster.NodeGroups()) > 0 {
 		whyNoNewNode = "no node group can add one below its maximum size"
 	}
-	closest := a.closestNode(pods)
 	cause := fmt.Sprintf("No node fits %s, and %s.", describeNeed(pods[0], closest.Reason()), whyNoNewNode)
 	if len(closest.Misfits) > 0 {
 		cause += fmt.Sprintf(" The closest, %s, %s.", closest.Host.Node.Name, closest.Reason())
 	}
 	a.addConsequence(report.PlanConsequence{
 		Kind: report.ConsequencePending, Severity: report.Warning, Title: "Pending", Headline: headline, Cause: cause,
-		Fix: adviceFor(closest.Reason()) + ", or add a node that fits",
+		Fix: advice,
 	})
+}
+
+// describePools says what stops the NodePools that a pod is meant for. Where the objects show nothing, only the forecast has tried.
+func describePools(fits []rollout.Fit) string {
+	const maxPools = 2
+	var clauses []string
+	for _, fit := range fits[:min(len(fits), maxPools)] {
+		clause := fit.String()
+		if fit.OK() {
+			clause = "NodePool " + fit.Pool.Name + " can launch none that fits"
+		}
+		if fit.OK() && len(fit.Pool.Spec.Limits) > 0 {
+			clause += " within its limits"
+		}
+		clauses = append(clauses, clause)
+	}
+	if more := len(fits) - maxPools; more > 0 {
+		clauses = append(clauses, check.Plural(more, "other NodePool")+" cannot launch one either")
+	}
+	return strings.Join(clauses, "; ")
+}
+
+// adviceForPool returns the fix for the first obstacle of a pool, or "" if that is the size of the pod.
+func adviceForPool(fit rollout.Fit, pod *corev1.Pod) string {
+	if fit.OK() || fit.Obstacles[0].Kind == rollout.PoolTooSmall {
+		return ""
+	}
+	return strings.TrimSuffix(diagnosis.PoolCauseOf(fit, pod).Remedy.Summary, ".")
 }
 
 // closestNode returns the best verdict for the Pending pods of a workload, once its other new pods have taken their places on today's

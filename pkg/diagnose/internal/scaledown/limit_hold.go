@@ -59,7 +59,7 @@ func LimitHoldOf(s *snapshot.Snapshot, pool *karpenter.NodePool, at time.Time) *
 	}
 	hold.Nodes = len(added)
 	hold.Limits = exceededLimits(pool, totalCapacity(added...))
-	if len(hold.Pods) == 0 {
+	if len(hold.Pods) == 0 || len(hold.Limits) == 0 {
 		return nil
 	}
 	return hold
@@ -136,10 +136,16 @@ func (h *LimitHold) Usage() (text string, because []report.Evidence) {
 	return "NodePool " + h.Pool.Name + " uses " + check.Join(parts), because
 }
 
-// Fix returns the fix that raises the limits enough for all of the pods.
+// Fix returns the fix that raises the limits enough for all of the pods. It has no command for a pool that is turned off.
 func (h *LimitHold) Fix() check.Remedy {
+	if rollout.HasZeroLimit(h.Pool, slices.Collect(maps.Keys(h.Limits))) {
+		return check.Remedy{
+			Summary: fmt.Sprintf("A limit of 0 turns NodePool %s off. Move the pods to another pool, or raise spec.limits if that is not intended.", h.Pool.Name),
+			Short:   "use another NodePool",
+		}
+	}
 	return check.Remedy{
-		Summary:  fmt.Sprintf("Unless the cap is intended, raise spec.limits to allow %s for %s.", check.Plural(h.Nodes, "more node"), check.Plural(len(h.Pods), "Pending pod")),
+		Summary:  fmt.Sprintf("Unless the cap is intended, raise spec.limits of %s to allow %s for %s.", h.Pool.Name, check.Plural(h.Nodes, "more node"), check.Plural(len(h.Pods), "Pending pod")),
 		Short:    "raise the NodePool limits",
 		Steps:    patchPoolSpec(h.Pool.Name, h.Limits, "limits"),
 		Cautions: ImpliedWarning(report.CautionSideEffect, fmt.Sprintf("NodePool %s can then grow to the new limit.", h.Pool.Name)),

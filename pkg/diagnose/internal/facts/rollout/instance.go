@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
@@ -13,6 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
+	"github.com/noderes/kubectl-noderes/pkg/internal/requirement"
 )
 
 // This file rules out a NodePool by what its requirements say about its instances. What they do not show is taken to fit.
@@ -26,6 +28,8 @@ var (
 	gpus           = []corev1.ResourceName{"nvidia.com/gpu", "amd.com/gpu"}
 	// withoutGPU matches the categories, families and types of EC2, and the families and sizes of Azure, that have no GPU.
 	withoutGPU = lazyregexp.New(`^(?:[acdhimrtxz](?:\d[a-z0-9-]*(?:\.[a-z0-9-]+)?)?|[ABDEFLM]|Standard_[ABDEFLM]\d\w*)$`)
+	// withGPU matches those that have one.
+	withGPU = lazyregexp.New(`^(?:(?:g|gr|p)(?:\d[a-z0-9-]*(?:\.[a-z0-9-]+)?)?|N|Standard_N\w*)$`)
 	// gibPerCPU is the most that any EC2 family of a category has.
 	gibPerCPU = map[byte]float64{'c': 3, 'm': 4, 't': 4, 'r': 8}
 	ec2Type   = lazyregexp.New(`^([a-z][3-9][a-z-]*)\.(\w+)$`)
@@ -110,6 +114,18 @@ func (g Growth) cpusOf(key, value string) int64 {
 		return int64(4 * xlargeMultiple(parts[2]))
 	}
 	return 0
+}
+
+// allowsOnlyGPUs reports whether a requirement of a NodePool allows only instances with a GPU.
+func allowsOnlyGPUs(pool *karpenter.NodePool) bool {
+	return slices.ContainsFunc(pool.Spec.Template.Spec.Requirements, func(r karpenter.Requirement) bool {
+		if wanted := requirement.Of(r.NodeSelectorRequirement); strings.Contains(r.Key, "-gpu-") {
+			return !wanted.AllowsAbsence() && (!slices.Contains(gpuCountLabels, r.Key) || r.Operator == corev1.NodeSelectorOpExists || !wanted.Allows("0"))
+		}
+		isOther := func(value string) bool { return !withGPU().MatchString(value) }
+		namesInstances := slices.Contains(familyLabels, r.Key) || slices.Contains(typeLabels, r.Key)
+		return namesInstances && r.Operator == corev1.NodeSelectorOpIn && len(r.Values) > 0 && !slices.ContainsFunc(r.Values, isOther)
+	})
 }
 
 func needsGPU(requests corev1.ResourceList) bool {

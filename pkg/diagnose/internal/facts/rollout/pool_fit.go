@@ -2,7 +2,6 @@ package rollout
 
 import (
 	"slices"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -19,6 +18,8 @@ import (
 type Fit struct {
 	Pool      *karpenter.NodePool
 	Obstacles []PoolObstacle
+	// Choice is set for a pool of [PoolsFor] or [WaitOf].
+	Choice Choice
 }
 
 // FitOf compares a NodePool with a pod and its bound volumes. The pod need not exist, and the snapshot may be nil. [WaitOf] adds what
@@ -72,12 +73,18 @@ func whyNotReady(pool *karpenter.NodePool) *metav1.Condition {
 
 func untoleratedTaints(pool *karpenter.NodePool, pod *corev1.Pod) (taints []corev1.Taint) {
 	for _, taint := range pool.Spec.Template.Spec.Taints {
-		tainted := &corev1.Node{Spec: corev1.NodeSpec{Taints: []corev1.Taint{taint}}}
-		if _, untolerated := podfit.UntoleratedTaint(pod, tainted); untolerated {
+		if !Tolerates(&pod.Spec, taint) {
 			taints = append(taints, taint)
 		}
 	}
 	return taints
+}
+
+// Tolerates reports whether a taint does not keep the pods with a spec off a node.
+func Tolerates(spec *corev1.PodSpec, taint corev1.Taint) bool {
+	tainted := &corev1.Node{Spec: corev1.NodeSpec{Taints: []corev1.Taint{taint}}}
+	_, untolerated := podfit.UntoleratedTaint(&corev1.Pod{Spec: corev1.PodSpec{Tolerations: spec.Tolerations}}, tainted)
+	return !untolerated
 }
 
 func (f *Fit) add(obstacles ...PoolObstacle) {
@@ -111,43 +118,6 @@ func (f Fit) String() string {
 		return "NodePool " + f.Pool.Name + " has no known obstacle"
 	}
 	return "NodePool " + f.Pool.Name + " " + f.Obstacles[0].String()
-}
-
-// PoolsFor chooses the NodePools that a pod is meant for, in order of name. It skips each step that would leave none. To learn whether any
-// pool can launch a node, ask [FitOf] about each, because a pod may also run in a pool that it is not meant for.
-func PoolsFor(s *snapshot.Snapshot, pools map[string]*karpenter.NodePool, pod *corev1.Pod) []Fit {
-	return narrow(fitsOf(s, pools, pod), pod)
-}
-
-func fitsOf(s *snapshot.Snapshot, pools map[string]*karpenter.NodePool, pod *corev1.Pod) (fits []Fit) {
-	for _, pool := range pools {
-		fits = append(fits, FitOf(s, pool, pod))
-	}
-	slices.SortFunc(fits, func(left, right Fit) int { return strings.Compare(left.Pool.Name, right.Pool.Name) })
-	return fits
-}
-
-func narrow(fits []Fit, pod *corev1.Pod) []Fit {
-	isTolerated := func(fit Fit) bool { return !fit.Has(PoolTaint) }
-	isAskedFor := func(fit Fit) bool { return namesTaintOf(fit.Pool, pod) }
-	for _, step := range []func(Fit) bool{Fit.Suits, isTolerated, isAskedFor} {
-		if left := fitsWhere(fits, step); len(left) > 0 {
-			fits = left
-		}
-	}
-	return fits
-}
-
-func fitsWhere(fits []Fit, keep func(Fit) bool) []Fit {
-	return slices.DeleteFunc(slices.Clone(fits), func(fit Fit) bool { return !keep(fit) })
-}
-
-// namesTaintOf reports whether a pod has a toleration for a taint of the pool. One that tolerates everything asks for no pool. One whose
-// value is wrong does, if no other pool is left.
-func namesTaintOf(pool *karpenter.NodePool, pod *corev1.Pod) bool {
-	return slices.ContainsFunc(pool.Spec.Template.Spec.Taints, func(taint corev1.Taint) bool {
-		return slices.ContainsFunc(pod.Spec.Tolerations, func(toleration corev1.Toleration) bool { return toleration.Key == taint.Key })
-	})
 }
 
 // PoolsOf returns the NodePools of a snapshot by name. There are none if they were not read. The caller must not change them.

@@ -2,6 +2,7 @@ package rollout
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -111,7 +112,8 @@ func volumeTerms(volume *corev1.PersistentVolume) (terms [][]corev1.NodeSelector
 // requiredTerms returns the alternatives of a pod's required node affinity, each with its nodeSelector.
 func requiredTerms(pod *corev1.Pod) (terms [][]corev1.NodeSelectorRequirement) {
 	var selector []corev1.NodeSelectorRequirement
-	for key, value := range pod.Spec.NodeSelector {
+	for _, key := range slices.Sorted(maps.Keys(pod.Spec.NodeSelector)) {
+		value := pod.Spec.NodeSelector[key]
 		selector = append(selector, corev1.NodeSelectorRequirement{Key: key, Operator: corev1.NodeSelectorOpIn, Values: []string{value}})
 	}
 	affinity := pod.Spec.Affinity

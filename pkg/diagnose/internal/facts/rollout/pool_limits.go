@@ -43,6 +43,11 @@ func limitsExceededBy(pool *karpenter.NodePool, added corev1.ResourceList) []cor
 	})
 }
 
+// HasZeroLimit reports whether one of some limits is 0, which is how a NodePool is turned off.
+func HasZeroLimit(pool *karpenter.NodePool, names []corev1.ResourceName) bool {
+	return slices.ContainsFunc(names, func(name corev1.ResourceName) bool { return amountOf(pool.Spec.Limits, name) == 0 })
+}
+
 // CapacityOf returns what a node counts against the limits of a NodePool.
 func CapacityOf(node *corev1.Node) corev1.ResourceList {
 	capacity := facts.MergeResourceLists(node.Status.Allocatable, node.Status.Capacity)

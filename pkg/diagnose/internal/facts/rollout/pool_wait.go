@@ -21,6 +21,8 @@ type PoolWait struct {
 	Fits []Fit
 	// Event is Karpenter's last Nominated or FailedScheduling event for the pod, or nil.
 	Event *corev1.Event
+	// CapacityError is the event for which the nominated NodeClaim was deleted, or nil.
+	CapacityError *corev1.Event
 	// NodeExpected is set if a node is on its way. Starting is its NodeClaim, if that was read.
 	NodeExpected bool
 	Starting     *karpenter.NodeClaim
@@ -100,21 +102,25 @@ func (p pendingPod) wait() PoolWait {
 	if isNominated {
 		wait.Starting, wait.NodeExpected = p.startingClaim(wait.Event, all)
 	}
+	if failure := p.lastCapacityError(); isNominated && !wait.NodeExpected && ClaimOfEvent(failure) == ClaimOfEvent(wait.Event) {
+		wait.CapacityError = failure
+	}
 	if p.isMeantForOtherNodes(all) {
 		return wait
 	}
-	wait.Fits = narrow(all, p.pod)
+	wait.Fits = choose(p.snap, all, p.pod)
 	// A NodeClaim for the pod shows Karpenter's own choice. It already counts against the pool's limits.
 	claim := wait.Starting
 	if nominated := p.claims[ClaimOfEvent(wait.Event)]; isNominated && claim == nil && slices.Contains(p.unfinished, nominated) {
 		claim = nominated
 	}
 	if i := slices.IndexFunc(all, func(fit Fit) bool { return claim != nil && isOfPool(claim, fit.Pool) && fit.IsEligible() }); i >= 0 {
-		wait.Fits = []Fit{{Pool: all[i].Pool}}
+		wait.Fits = choose(p.snap, []Fit{{Pool: all[i].Pool}}, p.pod)
 	}
 	for i := range wait.Fits {
 		p.addObserved(&wait.Fits[i], wait)
 	}
+	sortByCloseness(wait.Fits)
 	return wait
 }
 
@@ -146,25 +152,26 @@ func (p pendingPod) startingClaim(nomination *corev1.Event, fits []Fit) (_ *karp
 	if p.claims == nil {
 		return nil, failure == nil || ClaimOfEvent(failure) != name
 	}
-	if nominated := p.claims[name]; nominated != nil && p.isStarting(nominated) {
+	nominated := p.claims[name]
+	if slices.Contains(p.unfinished, nominated) && LaunchError(nominated) == nil {
 		return nominated, true
 	}
 	for _, claim := range slices.Backward(p.unfinished) {
 		mayTake := func(fit Fit) bool { return isOfPool(claim, fit.Pool) && fit.IsEligible() && !fit.Has(PoolVolume) }
 		precedesFailure := failure != nil && claim.CreationTimestamp.Time.Before(facts.LastSeen(*failure))
-		if p.isStarting(claim) && !precedesFailure && p.mayHold(claim) && (len(fits) == 0 || slices.ContainsFunc(fits, mayTake)) {
+		if LaunchError(claim) == nil && !precedesFailure && p.mayHold(claim) && (len(fits) == 0 || slices.ContainsFunc(fits, mayTake)) {
 			return claim, true
 		}
+	}
+	if nominated != nil && p.isJustInitialized(nominated) {
+		return nominated, true
 	}
 	return nil, false
 }
 
-// isStarting also counts a node that was initialized a moment ago, because the scheduler has yet to try it.
-func (l *launches) isStarting(claim *karpenter.NodeClaim) bool {
-	if claim.IsTrue(karpenter.ConditionInitialized) {
-		return passing.Within(passing.Launch, claim.Condition(karpenter.ConditionInitialized).LastTransitionTime.Time, l.at)
-	}
-	return claim.DeletionTimestamp == nil && LaunchError(claim) == nil
+// isJustInitialized reports whether the scheduler may have yet to try the node of a NodeClaim.
+func (l *launches) isJustInitialized(claim *karpenter.NodeClaim) bool {
+	return claim.IsTrue(karpenter.ConditionInitialized) && passing.Within(passing.Launch, claim.Condition(karpenter.ConditionInitialized).LastTransitionTime.Time, l.at)
 }
 
 // mayHold reports whether a NodeClaim's instance is large enough for the pod, or is not chosen yet.
@@ -228,7 +235,12 @@ func (p pendingPod) addObserved(fit *Fit, wait PoolWait) {
 	}
 	isRejected := !fit.OK()
 	fit.add(p.withoutInstance(fit.Pool)...)
-	if fit.Has(LaunchFailed) || wait.NodeExpected {
+	if fit.Has(LaunchFailed) {
+		*fit = fit.Without(PoolStatic) // it lacks one of its replicas
+		return
+	}
+	if wait.NodeExpected { // its NodeClaim was not read, and may be what fills the limits
+		*fit = fit.Without(PoolLimit)
 		return
 	}
 	if failure := p.capacityErrorOf(fit.Pool, isRejected); failure != nil {

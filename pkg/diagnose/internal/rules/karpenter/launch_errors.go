@@ -1,20 +1,15 @@
 package karpenter
 
 import (
-	"strings"
-
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/rollout"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
-
-var launchErrors = signatures.Load("karpenter-launch")
 
 // launchError returns why a NodeClaim got no instance, from its Launched condition or its last warning.
 func (c *Cluster) launchError(claim *karpenter.NodeClaim) string {
@@ -41,19 +36,11 @@ func (c *Cluster) explainLaunchFailure(f *check.Finding, claim *karpenter.NodeCl
 		return
 	}
 	f.Figures = append(f.Figures, report.FigureMessage.Row(check.Clip(message)))
-	m, known := launchErrors.Match(message)
+	m, known := diagnosis.LaunchErrors.Match(message)
 	if !known {
 		return
 	}
 	m.ApplyTo(f)
 	f.Headline = "launch failed: " + m.Headline
-	remedy := check.Remedy{Summary: m.Fix, Steps: change.Describe(change.NodeClaim(claim.Name))}
-	if m.Step == "describeNodeClass" {
-		kind := claim.Spec.NodeClassRef.Kind
-		name := claim.Spec.NodeClassRef.Name
-		if kind != "" && name != "" {
-			remedy.Steps = change.InspectNamed("", "describe", []string{strings.ToLower(kind), name})
-		}
-	}
-	f.Remedies[0] = remedy
+	f.Remedies[0] = diagnosis.LaunchFix(m, claim.Labels[karpenter.NodePoolLabel], claim.Spec.NodeClassRef, claim.Name)
 }

@@ -24,6 +24,8 @@ type explanation struct {
 	because      []report.Evidence
 	remedy       check.Remedy
 	alternatives []check.Remedy
+	// replacesMessage keeps the message from Kubernetes off the default screen.
+	replacesMessage bool
 }
 
 func (e explanation) fixes() []check.Remedy {

@@ -133,7 +133,7 @@ func TestDetails(t *testing.T) {
 			[]string{"its volume is in c, where the cluster has no node"}},
 		{"a volume in a zone where Karpenter makes no nodes", reach, bundletest.InOrder(claims(`, "volumeName": "pv1"`, `"nodeAffinity": {"required": {"nodeSelectorTerms": [{"matchExpressions": [{"key": "topology.kubernetes.io/zone", "operator": "In", "values": ["c"]}]}]}}}, "status": {"phase": "Bound"}`),
 			karpenter("FailedScheduling", `incompatible with nodepool "default", incompatible requirements, key topology.kubernetes.io/zone, topology.kubernetes.io/zone In [c] not in topology.kubernetes.io/zone In [a]`)),
-			[]string{"its volume is in c, where the cluster has no node", "allow that zone in the requirements of NodePool default"}},
+			[]string{"its volume is in c, where the cluster has no node", "allow that zone in the requirements of the pod's NodePool"}},
 		{"a node that Karpenter makes in another zone than the volume", reach, bundletest.InOrder(claims(`, "volumeName": "pv1"`, `"nodeAffinity": {"required": {"nodeSelectorTerms": [{"matchExpressions": [{"key": "topology.kubernetes.io/zone", "operator": "In", "values": ["c"]}]}]}}}, "status": {"phase": "Bound"}`),
 			karpenter("Nominated", "Pod should schedule on: nodeclaim/default-x, node/n1")), []string{"topology.kubernetes.io/zone: c", "topology.kubernetes.io/zone: c"}},
 		{"a volume on a cordoned node", reach, bundletest.InOrder(claims(`, "volumeName": "pv1"`, `"nodeAffinity": {"required": {"nodeSelectorTerms": [{"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "In", "values": ["n1"]}]}]}}}, "status": {"phase": "Bound"}`),

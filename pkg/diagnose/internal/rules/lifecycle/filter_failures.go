@@ -14,8 +14,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
-	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
-	"github.com/noderes/kubectl-noderes/pkg/internal/tables/platform"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -217,20 +215,11 @@ func failuresOf(pod *facts.Pod, message string) filterFailures {
 	if i < 0 || len(fs.list) == 1 {
 		return fs
 	}
-	nodes, _ := pod.Snap.Nodes()
-	cordoned := slices.DeleteFunc(slices.Clone(nodes), func(n corev1.Node) bool { return !n.Spec.Unschedulable })
-	if len(cordoned) >= fs.list[i].nodes && !slices.ContainsFunc(cordoned, func(n corev1.Node) bool { return uncordonHelps(pod, n) }) {
+	if cordonsAreIncidental(pod, fs.list[i].nodes) {
 		fs.list[i].rank = rankIncidental
 		fs.sort()
 	}
 	return fs
-}
-
-// uncordonHelps reports whether a node is a worker whose labels and other taints admit the pod.
-func uncordonHelps(pod *facts.Pod, n corev1.Node) bool {
-	n.Spec.Unschedulable = false
-	n.Spec.Taints = slices.DeleteFunc(slices.Clone(n.Spec.Taints), func(t corev1.Taint) bool { return t.Key == corev1.TaintNodeUnschedulable })
-	return podfit.IsNodeEligible(pod.Object, &n) && !platform.IsControlPlane(&n)
 }
 
 // describeFor returns the subject, such as "2 nodes", followed by the reason in its singular or plural form.

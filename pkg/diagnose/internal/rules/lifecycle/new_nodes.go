@@ -1,6 +1,7 @@
 package lifecycle
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,9 +10,9 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/rollout"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
@@ -20,12 +21,13 @@ import (
 
 // Reasons of the events that node autoscalers emit for a pod.
 const (
-	caScaleUpReason          = "TriggeredScaleUp"
-	caNoScaleUpReason        = "NotTriggerScaleUp"
-	caFailedScaleUpReason    = "FailedScaleUp"
-	karpenterNominatedReason = "Nominated"
-	karpenterFailedReason    = "FailedScheduling" // the scheduler has the same reason
-	karpenterSourceName      = "karpenter"
+	caScaleUpReason           = "TriggeredScaleUp"
+	caNoScaleUpReason         = "NotTriggerScaleUp"
+	caFailedScaleUpReason     = "FailedScaleUp"
+	karpenterNominatedReason  = "Nominated"
+	karpenterFailedReason     = "FailedScheduling" // the scheduler has the same reason
+	karpenterNoCapacityReason = "InsufficientCapacityError"
+	karpenterSourceName       = "karpenter"
 )
 
 // lastAutoscalerEvent returns the pod's last event from Cluster Autoscaler or Karpenter, and whether a new node may be coming. That is
@@ -38,18 +40,33 @@ func lastAutoscalerEvent(pod *facts.Pod) (event *corev1.Event, nodeExpected bool
 		if e.Reason == karpenterFailedReason && e.Source.Component != karpenterSourceName && e.ReportingController != karpenterSourceName {
 			continue
 		}
-		return &e, e.Reason == caScaleUpReason || e.Reason == karpenterNominatedReason
+		if e.Reason != karpenterNominatedReason {
+			return &e, e.Reason == caScaleUpReason
+		}
+		wait := poolWaitOf(pod)
+		return cmp.Or(wait.CapacityError, &e), wait.NodeExpected
 	}
 	return nil, false
 }
 
-// scaleUpErrors have headlines that follow "insufficient cpu, and".
-var scaleUpErrors = signatures.Load("scale-up")
+func isNominated(wait rollout.PoolWait) bool {
+	return wait.Event != nil && wait.Event.Reason == karpenterNominatedReason
+}
 
-// newNodeClaim captures the NodeClaim that Karpenter creates for a pod, and nominatedNode the node once it exists.
+// awaitedClaim returns the name of the NodeClaim whose node is on its way, or "".
+func awaitedClaim(wait rollout.PoolWait) string {
+	if wait.Starting != nil {
+		return wait.Starting.Name
+	}
+	if wait.NodeExpected {
+		return rollout.ClaimOfEvent(wait.Event)
+	}
+	return ""
+}
+
 var (
-	newNodeClaim  = lazyregexp.New(`nodeclaim/([a-z0-9.-]{1,253})`)
-	nominatedNode = lazyregexp.New(`, node/([a-z0-9.-]{1,253})`)
+	// nominatedNode captures the node that Karpenter has nominated.
+	nominatedNode = lazyregexp.New(`[,:] node/([a-z0-9.-]{1,253})`)
 	// grownGroup is the node group that the Cluster Autoscaler enlarged: "[{ng-1 3->4 (max: 9)}]".
 	grownGroup = lazyregexp.New(`\[\{(\S{1,300}) [0-9]{1,9}->`)
 )
@@ -57,47 +74,70 @@ var (
 // karpenterMessagePrefix matches the prefix and the DaemonSet overhead that precede the reason in Karpenter's message.
 var karpenterMessagePrefix = lazyregexp.New(`(?:^Failed to schedule pod, )|daemonset overhead=\{[^}]{0,300}\}, `)
 
-func inspectNodeClaimFix(name string) check.Remedy {
-	return check.Remedy{Summary: fmt.Sprintf("Check why the node of NodeClaim %s does not become Ready. Karpenter launched it for this pod.", name), Steps: change.Describe(change.NodeClaim(name))}
-}
-
 // scaleUpStatus is what an autoscaler does for a pending pod, with the fix if it adds no node.
 type scaleUpStatus struct {
 	headline, message, shortFix string
 	// namesLabels is set if the headline says that labels do not match.
 	namesLabels bool
-	because     []report.Evidence
-	remedy      check.Remedy
+	// confidence caps that of the finding, if it is set.
+	confidence report.Confidence
+	because    []report.Evidence
+	remedy     check.Remedy
 }
 
-// scaleUpStatusOf returns what the node autoscaler is doing for a pending pod: why it adds no node, or why the node that it added does not
-// help.
-func scaleUpStatusOf(pod *facts.Pod, w Wait) (status scaleUpStatus) {
+// scaleUpStatusOf returns what the node autoscaler is doing for a pending pod for which no NodePool has a known obstacle: why it adds no
+// node, or why the node that it added does not help.
+func scaleUpStatusOf(pod *facts.Pod, w Wait, fs filterFailures) scaleUpStatus {
 	event, nodeExpected := lastAutoscalerEvent(pod)
-	if event == nil {
+	isKarpenter := event != nil && !slices.Contains([]string{caScaleUpReason, caNoScaleUpReason, caFailedScaleUpReason}, event.Reason)
+	switch pools := chosenPools(pod); {
+	case isKarpenter && event.Reason == karpenterNominatedReason:
+		return nominationStatus(pod, *event)
+	case len(pools) > 0 && pools[0].OK() && !nodeExpected && (isKarpenter || event == nil) && !isAboutPod(fs):
+		return idlePoolStatus(pools[0])
+	case event == nil:
 		return ignoredByAutoscaler(pod, nodeExpected)
+	case isKarpenter && event.Reason == karpenterFailedReason && len(rollout.PoolsOf(pod.Snap)) > 0:
+		return scaleUpStatus{} // the message is about pools that the pod is not meant for
 	}
+	return statusFromMessage(pod, w, *event, isKarpenter)
+}
+
+// idlePoolStatus is for a NodePool that could launch a node, as far as its objects and events show.
+func idlePoolStatus(fit rollout.Fit) scaleUpStatus {
+	return scaleUpStatus{
+		message:    fit.String() + ", but Karpenter has launched no node for the pod",
+		shortFix:   "check Karpenter's log",
+		confidence: report.Likely,
+		remedy:     check.Next("Check that Karpenter runs, and what its log says about the pod. After an edit, its next event can take 5 minutes.", change.Describe(change.NodePool(fit.Pool.Name))),
+	}
+}
+
+// statusFromMessage matches the whole message of an autoscaler's event.
+func statusFromMessage(pod *facts.Pod, w Wait, event corev1.Event, isKarpenter bool) (status scaleUpStatus) {
 	autoscaler := "Cluster Autoscaler"
-	if event.Reason == karpenterNominatedReason || event.Reason == karpenterFailedReason {
+	pool := "the node group"
+	if isKarpenter {
 		autoscaler = "Karpenter"
+		pool = "the NodePool"
+		status.confidence = report.Likely // the message joins the errors of all NodePools
 	}
-	text := event.Message
-	if scaleUpErrors.Is(text, "ScaleUpBackoff") { // the earlier failure is more specific
+	cause := event
+	if diagnosis.ScaleUpErrors.Is(event.Message, "ScaleUpBackoff") { // the earlier failure is more specific
 		if failed := pod.EventsOf(func(*corev1.Event) bool { return true }, caFailedScaleUpReason); len(failed) > 0 {
-			text = failed[len(failed)-1].Message
-			status.because = append(status.because, facts.EventEvidence(failed[len(failed)-1], "why the last node could not be launched"))
+			cause = failed[len(failed)-1]
+			status.because = append(status.because, facts.EventEvidence(cause, "why the last node could not be launched"))
 		}
 	}
+	text := cause.Message
 	status.message = fmt.Sprintf("%s: %s", autoscaler, karpenterMessagePrefix().ReplaceAllString(text, ""))
 	// Older autoscalers give no reason, and only say that the pod would not fit a new node.
 	givesNoReason := strings.HasSuffix(text, "if a new node is added)")
-	if insufficientResource().MatchString(w.message) || !givesNoReason {
-		if m, ok := scaleUpErrors.Match(text); ok {
-			status.headline = m.Headline
-			status.remedy = nodefix.FixFor(pod.Node, m)
-			status.shortFix = m.ShortFix
-			status.namesLabels = m.Values["names"] != ""
-		}
+	if m, ok := matchScaleUpError(cause); ok && (insufficientResource().MatchString(w.message) || !givesNoReason) {
+		status.headline = m.Headline
+		status.remedy = check.Remedy{Summary: diagnosis.InPool(m.Fix, pool)}
+		status.shortFix = m.ShortFix
+		status.namesLabels = m.Values["names"] != ""
 	}
 	status.remedy = newNodeInVolumeZoneFix(pod, text, status.remedy)
 	if nodeName := nodeThatFitsIfEmpty(pod); nodeName != "" && givesNoReason {
@@ -105,38 +145,62 @@ func scaleUpStatusOf(pod *facts.Pod, w Wait) (status scaleUpStatus) {
 		status.shortFix = "check the node groups"
 		status.remedy = check.Remedy{Action: report.ActionNext, Summary: fmt.Sprintf("Check which node groups the autoscaler has (--nodes, --node-group-auto-discovery), and the labels and taints of their nodes: an empty node like %s would fit the pod.", nodeName)}
 	}
-	if hold := scaledown.LimitHoldOn(pod.Snap, pod.Object, pod.At); hold != nil {
-		status = scaleUpStatus{headline: "a new node would exceed the NodePool's limits", remedy: hold.Fix()}
-		status.shortFix = status.remedy.Short
-		status.message, status.because = hold.Usage()
-	}
-	if !nodeExpected {
-		status.because = append(status.because, facts.EventEvidence(*event, "why no node is added"))
-		return status
-	}
-	return withExpectedNode(pod, status, event, text)
-}
-
-// withExpectedNode adds to status why the node that an autoscaler announced in event has not helped the pod. text names Karpenter's
-// NodeClaim, or the node group that Cluster Autoscaler enlarged.
-func withExpectedNode(pod *facts.Pod, status scaleUpStatus, event *corev1.Event, text string) scaleUpStatus {
-	if m := newNodeClaim().FindStringSubmatch(text); m != nil {
-		status.remedy = inspectNodeClaimFix(m[1])
-		if m := nominatedNode().FindStringSubmatch(text); m != nil {
-			status.remedy = check.Remedy{Summary: fmt.Sprintf("Check why the scheduler rejects %s, which Karpenter nominated for this pod.", m[1]), Steps: whatIfSteps(pod, "--node", m[1])}
-		}
-		if s := scaledown.ShortfallOfClaim(pod.Snap, m[1], pod.Object); s != nil {
-			status.message = s.Text()
-			status.remedy = s.Fixes()[0]
-			status.because = append(status.because, s.Evidence()...)
-			status.headline = "each new node is smaller than its NodeClaim"
-			status.shortFix = status.remedy.Short
-		}
-	} else if m := grownGroup().FindStringSubmatch(text); m != nil && !nodeCreatedSince(pod, *event) {
-		status.headline = fmt.Sprintf("a new node was requested %s ago and has not joined", check.Duration(pod.At.Sub(facts.LastSeen(*event))))
+	if event.Reason != caScaleUpReason {
+		status.because = append(status.because, facts.EventEvidence(event, "why no node is added"))
+	} else if m := grownGroup().FindStringSubmatch(text); m != nil && !nodeCreatedSince(pod, event) {
+		status.headline = fmt.Sprintf("a new node was requested %s ago and has not joined", check.Duration(pod.At.Sub(facts.LastSeen(event))))
 		status.remedy = check.Remedy{Action: report.ActionNext, Summary: fmt.Sprintf("Check with the cloud provider why the new instance of node group %s did not launch, or in its log why it has not joined.", m[1])}
 	}
 	return status
+}
+
+// matchScaleUpError looks for the error of a cloud last, unless the event is about a failed launch. The others quote labels and taints.
+func matchScaleUpError(event corev1.Event) (signatures.Match, bool) {
+	isFailedLaunch := event.Reason == caFailedScaleUpReason || event.Reason == karpenterNoCapacityReason
+	if m, ok := diagnosis.ScaleUpErrors.Match(event.Message); ok && !isFailedLaunch {
+		return m, true
+	}
+	return diagnosis.LaunchErrors.Match(event.Message)
+}
+
+// nominationStatus says why the node that Karpenter has nominated in event has not helped the pod.
+func nominationStatus(pod *facts.Pod, event corev1.Event) (status scaleUpStatus) {
+	wait := poolWaitOf(pod)
+	status.message = "Karpenter: " + event.Message
+	if !wait.NodeExpected {
+		status.because = []report.Evidence{facts.EventEvidence(event, "the last nomination; no NodeClaim is starting for the pod")}
+	}
+	node := nominatedNode().FindStringSubmatch(event.Message)
+	switch s := shortfallOf(pod); {
+	case s != nil:
+		status.message = s.Text()
+		status.remedy = s.Fixes()[0]
+		status.because = s.Evidence()
+		status.headline = "each new node is smaller than its NodeClaim"
+		status.shortFix = status.remedy.Short
+	case wait.Starting != nil:
+		status.message = fmt.Sprintf("NodeClaim %s was created %s ago", wait.Starting.Name, check.Duration(pod.At.Sub(wait.Starting.CreationTimestamp.Time)))
+		status.remedy = diagnosis.AwaitNodeFix(wait.Starting.Name)
+	case node != nil:
+		status.remedy = check.Remedy{Summary: fmt.Sprintf("Check why the scheduler rejects %s, which Karpenter nominated for this pod.", node[1]), Steps: whatIfSteps(pod, "--node", node[1])}
+	case awaitedClaim(wait) != "":
+		status.remedy = diagnosis.AwaitNodeFix(awaitedClaim(wait))
+	default:
+		status.confidence = report.Likely
+		status.headline = "no NodeClaim is starting for it"
+		status.shortFix = "check Karpenter's log"
+		status.remedy = check.Next("Check Karpenter's log for what became of the nominated NodeClaim.", change.Inspect("", "get", "nodeclaims.karpenter.sh"))
+	}
+	return status
+}
+
+// shortfallOf returns by how much the node of the pod's nominated NodeClaim is smaller than announced, or nil.
+func shortfallOf(pod *facts.Pod) *scaledown.Shortfall {
+	wait := poolWaitOf(pod)
+	if claim := rollout.ClaimOfEvent(wait.Event); isNominated(wait) && claim != "" {
+		return scaledown.ShortfallOfClaim(pod.Snap, claim, pod.Object)
+	}
+	return nil
 }
 
 // nodeCreatedSince reports whether a node was created after an event. It is true if the nodes were not read.

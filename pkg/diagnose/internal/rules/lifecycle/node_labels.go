@@ -12,6 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/rollout"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/platform"
@@ -65,7 +66,7 @@ func explainSelectedNodesTainted(pod *facts.Pod, selected []corev1.Node) (explan
 // them. If some nodes do match, it checks whether their taints exclude the pod.
 func missingNodeLabel(pod *facts.Pod) (explanation, bool) {
 	nodes, ok := clusterNodes(pod)
-	if !ok {
+	if !ok || slices.ContainsFunc(chosenPools(pod), rollout.Fit.Suits) { // a pool has labels that no present node needs to have
 		return explanation{}, false
 	}
 	if selected := slices.DeleteFunc(slices.Clone(nodes), func(n corev1.Node) bool { return !podfit.MatchesNodeAffinity(pod.Object, &n) }); len(selected) > 0 {
@@ -76,7 +77,7 @@ func missingNodeLabel(pod *facts.Pod) (explanation, bool) {
 		return !slices.ContainsFunc(nodes, func(n corev1.Node) bool { return label.MetBy(&n) })
 	})
 	if i < 0 {
-		return explainLabelsOnDifferentNodes(pod, required)
+		return explainLabelsOnDifferentNodes(pod, nodes, required)
 	}
 	return explainLabelOnNoNode(pod, nodes, required[i]), true
 }
@@ -113,7 +114,7 @@ func labelValuesByFrequency(nodes []corev1.Node, key string) []string {
 }
 
 // explainLabelsOnDifferentNodes explains a pod whose required labels each exist on some node, while no node has all of them.
-func explainLabelsOnDifferentNodes(pod *facts.Pod, required []podfit.RequiredLabel) (explanation, bool) {
+func explainLabelsOnDifferentNodes(pod *facts.Pod, nodes []corev1.Node, required []podfit.RequiredLabel) (explanation, bool) {
 	if len(required) < 2 {
 		return explanation{}, false
 	}
@@ -123,7 +124,7 @@ func explainLabelsOnDifferentNodes(pod *facts.Pod, required []podfit.RequiredLab
 	}
 	return explanation{reason: nodeAffinityMismatch, key: strings.Join(texts, ", "), shortFix: matchLabelsShortFix, headline: "no node has all the labels that it selects", figures: []report.Figure{{Name: "selector", Text: check.Truncate(strings.Join(texts, ", ")+": each is on some node, but no node has all", maxReasonLength/2)}},
 		because: []report.Evidence{pod.PodField("spec.nodeSelector", check.Clip(strings.Join(texts, ", ")), "what its node has to have")},
-		remedy:  check.Remedy{Action: report.ActionFix, Summary: "Add all of these labels to one node, or remove one from the pod template.", Steps: listLabels(pod)}}, true
+		remedy:  check.Remedy{Action: report.ActionFix, Summary: "Add all of these labels to " + labelTarget(nodes) + ", or remove one from the pod template.", Steps: listLabels(pod)}}, true
 }
 
 // missingLabelFix returns the fix for a required label that no node has. nodeValues are the values that the nodes have for its key. It
@@ -140,7 +141,7 @@ func missingLabelFix(pod *facts.Pod, nodes []corev1.Node, label podfit.RequiredL
 	case slices.Contains(machineLabels, key):
 		return check.Remedy{Action: report.ActionFix, Summary: fmt.Sprintf("Add a node with %s, or select in the pod template what the nodes have.", label.String()), Steps: listLabels(pod)}
 	case len(nodeValues) > 0 && len(nodeValues) <= 3:
-		return check.Remedy{Action: report.ActionFix, Summary: fmt.Sprintf("If the pod should run on a node with %s, correct the selector in the pod template. Otherwise, add the label to a node.", check.Join(nodeValues)), Steps: listLabels(pod)}
+		return check.Remedy{Action: report.ActionFix, Summary: fmt.Sprintf("If the pod should run on a node with %s, correct the selector in the pod template. Otherwise, add the label to %s.", check.Join(nodeValues), labelTarget(nodes)), Steps: listLabels(pod)}
 	case label.Requirement.Operator == corev1.NodeSelectorOpIn || label.Requirement.Operator == corev1.NodeSelectorOpExists:
 		value := ""
 		if len(label.Requirement.Values) > 0 {
@@ -151,14 +152,32 @@ func missingLabelFix(pod *facts.Pod, nodes []corev1.Node, label podfit.RequiredL
 		}
 		canTakeLabel := func(n corev1.Node) bool { // another value would be overwritten, and other pods may select that one
 			_, untolerated := podfit.UntoleratedTaint(pod.Object, &n)
-			return !untolerated && n.Labels[key] == ""
+			return !untolerated && n.Labels[key] == "" && !isKarpenterNode(n)
 		}
-		if i := slices.IndexFunc(nodes, canTakeLabel); i >= 0 {
+		wouldFit := func(n corev1.Node) bool {
+			host := facts.SchedulerView(pod.Snap).Host(n.Name)
+			return canTakeLabel(n) && host != nil && len(verdictWithLabels(pod, *host).Misfits) == 0
+		}
+		i := slices.IndexFunc(nodes, wouldFit)
+		if i < 0 {
+			i = slices.IndexFunc(nodes, canTakeLabel)
+		}
+		if i >= 0 {
 			return check.Remedy{Summary: "Label a node that is meant for this pod, or remove the selector from the pod template.", Steps: change.Label(change.Node(nodes[i].Name), map[string]string{key: value}),
 				Cautions: report.Warn(report.CautionSideEffect, "Whatever else selects the label may come there too.")}
 		}
 	}
 	return check.Remedy{Action: report.ActionFix, Summary: "Correct one of both: the labels of the nodes, or what the pod template selects.", Steps: listLabels(pod)}
+}
+
+func isKarpenterNode(node corev1.Node) bool { return node.Labels[karpenter.NodePoolLabel] != "" }
+
+// labelTarget names what gets a missing label. One that is added to a node of Karpenter is lost with that node.
+func labelTarget(nodes []corev1.Node) string {
+	if slices.ContainsFunc(nodes, isKarpenterNode) {
+		return "a node pool"
+	}
+	return "a node"
 }
 
 // poolLabels mark nodes that a cloud or Karpenter creates. A label added by hand is lost when such a node is replaced.

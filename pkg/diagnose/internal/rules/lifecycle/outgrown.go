@@ -128,12 +128,13 @@ func canNeverFit(pod *facts.Pod, w Wait) bool {
 	return capacity.exceedsAllNodes && !slices.ContainsFunc(nodes, mayOfferMore)
 }
 
-// autoscalerMayAddNode reports whether an autoscaler is adding a node for the pod, or may not have reacted yet.
+// autoscalerMayAddNode reports whether an autoscaler is adding a node for the pod, may not have reacted yet, or may try again.
 func autoscalerMayAddNode(pod *facts.Pod) bool {
 	event, nodeExpected := lastAutoscalerEvent(pod)
 	nodes, _ := clusterNodes(pod)
 	mayStillReact := event == nil && (slices.ContainsFunc(nodes, isInPool) || hasAutoscaler(pod))
-	return nodeExpected || mayStillReact
+	mayRetry := isNominated(poolWaitOf(pod))
+	return nodeExpected || mayStillReact || mayRetry
 }
 
 // awaited says in a sentence what a wait is for. A pod that no current node can hold waits only for another node.

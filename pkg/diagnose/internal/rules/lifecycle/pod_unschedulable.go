@@ -93,8 +93,15 @@ func podUnschedulable(pod *facts.Pod, w Wait) check.Finding {
 
 func podUnschedulableAs(pod *facts.Pod, w Wait, code report.Code) check.Finding {
 	fs := failuresOf(pod, w.message)
-	scaleUp := scaleUpStatusOf(pod, w)
+	if e, ok := explainPools(pod); ok && needsNewNode(pod, w, fs) {
+		if room := roomOfOldPods(pod, w); room != nil {
+			e.alternatives = append(e.alternatives, *room)
+		}
+		return w.finding(pod, code, e)
+	}
+	scaleUp := scaleUpStatusOf(pod, w, fs)
 	e, remedies := whyUnschedulable(pod, w, fs, scaleUp)
+	e.confidence = cmp.Or(e.confidence, scaleUp.confidence)
 	if scaleUp.message != "" {
 		e.figures = slices.Insert(e.figures, 0, report.Figure{Name: "nodes", Text: check.Truncate(scaleUp.message, maxReasonLength/2)})
 	}
@@ -104,6 +111,22 @@ func podUnschedulableAs(pod *facts.Pod, w Wait, code report.Code) check.Finding 
 		f.Remedies = remedies
 	}
 	return f
+}
+
+// needsNewNode reports whether the pod's NodePools decide its wait, because no other cause or fix comes first.
+func needsNewNode(pod *facts.Pod, w Wait, fs filterFailures) bool {
+	_, isPreempting := preemptionInProgress(pod)
+	_, isInOtherZone := newNodeInOtherZone(pod)
+	if isAboutPod(fs) || isPreempting || isInOtherZone || shortfallOf(pod) != nil {
+		return false
+	}
+	waitsForRollout := poolWaitOf(pod).Event == nil && roomOfOldPods(pod, w) != nil
+	return !waitsForRollout && !explainCapacity(pod, w.message).fits
+}
+
+// isAboutPod reports whether the scheduler rejects the pod before it tries any node. Karpenter ignores such a pod.
+func isAboutPod(fs filterFailures) bool {
+	return len(fs.list) > 0 && fs.list[0].rank == rankPod && fs.totalNodes > 0
 }
 
 // whyUnschedulable explains why the scheduler finds no node. It also returns specific fixes, if the nodes or the autoscaler suggest any,
@@ -127,7 +150,22 @@ func whyUnschedulable(pod *facts.Pod, w Wait, fs filterFailures, scaleUp scaleUp
 	if scaleUp.remedy.Summary != "" {
 		remedies = append([]check.Remedy{scaleUp.remedy}, remedies...)
 		e.shortFix = cmp.Or(scaleUp.shortFix, "check the autoscaler")
+		return e, remedies
 	}
+	return withRemainingObstacle(pod, fs, e, remedies)
+}
+
+// withRemainingObstacle adds what would still reject the pod after the first fix.
+func withRemainingObstacle(pod *facts.Pod, fs filterFailures, e explanation, remedies []check.Remedy) (explanation, []check.Remedy) {
+	row, found := remainingObstacle(pod, fs, e)
+	if !found {
+		return e, remedies
+	}
+	e.figures = slices.Insert(e.figures, 0, row)
+	if len(remedies) == 0 {
+		remedies = e.fixes()
+	}
+	remedies[0].Summary += " That alone is not enough."
 	return e, remedies
 }
 

@@ -128,7 +128,7 @@ func startingFamily() bundletest.Family {
 			Want: []string{"pod-unschedulable@ proven"}, Text: []string{"Cluster Autoscaler: pod didn't trigger scale-up: 1 max node group size reached", "Raise the maximum size of the node group"}},
 		{Name: "a node that the cloud does not give", Edit: pending(unscheduled("Unschedulable", full), age(10*time.Minute), event("TriggeredScaleUp", "", "pod triggered scale-up: [{ng-1 3->4 (max: 9)}]"),
 			event("FailedScaleUp", "", "Node scale up in zones us-central1-c associated with this pod failed: GCE quota exceeded. Pod is at risk of not being scheduled.")),
-			Want: []string{"pod-unschedulable@ proven"}, Text: []string{"GCE quota exceeded", "Raise the quota of the cloud account"}},
+			Want: []string{"pod-unschedulable@ proven"}, Text: []string{"GCE quota exceeded", "Request a quota increase"}},
 		{Name: "it would not fit a new node", Edit: pending(unscheduled("Unschedulable", full), age(10*time.Minute), event("NotTriggerScaleUp", "", "pod didn't trigger scale-up (it wouldn't fit if a new node is added): 1 Insufficient cpu")),
 			Want: []string{"pod-unschedulable@ proven"}, Text: []string{"the pod would not fit a new node either"}},
 		{Name: "it fits an empty node like those there", Edit: pending(unscheduled("Unschedulable", full), age(10*time.Minute), event("NotTriggerScaleUp", "", "pod didn't trigger scale-up (it wouldn't fit if a new node is added)")),

@@ -172,10 +172,7 @@ func onlyNodeNearVolumeFix(claim zonalClaim, name, taintKey string) check.Remedy
 }
 
 // Karpenter's and the Cluster Autoscaler's words for a node that they cannot make where the volume is.
-var (
-	zoneMismatch        = lazyregexp.New(`key (?:topology\.|failure-domain\.)[^\s,]{0,100}zone, |volume node affinity conflict`)
-	nodePoolNamePattern = lazyregexp.New(`(?:nodepool|provisioner) "([a-z0-9.-]{1,253})"`)
-)
+var zoneMismatch = lazyregexp.New(`key (?:topology\.|failure-domain\.)[^\s,]{0,100}zone, |volume node affinity conflict`)
 
 // nominatedNodeName captures the node that Karpenter nominated. Old versions omit the "node/" prefix.
 var nominatedNodeName = lazyregexp.New(`should schedule on:?.*?(?:node/)?([a-z0-9][a-z0-9.-]{0,252})(?: \(|$)`)
@@ -210,8 +207,8 @@ func launchedInOtherZone(pod *facts.Pod, event *corev1.Event) bool {
 
 // newNodeInOtherZone explains a pod for which Karpenter launches nodes outside its volume's zone.
 func newNodeInOtherZone(pod *facts.Pod) (explanation, bool) {
-	event, nodeExpected := lastAutoscalerEvent(pod)
-	if !nodeExpected || event == nil {
+	event := poolWaitOf(pod).Event
+	if !isNominated(poolWaitOf(pod)) {
 		return explanation{}, false
 	}
 	claim, n, found := nominatedInOtherZone(pod, event.Message)
@@ -242,9 +239,8 @@ func newNodeInVolumeZoneFix(pod *facts.Pod, message string, fallback check.Remed
 		if claim.key == corev1.LabelHostname {
 			continue
 		}
-		if m := nodePoolNamePattern().FindStringSubmatch(message); m != nil {
-			return check.Remedy{Summary: fmt.Sprintf("Let Karpenter launch nodes %s, where the volume is: allow that zone in the requirements of NodePool %s, and give its node class a subnet there.", claim.locationPhrase(), m[1]),
-				Steps: change.Get(change.NodePool(m[1]))}
+		if poolWaitOf(pod).Event != nil {
+			return check.Remedy{Summary: fmt.Sprintf("Let Karpenter launch nodes %s, where the volume is: allow that zone in the requirements of the pod's NodePool, and give its node class a subnet there.", claim.locationPhrase())}
 		}
 		return check.Remedy{Summary: fmt.Sprintf("Give the autoscaler a node group %s alone, where the volume is: of one over several zones it cannot choose the zone.", claim.locationPhrase())}
 	}

@@ -281,11 +281,22 @@ func (w Wait) Finding(pod *facts.Pod, code report.Code) check.Finding {
 func (w Wait) waitingForNewNodeFinding(pod *facts.Pod, code report.Code) check.Finding {
 	e := explanation{reason: "WaitingForNewNode", shortFix: "wait for the new node", headline: "a node is on its way for it, as is usual",
 		figures: []report.Figure{{Name: "node", Text: check.Truncate(w.scaleUpMessage, maxReasonLength/2)}}}
-	if waited := pod.At.Sub(w.since); waited > passing.Join {
+	since := w.since
+	wait := poolWaitOf(pod)
+	if wait.Starting != nil {
+		since = wait.Starting.CreationTimestamp.Time
+		e.figures[0] = report.Figure{Name: "NodeClaim", ShownAs: screen.Node, Text: "NodeClaim " + wait.Starting.Name + " is starting"}
+	}
+	if waited := pod.At.Sub(since); waited > passing.Join {
 		e.headline = "a new node is launching for it, and is taking unusually long: " + check.Duration(waited)
-		if m := newNodeClaim().FindStringSubmatch(w.scaleUpMessage); m != nil {
-			e.remedy = inspectNodeClaimFix(m[1])
+		if claim := awaitedClaim(wait); claim != "" {
+			e.remedy = diagnosis.AwaitNodeFix(claim)
 		}
+	}
+	if stopped, ok := explainPools(pod); ok && wait.Starting != nil {
+		e.figures = append(e.figures, stopped.figures...)
+		e.because = stopped.because
+		e.remedy = stopped.remedy
 	}
 	return w.finding(pod, code, e)
 }
@@ -318,7 +329,11 @@ func (w Wait) finding(pod *facts.Pod, code report.Code, e explanation) check.Fin
 		}
 	}
 	f.Figures = report.Figures(e.figures).Top(maxFigures)
+	quoted := len(f.Figures)
 	w.addMessage(&f, text, e.headline != "")
+	if e.replacesMessage && len(f.Figures) > quoted {
+		f.Figures[quoted].Wide = true
+	}
 	// The code differs from that of the wait while the wait is not yet unusually long.
 	if code == w.Code && !w.since.IsZero() && len(f.Figures) <= maxFigures {
 		f.Figures = append(f.Figures, report.Figure{Name: "waiting", ShownAs: screen.When, Text: fmt.Sprintf("waiting since %s, for %s", pod.Clocks([]time.Time{w.since}), check.Duration(pod.At.Sub(w.since)))})

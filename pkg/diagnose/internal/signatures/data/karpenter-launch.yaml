@@ -1,4 +1,4 @@
-# Why a NodeClaim gets no instance, in the words of clouds and of Karpenter.
+# Why Karpenter or Cluster Autoscaler gets no instance, in their words and those of clouds. {pool} stands for the NodePool or node group.
 - reason: ServiceLinkedRoleMissing
   pattern: 'ServiceLinkedRoleCreationNotPermitted'
   headline: 'the account has no service-linked role for spot instances'
@@ -7,41 +7,47 @@
   examples:
   - 'AuthFailure.ServiceLinkedRoleCreationNotPermitted: The provided credentials do not have permission'
 - reason: SubnetFull
-  pattern: 'InsufficientFreeAddressesInSubnet|[Nn]ot enough free addresses|SubnetIsFull|IP_SPACE_EXHAUSTED'
+  pattern: '(?i)InsufficientFreeAddresses|not enough free addresses|SubnetIsFull|IP[ _]SPACE[ _]EXHAUSTED'
   headline: 'the subnet has no free IP addresses'
-  fix: 'Add a subnet to the NodeClass, or free IP addresses in this one.'
+  fix: 'Give {pool} another subnet, or free IP addresses in this one.'
   shortFix: 'add a subnet'
   examples:
   - 'InsufficientFreeAddressesInSubnet: There are not enough free addresses in subnet'
-- reason: InsufficientCapacity
-  pattern: 'InsufficientInstanceCapacity|[Ii]nsufficient capacity|InsufficientCapacity|ZonalAllocationFailed|OverconstrainedAllocation|AllocationFailed|SkuNotAvailable|RESOURCE_POOL_EXHAUSTED|UnfulfillableCapacity|instance types were unavailable'
-  headline: 'the cloud provider has insufficient capacity'
-  fix: 'Allow more instance types, more zones, or on-demand as well as spot in the NodePool''s requirements.'
-  shortFix: 'allow more instance types'
-  examples:
-  - 'InsufficientCapacityError: all requested instance types were unavailable during launch'
+  - 'Node scale up in zones z associated with this pod failed: IP space exhausted. Pod is at risk of not being scheduled.'
+# Karpenter wraps an exhausted quota in an InsufficientCapacityError.
 - reason: QuotaExceeded
-  pattern: 'VcpuLimitExceeded|vCPU (?:capacity|limit)|InstanceCountExceeded|InstanceLimitExceeded|MaxSpotInstanceCountExceeded|[Qq]uota\s?[Ee]xceeded|QUOTA_EXCEEDED|exceeding approved .* quota'
+  pattern: '(?i)VcpuLimitExceeded|vCPU (?:capacity|limit)|InstanceCountExceeded|InstanceLimitExceeded|MaxSpotInstanceCountExceeded|quota[\s_]?exceeded|exceeded quota|exceeding approved .* quota'
   headline: 'the account''s quota for these instances is exhausted'
-  fix: 'Request a quota increase, or allow another instance family in the NodePool.'
+  fix: 'Request a quota increase, or allow another instance family in {pool}.'
   shortFix: 'raise the cloud quota'
   examples:
   - 'VcpuLimitExceeded: You have requested more vCPU capacity than your current vCPU limit'
+  - 'Node scale up in zones z associated with this pod failed: GCE quota exceeded. Pod is at risk of not being scheduled.'
+- reason: InsufficientCapacity
+  pattern: '(?i)InsufficientInstanceCapacity|insufficient capacity|out of resources|stockout|InsufficientCapacity|ZonalAllocationFailed|OverconstrainedAllocation|AllocationFailed|SkuNotAvailable|RESOURCE_POOL_EXHAUSTED|UnfulfillableCapacity|instance types were unavailable'
+  headline: 'the cloud provider has insufficient capacity'
+  fix: 'Allow more instance types, more zones, or on-demand as well as spot in {pool}.'
+  shortFix: 'allow more instance types'
+  examples:
+  - 'InsufficientCapacityError: all requested instance types were unavailable during launch'
+  - 'Node scale up in zones z associated with this pod failed: GCE out of resources. Pod is at risk of not being scheduled.'
 - reason: ActionNotAuthorized
   pattern: 'not authorized to perform:? (\w+:\w+)'
   key: '$1'
-  headline: 'Karpenter''s role is not authorized for $1'
-  fix: 'Allow $1 in the policy of the Karpenter controller''s role.'
+  headline: 'the autoscaler''s role is not authorized for $1'
+  fix: 'Allow $1 in the policy of the autoscaler''s role.'
   shortFix: 'allow the action'
   examples:
   - 'User: karpenter is not authorized to perform: ec2:RunInstances'
 - reason: NotAuthorized
-  pattern: 'UnauthorizedOperation|AccessDenied|AuthorizationFailed|does not have authorization|PERMISSION_DENIED'
-  headline: 'Karpenter is not authorized to launch the instance'
-  fix: 'Grant the Karpenter controller''s role the permissions named in the message.'
+  pattern: '(?i)Unauthorized|not authorized|AccessDenied|AuthorizationFailed|does not have authorization|PERMISSION_DENIED|permissions? error|service account .{0,200}(?:deleted|does not exist)'
+  headline: 'the autoscaler is not authorized to launch instances'
+  fix: 'Grant the autoscaler''s role the permissions that the message names, or lift the policy that denies them.'
   shortFix: 'grant the permissions'
   examples:
   - 'AuthorizationFailed: the client may not create virtual machines'
+  - 'Unauthorized: User is not authorized to perform this operation due to a service control policy'
+  - 'Node scale up in zones z associated with this pod failed: GCE permissions error. Pod is at risk of not being scheduled.'
 - reason: InstanceProfileNotFound
   pattern: '(?i)invalid IAM instance profile|instance profile .*(?:not found|does not exist|cannot be found)|NoSuchEntity'
   headline: 'the NodeClass''s instance profile or role does not exist'

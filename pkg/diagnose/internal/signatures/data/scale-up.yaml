@@ -1,33 +1,6 @@
 # Why the Cluster Autoscaler or Karpenter adds no node for a pending pod. Of several node groups, the one that
-# comes closest to fitting counts: its size or the cloud before its instance types, and those before labels and taints.
-- reason: CloudQuotaExceeded
-  pattern: '(?i)quota[ _]?exceeded|exceeded quota|VcpuLimitExceeded|MaxSpotInstanceCountExceeded'
-  headline: the cloud account's quota allows no new node
-  fix: Raise the quota of the cloud account for these instances, or allow another region.
-  shortFix: raise the cloud quota
-  examples:
-    - 'Node scale up in zones z associated with this pod failed: GCE quota exceeded. Pod is at risk of not being scheduled.'
-- reason: InsufficientCloudCapacity
-  pattern: '(?i)out of resources|InsufficientInstanceCapacity|RESOURCE_POOL_EXHAUSTED|stockout|SkuNotAvailable|AllocationFailed'
-  headline: the cloud has no capacity for the instance type
-  fix: Allow another zone or instance type, or wait.
-  shortFix: allow more instance types
-  examples:
-    - 'Node scale up in zones z associated with this pod failed: GCE out of resources. Pod is at risk of not being scheduled.'
-- reason: SubnetFull
-  pattern: '(?i)IP space exhausted|InsufficientFreeAddresses|SubnetIsFull'
-  headline: the subnet has no address for a new node
-  fix: Give the cluster a larger or an additional subnet.
-  shortFix: add subnet addresses
-  examples:
-    - 'Node scale up in zones z associated with this pod failed: IP space exhausted. Pod is at risk of not being scheduled.'
-- reason: AutoscalerAccessDenied
-  pattern: '(?i)permissions? error|AccessDenied|UnauthorizedOperation|AuthorizationFailed|service account .{0,200}(?:deleted|does not exist)'
-  headline: the autoscaler may not create instances
-  fix: Give the autoscaler's account the permission that the message names, or restore the account.
-  shortFix: grant cloud permissions
-  examples:
-    - 'Node scale up in zones z associated with this pod failed: GCE permissions error. Pod is at risk of not being scheduled.'
+# comes closest to fitting counts: its size before its instance types, and those before labels and taints.
+# The errors of a cloud are in karpenter-launch.yaml. {pool} stands for the NodePool.
 - reason: MaxNodeGroupSize
   pattern: 'max node group size reached'
   headline: the node group is at its maximum size
@@ -38,7 +11,7 @@
 - reason: NodePoolLimitExceeded
   pattern: 'node limits have been exhausted for nodepool'
   headline: the NodePool is at its node limit
-  fix: Raise limits.nodes of the NodePool.
+  fix: Raise limits.nodes of {pool}.
   shortFix: raise the NodePool limits
   examples:
     - Failed to schedule pod, node limits have been exhausted for nodepool (NodePool=default)
@@ -81,7 +54,7 @@
 - reason: NoOffering
   pattern: 'no instance type (?:has|had) the required offering|had enough resources, had a required offering'
   headline: the cloud offers no matching instance type
-  fix: Allow the NodePool more instance types or zones, or on-demand as well as spot.
+  fix: Allow {pool} more instance types or zones, or on-demand as well as spot.
   shortFix: allow more instance types
   examples:
     - incompatible with nodepool "a", no instance type has the required offering, requirements=x
@@ -90,28 +63,28 @@
 - reason: ReservationFull
   pattern: 'reserved offerings? (?:is|are) (?:full|available, but could not be reserved)'
   headline: the capacity reservation is full
-  fix: Wait for capacity, or allow on-demand in the NodePool (karpenter.sh/capacity-type).
+  fix: Wait for capacity, or allow on-demand in {pool} (karpenter.sh/capacity-type).
   shortFix: allow on-demand capacity
   examples:
     - all compatible reserved offerings are full and no on-demand or spot fallback is available
 - reason: MinValuesUnmet
   pattern: 'minValues'
   headline: the NodePool's minValues cannot be met
-  fix: Lower minValues in the NodePool's requirements, or allow more instance types.
+  fix: Lower minValues in the requirements of {pool}, or allow more instance types.
   shortFix: lower minValues
   examples:
     - NodePool couldn't meet minValues requirements, no instance type met all requirements
 - reason: NoInstanceType
   pattern: 'filtered out all (?:compatible )?available instance types'
   headline: the NodePool's requirements exclude all instance types
-  fix: Widen the NodePool's requirements.
+  fix: Widen the requirements of {pool}.
   shortFix: widen the NodePool
   examples:
     - nodepool requirements filtered out all available instance types
 - reason: VolumeLimitExceeded
   pattern: 'would exceed volume limit'
   headline: no instance type allows that many volumes
-  fix: Give the pod fewer volumes, or allow the NodePool instance types that attach more.
+  fix: Give the pod fewer volumes, or allow {pool} instance types that attach more.
   shortFix: use fewer volumes
   examples:
     - would exceed volume limit for all instance type options
@@ -125,7 +98,7 @@
 - reason: NoInstanceType
   pattern: '"([a-z0-9-]{1,63}\.[a-z0-9.-]{1,200}/[A-Za-z0-9._-]{1,63})":"[0-9]{1,9}"[^}]{0,300}\}.*enough resources|enough resources, requirements=.*"([a-z0-9-]{1,63}\.[a-z0-9.-]{1,200}/[A-Za-z0-9._-]{1,63})":'
   headline: no allowed instance type has enough
-  fix: Allow the NodePool instance types with enough $1$2, or request less.
+  fix: Allow {pool} instance types with enough $1$2, or request less.
   shortFix: allow more instance types
   examples:
     - no instance type satisfied resources {"cpu":"530m","nvidia.com/gpu":"1","pods":"4"} and requirements x (no instance type has enough resources)
@@ -133,7 +106,7 @@
 - reason: NoInstanceType
   pattern: 'no instance type (?:has enough resources|which had enough resources|met the scheduling requirements or had enough resources)|the required offering had the required resources'
   headline: no allowed instance type is large enough
-  fix: 'Allow the NodePool larger instance types, or request less: the pod and the DaemonSets must fit together.'
+  fix: 'Allow {pool} larger instance types, or request less: the pod and the DaemonSets must fit together.'
   shortFix: allow larger instances
   examples:
     - no instance type has enough resources, requirements=x
@@ -141,7 +114,7 @@
 - reason: NoInstanceType
   pattern: 'no instance type (?:met|type)|met the scheduling requirements'
   headline: no allowed instance type meets the pod's requirements
-  fix: Compare the pod's selectors (architecture, zone, type) with the NodePool's requirements and subnets, and widen one.
+  fix: Compare the pod's selectors (architecture, zone, type) with the requirements and subnets of {pool}, and widen one.
   shortFix: widen the NodePool
   examples:
     - no instance type satisfied resources {"cpu":"1"} and requirements x (no instance type met the scheduling requirements or had a required offering)
@@ -149,14 +122,14 @@
 - reason: NoInstanceType
   pattern: 'no instance type satisfied resources'
   headline: no allowed instance type fits the pod
-  fix: 'Allow the NodePool larger or other instance types, or request less: the pod and the DaemonSets must fit together.'
+  fix: 'Allow {pool} larger or other instance types, or request less: the pod and the DaemonSets must fit together.'
   shortFix: allow larger instances
   examples:
     - no instance type satisfied resources {"cpu":"1"} and requirements x
 - reason: HostPortConflict
   pattern: 'pod hostport conflicts with existing hostport configuration .{0,200}?hostport-port=([0-9]{1,5})'
   headline: a DaemonSet would take hostPort $1 on a new node
-  fix: Give the pod another hostPort than $1, or keep that DaemonSet off the NodePool.
+  fix: Give the pod another hostPort than $1, or keep that DaemonSet off {pool}.
   shortFix: change the hostPort
   examples:
     - pod hostport conflicts with existing hostport configuration (existing-hostport-ip=0.0.0.0, existing-hostport-port=9100) (NodePool=default)
@@ -178,7 +151,7 @@
 - reason: TopologyUnsatisfiable
   pattern: 'unsatisfiable topology constraint for ([a-z -]{1,40}), key=([^\s,()]{1,300})'
   headline: a new node would not meet the pod's $1
-  fix: 'No node that Karpenter can create meets the $1 over $2: allow the NodePool more domains, or make the constraint a preference.'
+  fix: 'No node that Karpenter can create meets the $1 over $2: allow {pool} more domains, or make the constraint a preference.'
   shortFix: relax the constraint
   examples:
     - unsatisfiable topology constraint for pod anti-affinity, key=kubernetes.io/hostname (counts = map[])
@@ -217,7 +190,7 @@
 - reason: IncompatibleRequirements
   pattern: 'key ([^\s,]{1,300}), [^;]{1,300}? not in '
   headline: no NodePool allows the labels that the pod selects
-  fix: Allow the pod's $1 in the NodePool's requirements, or correct it in the pod template.
+  fix: Allow the pod's $1 in the requirements of {pool}, or correct it in the pod template.
   shortFix: widen the NodePool
   values:
     names: labels

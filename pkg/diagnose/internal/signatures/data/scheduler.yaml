@@ -282,6 +282,7 @@
   values:
     excludes: 'true'
     checkable: 'true'
+    tolerable: 'true'
     plural: have the untolerated taint $1
   examples:
     - 'node(s) had taint {a: b}, that the pod didn''t tolerate'
@@ -296,6 +297,7 @@
   values:
     excludes: 'true'
     checkable: 'true'
+    tolerable: 'true'
     plural: have untolerated taints
   examples:
     - node(s) had taints that the pod didn't tolerate

@@ -1,0 +1,138 @@
+package rollout
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/ptr"
+
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
+	"github.com/noderes/kubectl-noderes/pkg/internal/requirement"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+)
+
+// Choice is why a pod is meant for a NodePool.
+type Choice struct {
+	// Label is a label of the pool's template, or its name, that the pod selects, as KEY=VALUE.
+	Label string
+	// Device is one that the pod requests, and that the pool's nodes are known to have.
+	Device corev1.ResourceName
+	// SingledOut is set if the pod's selector or device leaves no other pool. A pod that merely fits has not asked for the pool.
+	SingledOut bool
+}
+
+// PoolsFor chooses the NodePools that a pod is meant for, the likeliest first. To learn whether any pool can launch a node, ask [FitOf]
+// about each, because a pod may also run in a pool that it is not meant for.
+func PoolsFor(s *snapshot.Snapshot, pools map[string]*karpenter.NodePool, pod *corev1.Pod) []Fit {
+	fits := choose(s, fitsOf(s, pools, pod), pod)
+	sortByCloseness(fits)
+	return fits
+}
+
+func fitsOf(s *snapshot.Snapshot, pools map[string]*karpenter.NodePool, pod *corev1.Pod) (fits []Fit) {
+	for _, pool := range pools {
+		fits = append(fits, FitOf(s, pool, pod))
+	}
+	slices.SortFunc(fits, func(left, right Fit) int { return strings.Compare(left.Pool.Name, right.Pool.Name) })
+	return fits
+}
+
+// choose narrows the pools by their labels and devices, and then by their taints. Size does not count.
+func choose(s *snapshot.Snapshot, all []Fit, pod *corev1.Pod) []Fit {
+	fits := slices.Clone(all)
+	for i := range fits {
+		fits[i].Choice = Choice{Label: selectedLabelOf(fits[i].Pool, pod), Device: knownDeviceOf(s, fits[i].Pool, pod)}
+	}
+	hasLabel := func(fit Fit) bool { return fit.Choice.Label != "" }
+	hasDevice := func(fit Fit) bool { return fit.Choice.Device != "" }
+	fits = narrow(fits, Fit.Suits, hasLabel, hasDevice)
+	if len(fits) == 1 && fits[0].Suits() {
+		// A selector such as an architecture does not ask for an expensive device.
+		leavesNoOther := len(all) > 1 && (needsGPU(podfit.Requests(pod)) || !allowsOnlyGPUs(fits[0].Pool))
+		fits[0].Choice.SingledOut = hasLabel(fits[0]) || hasDevice(fits[0]) || (leavesNoOther && !selectsOnlyDefaults(pod))
+	}
+	isTolerated := func(fit Fit) bool { return !fit.Has(PoolTaint) }
+	isAskedFor := func(fit Fit) bool { return namesTaintOf(fit.Pool, pod) }
+	return narrow(fits, isTolerated, isAskedFor)
+}
+
+// narrow keeps the fits that pass each step, and skips a step that would leave none.
+func narrow(fits []Fit, steps ...func(Fit) bool) []Fit {
+	for _, keep := range steps {
+		if left := slices.DeleteFunc(slices.Clone(fits), func(fit Fit) bool { return !keep(fit) }); len(left) > 0 {
+			fits = left
+		}
+	}
+	return fits
+}
+
+// sortByCloseness starts with the pool that has the fewest obstacles. Among equals, one that launches for no pod comes last, and Karpenter's
+// own order decides the rest.
+func sortByCloseness(fits []Fit) {
+	slices.SortStableFunc(fits, func(left, right Fit) int {
+		return cmp.Or(
+			cmp.Compare(left.distance(), right.distance()),
+			cmp.Compare(len(OwnObstacles(left.Pool)), len(OwnObstacles(right.Pool))),
+			cmp.Compare(ptr.Deref(right.Pool.Spec.Weight, 0), ptr.Deref(left.Pool.Spec.Weight, 0)),
+		)
+	})
+}
+
+// distance counts the obstacles. Karpenter's message counts only alone, because it usually repeats another.
+func (f Fit) distance() int {
+	return max(len(f.Without(PoolRejects).Obstacles), min(len(f.Obstacles), 1))
+}
+
+func selectedLabelOf(pool *karpenter.NodePool, pod *corev1.Pod) string {
+	for _, expression := range slices.Concat(requiredTerms(pod)...) {
+		value, isOwn := pool.Spec.Template.Metadata.Labels[expression.Key]
+		if expression.Key == karpenter.NodePoolLabel {
+			value = pool.Name
+			isOwn = true
+		}
+		if wanted := requirement.Of(expression); isOwn && wanted.Allows(value) && !wanted.AllowsAbsence() {
+			return expression.Key + "=" + value
+		}
+	}
+	return ""
+}
+
+// knownDeviceOf goes by a pool's requirements, its taints and its nodes.
+func knownDeviceOf(s *snapshot.Snapshot, pool *karpenter.NodePool, pod *corev1.Pod) corev1.ResourceName {
+	requests := podfit.Requests(pod)
+	for _, name := range slices.Sorted(maps.Keys(requests)) {
+		if !podfit.IsExtendedResource(name) || amountOf(requests, name) == 0 {
+			continue
+		}
+		isNamedAfter := func(taint corev1.Taint) bool { return taint.Key == string(name) }
+		hasDevice := func(model podfit.Host) bool { return amountOf(model.Node.Status.Capacity, name) > 0 }
+		isInSpec := slices.ContainsFunc(pool.Spec.Template.Spec.Taints, isNamedAfter) || (slices.Contains(gpus, name) && allowsOnlyGPUs(pool))
+		if isInSpec || (s != nil && slices.ContainsFunc(emptyNodesOf(s, pool.Name), hasDevice)) {
+			return name
+		}
+	}
+	return ""
+}
+
+// selectsOnlyDefaults reports whether a pod needs no GPU, and requires no label beyond those that charts set to exclude unusual nodes.
+func selectsOnlyDefaults(pod *corev1.Pod) bool {
+	isSpecific := func(expression corev1.NodeSelectorRequirement) bool {
+		wanted := requirement.Of(expression)
+		key := requirement.NormalizeLabel(expression.Key)
+		isDefault := (key == corev1.LabelOSStable && wanted.Allows(string(corev1.Linux))) || (key == corev1.LabelArchStable && wanted.Allows("amd64"))
+		return !isDefault && !wanted.AllowsAbsence()
+	}
+	return !needsGPU(podfit.Requests(pod)) && !slices.ContainsFunc(slices.Concat(requiredTerms(pod)...), isSpecific)
+}
+
+// namesTaintOf reports whether a pod has a toleration for a taint of the pool. One that tolerates everything asks for no pool. One whose
+// value is wrong does, if the pod tolerates no pool.
+func namesTaintOf(pool *karpenter.NodePool, pod *corev1.Pod) bool {
+	return slices.ContainsFunc(pool.Spec.Template.Spec.Taints, func(taint corev1.Taint) bool {
+		return slices.ContainsFunc(pod.Spec.Tolerations, func(toleration corev1.Toleration) bool { return toleration.Key == taint.Key })
+	})
+}
