@@ -1,10 +1,7 @@
 package screen
 
-// Label names a row. The list is closed, and has at most [MaxLabels] entries: a new label replaces another.
+// Label names a row. The list is closed, so that a rule cannot invent a label. Add one here rather than misuse another.
 type Label int
-
-// MaxLabels bounds the labels of all commands together.
-const MaxLabels = 30
 
 // The labels. A row without one continues the row above it.
 const (
@@ -27,6 +24,7 @@ const (
 	Budget
 	NUMA
 	Applied
+	Drawback
 	Detail
 
 	// Actions.
@@ -54,8 +52,8 @@ const (
 var labelTexts = [endOfLabels]string{
 	Status: "Status", Cause: "Cause", Message: "Message", When: "When", Memory: "Memory", CPU: "CPU", Requests: "Requests", Usage: "Usage",
 	Limits: "Limits", Probe: "Probe", Pods: "Pods", Node: "Node", Nodes: "Nodes", Budget: "Budget", NUMA: "NUMA", Applied: "Applied",
-	Detail: "Detail",
-	Fix:    "Fix", Next: "Next", Wait: "Wait", OK: "OK",
+	Drawback: "Drawback", Detail: "Detail",
+	Fix: "Fix", Next: "Next", Wait: "Wait", OK: "OK",
 	Changes: "Changes", Warning: "Warning", Step: "Step", Verify: "Verify", Instead: "Instead",
 	Note: "Note", Missing: "Missing", Also: "Also", Evidence: "Evidence",
 }

@@ -2,7 +2,7 @@ package screen
 
 import "strings"
 
-// Limits of one answer.
+// How many rows of each kind a screen usually gets. They guide the choice of rows; only the total height is a bound.
 const (
 	MaxFacts            = 4
 	MaxFactsBesideTable = 2

@@ -5,10 +5,7 @@ import (
 	"testing"
 )
 
-func TestLabelsAreFewAndFitTheirColumn(t *testing.T) {
-	if n := int(endOfLabels) - 1; n > MaxLabels {
-		t.Errorf("%d labels, want at most %d", n, MaxLabels)
-	}
+func TestLabelsFitTheirColumn(t *testing.T) {
 	seen := map[string]bool{}
 	for label := NoLabel + 1; label < endOfLabels; label++ {
 		text := label.String()

@@ -45,17 +45,10 @@ func chooseAsides(brief *screen.Brief, r report.Report, omittedFacts []report.Fi
 	if note, ok := freezeNote(r); ok && freeRows > 0 {
 		brief.Also = append(brief.Also, note)
 		freeRows--
-		if answer.Fix != nil && len(answer.Fix.Week) > 1 { // the week and several changes to it leave room for no further aside
-			freeRows = 0
-		}
 	}
 	if note, ok := sampleLimitNote(omittedFacts); ok && freeRows > 0 {
 		brief.Also = append(brief.Also, note)
 		freeRows--
-	}
-	takesPodsDown := answer.Fix != nil && answer.Fix.Command != "" && answer.Fix.Cautions.Has(report.CautionAvailability)
-	if takesPodsDown && answer.Table != nil && answer.Code.Group() == report.GroupAdmission {
-		freeRows = 0 // the kubelet's table and that warning leave room for no further aside
 	}
 	showAlternative()
 	if len(caveats) == 0 && len(others) > 0 && freeRows > 0 { // there is only one note, and a caveat comes first

@@ -62,7 +62,7 @@ func continuedRows(r report.Report, figures []report.Figure) int {
 	if r.Kind != report.WhatIfReport && r.Decision == nil && r.Answer.Reason != report.PodsInTrouble {
 		return 0
 	}
-	rows := compose.Facts(slices.DeleteFunc(slices.Clone(figures), compose.IsPicture))
+	rows := compose.Facts(slices.DeleteFunc(slices.Clone(figures), isAlwaysShown))
 	all := len(rows)
 	labels := len(slices.DeleteFunc(rows, func(row screen.Row) bool { return row.Label == screen.NoLabel }))
 	if labels > screen.MaxFactsBesideTable {
@@ -110,10 +110,15 @@ func isAutoscalerEvent(figure report.Figure, answer report.Answer) bool {
 	return figure.Kind == report.FigureStatus && answer.Code.Group() == report.GroupShrinking && explained
 }
 
-// mostImportant returns the figures to show, in their original order. Charts and a recorded run are always kept. Of the other figures, it
+// isAlwaysShown reports whether a figure is a chart, or a drawback without which the verdict would be too good.
+func isAlwaysShown(figure report.Figure) bool {
+	return compose.IsPicture(figure) || figure.ShownAs == screen.Drawback
+}
+
+// mostImportant returns the figures to show, in their original order. A recorded run is always kept too. Of the other figures, it
 // keeps up to limit with the highest rank, and prefers the earlier one in a tie.
 func mostImportant(figures report.Figures, limit int) (kept []report.Figure) {
-	alwaysKept := func(figure report.Figure) bool { return compose.IsPicture(figure) || figure.Kind == report.FigureRun }
+	alwaysKept := func(figure report.Figure) bool { return isAlwaysShown(figure) || figure.Kind == report.FigureRun }
 	if figures.Has(report.FigureRun) { // the run takes one of the rows for facts
 		limit = min(limit, screen.MaxFacts-1)
 	}

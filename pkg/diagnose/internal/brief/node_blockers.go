@@ -7,7 +7,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// WithBlockersOfNodes returns the report of a pool with an Also row for each blocker. The last row takes all that do not fit.
+// WithBlockersOfNodes returns the report of a pool with an Also row for each blocker.
 func WithBlockersOfNodes(r report.Report, blockers []string) report.Report {
 	if r.Answer == nil || r.Answer.Brief == nil {
 		return r
@@ -15,11 +15,7 @@ func WithBlockersOfNodes(r report.Report, blockers []string) report.Report {
 	brief := *r.Answer.Brief
 	brief.Also = slices.Clone(brief.Also)
 	for _, text := range blockers {
-		if len(brief.Also) < screen.MaxAlso {
-			brief.Also = append(brief.Also, screen.Also.Row(text))
-		} else {
-			brief.Also[len(brief.Also)-1].Text += "; " + text
-		}
+		brief.Also = append(brief.Also, screen.Also.Row(text))
 	}
 	r.Answer = new(*r.Answer)
 	r.Answer.Brief = &brief

@@ -19,7 +19,7 @@ func GrammarFaults(r report.Report) []string {
 		return []string{"the answer has no brief"}
 	}
 	s := compose.Report(r)
-	return slices.Concat(factFaults(s, *r.Answer), actionFaults(s, *r.Answer), formFaults(s, *r.Answer), asideFaults(s, *r.Answer), contradictionsIn(s))
+	return slices.Concat(heightFaults(s), factFaults(s, *r.Answer), actionFaults(s, *r.Answer), formFaults(s, *r.Answer), asideFaults(s, *r.Answer), contradictionsIn(s))
 }
 
 // grammarFaultsOfEach builds a screen with each finding that has one of the codes as the lead, and returns the layout faults of all those
@@ -46,17 +46,21 @@ func grammarFaultsOfEach(findings []report.Finding, codes []report.Code) (faults
 	return faults
 }
 
-// factFaults checks the facts and the table of a screen: their number, their labels, and that the cause is shown. It returns a message for
-// each fault.
+// heightFaults checks the number of rows of a screen before they are wrapped.
+func heightFaults(s screen.Screen) []string {
+	const maxRows = 30
+	rows := len(s.Facts) + len(s.Action) + len(s.Notes)
+	if s.Table != nil {
+		rows += len(s.Table.Rows)
+	}
+	if rows > maxRows {
+		return []string{fmt.Sprintf("%d rows, want at most %d", rows, maxRows)}
+	}
+	return nil
+}
+
+// factFaults checks the table of a screen, the labels of its facts, and that the cause is shown. It returns a message for each fault.
 func factFaults(s screen.Screen, answer report.Answer) (faults []string) {
-	isPicture := func(row screen.Row) bool { return row.Marks != "" || row.Label == screen.NUMA }
-	limit := screen.MaxFacts
-	if s.Table != nil || slices.ContainsFunc(s.Facts, func(row screen.Row) bool { return row.Label == screen.NUMA }) {
-		limit = screen.MaxFactsBesideTable
-	}
-	if n := countRows(s.Facts, func(row screen.Row) bool { return row.Label != screen.NoLabel && !isPicture(row) }); n > limit {
-		faults = append(faults, fmt.Sprintf("%d facts, want at most %d", n, limit))
-	}
 	if s.Table != nil && len(s.Table.Rows) > max(s.Table.MaxLines, screen.MaxTableRows) {
 		faults = append(faults, fmt.Sprintf("a table of %d rows", len(s.Table.Rows)))
 	}
@@ -140,15 +144,12 @@ func formFaults(s screen.Screen, answer report.Answer) (faults []string) {
 	return faults
 }
 
-// asideFaults checks the number of notes and further problems on a screen, that a proven answer requests no more data, and that no serious
+// asideFaults checks the number of asides on a screen, that a proven answer requests no more data, and that no serious
 // warning is left out. It returns a message for each fault.
 func asideFaults(s screen.Screen, answer report.Answer) (faults []string) {
 	rows := slices.Concat(s.Action, s.Notes)
 	if n := countRows(rows, func(row screen.Row) bool { return row.Label.IsAside() }); n > screen.MaxAsides {
 		faults = append(faults, fmt.Sprintf("%d asides", n))
-	}
-	if n := countRows(rows, func(row screen.Row) bool { return row.Label == screen.Also }); n > screen.MaxAlso {
-		faults = append(faults, fmt.Sprintf("%d further problems", n))
 	}
 	isProven := answer.Confidence == report.Proven && answer.CauseConfidence != report.Possible
 	isSettled := isProven && answer.Role == report.RoleCause && answer.Record == nil

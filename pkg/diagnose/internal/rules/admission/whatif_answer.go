@@ -218,16 +218,16 @@ func admittingHeadline(a nodeAnswer) string {
 // describeAdmission shows what a pod would get on the one node that was asked, and why.
 func describeAdmission(a nodeAnswer, d *check.Draft) {
 	placed := diagnosis.Placed{Pod: a.question.pod, Rules: a.question.changed.Rules, Containers: a.result.Containers, Decision: a.result.Decision}
-	// A table leaves room for two labels, so drawbacks continue the rows of the containers, and rejected replicas those of the cause.
 	d.Figures = placementFigures(placed)
-	for _, text := range a.drawbacks() {
-		d.Figures = append(d.Figures, report.Figure{Name: "CPUs", Text: "but " + text})
-	}
 	if cause := placed.Cause(); cause != "" {
 		d.Figures = append(d.Figures, report.FigureCause.Row(cause))
 	}
+	// Scripts rely on the names of these figures.
+	for _, text := range a.drawbacks() {
+		d.Figures = append(d.Figures, report.Figure{Name: "CPUs", ShownAs: screen.Drawback, Text: text})
+	}
 	if r := a.result.Replicas; r != nil && r.Reason != "" {
-		d.Figures = append(d.Figures, report.FigureCause.Row("further replicas get "+check.Clip(r.Reason+": "+r.Message)))
+		d.Figures = append(d.Figures, report.Figure{Name: "cause", ShownAs: screen.Drawback, Text: "further replicas get " + check.Clip(r.Reason+": "+r.Message)})
 	}
 	if needsCPUsOrDevices(a.result.Decision) {
 		diagnosis.ShowDecision(d, a.result.Decision, placed.Main().Name)
