@@ -89,7 +89,9 @@ func (index *Index) indexKey(key string) {
 	}
 }
 
-// anchorsOf returns labels of which each selected pod has one. It takes those of the requirement that the fewest pods meet.
+// anchorsOf returns the labels under which to look up the pods that a selector may match, so that it need not be tested on all pods. For
+// "app in (a, b), tier=web", these are either app=a and app=b, or tier=web, whichever fewer pods have. A selector without such a requirement
+// gets the zero label, under which every pod is indexed.
 func (index *Index) anchorsOf(selector labels.Selector) []label {
 	requirements, _ := selector.Requirements()
 	best := []label{{}}

@@ -82,8 +82,11 @@ func reportsCapacity(node *corev1.Node) bool {
 	return node != nil && !node.Status.Allocatable.Memory().IsZero() && !node.Status.Allocatable.Cpu().IsZero()
 }
 
-// TrialCluster returns a copy of the [SchedulerView] in which the replacements of a pod can be tried. For a workload whose pods are
-// rejected, it has no retries. Any other workload has to find room beside them, because its fix does not end their loop.
+// TrialCluster returns a copy of the [SchedulerView] in which to simulate the scheduling of a pod's replacements.
+//
+// While a kubelet keeps rejecting a workload's pods, its controller keeps creating new ones, which hold requests on the node (see [IsRetry]).
+// If the given pod is of such a workload, the copy leaves those pods out, because its fix is meant to stop the rejections. For any other pod
+// they stay.
 func TrialCluster(pod *Pod) *podfit.Cluster {
 	cluster := SchedulerView(pod.Snap).Clone()
 	if own := cluster.Host(pod.Node.Name); own != nil && pod.Node.Object != nil {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 )
@@ -78,12 +79,10 @@ func (c PodController) Exists() bool { return c != PodController{} }
 
 func (c PodController) String() string { return strings.TrimSpace(c.Kind + " " + c.Name) }
 
-// ControllerOf returns the pod's controller, or the zero value.
+// ControllerOf returns the pod's controller as a comparable value, which is zero for a pod without one.
 func ControllerOf(pod *corev1.Pod) PodController {
-	for _, o := range pod.OwnerReferences {
-		if o.Controller != nil && *o.Controller {
-			return PodController{o.Kind, o.Name}
-		}
+	if owner := metav1.GetControllerOfNoCopy(pod); owner != nil {
+		return PodController{owner.Kind, owner.Name}
 	}
 	return PodController{}
 }

@@ -111,8 +111,10 @@ func (r Rollout) unplacedReplicas() int {
 	return max(min(r.Strategy.Absent+pending, r.Strategy.Desired-placed), 0)
 }
 
-// holdRoomForRejected puts count of the pods that the old template keeps creating on their node, and reports whether any fits. Each holds its
-// requests until it is rejected, and the next one follows at once.
+// holdRoomForRejected adds up to count copies of a pod that the kubelet has rejected to that pod's node, and reports whether any fits.
+//
+// During a rollout, the old ReplicaSet replaces each rejected pod at once. The scheduler counts the replacement's requests until the kubelet
+// rejects it too, so that room is never free for a new pod.
 func (t *trial) holdRoomForRejected(count int) (holds bool) {
 	rejected := t.Strategy.Rejected
 	host := t.Cluster.Host(rejected.Spec.NodeName)
