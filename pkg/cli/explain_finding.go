@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/spf13/cobra"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/docs/findings"
 	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/render"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -20,7 +22,7 @@ import (
 
 func newCmdExplainFinding(o *explainOptions) *cobra.Command {
 	return &cobra.Command{
-		Use:     "finding [CODE... | REASON... | ALERT...]",
+		Use:     "finding [CODE... | REASON... | ALERT... | WORD...]",
 		Aliases: []string{"findings"},
 		Short:   "Describe a finding code, a Kubernetes reason or an alert",
 		Long: templates.LongDesc(`
@@ -29,7 +31,8 @@ func newCmdExplainFinding(o *explainOptions) *cobra.Command {
 
 			For a Kubernetes reason, such as OOMKilled or DisruptionBlocked, the command lists the
 			codes that can explain it. For a common Prometheus alert, such as CPUThrottlingHigh or
-			KubePodCrashLooping, it prints the command to run.`),
+			KubePodCrashLooping, it prints the command to run. For any other word, such as oom, throttled
+			or 137, it lists the codes that have the word in their name or meaning.`),
 		Example: templates.Examples(`
 			# Describe a code
 			kubectl noderes explain finding cpu-quota-throttled
@@ -54,7 +57,7 @@ func newCmdExplainFinding(o *explainOptions) *cobra.Command {
 	}
 }
 
-// explainFindings prints the documentation for each word, which is a finding code, a Kubernetes reason or an alert name.
+// explainFindings prints the documentation for each word, which is a finding code, a Kubernetes reason, an alert name or a search term.
 // It continues after an unknown word, and returns the errors for all unknown words at the end.
 func explainFindings(streams genericiooptions.IOStreams, words []string, format string) error {
 	var errs []error
@@ -68,6 +71,9 @@ func explainFindings(streams genericiooptions.IOStreams, words []string, format 
 			page, isCode = findings.Page(code)
 		}
 		entries := report.Explaining(word)
+		if len(entries) == 0 {
+			entries = searchFindings(word)
+		}
 		alert, alertName, isAlert := findAlert(word)
 		if !isCode && !isAlert && len(entries) == 0 {
 			errs = append(errs, errUnknownFinding(word))
@@ -92,6 +98,27 @@ func explainFindings(streams genericiooptions.IOStreams, words []string, format 
 	}
 	return errors.Join(errs...)
 }
+
+// searchFindings returns the entries whose code or meaning has each word of a query, in any inflection.
+func searchFindings(query string) []report.Entry {
+	wanted := strings.Fields(strings.ToLower(query))
+	return slices.DeleteFunc(slices.Clone(report.Catalogue()), func(e report.Entry) bool {
+		text := string(e.Code) + " " + e.Title
+		if slices.Contains(strings.Fields(e.Reasons), "OOMKilled") { // kubectl shows this exit code beside that reason
+			text += " exit code 137"
+		}
+		words := strings.FieldsFunc(strings.ToLower(text), func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })
+		isMissing := func(term string) bool {
+			return !slices.ContainsFunc(words, func(word string) bool { return stem(word) == stem(term) })
+		}
+		return len(wanted) == 0 || slices.ContainsFunc(wanted, isMissing)
+	})
+}
+
+var inflection = lazyregexp.New(`^(\pL{3,}?)(?:ing|ed|es|ions?|e|s)$`)
+
+// stem makes throttled, throttling and throttle equal.
+func stem(word string) string { return inflection().ReplaceAllString(word, "$1") }
 
 // errUnknownFinding returns the error for a word that is no finding code, reason or alert name, with the closest matches.
 func errUnknownFinding(word string) error {

@@ -128,6 +128,9 @@ func suggestForTopic(args []string) error {
 	case "recommend", "recommendation", "recommendations", "rightsize", "optimize":
 		return errors.Join(suggest("to see which workloads request more than they use", append([]string{"top", "workloads", "--sort-by", "idle"}, allFlags...)...),
 			suggest("to find the requests and settings that would free nodes", append([]string{"plan"}, flags...)...))
+	case "oom", "ooms", "throttled", "throttling":
+		return errors.Join(suggest("to find the affected workloads", append([]string{"scan"}, allFlags...)...),
+			suggest("to list the possible causes", "explain", "finding", args[0]))
 	case "drain", "upgrade":
 		return suggestSimulation(args)
 	case "capacity", "usage", "utilization", "requests", "overview", "summary":
