@@ -3,7 +3,10 @@ package cli
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
+
+	"k8s.io/utils/ptr"
 
 	"github.com/noderes/kubectl-noderes/pkg/render"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -15,11 +18,37 @@ func (o *outputOptions) writePatches(w io.Writer, reports []report.Report) error
 	if o.output == formatKustomize {
 		write = render.KustomizePatches
 	}
-	if err := write(w, reports); err != nil {
+	var patches strings.Builder
+	if err := write(&patches, reports); err != nil {
 		return err
+	}
+	if _, err := io.WriteString(w, patches.String()); err != nil {
+		return err
+	}
+	if codes := codesWithManualFix(reports); patches.Len() == 0 && len(codes) > 0 {
+		fmt.Fprintf(o.warnTo(), "note: -o %s is empty, because the fix for %s is a manual change; run without -o to see it\n", o.output, strings.Join(codes, ", "))
 	}
 	if codes := render.ExtraPatches(reports); len(codes) > 0 {
 		fmt.Fprintf(o.warnTo(), "note: -o %s also has edits that are not the answer's fix, for %s\n", o.output, strings.Join(codes, ", "))
 	}
 	return nil
+}
+
+// codesWithManualFix returns the codes of the answers whose fix is neither an edit of an object nor a command.
+func codesWithManualFix(reports []report.Report) (codes []string) {
+	var answers []*report.Answer
+	for _, r := range reports {
+		answers = append(answers, r.Answer)
+		for _, row := range ptr.Deref(r.Scan, report.Scan{}).Rows {
+			answers = append(answers, row.Answer)
+		}
+	}
+	for _, answer := range answers {
+		hasFix := answer != nil && answer.Action == report.ActionFix && answer.Fix != nil
+		if hasFix && len(answer.Fix.Edits) == 0 && answer.Fix.Command == "" {
+			codes = append(codes, string(answer.Code))
+		}
+	}
+	slices.Sort(codes)
+	return slices.Compact(codes)
 }
