@@ -95,16 +95,22 @@ func (t *together) rejectionAdvice() string {
 	return "In " + name + ", request " + changes[0].Change + ", or try other settings with --set."
 }
 
-// unpinnedPod returns the first pod that gets no exclusive CPUs, although it seems meant to: it has a limit of whole CPUs, and requests it.
+// unpinnedPod returns the first pod that gets no exclusive CPUs, although it may be meant to: it requests its CPU limit. One with whole CPUs
+// is preferred, because its cause is harder to see.
 func (t *together) unpinnedPod() (diagnosis.Placed, bool) {
-	wantsWholeCPUs := func(container corev1.Container) bool {
+	requestsLimit := func(container corev1.Container) bool {
 		limit := container.Resources.Limits.Cpu()
-		return !limit.IsZero() && alloc.IsWhole(*limit) && limit.Equal(*container.Resources.Requests.Cpu())
+		return !limit.IsZero() && limit.Equal(*container.Resources.Requests.Cpu())
 	}
-	for i, result := range t.admissions {
-		pod := t.pods[i].pod
-		if !slices.ContainsFunc(result.Containers, isExclusive) && slices.ContainsFunc(pod.Spec.Containers, wantsWholeCPUs) {
-			return diagnosis.Placed{Pod: pod, Rules: t.first.changed.Rules, Containers: result.Containers}, true
+	requestsWholeLimit := func(container corev1.Container) bool {
+		return requestsLimit(container) && alloc.IsWhole(*container.Resources.Limits.Cpu())
+	}
+	for _, seemsMeant := range []func(corev1.Container) bool{requestsWholeLimit, requestsLimit} {
+		for i, result := range t.admissions {
+			pod := t.pods[i].pod
+			if !slices.ContainsFunc(result.Containers, isExclusive) && slices.ContainsFunc(pod.Spec.Containers, seemsMeant) {
+				return diagnosis.Placed{Pod: pod, Rules: t.first.changed.Rules, Containers: result.Containers}, true
+			}
 		}
 	}
 	return diagnosis.Placed{}, false

@@ -34,13 +34,13 @@ func ExplainSpec(manifest *facts.Pod, d *check.Draft) *screen.Spec {
 		CPU: requestAndLimit(pod, corev1.ResourceCPU), Memory: requestAndLimit(pod, corev1.ResourceMemory),
 		Notes: specNotes(pod, qos, defaulted),
 	}
+	if d.Reason == check.ReasonNotChecked && IsExcerpt(manifest.Object) {
+		explainExcerpt(manifest, spec, d)
+	}
 	if d.Reason != reasonSpecOnly || pod.Unseen(fragment.OtherContainers) {
 		return spec
 	}
-	d.Figures = slices.Clone(d.Figures)
-	for i := range d.Figures {
-		d.Figures[i].Wide = true
-	}
+	d.Figures = onlyInWide(d.Figures)
 	d.Headline = spec.QOSClass + "; no mistake in the spec"
 	explained := slices.DeleteFunc(slices.Clone(spec.Notes), func(note screen.SpecNote) bool { return note.Long == "" })
 	maxLines := maxSpecLines - max(len(explained)-1, 0)
@@ -58,6 +58,27 @@ func ExplainSpec(manifest *facts.Pod, d *check.Draft) *screen.Spec {
 		spec.Next.Text = "Only a running pod shows what it should request."
 	}
 	return spec
+}
+
+// explainExcerpt shows what the amounts in a part of a spec become.
+func explainExcerpt(excerpt *facts.Pod, spec *screen.Spec, d *check.Draft) {
+	const linesOfNextAndMissing = 4
+	table := specTable(excerpt, maxSpecLines-linesOfNextAndMissing)
+	if len(table.Rows) == 0 {
+		return
+	}
+	d.Figures = onlyInWide(d.Figures)
+	d.Table = table
+	d.Proof = specProof
+	spec.Table = table.First(table.MaxLines)
+}
+
+func onlyInWide(figures []report.Figure) []report.Figure {
+	figures = slices.Clone(figures)
+	for i := range figures {
+		figures[i].Wide = true
+	}
+	return figures
 }
 
 // SpecNotes returns the notes of a manifest, given also the pod that [AsCreated] has made of it.

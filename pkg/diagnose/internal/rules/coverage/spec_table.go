@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 
@@ -20,9 +21,10 @@ import (
 // maxSpecLines is what a screen of 24 rows leaves for a table of specs.
 const maxSpecLines = 13
 
-// specTable returns what each request and limit of a manifest becomes. If the rows are too many, it leaves out the fields that are not set.
+// specTable returns what each request and limit of a manifest becomes. It leaves out the fields that are not set if the rows are too
+// many, or if the manifest is an excerpt, which may only omit them.
 func specTable(pod *facts.Pod, maxLines int) *screen.Table {
-	table := &screen.Table{Columns: screen.Columns("SPEC", "BECOMES"), Noun: "row", MaxLines: maxLines, Rows: specRows(pod, true)}
+	table := &screen.Table{Columns: screen.Columns("SPEC", "BECOMES"), Noun: "row", MaxLines: maxLines, Rows: specRows(pod, !IsExcerpt(pod.Object))}
 	if len(table.Rows) > maxLines {
 		table.Rows = specRows(pod, false)
 	}
@@ -40,13 +42,16 @@ func specRows(pod *facts.Pod, withUnset bool) (rows [][]string) {
 		}
 	}
 	for _, scope := range scopes {
-		if len(scopes) > 1 {
-			rows = append(rows, []string{"[" + scope.title() + "]", ""})
-		}
 		// A pod-level amount can stand in for one that a container does not set.
 		own := scope.rows(withUnset && pod.Object.Spec.Resources == nil)
+		if len(own) == 0 && IsExcerpt(pod.Object) {
+			continue
+		}
 		if len(own) == 0 {
 			own = [][]string{{"nothing set", "-"}}
+		}
+		if len(scopes) > 1 {
+			rows = append(rows, []string{"[" + scope.title() + "]", ""})
 		}
 		rows = append(rows, own...)
 	}
@@ -105,10 +110,10 @@ func (s specScope) rows(withUnset bool) (rows [][]string) {
 // explain returns a file with its value, and a suffix with what that means or depends on.
 func (s specScope) explain(file string, values []string) (becomes, meaning string) {
 	switch {
-	case file == cgroupfiles.OOMScoreAdj && s.container == "":
+	case file == cgroupfiles.OOMScoreAdj && (s.container == "" || IsExcerpt(s.pod.Object)): // an excerpt does not show the QoS class
 		return reservedEffect, ""
 	case file == cgroupfiles.OOMScoreAdj && len(values) == 0:
-		return file + " 3 to 999", ", by the node's memory"
+		return s.burstableOOMScore()
 	case len(values) == 0:
 		return "-", ""
 	case file == "cpu.weight" && len(values) > 1:
@@ -120,6 +125,16 @@ func (s specScope) explain(file string, values []string) (becomes, meaning strin
 		meaning = fmt.Sprintf(": %s per %s", check.Usec(quota), check.Usec(period))
 	}
 	return file + " " + values[0], meaning
+}
+
+// burstableOOMScore is [specScope.explain] for an oom_score_adj that is computed from the node's memory.
+func (s specScope) burstableOOMScore() (becomes, meaning string) {
+	onSmallest, _, _ := cgroup.OOMScoreAdj(s.pod.Object, s.container, 1, s.pod.Rules.Minor)
+	onLargest, _, _ := cgroup.OOMScoreAdj(s.pod.Object, s.container, math.MaxInt64, s.pod.Rules.Minor)
+	if onSmallest == onLargest {
+		return fmt.Sprintf("%s %d", cgroupfiles.OOMScoreAdj, onLargest), ""
+	}
+	return fmt.Sprintf("%s %d to %d", cgroupfiles.OOMScoreAdj, onSmallest, onLargest), ", by the node's memory"
 }
 
 const reservedEffect = "reserved by the scheduler"
