@@ -87,12 +87,22 @@ func splitSource(text string) (source, message string) {
 	return text, ""
 }
 
+// sortByAge puts the oldest event first. An event without an age keeps its place.
+func sortByAge(events []event) {
+	sorted := slices.DeleteFunc(slices.Clone(events), func(e event) bool { return !e.hasAge })
+	slices.SortStableFunc(sorted, func(left, right event) int { return cmp.Compare(right.lastAge, left.lastAge) })
+	for i := range events {
+		if events[i].hasAge {
+			events[i] = sorted[0]
+			sorted = sorted[1:]
+		}
+	}
+}
+
 // eventsAt converts the parsed events to API events, with their ages turned into timestamps relative to now.
 // If now is zero, the timestamps stay unset, and only the order says which event is the newest.
 func (o *object) eventsAt(now time.Time) []corev1.Event {
-	if !slices.ContainsFunc(o.events, func(e event) bool { return !e.hasAge }) {
-		slices.SortStableFunc(o.events, func(left, right event) int { return cmp.Compare(right.lastAge, left.lastAge) })
-	}
+	sortByAge(o.events)
 	var out []corev1.Event
 	for _, e := range o.events {
 		if o.pod != nil && e.InvolvedObject.Name == "" {
