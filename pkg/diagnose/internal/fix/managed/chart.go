@@ -169,7 +169,7 @@ func (r *routing) pasteInstruction(release *releaseChange, first bool) string {
 func (r *routing) findKeyInstruction(c *releaseChange) (string, change.Steps) {
 	o := c.object
 	why := whyInlineValuesLackKey(o, r.subject.Container)
-	files := "the chart's values.yaml, then for each of your files."
+	files := "the chart's values.yaml, and again for each of your values files."
 	if c.lacksDefaults {
 		why = "The values in the checkout do not show the key."
 		files = "the chart's values.yaml."
@@ -180,7 +180,7 @@ func (r *routing) findKeyInstruction(c *releaseChange) (string, change.Steps) {
 		argument = cmp.Or(cmp.Or(names...), "RELEASE") + "=-"
 	}
 	if !o.hasRelease() {
-		return check.Sentences(why, "To find the key in "+c.valuesLocation()+", add --values for "+files), nil
+		return check.Sentences(why, "To find the key, rerun this command with --values for "+files, "Then set that key in "+c.valuesLocation()+"."), nil
 	}
 	release := o.helmRelease()
 	return check.Sentences(why, "Print the change for "+c.valuesLocation()+":"), change.HelmValues(release.Name, release.Namespace, r.rerunCommand().Flags("--values", argument))
@@ -198,7 +198,7 @@ func whyInlineValuesLackKey(o *managedObject, container string) string {
 	case len(o.Charts) > 1:
 		return "Several sources of the Application may render " + o.title() + "."
 	case len(o.Charts) == 1 && len(o.Charts[0].Outline.Resources(o.searchTarget(container)).Entries) > 0:
-		return "Its inline values do not show which key has the workload's amounts."
+		return "The inline values do not show which Helm key sets these resources."
 	case len(o.Charts) == 1 && container == "":
 		return "Its inline values alone do not show which keys to set."
 	case o.Manager.Tool == facts.ArgoCD && !o.ValuesInGit(), !o.Deployer.External:

@@ -97,11 +97,11 @@ func addSampleLimit(pod *facts.Pod, d *check.Draft) {
 		return
 	}
 	const mebibyte = 1 << 20
-	text := fmt.Sprintf("growth below %dMi a minute was not measured", (fastest.SlowestPerMinute()+mebibyte-1)/mebibyte)
+	text := fmt.Sprintf("growth of less than %dMi a minute would not show in this short sample", (fastest.SlowestPerMinute()+mebibyte-1)/mebibyte)
 	if fastest.Growing() {
-		text = fmt.Sprintf("grew %s in %s, but lasting growth was not measured", memsize.FormatSize(fastest.GrowthBytes()), check.Duration(fastest.Interval))
+		text = fmt.Sprintf("grew %s in %s, but whether it keeps growing was not measured", memsize.FormatSize(fastest.GrowthBytes()), check.Duration(fastest.Interval))
 	}
-	d.Figures = append(report.Figures(d.Figures).Top(report.MaxFigures-1), report.Figure{Name: "growth", Kind: check.FigureSampleLimit, ShownAs: screen.Memory, Text: text + "; use verify"})
+	d.Figures = append(report.Figures(d.Figures).Top(report.MaxFigures-1), report.Figure{Name: "growth", Kind: check.FigureSampleLimit, ShownAs: screen.Memory, Text: text + "; to watch for longer, use the verify command"})
 }
 
 // GrowthMeasured reports whether the memory of each running container in question was sampled twice.
