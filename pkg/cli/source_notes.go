@@ -157,6 +157,9 @@ func withNextCommand(err error) error {
 		return err
 	}
 	next := dump.NextCommand(err)
+	if next == "" {
+		return err
+	}
 	if next == topic.Cluster().Steps.String() {
 		return withLines(err, saveAdvice())
 	}

@@ -24,10 +24,10 @@ func (o *sourceOptions) dumpOptions() dump.Options {
 
 // askedContainers returns what the command line says about the container of pasted cgroup files.
 func (o *ExplainPodOptions) askedContainers() dump.Asked {
-	asked := dump.Asked{Namespace: o.namespaceFlag, Container: o.container, Names: slices.Clone(o.names)}
+	asked := dump.Asked{Namespace: o.namespaceFlag, Container: o.container, Pods: o.names}
 	if o.selection != nil {
 		for _, ref := range o.selection.Workloads {
-			asked.Names = append(asked.Names, ref.Name)
+			asked.Workloads = append(asked.Workloads, ref.Name)
 		}
 	}
 	return asked

@@ -18,7 +18,7 @@ import (
 )
 
 var pastedGap = report.Gap{
-	Wanted: "sys/fs/cgroup", Reason: "the input has one reading of some files of one cgroup",
+	Wanted: "sys/fs/cgroup", Reason: "the input has only some files of one cgroup",
 	Costs: "recent throttling, memory growth, earlier runs and other cgroups", Fix: "run the command against the cluster",
 }
 

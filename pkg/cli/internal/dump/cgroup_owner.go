@@ -13,6 +13,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/util/validation"
+	"k8s.io/utils/ptr"
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
@@ -25,9 +26,10 @@ import (
 // Asked is what the command line names. An empty field stands for any.
 type Asked struct {
 	Namespace, Container string
-	// Names are those of pods or workloads.
-	Names []string
+	Pods, Workloads      []string
 }
+
+func (a Asked) names() []string { return slices.Concat(a.Pods, a.Workloads) }
 
 // HasCgroup reports whether the input has pasted cgroup files.
 func (s Summary) HasCgroup() bool { return s.cgroup != nil }
@@ -38,17 +40,21 @@ func (s Summary) WithCgroup(opened *snapshot.Snapshot, asked Asked) (_ *snapshot
 	if s.cgroup == nil {
 		return opened, "", nil
 	}
-	group, _ := s.cgroup.Cgroup(asked.Container)
-	record := inputs.PastedCgroup{V1: group.Version == nodefile.V1, Files: group.Files, HasOthers: group.HasOthers}
 	pods, _ := opened.Pods()
 	templates, _ := opened.Templates()
 	all := slices.Concat(pods, templates)
+	group := s.cgroup.Cgroup(chooseOrigin(s.cgroup.Origins(), all, asked))
+	record := recordOf(group)
 	files := map[string][]byte{}
 	found, doubt := findOwner(all, record, group.Origin, asked)
 	if doubt != "" {
 		if barsPlaceholder(opened, len(all) > 0) {
 			return opened, doubt, nil
 		}
+		if err := checkAskedNames(record, group.Origin, asked); err != nil && len(all) == 0 {
+			return nil, "", err
+		}
+		record.OfNode = found.pod != nil && found.seesRootCgroup(record, group.Origin)
 		placeholder := placeholderPod(all, group.Origin, asked)
 		found = owner{&placeholder, placeholder.Spec.Containers[0]}
 		files["cluster/pods.json"], _ = json.Marshal(corev1.PodList{Items: append(slices.Clip(pods), placeholder)}) // cannot fail
@@ -70,7 +76,8 @@ func (s Summary) WithCgroup(opened *snapshot.Snapshot, asked Asked) (_ *snapshot
 	return withFiles, doubt, err
 }
 
-// gapsOfPods returns what a list of pods lacks, which a placeholder in that list does not change.
+// gapsOfPods returns the records that say that a snapshot's list of pods is incomplete. Writing a new list marks it as complete, so they must be
+// added again afterwards.
 func gapsOfPods(s *snapshot.Snapshot) []snapshot.FailedRead {
 	const podsFile = "cluster/pods.json"
 	reads := slices.DeleteFunc(slices.Clone(s.FailedReads()), func(read snapshot.FailedRead) bool { return read.Path != podsFile })
@@ -104,9 +111,8 @@ func (o owner) status() (corev1.ContainerStatus, bool) {
 	return corev1.ContainerStatus{}, false
 }
 
-// findOwner returns the container of the files, or else why that is not known.
-func findOwner(pods []corev1.Pod, files inputs.PastedCgroup, origin nodefile.Origin, asked Asked) (_ owner, doubt string) {
-	var owners []owner
+// possibleOwners returns the containers that the question is about, and that the commands above the files allow.
+func possibleOwners(pods []corev1.Pod, origin nodefile.Origin, asked Asked) (owners []owner) {
 	isNamed := cmp.Or(literal(origin.Container), asked.Container) != ""
 	for i := range pods {
 		for j, container := range slices.Concat(pods[i].Spec.Containers, pods[i].Spec.InitContainers) {
@@ -119,6 +125,12 @@ func findOwner(pods []corev1.Pod, files inputs.PastedCgroup, origin nodefile.Ori
 			}
 		}
 	}
+	return owners
+}
+
+// findOwner returns the container of the files, or else why that is not known.
+func findOwner(pods []corev1.Pod, files inputs.PastedCgroup, origin nodefile.Origin, asked Asked) (_ owner, doubt string) {
+	owners := possibleOwners(pods, origin, asked)
 	switch {
 	case len(owners) == 0:
 		return owner{}, "nothing shows that the files are from a container of the input"
@@ -126,8 +138,16 @@ func findOwner(pods []corev1.Pod, files inputs.PastedCgroup, origin nodefile.Ori
 		return owner{}, "nothing shows which pod the files are from; name it"
 	case len(owners) > 1:
 		return owner{}, "nothing shows which container the files are from; name it with -c"
+	case owners[0].seesRootCgroup(files, origin):
+		return owners[0], "container " + owners[0].container.Name + " is privileged, so its /sys/fs/cgroup is the node's root cgroup"
 	}
 	return owners[0], owners[0].contradiction(files)
+}
+
+// seesRootCgroup reports whether the files are most likely the node's. On cgroup v2, a privileged container has the host's cgroup namespace.
+func (o owner) seesRootCgroup(files inputs.PastedCgroup, origin nodefile.Origin) bool {
+	isPrivileged := o.container.SecurityContext != nil && ptr.Deref(o.container.SecurityContext.Privileged, false)
+	return isPrivileged && !origin.HasPath() && files.FitsRootCgroup()
 }
 
 // literal returns "" for a shell variable or a placeholder such as POD.
@@ -157,13 +177,13 @@ func (o owner) hasName(name string) bool {
 }
 
 func (o owner) isAsked(asked Asked) bool {
-	hasName := len(asked.Names) == 0 || slices.ContainsFunc(asked.Names, o.hasName)
+	hasName := len(asked.names()) == 0 || slices.ContainsFunc(asked.names(), o.hasName)
 	return hasName && mayEqual(o.pod.Namespace, asked.Namespace) && mayEqual(o.container.Name, asked.Container)
 }
 
 // fits reports whether the commands above the files allow this container. A path on the node must have its ID.
 func (o owner) fits(origin nodefile.Origin) bool {
-	if origin.Dir != "" && origin.Dir != "/" {
+	if origin.HasPath() {
 		status, _ := o.status()
 		id := cgroup.ContainerID(status.ContainerID)
 		return id != "" && strings.Contains(origin.Dir, id)
@@ -209,6 +229,9 @@ func fitsLimit(files inputs.PastedCgroup, name corev1.ResourceName, limit resour
 		}
 		return !limit.IsZero() || files.Value("cpu.stat", "nr_periods") == 0
 	}
+	if limit.IsZero() && files.MayInheritMemoryLimit() {
+		return true
+	}
 	if isShown {
 		return math.Abs(float64(shown.Value()-limit.Value())) < roundedBytes
 	}
@@ -224,12 +247,25 @@ func placeholderPod(others []corev1.Pod, origin nodefile.Origin, asked Asked) co
 	pod.Namespace = cmp.Or(asked.Namespace, fragment.Unknown)
 	pod.Name = fragment.UnknownPrefix + "-cgroup>"
 	container := asked.Container
-	if len(others) == 0 && len(asked.Names) == 0 && origin.Dir == "/" {
-		pod.Namespace = cmp.Or(asked.Namespace, literal(origin.Namespace), fragment.Unknown)
-		pod.Name = cmp.Or(literal(strings.TrimPrefix(origin.Pod, "pod/")), pod.Name)
+	if len(others) == 0 && !origin.HasPath() {
+		pod.Namespace = cmp.Or(literal(origin.Namespace), pod.Namespace)
+		pod.Name = cmp.Or(placeholderName(origin, asked), pod.Name)
 		container = cmp.Or(literal(origin.Container), container)
 	}
 	fragment.MarkUnseen(&pod.ObjectMeta, fragment.Owner, fragment.OtherContainers, fragment.Scheduling)
 	fragment.AddUnseenContainer(&pod, container)
 	return pod
+}
+
+// placeholderName returns the name of the pod that the question or the commands give. It is "" if a pod of that name, which has no owner,
+// would not be the one that the question selects.
+func placeholderName(origin nodefile.Origin, asked Asked) string {
+	pasted := literal(origin.Pod)
+	switch {
+	case len(asked.names()) == 0:
+		return pasted
+	case len(asked.Pods) == 1 && mayEqual(pasted, asked.Pods[0]):
+		return literal(asked.Pods[0])
+	}
+	return ""
 }

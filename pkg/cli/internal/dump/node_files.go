@@ -28,7 +28,7 @@ func (o Options) extractNodeFiles(into *nodefile.Files, name string, data []byte
 	return into.Extract(name, data)
 }
 
-// notePastedFiles runs after the last text has been searched for node files.
+// notePastedFiles adds the cgroup files of all texts to the summary, and warns of the node files that could not be used.
 func (r *reading) notePastedFiles() {
 	r.summary.Notes = append(r.summary.Notes, r.pasted.Skipped...)
 	if r.pasted.HasCgroup() {
@@ -36,12 +36,13 @@ func (r *reading) notePastedFiles() {
 	}
 	if err := r.pasted.Err; err != nil {
 		r.warnSkipped("a checkpoint", err)
-		r.machine.Fail(err) // an empty node would take its place
+		r.machine.Fail(err) // without the checkpoint, a simulation would count all CPUs as free
 	}
 	if len(r.pasted.Checkpoints) == 0 {
 		return
 	}
-	if err := r.machine.DropUnreadable(); err != nil { // no default is assumed for a node with a checkpoint
+	// A checkpoint is worth showing even if the topology or settings beside it are unreadable, because no defaults replace those.
+	if err := r.machine.DropUnreadable(); err != nil {
 		r.warnSkipped("a part of the machine's description", err)
 	}
 }

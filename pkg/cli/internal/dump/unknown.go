@@ -19,22 +19,27 @@ type unknownError struct {
 	next string
 	// mayHoldWorkload is set if the text has the keys of a manifest.
 	mayHoldWorkload bool
+	// needsNoCommand is set if the message itself says what to do.
+	needsNoCommand bool
 }
 
 func (e unknownError) Unwrap() error { return e.error }
 
 func (e unknownError) Is(target error) bool { return target == ErrUnknown }
 
-// NextCommand returns what to run after an [ErrUnknown], with a line for each pipeline.
+// NextCommand returns what to run after an [ErrUnknown], with a line for each pipeline, or "" if no command helps.
 func NextCommand(err error) string {
 	unknown, _ := errors.AsType[unknownError](err)
+	if unknown.needsNoCommand {
+		return ""
+	}
 	return strings.ReplaceAll(cmp.Or(unknown.next, topic.Pod().Steps.String()), "|\n", "| ")
 }
 
 // withTopic adds the command for its topic to the error of a text that was not understood. Only a text that was meant as an object keeps
 // the parser's message.
 func withTopic(err error, data []byte) error {
-	if !errors.Is(err, ErrUnknown) {
+	if !errors.Is(err, ErrUnknown) || NextCommand(err) == "" {
 		return err
 	}
 	text, decodeErr := unwrap.Decode(data)
@@ -55,5 +60,5 @@ func (r *reading) errNothingRead() error {
 		return unknownError{error: fmt.Errorf("no workload found, and %s was not read (%s)", first.File, first.Reason), next: first.Command}
 	}
 	reasons := append([]string{"no pods, nodes or node files in this " + r.summary.Layout}, r.summary.Warnings...)
-	return unknownError{error: fmt.Errorf("%w: %s", ErrUnknown, strings.Join(reasons, "; ")), next: r.next}
+	return unknownError{error: fmt.Errorf("%w: %s", ErrUnknown, strings.Join(reasons, "; ")), next: r.next, needsNoCommand: r.pasted.Err != nil}
 }

@@ -134,7 +134,7 @@ func (n *Node) readConfig() {
 	case err != nil:
 		n.Gaps.AddError("nodes/"+n.Name+"/configz.json", err, "the kubelet's configuration: policies, reservations, CFS period", KubeletEndpointAdvice(err, "/configz"))
 		n.Config, _ = kubeletconfig.Decode([]byte("{}"))
-	case file != "": // a file was used because /configz could not be read
+	case file != "" && !HasPastedCheckpoints(n.Snap): // a file stands in for /configz, and the user has not passed it as the node's settings
 		n.Gaps.AddError("nodes/"+n.Name+"/configz.json", configzErr, "whether the kubelet runs with what /"+file+" says; command-line flags take precedence", KubeletEndpointAdvice(configzErr, "/configz"))
 	}
 }

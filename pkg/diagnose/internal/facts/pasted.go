@@ -89,6 +89,9 @@ func (p *PastedCgroup) nodeFiles(node string) map[string][]byte {
 	if !p.V1 {
 		files[root+"cgroup.controllers"] = []byte("cpu memory\n")
 	}
+	if p.OfNode {
+		return files
+	}
 	for name, content := range p.Files {
 		files[root+p.controllerDir(name)+p.dir+name] = []byte(content)
 	}
@@ -140,7 +143,7 @@ func (p *Pod) LimitUnknown(container Container, name corev1.ResourceName) bool {
 
 // PastedV1LimitEvidence quotes the memory limit in pasted files of cgroup v1. The rules take that limit from the spec.
 func (p *Pod) PastedV1LimitEvidence() []report.Evidence {
-	for _, at := range []struct{ file, key string }{{"memory.stat", "hierarchical_memory_limit"}, {"memory.limit_in_bytes", ""}} {
+	for _, at := range []struct{ file, key string }{{"memory.limit_in_bytes", ""}, {"memory.stat", "hierarchical_memory_limit"}} {
 		if limit := p.Pasted.Value(at.file, at.key); limit > 0 {
 			return []report.Evidence{p.FileEvidence(p.Pasted.Path(at.file)[1:], at.key, fmt.Sprint(limit), "the limit")}
 		}

@@ -53,7 +53,22 @@ func (in intent) changesOfPod() []change.FieldChange {
 	if in.pod.IsManifest() {
 		return steps.Changes(manifestPodStore{store, pod})
 	}
-	return steps.Changes(store)
+	return withPastedLimits(in.pod, steps.Changes(store))
+}
+
+// withPastedLimits fills in the old limits that only pasted cgroup files show.
+func withPastedLimits(pod *facts.Pod, changes []change.FieldChange) []change.FieldChange {
+	if pod.Pasted == nil {
+		return changes
+	}
+	for name, limit := range pod.Pasted.Limits() {
+		for i, field := range changes {
+			if field.Field == "limits."+string(name) && field.Old == "" && !limit.IsZero() {
+				changes[i].Old = limit.String()
+			}
+		}
+	}
+	return changes
 }
 
 // manifestPodStore is a store with the pod of a manifest's template, which the snapshot does not list.

@@ -9,62 +9,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
-// Origin is what the commands of a text say about the cgroup of a file. An empty field is not known.
-type Origin struct {
-	// Pod is the argument of kubectl exec, such as "web-0" or "deploy/web".
-	Namespace, Pod, Container string
-	// Dir is the cgroup's path below its mount point. In a container, that is "/".
-	Dir string
-	// Host is the name in the prompt, or that of docker exec. It tells two shells apart, but identifies no pod.
-	Host    string
-	Version Version
-}
-
-// Version is that of the cgroup interface.
-type Version string
-
-// The versions.
-const (
-	V1 Version = "v1"
-	V2 Version = "v2"
-)
-
-// merge adds the known fields of another origin. It returns false if the two cannot be the same cgroup.
-func (o Origin) merge(other Origin) (Origin, bool) {
-	same := true
-	either := func(left, right string) string {
-		same = same && (left == "" || right == "" || left == right)
-		return cmp.Or(left, right)
-	}
-	merged := Origin{
-		Namespace: either(o.Namespace, other.Namespace), Pod: either(o.Pod, other.Pod), Container: either(o.Container, other.Container),
-		Dir: either(o.Dir, other.Dir), Host: either(o.Host, other.Host), Version: Version(either(string(o.Version), string(other.Version))),
-	}
-	// Without -c, kubectl exec chooses a container, which need not be the one that another command names.
-	mayDiffer := o.Pod != "" && other.Pod != "" && o.Container != other.Container
-	return merged, same && !mayDiffer
-}
-
-const mountPoint = "/sys/fs/cgroup"
-
-var v1Controller = lazyregexp.New(`^/(?:memory|cpu|cpuacct|cpu,cpuacct|cpuacct,cpu)(?:/|$)`)
-
-// in returns the origin of a file in a directory.
-func (o Origin) in(dir string) Origin {
-	if dir == "." {
-		return o
-	}
-	if _, below, isMounted := strings.Cut(dir, mountPoint); isMounted {
-		dir = below
-	}
-	o.Dir = path.Join("/", dir)
-	if controller := v1Controller().FindString(o.Dir); controller != "" {
-		o.Version = V1
-		o.Dir = path.Join("/", o.Dir[len(controller):])
-	}
-	return o
-}
-
 // shell follows the commands of a text.
 type shell struct {
 	// session is the container of an interactive kubectl exec.
@@ -85,6 +29,7 @@ var (
 	commandWord     = lazyregexp.New(`(?:^|[\s$#%>/"'])(?:cat|e?grep|head|tail|more|less|cd|exec|exit)(?:\s|$)`)
 	promptHost      = lazyregexp.New(`^\[?[\w.-]+@([\w.-]+)(?::(/[^\s$#]*))?`)
 	containerEngine = lazyregexp.New(`\b(?:docker|podman|crictl|nerdctl|compose|container|lxc)\s*$`)
+	podPrefix       = lazyregexp.New(`^(?:po|pods?)/`)
 	lineComment     = lazyregexp.New(`\s#\s.*|\s2>\S+`)
 	separators      = strings.NewReplacer(`"`, "", "'", "", `\`, "", ";", " ; ", "&&", " ; ", "|", " | ")
 )
@@ -159,7 +104,7 @@ func parseExec(before, after []string) (origin Origin, inner []string) {
 	ignored := new(string)
 	valueFlags := map[string]*string{
 		"-n": &origin.Namespace, "--namespace": &origin.Namespace, "-c": &origin.Container, "--container": &origin.Container,
-		"--context": ignored, "--kubeconfig": ignored, "--as": ignored,
+		"--context": &origin.Context, "--kubeconfig": ignored, "--as": ignored, "--token": ignored, "--user": ignored, "-u": ignored,
 	}
 	for i := 0; i < len(words); i++ {
 		flag, value, hasValue := strings.Cut(words[i], "=")
@@ -176,7 +121,7 @@ func parseExec(before, after []string) (origin Origin, inner []string) {
 		case i < len(before) || strings.HasPrefix(flag, "-"):
 			continue
 		case origin.Pod == "":
-			origin.Pod = words[i]
+			origin.Pod = podPrefix().ReplaceAllString(words[i], "")
 		case !hasDashes:
 			return origin, words[i:]
 		}

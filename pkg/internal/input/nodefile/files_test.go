@@ -55,10 +55,12 @@ var texts = map[string]struct {
 	"a cut checkpoint":      {text: state[:70] + "\n$ cat cpu.stat\n" + stat, want: contents{cpuStat: stat, "error": ""}},
 }
 
+func lastCgroup(files *Files) Cgroup { return files.Cgroup(append(files.Origins(), Origin{})[0]) }
+
 func extract(name, text string) contents {
 	var files Files
 	files.Extract(name, []byte(text))
-	group, _ := files.Cgroup("")
+	group := lastCgroup(&files)
 	all := contents{}
 	maps.Copy(all, group.Files)
 	for name, one := range files.Checkpoints {
@@ -103,8 +105,38 @@ func TestOrigin(t *testing.T) {
 	} {
 		var files Files
 		files.Extract("", []byte(commands+"\n"+stat))
-		if got, _ := files.Cgroup(""); got.Origin != want {
+		if got := lastCgroup(&files); got.Origin != want {
 			t.Errorf("%s: got %+v, want %+v", commands, got.Origin, want)
+		}
+	}
+}
+
+func TestOnlyReadingsOfOneCgroupAreASeries(t *testing.T) {
+	const earlier = "nr_periods 50\nnr_throttled 10\n"
+	twice := func(command string) string { return command + "\n" + earlier + command + "\n" + stat }
+	for text, isSeries := range map[string]bool{
+		twice("k exec web -- cat cpu.stat"):                  true,
+		twice("docker exec web cat /sys/fs/cgroup/cpu.stat"): true,
+		twice("root@web:/# cat /sys/fs/cgroup/cpu.stat"):     true,
+		twice("cat /sys/fs/cgroup/kubepods/pod1/a/cpu.stat"): true,
+		"k exec -it web -- sh\n" + twice("# cat cpu.stat"):   true,
+		twice("cat /sys/fs/cgroup/cpu.stat"):                 false,
+		twice("k exec $POD -- cat cpu.stat"):                 false,
+		twice("k exec deploy/web -- cat cpu.stat"):           false,
+		twice("cat /sys/fs/cgroup/*/cpu.stat"):               false,
+
+		"k exec pod/web -- cat cpu.stat\n" + earlier + "k exec web -- cat cpu.stat\n" + stat:                     true,
+		"k exec web -- sh -c 'cat cpu.stat; sleep 9; cat cpu.stat'\n" + earlier + stat:                           true,
+		"k exec web -- cat cpu.stat\n" + earlier + stat:                                                          false,
+		"cat a/cpu.stat b/cpu.stat\n" + earlier + stat:                                                           false,
+		"k exec web -- cat cpu.stat\n" + stat + "k exec web -- cat cpu.stat\n" + earlier:                         false,
+		"k --context a exec web -- cat cpu.stat\n" + earlier + "k --context b exec web -- cat cpu.stat\n" + stat: false,
+		"cat cpu.max\n5000 100000\n" + twice("k exec web -- cat cpu.stat") + "cat cpu.max\n9000 100000\n":        false,
+	} {
+		var files Files
+		files.Extract("", []byte(text))
+		if got := lastCgroup(&files); (got.EarlierCPUStat != "") != isSeries {
+			t.Errorf("%s: the earlier reading is %q", text, got.EarlierCPUStat)
 		}
 	}
 }
@@ -120,7 +152,7 @@ func FuzzExtract(f *testing.F) {
 		if rest, found := files.Extract(name, data); !found.Any() && !bytes.Equal(rest, data) {
 			t.Errorf("nothing was found, but the rest is %q", rest)
 		}
-		group, _ := files.Cgroup("")
+		group := lastCgroup(&files)
 		for file, content := range group.Files {
 			if cgroupFileNamed(file) != file || !plain().MatchString(content) {
 				t.Errorf("%q has %q", file, content)

@@ -16,6 +16,8 @@ import (
 type reading struct {
 	file, content string
 	origin        Origin
+	// hasCommand is set if a command has asked for this very reading.
+	hasCommand bool
 }
 
 // remark is what people write after a value. A unit is none, because the kernel did not print such a number.
@@ -100,6 +102,7 @@ func (s *scanner) uncommentOutput(index int) {
 func (s *scanner) readOutput(c command, index int) int {
 	var values []int
 	pending := c.files
+	printed := map[string]int{}
 	hasOutput := false
 	for index < len(s.lines) {
 		line := s.lines[index]
@@ -118,7 +121,7 @@ func (s *scanner) readOutput(c command, index int) int {
 			values = append(values, index)
 			index++
 		case keyLine().MatchString(line):
-			index = s.readKeys(c, index)
+			index = s.readKeys(c, printed, index)
 		default:
 			s.addValues(c, values)
 			return index
@@ -182,8 +185,9 @@ func (b *keyedBlock) add(key, value string) bool {
 	return true
 }
 
-// readKeys takes the block of keys that starts at a line, if it is a cgroup file, and returns the index after it.
-func (s *scanner) readKeys(c command, start int) (end int) {
+// readKeys takes the block of keys that starts at a line, if it is a cgroup file, and returns the index after it. printed counts the
+// command's earlier blocks by file.
+func (s *scanner) readKeys(c command, printed map[string]int, start int) (end int) {
 	block := keyedBlock{keys: map[string]bool{}}
 	for end = start; end < len(s.lines); end++ {
 		if line := s.lines[end]; line != "" && !fragment.IsElision(line) {
@@ -204,10 +208,11 @@ func (s *scanner) readKeys(c command, start int) (end int) {
 	}
 	origin := c.origin
 	if len(named) > 0 {
-		origin = origin.in(path.Dir(named[len(named)-1]))
+		origin = origin.in(path.Dir(named[min(printed[block.file], len(named)-1)]))
 	}
 	origin.Version = cmp.Or(block.version, origin.Version)
-	s.add(reading{file: block.file, content: string(block.content), origin: origin}, start, end)
+	s.add(reading{file: block.file, content: string(block.content), origin: origin, hasCommand: printed[block.file] < len(named)}, start, end)
+	printed[block.file]++
 	return end
 }
 

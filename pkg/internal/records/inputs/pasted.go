@@ -32,8 +32,15 @@ type PastedCgroup struct {
 	Running bool `json:"running,omitempty"`
 	// Files has the contents by name.
 	Files map[string]string `json:"files"`
-	// HasOthers is set if the input also has earlier readings, or files of another cgroup.
+	// EarlierCPUStat is an earlier reading of the same cgroup's cpu.stat, under the same limit. Its time is not known.
+	EarlierCPUStat string `json:"earlierCPUStat,omitempty"`
+	// HasOthers is set if the input has further readings that are not used, and not known to be of OtherCgroups.
 	HasOthers bool `json:"hasOthers,omitempty"`
+	// Name and OtherCgroups are what the input's commands call this cgroup, and the first few of the others.
+	Name         string   `json:"name,omitempty"`
+	OtherCgroups []string `json:"otherCgroups,omitempty"`
+	// OfNode is set if the files are most likely those of the node's root cgroup, which says nothing about a container.
+	OfNode bool `json:"ofNode,omitempty"`
 }
 
 // Value returns the number after a key of a file, or the file's first number if key is "". It is 0 if there is none.
@@ -46,6 +53,11 @@ func (p PastedCgroup) Value(file, key string) (value int64) {
 		}
 	}
 	return value
+}
+
+// Has reports whether a file has a key.
+func (p PastedCgroup) Has(file, key string) bool {
+	return strings.Contains("\n"+p.Files[file], "\n"+key+" ")
 }
 
 // Limits returns the limits that the files show. A limit is zero if they show that there is none, and absent if they do not show it.
@@ -66,13 +78,29 @@ func (p PastedCgroup) Limits() corev1.ResourceList {
 	} else if min(quota, period) >= minUsec && quota < maxQuota {
 		limits[corev1.ResourceCPU] = *resource.NewMilliQuantity(max(quota*1000/period, 1), resource.DecimalSI)
 	}
-	memory := cmp.Or(p.Value("memory.max", ""), p.Value("memory.stat", "hierarchical_memory_limit"), p.Value("memory.limit_in_bytes", ""))
+	memory := cmp.Or(p.Value("memory.max", ""), p.Value("memory.limit_in_bytes", ""), p.Value("memory.stat", "hierarchical_memory_limit"))
 	if memory >= unlimitedV1 || p.Files["memory.max"] == "max\n" {
 		limits[corev1.ResourceMemory] = resource.Quantity{}
 	} else if memory > 0 {
 		limits[corev1.ResourceMemory] = *resource.NewQuantity(memory, resource.BinarySI)
 	}
 	return limits
+}
+
+// MayInheritMemoryLimit reports whether the files have only hierarchical_memory_limit, which is the lowest limit of a cgroup and its parents.
+// For a container without a limit, that is the node's allocatable memory.
+func (p PastedCgroup) MayInheritMemoryLimit() bool {
+	return p.Value("memory.limit_in_bytes", "") == 0 && p.Value("memory.stat", "hierarchical_memory_limit") > 0
+}
+
+// FitsRootCgroup reports whether the files can be those of the root of cgroup v2, which has no limits, events or CFS periods.
+func (p PastedCgroup) FitsRootCgroup() bool {
+	for name := range p.Files {
+		if name != "cpu.stat" && name != "memory.stat" {
+			return false
+		}
+	}
+	return !p.V1 && p.Value("cpu.stat", "nr_periods") == 0 && p.Value("cpu.stat", "nr_throttled") == 0
 }
 
 // IsCgroupSource reports whether the source of a piece of evidence is a cgroup file.

@@ -45,6 +45,8 @@ const (
 	RecentUsage
 	// EarlierUsage is the average usage of a container's earlier runs, by the CPU time of its pod. It has no throttling counters.
 	EarlierUsage
+	// PastedReadings is the time between two readings that the user has pasted. Its length is not known.
+	PastedReadings
 )
 
 // Measurement is how a CPU quota was used, in the same form from every source.
@@ -126,7 +128,17 @@ func (m Measurement) IsThrottled() bool {
 	if m.HasOnlyUsage() {
 		return m.UsedOfQuota >= AtQuotaShare && m.UsedOfQuota < ImpossibleQuotaShare
 	}
-	return m.Conclusive() && IsSignificantThrottling(m.Throttle) && !m.ThrottlingEnded
+	return m.Conclusive() && m.Significant() && !m.ThrottlingEnded
+}
+
+// Significant is [IsSignificantThrottling] for a known quota. If usage was not read, it counts the least that is possible: each throttled
+// period has used its whole quota.
+func (m Measurement) Significant() bool {
+	t := m.Throttle
+	if !t.HasUsage {
+		t.UsageUsec = t.Throttled * min(m.Max.Quota, math.MaxUint32)
+	}
+	return IsSignificantThrottling(t)
 }
 
 // IsSignificantThrottling reports whether throttling matters: at least 1% of the periods are throttled, with stalls that average 5 ms or
@@ -207,6 +219,8 @@ func (m Measurement) CountsText() string {
 	switch m.Window {
 	case Sample:
 		when = "within " + check.Usec(float64(m.WallUsec))
+	case PastedReadings:
+		when = "between the readings"
 	case EarlierRuns:
 		when = "in its earlier runs"
 	case HistoryPeak:

@@ -28,6 +28,9 @@ func measureContainer(pod *facts.Pod, container facts.Container) (Measurement, b
 	if m, ok := measureRecordedRun(pod, container); ok {
 		return m, true
 	}
+	if m, ok := Pasted(pod); ok && m.Window == PastedReadings && m.Container.Name == container.Name {
+		return m, m.Limited()
+	}
 	withCgroups := Containers(pod)
 	if i := slices.IndexFunc(withCgroups, func(own Container) bool { return own.Name == container.Name }); i >= 0 {
 		if !withCgroups[i].OwnLevel().HasQuota() {
@@ -91,7 +94,7 @@ func measureLifetimeCounters(pod *facts.Pod, container facts.Container) (Measure
 		return Measurement{}, false
 	}
 	m := all[i].Measurement
-	if IsSignificantThrottling(m.Throttle) && resizedInRun(pod, container, time.Time{}) {
+	if m.Significant() && resizedInRun(pod, container, time.Time{}) {
 		pod.Gaps.AddText("nodes/"+pod.Node.Name+"/samples", errTotalsSpanResize.Error(), "whether containers are throttled now", all[i].secondReadingAdvice)
 		m.Throttle = cgroup.Throttle{}
 		return m, true

@@ -178,10 +178,12 @@ func (d demand) classifyCause() cause {
 	usecToSpendQuota := math.Round(float64(d.Max.Quota)/float64(max(n, 1))/100) * 100 // rounded to 0.1 ms
 	quotaText := fmt.Sprintf("the quota in %s of a %s period", check.Usec(usecToSpendQuota), check.Usec(float64(d.Max.Period)))
 	confidence := d.causeConfidence()
+	// The count is rounded, so it can be one that would never exhaust the quota.
+	countExplainsBursts := n > 0 && usecToSpendQuota < float64(d.Max.Period)
 	switch {
 	case n == 0 && d.Steady():
 		return cause{steadyDemand, "Demand is above the limit; by how much was not measured.", confidence}
-	case n == 0:
+	case !d.Steady() && !countExplainsBursts:
 		return cause{bursts, "Bursts spend the quota before the period ends.", confidence}
 	case tooMany:
 		// The threads are counted, but which pool they belong to is inferred.
@@ -220,7 +222,7 @@ func (d demand) describeThreads(n int, pool threadPool, tooMany bool) string {
 func (d demand) causeConfidence() report.Confidence {
 	const nearQuotaShare = 0.9
 	staysNearQuota := !d.Intermittent() && d.UsedOfQuota >= nearQuotaShare
-	cumulative := d.Window == cputime.Lifetime || d.Window == cputime.EarlierRuns
+	cumulative := d.Window == cputime.Lifetime || d.Window == cputime.EarlierRuns || d.Window == cputime.PastedReadings
 	switch {
 	case !d.Steady() && (cumulative || !d.HasUsage):
 		return report.Possible // Steady demand between idle phases would look the same.

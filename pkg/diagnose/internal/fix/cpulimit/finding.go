@@ -56,6 +56,8 @@ func DescribeThrottling(pod *facts.Pod, f *check.Finding, m cputime.Measurement,
 		return
 	case cputime.Lifetime, cputime.EarlierRuns:
 		limitText = "since start by " + limitText
+	case cputime.PastedReadings:
+		limitText = "between the readings by " + limitText
 	default:
 		limitText = "by " + limitText
 	}

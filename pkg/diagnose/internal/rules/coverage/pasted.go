@@ -15,6 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/inuse"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/inputs"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/topic"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -29,7 +30,7 @@ func ShownByPaste(f check.Finding) bool {
 // PastedFiles returns the finding that lists the pasted files. It is the answer if they show no problem, and pass no check.
 func PastedFiles(pod *facts.Pod) check.Finding {
 	pasted := pod.Pasted
-	f := check.NewFinding(report.EvidenceMissing, report.Proven, pod.Subject(pasted.Container), "Only some files of one cgroup were read, and each only once.")
+	f := check.NewFinding(report.EvidenceMissing, report.Proven, pod.Subject(pasted.Container), "Only some files of one cgroup were read.")
 	f.Reason = check.ReasonNotChecked
 	f.Severity = report.Info
 	for _, name := range slices.Sorted(maps.Keys(pasted.Files)) {
@@ -51,82 +52,94 @@ func DescribePaste(pod *facts.Pod, findings []check.Finding, d *check.Draft) {
 	d.UnreadFlag = ""
 	if foundNothing {
 		describeUnremarkablePaste(pod, findings, d)
+	} else {
+		d.Figures = report.Figures(slices.Concat(d.Figures, figuresBesideProblem(pod, d.Code.Group()))).Top(report.MaxFigures)
 	}
 	if fragment.IsUnknown(pod.Object.Name) && (fragment.IsUnknown(pasted.Container) || pasted.Doubt != "") {
 		d.SubjectText = "the pasted cgroup"
+		if pasted.Name != "" && !pasted.OfNode {
+			d.SubjectText += " of " + pasted.Name
+		}
 	}
+	if note := unusedInputText(pod); note != "" {
+		d.Figures = append(report.Figures(d.Figures).Top(report.MaxFigures-1), report.FigureNote.Row(note))
+	}
+}
+
+// unusedInputText says why the files belong to no container, and which parts of the paste played no part in the answer.
+func unusedInputText(pod *facts.Pod) string {
+	pasted := pod.Pasted
 	var notes []string
 	if pasted.Doubt != "" {
 		notes = append(notes, pasted.Doubt)
 	}
+	if len(pasted.OtherCgroups) > 0 {
+		notes = append(notes, "the input has other cgroups, which were not checked: "+screen.FirstNames(pasted.OtherCgroups))
+	}
 	if pasted.HasOthers {
-		notes = append(notes, "the input has earlier readings or other cgroups, which were not checked")
+		notes = append(notes, "the input has other readings, which were not checked")
 	}
-	if len(notes) > 0 {
-		d.Figures = append(report.Figures(d.Figures).Top(report.MaxFigures-1), report.FigureNote.Row(strings.Join(notes, "; ")))
+	if m, _ := cputime.Pasted(pod); pasted.EarlierCPUStat != "" && m.Window != cputime.PastedReadings {
+		notes = append(notes, "the readings of cpu.stat are too few CFS periods apart to compare")
 	}
+	return strings.Join(notes, "; ")
 }
 
 // describeUnremarkablePaste shows the figures of files in which no rule found a problem, and asks for the file that would add the most.
 func describeUnremarkablePaste(pod *facts.Pod, findings []check.Finding, d *check.Draft) {
 	container, _ := pod.ContainerNamed(pod.Pasted.Container)
+	markNotChecked(d, unremarkableHeadline(pod, container, findings))
+	d.Title = check.TitlePartlyChecked
+	d.Subject = pod.Subject(container.Name)
+	d.Table = nil
+	d.Proof = check.EvidenceSources(PastedFiles(pod).Because)
+	if pod.Pasted.OfNode {
+		d.Title = ""
+		d.Figures = nil
+		d.Remedies = []check.Remedy{check.Next("Ask about the running pod, so that the plugin reads the container's own cgroup.", topic.Throttling().Steps)}
+		return
+	}
+	d.Figures = pastedFigures(pod, container)
+	d.Remedies = []check.Remedy{nextForPaste(pod, container)}
+	if m, _ := cputime.Pasted(pod); m.Window == cputime.PastedReadings && !check.Has(findings, report.CPUNotThrottled) {
+		d.Remedies = []check.Remedy{check.Next("While the container is slow, read cpu.stat twice again, at least 10 seconds apart.", nil)}
+	}
+}
+
+func unremarkableHeadline(pod *facts.Pod, container facts.Container, findings []check.Finding) string {
+	pasted := pod.Pasted
+	if pasted.OfNode {
+		return "the files are most likely those of the whole node"
+	}
 	var clauses []string
-	if check.Has(findings, report.CPUNotThrottled) {
+	switch m, counted := cputime.Pasted(pod); {
+	case check.Has(findings, report.CPUThrottleHistoryOnly) && m.Window == cputime.PastedReadings:
+		totals, _ := cputime.PastedTotals(pod)
+		clauses = append(clauses, "throttled in "+check.Percent(totals.Ratio)+" of periods since start, but not significantly now")
+	case check.Has(findings, report.CPUNotThrottled) && m.Window == cputime.PastedReadings:
+		clauses = append(clauses, "no significant throttling between the readings")
+	case check.Has(findings, report.CPUNotThrottled):
 		clauses = append(clauses, "no significant throttling since start")
-	} else if m, counted := cputime.Pasted(pod); counted && !m.Conclusive() {
+	case counted && !m.Conclusive():
 		clauses = append(clauses, "too few CFS periods to judge")
-	} else if counted && m.Max.Max {
+	case counted && m.Max.Max:
 		clauses = append(clauses, "throttled earlier, but it has no quota now")
 	}
-	if countsKills(pod.Pasted) && pod.Pasted.Value(pod.Pasted.KillsFile(), "oom_kill") == 0 {
+	if pasted.Has(pasted.KillsFile(), "oom_kill") && pasted.Value(pasted.KillsFile(), "oom_kill") == 0 {
 		clauses = append(clauses, "no OOM kill in this run")
 	}
 	if memory, _ := inuse.MemoryOf(pod, container); memory.Cache > memory.Total/2 {
 		clauses = append(clauses, "most of its memory is page cache")
 	} else if memory.Limit > 0 && memory.Total > 0 {
-		clauses = append(clauses, "uses "+check.Percent(float64(memory.Total)/float64(memory.Limit))+" of its memory limit")
+		shareOf := func(bytes uint64) string { return check.Percent(float64(bytes) / float64(memory.Limit)) }
+		text := "uses " + shareOf(memory.Total) + " of its memory limit"
+		if peak := pastedPeak(pasted); peak > memory.Total {
+			text += ", after a peak of " + shareOf(peak)
+		}
+		clauses = append(clauses, text)
 	}
 	const maxClauses = 2
-	markNotChecked(d, cmp.Or(strings.Join(clauses[:min(len(clauses), maxClauses)], "; "), "the files do not show whether it is short of CPU or memory"))
-	d.Title = check.TitlePartlyChecked
-	d.Subject = pod.Subject(container.Name)
-	d.Table = nil
-	d.Figures = pastedFigures(pod, container)
-	d.Proof = check.EvidenceSources(PastedFiles(pod).Because)
-	d.Remedies = []check.Remedy{nextForPaste(pod, container)}
-}
-
-func countsKills(pasted *facts.PastedCgroup) bool {
-	return strings.Contains(pasted.Files[pasted.KillsFile()], "oom_kill ")
-}
-
-func pastedFigures(pod *facts.Pod, container facts.Container) (figures []report.Figure) {
-	switch m, counted := cputime.Pasted(pod); {
-	case counted && m.Periods > 0:
-		figures = append(figures, report.Figure{Name: "throttled", Text: "in " + m.CountsText()})
-	case counted:
-		figures = append(figures, report.Figure{Name: "cpu", Text: "nr_periods is 0, so it has not run under a CPU quota of its own"})
-	case pod.Pasted.Files["cpu.stat"] != "":
-		figures = append(figures, report.Figure{Name: "cpu", Text: "nr_periods or nr_throttled is missing or invalid"})
-	}
-	if memory, found := inuse.MemoryOf(pod, container); found {
-		text := memory.Text(memory.Limit)
-		if pod.Pasted.Files["memory.current"]+pod.Pasted.Files["memory.usage_in_bytes"] == "" {
-			text = "at least " + text
-		}
-		figures = append(figures, report.FigureMemory.Row(text))
-	}
-	var limits []string
-	known := facts.MergeResourceLists(container.Resources.Limits, pod.Pasted.Limits())
-	for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
-		if limit, isKnown := known[name]; isKnown {
-			limits = append(limits, string(name)+" "+cmp.Or(formatAmount(name, limit), "unlimited"))
-		}
-	}
-	if len(limits) > 0 {
-		figures = append(figures, report.Figure{Name: "limits", Text: strings.Join(limits, ", ")})
-	}
-	return figures
+	return cmp.Or(strings.Join(clauses[:min(len(clauses), maxClauses)], "; "), "the files do not show whether it is short of CPU or memory")
 }
 
 // nextForPaste completes the resource that the user has looked at before it turns to the other one.

@@ -49,7 +49,7 @@ func (p *Pod) notThrottledByTotals() []check.Finding {
 			out = append(out, f)
 		case t.Max.Max: // the quota is "max"
 			out = append(out, notThrottled("its cgroup has no quota, regardless of its limit", t.Evidence()...))
-		case t.Limited() && t.Conclusive() && !cputime.IsSignificantThrottling(t.Throttle) && p.podQuotaDoesNotThrottle(t.Pod):
+		case t.Limited() && t.Conclusive() && !t.Significant() && p.podQuotaDoesNotThrottle(t.Pod):
 			f := notThrottled(throttledCountText(t.Measurement), t.Evidence()...)
 			f.Figures = notThrottledFigures(t.Measurement)
 			out = append(out, f)
@@ -64,7 +64,7 @@ func (p *Pod) podQuotaDoesNotThrottle(pod *Measurement) bool {
 	if pod == nil {
 		return len(p.Object.Spec.Containers) == 1 && p.Object.Spec.Resources == nil
 	}
-	return !pod.Limited() || (pod.Periods > 0 && !cputime.IsSignificantThrottling(pod.Throttle))
+	return !pod.Limited() || (pod.Periods > 0 && !pod.Significant())
 }
 
 // checkNotThrottled reports whether none of the container's cgroups throttles it, and returns the finding that says so. It checks the

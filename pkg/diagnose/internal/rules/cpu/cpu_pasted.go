@@ -13,7 +13,7 @@ import (
 )
 
 func init() {
-	podRule(pastedCounters, report.CPUQuotaThrottled, report.CPUQuotaBurstThrottled, report.CPUNotThrottled)
+	podRule(pastedCounters, report.CPUQuotaThrottled, report.CPUQuotaBurstThrottled, report.CPUNotThrottled, report.CPUThrottleHistoryOnly)
 }
 
 // pastedCounters judges a cpu.stat that the user has copied by hand, unless it shows throttling by a known quota, which has its own rule.
@@ -25,6 +25,9 @@ func pastedCounters(pod *Pod) []check.Finding {
 		return nil
 	}
 	subject := pod.Subject(m.Container.Name)
+	if totals, _ := cputime.PastedTotals(pod.Pod); !m.IsThrottled() && m.Window == cputime.PastedReadings && wasThrottled(totals) {
+		return []check.Finding{pod.throttledEarlierFinding(totals, report.Likely, "in only "+m.CountsText(), m.Evidence())}
+	}
 	if !m.IsThrottled() {
 		summary := fmt.Sprintf("Container %s has no significant throttling: %s.", m.Container.Name, throttledCountText(m))
 		return []check.Finding{check.NewFinding(report.CPUNotThrottled, report.Likely, subject, summary, m.Evidence()...)}

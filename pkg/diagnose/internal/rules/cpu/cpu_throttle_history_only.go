@@ -61,7 +61,7 @@ func idleAfterThrottlingFindings(pod *Pod) (out []check.Finding) {
 
 // wasThrottled reports whether totals show throttling, even if it has stopped.
 func wasThrottled(m Measurement) bool {
-	return m.Conclusive() && cputime.IsSignificantThrottling(m.Throttle)
+	return m.Conclusive() && m.Significant()
 }
 
 // throttledEarlierFinding returns the finding for a container that was throttled only in the past. currentState is a clause that describes
