@@ -17,6 +17,7 @@ func podTiers(r check.Ranking, healthy bool) []check.Tier {
 		current := f.Severity != report.Info && !f.Past
 		return current && (f.Code.Has(report.OutranksCPU) || termination.KilledByProbe(f))
 	})
+	backsOff := check.Has(r.Findings, report.CrashLoopBackOff)
 	return r.MapTiers(func(f check.Finding) check.Tier {
 		group := f.Code.Group()
 		role := f.Plays()
@@ -28,6 +29,8 @@ func podTiers(r check.Ranking, healthy bool) []check.Tier {
 			return check.TierOver // restarts outrank CPU problems; SlowedStart decides which fix applies
 		case problem:
 			return tier
+		case f.OfWorkload && role == report.RoleCause && backsOff:
+			return check.TierPassing // a routine removal is over, and the crash loop is not
 		case f.OfWorkload && role == report.RoleCause && !healthy:
 			return check.TierOver + 1 // an unusual removal matters even if the current pods look fine
 		case f.Past && f.Code.Role() == report.RoleContext:

@@ -79,7 +79,8 @@ func weigh(r report.Report) []int {
 	if first.Past && first.Severity == report.Info && first.Code.Group() == report.GroupAdmission { // the current pods lead
 		return []int{len(report.Severities())}
 	}
-	if lifecycle.Waiting(check.Finding{Finding: first}) { // it does not run: worse than all that is only noted
+	backsOff := first.Code == report.CrashLoopBackOff && first.Severity == report.Info
+	if backsOff || lifecycle.Waiting(check.Finding{Finding: first}) { // it does not run: worse than all that is only noted
 		first.Severity = report.Warning
 	}
 	return []int{first.Severity.Rank(), -count[report.Critical], -count[report.Warning], first.Confidence.Rank(), first.Code.Position(), -len(unexplainedOf(r))}
