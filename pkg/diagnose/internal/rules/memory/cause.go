@@ -59,6 +59,8 @@ type cause struct {
 	fixNeedsRecording bool
 	// assumesFlagUnset is set if the cause depends on a flag being absent.
 	assumesFlagUnset bool
+	// namesPrograms is set if the cause is that several programs share the limit.
+	namesPrograms bool
 }
 
 // provenIf returns Proven if the evidence excludes every other cause, and otherwise Likely.
@@ -80,11 +82,12 @@ var (
 	}
 )
 
-// diagnose returns the cause of the full limit, with notes on memory settings that were ignored or not read.
+// diagnose returns the cause of the full limit, with what it does not explain, and notes on memory settings that were ignored or not read.
 func (e exhaustedLimit) diagnose() cause {
 	why := e.firstCause()
 	why.recordingWouldShow = e.whatRecordingWouldShow(why)
 	e.weighEarlierRaise(&why)
+	e.addUnexplained(&why)
 	if text, because, ok := memsize.DescribeIgnoredHeapFlag(e.Profile); ok && !e.podLevel {
 		why.addSettingNote(text)
 		why.because = append(slices.Clip(why.because), because)
@@ -271,6 +274,7 @@ func unknownDemandCause(exhausted exhaustedLimit) cause {
 	why.guessDemand(exhausted, needsMore, hasDominantProgram, flat)
 	if others, ok := exhausted.describeLargestPrograms(); ok {
 		why.text = others
+		why.namesPrograms = true
 		why.confidence = report.Likely
 	}
 	if hint, ok := exhausted.largeAddressSpaceHint(); ok && why.text != "" {

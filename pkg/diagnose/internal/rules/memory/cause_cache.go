@@ -210,10 +210,6 @@ func unboundedCacheCause(exhausted exhaustedLimit) (cause, bool) {
 	why := cause{reason: reasonUnboundedCache, shortFix: "set maxmemory", confidence: report.Likely, because: exhausted.Because,
 		text:       "Most likely Redis has no maxmemory below the limit, so its data fills any limit",
 		arithmetic: fmt.Sprintf("50%% of %s = %s; the rest is for %s", memsize.FormatSize(exhausted.limit), memsize.FormatSize(targetSize), exhausted.Runtime.OffHeap)}
-	if exhausted.growsLikeKilledRun() {
-		why.text += "; it grows " + formatGrowthRate(exhausted.trend)
-		why.because = slices.Concat(why.because, exhausted.trend.Because)
-	}
 	why.fixes = redisMaxMemoryFixes(exhausted, targetSize)
 	return why, true
 }

@@ -74,18 +74,23 @@ func (e exhaustedLimit) programName() string {
 
 // describeLargestPrograms lists the largest programs if a second one uses a quarter of the limit, or if none uses most of it.
 func (e exhaustedLimit) describeLargestPrograms() (string, bool) {
-	const maxShown = 3
 	all := slices.DeleteFunc(e.processGroups(), func(group processGroup) bool { return group.bytes < e.limit/10 })
 	if _, dominant := e.dominantGroup(); len(all) < 2 || (dominant && all[1].bytes < e.limit/4) {
 		return "", false
 	}
+	return describePrograms(all), true
+}
+
+// describePrograms lists the first three programs with their sizes.
+func describePrograms(groups []processGroup) string {
+	const maxShown = 3
 	var parts []string
-	for _, group := range all[:min(len(all), maxShown)] {
+	for _, group := range groups[:min(len(groups), maxShown)] {
 		part := fmt.Sprintf("%s (%s)", group.name(), memsize.FormatSize(group.bytes))
 		if n := len(group.processes); n > 1 {
 			part = fmt.Sprintf("%d × %s (up to %s)", n, group.name(), memsize.FormatSize(group.bytes))
 		}
 		parts = append(parts, part)
 	}
-	return "Several programs share the limit: " + check.Join(parts), true
+	return "Several programs share the limit: " + check.Join(parts)
 }

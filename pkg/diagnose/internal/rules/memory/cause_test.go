@@ -39,6 +39,15 @@ var (
 	haproxy        = bundletest.Recorded("memory/haproxy-sized-by-open-files/bundle", "argocd", "argocd-redis-ha-haproxy-7d4b8c9f65-x3l8p") // 512Mi
 )
 
+// flatAfterKill is leakAfterKill without the growth, which no setting of a program explains.
+func flatAfterKill(t testing.TB) *bundletest.Bundle {
+	b := leakAfterKill(t)
+	for _, who := range []string{"app", bundletest.PodGroup} {
+		b.Put(who, "memory.stat", strings.TrimSpace(b.Get(1, who, "memory.stat")))
+	}
+	return b
+}
+
 func env(name, value string) edit {
 	return func(b *bundletest.Bundle) {
 		b.Container("app").Env = append(b.Container("app").Env, corev1.EnvVar{Name: name, Value: value})
@@ -191,24 +200,24 @@ func TestCauses(t *testing.T) {
 		want, changes string
 	}{
 		"a JVM whose flags were not seen":                   {jvmInBackOff, nil, killed, "HeapExceedsLimit critical proven/likely", "768Mi, 768Mi"},
-		"nothing shows that a lower heap is enough":         {leakAfterKill, all(java("java"), env("JAVA_TOOL_OPTIONS", "-Xmx180m")), killed, "HeapExceedsLimit critical proven/proven", "304Mi, 192Mi"},
-		"nor that a lower percentage is":                    {leakAfterKill, all(runs(bundletest.Process{Name: "node", Command: "node", AnonMiB: 100}), env("NODE_OPTIONS", "--max-old-space-size-percentage=98")), killed, "HeapExceedsLimit critical proven/proven", "NODE_OPTIONS, --max-old-space-size-percentage=59, 320Mi, 192Mi"},
-		"a percentage sizes the heap in advance":            {leakAfterKill, all(java("java"), env("JAVA_TOOL_OPTIONS", "-XX:InitialRAMPercentage=95 -XX:MinRAMPercentage=95 -XX:MaxRAMPercentage=95")), killed, "HeapExceedsLimit critical proven/proven", "JAVA_TOOL_OPTIONS, -XX:InitialRAMPercentage=60.0 -XX:MinRAMPercentage=60.0 -XX:MaxRAMPercentage=60.0, 304Mi, 192Mi"},
-		"a JVM that ignores its limit gets a higher one":    {leakAfterKill, all(java("java -XX:-UseContainerSupport"), nodeOf("4Gi")), killed, "JVMIgnoresLimit critical proven/proven", "_JAVA_OPTIONS, -Xmx456m, 768Mi, 192Mi"},
-		"but only a cap after a long run":                   {leakAfterKill, all(longRun, java("java -XX:-UseContainerSupport"), nodeOf("64Gi")), killed, "JVMIgnoresLimit critical proven/proven", "_JAVA_OPTIONS, -Xmx112m"},
-		"a percentage of the image is overridden":           {leakAfterKill, java("java -XX:MaxRAMPercentage=95 -XX:MinRAMPercentage=95"), killed, "HeapExceedsLimit critical proven/proven", "_JAVA_OPTIONS, -XX:MinRAMPercentage=60.0 -XX:MaxRAMPercentage=60.0, 304Mi, 192Mi"},
-		"a heap that is touched at the start":               {leakAfterKill, java("java -Xms900m -Xmx900m -XX:+AlwaysPreTouch"), killed, "HeapExceedsLimit critical proven/proven", "1504Mi, 192Mi"},
+		"nothing shows that a lower heap is enough":         {flatAfterKill, all(java("java"), env("JAVA_TOOL_OPTIONS", "-Xmx180m")), killed, "HeapExceedsLimit critical proven/proven", "304Mi, 192Mi"},
+		"nor that a lower percentage is":                    {flatAfterKill, all(runs(bundletest.Process{Name: "node", Command: "node", AnonMiB: 100}), env("NODE_OPTIONS", "--max-old-space-size-percentage=98")), killed, "HeapExceedsLimit critical proven/proven", "NODE_OPTIONS, --max-old-space-size-percentage=59, 320Mi, 192Mi"},
+		"a percentage sizes the heap in advance":            {flatAfterKill, all(java("java"), env("JAVA_TOOL_OPTIONS", "-XX:InitialRAMPercentage=95 -XX:MinRAMPercentage=95 -XX:MaxRAMPercentage=95")), killed, "HeapExceedsLimit critical proven/proven", "JAVA_TOOL_OPTIONS, -XX:InitialRAMPercentage=60.0 -XX:MinRAMPercentage=60.0 -XX:MaxRAMPercentage=60.0, 304Mi, 192Mi"},
+		"a JVM that ignores its limit gets a higher one":    {flatAfterKill, all(java("java -XX:-UseContainerSupport"), nodeOf("4Gi")), killed, "JVMIgnoresLimit critical proven/proven", "_JAVA_OPTIONS, -Xmx456m, 768Mi, 192Mi"},
+		"but only a cap after a long run":                   {flatAfterKill, all(longRun, java("java -XX:-UseContainerSupport"), nodeOf("64Gi")), killed, "JVMIgnoresLimit critical proven/proven", "_JAVA_OPTIONS, -Xmx112m"},
+		"a percentage of the image is overridden":           {flatAfterKill, java("java -XX:MaxRAMPercentage=95 -XX:MinRAMPercentage=95"), killed, "HeapExceedsLimit critical proven/proven", "_JAVA_OPTIONS, -XX:MinRAMPercentage=60.0 -XX:MaxRAMPercentage=60.0, 304Mi, 192Mi"},
+		"a heap that is touched at the start":               {flatAfterKill, java("java -Xms900m -Xmx900m -XX:+AlwaysPreTouch"), killed, "HeapExceedsLimit critical proven/proven", "1504Mi, 192Mi"},
 		"by hand if envFrom may set the override":           {leakAfterKill, all(java("java -XX:MaxRAMPercentage=95 -XX:MinRAMPercentage=95"), envFrom), killed, "HeapExceedsLimit critical proven/likely", "304Mi, 192Mi, -XX:MinRAMPercentage=60.0, -XX:MaxRAMPercentage=60.0"},
 		"and for a percentage that fits":                    {leakAfterKill, all(java("java -XX:MinRAMPercentage=25"), steady, envFrom), killed, "OffHeap critical proven/likely", "624Mi, 192Mi, -XX:MinRAMPercentage=8.0"},
 		"a test of growth raises a fixed heap too":          {leakAfterKill, all(golang, env("GOMEMLIMIT", "160MiB")), killed, "UnboundedGrowth critical proven/likely", "GOMEMLIMIT, 640MiB, 768Mi, 192Mi"},
-		"the same JVM while it runs":                        {leakAfterKill, java("java -Xms512m -Xmx512m"), killed, "HeapExceedsLimit critical proven/proven", "864Mi, 192Mi"},
-		"the entrypoint beats the pod's variable":           {leakAfterKill, all(noRoom, java("java -Xmx512m"), env("JAVA_TOOL_OPTIONS", "-Xmx64m")), killed, "HeapExceedsLimit critical proven/proven", "_JAVA_OPTIONS, -Xmx112m"},
-		"a variable that is in effect":                      {leakAfterKill, all(noRoom, java("java"), env("JAVA_TOOL_OPTIONS", "-Xss512k -Xmx180m")), killed, "HeapExceedsLimit critical proven/proven", "JAVA_TOOL_OPTIONS, -Xss512k -Xmx112m"},
-		"a variable with redacted options is kept":          {leakAfterKill, all(noRoom, java("java"), env("JAVA_TOOL_OPTIONS", "-Xmx180m ...")), killed, "HeapExceedsLimit critical proven/proven", "_JAVA_OPTIONS, -Xmx112m"},
+		"the same JVM while it runs":                        {flatAfterKill, java("java -Xms512m -Xmx512m"), killed, "HeapExceedsLimit critical proven/proven", "864Mi, 192Mi"},
+		"the entrypoint beats the pod's variable":           {flatAfterKill, all(noRoom, java("java -Xmx512m"), env("JAVA_TOOL_OPTIONS", "-Xmx64m")), killed, "HeapExceedsLimit critical proven/proven", "_JAVA_OPTIONS, -Xmx112m"},
+		"a variable that is in effect":                      {flatAfterKill, all(noRoom, java("java"), env("JAVA_TOOL_OPTIONS", "-Xss512k -Xmx180m")), killed, "HeapExceedsLimit critical proven/proven", "JAVA_TOOL_OPTIONS, -Xss512k -Xmx112m"},
+		"a variable with redacted options is kept":          {flatAfterKill, all(noRoom, java("java"), env("JAVA_TOOL_OPTIONS", "-Xmx180m ...")), killed, "HeapExceedsLimit critical proven/proven", "_JAVA_OPTIONS, -Xmx112m"},
 		"a script variable that was not seen passed on":     {leakAfterKill, all(java(""), env("JAVA_OPTS", "-Xmx180m")), killed, "HeapExceedsLimit critical proven/likely", "304Mi, 192Mi"},
 		"a percentage that a larger limit does not fix":     {leakAfterKill, all(longRun, java(""), env("JAVA_TOOL_OPTIONS", "-XX:MinRAMPercentage=95 -XX:MaxRAMPercentage=95")), killed, "HeapExceedsLimit critical proven/likely", "JAVA_TOOL_OPTIONS, -XX:MinRAMPercentage=60.0 -XX:MaxRAMPercentage=60.0, 304Mi, 192Mi"},
-		"the image sets the override":                       {leakAfterKill, all(java("java -Xmx512m"), logs("Picked up _JAVA_OPTIONS: -Dkey=1")), killed, "HeapExceedsLimit critical proven/proven", "864Mi, 192Mi"},
-		"the image may set -Xms":                            {leakAfterKill, all(noRoom, java("java -Xmx512m"), logs("Picked up JAVA_TOOL_OPTIONS: -Dkey=1")), killed, "HeapExceedsLimit critical proven/proven", "_JAVA_OPTIONS, -Xms112m -Xmx112m"},
+		"the image sets the override":                       {flatAfterKill, all(java("java -Xmx512m"), logs("Picked up _JAVA_OPTIONS: -Dkey=1")), killed, "HeapExceedsLimit critical proven/proven", "864Mi, 192Mi"},
+		"the image may set -Xms":                            {flatAfterKill, all(noRoom, java("java -Xmx512m"), logs("Picked up JAVA_TOOL_OPTIONS: -Dkey=1")), killed, "HeapExceedsLimit critical proven/proven", "_JAVA_OPTIONS, -Xms112m -Xmx112m"},
 		"a buildpack would give a larger limit to the heap": {leakAfterKill, all(java("java"), steady, logs("Calculated JVM Memory Configuration: -Xmx64M", "Picked up JAVA_TOOL_OPTIONS: -Xmx64M")), killed, "OffHeap critical proven/likely", "_JAVA_OPTIONS, -Xmx64m, 576Mi, 192Mi"},
 		"a flag after the jar":                              {leakAfterKill, all(java("java -jar app.jar -Xmx512m"), args("-Xmx512m"), steady), killed, "OffHeap critical proven/likely", "768Mi, 192Mi"},
 		"Go whose envFrom may set GOMEMLIMIT":               {leakAfterKill, all(golang, steady, envFrom), killed, "GoIgnoresLimit critical proven/likely", "768Mi, 192Mi"},
@@ -217,8 +226,8 @@ func TestCauses(t *testing.T) {
 		"--workers of an unknown program":                   {largeStart, args("--workers=10"), killed, "ContainerLimit critical proven/likely", "512Mi, 512Mi"},
 		"a heap that fits":                                  {leakAfterKill, all(java("java -Xmx64m"), steady), killed, "OffHeap critical proven/likely", "576Mi, 192Mi"},
 		"a default heap is never pinned":                    {leakAfterKill, all(java("java"), steady), killed, "OffHeap critical proven/likely", "768Mi, 192Mi"},
-		"Node.js with a flag in the image":                  {leakAfterKill, all(noRoom, runs(bundletest.Process{Name: "node", Command: "node --max-old-space-size=1024", AnonMiB: 100})), killed, "HeapExceedsLimit critical proven/proven", "--max-old-space-size=112"},
-		"Node.js with a percentage":                         {leakAfterKill, all(noRoom, runs(bundletest.Process{Name: "node", Command: "node", AnonMiB: 100}), env("NODE_OPTIONS", "--max-old-space-size-percentage=98")), killed, "HeapExceedsLimit critical proven/proven", "NODE_OPTIONS, --max-old-space-size=112"},
+		"Node.js with a flag in the image":                  {flatAfterKill, all(noRoom, runs(bundletest.Process{Name: "node", Command: "node --max-old-space-size=1024", AnonMiB: 100})), killed, "HeapExceedsLimit critical proven/proven", "--max-old-space-size=112"},
+		"Node.js with a percentage":                         {flatAfterKill, all(noRoom, runs(bundletest.Process{Name: "node", Command: "node", AnonMiB: 100}), env("NODE_OPTIONS", "--max-old-space-size-percentage=98")), killed, "HeapExceedsLimit critical proven/proven", "NODE_OPTIONS, --max-old-space-size=112"},
 		"Go without GOMEMLIMIT":                             {leakAfterKill, all(golang, steady), killed, "GoIgnoresLimit critical proven/likely", "GOMEMLIMIT, 160MiB"},
 		"Go at startup":                                     {leakAfterKill, all(golang, steady, lived(3*time.Second)), killed, "ContainerLimit critical proven/likely", "768Mi, 192Mi"},
 		"Go above its GOMEMLIMIT":                           {leakAfterKill, all(golang, steady, env("GOMEMLIMIT", "160MiB")), killed, "LiveHeap critical proven/likely", "GOMEMLIMIT, 648MiB, 768Mi, 192Mi"},
@@ -226,9 +235,9 @@ func TestCauses(t *testing.T) {
 		"workers by the node's CPUs":                        {gunicorn, nil, killed, "WorkerPerCPU critical proven/likely", "--workers=2"},
 		"workers that were chosen":                          {gunicorn, env("WEB_CONCURRENCY", "5"), killed, "ManyWorkers critical proven/likely", "WEB_CONCURRENCY, 2"},
 		"Redis without maxmemory":                           {redis, nil, killed, "UnboundedCache critical proven/likely", "--maxmemory 64mb, --maxmemory-policy allkeys-lru"},
-		"Redis with too much":                               {redis, args("--maxmemory", "1gb", "--maxmemory-policy", "allkeys-lfu"), killed, "CacheExceedsLimit critical proven/proven", "--maxmemory 64mb"},
-		"Redis would reject writes at a lower cap":          {redis, args("--maxmemory", "1gb"), killed, "CacheExceedsLimit critical proven/proven", "1536Mi, 128Mi"},
-		"Redis during a snapshot":                           {redis, inKernelLog(`(?m)^(.*)\d+ +\d+( +\d+ +0 +\d+ +0 +\d+ redis-server)$`, "$0\n$0"), killed, "ForkCopyOnWrite critical proven/proven", "320Mi, 128Mi"},
+		"Redis with too much":                               {redis, args("--maxmemory", "1gb", "--maxmemory-policy", "allkeys-lfu"), killed, "CacheExceedsLimit critical proven/likely", "--maxmemory 64mb"},
+		"Redis would reject writes at a lower cap":          {redis, args("--maxmemory", "1gb"), killed, "CacheExceedsLimit critical proven/likely", "1536Mi, 128Mi"},
+		"Redis during a snapshot":                           {redis, inKernelLog(`(?m)^(.*)\d+ +\d+( +\d+ +0 +\d+ +0 +\d+ redis-server)$`, "$0\n$0"), killed, "ForkCopyOnWrite critical proven/likely", "320Mi, 128Mi"},
 		"shared buffers":                                    {postgres, nil, killed, "SharedBuffers critical proven/likely", "-c shared_buffers=32MB"},
 		"shared buffers beside a volume":                    {postgres, func(b *bundletest.Bundle) { bundletest.MemoryVolume(b, "16Mi") }, killed, "SharedBuffers critical proven/likely", "-c shared_buffers=32MB"},
 		"a volume without a size":                           {postgres, volume(""), killed, "MemoryVolumeFull critical proven/proven", "null"},
@@ -295,6 +304,30 @@ func TestCauses(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestCauseNamesWhatItDoesNotExplain(t *testing.T) {
+	largeHeap := runs(bundletest.Process{Name: "java", Command: "java -Xmx512m", AnonMiB: 100})
+	sharedMiB := func(size int64) edit {
+		return bundletest.InOrder(largeHeap, inKernelLog(`\] (shmem|file) \d+`, fmt.Sprintf("] $1 %d", size*mi)))
+	}
+	for name, c := range map[string]struct {
+		bundle     *bundletest.Bundle
+		edit       edit
+		confidence report.Confidence
+		named      string
+	}{
+		"nothing else":                    {flatAfterKill(t), largeHeap, report.Proven, ""},
+		"steady growth":                   {leakAfterKill(t), largeHeap, report.Likely, "a minute"},
+		"a quarter is shared memory":      {flatAfterKill(t), sharedMiB(48), report.Likely, "48Mi"},
+		"less than that is shared memory": {flatAfterKill(t), sharedMiB(47), report.Proven, ""},
+	} {
+		c.edit(c.bundle)
+		f := findings(c.bundle, false)[0]
+		if f.Reason != "HeapExceedsLimit" || f.CauseConfidence != c.confidence || !strings.Contains(fmt.Sprint(f.Figures), c.named) {
+			t.Errorf("%s: %s is %s with %v, want %s with %q", name, f.Reason, f.CauseConfidence, f.Figures, c.confidence, c.named)
+		}
 	}
 }
 
