@@ -99,7 +99,7 @@ var Signatures = []Signature{
 
 	{PostgresStarted, PostgreSQL, "starting PostgreSQL", has("starting PostgreSQL "), `LOG: +starting PostgreSQL \d`},
 	{PostgresBackendKilled, PostgreSQL, "server process was terminated by signal 9: Killed", has("was terminated by signal 9"), `\(PID \d+\) was terminated`},
-	{SharedMemoryFull, "", "could not resize shared memory segment: No space left on device",
+	{SharedMemoryFull, "", "no space left in shared memory",
 		has("could not resize shared memory segment", "insufficient shared memory (shm)", "out of shared memory. Please try to raise", "unable to write to file </torch_", "unable to allocate shared memory(shm)", "/dev/shm"),
 		`segment \S+ to (?P<bytes>\d+) bytes: No space left|insufficient shared memory|out of shared memory\. Please|</torch_|shared memory\(shm\)|/dev/shm\S*: [Nn]o space left|[Nn]o space left on device.{0,4}/dev/shm`},
 	{SharedMemoryDenied, PostgreSQL, "could not map anonymous shared memory", has("could not map anonymous shared memory"), ``},

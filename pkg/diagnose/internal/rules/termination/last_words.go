@@ -64,14 +64,14 @@ func exitResourceError(pod *facts.Pod, container facts.Container) (resourceError
 		evidence.At = end.FinishedAt
 		return resourceError{m, line, log, evidence}, true
 	}
-	// A runtime's fatal error is followed by a stack trace. A general message may have been handled, unless it is nearly the last.
+	// A fatal error of a runtime or the GPU is followed by a stack trace. A general message may have been handled, unless it is nearly the last.
 	const (
 		maxTraceLines = 200
 		maxPlainLines = 20
 	)
 	return resourceErrorIn(log, func(m program.Match) bool {
 		lines := maxPlainLines
-		if m.Signature().Runtime != "" {
+		if m.Signature().Runtime != "" || m.Reason == program.GPUOutOfMemory {
 			lines = maxTraceLines
 		}
 		stopped := end.ExitCode == exits.SIGTERM || killedForTimeout(log, m)

@@ -7,7 +7,7 @@
   examples:
   - 'RuntimeError: CUDA out of memory.'
 - reason: SharedMemoryFull
-  pattern: '(?im)killed by signal: Bus error|insufficient shared memory \(shm\)|could not resize shared memory segment'
+  pattern: '(?im)killed by signal: Bus error|insufficient shared memory \(shm\)|could not resize shared memory segment|no space left in shared memory'
   headline: '/dev/shm was full'
   fix: 'Mount an emptyDir with medium: Memory at /dev/shm, which is 64Mi by default. Its contents count against limits.memory.'
   shortFix: 'enlarge /dev/shm'
