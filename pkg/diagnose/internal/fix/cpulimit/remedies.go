@@ -45,12 +45,19 @@ func (d demand) fixes(pod *facts.Pod) []check.Remedy {
 		return append([]check.Remedy{raise}, alternatives...)
 	}
 	remove, removable := d.removeLimitFix(pod)
+	afterPoolFix := func() []check.Remedy {
+		if isGuessed := pool.busyWaits || pool.condition != ""; !isGuessed {
+			return []check.Remedy{raise, remove}
+		}
+		remove.Alternative = true
+		return []check.Remedy{d.raiseAlternative(pod, pool), remove}
+	}
 	if settable {
-		return []check.Remedy{d.threads.withOverwriteWarnings(d.poolFix(pod, pool, fittingThreads), pool), raise, remove}
+		return append([]check.Remedy{d.threads.withOverwriteWarnings(d.poolFix(pod, pool, fittingThreads), pool)}, afterPoolFix()...)
 	}
 	if tooMany && d.LimitCPUs() >= 1 {
 		if fewer := d.manualPoolFix(pool, fittingThreads); len(fewer.Settings)+len(fewer.Steps) > 0 {
-			return []check.Remedy{fewer, raise, remove}
+			return append([]check.Remedy{fewer}, afterPoolFix()...)
 		}
 	}
 	out := []check.Remedy{raise, remove}
@@ -119,6 +126,17 @@ func (d demand) raiseLimitFix(pod *facts.Pod, mentionPool bool) check.Remedy {
 	return d.threads.withOverwriteWarnings(r, resized)
 }
 
+// raiseAlternative returns the higher limit as the alternative to shrinking a pool whose variable the program may not read.
+func (d demand) raiseAlternative(pod *facts.Pod, pool threadPool) check.Remedy {
+	newLimit, enough := d.proposedLimit()
+	_, calculation := d.concurrentCPUs()
+	summary := fmt.Sprintf("If the program ignores %s, use its own setting for threads, or raise limits.cpu to %d.", check.Join(pool.variables), newLimit)
+	r := setLimitFix(pod, d.Container.Name, summary, check.Capitalize(calculation)+".", float64(newLimit))
+	r.Guessed = !enough
+	r.Alternative = true
+	return r
+}
+
 // removeLimitFix returns the fix that removes limits.cpu. If it is not known that the new pod would be admitted and stay without a
 // limit, the fix is advice without a command, and the second result is false.
 func (d demand) removeLimitFix(pod *facts.Pod) (check.Remedy, bool) {
@@ -169,7 +187,7 @@ func (d demand) manualPoolFix(pool threadPool, n int) check.Remedy {
 	r := check.Remedy{Short: "run fewer threads", Effect: d.poolEffect(n),
 		Summary: fmt.Sprintf("Keep the limit, and set %s to %d, so that the threads fit it.", check.Join(pool.variables), n)}
 	for _, v := range pool.env(n) {
-		r.Settings = append(r.Settings, report.Setting{Name: v.Name, Value: v.Value, Argument: v.Name + "=" + v.Value})
+		r.Settings = append(r.Settings, report.Setting{Name: v.Name, Value: v.Value, Argument: v.Name + "=" + v.Value, Where: "the container's environment"})
 	}
 	switch {
 	case pool.sizing != nil:
