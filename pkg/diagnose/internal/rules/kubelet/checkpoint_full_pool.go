@@ -40,6 +40,7 @@ func (n *nodeView) podsWithCPUs(state checkpoint.CPUState, cpus cpuset.Set) (pod
 // all. The kubelet admits the last of them, and refuses the file when it starts.
 func (n *nodeView) explainFullPool(f *check.Finding, state checkpoint.CPUState) {
 	f.Reason = "SharedPoolEmpty"
+	f.Headline = "the shared CPU pool is empty, which stops the kubelet" + n.managers.StartFailureSuffix()
 	names := map[string]string{}
 	for i := range n.Pods {
 		if p := &n.Pods[i]; facts.IsActivePod(p) {
@@ -64,17 +65,23 @@ func (n *nodeView) explainFullPool(f *check.Finding, state checkpoint.CPUState) 
 	}
 	f.Because = append(f.Because, n.ConfigEvidence("cpuManagerPolicyOptions[strict-cpu-reservation]", "true", "keeps the reserved CPUs out of the pool"))
 	f.Summary += fmt.Sprintf(" With strict-cpu-reservation the shared pool excludes reserved and exclusive CPUs, and containers hold all unreserved CPUs: %s %s.", check.Noun(owned.Size(), "CPU"), owned)
-	if _, up, known := n.Ready(); known && up && len(owners) > 0 {
-		which := "pod " + owners[0]
-		if len(owners) > 1 {
-			which = "any one of the pods " + check.Join(owners[:min(len(owners), most)])
-		}
-		f.Remedies = append([]check.Remedy{{
-			Summary:  fmt.Sprintf("Delete %s while the kubelet is running. Its CPUs return to the shared pool, which makes the checkpoint valid.", which),
-			Steps:    nodefix.RemovePod(n.podsWithCPUs(state, owned)...),
-			Cautions: report.Warn(report.CautionPrecondition, "Keep at least one CPU in the shared pool. A new exclusive pod of the same size would empty it again."),
-		}}, f.Remedies...)
+	f.Figures = append(f.Figures, report.FigureCause.Row(fmt.Sprintf("pinned pods hold all unreserved CPUs (%s), and strict-cpu-reservation keeps the reserved ones out of the pool", owned)))
+	if _, up, known := n.Ready(); !known || !up {
+		f.Remedies[0].Warn(report.CautionAvailability, "The same pods will empty the shared pool again, and the following start will fail.")
 		return
 	}
-	f.Remedies[0].Warn(report.CautionAvailability, "The same pods will empty the shared pool again, and the following start will fail.")
+	which := "a pod that has exclusive CPUs"
+	if len(owners) == 1 {
+		which = "pod " + owners[0]
+	} else if len(owners) > 1 {
+		which = "any one of the pods " + check.Join(owners[:min(len(owners), most)])
+	}
+	// A drain would stop every pod, and the same pods would then empty the pool again.
+	f.ShortFix = "remove one pinned pod"
+	f.Remedies = []check.Remedy{{
+		Summary: fmt.Sprintf("Delete %s while the kubelet is running. Its CPUs return to the shared pool, which makes the checkpoint valid.", which),
+		Steps:   nodefix.RemovePod(n.podsWithCPUs(state, owned)...),
+		Cautions: report.Warn(report.CautionPrecondition,
+			"Keep at least one CPU in the shared pool. A replacement of the same size would empty it again, so request fewer CPUs or use another node."),
+	}}
 }
