@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose"
@@ -209,7 +210,7 @@ func (o *ExplainPodOptions) runSelection(ctx context.Context) (err error) {
 		return err
 	}
 	o.printItemsHint()
-	if len(list.Selection.NotExplained) > 0 && !o.forPrograms() {
+	if len(list.Selection.NotExplained) > 0 && !o.forPrograms() && !restFailedAlike(pods, sel.Most) {
 		o.printHint(o.ErrOut, "to see the other pods, run: "+o.restCommand(sel, len(pods)))
 	}
 	if err := errors.Join(errs...); err != nil {
@@ -255,6 +256,22 @@ func (o *ExplainPodOptions) writeNoPods(sel workload.Selection) error {
 		printMessage(o.ErrOut, noResourcesMessage(sel.Namespace))
 		return nil
 	})
+}
+
+// restFailedAlike reports whether the explained pods were all rejected or evicted for one reason, and so were the others or are about to be.
+func restFailedAlike(pods []corev1.Pod, explained int) bool {
+	if len(pods) <= explained || pods[0].Status.Reason == "" {
+		return false
+	}
+	for i := range pods {
+		status := &pods[i].Status
+		failedAlike := status.Phase == corev1.PodFailed && status.Reason == pods[0].Status.Reason
+		awaitsAdmission := pods[i].Spec.NodeName != "" && status.Phase == corev1.PodPending && status.StartTime == nil
+		if !failedAlike && (i < explained || !awaitsAdmission) {
+			return false
+		}
+	}
+	return true
 }
 
 // restCommand shows the pods that are not explained: in a table, or those of workloads, which a table does not know, explained too.

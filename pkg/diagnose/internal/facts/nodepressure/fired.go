@@ -74,6 +74,25 @@ func IdentifySignal(n *facts.Node, evicted Eviction) Trigger {
 	return trigger
 }
 
+// SuspectSignals returns the signals whose thresholds can have caused an eviction or a rejection. A rejection names only the node's
+// conditions, so its signals are those of the conditions that persist: the ones below their threshold, or else all.
+func SuspectSignals(n *facts.Node, evicted Eviction) []string {
+	if evicted.Kind != eviction.NodeCondition {
+		return IdentifySignal(n, evicted).Signals
+	}
+	signals := slices.DeleteFunc(SignalsWithThresholds(n), func(signal string) bool {
+		_, persists := ConditionEvidence(n, signal)
+		return !persists || !slices.Contains(strings.Fields(evicted.Conditions), string(ConditionOf(signal)))
+	})
+	var crossed []string
+	for _, pressure := range CompareWithThresholds(n) {
+		if pressure.ThresholdMet() && slices.Contains(signals, pressure.Name) {
+			crossed = append(crossed, pressure.Name)
+		}
+	}
+	return firstNonEmpty(crossed, signals)
+}
+
 // enforcedThresholdsOf returns the eviction thresholds that the kubelet enforces for the signals, or nil if its configuration is unknown.
 func enforcedThresholdsOf(n *facts.Node, signals []string) []kubeletconfig.EvictionThreshold {
 	if n.ConfigErr != nil {

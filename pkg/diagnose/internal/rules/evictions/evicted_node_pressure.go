@@ -134,7 +134,7 @@ func noteClearedPressure(pod *facts.Pod, evicted nodepressure.Eviction, f *check
 // preferLowerThreshold makes a lower eviction threshold the first fix of f, if the threshold is far above the default. Only the summary of
 // the previous first fix is kept.
 func preferLowerThreshold(pod *facts.Pod, evicted nodepressure.Eviction, f *check.Finding) {
-	if thresholdFix, because, ok := lowerThresholdFix(pod.Node, nodepressure.IdentifySignal(pod.Node, evicted).Signals...); ok {
+	if thresholdFix, because, ok := lowerThresholdFix(pod.Node, nodepressure.SuspectSignals(pod.Node, evicted)...); ok {
 		if _, hasRequestFix := requestAboveUsageFixes(pod, evicted); hasRequestFix && !evicted.IsForDisk() {
 			thresholdFix.Alternative = true
 		}

@@ -142,6 +142,10 @@ func lowerThresholdFix(n *facts.Node, signals ...string) (check.Remedy, report.E
 		if tooHigh == 0 || float64(t.Of(capacity)) < tooHigh {
 			continue
 		}
+		current, measured := nodepressure.CurrentSignal(n, t.Signal)
+		if measured && float64(current.Available) < nodepressure.DefaultDiskThresholds[t.Signal]*float64(capacity) {
+			continue // the default threshold would be met too
+		}
 		if t.Signal == nodepressure.SignalAllocatable {
 			t.Signal = nodepressure.SignalMemory // the allocatable threshold is a copy of this setting
 		}

@@ -56,7 +56,7 @@ func nodeEvictions(n *facts.Node) []check.Finding {
 		f.Figures = append(f.Figures, imageGCFigure)
 	}
 	f.Remedies = evictionFixes(n, newest)
-	if thresholdFix, because, ok := lowerThresholdFix(n, nodepressure.IdentifySignal(n, newest).Signals...); ok {
+	if thresholdFix, because, ok := lowerThresholdFix(n, nodepressure.SuspectSignals(n, newest)...); ok {
 		f.Remedies = []check.Remedy{thresholdFix, {Summary: f.Remedies[0].Summary}}
 		f.Because = append(f.Because, because)
 	}
