@@ -6,6 +6,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/alloc"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/changed"
@@ -23,10 +24,19 @@ func (e evaluation) needsMoreRoom() bool {
 	return e.plan.delivery == deliverAsCopy || changesUnscheduledPod || e.placementChanges() || facts.RequestsMore(oldPod, e.predictedPod)
 }
 
-// pinsPods reports whether the fix makes pods Guaranteed for the sake of exclusive CPUs. Few nodes may have those, so a node that was not
-// read is not assumed to have room.
+// pinsPods reports whether the fix gives pods exclusive CPUs, or makes them Guaranteed for the sake of those. Few nodes may have such
+// CPUs, so a node that was not read is not assumed to have room.
 func (e evaluation) pinsPods() bool {
-	return e.intent.needsNewPod && e.predictedPod.Status.QOSClass == corev1.PodQOSGuaranteed && nextPodQOSClass(e.intent.pod) != corev1.PodQOSGuaranteed
+	pod := e.intent.pod
+	if !e.intent.needsNewPod || e.predictedPod.Status.QOSClass != corev1.PodQOSGuaranteed {
+		return false
+	}
+	gainsCPUs := func(container facts.Container) bool {
+		before, _ := alloc.GuaranteedCPUs(pod.Object, container.Name, pod.Rules)
+		after, _ := alloc.GuaranteedCPUs(e.predictedPod, container.Name, pod.Rules)
+		return after > before
+	}
+	return nextPodQOSClass(pod) != corev1.PodQOSGuaranteed || slices.ContainsFunc(pod.Containers(), gainsCPUs)
 }
 
 // replacesScheduledPods reports whether the fix makes pods give up their nodes.

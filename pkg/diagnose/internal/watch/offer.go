@@ -95,6 +95,9 @@ func addVerifyCommands(pod *facts.Pod, findings []check.Finding, failsAfter func
 		if f.OfWorkload { // a short watch cannot show that removals have stopped
 			continue
 		}
+		if f.Code.Has(report.Unpinned) { // AddTargets has given its fixes a target
+			continue
+		}
 		for j, r := range f.Remedies {
 			ref, ok := objectToVerify(pod, r)
 			if !ok {

@@ -168,22 +168,25 @@ func sharesCPUs(pod *facts.Pod, isAsked func(container string) bool) bool {
 	})
 }
 
-// notPinnedFinding leads to the reason, which placement gives.
+// notPinnedFinding has the command that gives the pod exclusive CPUs, or else leads to placement, which lists all that the pod lacks.
 func (v *Verdict) notPinnedFinding(pod *facts.Pod, findings []check.Finding) check.Finding {
 	f := v.newFinding(report.SharedFractionalCPU, report.Proven)
 	if alloc.QOSClass(pod.Object, pod.Rules) != corev1.PodQOSGuaranteed {
 		f.Code = report.SharedNotGuaranteed
 	}
+	f.Remedies = []check.Remedy{check.Next("See what it needs for exclusive CPUs.", change.Plugin("placement", "pod/"+v.Pod.Name, "-n", v.log.Ref.Namespace))}
 	if i := slices.IndexFunc(findings, func(other check.Finding) bool {
 		return other.Code.Has(report.Unpinned) && cmp.Or(f.Subject.Container, other.Subject.Container) == other.Subject.Container
 	}); i >= 0 {
 		f.Code = findings[i].Code
 		f.Figures = []report.Figure{report.FigureCause.Row(check.HeadlineOf(findings[i]))}
 		f.Because = slices.Concat(findings[i].Because, f.Because)
+		if fixes := findings[i].Remedies; len(fixes) > 0 && fixes[0].Steps.Runnable() && !check.ChangesKubelet(fixes[0]) {
+			f.Remedies = slices.Clone(fixes)
+		}
 	}
 	f.Severity = report.Warning
 	f.Role = report.RoleCause
-	f.Remedies = []check.Remedy{check.Next("See what it needs for exclusive CPUs.", change.Plugin("placement", "pod/"+v.Pod.Name, "-n", v.log.Ref.Namespace))}
 	return f
 }
 
