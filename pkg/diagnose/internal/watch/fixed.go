@@ -6,12 +6,13 @@ import (
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/changed"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 // This file compares a fixed workload with its state before the fix.
 
-// title returns the title of the answer. It is "Fixed" only if the data show that something was wrong before.
+// title returns the title of the answer. It is "Fixed" only if the data show that something was wrong before, as a rollback does.
 func (v *Verdict) title() string {
 	switch {
 	case v.State != report.StateFixed, v.before.failure != nil, v.outgrewOldLimit(), v.log.Target != "", v.log.earlierRejection() != "":
@@ -19,10 +20,22 @@ func (v *Verdict) title() string {
 	case v.Reason == Completed:
 		return "Completed"
 	}
-	if _, measured := v.throttledAfterRaise(); measured || v.starvationEnded() {
+	if _, measured := v.throttledAfterRaise(); measured || v.starvationEnded() || v.wentBack() {
 		return "Fixed"
 	}
 	return "No failure in " + v.coveredTimeText()
+}
+
+// wentBack reports whether the latest change returned to an earlier template, from a revision that was new or never reached all pods. That
+// revision's pods are gone, and their failures with them.
+func (v *Verdict) wentBack() bool {
+	l := v.log
+	if l.Previous == nil || len(v.changes) == 0 || l.isCronJob() {
+		return false
+	}
+	returned := l.Previous.Created.After(l.revisionCreated) || l.repeatsOlderRevision()
+	outlived := slices.ContainsFunc(l.podsByRevision(true), func(p *Pod) bool { return p.Live && p.Created.Before(l.Previous.Created) })
+	return returned && (outlived || l.Now.Sub(l.Previous.Created) < changed.Recent)
 }
 
 // outgrewOldLimit reports whether a container has used more memory than its old limit allowed.
@@ -64,7 +77,7 @@ func (v *Verdict) fixedHeadline() string {
 	if failure != nil && failure.Reason == reasonEvicted {
 		text = "no eviction or restart"
 	}
-	if failure == nil && !v.outgrewOldLimit() { // the title already shows the watched time
+	if failure == nil && !v.outgrewOldLimit() && !v.wentBack() { // the title already shows the watched time
 		return text
 	}
 	return text + " in " + v.coveredTimeText()
@@ -93,6 +106,8 @@ func (v *Verdict) Conclusion() check.Remedy {
 		summary = "It is not starved of CPU time."
 	case v.outgrewOldLimit():
 		summary = "The new limit holds what the old one did not."
+	case v.wentBack():
+		summary = "The rollback is complete, and its pods run without a failure."
 	}
 	return check.Remedy{Summary: summary, NoChange: true, Action: report.ActionOK}
 }
