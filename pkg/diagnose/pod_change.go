@@ -8,6 +8,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/brief"
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
@@ -169,7 +170,7 @@ func offerWayBack(pod *facts.Pod, c changed.Change, f *check.Finding, d *check.D
 	}
 	finalized := []check.Finding{{Finding: report.Finding{Subject: f.Subject}, Remedies: []check.Remedy{back}}} // finalizeFixes works on findings
 	finalizeFixes(pod.Snap, finalized)
-	back = finalized[0].Remedies[len(finalized[0].Remedies)-1]
+	back = fix.WithUndoPermission(pod, finalized[0].Remedies[len(finalized[0].Remedies)-1])
 	back.Verify = watch.CommandAfterRollback(pod, c.Failure.Container, back)
 	if _, err := pod.Snap.File(values.GivenFile); isSafer && !forEdits && err != nil { // --values asks for the edit too
 		d.Rollback = check.SelectFix([]check.Remedy{back})
@@ -205,4 +206,19 @@ func keepChangeText(c changed.Change, usual *report.Fix) string {
 	}
 	working := check.Verb(c.Older.Well, "one that works", strconv.Itoa(c.Older.Well)+" that work")
 	return text + " If that is too little, its pods replace the " + working + "."
+}
+
+// showRolloutsOnce removes, in place, the Also row about a rollout from the replicas of a workload whose failing pod has it as Applied.
+func showRolloutsOnce(reports []report.Report) {
+	applied := map[report.Subject]bool{}
+	for _, r := range reports {
+		if r.Answer != nil && report.Figures(r.Answer.Figures).Has(check.FigureApplied) {
+			applied[r.Workload] = true
+		}
+	}
+	for i, r := range reports {
+		if applied[r.Workload] && r.Answer != nil && r.Answer.Brief != nil {
+			reports[i] = brief.WithoutRollouts(r)
+		}
+	}
 }

@@ -61,6 +61,7 @@ func Verdicts(reports []report.Report) []report.Verdict {
 		verdicts = append(verdicts, v)
 	}
 	subordinateAlignment(reports)
+	showRolloutsOnce(reports)
 	return verdicts
 }
 

@@ -28,7 +28,7 @@ func chooseFurtherProblems(brief *screen.Brief, r report.Report) {
 	}
 	for i, finding := range r.Findings {
 		if i != r.LeadIndex() && finding.Severity == report.Info && len(finding.Removals) > 0 && !finding.Repeats {
-			if !isShownAsApplied(finding, *r.Answer) {
+			if isShownAsApplied := isOnlyRollout(finding) && report.Figures(r.Answer.Figures).Has(check.FigureApplied); !isShownAsApplied {
 				texts = append(texts, removalsText(finding, r))
 			}
 		}
@@ -53,10 +53,22 @@ func chooseFurtherProblems(brief *screen.Brief, r report.Report) {
 	brief.MoreFindings = len(texts) - shown
 }
 
-// isShownAsApplied reports whether a finding has only the removals of a rollout, which the answer's Applied row stands for.
-func isShownAsApplied(finding report.Finding, answer report.Answer) bool {
+// isOnlyRollout reports whether rollouts caused all of a finding's removals.
+func isOnlyRollout(finding report.Finding) bool {
 	hasOtherCause := slices.ContainsFunc(finding.Removals, func(removal report.Removal) bool { return removal.Cause != trace.Rollout })
-	return !hasOtherCause && report.Figures(answer.Figures).Has(check.FigureApplied)
+	return len(finding.Removals) > 0 && !hasOtherCause
+}
+
+// WithoutRollouts returns a report without its Also rows about pods that a rollout replaced.
+func WithoutRollouts(r report.Report) report.Report {
+	brief := *r.Answer.Brief
+	for _, finding := range r.Findings {
+		if finding.Severity == report.Info && isOnlyRollout(finding) {
+			text := removalsText(finding, r)
+			brief.Also = slices.DeleteFunc(slices.Clone(brief.Also), func(row screen.Row) bool { return row.Text == text })
+		}
+	}
+	return withBrief(r, brief)
 }
 
 // Reassures reports whether the answer of a report asks for no action, or reaches no conclusion.

@@ -46,6 +46,21 @@ func GoBack(pod *facts.Pod, c changed.Change) (check.Remedy, bool) {
 	return checkRollback(pod, c.Workload, patch.Edits(), r), true
 }
 
+// WithUndoPermission returns a finalized rollback with the permission that the user lacks for its command, which has no edit to show that.
+func WithUndoPermission(pod *facts.Pod, r check.Remedy) check.Remedy {
+	if !r.Steps.Runnable() {
+		return r
+	}
+	outcome := *cmp.Or(r.Check, notChecked(report.NotSimulated, "A rollback is not simulated."))
+	for _, permission := range MissingPermissions(facts.ReadAccess(pod.Snap), change.Resume(pod.Workload().Object)) { // any patch of the workload
+		if !slices.Contains(outcome.Forbidden, permission) {
+			outcome.Forbidden = append(slices.Clip(outcome.Forbidden), permission)
+		}
+	}
+	r.Check = &outcome
+	return r
+}
+
 func goBackSummary(c changed.Change, target string) string {
 	without := "a kill"
 	if c.Failure.Resource == corev1.ResourceCPU {
