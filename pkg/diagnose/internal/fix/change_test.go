@@ -269,7 +269,7 @@ func TestChangeReachesAWorkloadsPod(t *testing.T) {
 		"new pods are rejected": {metadata: ofDeployment, lists: deployment("", "", has2Gi, `conditions: [{type: ReplicaFailure, status: "True", message: exceeded quota}]`),
 			command: true, outcome: "none", says: "exceeded quota", short: "unblock the rollout"},
 		"a webhook lowers it": {metadata: ofStatefulSet, lists: map[string]string{"statefulsets": web("", "", has2Gi, "updateRevision: old")}, command: true, outcome: "notChecked/PodDiffersFromTemplate",
-			short: "check the webhook or resize"},
+			short: "check the webhooks"},
 		"left over": {metadata: ofDeployment, status: "phase: Failed,", lists: deployment("", "", has2Gi, ""), edits: []string{deleteWeb0}, command: true, outcome: "none", short: "delete the old pod"},
 		"container not in the template": {metadata: ofDeployment, outcome: "notChecked/EditDoesNotApply",
 			lists: map[string]string{"deployments": strings.Replace(web("", "", burstable, ""), "name: app", "name: main", 1)}},

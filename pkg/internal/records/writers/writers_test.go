@@ -48,3 +48,32 @@ func TestKubectlEdits(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyManager(t *testing.T) {
+	by := func(manager, fields string) string {
+		return `{manager: ` + manager + `, fieldsV1: {f:spec: {f:template: {f:spec: {f:containers: {'k:{"name":"app"}': {` + fields + `}}}}}}},`
+	}
+	const creator = "{manager: kubectl-client-side-apply, fieldsV1: {f:spec: {f:selector: {}}}},"
+	const limit = "f:resources: {f:limits: {f:memory: {}}}"
+	memory := Edit{"app", "limits.memory"}
+	for name, c := range map[string]struct {
+		entries string
+		fields  []Edit
+		want    string
+	}{
+		"a controller's limit": {creator + by("rightsizer", limit), []Edit{memory}, "rightsizer"},
+		"a shared limit":       {by("rightsizer", limit) + by("helm", limit), []Edit{memory}, ""},
+		"two tools":            {by("rightsizer", limit) + by("helm", "f:image: {}"), []Edit{memory, {"app", "image"}}, ""},
+		"an added variable":    {creator + by("kubectl-set", `f:env: {'k:{"name":"NEW"}': {.: {}, f:value: {}}}`), []Edit{{"app", "env NEW"}}, "kubectl-set"},
+		"the sole manager":     {creator, []Edit{{"app", "args"}}, "kubectl-client-side-apply"},
+		"an unrecorded field":  {creator + by("rightsizer", limit), []Edit{{"app", "args"}}, ""},
+	} {
+		var entries []metav1.ManagedFieldsEntry
+		if err := yaml.Unmarshal([]byte("["+c.entries+"]"), &entries); err != nil {
+			t.Fatal(name, err)
+		}
+		if got := OnlyManager(Reduced(entries), c.fields); got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}

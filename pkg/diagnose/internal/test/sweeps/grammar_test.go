@@ -9,6 +9,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/render"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -16,7 +17,7 @@ import (
 // checkGrammar fails for each rule of the default screen that a report breaks.
 func checkGrammar(t *testing.T, at string, r report.Report) {
 	t.Helper()
-	for _, fault := range bundletest.GrammarFaults(r) {
+	for _, fault := range bundletest.GrammarFaults(compose.WithAdvised(r)) {
 		t.Errorf("%s: %s:\n%s", at, fault, screenOf(t, r))
 	}
 }

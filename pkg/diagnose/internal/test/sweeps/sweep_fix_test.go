@@ -19,7 +19,7 @@ var menu = regexp.MustCompile(`(^|\. )Or[ :]|collect with --access`)
 // The screen has all that a fix rests on, on a small and on a large terminal.
 func TestSweepFixCanBeFollowed(t *testing.T) {
 	var fixes, verified, manual int
-	sweepReports(func(at string, _ recorded, r report.Report) {
+	sweepScreens(func(at string, r report.Report) {
 		fix := r.Answer.Fix
 		if fix == nil {
 			return

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/test/cases"
@@ -47,6 +48,11 @@ func sweepReports(visit func(at string, recording recorded, r report.Report)) {
 			visit(recording.name+" "+key, recording, recording.reports[key])
 		}
 	}
+}
+
+// sweepScreens is [sweepReports] for what people see: the fix of an answer with a rollback is that rollback.
+func sweepScreens(visit func(at string, r report.Report)) {
+	sweepReports(func(at string, _ recorded, r report.Report) { visit(at, compose.WithAdvised(r)) })
 }
 
 // asker returns a function that answers the question of a key of [askAll].

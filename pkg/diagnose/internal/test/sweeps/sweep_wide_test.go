@@ -50,7 +50,7 @@ func TestSweepWideStartsWithTheScreensAnswer(t *testing.T) {
 
 func TestSweepWideHasTheAnswersCommandFirst(t *testing.T) {
 	commands := 0
-	sweepReports(func(at string, _ recorded, r report.Report) {
+	sweepScreens(func(at string, r report.Report) {
 		fix := r.Answer.Fix
 		if fix == nil || fix.Command == "" {
 			return
