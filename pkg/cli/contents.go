@@ -73,11 +73,23 @@ func errNothingToExplain(s *snapshot.Snapshot) error {
 	if _, errs := s.Templates(); len(errs) > 0 {
 		return errors.Join(errs...)
 	}
+	if note := unrenderedPoolsNote(s); note != "" {
+		return errors.New(note)
+	}
 	if len(s.Unreadable())+len(diagnose.UnreadFiles(s)) == 0 {
 		return errors.New("the input has no pods, workloads, nodes or NodePools; add them with another -f")
 	}
-	return errors.Join(errors.New("no workload in the input could be read, as the warning says"),
+	return errors.Join(errors.New("no workload or NodePool in the input could be read, as the warning says"),
 		errors.New("if it is a template or a Helm release, render it and pipe the output to: "+commandName+" explain -f -"))
+}
+
+// unrenderedPoolsNote names the NodePools that a variable keeps from being read, or returns "".
+func unrenderedPoolsNote(s *snapshot.Snapshot) string {
+	names := s.UnrenderedNodePools()
+	if len(names) == 0 {
+		return ""
+	}
+	return "an unrendered variable keeps " + formatNames("NodePool", names) + " from being checked; render it first, for example with flux envsubst"
 }
 
 // defaultNode returns the node to use if none is named: a demo recording's node, or the only node in the bundle. If some nodes' files were

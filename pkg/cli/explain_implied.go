@@ -36,6 +36,9 @@ func (o *ExplainPodOptions) impliedArgs(cmd *cobra.Command) ([]string, error) {
 	templates, _ := s.Templates()
 	pools, _ := diagnose.NodePools(s, diagnose.Options{})
 	hasPods := len(pods)+len(templates) > 0
+	if note := unrenderedPoolsNote(s); note != "" && (hasPods || len(pools)+len(s.NodeNames()) > 0) { // otherwise the error says it
+		o.summary.Notes = append(o.summary.Notes, note)
+	}
 	asksAboutPods := o.namespaceFlag != "" || o.container != "" || cmd.Flags().Changed("wait")
 	if hasPods && asksAboutPods {
 		return nil, nil

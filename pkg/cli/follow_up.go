@@ -60,6 +60,9 @@ func followUpsOf(r *report.Report) (commands []*string) {
 	answers := []*report.Answer{r.Answer}
 	if r.Scan != nil {
 		commands = append(commands, &r.Scan.Next)
+		for i := range r.Scan.Skipped {
+			commands = append(commands, &r.Scan.Skipped[i].Command)
+		}
 		for _, row := range r.Scan.Rows {
 			answers = append(answers, row.Answer)
 		}
@@ -124,6 +127,8 @@ func parseFollowUp(script string) (followUp, bool) {
 			words = words[1:]
 		case word == "--upgrade", strings.HasPrefix(word, "--upgrade="):
 			question.flags["--upgrade"] = platformStrategy // each strategy needs the same data
+		case word == "--drain-each":
+			question.flags[word] = ""
 		case word == "--access=api":
 			question.flags["--access"] = "api"
 		case strings.HasPrefix(word, "-"):

@@ -51,8 +51,8 @@ func Manifests(s *snapshot.Snapshot, sel workload.Selection, o Options) []report
 	return out
 }
 
-// withUnreadWorkloads makes the report of a selected manifest incomplete if a workload of the input could not be decoded, because the
-// selection may include that one too.
+// withUnreadWorkloads makes the report of a selected manifest incomplete if a workload or NodePool of the input could not be decoded,
+// because the selection may include that one too.
 func withUnreadWorkloads(s *snapshot.Snapshot, r report.Report) report.Report {
 	type key struct{}
 	r.Incomplete = slices.Concat(r.Incomplete, s.Derived(key{}, func() any { return unreadWorkloads(s) }).([]report.FailedRead))
@@ -64,6 +64,11 @@ func unreadWorkloads(s *snapshot.Snapshot) (reads []report.FailedRead) {
 		resource, _, _ := strings.Cut(path.Base(read.Path), ".")
 		_, isWorkload := workload.Selectable(resource)
 		if read.Reason == snapshot.ReasonUnreadable && (isWorkload || read.Path == podsFile) {
+			reads = append(reads, toReportedRead(read))
+		}
+	}
+	for _, read := range s.FailedParses() {
+		if purposeOf(read) == forPools { // explain -f would otherwise have led with a mistake in that NodePool
 			reads = append(reads, toReportedRead(read))
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/scan"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -122,6 +123,7 @@ func (s *scanner) scanUngroupedNodes(pools []string) {
 	const maxNodes = 100 // the rules of one node visit all others
 	cluster := s.options.Removal.Cluster
 	checked := 0
+	skipped := 0
 	for _, state := range cluster.Nodes {
 		name := state.Name()
 		pool, _ := state.NodePool()
@@ -132,20 +134,27 @@ func (s *scanner) scanUngroupedNodes(pools []string) {
 		membership := cluster.NodeOf(state).Considered()
 		inGroup := membership != nil && membership.Group != nil
 		mayBeRemoved := pool != "" || membership != nil || state.Node.Spec.Unschedulable || state.Node.DeletionTimestamp != nil
-		if inGroup || (!mayBeRemoved && len(cluster.Nodes) > maxNodes) {
+		if inGroup {
+			continue
+		}
+		if isLeftOut := checked == maxNodes || (!mayBeRemoved && len(cluster.Nodes) > maxNodes); isLeftOut {
+			skipped++
 			continue
 		}
 		checked++
-		if checked > maxNodes {
-			s.gaps.AddText("nodes of no known pool or group", "only "+check.Plural(maxNodes, "node")+" were checked", "what blocks the removal of the others", "explain node")
-			return
-		}
 		question := s.options.Removal.explainer.AskNode(name, nil)
 		found := question.Findings()
 		for j := range found {
 			found[j].Remedies = []check.Remedy{{Summary: "Explain the node to get a fix that covers all its blockers.", Steps: change.ExplainNode(name)}}
 		}
 		s.noteNode(state.Node, question.Combine(found))
+	}
+	if skipped > 0 {
+		what := "what blocks a drain of " + check.Plural(skipped, "node")
+		s.gaps.AddText("nodes of no known pool or group", "the cluster has over "+check.Plural(maxNodes, "node"), what, "plan --drain-each")
+		s.out.Skipped = append(s.out.Skipped, report.ScanGap{
+			What: what, Advice: "Above " + check.Plural(maxNodes, "node") + ", simulate each drain instead.", Command: change.Plugin("plan", "--drain-each").String(),
+		})
 	}
 }
 
@@ -229,6 +238,12 @@ func (s *scanner) scanPools() (names []string) {
 			}
 			s.results = append(s.results, scan.Judged{Report: r, Pool: name})
 		}
+	}
+	if unrendered := s.snap.UnrenderedNodePools(); len(unrendered) > 0 {
+		s.out.Skipped = append(s.out.Skipped, report.ScanGap{
+			What:   check.Noun(len(unrendered), "NodePool") + " " + screen.FirstNames(unrendered) + ", because of an unrendered variable",
+			Advice: "Render it first, for example with flux envsubst.",
+		})
 	}
 	return names
 }

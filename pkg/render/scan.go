@@ -82,9 +82,10 @@ func scanGaps(s report.Scan, allFiles bool) (rows []screen.Row) {
 		label = screen.NoLabel
 	}
 	if gap := s.NotChecked; gap != nil && !leadsWithNotChecked(s) {
-		rows = append(rows, screen.Row{Label: label, Text: "Not checked: " + gap.What + ". " + gap.Advice, Command: gap.Command})
+		rows = append(rows, compose.NotChecked(label, *gap)...)
+		label = screen.NoLabel
 	}
-	return rows
+	return append(rows, compose.NotChecked(label, s.Skipped...)...)
 }
 
 // scanSpecNotes returns the row that counts the notes of manifests. It knows no filter, so a filtered scan has none.

@@ -95,6 +95,9 @@ func (r *Report) eachCommand(visit func(command *string)) {
 		if gap := r.Scan.NotChecked; gap != nil {
 			visit(&gap.Command)
 		}
+		for i := range r.Scan.Skipped {
+			visit(&r.Scan.Skipped[i].Command)
+		}
 	}
 	if r.Verification != nil {
 		undo(r.Verification.Undo)

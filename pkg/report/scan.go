@@ -37,6 +37,8 @@ type Scan struct {
 	Missing string `json:"missing,omitempty"`
 	// NotChecked is set if the input is too partial for an all-clear.
 	NotChecked *ScanGap `json:"notChecked,omitempty"`
+	// Skipped are the checks that were left out although the input is whole. They change no exit status.
+	Skipped []ScanGap `json:"skipped,omitempty"`
 }
 
 // ScanGap says what a scan could not check in its input, and what to give instead.

@@ -50,6 +50,8 @@ type Snapshot struct {
 	losses     map[string]func() (*skippedItems, error) // what each list loses to broken items, by path
 	seenLosses *sync.Map                                // the Gap of each list that was read and lost something, by path
 
+	undecodedPools func() *undecodedPools
+
 	pods         func() ([]corev1.Pod, error)
 	nodeObjects  func() ([]corev1.Node, error)
 	events       func() ([]corev1.Event, error)
@@ -170,6 +172,7 @@ func newSnapshot(t tree, lim limits) (*Snapshot, error) {
 	}
 
 	s.losses = map[string]func() (*skippedItems, error){}
+	s.trackNodePools()
 	s.pods = lazyList[corev1.Pod](s, "pods", corev1.SchemeGroupVersion, "Pod")
 	s.nodeObjects = lazyList[corev1.Node](s, "nodes", corev1.SchemeGroupVersion, "Node")
 	s.events = lazyList[corev1.Event](s, "events", corev1.SchemeGroupVersion, "Event")

@@ -32,6 +32,7 @@ func (w *writer) writeScan(r report.Report, v render.View) {
 	w.writeRows("fix", screen.Row{Label: screen.Next, Command: r.Scan.Next})
 	w.writeUnreadFiles(r.Scan.NotRead)
 	w.writeRows("", screen.Missing.Row(strings.TrimSpace(render.Unmeasured(*r.Scan)+" "+r.Scan.Missing)))
+	w.writeRows("", compose.NotChecked(screen.Missing, r.Scan.Skipped...)...)
 	w.Shut()
 	if len(rows) > 0 {
 		w.writeProblemDetails(r, v, rows)
