@@ -104,6 +104,7 @@ func (p *Planner) settle(cluster *disruption.Cluster, known Known, limit int) *S
 
 func (p *Planner) newSettler(cluster *disruption.Cluster, known Known, limit int) *settler {
 	s := &settler{simulator: p.With(cluster, known).simulator(), limit: limit, failedSingleNode: map[*host]*candidateState{}, failedDrift: map[*host]bool{}}
+	s.irreplaceable = map[string]bool{}
 	s.initialSizes = s.poolSizes()
 	s.groups = s.readGroups()
 	return s
@@ -233,6 +234,16 @@ func (s *Settlement) LacksInstanceTypes(nodePool string) bool {
 	})
 }
 
+// Irreplaceable counts the drifted nodes among those named whose replacement was tried, and failed because a pod fits on no old or new node.
+func (s *Settlement) Irreplaceable(nodes []string) (count int) {
+	for _, name := range nodes {
+		if s.sim.irreplaceable[name] {
+			count++
+		}
+	}
+	return count
+}
+
 // settler executes the autoscalers' commands on a simulated cluster until nothing is left to do.
 type settler struct {
 	*simulator
@@ -245,6 +256,8 @@ type settler struct {
 	pending        []*corev1.Pod
 	// stillPending are the pods that provisioning left for a scale-up.
 	stillPending []*resident
+	// irreplaceable is true for a drifted node if a pod fitted on no node at the last attempt to replace it.
+	irreplaceable map[string]bool
 	// failedDrift are the drifted nodes that could not be replaced. They are retried like the failed single-node candidates.
 	failedDrift        map[*host]bool
 	provisioningDoubts []Doubt

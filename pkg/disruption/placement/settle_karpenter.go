@@ -104,6 +104,7 @@ func (s *settler) replaceDriftedNode() bool {
 		if slices.Contains(replacements, nil) {
 			t.doubts = addDoubt(t.doubts, nil, DoubtPrices)
 		}
+		s.irreplaceable[h.node.Name()] = t.unschedulable != nil
 		if t.unschedulable == nil && len(t.doubts) == 0 {
 			s.execute(choice{step: Drift, tied: tiedWith(t.leaving, hosts[i:], compareDrifted)}, t.leaving, t, replacements...)
 			return true

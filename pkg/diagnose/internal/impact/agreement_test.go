@@ -7,14 +7,16 @@ import (
 	"strings"
 	"testing"
 
+	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/yaml"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/rollout"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// These tests put one question to the drain model, to plan -f and to the scale-down simulator. Each may leave it open, but none may
-// contradict the expected answer, and at least two have to give it.
+// These tests put one question to the drain model, an upgrade, plan -f, the scale-down simulator and a Pending pod. Each may leave it open,
+// but none may contradict the expected answer, and at least two have to give it.
 
 type reply string
 
@@ -64,6 +66,25 @@ func (s scene) drainFindsNode(t *testing.T) reply {
 	return replyOf(outcome == report.DrainMoves, outcome == report.DrainUnknown)
 }
 
+func (s scene) upgradeFinishes(t *testing.T) reply {
+	result, err := diagnose.Upgrade(s.snapshot(t), diagnose.UpgradeOptions{}, diagnose.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return replyOf(result.Upgrade.Severity != report.Warning, result.Upgrade.Undecided)
+}
+
+// pendingPodFindsPool asks the owner of explain's answer about a replica that has no node.
+func (s scene) pendingPodFindsPool(t *testing.T) reply {
+	cluster := s.snapshot(t)
+	pods, _ := cluster.Pods()
+	pending := pods[slices.IndexFunc(pods, func(pod corev1.Pod) bool { return strings.HasPrefix(pod.Name, "web-") })].DeepCopy()
+	pending.Name = "web-pending"
+	pending.Spec.NodeName = ""
+	now, _ := cluster.Now()
+	return replyOf(slices.ContainsFunc(rollout.WaitOf(cluster, pending, now).Fits, rollout.Fit.OK), false)
+}
+
 // changeFindsNode adds a third replica.
 func (s scene) changeFindsNode(t *testing.T, podSpec string) reply {
 	s.base = []string{web(2, "3", podSpec)}
@@ -104,6 +125,7 @@ func TestCommandsAgreeOnSelectors(t *testing.T) {
 		"its NodeClass":            {"", selecting("karpenter.k8s.aws/ec2nodeclass: default"), yes},
 		"an initialized node":      {"", selecting(`karpenter.sh/initialized: "true"`), yes},
 		"a label of the instance":  {"", selecting("karpenter.k8s.aws/instance-category: m"), yes},
+		"a disk driver's zone":     {"", anyOf("{key: topology.ebs.csi.aws.com/zone, operator: NotIn, values: [other]}"), yes},
 		"a deprecated label":       {"", selecting("beta.kubernetes.io/arch: amd64"), yes},
 		"an excluded value":        {"", selecting("karpenter.sh/capacity-type: spot"), no},
 		"an undefined label":       {"", selecting("team: tools"), no},
@@ -130,6 +152,7 @@ func TestCommandsAgreeOnSelectors(t *testing.T) {
 			}}
 			expectAgreement(t, test.launches, map[string]reply{
 				"drain": s.drainFindsNode(t), "plan -f": s.changeFindsNode(t, test.podSpec), "scale-down": s.forecastReplacesNodes(t),
+				"upgrade": s.upgradeFinishes(t), "Pending pod": s.pendingPodFindsPool(t),
 			})
 		})
 	}
@@ -156,19 +179,16 @@ func TestCommandsAgreeOnLimitsAndBudgets(t *testing.T) {
 				`"budgets":` + defaultBudgets, jsonFields(t, "budgets: "+test.budgets),
 				`"disruption"`, jsonFields(t, limits) + `,"disruption"`,
 			}}}
-			expectAgreement(t, test.grows, map[string]reply{"drain": s.drainFindsNode(t), "plan -f": s.changeFindsNode(t, "")})
+			expectAgreement(t, test.grows, map[string]reply{"drain": s.drainFindsNode(t), "plan -f": s.changeFindsNode(t, ""), "Pending pod": s.pendingPodFindsPool(t)})
 
-			upgraded, err := diagnose.Upgrade(s.snapshot(t), diagnose.UpgradeOptions{}, diagnose.Options{})
-			if err != nil {
-				t.Fatal(err)
-			}
+			upgraded := s.upgradeFinishes(t)
 			expiring := func(after string) []string {
 				return []string{strings.Replace(nodePool(test.budgets, "", "expireAfter: "+after), "disruption:", limits+", disruption:", 1)}
 			}
 			s.base = expiring("720h")
 			s.head = expiring("360h")
 			expectAgreement(t, test.replaces, map[string]reply{
-				"upgrade":    replyOf(upgraded.Upgrade.Severity != report.Warning, upgraded.Upgrade.Undecided),
+				"upgrade":    upgraded,
 				"plan -f":    replyOf(s.check(t).Plan.Applied.Drift[0].Remaining == 0, false),
 				"scale-down": s.forecastReplacesNodes(t),
 			})

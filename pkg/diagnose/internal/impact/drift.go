@@ -49,14 +49,18 @@ func (a *assessment) applyDrift(objects *changes) error {
 	}
 	fixer := scaledown.NewFixer(new(a.after))
 	drifts := map[*disruption.Node]bool{}
+	a.paces = map[string]scaledown.Pace{}
 	for _, name := range slices.Sorted(maps.Keys(members)) {
 		pool := a.after.Cluster.Pools[name]
 		certain, possible := findDriftedNodes(a.before.Cluster.Pools[name], pool, classes[classOf(pool)], members[name])
+		if len(certain.nodes)+len(possible.nodes) > 0 {
+			a.paces[name] = scaledown.DriftPaceOf(pool, len(members[name]), &fixer.Cluster, fixer.Known.Now)
+		}
 		if len(certain.nodes) > 0 {
-			a.result.Drift = append(a.result.Drift, summarizeDrift(fixer, pool, certain, len(members[name])))
+			a.result.Drift = append(a.result.Drift, summarizeDrift(fixer, pool, certain, a.paces[name]))
 		}
 		if len(possible.nodes) > 0 {
-			a.result.MayDrift = append(a.result.MayDrift, summarizeDrift(fixer, pool, possible, len(members[name])))
+			a.result.MayDrift = append(a.result.MayDrift, summarizeDrift(fixer, pool, possible, a.paces[name]))
 		}
 		for _, node := range certain.nodes {
 			drifts[node] = true
@@ -81,9 +85,9 @@ func (a *assessment) markDrifted(drifts map[*disruption.Node]bool) {
 	})
 }
 
-// summarizeDrift describes the drift in a NodePool of poolSize nodes: which workloads move, what blocks the replacement, and how many nodes
+// summarizeDrift describes the drift in a NodePool: which workloads move, what blocks the replacement, and how many nodes
 // the disruption budgets allow at a time.
-func summarizeDrift(fixer *scaledown.Fixer, pool *karpenter.NodePool, drifted driftedNodes, poolSize int) report.PlanDrift {
+func summarizeDrift(fixer *scaledown.Fixer, pool *karpenter.NodePool, drifted driftedNodes, pace scaledown.Pace) report.PlanDrift {
 	drift := report.PlanDrift{NodePool: pool.Name, Fields: drifted.fields, NodeClassFields: drifted.classFields}
 	if class := classOf(pool); len(drifted.classFields) > 0 {
 		drift.NodeClass = class.Kind + " " + class.Name
@@ -100,7 +104,7 @@ func summarizeDrift(fixer *scaledown.Fixer, pool *karpenter.NodePool, drifted dr
 		drift.HeldBy = sortedUnion(drift.HeldBy, blockers)
 	}
 	drift.Moves = workloadsOn(replaced)
-	if pace := scaledown.PaceOf(pool, karpenter.Drifted, poolSize, fixer.Known.Now); pace.AtOnce > 0 {
+	if pace.AtOnce > 0 {
 		drift.Starts = metav1.NewTime(pace.Starts)
 		drift.AtOnce = min(pace.AtOnce, len(drifted.nodes))
 		drift.Batches = (len(drifted.nodes) + drift.AtOnce - 1) / drift.AtOnce

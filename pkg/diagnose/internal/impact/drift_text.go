@@ -13,31 +13,24 @@ import (
 
 // reportDrift counts the drifted nodes that the forecast does not replace, and adds the consequences of certain and possible drift.
 func (a *assessment) reportDrift(outlook *plan.Outlook) {
+	stuck := 0
 	for i, drift := range a.result.Drift {
+		stuck += outlook.After.Irreplaceable(drift.Nodes)
 		a.result.Drift[i].Remaining = len(slices.DeleteFunc(slices.Clone(drift.Nodes), outlook.After.Removed))
 	}
 	if len(a.result.Drift) > 0 {
-		a.addConsequence(a.describeDrift(a.result.Drift, "replaces", "drifts"))
+		a.addConsequence(a.describeDrift(a.result.Drift, stuck, "replaces", "drifts"))
 	}
 	if len(a.result.MayDrift) > 0 {
-		possible := a.describeDrift(a.result.MayDrift, "may replace", "may drift")
+		possible := a.describeDrift(a.result.MayDrift, 0, "may replace", "may drift")
 		possible.Cause += " Only the cloud provider knows what the new terms select."
 		a.addConsequence(possible)
 	}
 }
 
-// stuckNodes returns the number of drifted nodes that the forecast did not replace, although the disruption budgets allow it and nothing
-// blocks them.
-func stuckNodes(drift report.PlanDrift) int {
-	if drift.AtOnce == 0 {
-		return 0
-	}
-	return max(drift.Remaining-drift.Held, 0)
-}
-
 // driftTally sums the drift of several NodePools.
 type driftTally struct {
-	nodes, blocked, stuck                   int
+	nodes, blocked, remaining               int
 	pools, causes, movedWorkloads, blockers []string
 	// blockedByBudget is true if the disruption budgets of a NodePool allow no replacement.
 	blockedByBudget bool
@@ -48,7 +41,7 @@ func tallyDrift(all []report.PlanDrift) (tally driftTally) {
 	for _, drift := range all {
 		tally.nodes += len(drift.Nodes)
 		tally.blocked += drift.Held
-		tally.stuck += stuckNodes(drift)
+		tally.remaining += drift.Remaining
 		tally.blockedByBudget = tally.blockedByBudget || drift.AtOnce == 0
 		tally.pools = append(tally.pools, drift.NodePool)
 		tally.causes = sortedUnion(tally.causes, driftCauses(drift))
@@ -61,11 +54,11 @@ func tallyDrift(all []report.PlanDrift) (tally driftTally) {
 }
 
 // describeDrift returns the consequence for the drifted nodes of some NodePools. Its headline uses replaceVerb if all of them would be
-// replaced, and otherwise driftVerb.
-func (a *assessment) describeDrift(all []report.PlanDrift, replaceVerb, driftVerb string) report.PlanConsequence {
+// replaced, and otherwise driftVerb. For stuck of them, the forecast looked for a replacement and found none.
+func (a *assessment) describeDrift(all []report.PlanDrift, stuck int, replaceVerb, driftVerb string) report.PlanConsequence {
 	tally := tallyDrift(all)
 	verb := replaceVerb
-	if tally.blockedByBudget || tally.blocked+tally.stuck > 0 {
+	if tally.blockedByBudget || tally.blocked+tally.remaining > 0 {
 		verb = driftVerb
 	}
 	consequence := report.PlanConsequence{
@@ -76,8 +69,8 @@ func (a *assessment) describeDrift(all []report.PlanDrift, replaceVerb, driftVer
 	if tally.blocked > 0 {
 		consequence.Pods = check.Sentences(consequence.Pods, fmt.Sprintf("%s cannot be replaced: %s.", check.Plural(tally.blocked, "node"), a.list(tally.blockers)))
 	}
-	if tally.stuck > 0 {
-		consequence.Pods = check.Sentences(consequence.Pods, fmt.Sprintf("The simulation found no replacement for %s.", check.Plural(tally.stuck, "node")))
+	if stuck > 0 {
+		consequence.Pods = check.Sentences(consequence.Pods, fmt.Sprintf("The simulation found no replacement for %s.", check.Plural(stuck, "node")))
 	}
 	// The longest list comes last, because a comment has limited room.
 	consequence.Pods = check.Sentences(consequence.Pods, a.describeMoves(tally.movedWorkloads))
@@ -111,5 +104,9 @@ func (a *assessment) driftPace(drift report.PlanDrift) string {
 	case drift.Held == len(drift.Nodes):
 		return ""
 	}
-	return ", " + scaledown.PaceText(a.Cluster, scaledown.Pace{AtOnce: drift.AtOnce, Starts: drift.Starts.Time})
+	pace := a.paces[drift.NodePool]
+	if len(pace.NotReady) == 0 {
+		pace = scaledown.Pace{AtOnce: drift.AtOnce, Starts: drift.Starts.Time}
+	}
+	return ", " + scaledown.PaceText(a.Cluster, pace)
 }

@@ -166,7 +166,7 @@ func (a *assessment) checkPoolForecast(outlook *plan.Outlook, pool string) {
 	forecast := &PoolForecast{Name: pool, LosesInstanceTypes: outlook.After.LacksInstanceTypes(pool) && !outlook.Before.LacksInstanceTypes(pool)}
 	for _, drift := range a.result.Drift {
 		if drift.NodePool == pool && len(outlook.After.Doubts) == 0 {
-			forecast.Unreplaced = stuckNodes(drift)
+			forecast.Unreplaced = outlook.After.Irreplaceable(drift.Nodes)
 		}
 	}
 	for _, finding := range check.Output(a.Rules.Pool(forecast)) {

@@ -77,6 +77,8 @@ type assessment struct {
 	unscheduled map[string]int
 	// undecided has the workloads for which addUndecided has given a reason.
 	undecided map[string]bool
+	// paces has that of each NodePool with drifted nodes.
+	paces map[string]scaledown.Pace
 }
 
 // Check applies a change to a copy of the cluster, and returns what is new. [Conclude] then adds the verdict.

@@ -25,6 +25,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/operators"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/rollout"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/drain"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
@@ -145,6 +146,8 @@ type MissingRoom struct {
 	Like *corev1.Node
 	// FullPool and FullGroup could add a node, but are at their limit.
 	FullPool, FullGroup string
+	// Exclusion is set if the NodePool of the pod's node cannot launch another for it. Like is then nil.
+	Exclusion *rollout.Fit
 	// Cordoned is a node outside the drain that would take the pod if it were uncordoned.
 	Cordoned string
 }

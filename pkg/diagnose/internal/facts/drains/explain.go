@@ -52,7 +52,10 @@ func (t *trial) missingRoom(r *replica) *MissingRoom {
 	room.FullPool = offer.FullPool
 	room.FullGroup = offer.FullGroup
 	room.Cordoned = t.cordonedWithRoom(filter)
-	room.Like = t.nodeToCopy(r, filter)
+	room.Exclusion = t.exclusionByOwnPool(r)
+	if room.Exclusion == nil {
+		room.Like = t.nodeToCopy(r, filter)
+	}
 	return room
 }
 
@@ -88,7 +91,7 @@ func (t *trial) cordonedWithRoom(filter *podfit.Filter) string {
 func (t *trial) closestNode(r *replica, filter *podfit.Filter) (closest podfit.Verdict) {
 	checked := 0
 	consider := func(index int) {
-		if room := &t.rooms[index]; checked < maxChecked && !room.isDrained && !room.isDeleted {
+		if room := &t.rooms[index]; checked < maxChecked && !room.isDrained && !room.isDeleted && !t.isExcludedFrom(index, r) {
 			checked++
 			closest = closest.Or(filter.Check(&t.cluster.Hosts[index]))
 		}
@@ -118,6 +121,8 @@ func (m MissingRoom) describe() string {
 		return why + ", and NodePool " + m.FullPool + " is at its limit"
 	case m.FullGroup != "":
 		return why + ", and node group " + m.FullGroup + " is at its maximum size"
+	case m.Exclusion != nil:
+		return why + ", and " + m.Exclusion.String()
 	}
 	return why
 }

@@ -57,7 +57,7 @@ func (t *trial) bestNode(r *replica, filter *podfit.Filter) (best int, ofBest po
 	for len(queue) > 0 && fitting < ample {
 		index := heap.Pop(&queue).(candidate).index
 		verdict := filter.Check(&t.cluster.Hosts[index])
-		if len(verdict.Misfits) > 0 {
+		if len(verdict.Misfits) > 0 || t.isExcludedFrom(index, r) {
 			continue
 		}
 		fitting++
@@ -129,7 +129,7 @@ func (t *trial) preempt(r *replica, filter *podfit.Filter) bool {
 		if room := &t.rooms[index]; room.lowestPriority >= priority || !room.isOpenTo(r.selection) || len(options) == maxCandidates {
 			continue
 		}
-		if victims := filter.Check(&t.cluster.Hosts[index]).Victims(r.now); len(victims) > 0 {
+		if victims := filter.Check(&t.cluster.Hosts[index]).Victims(r.now); len(victims) > 0 && !t.isExcludedFrom(index, r) {
 			violations := len(slices.DeleteFunc(slices.Clone(victims), func(victim *corev1.Pod) bool { return !t.isRefused(t.follow(victim)) }))
 			options = append(options, option{index, victims, []int{violations, int(schedulinghelpers.PodPriority(victims[0])), len(victims)}})
 		}

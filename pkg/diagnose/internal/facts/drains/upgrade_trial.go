@@ -27,6 +27,7 @@ type upgrade struct {
 func (c *Cluster) newUpgrade(request UpgradeRequest, order order) *upgrade {
 	u := &upgrade{trial: c.newTrial(Request{Nodes: request.Nodes, At: request.At, Edited: request.Edited}, order), asked: request, effects: Effects{}}
 	u.upgraded = map[string]bool{}
+	u.successors = map[int]bool{}
 	u.protections = protectionsOf(request.Karpenter)
 	return u
 }
@@ -128,7 +129,7 @@ func (u *upgrade) upgradeNode(index int) {
 func (u *upgrade) replaceNode(index int, successor podfit.Host, surges bool) {
 	canSurge := surges && (!u.byKarpenter || u.supply.CanReplace(successor.Node))
 	if canSurge {
-		u.addHost(successor)
+		u.successors[u.addHost(successor)] = u.byKarpenter
 		u.settle(u.pending())
 	}
 	u.drainNode(index)
@@ -142,7 +143,7 @@ func (u *upgrade) replaceNode(index int, successor podfit.Host, surges bool) {
 	u.deleteNode(index)
 	u.loseVolumes()
 	if !canSurge {
-		u.addHost(successor)
+		u.successors[u.addHost(successor)] = u.byKarpenter
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/drains"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/operators"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/rollout"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
@@ -37,6 +38,8 @@ func roomFix(pod drains.Pod) scaledown.FixOption {
 		return manual("raise the maximum size", "Raise the maximum size of node group "+room.FullGroup+", so that Cluster Autoscaler can add a node.")
 	case room.Cordoned != "":
 		return manual("uncordon a node", "First uncordon node "+room.Cordoned+" if its maintenance is over, or add a node that "+pod.Name()+" can use.")
+	case room.Exclusion != nil:
+		return exclusionFix(pod.Name(), *room.Exclusion)
 	case room.Like != nil:
 		return manual("add a node", "First add a node "+needOf(pod)+", "+placeText(nodesLike(room.Like))+".")
 	}
@@ -48,6 +51,25 @@ func roomFix(pod drains.Pod) scaledown.FixOption {
 	default:
 		return manual("add a node that fits", "First add a node "+needOf(pod)+". One like its present node would not take it.")
 	}
+}
+
+// exclusionFix has no edit, because a wider NodePool affects every pod, and the pool may have been narrowed on purpose.
+func exclusionFix(name string, fit rollout.Fit) scaledown.FixOption {
+	obstacle := fit.Obstacles[0]
+	if fit.Has(rollout.PoolDeleting, rollout.PoolNotReady) {
+		next := check.Next(fit.String()+", so it launches no node for "+name+". Find out why.", change.Plugin("explain", "nodepool", fit.Pool.Name))
+		return scaledown.FixOption{Remedy: next, Action: "check the NodePool"}
+	}
+	advice := "Change " + cmp.Or(obstacle.Offered.Field, rollout.RequirementsField) + ", or what " + name + " requires."
+	switch {
+	case obstacle.Kind == rollout.PoolTaint:
+		advice = "Let " + name + " tolerate it, or give it another NodePool."
+	case obstacle.Kind == rollout.PoolLabel && obstacle.Offered.Field == "":
+		advice = "Add it to " + rollout.LabelsField + ", which drifts the pool's nodes, or change what " + name + " selects."
+	case obstacle.Kind == rollout.PoolVolume:
+		advice = "Allow that in " + cmp.Or(obstacle.Offered.Field, rollout.RequirementsField) + ", or move the data of " + name + "."
+	}
+	return scaledown.FixOption{Remedy: check.Remedy{Summary: fit.String() + ". " + advice}, Action: "edit it or its NodePool"}
 }
 
 func moveData(name string) scaledown.FixOption {

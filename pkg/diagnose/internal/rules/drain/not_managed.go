@@ -17,6 +17,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
 func init() { nodeRule(notManaged, report.NotManaged) }
@@ -138,14 +139,20 @@ var otherAutoscalers = lazyregexp.New(`(?i)(?:^|/)(?:escalator|spotinst-kubernet
 // otherAutoscaler returns the namespace/name of an active pod whose name or image suggests a node autoscaler other than Karpenter and
 // Cluster Autoscaler.
 func (n *Node) otherAutoscaler() (string, bool) {
-	pods, _ := n.Snap.Pods()
+	type key struct{}
+	name := n.Snap.Derived(key{}, func() any { return findOtherAutoscaler(n.Snap) }).(string)
+	return name, name != ""
+}
+
+func findOtherAutoscaler(s *snapshot.Snapshot) string {
+	pods, _ := s.Pods()
 	for i := range pods {
 		p := &pods[i]
 		if facts.IsActivePod(p) && (otherAutoscalers().MatchString(p.Name) || slices.ContainsFunc(p.Spec.Containers, func(container corev1.Container) bool { return otherAutoscalers().MatchString(container.Image) })) {
-			return p.Namespace + "/" + p.Name, true
+			return p.Namespace + "/" + p.Name
 		}
 	}
-	return "", false
+	return ""
 }
 
 // nodeClaimCount returns the number of NodeClaims in the cluster, including those without an instance.

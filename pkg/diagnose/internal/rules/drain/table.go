@@ -47,6 +47,8 @@ func shortCause(pod drains.Pod) string {
 		return "tied to a local volume"
 	case pod.Reason == drains.Unschedulable && pod.Room.IsPinned:
 		return "selects one host name"
+	case pod.Reason == drains.Unschedulable && pod.Room.Exclusion != nil && pod.Room.FullPool == "":
+		return "its NodePool cannot serve it"
 	case pod.Reason == drains.Unschedulable && pod.Room.Like != nil:
 		return "fits on no other node"
 	}

@@ -127,6 +127,9 @@ func (r *repairs) summaryFinding(others []check.Finding) check.Finding {
 		if len(r.before.where(is(report.UpgradeBlocked))) > 0 {
 			f.Title = "Blockers accepted"
 		}
+		if r.before.stallingNode() != "" { // the node may recover, so no gate fails
+			f.Title = "Upgrade would wait"
+		}
 		return f
 	}
 	f.Reason = others[0].Reason
@@ -134,7 +137,7 @@ func (r *repairs) summaryFinding(others []check.Finding) check.Finding {
 		f.Remedies = others[0].Remedies
 		return f
 	}
-	summary := "Make these changes."
+	summary := r.changesText()
 	var spares []string
 	for _, spare := range r.spares {
 		spares = append(spares, check.Plural(spare.Count, "node")+" "+placeText(spare))
@@ -148,6 +151,18 @@ func (r *repairs) summaryFinding(others []check.Finding) check.Finding {
 	summary = check.Sentences(summary, r.outlook())
 	f.Remedies = []check.Remedy{{Summary: summary, Cautions: r.warnings()}}
 	return f
+}
+
+// changesText asks for the fixes of the obstacles. Their rows come first, and the table may have further ones whose fix is optional.
+func (r *repairs) changesText() string {
+	rows := len(r.obstacleRows()) + len(r.unreadRows())
+	switch {
+	case len(r.harmlessRows()) == 0:
+		return "Make these changes."
+	case rows == 1:
+		return "Make the changes in the first row."
+	}
+	return fmt.Sprintf("Make the changes in the first %d rows.", rows)
 }
 
 // warnings names the workloads whose fix trades a blocked drain for an outage.
@@ -168,6 +183,9 @@ func (r *repairs) warnings() report.Cautions {
 func (r *repairs) outlook() string {
 	if left := r.leftOver(); len(left) > 0 {
 		return "That is not enough for " + nameOf(left[0].Cause.Workload) + ", so then run this again."
+	}
+	if node := r.after.stallingNode(); node != "" && r.finishes() {
+		return "The upgrade then still waits for node " + node + "."
 	}
 	if r.finishes() {
 		return "The upgrade then finishes."

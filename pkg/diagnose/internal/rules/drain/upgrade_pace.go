@@ -24,7 +24,7 @@ func (u Upgrade) pacesOf(fixer *scaledown.Fixer, byKarpenter map[string]bool) ma
 		name := PoolOf(node)
 		pool := fixer.Cluster.Pools[name]
 		if _, known := paces[name]; !known && pool != nil && byKarpenter[node.Name] {
-			paces[name] = scaledown.PaceOf(pool, karpenter.Drifted, fixer.PoolSizes[name], fixer.Known.Now)
+			paces[name] = scaledown.DriftPaceOf(pool, fixer.PoolSizes[name], &fixer.Cluster, fixer.Known.Now)
 		}
 	}
 	return paces
@@ -72,10 +72,26 @@ func (r *repairs) nodePools() (pools []report.UpgradeNodePool) {
 	return pools
 }
 
-// paceFigures has a row for the NodePools of each pace. Those that wait for a window come first, and then the fastest.
+// stallingNode returns one of the NotReady nodes that use up the budgets of a NodePool, or "".
+func (f *forecast) stallingNode() string {
+	for _, name := range slices.Sorted(maps.Keys(f.paces)) {
+		if pace := f.paces[name]; pace.IsStalled() {
+			return pace.NotReady[0]
+		}
+	}
+	return ""
+}
+
+// paceFigures has a row for the NodePools of each pace. Those that wait for a node or a window come first, and then the fastest.
 func (r *repairs) paceFigures() (figures []report.Figure) {
 	paces := r.before.paces
 	names := slices.SortedFunc(maps.Keys(paces), func(left, right string) int {
+		if isStalled := paces[left].IsStalled(); isStalled != paces[right].IsStalled() {
+			if isStalled {
+				return -1
+			}
+			return 1
+		}
 		return cmp.Or(paces[right].Starts.Compare(paces[left].Starts), paces[right].MostAtOnce-paces[left].MostAtOnce, cmp.Compare(left, right))
 	})
 	deadlines := r.deadlines()

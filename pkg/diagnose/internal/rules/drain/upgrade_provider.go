@@ -52,8 +52,12 @@ func (r *repairs) providerRemarks() (remarks []string) {
 	}
 	for _, provider := range providers {
 		nodes := nodesOf[provider]
-		if provider.DeletesMachine && !provider.Surges && r.Strategy == "" && r.happensOn(nodes, hasReason(drains.VolumeLost)) {
+		assumesNoSurge := provider.DeletesMachine && !provider.Surges && r.Strategy == ""
+		if assumesNoSurge && r.happensOn(nodes, hasReason(drains.VolumeLost)) {
 			remarks = append(remarks, provider.Name+" deletes each machine with its disks. If yours stay, write --upgrade=in-place.")
+		}
+		if assumesNoSurge && r.happensOn(nodes, r.lacksRoom) {
+			remarks = append(remarks, provider.Name+" may add a node before each drain. If yours does, write --upgrade=surge.")
 		}
 		if provider.Deadline > 0 {
 			remarks = append(remarks, r.deadlineRemark(provider, nodes))
@@ -63,6 +67,12 @@ func (r *repairs) providerRemarks() (remarks []string) {
 		}
 	}
 	return remarks
+}
+
+// lacksRoom reports whether an effect stands in the way because a pod finds no room, which a surge node would have.
+func (r *repairs) lacksRoom(effect drains.Effect) bool {
+	room := effect.Cause.Root().Room
+	return room != nil && room.Like != nil && r.standsInTheWay(effect)
 }
 
 // happensOn reports whether such an effect happens at the turn of one of the nodes.

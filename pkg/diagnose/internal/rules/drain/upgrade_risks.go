@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/drains"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
@@ -101,13 +102,28 @@ func (r *repairs) guardAdvice() string {
 	if len(r.unguarded) > 1 {
 		whom = fmt.Sprint("each of those ", len(r.unguarded), " workloads")
 	}
-	return "To keep a replica Ready, give " + whom + " a PodDisruptionBudget with maxUnavailable: 1, or spread it over more nodes."
+	advice := "To keep a replica Ready, give " + whom + " a PodDisruptionBudget with maxUnavailable: 1"
+	if !slices.ContainsFunc(r.unguarded, r.hasNodeForEachReplica) {
+		advice += ", or spread it over more nodes"
+	}
+	return advice + "."
+}
+
+func (r *repairs) hasNodeForEachReplica(unguarded drains.Pod) bool {
+	pods := drains.Of(r.Snap).UnguardedReplicas(unguarded.Workload)
+	nodes := map[string]bool{}
+	for _, pod := range pods {
+		nodes[pod.Spec.NodeName] = true
+	}
+	return len(nodes) == len(pods)
 }
 
 // lastAdvice is the action if nothing stands in the way.
 func (r *repairs) lastAdvice() check.Remedy {
 	const unchecked = "Versions and deprecated APIs were not checked."
-	switch {
+	switch node := r.before.stallingNode(); {
+	case node != "":
+		return check.Next("Check node "+node+". Karpenter replaces no node of its pool until the budget is free.", change.ExplainNode(node))
 	case len(r.keptVolumesWarning()) > 0:
 		surge := r.Upgrade
 		surge.Strategy = report.UpgradeSurge

@@ -1,0 +1,47 @@
+package drains
+
+import (
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/rollout"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+)
+
+// poolAndPod has a replica's pod in the snapshot, because its replacements have the same constraints.
+type poolAndPod struct {
+	pool string
+	pod  *corev1.Pod
+}
+
+// exclusionBy returns what keeps a NodePool from replacing a node for a replica, or nil. A static pool replaces its nodes too, and
+// [rollout.Supply] judges the limits.
+func (t *trial) exclusionBy(name string, r *replica) *rollout.Fit {
+	pool := rollout.PoolsOf(t.snap)[name]
+	if pool == nil {
+		return nil
+	}
+	key := poolAndPod{name, r.Pod.Pod}
+	exclusion, isKnown := t.exclusions[key]
+	if isKnown {
+		return exclusion
+	}
+	if fit := rollout.FitOf(t.snap, pool, r.now).Without(rollout.PoolStatic, rollout.PoolLimit); !fit.OK() {
+		exclusion = &fit
+	}
+	t.exclusions[key] = exclusion
+	return exclusion
+}
+
+// isExcludedFrom reports whether a host is a copy of an old node that Karpenter would no longer launch for a replica.
+func (t *trial) isExcludedFrom(index int, r *replica) bool {
+	return t.successors[index] && t.exclusionBy(t.cluster.Hosts[index].Node.Labels[karpenter.NodePoolLabel], r) != nil
+}
+
+// exclusionByOwnPool is [trial.exclusionBy] for the NodePool of the node that a replica had.
+func (t *trial) exclusionByOwnPool(r *replica) *rollout.Fit {
+	own := t.shared.view.Host(r.Pod.Pod.Spec.NodeName)
+	if own == nil {
+		return nil
+	}
+	return t.exclusionBy(own.Node.Labels[karpenter.NodePoolLabel], r)
+}
