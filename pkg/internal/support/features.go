@@ -33,6 +33,8 @@ const (
 	PodOverheadDoubleCounting Feature = "PodOverheadDoubleCounting"
 	InPlaceDrift              Feature = "InPlaceDrift"
 	NodePoolDriftBackoff      Feature = "NodePoolDriftBackoff"
+	CapacityBuffer            Feature = "CapacityBuffer"
+	NodeOverlay               Feature = "NodeOverlay"
 )
 
 // Behaviors of Karpenter. Most are described at the field of karpenter.Rules that has the name.
@@ -110,6 +112,8 @@ var features = []featureRow{
 	{feature: PreferencePolicy, autoscaler: Karpenter, since: release{minor: 4}, how: byVariable},
 	{feature: MinValuesPolicy, autoscaler: Karpenter, since: release{minor: 6}, how: byVariable},
 	{feature: SchedulerConfig, autoscaler: Karpenter, since: release{minor: 15}, how: byVariable},
+	{feature: NodeOverlay, autoscaler: Karpenter, since: release{minor: 7}, how: byGate},
+	{feature: CapacityBuffer, autoscaler: Karpenter, since: release{minor: 14}, how: byGate},
 	{feature: PredictionEnabled, autoscaler: Karpenter, since: release{minor: 16}, how: byGate},
 	{feature: PodOverheadDoubleCounting, autoscaler: Karpenter, since: release{minor: 16}, how: byGate},
 	{feature: InPlaceDrift, autoscaler: Karpenter, since: release{minor: 16}, how: byGate},

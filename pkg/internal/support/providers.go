@@ -14,6 +14,17 @@ const GroupMaximum = "MAXIMUM"
 
 var gkeValues = []providerDefault{{"skip-nodes-with-local-storage", "false", release{minor: 22}}}
 
+// https://cloud.google.com/kubernetes-engine/docs/reference/crds/computeclass
+var computeClass = &overridingKind{
+	kind: "ComputeClass", label: "cloud.google.com/compute-class",
+	builtIn: []string{"Accelerator", "Balanced", "Performance", "Scale-Out", "autopilot", "autopilot-arm", "autopilot-spot"},
+	fields: map[Feature]string{
+		"scale-down-unneeded-time":             "spec.autoscalingPolicy.consolidationDelayMinutes",
+		"scale-down-utilization-threshold":     "spec.autoscalingPolicy.consolidationThreshold",
+		"scale-down-gpu-utilization-threshold": "spec.autoscalingPolicy.gpuConsolidationThreshold",
+	},
+}
+
 // providers are tried in order.
 var providers = []Provider{
 	{ // https://learn.microsoft.com/azure/aks/cluster-autoscaler
@@ -32,13 +43,13 @@ var providers = []Provider{
 	},
 	{ // https://cloud.google.com/kubernetes-engine/docs/concepts/cluster-autoscaler#autoscaling_profiles
 		Name: "GKE's optimize-utilization profile", autoscaler: ClusterAutoscaler, providerID: "gce://", label: "cloud.google.com/gke-nodepool",
-		scheduler: "gke.io/optimize-utilization-scheduler", Log: gkeLog, Settings: gkeSettings, defaults: gkeValues,
+		scheduler: "gke.io/optimize-utilization-scheduler", Log: gkeLog, Settings: gkeSettings, defaults: gkeValues, overriddenBy: computeClass,
 		Unpublished: []Feature{"scale-down-utilization-threshold"},
 		settings:    map[Feature]string{GroupMinSize: gkeMinSize},
 	},
 	{
 		Name: "GKE", autoscaler: ClusterAutoscaler, providerID: "gce://", label: "cloud.google.com/gke-nodepool",
-		Log: gkeLog, Settings: gkeSettings, defaults: gkeValues,
+		Log: gkeLog, Settings: gkeSettings, defaults: gkeValues, overriddenBy: computeClass,
 		settings: map[Feature]string{
 			GroupMinSize:                       gkeMinSize,
 			"scale-down-utilization-threshold": "try gcloud container clusters update --autoscaling-profile optimize-utilization",

@@ -84,6 +84,31 @@ type Provider struct {
 	settings map[Feature]string
 	// defaults are the settings whose values differ from the upstream defaults.
 	defaults []providerDefault
+	// overriddenBy is nil if all nodes have the same settings.
+	overriddenBy *overridingKind
+}
+
+// overridingKind is a kind of object that overrides a provider's settings on the nodes whose label names it.
+type overridingKind struct {
+	kind, label string
+	// builtIn are the values of the label that name no object of the user.
+	builtIn []string
+	fields  map[Feature]string
+}
+
+// Override is the field of an object, such as "ComputeClass apps", that can override a setting on some nodes.
+type Override struct{ Object, Field string }
+
+// String names the field with its object.
+func (o Override) String() string { return o.Field + " of " + o.Object }
+
+// OverrideOn returns what can override a setting on a node with these labels.
+func (p Provider) OverrideOn(labels map[string]string, f Feature) (_ Override, found bool) {
+	by := p.overriddenBy
+	if by == nil || by.fields[f] == "" || labels[by.label] == "" || slices.Contains(by.builtIn, labels[by.label]) {
+		return Override{}, false
+	}
+	return Override{Object: by.kind + " " + labels[by.label], Field: by.fields[f]}, true
 }
 
 // providerDefault is the value that a provider gives a setting, starting with a release.

@@ -1,6 +1,10 @@
 package support
 
-import "testing"
+import (
+	"maps"
+	"slices"
+	"testing"
+)
 
 func TestHas(t *testing.T) {
 	for _, c := range []struct {
@@ -36,6 +40,9 @@ func TestTableIsConsistent(t *testing.T) {
 		for f := range p.settings {
 			named = append(named, f)
 		}
+		if p.overriddenBy != nil {
+			named = slices.AppendSeq(named, maps.Keys(p.overriddenBy.fields))
+		}
 		for _, d := range p.defaults {
 			named = append(named, d.feature)
 		}
@@ -46,6 +53,16 @@ func TestTableIsConsistent(t *testing.T) {
 		}
 		if _, ok := p.HowToSet(Version{}, GroupMinSize, "1"); ok != (p.autoscaler == ClusterAutoscaler) || p.Log == "" {
 			t.Errorf("%s lacks its log or its way to set a minimum size", p.Name)
+		}
+	}
+}
+
+func TestOnlyCustomComputeClassesOverride(t *testing.T) {
+	for class, want := range map[string]string{"apps": "ComputeClass apps", "Balanced": "", "autopilot": "", "": ""} {
+		labels := map[string]string{"cloud.google.com/gke-nodepool": "main", "cloud.google.com/compute-class": class}
+		gke, _ := ProviderOf(ClusterAutoscaler, Signs{ProviderID: "gce://project/zone/node", Labels: labels})
+		if got, _ := gke.OverrideOn(labels, "scale-down-utilization-threshold"); got.Object != want {
+			t.Errorf("class %q: got %q, want %q", class, got.Object, want)
 		}
 	}
 }

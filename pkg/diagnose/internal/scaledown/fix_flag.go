@@ -57,6 +57,9 @@ func (f *Fixer) raiseThreshold(b Block) (fixes []FixOption) {
 		return nil
 	}
 	option := func(value float64) (FixOption, bool) {
+		if override, found := OverrideOn(f.origin, b.Node, utilization.ThresholdFlag); found {
+			return raiseOverridingThreshold(override, value), true
+		}
 		how, settable := HowToSet(f.origin, support.Feature(utilization.ThresholdFlag), fmt.Sprint(value))
 		r := check.Remedy{Summary: "To scale down busier nodes, " + how + ".", Risk: report.ClusterSetting,
 			Cautions: report.Warn(report.CautionSideEffect, "This applies to every node whose node group does not override the threshold.")}
@@ -79,6 +82,13 @@ func (f *Fixer) raiseThreshold(b Block) (fixes []FixOption) {
 	}
 	nextHundredth := math.Floor(utilization.Ratio*100+1+epsilon) / 100
 	return fixIf(option(nextHundredth))
+}
+
+// raiseOverridingThreshold gives no command, because the present value was not read.
+func raiseOverridingThreshold(override support.Override, threshold float64) FixOption {
+	r := check.Remedy{Summary: fmt.Sprintf("To scale down busier nodes, raise %s to at least %.0f.", override, threshold*100), Risk: report.ClusterSetting,
+		Cautions: report.Warn(report.CautionSideEffect, "This applies to every node of "+override.Object+".")}
+	return FixOption{Remedy: r, Target: override.Object, Action: fmt.Sprint("utilization threshold ", threshold)}
 }
 
 const autoscalerTarget = "Cluster Autoscaler"

@@ -14,6 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/price"
 	"github.com/noderes/kubectl-noderes/pkg/internal/nodepoolfile"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
 // Options are the user's inputs that supplement or override the snapshot.
@@ -113,19 +114,25 @@ func (c *Cluster) NodePoolsNotServed() bool {
 
 // KarpenterStopped reports whether the cluster's pods and Deployments show that Karpenter is not running.
 func (c *Cluster) KarpenterStopped() bool {
-	inKubeSystem := func(p corev1.Pod) bool { return p.Namespace == metav1.NamespaceSystem }
-	if c.PodsErr != nil || !slices.ContainsFunc(c.Pods, inKubeSystem) {
-		return false // the list may cover only one namespace
-	}
-	if c.hostedKarpenter.Hosted() {
+	if c.PodsErr != nil || c.hostedKarpenter.Hosted() {
 		return false
 	}
-	for i := range c.Pods {
-		if _, isController := controllerContainer(c.Pods[i].Labels, c.Pods[i].Spec.Containers); isController && HasReadyStatus(&c.Pods[i], corev1.ConditionTrue) {
+	type key struct{}
+	return c.Snap.Derived(key{}, func() any { return lacksController(c.Snap) }).(bool)
+}
+
+// lacksController reports whether a snapshot shows that no pod of Karpenter is ready or wanted.
+func lacksController(s *snapshot.Snapshot) bool {
+	pods, _ := s.Pods()
+	if !slices.ContainsFunc(pods, func(p corev1.Pod) bool { return p.Namespace == metav1.NamespaceSystem }) {
+		return false // the list may cover only one namespace
+	}
+	for i := range pods {
+		if _, isController := controllerContainer(pods[i].Labels, pods[i].Spec.Containers); isController && HasReadyStatus(&pods[i], corev1.ConditionTrue) {
 			return false
 		}
 	}
-	deployments, err := c.Snap.Deployments()
+	deployments, err := s.Deployments()
 	for i := range deployments {
 		d := &deployments[i]
 		if _, isController := controllerContainer(d.Spec.Template.Labels, d.Spec.Template.Spec.Containers); isController && (d.Spec.Replicas == nil || *d.Spec.Replicas > 0) {

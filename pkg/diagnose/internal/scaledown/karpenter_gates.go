@@ -16,6 +16,8 @@ var unreplayedGates = []struct {
 	{support.PodOverheadDoubleCounting, "Karpenter may count the overhead of a RuntimeClass twice, and the simulation counts it once", report.Need},
 	{support.InPlaceDrift, "Karpenter may reboot a drifted node that the simulation replaces", report.Queued},
 	{support.NodePoolDriftBackoff, "Karpenter may pause drift after a failed replacement, which the NodePool's DisruptionBackoff events show", report.Queued},
+	{support.CapacityBuffer, "Karpenter may keep nodes for a CapacityBuffer that the simulation removes", report.Forecast},
+	{support.NodeOverlay, "Karpenter may compare the prices and capacities of a NodeOverlay, which the simulation does not read", report.Need},
 }
 
 // RecordUnreplayedGates adds a gap for each feature gate that is on but not replayed. It returns the traits of the findings that cannot be

@@ -94,7 +94,7 @@ func slowDownOf(c *Cluster, pool string, left []Departure) string {
 	last := Wave{Departures: MostCommonReason(left)}.Example()
 	nodePool := c.Karpenter.Pools[pool]
 	if nodePool == nil {
-		return groupSlowDown(c)
+		return groupSlowDown(c, pool)
 	}
 	return NodePoolSlowDown(nodePool, last.Reason, last.At.Time)
 }
@@ -103,7 +103,10 @@ func slowDownOf(c *Cluster, pool string, left []Departure) string {
 const RaiseMinimumSize = "raise the node group's minimum size"
 
 // groupSlowDown says which setting makes Cluster Autoscaler remove nodes less often.
-func groupSlowDown(c *Cluster) string {
+func groupSlowDown(c *Cluster, group string) string {
+	if override, found := OverrideInGroup(c, group, autoscaler.FlagUnneededTime); found {
+		return "raise " + override.String()
+	}
 	scaler := c.Autoscaler()
 	_, settable := HowToSet(c, autoscaler.FlagUnneededTime, "")
 	_, isSet := scaler.Settings.Set[autoscaler.FlagUnneededTime]

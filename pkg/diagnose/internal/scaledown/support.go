@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/internal/support"
 )
 
@@ -14,6 +15,24 @@ func Supports(c *Cluster, f support.Feature) bool { return autoscalerVersion(c, 
 // be changed there.
 func HowToSet(c *Cluster, f support.Feature, value string) (advice string, ok bool) {
 	return ProviderOf(c, f.Of()).HowToSet(autoscalerVersion(c, f.Of()), f, value)
+}
+
+// OverrideOn returns what can override a flag of Cluster Autoscaler on a node. The object is not read.
+func OverrideOn(c *Cluster, node *disruption.Node, flag string) (_ support.Override, found bool) {
+	return ProviderOf(c, support.ClusterAutoscaler).OverrideOn(node.Labels(), support.Feature(flag))
+}
+
+// OverrideInGroup is [OverrideOn] for a node group, whose nodes are alike.
+func OverrideInGroup(c *Cluster, group, flag string) (_ support.Override, found bool) {
+	if !ProviderOf(c, support.ClusterAutoscaler).Hosted() {
+		return support.Override{}, false
+	}
+	for _, candidate := range GroupsOf(c).All {
+		if candidate.Name == group && len(candidate.Nodes) > 0 {
+			return OverrideOn(c, c.NodeNamed(candidate.Nodes[0]).State, flag)
+		}
+	}
+	return support.Override{}, false
 }
 
 // AutoscalerLogName returns a phrase that tells the user where to find an autoscaler's log, which depends on whether a provider hosts it.

@@ -126,10 +126,14 @@ func caMinReplicas(node *Node) []check.Finding {
 	f.Headline = check.Headline(fmt.Sprintf("%s has fewer replicas than --%s=%d", workload, flag, minReplicas))
 	f.Reason = report.Reason(autoscaler.MinReplicasReached)
 	f.Key = scaledown.WorkloadKey(pods[0].pod)
-	f.ShortFix = "add a replica"
-	f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Run %d replicas of %s.", minReplicas, workload)}}
+	f.ShortFix = "add replicas"
+	moreReplicas := fmt.Sprintf("Run at least %d replicas of each such workload. If it has an HPA, raise minReplicas.", minReplicas)
+	f.Remedies = []check.Remedy{{Summary: moreReplicas}}
 	if how, ok := node.howToSet(flag, 0); ok {
-		f.Remedies = append(f.Remedies, check.Instead("For all workloads, "+how+"."))
+		f.ShortFix = "lower --" + flag
+		lower := check.Remedy{Summary: "To let their pods move, " + how + "."}
+		lower.Warn(report.CautionAvailability, "A workload with one replica is then down while its pod moves.")
+		f.Remedies = lower.WithInstead(moreReplicas)
 	}
 	return []check.Finding{f}
 }

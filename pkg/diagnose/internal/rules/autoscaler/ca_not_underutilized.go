@@ -52,7 +52,9 @@ func caNotUnderutilized(node *Node) []check.Finding {
 		f.Because = append(f.Because, node.Field("metadata.labels["+u.GPULabel+"]", check.Truncate(node.State.Node.Labels[u.GPULabel], 100), "on a GPU node only GPU utilization counts"))
 	}
 	f.Cap(node.FlagConfidence(u.ThresholdFlag))
-	if node.Unpublished(u.ThresholdFlag) {
+	if override, found := scaledown.OverrideOn(node.Cluster.Cluster, node.State, u.ThresholdFlag); found {
+		f.Figures = append(f.Figures, report.FigureNote.Row("The threshold is assumed. "+override.Object+" can override it, and was not read."))
+	} else if node.Unpublished(u.ThresholdFlag) {
 		f.Figures = append(f.Figures, report.FigureNote.Row("The threshold is assumed. "+scaledown.ProviderOf(node.Cluster.Cluster, support.ClusterAutoscaler).Name+" also removes busier nodes."))
 	}
 	f.Remedies = node.utilizationFixes()

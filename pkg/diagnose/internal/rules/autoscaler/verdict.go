@@ -179,6 +179,10 @@ func (n *Node) notACandidateFinding() check.Finding {
 	if n.Hosted {
 		fix = "Search " + n.logName() + " for the node. " + check.Capitalize(scaledown.ProviderOf(n.Cluster.Cluster, support.ClusterAutoscaler).Settings) + "."
 	}
+	if override, found := scaledown.OverrideOn(n.Cluster.Cluster, n.State, autoscaler.FlagUtilization); found {
+		cause = override.Object + " was not read, and can override the threshold and the delay."
+		fix = "Check " + override.String() + ". If the node is below it, search " + n.logName() + " for the node."
+	}
 	if g := n.Unfilled(); g != nil { // a group with fewer nodes than its target is a likelier cause than a hidden setting
 		f.Reason = "TargetSizeMismatch"
 		f.Key = check.Truncate(g.Name, 200)

@@ -38,6 +38,8 @@ func budgetDefaultReplaced(p *Pool) []check.Finding {
 	case len(p.budgets.scheduledBudgets()) == 0:
 		f.Summary = fmt.Sprintf("NodePool %s has no limit for %s: custom disruption budgets replace the default of 10%%.", p.Object.Name, joinReasons(unlimited))
 		f.Headline = "no disruption budget limits " + joinReasons(unlimited)
+	case len(unlimited) < len(w.ImpliedReasons()):
+		f.Headline = "there is no limit for " + joinReasons(unlimited) + " outside the budget windows"
 	}
 	if p.isFromHelmValues() {
 		f.Cap(report.Possible)

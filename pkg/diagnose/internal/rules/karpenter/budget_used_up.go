@@ -45,6 +45,9 @@ func (p *Pool) UsedUpFindings(states []ReasonState) []check.Finding {
 		f.Arithmetic = fmt.Sprintf("max(0, %d - %d) = %d", first.Allowance.Allowed, len(names), first.remaining)
 		f.State = p.blockedStateText(group)
 		f.Key = reasonsKey(group)
+		if !slices.ContainsFunc(first.Usage.Consumers, scaledown.IsOnlyNotReady) {
+			f.ShortFix = "check the disrupted nodes"
+		}
 		if disruptionsAreRecent(p.At, first.Usage.Consumers) {
 			passing.Mark(&f)
 		}
@@ -94,7 +97,7 @@ func describeConsumers(consumers []disruption.Consumer) string {
 		switch {
 		case slices.Contains(c.Why, disruption.Reboot):
 			restarting++
-		case slices.Contains(c.Why, disruption.NotReady) && len(c.Why) == 1:
+		case scaledown.IsOnlyNotReady(c):
 			unready++
 		}
 	}

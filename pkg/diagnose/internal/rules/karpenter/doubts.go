@@ -113,6 +113,8 @@ func (n *nodeCase) simulationDoubts() []doubt {
 		switch {
 		case why.Why == placement.DoubtPDBs: // reported for every node
 			continue
+		case why.Why == placement.DoubtPools && n.PoolsErr != nil:
+			out = append(out, doubt{text: "not all NodePools could be read"})
 		case why.Pod == nil:
 			out = append(out, doubt{text: string(why.Why)})
 		default:

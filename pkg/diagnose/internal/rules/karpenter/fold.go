@@ -122,7 +122,23 @@ func (p *Pool) mergeFindings(code report.Code, findings []check.Finding) check.F
 	}
 	f := check.NewFinding(code, confidence, p.Subject(), fmt.Sprintf(text, len(findings), check.Plural(len(p.Members), "node"), p.Object.Name, scaledown.JoinFirstFew(names)))
 	f.Headline = fmt.Sprintf(headline, len(findings), len(p.Members))
+	if code == report.ShrinkBlockerUnknown {
+		f.Figures = causeOfNode(findings, names[0])
+	}
 	f.Because = scaledown.SampleEvidence(findings)
 	f.Remedies = []check.Remedy{remedy}
 	return f
+}
+
+// causeOfNode returns the cause in the finding about one node. It names the node, unless all findings have that cause.
+func causeOfNode(findings []check.Finding, node string) []report.Figure {
+	own := findings[slices.IndexFunc(findings, func(f check.Finding) bool { return f.Subject.Name == node })]
+	if len(own.Figures) == 0 {
+		return nil
+	}
+	cause := own.Figures[0]
+	if slices.ContainsFunc(findings, func(f check.Finding) bool { return len(f.Figures) == 0 || f.Figures[0].Text != cause.Text }) {
+		cause.Text = "Node " + node + ": " + cause.Text
+	}
+	return []report.Figure{cause}
 }

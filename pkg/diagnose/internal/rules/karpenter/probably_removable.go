@@ -227,6 +227,9 @@ func (n *nodeCase) evidenceAgainstRemoval(othersGoFirst bool) contradiction {
 	condition := n.State.NodeClaim.Condition(karpenter.ConditionConsolidatable)
 	since := Later(timerEnds, n.LastChange().At)
 	e, blockerReported := n.events.currentBlockerEvent(since, n.Empty())
+	if !blockerReported {
+		e, blockerReported = n.unexplainedEvent()
+	}
 	switch {
 	case blockerReported:
 		c.because = append(c.because, n.EventEvidence(e, "the objects do not show this blocker, or it has since cleared"))

@@ -33,6 +33,9 @@ func (n *nodeCase) shrinkBlockerUnknown(doubts []doubt) check.Finding {
 	f.Arithmetic = strings.Join(sums, "; ")
 	f.Headline = "the data does not show whether Karpenter can consolidate the node"
 	f.Remedies = scaledown.SaveAdvice(n.Cluster.Cluster, true)
+	if len(doubts) > 0 {
+		f.Figures = []report.Figure{report.FigureCause.Row(check.Capitalize(doubts[0].text) + ".")}
+	}
 	if confidence == report.Likely {
 		f.Headline = doubts[0].headline
 		f.Figures = []report.Figure{report.FigureCause.Row(scaledown.JoinSentences(doubts[0].detail, check.Capitalize(replacementText(n.need()))+"."))}

@@ -25,6 +25,9 @@ func (b fixBuilder) slowDown() string {
 	}
 	if node := b.host.Object; b.Cause == trace.ScaleDown && node != nil {
 		provider, _ := support.ProviderOf(support.ClusterAutoscaler, support.Signs{ProviderID: node.Spec.ProviderID, Labels: node.Labels})
+		if override, found := provider.OverrideOn(node.Labels, autoscaler.FlagUnneededTime); found {
+			return "raise " + override.String()
+		}
 		if _, settable := provider.HowToSet(support.Version{Minor: support.Latest}, autoscaler.FlagUnneededTime, ""); !settable {
 			return scaledown.RaiseMinimumSize
 		}

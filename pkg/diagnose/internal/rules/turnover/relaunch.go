@@ -173,7 +173,9 @@ func (p replacedPool) delayThatBridgesPauses(wait time.Duration) time.Duration {
 func (p replacedPool) longerUnneededTimeFixes(r check.Remedy, name string, wait time.Duration, longer string) []check.Remedy {
 	how, settable := scaledown.HowToSet(p.cluster, support.Feature(autoscaler.FlagUnneededTime), longer)
 	r.Steps = scaledown.SetAutoscalerFlag(p.cluster, autoscaler.FlagUnneededTime, scaledown.FormatDuration(wait), longer, check.Remedy{}).Steps
-	switch {
+	switch override, isOverridden := scaledown.OverrideInGroup(p.cluster, p.name, autoscaler.FlagUnneededTime); {
+	case isOverridden:
+		return []check.Remedy{{Summary: fmt.Sprintf("To let a node outlast the pause of its load, raise the delay to %s in %s.", longer, override), Short: "raise the delay"}}
 	case !settable:
 		return []check.Remedy{{Summary: fmt.Sprintf("Raise the node group's minimum size to %d while the load recurs: the provider has no setting for the timer.", p.Size), Short: "raise the minimum size"}}
 	case r.Steps == nil:

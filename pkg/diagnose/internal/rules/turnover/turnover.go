@@ -31,12 +31,13 @@ type Cluster struct {
 }
 
 func (c Cluster) poolOf(name string, past *turnover.Pool) replacedPool {
-	return replacedPool{Pool: past, cluster: c.Cluster, nodePool: c.Karpenter.Pools[name], activity: scaledown.ActivityOf(c.Cluster, name), owner: c}
+	return replacedPool{Pool: past, name: name, cluster: c.Cluster, nodePool: c.Karpenter.Pools[name], activity: scaledown.ActivityOf(c.Cluster, name), owner: c}
 }
 
 // replacedPool is a pool with high turnover, or with one wave of replacements. nodePool is nil for a Cluster Autoscaler node group.
 type replacedPool struct {
 	*turnover.Pool
+	name     string
 	cluster  *scaledown.Cluster
 	nodePool *karpenter.NodePool
 	activity *scaledown.Activity

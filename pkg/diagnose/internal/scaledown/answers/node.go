@@ -182,8 +182,11 @@ func (q *NodeQuestion) Describe(findings []check.Finding, lead int, d *check.Dra
 	if onlyWaits := !q.waitsUntil.IsZero() && len(d.Remedies) > 0 && d.Remedies[0].Does() == report.ActionWait; onlyWaits {
 		c.describeWait(name, q.waitsUntil, d)
 	}
-	q.place = c.placeOf(*q.verdict(), blockers)
-	c.describePlace(q.place, d)
+	q.place = forecastPlace{node: name}
+	if isKept := c.quoteUnexplainedEvent(name, d); !isKept || !isRemovableFinding(d.Finding) {
+		q.place = c.placeOf(*q.verdict(), blockers)
+		c.describePlace(q.place, d)
+	}
 	if scaledown.IsDrift(d.Finding) && len(d.Remedies) == 0 {
 		d.Remedies = []check.Remedy{check.Wait("Karpenter replaces the node as the budgets allow.")}
 		c.addWaveAlternatives(scaledown.PoolOf(c.Cluster, name), d)

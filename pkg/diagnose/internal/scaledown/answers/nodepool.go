@@ -175,6 +175,7 @@ func (c *Cluster) poolDescriber(kind report.Kind, name string, pool scaledown.Po
 		retitleIfFixFreesNodes(byKarpenter, d)
 		if pool.Summary != nil {
 			c.describePoolNodes(name, title, pool, findings, lead, d)
+			c.quoteUnexplainedEventOfPool(pool.Summary, d)
 		}
 		if scaledown.StopsDrift(c.Cluster, findings[lead]) {
 			describeBlockedDrift(name, d)
@@ -186,11 +187,15 @@ func (c *Cluster) poolDescriber(kind report.Kind, name string, pool scaledown.Po
 			c.addWeek(pool, d)
 		}
 		addNoSavingRow(d)
+		waitIfPoolShrinksAnyway(pool.Summary, d)
 		if missingTurnoverNote != "" {
 			d.Figures = append(report.Figures(d.Figures).Top(report.MaxFigures-1), report.FigureNote.Row(missingTurnoverNote))
 		}
 		if byKarpenter && d.Code.Has(report.PoolWide) {
 			d.Status = latestBlockedEventText(c.Snap, c.At, "NodePool", name, findings)
+		}
+		if byKarpenter && kind == report.NodePoolReport && c.karpenter.DescribeLaunches(name, d) {
+			d.SubjectText = title
 		}
 	}
 }

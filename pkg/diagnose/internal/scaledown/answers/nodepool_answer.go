@@ -29,6 +29,18 @@ func describePool(poolTitle string, result scaledown.PoolFindings, forecast pool
 	hideFindingsInPoolSummary(pool, findings, lead)
 }
 
+// waitIfPoolShrinksAnyway makes a fix that saves nothing the alternative to waiting, if the pool loses nodes without it. The answer keeps its edits.
+func waitIfPoolShrinksAnyway(pool *report.PoolSummary, out *check.Draft) {
+	fix := check.SelectFix(out.Remedies)
+	savesNothing := fix != nil && fix.Check != nil && fix.Check.ShrinksAnyway
+	if !savesNothing || pool == nil || pool.Settled == nil || pool.Settled.Nodes >= pool.Now.Nodes {
+		return
+	}
+	out.Title = "Partly blocked"
+	wait := check.Wait("The pool loses " + check.Plural(pool.Now.Nodes-pool.Settled.Nodes, "node") + " without a change.")
+	out.Remedies = slices.Insert(slices.Clone(out.Remedies), 0, wait)
+}
+
 // addPoolSize adds the pool's size as the first row of the answer out. If the answer is crowded and
 // only advises waiting, the size appears only with -o wide.
 func addPoolSize(pool *report.PoolSummary, forecast poolForecast, out *check.Draft) {
