@@ -221,6 +221,8 @@ func (w *fieldWalker) walkList(path []segment, old any, patch []any) {
 	switch all := slices.Concat(oldItems, patch); {
 	case len(path) == 0:
 		return
+	case path[len(path)-1].name == "tolerations":
+		w.recordTolerations(path, old, patch)
 	case len(all) > 0 && !slices.ContainsFunc(all, unkeyed):
 		w.walkItemsByKey(path, oldItems, patch)
 	case len(all) == 0, slices.ContainsFunc(all, isScalar):
