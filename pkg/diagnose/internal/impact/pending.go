@@ -92,7 +92,7 @@ func (a *assessment) addPending(workload string, pods []*corev1.Pod, headline st
 	advice := adviceFor(closest.Reason()) + ", or add a node that fits"
 	if fits := rollout.PoolsFor(a.Cluster.Snap, a.after.Cluster.Pools, pods[0]); len(fits) > 0 {
 		whyNoNewNode = describePools(fits)
-		advice = cmp.Or(adviceForPool(fits[0], pods[0]), advice)
+		advice = cmp.Or(adviceForPool(fits[0], pods[0], closest), advice)
 	} else if len(a.Cluster.NodeGroups()) > 0 {
 		whyNoNewNode = "no node group can add one below its maximum size"
 	}
@@ -126,9 +126,11 @@ func describePools(fits []rollout.Fit) string {
 	return strings.Join(clauses, "; ")
 }
 
-// adviceForPool returns the fix for the first obstacle of a pool, or "" if that is the size of the pod.
-func adviceForPool(fit rollout.Fit, pod *corev1.Pod) string {
-	if fit.OK() || fit.Obstacles[0].Kind == rollout.PoolTooSmall {
+// adviceForPool returns the fix for the first obstacle of a pool. It is "" if that is the size of the pod, or if the pod may be meant for
+// the closest node and not for the pool.
+func adviceForPool(fit rollout.Fit, pod *corev1.Pod, closest podfit.Verdict) string {
+	isMeantForPool := fit.Choice.SingledOut || (fit.Suits() && fit.IsEligible()) || closest.Reason().ExcludesNode()
+	if fit.OK() || fit.Obstacles[0].Kind == rollout.PoolTooSmall || !isMeantForPool {
 		return ""
 	}
 	return strings.TrimSuffix(diagnosis.PoolCauseOf(fit, pod).Remedy.Summary, ".")
