@@ -279,6 +279,7 @@ func (s *scanner) explainGroup(group *workload.Look, examples []*corev1.Pod) {
 		result := scan.Judged{
 			Report: r, Of: scan.SubjectOf(group.Of), Pods: group.Pods, Down: group.Down, Nodes: len(group.On), Since: s.problemStart(group, pod), Last: group.Last,
 			Owner: s.ownerOf(pod.Labels, pod.Namespace), Pool: s.poolOf(pod.Spec.NodeName), Begins: s.isStarting(pod), Restarts: restartCounts(pod),
+			SettledAt: scan.SettledAt(examples, group.Last),
 		}
 		if s.scope.JoinJobs && r.Workload.Kind == workload.CronJob.Kind {
 			result.Of = r.Workload

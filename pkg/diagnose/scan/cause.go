@@ -26,6 +26,8 @@ type Judged struct {
 	Nodes       int
 	Since, Last time.Time
 	Owner       string
+	// SettledAt is the result of [SettledAt] for the pods.
+	SettledAt time.Time
 	// Workloads and Owners are those of the pods where they are several.
 	Workloads []report.Subject
 	Owners    []string
@@ -200,13 +202,13 @@ func redundant(findings []report.Finding, i, lead int) bool {
 	return findings[i].Repeats || followsProblem || coveredByOtherRow(findings, i, lead)
 }
 
-// recovered reports whether all pods are ready, and were either replaced as intended or last failed long ago.
+// recovered reports whether all pods are ready, and were replaced as intended, last failed long ago, or failed only at their start.
 func (j *Judged) recovered(f report.Finding, lastFailure, at time.Time) bool {
 	if j.Pods <= 0 || j.Down != 0 {
 		return false
 	}
 	longAgo := isEvent(f) && !lastFailure.IsZero() && at.Sub(lastFailure) > resolvedAfter
-	return f.Code == report.PodDisrupted || longAgo
+	return f.Code == report.PodDisrupted || longAgo || j.hasSettled(f, lastFailure, at)
 }
 
 // mayLeaveBlockers reports whether a node is still blocked after the fix, or the scan had too many fixes to check that. Only "explain node"
