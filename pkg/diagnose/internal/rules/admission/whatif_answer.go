@@ -227,7 +227,9 @@ func describeAdmission(a nodeAnswer, d *check.Draft) {
 		d.Figures = append(d.Figures, report.Figure{Name: "CPUs", ShownAs: screen.Drawback, Text: text})
 	}
 	if r := a.result.Replicas; r != nil && r.Reason != "" {
-		d.Figures = append(d.Figures, report.Figure{Name: "cause", ShownAs: screen.Drawback, Text: "further replicas get " + check.Clip(r.Reason+": "+r.Message)})
+		rejection := report.FigureCause.Row("further replicas get " + check.Clip(r.Reason+": "+r.Message))
+		rejection.ShownAs = screen.Drawback
+		d.Figures = append(d.Figures, rejection)
 	}
 	if needsCPUsOrDevices(a.result.Decision) {
 		diagnosis.ShowDecision(d, a.result.Decision, placed.Main().Name)
