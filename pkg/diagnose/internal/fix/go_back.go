@@ -33,6 +33,9 @@ func GoBack(pod *facts.Pod, c changed.Change) (check.Remedy, bool) {
 		r = back.withUndo(r)
 	case where == "", isKubectlEdit(c.Writer): // a deployer's history and source do not have such an edit
 		r.Steps = back.restoreByKubectl()
+		if len(r.Steps.Edits()) > 0 {
+			r.Changes = nil // they follow from the patch
+		}
 	default:
 		r = back.withRevertInSource(r, pod, where, "the upgrade of "+pod.Clocks([]time.Time{c.At}))
 	}

@@ -48,6 +48,7 @@ func Answer(answer report.Answer, severity report.Severity) screen.Screen {
 	s.Action = withoutEmpty(s.Action)
 	s.Evidence = joinParts("; ", Evidence(answer, 1), form.checked)
 	s.EvidenceInFull = joinParts("; ", Evidence(answer, 2), form.checked)
+	brief.HasMore = brief.HasMore || answer.Rollback != nil // the command of the answer's own fix
 	s.More = moreText(form.omitted, brief)
 	if brief.SuggestsRepo && answer.Rollback == nil {
 		SuggestRepo(&s)

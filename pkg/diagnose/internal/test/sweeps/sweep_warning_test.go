@@ -33,7 +33,7 @@ func leadingRemedy(r report.Report) (report.Remedy, bool) {
 }
 
 func TestSweepWarningIsInEveryFormat(t *testing.T) {
-	style := render.Style{Width: 80}
+	style := render.Style{Width: 80, Unicode: true}
 	formats := map[string]func(io.Writer, []report.Report) error{
 		"text":     func(w io.Writer, r []report.Report) error { return render.Answer(w, r, style) },
 		"wide":     func(w io.Writer, r []report.Report) error { return render.Text(w, r, style) },
