@@ -304,6 +304,7 @@ func sellOut(s *pendingScene, _ *rand.Rand) {
 }
 
 func denyLaunches(s *pendingScene, _ *rand.Rand) {
+	s.replicas = 1 // a second pod would get no event if it came after the first launch, which stops Karpenter
 	s.intended.isDenied = true
 	s.repair = func() { s.intended.isDenied = false }
 	s.clues = []string{"permission", "IAM", "policy"}
