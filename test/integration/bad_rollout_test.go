@@ -116,7 +116,8 @@ func (terminal terminal) askForRollback(t *testing.T, scene badRollout, namespac
 		t.Fatalf("got the rollback %+v and the fix %+v, want both", answer.Rollback, answer.Fix)
 	}
 	shown := unwrapped(screen)
-	for _, text := range append(commandsOf(*answer.Rollback), answer.Rollback.Verify, string(scene.change)) {
+	lines := strings.Split(strings.Join(commandsOf(*answer.Rollback), "\n"), "\n")
+	for _, text := range append(lines, answer.Rollback.Verify, string(scene.change)) {
 		if !strings.Contains(shown, unwrapped(text)) {
 			t.Errorf("the screen lacks %q", text)
 		}

@@ -282,7 +282,7 @@ func addVolumeInOtherZone(s *pendingScene, _ *rand.Rand) {
 func requestLargerNode(s *pendingScene, rng *rand.Rand) {
 	maps.Copy(s.pod.requests, oneOf(rng, map[string]string{"cpu": "24"}, map[string]string{"memory": "200Gi"}))
 	s.repair = func() { s.intended.allows[cpuLabel] = []string{"4", "8", "16", "32"} }
-	s.clues = []string{"instance type", cpuLabel}
+	s.clues = []string{"larger", cpuLabel}
 }
 
 // requireMoreFamilies requests memory that only the family r7i has in the allowed sizes.

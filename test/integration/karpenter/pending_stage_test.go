@@ -20,7 +20,7 @@ import (
 )
 
 // pendingPatience allows for a loaded machine. Each step takes a few seconds on an idle one.
-const pendingPatience = 3 * time.Minute
+const pendingPatience = 2 * time.Minute
 
 var (
 	persistentVolumes = schema.GroupVersionResource{Version: "v1", Resource: "persistentvolumes"}

@@ -134,12 +134,16 @@ func (c *cluster) isServed(ctx context.Context, t *testing.T, scene *pendingScen
 	t.Helper()
 	c.endBackOff(ctx, t, scene)
 	var running []unstructured.Unstructured
+	var claims map[string]unstructured.Unstructured
+	isStarting := func(pod unstructured.Unstructured) bool {
+		return !is(pod, "Ready") || !is(claims[stringAt(pod, "spec", "nodeName")], "Initialized")
+	}
 	c.until(ctx, t, "the pods run", pendingPatience, func() bool {
 		running = c.podsOf(ctx, t, scene.name)
-		return len(running) == scene.replicas && !slices.ContainsFunc(running, func(pod unstructured.Unstructured) bool { return !is(pod, "Ready") })
+		claims = c.claims(ctx, t)
+		return len(running) == scene.replicas && !slices.ContainsFunc(running, isStarting)
 	})
 	var faults []string
-	claims := c.claims(ctx, t)
 	for _, pod := range running {
 		claim := claims[stringAt(pod, "spec", "nodeName")]
 		if pool := claim.GetLabels()[poolLabel]; pool != scene.intended.name {
