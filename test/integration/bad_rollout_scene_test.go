@@ -86,21 +86,21 @@ func generateBadRollouts(seed uint64) (all []badRollout) {
 	return all
 }
 
-func (s badRollout) name() string {
-	name := strings.ToLower(s.kind)
-	if s.hasProbe {
+func (b badRollout) name() string {
+	name := strings.ToLower(b.kind)
+	if b.hasProbe {
 		name += "-probe"
 	}
-	if s.helm != "" {
+	if b.helm != "" {
 		name += "-helm"
 	}
 	return name
 }
 
-func (s badRollout) subject() string { return strings.ToLower(s.kind) + "/web" }
+func (b badRollout) subject() string { return strings.ToLower(b.kind) + "/web" }
 
 // manifest returns the workload at a version of its image, with a change and a memory limit. NAMESPACE selects its nodes.
-func (s badRollout) manifest(version int, change badChange, limit string) string {
+func (b badRollout) manifest(version int, change badChange, limit string) string {
 	values := map[badChange]string{badImage: fmt.Sprintf("1.%d.0", version), badVariable: "small", badArgument: "lazy"}
 	if change == badImage {
 		values[change] = string(badImage)
@@ -109,15 +109,15 @@ func (s badRollout) manifest(version int, change badChange, limit string) string
 	}
 	container := fmt.Sprintf("name: app, image: 'app.invalid/app:%s', env: [{name: %s, value: %s}], args: ['--mode=%s'], "+
 		"resources: {requests: {memory: 256Mi}, limits: {memory: %s}}", values[badImage], badVariable, values[badVariable], values[badArgument], limit)
-	if s.hasProbe {
+	if b.hasProbe {
 		container += ", readinessProbe: {tcpSocket: {port: 8080}}"
 	}
 	var replicas string
-	if s.kind != "DaemonSet" {
+	if b.kind != "DaemonSet" {
 		replicas = fmt.Sprintf("replicas: %d, ", badRolloutReplicas)
 	}
 	return fmt.Sprintf("{apiVersion: apps/v1, kind: %s, metadata: {name: web}, spec: {%sselector: {matchLabels: {app: web}}, template: {"+
-		"metadata: {labels: {app: web}, annotations: {%s: 'true'}}, spec: {nodeSelector: {for: NAMESPACE}, containers: [{%s}]}}}}", s.kind, replicas, backsOff, container)
+		"metadata: {labels: {app: web}, annotations: {%s: 'true'}}, spec: {nodeSelector: {for: NAMESPACE}, containers: [{%s}]}}}}", b.kind, replicas, backsOff, container)
 }
 
 // Memory limits of the workload. The steady usage is well below the first.
@@ -127,12 +127,12 @@ const (
 )
 
 // goodManifest returns the last revision that works.
-func (s badRollout) goodManifest() string {
-	return s.manifest(s.goodRevisions, noBadChange, usualLimit)
+func (b badRollout) goodManifest() string {
+	return b.manifest(b.goodRevisions, noBadChange, usualLimit)
 }
 
-func (s badRollout) badManifest(limit string) string {
-	return s.manifest(s.goodRevisions, s.change, limit)
+func (b badRollout) badManifest(limit string) string {
+	return b.manifest(b.goodRevisions, b.change, limit)
 }
 
 // servingPods returns the UIDs of the pods that are Ready and will stay so.
@@ -156,13 +156,13 @@ func allServe(version int) func([]corev1.Pod) bool {
 }
 
 // isStuck returns a condition: the rollout has gone as far as it can, and its pods were killed at this limit.
-func (s badRollout) isStuck(limit string) func([]corev1.Pod) bool {
+func (b badRollout) isStuck(limit string) func([]corev1.Pod) bool {
 	wantKilled := 2
-	if s.hasProbe {
+	if b.hasProbe {
 		wantKilled = 1
 	}
 	wantPods := badRolloutReplicas
-	if s.kind == "Deployment" {
+	if b.kind == "Deployment" {
 		wantPods++ // the surge
 	}
 	return func(pods []corev1.Pod) bool {
