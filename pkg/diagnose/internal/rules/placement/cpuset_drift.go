@@ -113,7 +113,7 @@ func containerCheckpointDrift(p *podView, container facts.Container, sharedCPUs 
 	f.Reason = "DiffersFromCheckpoint"
 	f.Headline = fmt.Sprintf("runs on CPUs %s, but the kubelet assigned %s", cpusetOrNone(live), cpusetOrNone(want.String()))
 	if want.IsEmpty() { // a new pod would get no CPUs either
-		f.Remedies = []check.Remedy{{Summary: "Free an exclusive CPU. The shared pool is empty, so the kubelet has no CPUs to assign.", Short: "free an exclusive CPU"}}
+		f.Remedies = []check.Remedy{{Summary: "Free an exclusive CPU. The shared pool is empty, so the kubelet has no CPUs to assign.", Short: "remove one pinned pod"}}
 		return f, true
 	}
 	restart := fix.Restart(p.Pod, "Find what else writes the cpuset (an NRI plugin, a tuning agent, a manual edit), then recreate the pod.")
