@@ -17,7 +17,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/internal/requirement"
-	"github.com/noderes/kubectl-noderes/pkg/internal/tables/platform"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -237,10 +236,7 @@ func (c *poolCause) taint(fit rollout.Fit) {
 	}
 }
 
-// isSystemTaint reports whether a taint reserves nodes for the cluster's own software.
-func isSystemTaint(taint corev1.Taint) bool {
-	return slices.Contains(platform.ControlPlaneRoles, taint.Key) || taint.Key == "CriticalAddonsOnly"
-}
+func isSystemTaint(taint corev1.Taint) bool { return rollout.IsSystemTaint(taint.Key) }
 
 // isConditionTaint reports whether a taint says that a node cannot run pods yet, or any more.
 func isConditionTaint(taint corev1.Taint) bool {

@@ -10,8 +10,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/rollout"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
-	"github.com/noderes/kubectl-noderes/pkg/internal/tables/platform"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -58,15 +58,12 @@ func addonAdvice(provider facts.Manager, addon change.Object) []check.Remedy {
 	return []check.Remedy{{Short: facts.AddonShortFix, Action: report.ActionNext, Summary: provider.AddonAdvice(addon.String())}}
 }
 
-// systemTaints reserve nodes for the cluster's own software.
-var systemTaints = append([]string{"CriticalAddonsOnly"}, platform.ControlPlaneRoles...)
-
 // TolerateSystemTaint returns the fix that lets a kube-system workload tolerate the CriticalAddonsOnly or control plane taint that keeps
 // its pod off the other nodes. ok is false for any other taint, because that taint may protect something.
 func (o *Overlay) TolerateSystemTaint(need *placement.Need) (fix FixOption, ok bool) {
 	pod := need.Pod
 	constraint := need.Constraint
-	reserved := constraint.Kind == placement.ByTaint && slices.Contains(systemTaints, constraint.Key)
+	reserved := constraint.Kind == placement.ByTaint && rollout.IsSystemTaint(constraint.Key)
 	if !reserved || pod.Namespace != metav1.NamespaceSystem || !o.isReplaceable(pod) {
 		return fix, false
 	}

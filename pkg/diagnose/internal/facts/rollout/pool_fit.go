@@ -11,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/platform"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
@@ -85,6 +86,11 @@ func Tolerates(spec *corev1.PodSpec, taint corev1.Taint) bool {
 	tainted := &corev1.Node{Spec: corev1.NodeSpec{Taints: []corev1.Taint{taint}}}
 	_, untolerated := podfit.UntoleratedTaint(&corev1.Pod{Spec: corev1.PodSpec{Tolerations: spec.Tolerations}}, tainted)
 	return !untolerated
+}
+
+// IsSystemTaint reports whether the taint with a key reserves nodes for the cluster's own software.
+func IsSystemTaint(key string) bool {
+	return key == "CriticalAddonsOnly" || slices.Contains(platform.ControlPlaneRoles, key)
 }
 
 func (f *Fit) add(obstacles ...PoolObstacle) {

@@ -14,6 +14,7 @@ import (
 // pools that it cannot use, and is repeated only after five minutes (Karpenter 1.16, pkg/controllers/provisioning/scheduling).
 var (
 	poolOfError = lazyregexp.New(`\(NodePool=([a-z0-9.-]{1,253})[,)]|, NodePool=([a-z0-9.-]{1,253})[,)]|nodepool:? "([a-z0-9.-]{1,253})"`)
+	labelError  = lazyregexp.New(`label "([^"]{1,317})" does not have known values`)
 	limitError  = lazyregexp.New(`exceed limits|limits have been exhausted`)
 	// sizeError may also follow from a limit, because Karpenter first drops the instance types that exceed the rest of one.
 	sizeError = lazyregexp.New(`enough resources|required resources`)
@@ -42,6 +43,11 @@ func errorOfPool(message, pool string) string {
 // reportedObstacles returns what Karpenter's FailedScheduling event adds to a fit, unless the objects contradict it.
 func reportedObstacles(s *snapshot.Snapshot, fit Fit, pod *corev1.Pod, event *corev1.Event) []PoolObstacle {
 	obstacle := PoolObstacle{Kind: PoolRejects, Message: errorOfPool(event.Message, fit.Pool.Name), Event: event, Inferred: true}
+	if match := labelError().FindStringSubmatch(obstacle.Message); match != nil {
+		if _, isDefinedNow := offeredLabels(s, fit.Pool)[match[1]]; isDefinedNow {
+			return nil
+		}
+	}
 	namesLimit := limitError().MatchString(obstacle.Message)
 	if obstacle.Message == "" || (namesLimit && (fit.Has(PoolLimit) || len(fit.Pool.Spec.Limits) == 0)) {
 		return nil

@@ -189,7 +189,7 @@ func nominationStatus(pod *facts.Pod, event corev1.Event) (status scaleUpStatus)
 		status.confidence = report.Likely
 		status.headline = "no NodeClaim is starting for it"
 		status.shortFix = "check Karpenter's log"
-		status.remedy = check.Next("Check Karpenter's log for what became of the nominated NodeClaim.", change.Inspect("", "get", "nodeclaims.karpenter.sh"))
+		status.remedy = check.Next("Check Karpenter's log for why it launches no other node.", change.Inspect("", "get", "nodeclaims.karpenter.sh"))
 	}
 	return status
 }

@@ -118,6 +118,8 @@ func TestPoolAndObstacleOfAPendingPod(t *testing.T) {
 			"NodePoolLimitExceeded a likely", ""},
 		"a limit that was raised since the event": {poolScene{spec: inTeamA, pools: []string{teamPool("a", "limits: {cpu: 99}")}, nodes: []string{poolNode("a")},
 			events: failed("all available instance types exceed limits for nodepool (NodePool=a)")}, "InsufficientResources cpu likely", ""},
+		"a label that was added since the event": {poolScene{spec: inTeamA, pools: []string{teamPool("a", "")},
+			events: failed(`incompatible requirements, label "team" does not have known values (NodePool=a)`)}, "InsufficientResources cpu likely", ""},
 		"the pool's own label outweighs a second selector": {poolScene{spec: `nodeSelector: {team: a, disk: ssd}`, pools: []string{general, teamPool("a", "")}}, "NodePoolLabel a:disk=ssd proven", ""},
 		"a toleration of everything asks for no pool": {poolScene{spec: `tolerations: [{operator: Exists}]`, pools: []string{nodePool("b", "", "replicas: 1"), teamPool("a", "limits: {cpu: 8}")}},
 			"NodePoolLimitExceeded a,b likely", ""},
@@ -154,6 +156,15 @@ func TestPoolAndObstacleOfAPendingPod(t *testing.T) {
 				t.Errorf("got %q with the patch %q, want %q with %q", got, patch, test.want, test.edit)
 			}
 		})
+	}
+}
+
+// Without NodePools, the fix follows Karpenter's message, as the headline does.
+func TestPresentLabelsGiveNoFixUnderKarpenter(t *testing.T) {
+	scene := poolScene{spec: `nodeSelector: {disk: ssd}`, scheduler: "0/1 nodes are available: 1 node(s) didn't match Pod's node affinity/selector.", nodes: []string{`{metadata: {name: n1}}`},
+		events: []string{karpenterEvent("FailedScheduling", "09:55", "all available instance types exceed limits for nodepool (NodePool=a)")}}
+	if remedies := scene.findings(t)[0].Remedies; len(remedies) != 1 || len(remedies[0].Steps) > 0 {
+		t.Errorf("got the fixes %+v, want only advice about the limit", remedies)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -94,10 +95,7 @@ func podUnschedulable(pod *facts.Pod, w Wait) check.Finding {
 func podUnschedulableAs(pod *facts.Pod, w Wait, code report.Code) check.Finding {
 	fs := failuresOf(pod, w.message)
 	if e, ok := explainPools(pod); ok && needsNewNode(pod, w, fs) {
-		if room := roomOfOldPods(pod, w); room != nil {
-			e.alternatives = append(e.alternatives, *room)
-		}
-		return w.finding(pod, code, e)
+		return w.finding(pod, code, withRoomOfOldPods(pod, w, e))
 	}
 	scaleUp := scaleUpStatusOf(pod, w, fs)
 	e, remedies := whyUnschedulable(pod, w, fs, scaleUp)
@@ -113,15 +111,30 @@ func podUnschedulableAs(pod *facts.Pod, w Wait, code report.Code) check.Finding 
 	return f
 }
 
-// needsNewNode reports whether the pod's NodePools decide its wait, because no other cause or fix comes first.
+// needsNewNode reports whether the pod's NodePools decide its wait, because no other cause comes first.
 func needsNewNode(pod *facts.Pod, w Wait, fs filterFailures) bool {
 	_, isPreempting := preemptionInProgress(pod)
 	_, isInOtherZone := newNodeInOtherZone(pod)
 	if isAboutPod(fs) || isPreempting || isInOtherZone || shortfallOf(pod) != nil {
 		return false
 	}
-	waitsForRollout := poolWaitOf(pod).Event == nil && roomOfOldPods(pod, w) != nil
-	return !waitsForRollout && !explainCapacity(pod, w.message).fits
+	return !explainCapacity(pod, w.message).fits
+}
+
+// withRoomOfOldPods adds the fix that needs no new node. It leads, unless a command raises the limit that stops the NodePool.
+func withRoomOfOldPods(pod *facts.Pod, w Wait, e explanation) explanation {
+	room := roomOfOldPods(pod, w)
+	if room == nil {
+		return e
+	}
+	if scaledown.LimitHoldOn(pod.Snap, pod.Object, pod.At) != nil && len(e.remedy.Steps.Edits()) > 0 {
+		e.alternatives = append(e.alternatives, *room)
+		return e
+	}
+	e.alternatives = append(e.alternatives, e.remedy)
+	e.remedy = *room
+	e.shortFix = room.Short
+	return e
 }
 
 // isAboutPod reports whether the scheduler rejects the pod before it tries any node. Karpenter ignores such a pod.
@@ -148,6 +161,9 @@ func whyUnschedulable(pod *facts.Pod, w Wait, fs filterFailures, scaleUp scaleUp
 		e.figures = append(e.figures, report.Figure{Name: "selector", Text: check.Truncate(selects, maxReasonLength/2)})
 	}
 	if scaleUp.remedy.Summary != "" {
+		if poolWaitOf(pod).Event != nil && fs.leadsWith(nodeAffinityMismatch) {
+			remedies = nil // they go by the labels of present nodes, and a NodePool may have none
+		}
 		remedies = append([]check.Remedy{scaleUp.remedy}, remedies...)
 		e.shortFix = cmp.Or(scaleUp.shortFix, "check the autoscaler")
 		return e, remedies

@@ -167,7 +167,7 @@
 - reason: UnknownLabel
   pattern: 'label "([^"]{1,300})" does not have known values'
   headline: no new node has a label that the pod selects
-  fix: Add the label $1 to the NodePool (spec.template.metadata.labels), or remove it from the pod template.
+  fix: Add the label $1 to {pool} (spec.template.metadata.labels), which replaces its nodes, or remove it from the pod template.
   shortFix: label the NodePool
   values:
     names: labels
