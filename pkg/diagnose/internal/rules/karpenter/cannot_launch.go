@@ -41,7 +41,7 @@ func (c *Cluster) DescribeLaunches(name string, d *check.Draft) (isAnswer bool) 
 	d.Headline = headline
 	d.Status = ""
 	d.Table = nil
-	d.Figures = slices.DeleteFunc(slices.Clone(d.Figures), func(figure report.Figure) bool { return figure.Name != "nodes" })
+	d.Figures = nil
 	if cause != "" {
 		d.Figures = append(d.Figures, report.FigureCause.Row(cause))
 	}

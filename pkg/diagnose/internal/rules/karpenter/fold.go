@@ -130,15 +130,13 @@ func (p *Pool) mergeFindings(code report.Code, findings []check.Finding) check.F
 	return f
 }
 
-// causeOfNode returns the cause in the finding about one node. It names the node, unless all findings have that cause.
+// causeOfNode returns the cause in the finding about one node. It names the node, because the others may have another.
 func causeOfNode(findings []check.Finding, node string) []report.Figure {
 	own := findings[slices.IndexFunc(findings, func(f check.Finding) bool { return f.Subject.Name == node })]
 	if len(own.Figures) == 0 {
 		return nil
 	}
 	cause := own.Figures[0]
-	if slices.ContainsFunc(findings, func(f check.Finding) bool { return len(f.Figures) == 0 || f.Figures[0].Text != cause.Text }) {
-		cause.Text = "Node " + node + ": " + cause.Text
-	}
+	cause.Text = "Node " + node + ": " + cause.Text
 	return []report.Figure{cause}
 }

@@ -196,6 +196,9 @@ func (c *Cluster) poolDescriber(kind report.Kind, name string, pool scaledown.Po
 		}
 		if byKarpenter && kind == report.NodePoolReport && c.karpenter.DescribeLaunches(name, d) {
 			d.SubjectText = title
+			if pool.Summary != nil {
+				addPoolSize(pool.Summary, poolForecast{unforeseen: true}, d)
+			}
 		}
 	}
 }
