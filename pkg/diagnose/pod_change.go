@@ -51,7 +51,9 @@ func describeFailedFix(pod *facts.Pod, findings []check.Finding, lead int, d *ch
 	if !isFailure {
 		return
 	}
-	failure.SeenWell = verdict.SeenWell()
+	if failure.InStatus { // the watch has no counters of the old pods
+		failure.SeenWell = verdict.SeenWell()
+	}
 	if c, found := changed.Before(pod, failure); found {
 		offerWayBack(pod, c, &findings[lead], d, false)
 	}
@@ -85,8 +87,8 @@ func wasKilled(container facts.Container) bool {
 
 // killOf describes the OOM kill of a container. If the container survived it, only the counters of a replica show that it has no such kill.
 func killOf(pod *facts.Pod, killed facts.Container) changed.Failure {
-	failure := changed.Failure{Container: killed.Name, Resource: corev1.ResourceMemory}
-	if end := killed.End(); wasKilled(killed) && !end.StartedAt.IsZero() {
+	failure := changed.Failure{Container: killed.Name, Resource: corev1.ResourceMemory, InStatus: wasKilled(killed)}
+	if end := killed.End(); failure.InStatus && !end.StartedAt.IsZero() {
 		failure.Run = end.FinishedAt.Sub(end.StartedAt.Time)
 	}
 	failure.In = func(replica *corev1.Pod) (facts.Answer, time.Time) {
@@ -95,7 +97,7 @@ func killOf(pod *facts.Pod, killed facts.Container) changed.Failure {
 		switch {
 		case i >= 0 && wasKilled(containers[i]):
 			return facts.Yes, containers[i].End().FinishedAt.Time
-		case i >= 0 && !wasKilled(killed):
+		case i >= 0 && !failure.InStatus:
 			return inuse.LostProcess(pod.Replica(replica), containers[i]), time.Time{}
 		}
 		return facts.No, time.Time{}
@@ -173,8 +175,7 @@ func offerWayBack(pod *facts.Pod, c changed.Change, f *check.Finding, d *check.D
 	back = fix.WithUndoPermission(pod, finalized[0].Remedies[len(finalized[0].Remedies)-1])
 	back.Verify = watch.CommandAfterRollback(pod, c.Failure.Container, back)
 	if _, err := pod.Snap.File(values.GivenFile); isSafer && !forEdits && err != nil { // --values asks for the edit too
-		d.Rollback = check.SelectFix([]check.Remedy{back})
-		d.Rollback.Instead = []string{keepChangeText(c, usual)}
+		d.Rollback = check.SelectFix(back.WithInstead(keepChangeText(c, usual)))
 	}
 	back.Alternative = true
 	first := slices.IndexFunc(f.Remedies, func(r check.Remedy) bool { return r.Alternative || check.Failed(r) })

@@ -15,6 +15,8 @@ type Failure struct {
 	Container string
 	// Resource is the one that the container lacks.
 	Resource corev1.ResourceName
+	// InStatus is set if the failure ended the container, so that a pod's status shows it.
+	InStatus bool
 	// Run is how long the failing run lasted.
 	Run time.Duration
 	// In reports whether another replica has the failure, and when that last occurred. The time is zero for a failure that lasts.
