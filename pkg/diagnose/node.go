@@ -93,12 +93,13 @@ func Node(s *snapshot.Snapshot, name string, o Options) (report.Report, error) {
 		preview.Describe(findings, d)
 		describeVersion(n, d)
 	}
+	q.Warnings = nodeWarnings(n)
 	assumed := diagnosis.AssumedFor(preview.Node)
 	if n.UnknownSettings() != nil {
 		resources = nil // they would show the default reservation
 	}
 	findings, answer := withFinalizedFixes(s, assumed.Apply(q)).Answer()
-	r := withNodeWarnings(n, report.Report{
+	r := report.Report{
 		APIVersion:    report.APIVersion,
 		Kind:          report.NodeReport,
 		Metadata:      nodeMetadata(n),
@@ -112,7 +113,7 @@ func Node(s *snapshot.Snapshot, name string, o Options) (report.Report, error) {
 		NodeResources: resources,
 		Gaps:          assumed.Gaps(gaps),
 		Assumptions:   assumed.Report,
-	})
+	}
 	return withBudgetMistakes(s, withFailedReads(s, withoutPlaceholderNames(r)), o), nil
 }
 

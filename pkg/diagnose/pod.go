@@ -90,7 +90,7 @@ func explainPod(s *snapshot.Snapshot, pod *corev1.Pod, o Options) (report.Report
 	if c.IsFragment() {
 		addMissingFieldsGap(c, &r)
 	}
-	return withBudgetMistakes(s, withFailedReads(s, withoutPlaceholderNames(withPodWarnings(c, r))), o), nil
+	return withBudgetMistakes(s, withFailedReads(s, withoutPlaceholderNames(r)), o), nil
 }
 
 // workloadSubject returns the workload that a fix of the pod edits, such as the CronJob of its Job, or else its controller or the pod.

@@ -24,6 +24,7 @@ func answerWithDecision(pod *facts.Pod, o Options) ([]check.Finding, *report.Ans
 		findings, answer := podPlacementQuestion(pod, decision).Answer()
 		return findings, answer, decision
 	}
+	question.Warnings = podWarnings(pod)
 	describe := question.Describe
 	question.Describe = func(findings []check.Finding, lead int, d *check.Draft) {
 		describe(findings, lead, d)
@@ -46,6 +47,7 @@ func podPlacementQuestion(pod *facts.Pod, decision *report.Decision) check.Quest
 		Run:        func() []check.Finding { return append(view.Findings(), kubelet.ReservedCPUsNote(pod)...) },
 		CheckFixes: func(findings []check.Finding) { finalizePodFixes(pod, findings) },
 		Tiers:      view.Tiers,
+		Warnings:   podWarnings(pod),
 		Gaps:       func() []report.Gap { return gap.Without(pod.Gaps.List(), report.SourceEvents) },
 		Describe: func(findings []check.Finding, _ int, d *check.Draft) {
 			view.Describe(findings, d)

@@ -73,10 +73,7 @@ func WithoutRollouts(r report.Report) report.Report {
 
 // Reassures reports whether the answer of a report asks for no action, or reaches no conclusion.
 func Reassures(r report.Report) bool {
-	if r.Answer == nil || len(r.Findings) == 0 {
-		return false
-	}
-	return r.Answer.Action == report.ActionOK || r.Answer.Action == report.ActionWait || r.Answer.Role == report.RoleUnknown
+	return r.Answer != nil && len(r.Findings) > 0 && check.Reassures(r.Answer)
 }
 
 // warningsBehindReassurance returns the warnings about scale-down that were set aside as beside the point, if the answer reassures. Each

@@ -19,6 +19,8 @@ type Question struct {
 	Gaps func() []report.Gap
 	// Describe rewords the answer where the question is about more than the lead's own subject.
 	Describe func(findings []Finding, lead int, d *Draft)
+	// Warnings are the subject's warnings that matter beside an answer with this code. A reassuring answer quotes those that no finding cites.
+	Warnings func(lead report.Code) []report.Evidence
 }
 
 // Findings runs and combines the rules, and returns the findings in order. Their fixes are not checked.
@@ -72,6 +74,11 @@ func (q Question) Answer() ([]Finding, *report.Answer) {
 	if q.Describe != nil {
 		q.Describe(findings, lead, &d)
 	}
+	answer := NewAnswer(d)
+	if q.Warnings == nil || !Reassures(answer) {
+		return findings, answer
+	}
+	d.quoteUnexplained(q.Warnings(d.Code), findings)
 	return findings, NewAnswer(d)
 }
 
