@@ -239,8 +239,11 @@ func (p pendingPod) addObserved(fit *Fit, wait PoolWait) {
 		*fit = fit.Without(PoolStatic) // it lacks one of its replicas
 		return
 	}
-	if wait.NodeExpected { // its NodeClaim was not read, and may be what fills the limits
+	// While Karpenter counts on a node for the pod, a higher limit launches no other. That node may be what fills the limits.
+	if wait.NodeExpected || p.isStillNominated(wait) {
 		*fit = fit.Without(PoolLimit)
+	}
+	if wait.NodeExpected {
 		return
 	}
 	if failure := p.capacityErrorOf(fit.Pool, isRejected); failure != nil {
@@ -253,6 +256,14 @@ func (p pendingPod) addObserved(fit *Fit, wait PoolWait) {
 			break
 		}
 	}
+}
+
+// isStillNominated reports whether Karpenter's last word on the pod is a recent nomination, whose launch has not failed.
+func (p pendingPod) isStillNominated(wait PoolWait) bool {
+	if wait.Event == nil || wait.Event.Reason != nominatedReason || wait.CapacityError != nil {
+		return false
+	}
+	return passing.Within(passing.Nomination, facts.LastSeen(*wait.Event), p.at)
 }
 
 // capacityErrorOf returns a recent event for which a NodeClaim of the pool was deleted, or nil. That of another pod counts only if nothing
