@@ -36,6 +36,7 @@ func finalizePodFixes(pod *facts.Pod, findings []check.Finding) {
 	for i, f := range findings {
 		findings[i].Remedies = fix.RespectOwner(pod, f, termination.AboutProbe(f))
 	}
+	respectRollback(pod, findings)
 	checkPodFixes(pod, findings)
 	router := managed.NewRouter(pod.Snap, allSteps(findings))
 	router.Rerun = rerunCommand(pod)

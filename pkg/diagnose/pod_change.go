@@ -8,8 +8,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/brief"
 	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/brief"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/changed"
@@ -56,6 +56,19 @@ func describeFailedFix(pod *facts.Pod, findings []check.Finding, lead int, d *ch
 	}
 	if c, found := changed.Before(pod, failure); found {
 		offerWayBack(pod, c, &findings[lead], d, false)
+	}
+}
+
+// respectRollback replaces, in place, the fixes of a failure whose change has already been rolled back.
+func respectRollback(pod *facts.Pod, findings []check.Finding) {
+	for i, f := range findings {
+		failure, isFailure := failureOf(pod, f)
+		if !isFailure || f.Code.Has(report.SharedByNode) {
+			continue
+		}
+		if present, isUndone := changed.Undone(pod, failure); isUndone {
+			findings[i].Remedies = fix.FinishRollback(pod, present, f.Remedies)
+		}
 	}
 }
 

@@ -17,7 +17,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// RestoreCuts extends each leading fix that lifts a recently lowered limit to the other amounts that the same rollout lowered. Its own
+// RestoreCuts extends each leading fix that lifts a recently lowered limit to the other amounts of its [changed.Cut]. Its own
 // rollout would otherwise bring those to the pods that still work. It also warns of a controller that may lower the limit again.
 func RestoreCuts(findings []check.Finding) {
 	for i, f := range findings {
@@ -147,7 +147,7 @@ func isKnownToSuffice(pod *facts.Pod, lowered facts.Difference) bool {
 		if usage, measured := usageOf(replica, container, lowered.Resource); measured && isReady {
 			highestUsage = new(max(usage, *cmp.Or(highestUsage, &usage)))
 		}
-		if facts.RevisionHash(object) != facts.RevisionHash(pod.Object) {
+		if facts.RevisionHash(object) != facts.RevisionHash(pod.Object) && !hasLoweredAmount(container, lowered) {
 			continue
 		}
 		throttled := cputime.Throttled(replica, lowered.Container)
@@ -161,6 +161,15 @@ func isKnownToSuffice(pod *facts.Pod, lowered facts.Difference) bool {
 	}
 	exceedsLimit := lowered.Limit && *highestUsage > amount
 	return *highestUsage <= fitsBelow*amount || (runsUnthrottled && !exceedsLimit)
+}
+
+func hasLoweredAmount(container facts.Container, lowered facts.Difference) bool {
+	amounts := container.Resources.Requests
+	if lowered.Limit {
+		amounts = container.Resources.Limits
+	}
+	amount, err := resource.ParseQuantity(lowered.New)
+	return err == nil && amount.Equal(amounts[lowered.Resource])
 }
 
 // usageOf returns a running container's usage, in cores or bytes.

@@ -49,6 +49,35 @@ func GoBack(pod *facts.Pod, c changed.Change) (check.Remedy, bool) {
 	return checkRollback(pod, c.Workload, patch.Edits(), r), true
 }
 
+// FinishRollback returns the fixes for a pod whose workload has already gone back to a revision that works. They only replace the pod,
+// because a change of the template would restart the pods that are well. Fixes that found their values in the template stay.
+func FinishRollback(pod *facts.Pod, present facts.Revision, remedies []check.Remedy) []check.Remedy {
+	if slices.ContainsFunc(remedies, isInTemplate) {
+		return remedies
+	}
+	w := pod.Workload()
+	target := "the earlier template"
+	if present.Number > 0 {
+		target = "a revision whose pods are well"
+	}
+	p := planReplacement(pod, w, fmt.Sprintf("%s is already back at %s.", w.Title(), target))
+	r := p.toRemedy()
+	r.Short = p.short
+	if len(r.Steps) == 0 {
+		r.Action = report.ActionWait
+	}
+	return []check.Remedy{r}
+}
+
+// WithUndoTo adds to r the rollback to the revision of one of the pod's replicas. It adds no command if that revision is not known.
+func WithUndoTo(r check.Remedy, pod *facts.Pod, replica *corev1.Pod) check.Remedy {
+	revision, _ := changed.RevisionOf(pod, replica)
+	if revision.Number == 0 {
+		return r
+	}
+	return Regression{Workload: pod.Workload(), Revision: revision.Number}.withUndo(r)
+}
+
 // WithUndoPermission returns a finalized rollback with the permission that the user lacks for its command, which has no edit to show that.
 func WithUndoPermission(pod *facts.Pod, r check.Remedy) check.Remedy {
 	if !r.Steps.Runnable() {

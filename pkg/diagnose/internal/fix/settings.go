@@ -88,10 +88,7 @@ func isEndedOrJobPod(pod *facts.Pod) bool {
 // RespectEdits avoids overriding a fix that the user has already applied. If the workload's template has one of the fixes, it returns
 // that fix first and drops the other fixes that change the pod. Otherwise it returns remedies unchanged.
 func RespectEdits(remedies []check.Remedy) []check.Remedy {
-	i := slices.IndexFunc(remedies, func(r check.Remedy) bool {
-		in, ok := r.Intent.(*intent)
-		return ok && in.alreadyInTemplate
-	})
+	i := slices.IndexFunc(remedies, isInTemplate)
 	if i < 0 {
 		return remedies
 	}
@@ -99,4 +96,10 @@ func RespectEdits(remedies []check.Remedy) []check.Remedy {
 	applied.Alternative = false
 	advice := slices.DeleteFunc(slices.Clone(remedies), func(r check.Remedy) bool { return r.Intent != nil })
 	return append([]check.Remedy{applied}, advice...)
+}
+
+// isInTemplate reports whether the workload's template already has the change of an unchecked fix.
+func isInTemplate(r check.Remedy) bool {
+	in, ok := r.Intent.(*intent)
+	return ok && in.alreadyInTemplate
 }

@@ -265,6 +265,15 @@ func (in intent) overlapsChangedDefault() bool {
 // planNotRolledOut explains why a pod lacks a fix that its template has, and plans the next step, such as finishing the rollout.
 // alreadyFixed is the first sentence of the summary.
 func planNotRolledOut(pod *facts.Pod, w *facts.Workload, alreadyFixed string) plan {
+	if !pod.Ended() && pod.Revision(w) == facts.CurrentRevision {
+		return planChangedAfterTemplate(pod, w, alreadyFixed)
+	}
+	return planReplacement(pod, w, alreadyFixed)
+}
+
+// planReplacement plans the next step that replaces a pod with one of the present template. alreadyFixed is the first sentence of the
+// summary.
+func planReplacement(pod *facts.Pod, w *facts.Workload, alreadyFixed string) plan {
 	switch {
 	case w.Kind == "CronJob":
 		if followUp := followUpOf(pod, w); len(followUp.steps) > 0 {
@@ -273,8 +282,6 @@ func planNotRolledOut(pod *facts.Pod, w *facts.Workload, alreadyFixed string) pl
 		return plan{summary: alreadyFixed + " Its next Job gets that.", short: "wait for the next Job", delivery: deliverFromTemplate}
 	case pod.Ended() && !isRetriedWithOldTemplate(pod, w):
 		return planDeleteOldPod(pod, alreadyFixed)
-	case pod.Revision(w) == facts.CurrentRevision:
-		return planChangedAfterTemplate(pod, w, alreadyFixed)
 	}
 	followUp := followUpOf(pod, w)
 	if len(followUp.steps) > 0 {

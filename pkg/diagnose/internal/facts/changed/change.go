@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
@@ -45,7 +46,7 @@ func Before(pod *facts.Pod, failure Failure) (Change, bool) {
 	older := h.Revisions[own+1:]
 	fares := make([]Fare, len(older))
 	for i := range older {
-		fares[i] = h.fareOf(own+1+i, failure, pod.At)
+		fares[i] = h.fareOf(older[i], h.since(own+i), failure, pod.At)
 	}
 	differs := func(i int) bool { return !Between(older[i], to).OnlyMetadata() }
 	i := Baseline(older, func(i int) bool { return fares[i].Well > 0 }, func(i int) bool { return fares[i].ready > 0 }, differs)
@@ -61,8 +62,33 @@ func Before(pod *facts.Pod, failure Failure) (Change, bool) {
 	c.Fields = failure.byRelevance(Fields(c.From, to))
 	c.ToPresent = failure.byRelevance(Fields(c.From, latest))
 	c.Writer = h.Writer(to, c.Fields)
-	c.Reversible = c.Older.Well > 0 && !h.limitComesFromElsewhere(pod, c)
+	_, isUndone := Undone(pod, failure)
+	isBelowTemplate := failure.limitIn(&pod.Object.Spec) < failure.limitIn(h.Workload.Spec)
+	c.Reversible = c.Older.Well > 0 && !isUndone && !isBelowTemplate && !h.limitComesFromElsewhere(pod, c.Step, failure)
 	return c, true
+}
+
+// Undone returns the earlier revision to which the workload has gone back from that of a failing pod, if its pods are well.
+func Undone(pod *facts.Pod, failure Failure) (facts.Revision, bool) {
+	h := historyOfPod(pod)
+	own := h.indexOf(pod.Object)
+	if own < 0 {
+		return facts.Revision{}, false
+	}
+	present := h.indexOfPresent()
+	if present < 0 || present == own {
+		return facts.Revision{}, false
+	}
+	step := Step{From: h.Revisions[present], To: h.Revisions[own], At: h.since(own)}
+	diff := Between(step.From, step.To)
+	// Until the controller has reused a revision, only the fields that were read show a return to it.
+	allFieldsWereRead := len(diff.Fields) == len(facts.PodSpecDifferences(step.From.Spec, step.To.Spec))
+	ranEarlier := slices.ContainsFunc(step.From.Jobs, func(job *batchv1.Job) bool { return job.CreationTimestamp.Time.Before(step.At) })
+	wentBack := (present < own && (step.From.Reused || ranEarlier)) || (present > own && allFieldsWereRead)
+	if !wentBack || diff.OnlyMetadata() || step.To.CompletedJobs() > 0 || h.limitComesFromElsewhere(pod, step, failure) {
+		return facts.Revision{}, false
+	}
+	return step.From, h.fareOf(step.From, step.At, failure, pod.At).Well > 0
 }
 
 // isOvertaken reports whether a newer revision has reverted the one at index own, or has pods that work.
@@ -89,22 +115,21 @@ func (h History) rolloutsBetween(from, to int) (first time.Time, count int) {
 	return first, count
 }
 
-// limitComesFromElsewhere reports whether the failing pod's limit is below that of the present template, or differs from that of the well
-// pods although their templates agree. A webhook, a LimitRange or a VPA has then set it, or a raise is on its way.
-func (h History) limitComesFromElsewhere(pod *facts.Pod, c Change) bool {
-	limitIn := func(spec *corev1.PodSpec) int64 {
-		limit := facts.EffectiveLimits(spec, c.Failure.Container)[c.Failure.Resource]
-		return limit.MilliValue()
-	}
-	own := limitIn(&pod.Object.Spec)
-	if own < limitIn(h.Workload.Spec) {
-		return true
-	}
-	templatesAgree := facts.ContainerIn(c.From.Spec, c.Failure.Container) != nil && limitIn(c.From.Spec) == limitIn(c.To.Spec)
-	return templatesAgree && slices.ContainsFunc(h.podsOf(c.From), func(older *corev1.Pod) bool {
-		limit := limitIn(&older.Spec)
+// limitComesFromElsewhere reports whether the failing pod's limit is below that of the well pods although their templates agree. A
+// webhook, a LimitRange or a VPA has then set it.
+func (h History) limitComesFromElsewhere(pod *facts.Pod, step Step, failure Failure) bool {
+	own := failure.limitIn(&pod.Object.Spec)
+	templatesAgree := facts.ContainerIn(step.From.Spec, failure.Container) != nil && failure.limitIn(step.From.Spec) == failure.limitIn(step.To.Spec)
+	return templatesAgree && slices.ContainsFunc(h.podsOf(step.From), func(older *corev1.Pod) bool {
+		limit := failure.limitIn(&older.Spec)
 		return isServing(older) && own > 0 && (limit == 0 || limit > own)
 	})
+}
+
+// limitIn returns the failing container's limit of the resource that it lacks, in thousandths, or 0 if it has none.
+func (f Failure) limitIn(spec *corev1.PodSpec) int64 {
+	limit := facts.EffectiveLimits(spec, f.Container)[f.Resource]
+	return limit.MilliValue()
 }
 
 // byRelevance sorts fields: the failing container's first, among them the limit that it lacks, and requests last.

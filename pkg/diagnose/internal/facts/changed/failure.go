@@ -37,11 +37,8 @@ type Fare struct {
 	shared bool
 }
 
-// fareOf judges the revision at index i, which is not the newest. Its failure counts as shared if it occurred after the next revision
-// began, or in half of the pods.
-func (h History) fareOf(i int, failure Failure, now time.Time) (fare Fare) {
-	r := h.Revisions[i]
-	superseded := h.since(i - 1)
+// fareOf judges a revision. Its failure counts as shared if it occurred after the revision was superseded, or in half of the pods.
+func (h History) fareOf(r facts.Revision, superseded time.Time, failure Failure, now time.Time) (fare Fare) {
 	failed := 0
 	for _, pod := range h.podsOf(r) {
 		hasFailure, at := failure.In(pod)

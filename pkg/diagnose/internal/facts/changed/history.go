@@ -55,6 +55,15 @@ func (h History) indexOf(pod *corev1.Pod) int {
 	return slices.IndexFunc(h.Revisions, func(r facts.Revision) bool { return r.HasPod(pod) })
 }
 
+// RevisionOf returns the revision from which a replica of the pod was created, if that was read.
+func RevisionOf(pod *facts.Pod, replica *corev1.Pod) (facts.Revision, bool) {
+	h := historyOfPod(pod)
+	if i := h.indexOf(replica); i >= 0 {
+		return h.Revisions[i], true
+	}
+	return facts.Revision{}, false
+}
+
 // podsOf returns the pods of a revision, including those that have ended.
 func (h History) podsOf(r facts.Revision) []*corev1.Pod {
 	owner := workload.Subject{Kind: h.Workload.Kind, Namespace: h.Workload.Namespace, Name: h.Workload.Name}
@@ -119,11 +128,18 @@ func (h History) LastStep(differs func(facts.Revision) bool) (Step, bool) {
 // template yet, the result has nothing but the template.
 func (h History) Latest() (latest facts.Revision, others []facts.Revision) {
 	present := h.Workload.Template
-	i := slices.IndexFunc(h.Revisions, func(r facts.Revision) bool { return len(facts.PodSpecDifferences(r.Spec, &present.Spec)) == 0 })
+	i := h.indexOfPresent()
 	if i < 0 {
 		return facts.Revision{Template: present, Spec: &present.Spec}, h.Revisions
 	}
 	return h.Revisions[i], slices.Concat(h.Revisions[:i], h.Revisions[i+1:])
+}
+
+// indexOfPresent returns the index of the newest revision with the workload's present template, or -1.
+func (h History) indexOfPresent() int {
+	return slices.IndexFunc(h.Revisions, func(r facts.Revision) bool {
+		return len(facts.PodSpecDifferences(r.Spec, &h.Workload.Template.Spec)) == 0
+	})
 }
 
 // Baseline returns the index of the revision to compare with: the newest that passes the first test, or else the next test, and so on.

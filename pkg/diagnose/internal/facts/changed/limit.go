@@ -23,19 +23,40 @@ func Limit(pod *facts.Pod, container string, name corev1.ResourceName) facts.Lim
 	return resize
 }
 
-// limitStep returns the rollout that set the limit that the pod has.
+// limitStep returns the rollout that set the limit that the pod has. Several cuts in a row start from the revision that still has Ready
+// pods, because nothing shows that the amounts between them suffice.
 func limitStep(pod *facts.Pod, container string, name corev1.ResourceName) (Step, bool) {
 	h := historyOfPod(pod)
 	if len(h.Revisions) > 0 && pod.Revision(h.Workload) != facts.CurrentRevision {
 		h = h.without(func(r facts.Revision) bool { return r.Created.After(pod.Object.CreationTimestamp.Time) })
 	}
 	limit := facts.EffectiveLimits(&pod.Object.Spec, container)[name]
-	return h.LastStep(func(r facts.Revision) bool { return !limit.Equal(facts.EffectiveLimits(r.Spec, container)[name]) })
+	step, found := h.LastStep(func(r facts.Revision) bool { return !limit.Equal(facts.EffectiveLimits(r.Spec, container)[name]) })
+	if !found {
+		return Step{}, false
+	}
+	before := facts.EffectiveLimits(step.From.Spec, container)[name]
+	if serving := h.servingBefore(pod.Object); len(serving) > 0 && before.Cmp(limit) > 0 {
+		if inService := facts.EffectiveLimits(serving[0].Spec, container)[name]; inService.Cmp(before) > 0 {
+			step.From = serving[0]
+		}
+	}
+	return step, true
+}
+
+// servingBefore returns the revisions that are older than a pod's and still have Ready pods, newest first.
+func (h History) servingBefore(pod *corev1.Pod) []facts.Revision {
+	own := h.indexOf(pod)
+	if own < 0 {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(h.Revisions[own+1:]), func(r facts.Revision) bool { return !slices.ContainsFunc(h.podsOf(r), isServing) })
 }
 
 // Cut is a recent rollout that lowered a limit of a container.
 type Cut struct {
-	// Amounts are all requests and limits of the container that the rollout lowered, and that the template still has.
+	// Amounts are all requests and limits of the container that the rollout lowered, and that the template still has. They include
+	// those that other rollouts lowered since a revision that still has Ready pods.
 	Amounts []facts.Difference
 	// Writer is the field manager of the limit, or "".
 	Writer string
@@ -58,7 +79,15 @@ func CutOf(pod *facts.Pod, container string, name corev1.ResourceName) (Cut, boo
 	if i < 0 {
 		return Cut{}, false
 	}
-	return Cut{Amounts: amounts, Writer: h.managerOf(amounts[i : i+1]), Repeated: step.To.Reused}, true
+	cut := Cut{Amounts: amounts, Writer: h.managerOf(amounts[i : i+1]), Repeated: step.To.Reused}
+	for _, r := range slices.Backward(h.servingBefore(pod.Object)) { // the newest decides an amount
+		for _, d := range facts.PodSpecDifferences(r.Spec, h.Workload.Spec) {
+			if d.Container == container && d.Resource != name && isCut(d) {
+				cut.Amounts = append(slices.DeleteFunc(cut.Amounts, func(other facts.Difference) bool { return other.Field == d.Field }), d)
+			}
+		}
+	}
+	return cut, true
 }
 
 func isCut(d facts.Difference) bool {

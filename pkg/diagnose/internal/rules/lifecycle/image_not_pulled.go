@@ -10,10 +10,10 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
@@ -200,29 +200,27 @@ func explainWrongPlatform(pod *facts.Pod, e explanation, message string) explana
 	return e
 }
 
-// rollBackImageFix proposes to undo a rollout if older pods of the workload run with another image.
+// rollBackImageFix proposes to go back to the revision of an older pod that runs with another image. It prefers a pod that has never failed.
 func rollBackImageFix(pod *facts.Pod, container, image string) (check.Remedy, bool) {
 	ref, ok := workload.Of(&pod.Object.ObjectMeta)
 	if !ok || !slices.Contains([]string{workload.Deployment.Kind, workload.StatefulSet.Kind, workload.DaemonSet.Kind}, ref.Kind.Kind) || pod.Manager().Known() {
 		return check.Remedy{}, false
 	}
-	pods, err := pod.Snap.Pods()
-	if err != nil {
-		return check.Remedy{}, false
-	}
-	for i := range pods {
-		owner, ok := workload.Of(&pods[i].ObjectMeta)
-		sameWorkload := owner.Kind.Kind == ref.Kind.Kind && owner.Namespace == ref.Namespace && owner.Name == ref.Name
-		if !ok || !sameWorkload {
-			continue
-		}
-		for _, containerFacts := range facts.ContainersOf(&pods[i]) {
-			runsOtherImage := containerFacts.Name == container && containerFacts.Image != image && containerFacts.Running()
-			if runsOtherImage && pods[i].CreationTimestamp.Before(&pod.Object.CreationTimestamp) {
-				return check.Remedy{Summary: fmt.Sprintf("Go back to %s, with which %s runs.", containerFacts.Image, pods[i].Name),
-					Steps: change.Rollout("undo", facts.ObjectRefOf(ref))}, true
+	var first check.Remedy
+	for _, replica := range facts.ReplicasOf(pod) {
+		for _, older := range facts.ContainersOf(replica) {
+			runsOtherImage := older.Name == container && older.Image != image && older.Running()
+			if !runsOtherImage || !replica.CreationTimestamp.Before(&pod.Object.CreationTimestamp) {
+				continue
+			}
+			r := fix.WithUndoTo(check.Remedy{Summary: fmt.Sprintf("Go back to %s, with which %s runs.", older.Image, replica.Name)}, pod, replica)
+			if facts.PodReady(replica) && older.End() == nil { // a failing container also runs between its restarts
+				return r, true
+			}
+			if first.Summary == "" {
+				first = r
 			}
 		}
 	}
-	return check.Remedy{}, false
+	return first, first.Summary != ""
 }

@@ -179,7 +179,7 @@ func startingFamily() bundletest.Family {
 			b.Status("app").LastTerminationState.Terminated = &corev1.ContainerStateTerminated{FinishedAt: metav1.NewTime(b.Pod().CreationTimestamp.Add(time.Hour - 10*time.Second))}
 		})},
 		{Name: "an image that others of the workload do not need", Edit: pending(waiting("ImagePullBackOff", unknownTag), age(time.Hour), withOlderReplica), Want: []string{"image-not-pulled@app proven"},
-			Text: []string{"Go back to example.com/web:1, with which web-old runs.", "kubectl -n shop rollout undo statefulset/web"}},
+			Text: []string{"Go back to example.com/web:1, with which web-old runs."}},
 		{Name: "its init container works", Edit: pending(waiting("PodInitializing", ""), age(time.Hour), initRuns(5*time.Minute))},
 		{Name: "its init container waits for something", Edit: pending(waiting("PodInitializing", ""), age(time.Hour), initRuns(50*time.Minute)), Want: []string{"init-container-runs@wait-db proven"},
 			Text: []string{"it runs for 50 min", "logs oom -c wait-db"}},
