@@ -63,11 +63,15 @@ func checkAskedNames(record inputs.PastedCgroup, origin nodefile.Origin, asked A
 	return nil
 }
 
+// isUnassignable reports whether the input has several readings, and no command says whose they are.
+func isUnassignable(files inputs.PastedCgroup) bool { return files.IsAmbiguous && files.Name == "" }
+
 // recordOf returns the stored form of a cgroup, without its owner.
 func recordOf(group nodefile.Cgroup) inputs.PastedCgroup {
 	const maxNamed = 20
 	record := inputs.PastedCgroup{
 		V1: group.Version == nodefile.V1, Files: group.Files, EarlierCPUStat: group.EarlierCPUStat, HasOthers: group.HasUnusedReadings, Name: group.Name(),
+		IsAmbiguous: group.IsAmbiguous,
 	}
 	for _, other := range slices.Backward(group.Others) {
 		name := other.Name()

@@ -55,6 +55,9 @@ func (s Summary) WithCgroup(opened *snapshot.Snapshot, asked Asked) (_ *snapshot
 			return nil, "", err
 		}
 		record.OfNode = found.pod != nil && found.seesRootCgroup(record, group.Origin)
+		if isUnassignable(record) {
+			asked = Asked{Namespace: asked.Namespace, Container: asked.Container}
+		}
 		placeholder := placeholderPod(all, group.Origin, asked)
 		found = owner{&placeholder, placeholder.Spec.Containers[0]}
 		files["cluster/pods.json"], _ = json.Marshal(corev1.PodList{Items: append(slices.Clip(pods), placeholder)}) // cannot fail
@@ -134,6 +137,8 @@ func findOwner(pods []corev1.Pod, files inputs.PastedCgroup, origin nodefile.Ori
 	switch {
 	case len(owners) == 0:
 		return owner{}, "nothing shows that the files are from a container of the input"
+	case isUnassignable(files):
+		return owner{}, "nothing shows which reading is from which container"
 	case owners[0].pod != owners[len(owners)-1].pod:
 		return owner{}, "nothing shows which pod the files are from; name it"
 	case len(owners) > 1:

@@ -16,6 +16,8 @@ type Cgroup struct {
 	EarlierCPUStat string
 	// HasUnusedReadings is set if the input has further readings that may be of this cgroup, and differ from the last.
 	HasUnusedReadings bool
+	// IsAmbiguous is set if the input has differing counters, and shows neither that they are of this cgroup, nor which one is meant.
+	IsAmbiguous bool
 	// Others are the origins of the files that cannot be of this cgroup.
 	Others []Origin
 }
@@ -57,10 +59,14 @@ func distinct(origins []Origin) []Origin {
 func (f *Files) Cgroup(origin Origin) Cgroup {
 	group := Cgroup{Origin: origin, Files: map[string]string{}}
 	byFile := map[string][]reading{}
+	var namesakes []reading
 	for _, r := range f.readingsFor(origin) {
 		merged, isSame := group.merge(r.origin)
 		if !isSame {
 			group.Others = append(group.Others, r.origin)
+			if group.isNamesake(r.origin) {
+				namesakes = append(namesakes, r)
+			}
 			continue
 		}
 		if len(byFile[r.file]) == 0 { // a reading that is not used says nothing about the others
@@ -68,6 +74,12 @@ func (f *Files) Cgroup(origin Origin) Cgroup {
 			group.Files[r.file] = r.content
 		}
 		byFile[r.file] = append(byFile[r.file], r)
+	}
+	group.IsAmbiguous = slices.ContainsFunc(namesakes, func(r reading) bool { return hasKeys(r.file) && r.content != group.Files[r.file] })
+	for file, readings := range byFile {
+		_, isLimit := countersOfLimit[file]
+		mayBeOfOther := func(r reading) bool { return r.content != readings[0].content && !isOfOneCgroup(r, readings[0]) }
+		group.IsAmbiguous = group.IsAmbiguous || (!isLimit && slices.ContainsFunc(readings, mayBeOfOther))
 	}
 	for limit, counters := range countersOfLimit {
 		isUnpaired := func(file string) bool { return len(byFile[file]) > 0 && len(byFile[file]) < len(byFile[limit]) }
@@ -111,12 +123,17 @@ func firstOfSeries(readings []reading) (first int) {
 	for ; first+1 < len(readings); first++ {
 		later := readings[first]
 		earlier := readings[first+1]
-		isOfOneCgroup := later.hasCommand && earlier.hasCommand && later.origin == earlier.origin && later.origin.identifiesCgroup()
-		if !isOfOneCgroup || !hasGrown(earlier.content, later.content) {
+		if !isOfOneCgroup(earlier, later) || !hasGrown(earlier.content, later.content) {
 			break
 		}
 	}
 	return first
+}
+
+// isOfOneCgroup reports whether the commands show that two readings are of the same cgroup.
+func isOfOneCgroup(left, right reading) bool {
+	isUninterrupted := left.unknownCommands == right.unknownCommands
+	return left.hasCommand && right.hasCommand && isUninterrupted && left.origin == right.origin && left.origin.identifiesCgroup()
 }
 
 // hasGrown reports whether two readings of cpu.stat count periods, and no counter falls from one to the other, as it would at a restart.

@@ -23,6 +23,7 @@ type command struct {
 	files []string
 	// isVerbatim is set if it prints those files whole, and nothing else.
 	isVerbatim bool
+	label      label
 }
 
 var (
@@ -53,6 +54,9 @@ func (s *shell) run(line string) (command, bool) {
 		*s = shell{}
 	case words[0] == "exec":
 		c.origin, words = parseExec(strings.Fields(line[:at[0]]), words[1:])
+		if readsElsewhere(c.origin, words) {
+			c.origin = Origin{}
+		}
 		if containerEngine().MatchString(line[:at[0]]) {
 			c.origin = Origin{Host: c.origin.Pod}
 		}
@@ -64,8 +68,21 @@ func (s *shell) run(line string) (command, bool) {
 		c.origin.Host = host[1]
 		s.dir = cmp.Or(host[2], s.dir)
 	}
+	c.origin.detour = cmp.Or(strings.Join(detour().FindAllString(line, -1), " "), c.origin.detour)
 	c.files, c.isVerbatim = s.filesOf(words)
 	return c, true
+}
+
+// readsElsewhere reports whether the rest of a line goes on to another container than that of its first kubectl exec.
+func readsElsewhere(first Origin, words []string) bool {
+	for statement := range strings.SplitSeq(strings.Join(words, " "), " ; ") {
+		before, after, isExec := strings.Cut(statement, " exec ")
+		origin, _ := parseExec(strings.Fields(before), strings.Fields(after))
+		if switching().MatchString(statement) || (isExec && origin != first) {
+			return true
+		}
+	}
+	return false
 }
 
 // filesOf returns the files that a list of commands prints.
@@ -80,7 +97,7 @@ func (s *shell) filesOf(words []string) (files []string, isVerbatim bool) {
 			continue
 		case program == "":
 			program = path.Base(word)
-			isVerbatim = isVerbatim && slices.Contains([]string{"cat", "more", "less", "cd"}, program)
+			isVerbatim = isVerbatim && slices.Contains([]string{"cat", "more", "less", "cd", "done"}, program)
 		case program == "cd":
 			s.dir = s.resolve(word)
 		case program == "cat" || cgroupFileNamed(word) != "":

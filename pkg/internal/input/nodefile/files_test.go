@@ -113,6 +113,8 @@ func TestOrigin(t *testing.T) {
 
 func TestOnlyReadingsOfOneCgroupAreASeries(t *testing.T) {
 	const earlier = "nr_periods 50\nnr_throttled 10\n"
+	const read = "k exec web -- cat cpu.stat\n"
+	around := func(between string) string { return read + earlier + between + "\n" + read + stat }
 	twice := func(command string) string { return command + "\n" + earlier + command + "\n" + stat }
 	for text, isSeries := range map[string]bool{
 		twice("k exec web -- cat cpu.stat"):                  true,
@@ -124,6 +126,22 @@ func TestOnlyReadingsOfOneCgroupAreASeries(t *testing.T) {
 		twice("k exec $POD -- cat cpu.stat"):                 false,
 		twice("k exec deploy/web -- cat cpu.stat"):           false,
 		twice("cat /sys/fs/cgroup/*/cpu.stat"):               false,
+
+		around("$ date; sleep 10\n$ kubectl -n a top pod"): true,
+		around("Then I waited."):                           true,
+		around("$ kubectl config use-context b"):           false,
+		around("kubens b"):                                 false,
+		around("me@a:~$ ssh b"):                            false,
+		around("export KUBECONFIG=b"):                      false,
+		around("$ sleep 1 && ./switch"):                    false,
+
+		around("$ k exec -it db -- bash\nroot@db:/# exit\nexit"): true,
+
+		"KUBECONFIG=a " + read + earlier + "KUBECONFIG=b " + read + stat:        false,
+		"ssh a " + read + earlier + "ssh b " + read + stat:                      false,
+		"ssh a " + read + earlier + "ssh a " + read + stat:                      true,
+		"k exec a -- cat cpu.stat; k exec b -- cat cpu.stat\n" + earlier + stat: false,
+		"k exec a -- cat cpu.stat; k exec a -- cat cpu.stat\n" + earlier + stat: true,
 
 		"k exec pod/web -- cat cpu.stat\n" + earlier + "k exec web -- cat cpu.stat\n" + stat:                     true,
 		"k exec web -- sh -c 'cat cpu.stat; sleep 9; cat cpu.stat'\n" + earlier + stat:                           true,

@@ -17,6 +17,11 @@ type Origin struct {
 	// Host is the name in the prompt, or that of docker exec. It tells two shells apart, but identifies no pod.
 	Host    string
 	Version Version
+
+	// switches counts the changes of the cluster, namespace or host since the first file of the text.
+	switches int
+	// detour is the part of the command that names another kubeconfig or host.
+	detour string
 }
 
 // Version is that of the cgroup interface.
@@ -38,11 +43,20 @@ func (o Origin) merge(other Origin) (Origin, bool) {
 	merged := Origin{
 		Namespace: either(o.Namespace, other.Namespace), Pod: either(o.Pod, other.Pod), Container: either(o.Container, other.Container),
 		Dir: either(o.Dir, other.Dir), Host: either(o.Host, other.Host), Version: Version(either(string(o.Version), string(other.Version))),
-		Context: either(o.Context, other.Context),
+		Context: either(o.Context, other.Context), detour: either(o.detour, other.detour), switches: o.switches,
 	}
 	// Without -c, kubectl exec chooses a container, which need not be the one that another command names.
 	mayDiffer := o.Pod != "" && other.Pod != "" && o.Container != other.Container
-	return merged, same && !mayDiffer
+	return merged, same && !mayDiffer && o.switches == other.switches
+}
+
+// isNamesake reports whether two origins differ at most in the cluster or host that their commands reach.
+func (o Origin) isNamesake(other Origin) bool {
+	other.Context = o.Context
+	other.switches = o.switches
+	other.detour = o.detour
+	_, same := o.merge(other)
+	return same
 }
 
 const mountPoint = "/sys/fs/cgroup"

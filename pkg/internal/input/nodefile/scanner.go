@@ -18,6 +18,8 @@ type reading struct {
 	origin        Origin
 	// hasCommand is set if a command has asked for this very reading.
 	hasCommand bool
+	// unknownCommands counts the earlier commands of its text that may have changed what a command reads.
+	unknownCommands int
 }
 
 // remark is what people write after a value. A unit is none, because the kernel did not print such a number.
@@ -39,6 +41,10 @@ type scanner struct {
 	*text
 	into  *Files
 	shell shell
+	route route
+	// label waits for the command that it announces, and last is the latest command, which a loop may repeat.
+	label label
+	last  command
 	// hasOOMReport is set if the text has a report of the kernel, which quotes memory.stat.
 	hasOOMReport bool
 	found        bool
@@ -54,7 +60,7 @@ func (f *Files) takeCgroupFiles(t *text) bool {
 	for next < len(t.lines) {
 		start := next
 		line, end := s.continuedLine(start)
-		c, isCommand := s.shell.run(line)
+		c, isCommand := s.commandOf(line)
 		if !isCommand || s.isOutput(start) {
 			next = max(s.readOutput(command{origin: s.shell.session}, start), end)
 			continue
@@ -72,6 +78,26 @@ func (f *Files) takeCgroupFiles(t *text) bool {
 		f.Skipped = f.Skipped[:skippedBefore]
 	}
 	return s.found
+}
+
+// commandOf returns the command whose output follows a line, which is that command or the label of a loop.
+func (s *scanner) commandOf(line string) (command, bool) {
+	if c, isLabel := s.last.labeledBy(line); isLabel && !isOutputLine(line) {
+		return c, true
+	}
+	if s.found {
+		s.route.follow(line, s.shell.session != Origin{})
+	}
+	if echoed, found := labelIn(line); found {
+		s.label = echoed
+	}
+	c, isCommand := s.shell.run(line)
+	if isCommand {
+		c.label = s.label
+		s.label = label{}
+		s.last = c
+	}
+	return c, isCommand
 }
 
 // continuedLine joins lines that end in a backslash, and returns the index after them.
@@ -150,7 +176,7 @@ func (s *scanner) addValues(c command, values []int) {
 			continue
 		}
 		value := strings.Join(strings.Fields(valueLine().FindStringSubmatch(s.lines[index])[1]), " ")
-		s.add(reading{file: file, content: value + "\n", origin: c.origin.in(path.Dir(files[i]))}, index, index+1)
+		s.add(reading{file: file, content: value + "\n", origin: c.origin.in(path.Dir(files[i])), hasCommand: true}, index, index+1)
 	}
 }
 
@@ -225,6 +251,8 @@ func (s *scanner) isEvident(block keyedBlock) bool {
 
 func (s *scanner) add(r reading, start, end int) {
 	r.origin.Version = cmp.Or(versions[r.file], r.origin.Version)
+	r.origin.switches = s.route.switches
+	r.unknownCommands = s.route.unknown
 	s.into.readings = append(s.into.readings, r)
 	s.found = true
 	for i := start; i < end; i++ {

@@ -36,6 +36,8 @@ type PastedCgroup struct {
 	EarlierCPUStat string `json:"earlierCPUStat,omitempty"`
 	// HasOthers is set if the input has further readings that are not used, and not known to be of OtherCgroups.
 	HasOthers bool `json:"hasOthers,omitempty"`
+	// IsAmbiguous is set if one of those readings may be the one that the user means, so that the files cannot give an all-clear.
+	IsAmbiguous bool `json:"isAmbiguous,omitempty"`
 	// Name and OtherCgroups are what the input's commands call this cgroup, and the first few of the others.
 	Name         string   `json:"name,omitempty"`
 	OtherCgroups []string `json:"otherCgroups,omitempty"`

@@ -99,6 +99,11 @@ func describeUnremarkablePaste(pod *facts.Pod, findings []check.Finding, d *chec
 		d.Remedies = []check.Remedy{check.Next("Ask about the running pod, so that the plugin reads the container's own cgroup.", topic.Throttling().Steps)}
 		return
 	}
+	if pod.Pasted.IsAmbiguous {
+		d.Figures = nil
+		d.Remedies = []check.Remedy{check.Next("Pass the output for one cgroup at a time.", nil)}
+		return
+	}
 	d.Figures = pastedFigures(pod, container)
 	d.Remedies = []check.Remedy{nextForPaste(pod, container)}
 	if m, _ := cputime.Pasted(pod); m.Window == cputime.PastedReadings && !check.Has(findings, report.CPUNotThrottled) {
@@ -110,6 +115,9 @@ func unremarkableHeadline(pod *facts.Pod, container facts.Container, findings []
 	pasted := pod.Pasted
 	if pasted.OfNode {
 		return "the files are most likely those of the whole node"
+	}
+	if pasted.IsAmbiguous {
+		return "the readings may be of different cgroups"
 	}
 	var clauses []string
 	switch m, counted := cputime.Pasted(pod); {

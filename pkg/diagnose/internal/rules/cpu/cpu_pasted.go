@@ -21,7 +21,7 @@ func init() {
 func pastedCounters(pod *Pod) []check.Finding {
 	m, found := cputime.Pasted(pod.Pod)
 	isUndecided := m.Periods > 0 && !m.Conclusive()
-	if !found || isUndecided {
+	if !found || isUndecided || (pod.Pasted.IsAmbiguous && !m.IsThrottled()) {
 		return nil
 	}
 	subject := pod.Subject(m.Container.Name)
