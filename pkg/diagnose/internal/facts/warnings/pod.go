@@ -1,10 +1,13 @@
 package warnings
 
 import (
+	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/ptr"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -16,7 +19,7 @@ func OfPod(pod *facts.Pod) []report.Evidence {
 		return nil
 	}
 	events := slices.DeleteFunc(podEvents(pod), func(event corev1.Event) bool {
-		return event.Type != corev1.EventTypeWarning || !recurs(event, runningSince(pod, event), pod.At)
+		return event.Type != corev1.EventTypeWarning || !recurs(event, runningSince(pod, event), pod.At) || endedWithStart(pod, event)
 	})
 	return quoteKinds(events, pod.At)
 }
@@ -31,11 +34,50 @@ func OfPastedPod(pod *facts.Pod) []report.Evidence {
 		switch {
 		case event.Reason == "Scheduled", event.Reason == "Started":
 			current = nil
-		case event.Type == corev1.EventTypeWarning && !endedAtStartup:
+		case event.Type == corev1.EventTypeWarning && !endedAtStartup && !endedWithStart(pod, event):
 			current = append(current, event)
 		}
 	}
 	return quoteKinds(current, pod.At)
+}
+
+// endedWithStart reports whether an event is about a probe that failed only until its container had started, however long that took.
+func endedWithStart(pod *facts.Pod, event corev1.Event) bool {
+	name := facts.EventContainer(event)
+	ended := false
+	for _, container := range pod.Containers() {
+		if (name != "" && name != container.Name) || !container.Running() {
+			continue
+		}
+		switch status := container.Status; {
+		case strings.HasPrefix(event.Message, "Startup probe "): // it is not run again after its first success
+			ended = status.Ready || ptr.Deref(status.Started, false)
+		case strings.HasPrefix(event.Message, "Readiness probe ") && container.ReadinessProbe != nil:
+			ended = status.Ready && failedSinceStart(event, status.State.Running.StartedAt.Time, container.ReadinessProbe)
+		default:
+			continue
+		}
+		if !ended {
+			return false
+		}
+	}
+	return ended
+}
+
+// failedSinceStart reports whether an event counts nearly every run of a probe, from the container's start to its last occurrence. A probe
+// that fails now and then has a lower count.
+func failedSinceStart(event corev1.Event, started time.Time, probe *corev1.Probe) bool {
+	const (
+		defaultPeriodSeconds = 10
+		leastShare           = 0.9
+	)
+	last := facts.LastSeen(event)
+	if last.IsZero() || started.IsZero() {
+		return false
+	}
+	seconds := last.Sub(started).Seconds() - float64(probe.InitialDelaySeconds)
+	runs := seconds / float64(cmp.Or(probe.PeriodSeconds, defaultPeriodSeconds))
+	return float64(occurrences(event)) >= leastShare*runs
 }
 
 // podEvents returns the pod's events, without those of containers that the question leaves out.
