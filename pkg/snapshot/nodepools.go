@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 
+	"k8s.io/utils/ptr"
+
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/objectstream"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
@@ -38,7 +40,7 @@ func (s *Snapshot) findUndecodedPools() *undecodedPools {
 	items, _ := listItems(data)
 	for _, item := range items {
 		err := nodePoolError(item)
-		if err == nil {
+		if err == nil && !hasUnrenderedBudget(item) {
 			continue
 		}
 		if err = nodePoolError(withoutVariables(item)); err == nil {
@@ -60,6 +62,18 @@ func (s *Snapshot) findUndecodedPools() *undecodedPools {
 func nodePoolError(item []byte) error {
 	_, err := karpenter.DecodeNodePools(slices.Concat([]byte(`{"items":[`), item, []byte(`]}`)))
 	return err
+}
+
+// hasUnrenderedBudget reports whether a manifest has a variable in a field of a budget that decodes with any text. In a NodePool that the API
+// server has stored, nothing replaces the variable any more.
+func hasUnrenderedBudget(item []byte) bool {
+	pool, err := karpenter.DecodeNodePool(item)
+	if err != nil || pool.UID != "" {
+		return false
+	}
+	return slices.ContainsFunc(pool.Disruption().Budgets, func(budget karpenter.Budget) bool {
+		return variablePattern().MatchString(budget.Nodes) || variablePattern().MatchString(ptr.Deref(budget.Schedule, ""))
+	})
 }
 
 // variablePattern matches the start of a variable of Flux, envsubst, kustomize or a template.

@@ -1,6 +1,7 @@
 package scaledown
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -52,6 +53,10 @@ func (c *Cluster) readPools(overrides []karpenter.NodePool) {
 	rules.ReasonsDefault = rules.ReasonsDefault && !slices.ContainsFunc(pools, isStoredWithoutReasons)
 	_, isRecorded := c.Snap.Now()
 	for _, pool := range pools {
+		if slices.Contains(c.Snap.UnrenderedNodePools(), pool.Name) {
+			c.PoolsErr = cmp.Or(c.PoolsErr, fmt.Errorf("NodePool %q has an unrendered variable; render it first", pool.Name))
+			continue
+		}
 		written := pool.Raw
 		if isStored := isRecorded || pool.UID != ""; isStored && rules.ReasonsDefault {
 			written = nodepoolfile.AsWritten(pool.Raw)
