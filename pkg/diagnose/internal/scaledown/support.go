@@ -27,9 +27,9 @@ func OverrideInGroup(c *Cluster, group, flag string) (_ support.Override, found 
 	if !ProviderOf(c, support.ClusterAutoscaler).Hosted() {
 		return support.Override{}, false
 	}
-	for _, candidate := range GroupsOf(c).All {
-		if candidate.Name == group && len(candidate.Nodes) > 0 {
-			return OverrideOn(c, c.NodeNamed(candidate.Nodes[0]).State, flag)
+	for _, status := range GroupsNamed(c, group) {
+		if simulated := GroupsOf(c).Of(status); simulated != nil && len(simulated.Nodes) > 0 {
+			return OverrideOn(c, c.NodeNamed(simulated.Nodes[0]).State, flag)
 		}
 	}
 	return support.Override{}, false
