@@ -99,6 +99,8 @@ func driftCauses(drift report.PlanDrift) (causes []string) {
 // of them are blocked.
 func (a *assessment) driftPace(drift report.PlanDrift) string {
 	switch {
+	case a.staysNotReady(drift.NodePool):
+		return ", which is not Ready and launches no node"
 	case drift.AtOnce == 0:
 		return ", and its budgets allow no replacement within a week"
 	case drift.Held == len(drift.Nodes):

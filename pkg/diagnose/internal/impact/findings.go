@@ -27,7 +27,7 @@ type PoolForecast struct {
 	Name string
 	// LosesInstanceTypes is set if its requirements exclude every known instance type only with the change.
 	LosesInstanceTypes bool
-	// Unreplaced counts the drifted nodes for whose pods there is no other node, although nothing blocks their replacement.
+	// Unreplaced counts the drifted nodes for whose pods there is no other node.
 	Unreplaced int
 }
 
@@ -169,6 +169,7 @@ func (a *assessment) checkPoolForecast(outlook *plan.Outlook, pool string) {
 			forecast.Unreplaced = outlook.After.Irreplaceable(drift.Nodes)
 		}
 	}
+	forecast.Unreplaced = max(forecast.Unreplaced, a.countStrandedNodes(pool))
 	for _, finding := range check.Output(a.Rules.Pool(forecast)) {
 		a.addTitledFinding(finding.Subject, finding)
 	}
