@@ -48,10 +48,12 @@ func PoolCauseOf(fit rollout.Fit, pod *corev1.Pod) PoolCause {
 		c.taint(fit)
 	case rollout.PoolVolume:
 		c.volume()
+	case rollout.PoolAffinity:
+		c.affinity()
 	case rollout.PoolLimit:
 		c.limit()
 	case rollout.PoolLacksDevice, rollout.PoolTooSmall:
-		c.instanceTypes()
+		c.instanceTypes(fit)
 	case rollout.LaunchFailed, rollout.OtherLaunchFailed:
 		c.launchFailed()
 	case rollout.NodeNotJoined:
@@ -62,7 +64,8 @@ func PoolCauseOf(fit rollout.Fit, pod *corev1.Pod) PoolCause {
 	if obstacle.Event != nil {
 		c.Because = append(c.Because, facts.EventEvidence(*obstacle.Event, "why no node is added"))
 	}
-	if obstacle.Inferred {
+	mayNotSuffice := fit.Doubt != "" && (obstacle.Kind == rollout.PoolTaint || obstacle.Kind == rollout.PoolLimit)
+	if obstacle.Inferred || mayNotSuffice {
 		c.Confidence = report.Likely
 	}
 	return c.PoolCause
@@ -232,6 +235,10 @@ func (c *poolCause) taint(fit rollout.Fit) {
 			c.Remedy.Summary += " That alone is not enough."
 			return
 		}
+		if fit.Doubt != "" {
+			c.Remedy.Summary += " That may not be enough: " + fit.Doubt + "."
+			return
+		}
 		c.Tolerable = c.obstacle.Taints
 	}
 }
@@ -254,6 +261,29 @@ func (c *poolCause) volume() {
 	c.Because = append(c.Because, report.Evidence{Source: "api:persistentvolumes/" + c.obstacle.Volume, Field: "spec.nodeAffinity", Value: required.String(), Means: "where the volume is"})
 	c.citeOffered()
 	c.advise("allow the volume's zone", "Allow %s in %s of %s, and give its node class a subnet there.", place, c.obstacle.Offered.Field, c.title())
+}
+
+func (c *poolCause) affinity() {
+	misfit := c.obstacle.Misfit
+	c.Reason = "NodePoolPodAffinity"
+	c.Key = misfit.Key
+	c.cite("spec.template", misfit.Key, "no value that a new node can have for this label suits the pod")
+	if misfit.Predicate == podfit.PodAffinity {
+		c.addCause("a new node %s", misfit)
+		c.citePod("spec.affinity.podAffinity", misfit.Key, "its node has to share this label with a selected pod")
+		c.advise("relax the pod affinity", "Make room beside the pods that the pod affinity selects, or make that affinity preferred instead of required.")
+		return
+	}
+	other := misfit.ConflictingPod
+	owner := c.pod
+	if misfit.ByOtherPod {
+		owner = other
+	}
+	c.addCause("each %s of the pool has a conflicting pod, such as %s/%s", misfit.Key, other.Namespace, other.Name)
+	c.Because = append(c.Because, report.Evidence{
+		Source: "api:pods/" + owner.Namespace + "/" + owner.Name, Field: "spec.affinity.podAntiAffinity", Value: misfit.Key, Means: "the two pods cannot share this label",
+	})
+	c.advise("relax the anti-affinity", "Relax the anti-affinity of pod %s/%s in its template, or allow another %s in %s.", owner.Namespace, owner.Name, misfit.Key, c.title())
 }
 
 func (c *poolCause) limit() {
@@ -280,7 +310,7 @@ func (c *poolCause) limit() {
 	c.advise("raise the NodePool limits", "Unless the cap is intended, raise %s of %s by the whole capacity of a node for this pod.", check.Join(fields), c.title())
 }
 
-func (c *poolCause) instanceTypes() {
+func (c *poolCause) instanceTypes(fit rollout.Fit) {
 	requests := podfit.Requests(c.pod)
 	var amounts []string
 	for _, name := range c.obstacle.Resources {
@@ -291,6 +321,10 @@ func (c *poolCause) instanceTypes() {
 	c.addCause("the pod requests %s, and the pool's requirements have %s", check.Join(amounts), c.obstacle.Offered)
 	c.citePod("spec.containers[*].resources.requests", check.Join(amounts), "as the scheduler counts the pod")
 	c.citeOffered()
+	if c.obstacle.Kind == rollout.PoolLacksDevice && fit.Choice.Device != "" { // it has GPUs of another manufacturer
+		c.advise("add a GPU NodePool", "Correct the request, or add a NodePool whose instances have %s.", c.obstacle.ResourceNames())
+		return
+	}
 	if c.obstacle.Kind == rollout.PoolLacksDevice {
 		c.advise("add a GPU NodePool", "Add a NodePool with GPU instances and a taint, and let the pod use it. In %s, other pods could take such a node.", c.title())
 		return

@@ -1,6 +1,7 @@
 package scaledown
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -28,6 +29,9 @@ type LimitHold struct {
 	// Nodes is how many nodes of the pool's present sizes they need, and Limits are the raised values that allow those.
 	Nodes  int
 	Limits corev1.ResourceList
+
+	// doubt says why one of the pods may stay Pending under those limits too.
+	doubt string
 }
 
 // LimitHoldOf returns the pods that a NodePool's limits keep Pending, or nil. A pod counts only if it would fit an empty node like one
@@ -56,6 +60,7 @@ func LimitHoldOf(s *snapshot.Snapshot, pool *karpenter.NodePool, at time.Time) *
 		}
 		newest.Add(pod)
 		hold.Pods = append(hold.Pods, pod)
+		hold.doubt = cmp.Or(hold.doubt, fit.Doubt)
 	}
 	hold.Nodes = len(added)
 	hold.Limits = exceededLimits(pool, totalCapacity(added...))
@@ -144,10 +149,14 @@ func (h *LimitHold) Fix() check.Remedy {
 			Short:   "use another NodePool",
 		}
 	}
-	return check.Remedy{
+	remedy := check.Remedy{
 		Summary:  fmt.Sprintf("Unless the cap is intended, raise spec.limits of %s to allow %s for %s.", h.Pool.Name, check.Plural(h.Nodes, "more node"), check.Plural(len(h.Pods), "Pending pod")),
 		Short:    "raise the NodePool limits",
 		Steps:    patchPoolSpec(h.Pool.Name, h.Limits, "limits"),
 		Cautions: ImpliedWarning(report.CautionSideEffect, fmt.Sprintf("NodePool %s can then grow to the new limit.", h.Pool.Name)),
 	}
+	if h.doubt != "" {
+		remedy.Cautions = report.Warn(report.CautionPrecondition, "That may not be enough: "+h.doubt+".").And(remedy.Cautions)
+	}
+	return remedy
 }

@@ -19,13 +19,20 @@ import (
 
 // This file rules out a NodePool by what its requirements say about its instances. What they do not show is taken to fit.
 
+const nvidiaGPU corev1.ResourceName = "nvidia.com/gpu"
+
 var (
 	familyLabels = []string{
 		"karpenter.k8s.aws/instance-category", "eks.amazonaws.com/instance-category", "karpenter.k8s.aws/instance-family", "eks.amazonaws.com/instance-family",
 		"karpenter.azure.com/sku-family",
 	}
 	gpuCountLabels = []string{"karpenter.k8s.aws/instance-gpu-count", "eks.amazonaws.com/instance-gpu-count", "karpenter.azure.com/sku-gpu-count"}
-	gpus           = []corev1.ResourceName{"nvidia.com/gpu", "amd.com/gpu"}
+	gpuMakerLabels = []string{
+		"karpenter.k8s.aws/instance-gpu-manufacturer", "eks.amazonaws.com/instance-gpu-manufacturer", "karpenter.azure.com/sku-gpu-manufacturer",
+	}
+	// gpuMakers has the value of those labels for each resource.
+	gpuMakers = map[corev1.ResourceName]string{nvidiaGPU: "nvidia", "amd.com/gpu": "amd"}
+	gpus      = slices.Sorted(maps.Keys(gpuMakers))
 	// withoutGPU matches the categories, families and types of EC2, and the families and sizes of Azure, that have no GPU.
 	withoutGPU = lazyregexp.New(`^(?:[acdhimrtxz](?:\d[a-z0-9-]*(?:\.[a-z0-9-]+)?)?|[ABDEFLM]|Standard_[ABDEFLM]\d\w*)$`)
 	// withGPU matches those that have one.
@@ -35,14 +42,18 @@ var (
 	ec2Type   = lazyregexp.New(`^([a-z][3-9][a-z-]*)\.(\w+)$`)
 )
 
-// instanceObstacles returns the requirement of a NodePool that allows only instances without a GPU, and the one that allows only those with
-// too little CPU or memory for some requests.
+// instanceObstacles returns the requirement of a NodePool that allows only instances without the requested kind of GPU, and the one that
+// allows only those with too few CPUs or GPUs, or too little memory.
 func (g Growth) instanceObstacles(pool *karpenter.NodePool, requests corev1.ResourceList) (obstacles []PoolObstacle) {
 	find := func(kind PoolObstacleKind, names ...corev1.ResourceName) {
 		wanted := corev1.ResourceList{}
 		for _, name := range names {
-			if amountOf(requests, name) > 0 {
-				wanted[name] = requests[name]
+			if amountOf(requests, name) == 0 {
+				continue
+			}
+			wanted[name] = requests[name]
+			if kind == PoolLacksDevice { // the number is a matter of size
+				wanted[name] = *resource.NewQuantity(1, resource.DecimalSI)
 			}
 		}
 		own := pool.Spec.Template.Spec.Requirements
@@ -68,6 +79,12 @@ func (g Growth) instanceObstacles(pool *karpenter.NodePool, requests corev1.Reso
 
 // excludes reports whether a requirement allows only instances that lack the CPUs, memory or GPUs for some requests.
 func (g Growth) excludes(r karpenter.Requirement, requests corev1.ResourceList) bool {
+	if slices.Contains(gpuMakerLabels, r.Key) {
+		allowed := requirement.Of(r.NodeSelectorRequirement)
+		return slices.ContainsFunc(gpus, func(name corev1.ResourceName) bool {
+			return amountOf(requests, name) > 0 && !allowed.Allows(gpuMakers[name])
+		})
+	}
 	values := r.Values
 	if r.Operator == corev1.NodeSelectorOpDoesNotExist {
 		return slices.Contains(gpuCountLabels, r.Key) && needsGPU(requests)
@@ -128,8 +145,13 @@ func allowsOnlyGPUs(pool *karpenter.NodePool) bool {
 	})
 }
 
-func needsGPU(requests corev1.ResourceList) bool {
-	return slices.ContainsFunc(gpus, func(name corev1.ResourceName) bool { return amountOf(requests, name) > 0 })
+func needsGPU(requests corev1.ResourceList) bool { return gpusIn(requests) > 0 }
+
+func gpusIn(amounts corev1.ResourceList) (count float64) {
+	for _, name := range gpus {
+		count += amountOf(amounts, name)
+	}
+	return count
 }
 
 // isTooSmallFor reports whether no instance with a label holds some requests. The kubelet reserves a part of every instance, so one of
@@ -142,8 +164,10 @@ func (g Growth) isTooSmallFor(key, value string, requests corev1.ResourceList) b
 		return err == nil && cpus >= number
 	case slices.Contains(memoryLabels, key):
 		return err == nil && amountOf(requests, corev1.ResourceMemory) >= number*(1<<20)
-	case slices.Contains(gpuCountLabels, key): // a GPU can be shared, so only its absence decides
-		return err == nil && number < 1 && needsGPU(requests)
+	case slices.Contains(gpuCountLabels, key): // a node that shares its GPUs advertises more than it has
+		node := g.nodeWith(key, value)
+		isShared := node != nil && gpusIn(node.Status.Capacity) >= gpusIn(requests)
+		return err == nil && number < gpusIn(requests) && !isShared
 	case slices.Contains(familyLabels, key):
 		return needsGPU(requests) && withoutGPU().MatchString(value)
 	case slices.Contains(sizeLabels, key):
@@ -157,7 +181,10 @@ func (g Growth) isTooSmallFor(key, value string, requests corev1.ResourceList) b
 // isTypeTooSmall goes by a node of an instance type, or else by its name on EC2.
 func (g Growth) isTypeTooSmall(name string, requests corev1.ResourceList) bool {
 	if node := g.nodeOfType(name); node != nil {
-		return shareOf(requests, node).largest() > 1
+		capacity := node.Status.Capacity
+		exceedsCapacity := func(gpu corev1.ResourceName) bool { return amountOf(requests, gpu) > amountOf(capacity, gpu) }
+		// A node advertises no GPU until its device plugin runs.
+		return shareOf(requests, node).largest() > 1 || (gpusIn(capacity) > 0 && slices.ContainsFunc(gpus, exceedsCapacity))
 	}
 	parts := ec2Type().FindStringSubmatch(name)
 	if parts == nil {
@@ -176,16 +203,21 @@ func cpusOfSize(size string) float64 {
 	return math.Inf(1)
 }
 
-type nodeOfTypeKey struct{ name string }
-
 func (g Growth) nodeOfType(name string) *corev1.Node {
+	return g.nodeWith(corev1.LabelInstanceTypeStable, name)
+}
+
+type nodeWithKey struct{ key, value string }
+
+// nodeWith returns the first node with a label, or nil.
+func (g Growth) nodeWith(key, value string) *corev1.Node {
 	if g.Snap == nil {
 		return nil
 	}
-	node, _ := g.Snap.Derived(nodeOfTypeKey{name}, func() any {
+	node, _ := g.Snap.Derived(nodeWithKey{key, value}, func() any {
 		nodes, _ := g.Snap.Nodes()
 		for i := range nodes {
-			if nodes[i].Labels[corev1.LabelInstanceTypeStable] == name {
+			if nodes[i].Labels[key] == value {
 				return &nodes[i]
 			}
 		}

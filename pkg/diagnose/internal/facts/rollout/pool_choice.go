@@ -108,14 +108,23 @@ func knownDeviceOf(s *snapshot.Snapshot, pool *karpenter.NodePool, pod *corev1.P
 		if !podfit.IsExtendedResource(name) || amountOf(requests, name) == 0 {
 			continue
 		}
-		isNamedAfter := func(taint corev1.Taint) bool { return taint.Key == string(name) }
-		hasDevice := func(model podfit.Host) bool { return amountOf(model.Node.Status.Capacity, name) > 0 }
-		isInSpec := slices.ContainsFunc(pool.Spec.Template.Spec.Taints, isNamedAfter) || (slices.Contains(gpus, name) && allowsOnlyGPUs(pool))
-		if isInSpec || (s != nil && slices.ContainsFunc(emptyNodesOf(s, pool.Name), hasDevice)) {
+		if showsDevice(s, pool, name) || (slices.Contains(gpus, name) && allowsOnlyGPUs(pool)) {
 			return name
 		}
 	}
 	return ""
+}
+
+// showsDevice reports whether a taint or a requirement of a pool names a device or its manufacturer, or one of its nodes has it.
+func showsDevice(s *snapshot.Snapshot, pool *karpenter.NodePool, name corev1.ResourceName) bool {
+	isNamedAfter := func(taint corev1.Taint) bool { return taint.Key == string(name) }
+	namesMaker := func(r karpenter.Requirement) bool {
+		return slices.Contains(gpuMakerLabels, r.Key) && r.Operator == corev1.NodeSelectorOpIn && slices.Contains(r.Values, gpuMakers[name])
+	}
+	hasDevice := func(model podfit.Host) bool { return amountOf(model.Node.Status.Capacity, name) > 0 }
+	spec := &pool.Spec.Template.Spec
+	isInSpec := slices.ContainsFunc(spec.Taints, isNamedAfter) || slices.ContainsFunc(spec.Requirements, namesMaker)
+	return isInSpec || (s != nil && slices.ContainsFunc(emptyNodesOf(s, pool.Name), hasDevice))
 }
 
 // selectsOnlyDefaults reports whether a pod needs no GPU, and requires no label beyond those that charts set to exclude unusual nodes.

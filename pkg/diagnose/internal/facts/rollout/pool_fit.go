@@ -21,6 +21,10 @@ type Fit struct {
 	Obstacles []PoolObstacle
 	// Choice is set for a pool of [PoolsFor] or [WaitOf].
 	Choice Choice
+	// Doubt is a clause that says why the pod may stay Pending without these obstacles. SizeUnknown is set if the pool lists its instance
+	// types, and nothing shows that one holds the pod. Only [WaitOf] sets them.
+	Doubt       string
+	SizeUnknown bool
 }
 
 // FitOf compares a NodePool with a pod and its bound volumes. The pod need not exist, and the snapshot may be nil. [WaitOf] adds what

@@ -23,6 +23,8 @@ const (
 	PoolLacksDevice
 	PoolTaint
 	PoolVolume
+	// PoolAffinity is about pod affinity or anti-affinity that excludes every new node of the pool.
+	PoolAffinity
 	PoolLimit
 	// LaunchFailed is about a NodeClaim of the pool that gets no instance, and NodeNotJoined about one that gets no usable node.
 	LaunchFailed
@@ -46,6 +48,8 @@ type PoolObstacle struct {
 	Volume   string
 	// Offered is the pool's own label or requirement that excludes the pod. Its Field is "" if the pool does not define the label.
 	Offered podfit.RequiredLabel
+	// Misfit is why the scheduler would reject a new node, for PoolAffinity.
+	Misfit podfit.Misfit
 	// Resources are the limits that a new node would exceed, or the requests that no instance of the pool holds.
 	Resources []corev1.ResourceName
 	// Claim is the NodeClaim whose launch is the obstacle. It is nil if that was deleted.
@@ -77,6 +81,11 @@ func (o PoolObstacle) String() string {
 		return fmt.Sprintf("has the taint %s, which the pod does not tolerate", o.Taints[0].ToString())
 	case PoolVolume:
 		return fmt.Sprintf("does not allow %s, where the pod's volume is", o.Required)
+	case PoolAffinity:
+		if o.Misfit.Predicate == podfit.PodAntiAffinity {
+			return "can launch only nodes that pod anti-affinity excludes"
+		}
+		return "can launch no node that meets the pod affinity"
 	case PoolLimit:
 		return "has no room for the node within its limits"
 	case LaunchFailed:

@@ -11,6 +11,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/internal/podfit"
+	"github.com/noderes/kubectl-noderes/pkg/internal/requirement"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/platform"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
@@ -185,8 +187,8 @@ func (p pendingPod) mayHold(claim *karpenter.NodeClaim) bool {
 	return true
 }
 
-// isMeantForOtherNodes reports whether no NodePool is eligible for the pod, while it names its node, or selects one that Karpenter does not
-// manage.
+// isMeantForOtherNodes reports whether no NodePool is eligible for the pod, while it names its node, or selects a node or a node group
+// that Karpenter does not manage.
 func (p pendingPod) isMeantForOtherNodes(fits []Fit) bool {
 	namesNode := func(obstacle PoolObstacle) bool { return obstacle.Required.Requirement.Key == corev1.LabelHostname }
 	mayLaunch := func(fit Fit) bool { return !slices.ContainsFunc(fit.Obstacles, namesNode) }
@@ -195,6 +197,9 @@ func (p pendingPod) isMeantForOtherNodes(fits []Fit) bool {
 	}
 	if slices.ContainsFunc(fits, func(fit Fit) bool { return fit.Suits() && fit.IsEligible() }) {
 		return false
+	}
+	if p.selectsNodeGroup(fits) {
+		return true
 	}
 	anySuits := slices.ContainsFunc(fits, Fit.Suits)
 	requests := podfit.Requests(p.pod)
@@ -209,6 +214,19 @@ func (p pendingPod) isMeantForOtherNodes(fits []Fit) bool {
 		}
 	}
 	return false
+}
+
+// selectsNodeGroup reports whether the pod requires a label in which a provider names its node groups, and that no NodePool defines.
+// That group may have no nodes.
+func (p pendingPod) selectsNodeGroup(fits []Fit) bool {
+	return slices.ContainsFunc(podfit.RequiredLabels(p.pod), func(label podfit.RequiredLabel) bool {
+		key := label.Requirement.Key
+		defines := func(fit Fit) bool {
+			_, isDefined := offeredLabels(p.snap, fit.Pool)[key]
+			return isDefined
+		}
+		return slices.Contains(platform.PoolLabels, key) && !requirement.Of(label.Requirement).AllowsAbsence() && !slices.ContainsFunc(fits, defines)
+	})
 }
 
 func hasDevices(node *corev1.Node, requests corev1.ResourceList) bool {
@@ -229,6 +247,9 @@ func (p pendingPod) addObserved(fit *Fit, wait PoolWait) {
 			fit.add(p.withoutNode(claim, fit.Pool)...)
 		}
 		return
+	}
+	if !wait.NodeExpected {
+		p.addPodNeeds(fit)
 	}
 	if wait.Event != nil && wait.Event.Reason == failedReason {
 		fit.add(reportedObstacles(p.snap, *fit, p.pod, wait.Event)...)

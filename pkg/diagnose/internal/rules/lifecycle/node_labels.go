@@ -138,6 +138,10 @@ func missingLabelFix(pod *facts.Pod, nodes []corev1.Node, label podfit.RequiredL
 	switch {
 	case key == corev1.LabelHostname:
 		return check.Remedy{Action: report.ActionFix, Summary: "Correct the name in the pod template. If that node and its volume are permanently gone, recreate the PVC.", Steps: listNodes(pod)}
+	case namesNodeGroup(label):
+		group := strings.Join(label.Requirement.Values, " or ")
+		summary := fmt.Sprintf("Node group %s has no nodes. Scale it up, or correct its name in the pod template. The provider sets this label, so do not add it elsewhere.", group)
+		return check.Remedy{Action: report.ActionFix, Summary: summary, Steps: listLabels(pod)}
 	case slices.Contains(machineLabels, key):
 		return check.Remedy{Action: report.ActionFix, Summary: fmt.Sprintf("Add a node with %s, or select in the pod template what the nodes have.", label.String()), Steps: listLabels(pod)}
 	case len(nodeValues) > 0 && len(nodeValues) <= 3:
@@ -168,6 +172,10 @@ func missingLabelFix(pod *facts.Pod, nodes []corev1.Node, label podfit.RequiredL
 		}
 	}
 	return check.Remedy{Action: report.ActionFix, Summary: "Correct one of both: the labels of the nodes, or what the pod template selects.", Steps: listLabels(pod)}
+}
+
+func namesNodeGroup(label podfit.RequiredLabel) bool {
+	return slices.Contains(platform.PoolLabels, label.Requirement.Key) && label.Requirement.Operator == corev1.NodeSelectorOpIn
 }
 
 func isKarpenterNode(node corev1.Node) bool { return node.Labels[karpenter.NodePoolLabel] != "" }

@@ -46,7 +46,7 @@ func explainPools(pod *facts.Pod) (explanation, bool) {
 	e.headline = poolHeadline(fit, cause.Headline)
 	e.figures = cause.Figures
 	e.because = cause.Because
-	e.replacesMessage = true
+	e.replacesMessage = !fit.Has(rollout.PoolAffinity)
 	if hold != nil {
 		usage, because := hold.Usage()
 		e.figures = []report.Figure{report.FigureCause.Row(usage)}
@@ -57,6 +57,10 @@ func explainPools(pod *facts.Pod) (explanation, bool) {
 	if taints := cause.Tolerable; len(taints) > 0 {
 		if typed, ok := fix.Tolerate(pod, taints, check.Remedy{Summary: "Tolerate the " + check.Noun(len(taints), "taint") + "."}); ok {
 			e.remedy = typed
+			if fit.SizeUnknown {
+				e.confidence = report.Likely
+				e.remedy.Cautions = report.Warn(report.CautionPrecondition, "Check first that one of the pool's instance types holds the pod. No node shows their size.").And(typed.Cautions)
+			}
 		}
 	}
 	if len(fits) > 1 {

@@ -95,8 +95,11 @@ func openedByToleration(pod *facts.Pod, keys string) (opened []podfit.Verdict) {
 	return opened
 }
 
-// openedByLabels returns the verdicts on all nodes, unless the pod already selects one.
+// openedByLabels returns the verdicts on all nodes, unless the pod already selects one, or selects a node group that none of them can join.
 func openedByLabels(pod *facts.Pod) (opened []podfit.Verdict) {
+	if slices.ContainsFunc(podfit.RequiredLabels(pod.Object), namesNodeGroup) {
+		return nil
+	}
 	for _, host := range facts.SchedulerView(pod.Snap).Hosts {
 		if podfit.MatchesNodeAffinity(pod.Object, host.Node) {
 			return nil
