@@ -59,7 +59,7 @@ func (c *collector) readNamedPod(ctx context.Context, name types.NamespacedName)
 		c.work.Go(func() { c.readObjectEvents(ctx, name.Namespace, controller.Kind, controller.Name) }) // they show earlier pods that failed
 	}
 	status := &corev1.PodStatus{Phase: pod.Status.Phase, Conditions: pod.Status.Conditions, InitContainerStatuses: pod.Status.InitContainerStatuses, ContainerStatuses: pod.Status.ContainerStatuses}
-	c.readRevisionsOfKilledPod(ctx, &pod.Metadata, status, c.readsReplicas)
+	c.readRevisionsOfFailedPod(ctx, &pod.Metadata, status, c.readsReplicas)
 	c.pending.record(name.Namespace, &corev1.PodSpec{NodeName: pod.Spec.NodeName, Volumes: pod.Spec.Volumes}, status)
 	if pod.Spec.NodeName != "" {
 		return pod.Spec.NodeName, apiclient.ValidatePathSegments(pod.Spec.NodeName)

@@ -64,14 +64,16 @@ func (c *collector) readReplicas(ctx context.Context, ref workload.Ref) error {
 	})
 }
 
-// readRevisionsOfKilledPod reads, in the background, what shows the change before a kill. withReplicas adds how the older pods fare.
-func (c *collector) readRevisionsOfKilledPod(ctx context.Context, pod *metav1.ObjectMeta, status *corev1.PodStatus, withReplicas bool) {
-	if !hasKilledContainer(status) {
+// readRevisionsOfFailedPod reads, in the background, what shows the change before a kill or a failed image pull. withReplicas adds how the
+// older pods fare after a kill.
+func (c *collector) readRevisionsOfFailedPod(ctx context.Context, pod *metav1.ObjectMeta, status *corev1.PodStatus, withReplicas bool) {
+	isKilled := hasKilledContainer(status)
+	if !isKilled && !lacksImage(status) {
 		return
 	}
 	c.work.Go(func() {
 		if ref, isChanged := changedWorkloadOf(pod, func(ref workload.Ref) []byte { return c.owner(ctx, ref) }); isChanged {
-			c.startRevisionReads(ctx, ref, withReplicas)
+			c.startRevisionReads(ctx, ref, withReplicas && isKilled)
 		}
 	})
 }
@@ -118,6 +120,14 @@ func changedWorkloadOf(pod *metav1.ObjectMeta, get func(workload.Ref) []byte) (w
 // revisionsKey and replicasKey are the keys under which a run notes that it lists a workload's revisions and pods.
 func revisionsKey(ref workload.Ref) string { return "revisions " + workloadPath(ref) }
 func replicasKey(ref workload.Ref) string  { return "replicas " + workloadPath(ref) }
+
+// lacksImage reports whether a container waits for an image that an earlier revision may not have needed.
+func lacksImage(status *corev1.PodStatus) bool {
+	return slices.ContainsFunc(slices.Concat(status.InitContainerStatuses, status.ContainerStatuses), func(container corev1.ContainerStatus) bool {
+		waiting := container.State.Waiting
+		return waiting != nil && slices.Contains([]string{"ErrImagePull", "ImagePullBackOff", "InvalidImageName"}, waiting.Reason)
+	})
+}
 
 func hasKilledContainer(status *corev1.PodStatus) bool {
 	return slices.ContainsFunc(slices.Concat(status.InitContainerStatuses, status.ContainerStatuses), func(container corev1.ContainerStatus) bool {

@@ -40,6 +40,13 @@ func TestRevisionsAreReadForAKilledPodOfAChangedWorkload(t *testing.T) {
 	}
 }
 
+func TestRevisionsAreReadAfterAFailedPull(t *testing.T) {
+	s := badRolloutServer(t, "other", `"state": {"waiting": {"reason": "ImagePullBackOff"}}`)
+	if got := namesIn(t, s.collect(t, podRequest("web-2-a")), "replicasets"); got != "web-1 web-2" {
+		t.Errorf("got the ReplicaSets %q, want both", got)
+	}
+}
+
 // badRolloutServer has the Deployment web, whose second revision changed a variable and an argument to secret. Only the pod of the first
 // revision is on another node. The pod web-2-a has the given state.
 func badRolloutServer(t *testing.T, secret, state string) *server {
