@@ -132,9 +132,8 @@ func (s *Snapshot) Unreadable() []Gap {
 }
 
 // FailedParses returns an entry for each list that has been accessed so far and could not be parsed, as a whole or in part. Unlike
-// [Snapshot.Unreadable], it reads no list itself but the NodePools, which their users decode on their own.
+// [Snapshot.Unreadable], it reads no list itself.
 func (s *Snapshot) FailedParses() []FailedRead {
-	s.undecodedPools()
 	var reads []FailedRead
 	for _, value := range s.seenLosses.Range {
 		if gap, ok := value.(Gap); ok {

@@ -33,7 +33,7 @@ func (s *Snapshot) UnrenderedNodePools() []string { return s.undecodedPools().un
 
 func (s *Snapshot) findUndecodedPools() *undecodedPools {
 	found := &undecodedPools{}
-	data, err := s.CustomList(nodePoolsResource)
+	data, err := s.customList(nodePoolsResource)
 	if err != nil { // the list's own error is reported
 		return found
 	}

@@ -160,6 +160,13 @@ func (s *Snapshot) PersistentVolumeClaims() ([]corev1.PersistentVolumeClaim, err
 // "nodepools.karpenter.sh": a List whose items are for the caller to decode.
 // It is bounded like every other list, and no quantity in it is endless.
 func (s *Snapshot) CustomList(resource string) ([]byte, error) {
+	if resource == nodePoolsResource {
+		s.undecodedPools() // records what the caller will fail to decode
+	}
+	return s.customList(resource)
+}
+
+func (s *Snapshot) customList(resource string) ([]byte, error) {
 	if data, ok := s.edited[resource]; ok {
 		return bytes.Clone(data), nil
 	}
