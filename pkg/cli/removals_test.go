@@ -120,6 +120,9 @@ func TestLiveRunsFindTheSameRemovals(t *testing.T) {
 			args := append([]string{"-o", "json"}, question.args...)
 			from, _ := answered(t, append(args, "--from", cases.Path(t, question.bundle))...)
 			live, errOut := answered(t, append(args, "--access=api", "--kubeconfig", configOf(t, server.URL, server.Certificate()))...)
+			if live == "" {
+				t.Fatalf("the live run has no report: %s", errOut)
+			}
 			want := removalsIn(t, from)
 			if got := removalsIn(t, live); got != want || want == "map[]" {
 				t.Errorf("live %s, from the dump %s\n%s", got, want, errOut)

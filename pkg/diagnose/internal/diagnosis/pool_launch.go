@@ -22,7 +22,9 @@ var (
 )
 
 // InPool puts the name of a NodePool into a fix of [LaunchErrors] or [ScaleUpErrors].
-func InPool(template, title string) string { return strings.NewReplacer("{pool}", title).Replace(template) }
+func InPool(template, title string) string {
+	return strings.NewReplacer("{pool}", title).Replace(template)
+}
 
 // LaunchFix returns the fix for a known launch error of a pool. claim is "" if the NodeClaim no longer exists.
 func LaunchFix(m signatures.Match, pool string, class karpenter.NodeClassRef, claim string) check.Remedy {
