@@ -114,7 +114,7 @@ func warns(r report.Report) bool {
 
 func (a agreement) nodeInScan(node report.Report) {
 	if warns(node) {
-		a.check("node in scan", node, len(a.scan.Scan.Rows)+len(a.scan.Scan.Interrupted) > 0, node.Answer.Code)
+		a.check("node in scan", node, len(a.scan.Scan.Rows)+len(a.scan.Scan.Interrupted)+len(a.scan.Scan.Skipped) > 0, node.Answer.Code)
 	}
 }
 

@@ -79,7 +79,7 @@ func viewsOf(recording recorded, withSummaries bool) (views []view) {
 		return views
 	}
 	if scanned, err := diagnose.Scan(recording.s, diagnose.Scope{Pods: &workload.Selection{}, Nodes: true}, options); err == nil {
-		views = append(views, view{question: "scan", reassures: len(scanned.Scan.Rows) == 0, concerns: isFaultOfPool,
+		views = append(views, view{question: "scan", reassures: len(scanned.Scan.Rows)+len(scanned.Scan.Skipped) == 0, concerns: isFaultOfPool,
 			names: func(report.Finding) bool { return false }})
 	}
 	if planned, err := diagnose.Plan(recording.s, diagnose.PlanOptions{}, options); err == nil {

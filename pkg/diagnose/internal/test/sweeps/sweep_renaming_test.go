@@ -211,11 +211,15 @@ func (r renaming) verdict(of report.Report) []string {
 // tiedNodes are the bundles in which the simulation may take either of two nodes first, and those nodes have different blockers.
 var tiedNodes = []string{
 	"budgets/grace-period-outlasts-the-drift-window/bundle", "removals/do-not-evict-has-no-effect/bundle",
-	"scale-down/nominations-of-moves-are-no-blocker/bundle", "verify/turnover-stops-after-the-fix/bundle",
+	"scale-down/nominations-of-moves-are-no-blocker/bundle", "scale-down/static-pool-with-a-waiting-pod-keeps-its-count/bundle",
+	"verify/turnover-stops-after-the-fix/bundle",
 }
 
 // tiedContainers is a bundle in which two containers need the same fix, so that a node's answer takes the first by name.
 const tiedContainers = "cpu/waiting-pod-on-a-full-node/bundle"
+
+// tiedPods is a bundle in which the kubelet may evict either of two pods next.
+const tiedPods = "evictions/rejected-pod-names-the-wrong-threshold/bundle"
 
 func TestSweepReversingNamesChangesOnlyNames(t *testing.T) {
 	compared := 0
@@ -225,7 +229,8 @@ func TestSweepReversingNamesChangesOnlyNames(t *testing.T) {
 			t.Fatal(err)
 		}
 		names := newRenaming(recording.s, files)
-		if len(names.objects)+len(names.containers) == 0 || slices.Contains(tiedNodes, recording.name) || recording.name == tiedContainers {
+		hasTie := slices.Contains(tiedNodes, recording.name) || recording.name == tiedContainers || recording.name == tiedPods
+		if len(names.objects)+len(names.containers) == 0 || hasTie {
 			continue
 		}
 		ask := asker(snapshotOf(t, names.files(t, files)))
