@@ -25,7 +25,7 @@ type undecodedPools struct {
 // trackNodePools makes a NodePool that does not decode a loss, like an item of a typed list.
 func (s *Snapshot) trackNodePools() {
 	s.undecodedPools = sync.OnceValue(s.findUndecodedPools)
-	s.losses[listPath(nodePoolsResource)] = func() (*skippedItems, error) { return &s.undecodedPools().lost, nil }
+	s.losses[listPath(nodePoolsResource)] = func() (*skippedItems, error) { return &s.undecodedPools().lost, nil } //nolint:unparam // CustomList reports the error of the list itself
 }
 
 // UnrenderedNodePools returns the names of the NodePools that cannot be read only because they have a variable, such as ${LIMIT}.
