@@ -161,11 +161,16 @@ var unloadable = []string{"pods/machine-that-does-not-join", "fixes/recreating-a
 // otherAPIs are the resources of products that are not installed on this API server.
 var otherAPIs = []string{"provisioners.karpenter.sh", "machineconfigpools", "machines.machine.openshift.io", "machines.cluster.x-k8s.io", "scaledjobs.keda.sh"}
 
-// cannotRunHere reports whether a fix watches for minutes or until it is interrupted, needs kubectl 1.19, or reads one of otherAPIs.
+// unsavedClasses are the kinds of node class that a fix describes because a NodePool names them. The recordings lack those objects.
+var unsavedClasses = []string{"ec2nodeclass", "kwoknodeclass"}
+
+// cannotRunHere reports whether a fix watches for minutes or until it is interrupted, needs kubectl 1.19, or reads what this server lacks.
+// No controller writes revisions here, so TestBadRollouts runs the undo.
 func cannotRunHere(steps change.Steps) bool {
 	return slices.ContainsFunc(steps, func(step change.Step) bool {
 		return len(step.Pipeline) > 0 && slices.ContainsFunc(step.Pipeline[0], func(word string) bool {
-			return word == "--watch" || word == "-w" || word == "verify" || word == "--delete-local-data" || slices.Contains(otherAPIs, word)
+			readsAbsent := slices.Contains(otherAPIs, word) || slices.Contains(unsavedClasses, word) || strings.HasPrefix(word, "--to-revision=")
+			return word == "--watch" || word == "-w" || word == "verify" || word == "--delete-local-data" || readsAbsent
 		})
 	})
 }
@@ -324,8 +329,8 @@ func (s *still) loadPatched(t *testing.T, recorded *snapshot.Snapshot, commands 
 		if isCustom := strings.Contains(gvr.Group, "."); isCustom {
 			list = gvr.GroupResource().String()
 		}
-		setsConcurrency := kind == "CronJob" && strings.Contains(script, "concurrencyPolicy") // its pods may all be gone
-		if !strings.Contains(script, " patch "+list+" ") && !setsConcurrency {
+		editsCronJob := kind == "CronJob" && (strings.Contains(script, "concurrencyPolicy") || strings.Contains(script, " cronjob/")) // no pod names it
+		if !strings.Contains(script, " patch "+list+" ") && !editsCronJob {
 			continue
 		}
 		data, err := recorded.File("cluster/" + list + ".json")
