@@ -277,7 +277,7 @@ func leadsWithFailedUpgrade(s *fluxScene) {
 	s.patchRelease(`{"spec": {"values": {"image": {"tag": "` + brokenTag + `"}}}}`)
 	s.await(shopRelease, "Stalled")
 	s.starve()
-	s.wantObstacle(s.explain("deploy/web"), "rolled back", "app:"+brokenTag)
+	s.wantObstacle(s.explain("deploy/web"), "rolled back", "v1 → "+brokenTag)
 
 	s.patchRelease(`{"spec": {"values": {"image": null, "resources": {"limits": {"memory": "1Gi"}}}}}`)
 	s.wantReleased("deploy/web")

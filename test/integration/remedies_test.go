@@ -154,9 +154,11 @@ func needsMachine(steps change.Steps) bool {
 }
 
 // unloadable are the cases whose objects this API server rejects: a v1beta1 NodePool, a pod that already has an ephemeral container, a
-// volume that was recorded without its ConfigMap's name, a pod whose PriorityClass was not recorded, and owners without a UID.
+// volume that was recorded without its ConfigMap's name, a pod whose PriorityClass was not recorded, owners without a UID, and
+// constructed objects that lack required fields.
 var unloadable = []string{"pods/machine-that-does-not-join", "fixes/recreating-a-pod-with-ephemeral-containers", "memory/cronjob-oomkilled-during-collection",
-	"scale-down/node-is-smaller-than-karpenter-thinks", "pull-requests/enclave-options-drift-every-node", "pull-requests/kubelet-hashed-as-text"}
+	"scale-down/node-is-smaller-than-karpenter-thinks", "pull-requests/enclave-options-drift-every-node", "pull-requests/kubelet-hashed-as-text",
+	"unschedulable/pool-taint-and-anti-affinity-by-hostname", "unschedulable/pool-type-has-an-unknown-size"}
 
 // otherAPIs are the resources of products that are not installed on this API server.
 var otherAPIs = []string{"provisioners.karpenter.sh", "machineconfigpools", "machines.machine.openshift.io", "machines.cluster.x-k8s.io", "scaledjobs.keda.sh"}
