@@ -99,8 +99,8 @@ func oneScreen(r report.Report, text string) []string {
 	return wrong
 }
 
-// fixBlock matches an answer's fix, from its label to the next blank line.
-var fixBlock = regexp.MustCompile(`(?m)^  Fix  .*\n(.+\n)*`)
+// fixBlock matches an answer's fix or next step, from its label to the next blank line.
+var fixBlock = regexp.MustCompile(`(?m)^  (Fix|Next)  .*\n(.+\n)*`)
 
 // weekBlock matches the week of a NodePool, which stands above its answer.
 var weekBlock = regexp.MustCompile(`\ANodePool .*\n(.+\n)*\n`)
