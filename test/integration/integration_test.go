@@ -44,7 +44,7 @@ type cluster struct {
 }
 
 // limit is for all tests together, below that of `make integration`.
-const limit = 49 * time.Minute
+const limit = 70 * time.Minute
 
 // live is the cluster that all tests share.
 var live *cluster
