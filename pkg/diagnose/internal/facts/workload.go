@@ -325,6 +325,11 @@ func PodReady(pod *corev1.Pod) bool {
 	return len(statuses) > 0 && !slices.ContainsFunc(statuses, func(s corev1.ContainerStatus) bool { return !s.Ready })
 }
 
+// IsServing reports whether a pod is Ready, and has neither ended nor begun to terminate.
+func IsServing(pod *corev1.Pod) bool {
+	return IsActivePod(pod) && pod.DeletionTimestamp == nil && PodReady(pod)
+}
+
 // Replicas is the desired number of pods of the pod's Deployment or StatefulSet. ok is false if that was not read.
 func (p *Pod) Replicas() (n int, ok bool) { return WorkloadOf(p).Replicas() }
 

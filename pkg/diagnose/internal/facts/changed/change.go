@@ -95,7 +95,7 @@ func Undone(pod *facts.Pod, failure Failure) (facts.Revision, bool) {
 func (h History) isOvertaken(own int, failure Failure) bool {
 	works := func(pod *corev1.Pod) bool {
 		hasFailure, _ := failure.In(pod)
-		return isServing(pod) && hasFailure != facts.Yes
+		return facts.IsServing(pod) && hasFailure != facts.Yes
 	}
 	return slices.ContainsFunc(h.Revisions[:own], func(newer facts.Revision) bool {
 		return newer.Reused || newer.CompletedJobs() > 0 || slices.ContainsFunc(h.podsOf(newer), works)
@@ -122,7 +122,7 @@ func (h History) limitComesFromElsewhere(pod *facts.Pod, step Step, failure Fail
 	templatesAgree := facts.ContainerIn(step.From.Spec, failure.Container) != nil && failure.limitIn(step.From.Spec) == failure.limitIn(step.To.Spec)
 	return templatesAgree && slices.ContainsFunc(h.podsOf(step.From), func(older *corev1.Pod) bool {
 		limit := failure.limitIn(&older.Spec)
-		return isServing(older) && own > 0 && (limit == 0 || limit > own)
+		return facts.IsServing(older) && own > 0 && (limit == 0 || limit > own)
 	})
 }
 

@@ -47,7 +47,7 @@ func (h History) fareOf(r facts.Revision, superseded time.Time, failure Failure,
 			fare.shared = fare.shared || at.IsZero() || at.After(superseded)
 			continue
 		}
-		if !isServing(pod) {
+		if !facts.IsServing(pod) {
 			continue
 		}
 		fare.ready++
@@ -67,10 +67,6 @@ func (h History) fareOf(r facts.Revision, superseded time.Time, failure Failure,
 		return Fare{shared: true}
 	}
 	return fare
-}
-
-func isServing(pod *corev1.Pod) bool {
-	return facts.IsActivePod(pod) && pod.DeletionTimestamp == nil && facts.PodReady(pod)
 }
 
 // uptime returns for how long all running containers of a pod have run, or 0 if that is not known.
@@ -101,7 +97,7 @@ func OlderPodsWork(pod *facts.Pod, failure Failure) bool {
 		return countsOlderPods(owner)
 	}
 	return slices.ContainsFunc(others, func(replica *corev1.Pod) bool {
-		if !isServing(replica) || replica.CreationTimestamp.After(pod.Object.CreationTimestamp.Time) {
+		if !facts.IsServing(replica) || replica.CreationTimestamp.After(pod.Object.CreationTimestamp.Time) {
 			return false
 		}
 		hasFailure, _ := failure.In(replica)

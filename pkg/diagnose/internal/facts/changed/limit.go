@@ -50,7 +50,7 @@ func (h History) servingBefore(pod *corev1.Pod) []facts.Revision {
 	if own < 0 {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(h.Revisions[own+1:]), func(r facts.Revision) bool { return !slices.ContainsFunc(h.podsOf(r), isServing) })
+	return slices.DeleteFunc(slices.Clone(h.Revisions[own+1:]), func(r facts.Revision) bool { return !slices.ContainsFunc(h.podsOf(r), facts.IsServing) })
 }
 
 // Cut is a recent rollout that lowered a limit of a container.

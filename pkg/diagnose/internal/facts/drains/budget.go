@@ -135,7 +135,7 @@ func (t *trial) recount(b *budget) {
 		} else if controllerKind(pod) == workload.Job.Kind {
 			finished = append(finished, pod)
 		}
-		if isServing(pod) {
+		if facts.IsServing(pod) {
 			healthy++
 		}
 	}

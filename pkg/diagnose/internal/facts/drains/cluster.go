@@ -92,7 +92,7 @@ func (c *Cluster) indexActivePod(pod *corev1.Pod) {
 	for _, claim := range claimsOf(pod) {
 		c.usersOf[claim] = append(c.usersOf[claim], pod)
 	}
-	if isServing(pod) {
+	if facts.IsServing(pod) {
 		c.serving[owner]++
 	} else {
 		c.notServing[pod.Namespace] = append(c.notServing[pod.Namespace], pod)
@@ -145,13 +145,9 @@ func byNamespace[T any, P interface {
 	return grouped
 }
 
-func isServing(pod *corev1.Pod) bool {
-	return facts.IsActivePod(pod) && pod.DeletionTimestamp == nil && facts.PodReady(pod)
-}
-
 // IsOnlyReplica reports whether a workload has no Ready pod while a drain moves this one.
 func (c *Cluster) IsOnlyReplica(pod *corev1.Pod) bool {
-	return isServing(pod) && !podfit.IsDaemon(pod) && !runsOnce(pod) && c.serving[workload.SubjectOf(&pod.ObjectMeta)] == 1
+	return facts.IsServing(pod) && !podfit.IsDaemon(pod) && !runsOnce(pod) && c.serving[workload.SubjectOf(&pod.ObjectMeta)] == 1
 }
 
 // runsOnce reports whether a pod has a task to finish, instead of serving.

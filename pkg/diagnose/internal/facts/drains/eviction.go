@@ -83,7 +83,7 @@ func (t *trial) explainRefusal(r *replica) {
 		canAllow = canAllow || len(awaited) > 0
 	}
 	isBroken := func(other *replica) bool {
-		return isServing(r.Pod.Pod) && other.now != other.Pod.Pod && !other.isHealthy
+		return facts.IsServing(r.Pod.Pod) && other.now != other.Pod.Pod && !other.isHealthy
 	}
 	switch {
 	case canAllow && len(awaited) > 0:

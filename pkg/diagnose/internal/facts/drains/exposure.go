@@ -25,7 +25,7 @@ func (c *Cluster) UnguardedReplicas(owner workload.Subject) []*corev1.Pod {
 	keepsOne := func(pdb *policyv1.PodDisruptionBudget) bool {
 		return pdb.Status.DesiredHealthy > 0 || pdb.Status.ExpectedPods == 0
 	}
-	ready := slices.DeleteFunc(slices.Clone(c.podsOf[owner]), func(pod *corev1.Pod) bool { return !isServing(pod) })
+	ready := slices.DeleteFunc(slices.Clone(c.podsOf[owner]), func(pod *corev1.Pod) bool { return !facts.IsServing(pod) })
 	for _, pod := range ready {
 		if belongsToNode(pod) || runsOnce(pod) || slices.ContainsFunc(c.pdbs.Matching(pod), keepsOne) {
 			return nil

@@ -84,7 +84,7 @@ func (t *trial) follow(pod *corev1.Pod) *replica {
 	if r := t.followed[pod]; r != nil {
 		return r
 	}
-	r := &replica{demand: t.shared.demandOf(pod), now: pod, host: -1, isServing: isServing(pod), isCreated: true}
+	r := &replica{demand: t.shared.demandOf(pod), now: pod, host: -1, isServing: facts.IsServing(pod), isCreated: true}
 	r.Pod = Pod{Pod: pod, Workload: workload.SubjectOf(&pod.ObjectMeta), Outcome: report.DrainMoves}
 	r.group = t.groupOf(r.Workload)
 	r.isHealthy = r.isServing || t.isStarting(pod)

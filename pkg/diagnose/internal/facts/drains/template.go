@@ -49,11 +49,11 @@ func (t *trial) judgeRevision(r *replica, set *appsv1.StatefulSet) {
 	updated := slices.DeleteFunc(slices.Clone(t.podsOf[r.Workload]), func(pod *corev1.Pod) bool {
 		return pod.Labels[appsv1.StatefulSetRevisionLabel] != set.Status.UpdateRevision
 	})
-	if slices.ContainsFunc(updated, isServing) {
+	if slices.ContainsFunc(updated, facts.IsServing) {
 		return
 	}
 	i := slices.IndexFunc(updated, t.isFailing)
-	if i < 0 || !isServing(r.now) {
+	if i < 0 || !facts.IsServing(r.now) {
 		r.GetsNewRevision = true
 		return
 	}
