@@ -3,6 +3,7 @@
 package karpenter
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -203,6 +204,14 @@ func (c *cluster) stagePending(ctx context.Context, t *testing.T, scene *pending
 		places := c.places(ctx, t)
 		claims := c.claims(ctx, t)
 		return !slices.ContainsFunc(withNode, func(pool *pendingPool) bool { return !is(claims[places[pool.name]], "Initialized") })
+	})
+	// Karpenter counts a pool's resources every five seconds, which a pod that has waited for minutes would not notice.
+	c.until(ctx, t, "the pools count their nodes", pendingPatience, func() bool {
+		isUncounted := map[string]bool{}
+		for _, pool := range c.list(ctx, t, nodePools) {
+			isUncounted[pool.GetName()] = cmp.Or(stringAt(pool, "status", "resources", "cpu"), "0") == "0"
+		}
+		return !slices.ContainsFunc(withNode, func(pool *pendingPool) bool { return isUncounted[pool.name] })
 	})
 	c.declareClass(ctx, t, scene.intended)
 	c.declareWorkload(ctx, t, scene.name, scene.replicas, scene.pod)
