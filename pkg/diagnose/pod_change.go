@@ -95,7 +95,7 @@ func failureOf(pod *facts.Pod, f check.Finding) (changed.Failure, bool) {
 
 func wasKilled(container facts.Container) bool {
 	end := container.End()
-	return end != nil && (end.Reason == facts.ReasonOOMKilled || (end.ExitCode == exits.SIGKILL && !facts.HasPlaceholderExitCode(end)))
+	return end != nil && (end.Reason == facts.ReasonOOMKilled || exits.BySIGKILL(end))
 }
 
 // killOf describes the OOM kill of a container. If the container survived it, only the counters of a replica show that it has no such kill.
