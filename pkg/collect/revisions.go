@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
+	"github.com/noderes/kubectl-noderes/pkg/internal/imagepull"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
@@ -125,7 +126,7 @@ func replicasKey(ref workload.Ref) string  { return "replicas " + workloadPath(r
 func lacksImage(status *corev1.PodStatus) bool {
 	return slices.ContainsFunc(slices.Concat(status.InitContainerStatuses, status.ContainerStatuses), func(container corev1.ContainerStatus) bool {
 		waiting := container.State.Waiting
-		return waiting != nil && slices.Contains([]string{"ErrImagePull", "ImagePullBackOff", "InvalidImageName"}, waiting.Reason)
+		return waiting != nil && imagepull.Failed(waiting.Reason)
 	})
 }
 

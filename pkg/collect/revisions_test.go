@@ -41,9 +41,11 @@ func TestRevisionsAreReadForAKilledPodOfAChangedWorkload(t *testing.T) {
 }
 
 func TestRevisionsAreReadAfterAFailedPull(t *testing.T) {
-	s := badRolloutServer(t, "other", `"state": {"waiting": {"reason": "ImagePullBackOff"}}`)
-	if got := namesIn(t, s.collect(t, podRequest("web-2-a")), "replicasets"); got != "web-1 web-2" {
-		t.Errorf("got the ReplicaSets %q, want both", got)
+	for _, reason := range []string{"ImagePullBackOff", "ErrImageNeverPull", "SignatureValidationFailed"} {
+		s := badRolloutServer(t, "other", fmt.Sprintf(`"state": {"waiting": {"reason": %q}}`, reason))
+		if got := namesIn(t, s.collect(t, podRequest("web-2-a")), "replicasets"); got != "web-1 web-2" {
+			t.Errorf("%s: got the ReplicaSets %q, want both", reason, got)
+		}
 	}
 }
 

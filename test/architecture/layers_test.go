@@ -10,7 +10,7 @@ import (
 
 // layers has the directories of pkg, lowest first. A package belongs to the longest directory that contains it.
 var layers = [][]string{
-	{"internal/lazyregexp", "internal/rejection", "internal/requirement"},
+	{"internal/imagepull", "internal/lazyregexp", "internal/rejection", "internal/requirement"},
 	{"alloc", "kubeletdir", "prometheus", "promtext", "workload", "internal/debugpod", "internal/input/safeyaml", "internal/objectref", "internal/podfit", "internal/screen"},
 	{"cgroup", "change", "internal/input"},
 	{"kubeletstats", "manifest", "report"},

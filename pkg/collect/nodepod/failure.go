@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/imagepull"
 )
 
 const (
@@ -72,9 +74,10 @@ func Waits(o Options, pod *corev1.Pod, events []corev1.Event) (reason string, fi
 	}
 	for _, c := range pod.Status.ContainerStatuses {
 		if w := c.State.Waiting; w != nil {
-			switch w.Reason {
-			case "ErrImagePull", "ImagePullBackOff", "InvalidImageName", "ErrImageNeverPull", "ImageInspectError", "RegistryUnavailable", "SignatureValidationFailed":
+			if imagepull.Failed(w.Reason) {
 				return fmt.Sprintf("the node cannot pull the image %s (%s); %s", o.Image, short(w.Reason+": "+pullCause(w.Message, o.Image)), pullAdvice(w.Reason)), true
+			}
+			switch w.Reason {
 			case "CreateContainerConfigError", "CreateContainerError", "RunContainerError":
 				return fmt.Sprintf("the node cannot start the container (%s: %s)", w.Reason, short(w.Message)), true
 			}

@@ -199,6 +199,7 @@ func TestVerdicts(t *testing.T) {
 		"unschedulable for good":               {10 * m, nil, []edit{notRolledOut(corev1.PodReasonUnschedulable), killedAfter(m)}, worse, RolloutStuck, true},
 		"the image is not pulled yet":          {m, nil, []edit{notRolledOut("ImagePullBackOff"), sameLimit}, early, RolloutIncomplete, false},
 		"the old image is not pulled":          {10 * m, nil, []edit{notRolledOut("ImagePullBackOff"), sameLimit}, failing, RolloutStuck, true},
+		"the new image has no valid signature": {10 * m, nil, []edit{notRolledOut("SignatureValidationFailed"), sameLimit, newImage}, worse, RolloutStuck, true},
 		"a start within the progress deadline": {10 * m, nil, []edit{notRolledOut(""), func(l *Log) {
 			l.Rollout.ProgressDeadline = h
 			l.RolloutLimit = h

@@ -13,14 +13,13 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
+	"github.com/noderes/kubectl-noderes/pkg/internal/imagepull"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
 // startup is the time in which a failure counts as one of a container's start.
 const startup = 30 * time.Second
-
-var pullErrors = []string{"ErrImagePull", "ImagePullBackOff", "InvalidImageName", "ErrImageNeverPull"}
 
 // checkRegression sets the state to failing, or to worse if the failure began with the latest change and a changed field can cause it. It
 // records those fields as suspects. A failure alone is no reason to undo a fix, which may only have been too small.
@@ -144,7 +143,7 @@ func (s symptom) canCause(d facts.Difference) bool {
 		return s.canBlockNewPods(d)
 	case s.pod == nil:
 		return false
-	case slices.Contains(pullErrors, s.pod.Waiting):
+	case imagepull.Failed(s.pod.Waiting):
 		return d.Kind == facts.ImageDifference
 	case s.container != nil && d.Container != "" && d.Container != s.container.Name:
 		return false

@@ -15,6 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
+	"github.com/noderes/kubectl-noderes/pkg/internal/imagepull"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -108,7 +109,8 @@ func codeOf(reason string) report.Code {
 	switch reason {
 	case "", "ContainerCreating", "PodInitializing", "CrashLoopBackOff":
 		return ""
-	case "ImagePullBackOff", "ErrImagePull", "ErrImageNeverPull", "InvalidImageName", "ImageInspectError", "RegistryUnavailable", "SignatureValidationFailed":
+	}
+	if imagepull.Failed(reason) {
 		return report.ImageNotPulled
 	}
 	return report.ContainerNotCreated
