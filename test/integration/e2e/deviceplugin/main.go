@@ -20,6 +20,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"google.golang.org/protobuf/encoding/protowire"
 )
@@ -29,9 +30,11 @@ var sockets = flag.String("sockets", "/var/lib/kubelet/device-plugins", "the dir
 func main() {
 	flag.Parse()
 	for name, devices := range map[string]map[string]uint64{"nic": testDevices(), "gpu": {"first": 0, "second": 1}} {
-		if err := offer(name, devices); err != nil {
-			log.Fatal(err)
-		}
+		go func() {
+			for ; ; time.Sleep(time.Second) {
+				log.Print(offer(name, devices))
+			}
+		}()
 	}
 	select {}
 }
@@ -52,6 +55,7 @@ func testDevices() map[string]uint64 {
 	return devices
 }
 
+// offer serves a resource until its socket is gone. A kubelet removes the sockets when it starts, so that the plugins register again.
 func offer(name string, devices map[string]uint64) error {
 	socket := filepath.Join(*sockets, name+".sock")
 	os.Remove(socket)
@@ -62,9 +66,21 @@ func offer(name string, devices map[string]uint64) error {
 	var protocols http.Protocols
 	protocols.SetUnencryptedHTTP2(true)
 	server := &http.Server{Protocols: &protocols, Handler: plugin(devices)}
-	go func() { log.Fatal(server.Serve(listener)) }()
+	go func() { log.Print(server.Serve(listener)) }()
+	defer server.Close()
 
-	client := &http.Client{Transport: &http.Transport{Protocols: &protocols, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+	if err := register(name, &protocols); err != nil {
+		return err
+	}
+	for ; ; time.Sleep(time.Second) {
+		if _, err := os.Stat(socket); err != nil {
+			return err
+		}
+	}
+}
+
+func register(name string, protocols *http.Protocols) error {
+	client := &http.Client{Transport: &http.Transport{Protocols: protocols, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, "unix", filepath.Join(*sockets, "kubelet.sock"))
 	}}}
 	request := frame(text(1, "v1beta1"), text(2, name+".sock"), text(3, "example.com/"+name))
