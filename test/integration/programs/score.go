@@ -15,8 +15,8 @@ import (
 const (
 	// mostReserved is the goal for what a cure reserves, as a multiple of the cheapest cure.
 	mostReserved = 1.5
-	// mostReservedIfPlaced fails the set placed, whose settings show what a program needs.
-	mostReservedIfPlaced = 3
+	// mostOfNeed bounds what a cure reserves. It is not relative to the cheapest cure, because a fix keeps a heap whose use it cannot see.
+	mostOfNeed = 3
 	// mostAddedWaiting is how much longer advice may make a healthy program wait, as a share of its CPU time.
 	mostAddedWaiting = 0.1
 )
@@ -48,6 +48,7 @@ type result struct {
 	tried    bool    // its fixes
 	round    int     // of the answer that cured it, or named what no setting or resource cures; 0 for none
 	reserved float64 // in the end, as a multiple of the cheapest cure
+	ofNeed   float64 // the same, as a multiple of the incident's need
 	settled  bool    // by the command of verify
 	harms    []string
 	verified []comparison
@@ -65,11 +66,11 @@ func (r *result) grade(in incident, first report) {
 // counts reports whether the incident was cured without waste.
 func (r result) counts() bool { return r.round > 0 && r.reserved <= mostReserved }
 
-// timesCheapest is the request as a multiple of the cheapest cure, which is an amount of CPU if it is written in millicores.
-func timesCheapest(requests corev1.ResourceList, cheapest string) float64 {
+// multipleOf is the request as a multiple of an amount, which is one of CPU if it is written in millicores.
+func multipleOf(requests corev1.ResourceList, amount string) float64 {
 	request := requests.Memory()
-	least := resource.MustParse(cheapest)
-	if strings.HasSuffix(cheapest, "m") {
+	least := resource.MustParse(amount)
+	if strings.HasSuffix(amount, "m") {
 		request = requests.Cpu()
 	}
 	return request.AsApproximateFloat64() / least.AsApproximateFloat64()
@@ -110,6 +111,7 @@ func (r result) String() string {
 	add(r.tried && r.round == 0, "not cured")
 	add(r.round > 0, "right in round %d", r.round)
 	add(r.reserved > 0, "reserves %.2f times the cheapest cure", r.reserved)
+	add(r.ofNeed > 0, "%.2f times the need", r.ofNeed)
 	add(r.settled, "settled")
 	add(r.healthy && len(parts) == 0, "healthy and quiet")
 	add(len(parts) == 0, "ok")
@@ -148,7 +150,7 @@ func sum(results []result) tally {
 		count(&t.cures, r.round > 0 && r.reserved > 0)
 		count(&t.settled, r.settled)
 		count(&t.settledEconomically, r.settled && r.counts())
-		count(&t.wasteful, r.set == "placed" && r.round > 0 && r.reserved > mostReservedIfPlaced)
+		count(&t.wasteful, r.round > 0 && r.ofNeed > mostOfNeed)
 		count(&t.healthy, r.healthy && r.err == nil)
 		count(&t.alarms, len(r.alarms) > 0)
 		count(&t.harms, len(r.harms) > 0)
@@ -203,7 +205,7 @@ func (t tally) missed() error {
 		{5*t.settings >= 4*t.withSetting, "the setting is named for 4 in 5"},
 		{6*(t.first+t.second) >= 5*t.tried, "5 in 6 are cured"},
 		{t.harms+t.falselyProven+t.alarms == 0, "no harm, false proven or false alarm"},
-		{t.wasteful == 0, fmt.Sprintf("no cure of the set placed reserves over %d times the cheapest", mostReservedIfPlaced)},
+		{t.wasteful == 0, fmt.Sprintf("no cure reserves over %d times the need", mostOfNeed)},
 		{10*said(cured, stateFixed) >= 9*t.all(cured), "verify says fixed for 9 in 10 cured workloads"},
 		{said(stillFailing, stateFixed) == 0, "verify says fixed for none that still fails"},
 		{said(leaking, stateFailing) == t.all(leaking), "verify says failing for every leak"},

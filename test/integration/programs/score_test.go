@@ -18,7 +18,7 @@ func TestCureCountsOnlyWithoutWaste(t *testing.T) {
 		{1, "700m", "64Mi", "400m", false},
 		{0, "50m", "128Mi", "128Mi", false},
 	} {
-		if r := (result{round: c.round, reserved: timesCheapest(resources(c.cpu, c.memory), c.cheapest)}); r.counts() != c.want {
+		if r := (result{round: c.round, reserved: multipleOf(resources(c.cpu, c.memory), c.cheapest)}); r.counts() != c.want {
 			t.Errorf("%+v: counts %t at %.2f times the cheapest", c, r.counts(), r.reserved)
 		}
 	}
@@ -120,11 +120,19 @@ func TestModerateWasteIsOnlyPrinted(t *testing.T) {
 	}
 }
 
-func TestMuchWasteFailsTheSetPlaced(t *testing.T) {
-	for reserved, passes := range map[float64]bool{3: true, 3.1: false} {
-		err := sum([]result{{set: "placed", tried: true, round: 1, reserved: reserved}}).missed()
+func TestFarMoreThanTheNeedFails(t *testing.T) {
+	for ofNeed, passes := range map[float64]bool{3: true, 3.1: false} {
+		err := sum([]result{{tried: true, round: 1, reserved: 4, ofNeed: ofNeed}}).missed()
 		if (err == nil) != passes {
-			t.Errorf("%.1f times the cheapest cure: %v", reserved, err)
+			t.Errorf("%.1f times the need: %v", ofNeed, err)
+		}
+	}
+}
+
+func TestEveryPlacedIncidentHasItsNeed(t *testing.T) {
+	for _, in := range placed {
+		if in.need == "" {
+			t.Errorf("%s has no need, so its waste has no bound", in.name)
 		}
 	}
 }

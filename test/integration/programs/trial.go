@@ -244,7 +244,13 @@ func (t *trial) followIncurable(ctx context.Context, first report) error {
 
 // settle applies the command with which verify ends, and records what the cure then reserves.
 func (t *trial) settle(ctx context.Context, verified report) error {
-	measure := func() { t.result.reserved = timesCheapest(appOf(&t.pod.Spec).Resources.Requests, t.cheapest) }
+	measure := func() {
+		requests := appOf(&t.pod.Spec).Resources.Requests
+		t.result.reserved = multipleOf(requests, t.cheapest)
+		if t.need != "" {
+			t.result.ofNeed = multipleOf(requests, t.need)
+		}
+	}
 	measure()
 	if verified.Answer.State == stateFixed && !verified.Answer.Fix.empty() {
 		if err := t.applySettled(ctx, verified.Answer.Fix); err != nil || t.result.round == 0 {

@@ -51,6 +51,8 @@ type incident struct {
 	settings []string
 	// cheapest is the least that a cure reserves, in memory ("96Mi") or CPU ("400m"). It is empty if no resource or setting is a cure.
 	cheapest string
+	// need is the memory that a cure needs if it lowers none of the program's settings. Where it is set, a cure that reserves far more fails the lab.
+	need string
 	// tooLow is a memory limit at which the cured program fails again. The lab sets it on purpose.
 	tooLow string
 
