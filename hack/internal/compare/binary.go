@@ -91,15 +91,22 @@ func hash(parts ...string) string {
 
 // output runs the binary, unless the result is cached.
 func (b binary) output(r run, inputHash, format string) (output, error) {
-	args := r.argsFor(format)
-	file := filepath.Join(b.outputs, hash(append([]string{inputHash}, args...)...))
-	if out, err := load(file); err == nil {
+	if out, err := load(b.cacheFile(r, inputHash, format)); err == nil {
 		return out, nil
 	}
+	return b.freshOutput(r, inputHash, format)
+}
+
+func (b binary) cacheFile(r run, inputHash, format string) string {
+	return filepath.Join(b.outputs, hash(append([]string{inputHash}, r.argsFor(format)...)...))
+}
+
+// freshOutput runs the binary, and caches the result.
+func (b binary) freshOutput(r run, inputHash, format string) (output, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	defer cancel()
 	var stdout, stderr strings.Builder
-	cmd := exec.CommandContext(ctx, b.path, args...)
+	cmd := exec.CommandContext(ctx, b.path, r.argsFor(format)...)
 	cmd.Dir = r.dir
 	cmd.Stdout = &stdout
 	cmd.Stderr = &stderr
@@ -109,7 +116,7 @@ func (b binary) output(r run, inputHash, format string) (output, error) {
 		return output{}, err
 	}
 	out := output{stdout.String(), stderr.String(), cmd.ProcessState.ExitCode()}
-	return out, store(file, out)
+	return out, store(b.cacheFile(r, inputHash, format), out)
 }
 
 func load(file string) (out output, err error) {

@@ -151,6 +151,11 @@ func (o options) differingOutputs(r run, before, after binary) (pairs []pair, er
 		}
 		was, errBefore := before.output(r, input, format)
 		now, errAfter := after.output(r, input, format)
+		// The budgets of a manifest depend on the clock, so a difference counts only between outputs of the same moment.
+		if was != now && errBefore == nil && errAfter == nil {
+			was, errBefore = before.freshOutput(r, input, format)
+			now, errAfter = after.freshOutput(r, input, format)
+		}
 		if err := errors.Join(errBefore, errAfter); err != nil {
 			return nil, fmt.Errorf("%s: %w", r.name, err)
 		}
