@@ -255,6 +255,11 @@ func makePod(ctx context.Context, pod *corev1.Pod) error {
 	return nil
 }
 
+func cadvisorMetrics(ctx context.Context) (string, error) {
+	data, err := live.client.CoreV1().RESTClient().Get().AbsPath("/api/v1/nodes/" + node + "/proxy/metrics/cadvisor").DoRaw(ctx)
+	return string(data), err
+}
+
 func podOf(t *testing.T, name string) *corev1.Pod {
 	t.Helper()
 	pod, err := live.client.CoreV1().Pods(namespace).Get(t.Context(), name, metav1.GetOptions{})

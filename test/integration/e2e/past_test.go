@@ -14,11 +14,11 @@ import (
 // containers; of one that is not killed it has not.
 func TestPeakTellsKills(t *testing.T) {
 	withPods(t)
-	data, err := live.client.CoreV1().RESTClient().Get().AbsPath("/api/v1/nodes/" + node + "/proxy/metrics/cadvisor").DoRaw(t.Context())
+	metrics, err := cadvisorMetrics(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	samples, err := promtext.Read(string(data), prometheus.Peak, prometheus.OOMEvents)
+	samples, err := promtext.Read(metrics, prometheus.Peak, prometheus.OOMEvents)
 	if err != nil {
 		t.Fatal(err)
 	}

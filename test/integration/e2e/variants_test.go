@@ -17,6 +17,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/collect/nodepod"
+	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
 	noderesreport "github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/test/integration/machine"
@@ -102,6 +103,7 @@ func TestSmokeCrun(t *testing.T) {
 	bundle := collectNode(t)
 	wantSameWithPrivileges(t, bundle)
 	findingOf(t, explainFrom(t, bundle, "pod", "throttled"), noderesreport.CPUQuotaThrottled)
+	waitForKubeletCounters(t, "throttled")
 	// The kubelet's totals include the container's start, which is slow here. They need not show that its demand is steady.
 	fromKubelet := explainFrom(t, collectNode(t, "--access=api"), "pod", "throttled").Findings
 	claimsBursts := func(f noderesreport.Finding) bool {
@@ -114,6 +116,25 @@ func TestSmokeCrun(t *testing.T) {
 	}
 	if slices.ContainsFunc(fromKubelet, claimsBursts) {
 		t.Error("bursts are more than a possible cause for a busy loop")
+	}
+}
+
+// waitForKubeletCounters waits until the kubelet's counters cover ten seconds of a pod's busy container. For up to a minute, the kubelet
+// serves those of the container's start, from which the plugin rightly concludes nothing.
+func waitForKubeletCounters(t *testing.T, pod string) {
+	t.Helper()
+	const periodsOfTenSeconds = 100
+	if err := within(func(ctx context.Context) (bool, error) {
+		metrics, err := cadvisorMetrics(ctx)
+		if err != nil {
+			return false, err
+		}
+		all, err := kubeletstats.Read(metrics)
+		counters := all[kubeletstats.Cgroup{Namespace: namespace, Pod: pod, Container: "app"}]
+		t.Logf("the kubelet counted %.0f periods at %s", counters.Periods, counters.At.Format(time.TimeOnly))
+		return counters.Periods >= periodsOfTenSeconds, err
+	}); err != nil {
+		t.Fatal(err)
 	}
 }
 
