@@ -130,6 +130,25 @@ func TestSummaryNamesWhatItAssumesOrHasNoTable(t *testing.T) {
 	}
 }
 
+// People paste what grep leaves of a summary. No choice of its lines may give another machine.
+func TestPartOfSummaryGivesTheSameTableOrNone(t *testing.T) {
+	whole, _ := machineOf(t, []byte(plain))
+	lines := slices.Collect(strings.Lines(plain))
+	for kept := range 1 << len(lines) {
+		var text []byte
+		for i, line := range lines {
+			if kept>>i&1 == 1 {
+				text = append(text, line...)
+			}
+		}
+		part, err := ReadLscpu(text)
+		hasTable := err == nil && part.Table != nil && part.NamesNUMANodes()
+		if hasTable && !slices.Equal(part.Table, whole.Table) {
+			t.Errorf("%q gives the table %q", text, part.Table)
+		}
+	}
+}
+
 func FuzzExtract(f *testing.F) {
 	for _, lscpu := range []string{table, spaced, plain} {
 		f.Add(lscpu + numactl + config)

@@ -160,7 +160,8 @@ func (s *summary) isComplete() bool {
 // inferTable gives lscpu the table of a machine with equal cores and sockets, and notes what it assumed. It does nothing for any other.
 func (s *summary) inferTable(lscpu *Lscpu) {
 	groups := s.groups()
-	isRegular := s.models == 1 && s.threads*s.coresPerSocket*s.sockets == s.online.Size()
+	cpus := s.threads * s.coresPerSocket * s.sockets // 0 if a count is missing
+	isRegular := s.models == 1 && cpus > 0 && cpus == s.online.Size()
 	if !isRegular || (len(groups)%s.sockets != 0 && s.coresPerSocket > 1) {
 		return
 	}
