@@ -211,22 +211,47 @@ func (p *podInstance) setObject(object *corev1.Pod, now time.Time) {
 
 // instanceAt returns the pod that an event without a UID most likely refers to: the one that stopped then, or else the newest one
 // created before. It may be nil.
-func instanceAt(instances []*podInstance, event TraceEvent) (found *podInstance) {
+func instanceAt(instances []*podInstance, event TraceEvent) *podInstance {
 	begins := event.Role == trace.Creates || event.Role == trace.Begins
-	for _, pod := range instances {
-		if pod.stopEvent != nil && pod.stopEvent.At.Sub(event.At).Abs() <= sameActionWindow && !begins {
-			return pod
-		}
-		bornBefore := pod.createdAt.Before(event.At) || (begins && pod.createdAt.Sub(event.At) <= sameActionWindow)
-		if bornBefore && (found == nil || pod.createdAt.After(found.createdAt)) {
-			found = pod
-		}
+	if stopped := instanceStoppedAt(instances, event.At); stopped != nil && !begins {
+		return stopped
 	}
+	found := newestInstance(instances, func(pod *podInstance) bool {
+		return pod.createdAt.Before(event.At) || (begins && pod.createdAt.Sub(event.At) <= sameActionWindow)
+	})
 	// The creation time of a deleted pod is only that of its first known event, so the oldest pod may be older than it seems.
 	if found == nil && len(instances) > 0 && instances[0].object == nil {
 		return instances[0]
 	}
 	return found
+}
+
+// instanceStoppedAt returns the pod whose stop is closest to the given time, or nil if none is close. A pod no longer counts once a newer
+// one has its name, because a replacement can be deleted within seconds.
+func instanceStoppedAt(instances []*podInstance, at time.Time) (closest *podInstance) {
+	current := newestInstance(instances, func(pod *podInstance) bool { return pod.createdBy().Before(at) })
+	distance := func(pod *podInstance) time.Duration { return pod.stopEvent.At.Sub(at).Abs() }
+	for _, pod := range instances {
+		if pod.stopEvent == nil || distance(pod) > sameActionWindow {
+			continue
+		}
+		firstSeen := cmp.Or(pod.createdAt, pod.stopEvent.At)
+		wasReplaced := current != nil && current != pod && !firstSeen.After(current.createdBy())
+		if !wasReplaced && (closest == nil || distance(pod) < distance(closest)) {
+			closest = pod
+		}
+	}
+	return closest
+}
+
+// newestInstance returns the matching pod that was created last, or nil.
+func newestInstance(instances []*podInstance, matches func(*podInstance) bool) (newest *podInstance) {
+	for _, pod := range instances {
+		if matches(pod) && (newest == nil || pod.createdAt.After(newest.createdAt)) {
+			newest = pod
+		}
+	}
+	return newest
 }
 
 // controllerOf finds a pod's controller: from the Pod object, from the controller's event that names it, or from its name.

@@ -2,8 +2,11 @@ package removals_test
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"testing"
+
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -73,6 +76,33 @@ func TestAStatefulSetRollsOutFromItsHighestOrdinal(t *testing.T) {
 	} {
 		if got := causeIn(t, scene, c.events); got != c.want {
 			t.Errorf("a higher pod %s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+// The StatefulSet's event has only the name, which the deleted pod and its replacement share.
+func TestARolloutSoonAfterADeletion(t *testing.T) {
+	const replacement = "db-1/u2"
+	for name, c := range map[string]struct {
+		events  []string
+		rollout int
+		want    report.Reason
+	}{
+		"the replacement ran for seconds":   {[]string{startsAt(101, replacement), stopsAt(104, replacement)}, 104, trace.Rollout},
+		"its stop was reported late":        {[]string{startsAt(101, replacement), stopsAt(106, replacement)}, 102, trace.Rollout},
+		"its stop was not reported":         {[]string{startsAt(101, replacement)}, 104, trace.Rollout},
+		"it was created in the same second": {[]string{startsAt(100, replacement), stopsAt(104, replacement)}, 104, trace.Rollout},
+		// Times have whole seconds, so they do not show that this pod is older than the revision.
+		"it was deleted as it started": {[]string{startsAt(104, replacement), stopsAt(104, replacement)}, 104, trace.DeletedByOwner},
+	} {
+		rollout := []string{revisionOfDB(1, -9999), revisionOfDB(2, c.rollout), fmt.Sprint(c.rollout, dbDelete[3:]), startsAt(107, "db-1/u3")}
+		causes := map[types.UID]report.Reason{}
+		for _, r := range logOf(t, slices.Concat([]string{dbStops}, c.events, rollout)...).PodRemovals() {
+			causes[r.UID] = r.Cause
+		}
+		want := map[types.UID]report.Reason{"u1": trace.Unknown, "u2": c.want}
+		if !maps.Equal(causes, want) {
+			t.Errorf("%s: got %v, want %v", name, causes, want)
 		}
 	}
 }
