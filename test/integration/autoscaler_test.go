@@ -70,6 +70,7 @@ func TestIdleNodeOfAutoscaler(t *testing.T) {
 	}
 	live.runAutoscaler(ctx, t, "busy-1", workers)
 	live.idlePodsRun(ctx, t, pods)
+	live.settle(t)
 	user, err := live.Kubeconfig("admin", "system:masters")
 	if err != nil {
 		t.Fatal(err)
@@ -94,7 +95,7 @@ func (c *cluster) idleNode(ctx context.Context, t *testing.T, name, group string
 	room := corev1.ResourceList{"cpu": resource.MustParse("4"), "memory": resource.MustParse("16Gi"), "pods": resource.MustParse("50")}
 	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Annotations: marks, Labels: map[string]string{"only": name, corev1.LabelHostname: name, corev1.LabelOSStable: "linux", "eks.amazonaws.com/nodegroup": group}}}
 	node.Spec.ProviderID = "aws:///zone-a/" + name
-	node.Status = corev1.NodeStatus{Capacity: room, Allocatable: room}
+	node.Status = corev1.NodeStatus{Capacity: room, Allocatable: room, Conditions: nodeReady()}
 	if _, err := c.admin.CoreV1().Nodes().Create(ctx, node, metav1.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}

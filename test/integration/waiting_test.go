@@ -39,7 +39,7 @@ func (c *cluster) podIs(t *testing.T, name string, done func(*corev1.Pod) bool) 
 	}
 }
 
-// settle waits until the nodes that an earlier test made have lost the taint of new ones, which the scheduler would name first.
+// settle waits until new nodes have lost their not-ready taint, which the scheduler and the Cluster Autoscaler would name first.
 func (c *cluster) settle(t *testing.T) {
 	t.Helper()
 	if err := wait.PollUntilContextTimeout(t.Context(), time.Second, 2*time.Minute, true, func(ctx context.Context) (bool, error) {
