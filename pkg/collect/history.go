@@ -49,6 +49,12 @@ type History struct {
 	NodePools bool
 	// Peaks also requests the peak usage of all Deployments and StatefulSets, which a plan uses to lower requests.
 	Peaks bool
+	// Usage requests the history from which requests are sized, for the workloads that UsageOf accepts, or for all if that is nil. Without
+	// Since, it covers 14 days.
+	Usage   bool
+	UsageOf func(workload.Subject) bool
+	// Progress is called with the number of finished queries for Usage. It may be nil.
+	Progress func(done, of int)
 	// Used is called with the server that answered, and Lost with the reason for missing history. Both may be nil.
 	Used func(server string)
 	Lost func(why string)

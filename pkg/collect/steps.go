@@ -145,6 +145,12 @@ func (c *collector) startHistoryReads(ctx context.Context, want Request, pods []
 		return
 	}
 	c.work.Go(func() { c.collectHistory(ctx, want, pods, false) })
+	if want.History.Usage {
+		c.work.Go(func() {
+			<-c.removed // the cluster's workloads are the targets
+			c.collectUsage(ctx, want.History, want.Now, want.History.UsageOf)
+		})
+	}
 	if want.History.Peaks && want.History.Since > 0 {
 		c.work.Go(func() { c.collectHistory(ctx, want, nil, true) })
 	}

@@ -65,7 +65,7 @@ func (e *ServerError) Error() string {
 
 // ParseAnswer reads the answer to a range query. Values that are no numbers are left out, as where a series ends.
 func ParseAnswer(data []byte) ([]Series, error) {
-	series, _, err := parseAnswer(data)
+	series, _, err := ParseWithWarning(data)
 	return series, err
 }
 
@@ -111,8 +111,8 @@ func (e *PartialError) Error() string {
 	return text
 }
 
-// parseAnswer parses the response to a range query into series with sorted, finite points. warning is set if the response is incomplete.
-func parseAnswer(data []byte) (series []Series, warning string, err error) {
+// ParseWithWarning parses the response to a range query into series with sorted, finite points. warning is set if the response is incomplete.
+func ParseWithWarning(data []byte) (series []Series, warning string, err error) {
 	var answer struct {
 		partial
 		Status    string `json:"status"`

@@ -31,7 +31,7 @@ const (
 
 // AutoscalerWindow is like [NewWindow], with finer steps.
 func AutoscalerWindow(until time.Time, length time.Duration) Window {
-	return windowOf(until, length, autoscalerSteps)
+	return WindowOf(until, length, autoscalerSteps)
 }
 
 // AutoscalerQueries returns the queries for Cluster Autoscaler's metrics. They request the raw series, because the times of the changes

@@ -156,7 +156,7 @@ func (h *History) readSeries(file func(string) ([]byte, error)) ([]podSeries, er
 			errs = append(errs, err)
 			continue
 		}
-		series, warning, err := parseAnswer(data)
+		series, warning, err := ParseWithWarning(data)
 		if err != nil {
 			errs = append(errs, fmt.Errorf("%s: %w", q.File, err))
 			continue

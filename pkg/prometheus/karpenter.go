@@ -125,7 +125,7 @@ func controllerSeries(file func(string) ([]byte, error), folder, controller stri
 		if err != nil {
 			return nil, err
 		}
-		series, warning, err := parseAnswer(data)
+		series, warning, err := ParseWithWarning(data)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", path.Base(q.File), err)
 		}

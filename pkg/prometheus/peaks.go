@@ -26,14 +26,14 @@ func PeakMetrics() []Metric {
 
 // NewPeakWindow is [NewWindow] with fewer steps.
 func NewPeakWindow(until time.Time, length time.Duration) Window {
-	return windowOf(until, length, peakSteps)
+	return WindowOf(until, length, peakSteps)
 }
 
 // peakExpression returns the PromQL for the maximum of a metric in each step, by container. For a counter, it is the maximum of the rate.
 func (m Metric) peakExpression(s Subject, l Labels, step time.Duration) string {
-	values := fmt.Sprintf("%s%s[%ds]", m.Name, s.selector(l), step/time.Second)
+	values := fmt.Sprintf("%s%s[%ds]", m.Name, s.Selector(l), step/time.Second)
 	if isCounter(m.Name) {
-		values = fmt.Sprintf("rate(%s%s[%ds])[%ds:%ds]", m.Name, s.selector(l), rateWindow/time.Second, step/time.Second, min(step, rateWindow)/time.Second)
+		values = fmt.Sprintf("rate(%s%s[%ds])[%ds:%ds]", m.Name, s.Selector(l), rateWindow/time.Second, step/time.Second, min(step, rateWindow)/time.Second)
 	}
 	return fmt.Sprintf("max by (%s, %s, %s) (max_over_time(%s))", l.Namespace, l.Pod, l.Container, values)
 }
@@ -61,6 +61,18 @@ type Usage struct {
 // increases of the raw counter, which give an average over one step. It ignores increases across a gap in the data. ok is false without
 // data.
 func (h *History) CPUUsage(pods []types.NamespacedName, container string) (_ Usage, ok bool) {
+	points := h.CPUPoints(pods, container)
+	return h.summarizeUsage(points), len(points) > 0
+}
+
+// MemoryPoints returns the working set in bytes of a container in all the pods.
+func (h *History) MemoryPoints(pods []types.NamespacedName, container string) []Point {
+	return h.points(WorkingSet, pods, container)
+}
+
+// CPUPoints returns the CPU usage in cores of a container in all the pods: the rates that the server computed, and the increases of the
+// raw counter, except those across a gap in the data.
+func (h *History) CPUPoints(pods []types.NamespacedName, container string) []Point {
 	points := h.points(cpuRate, pods, container)
 	for _, pod := range pods {
 		for _, g := range h.Growths(CPUSeconds, pod, container) {
@@ -69,7 +81,7 @@ func (h *History) CPUUsage(pods []types.NamespacedName, container string) (_ Usa
 			}
 		}
 	}
-	return h.summarizeUsage(points), len(points) > 0
+	return points
 }
 
 // MemoryUsage is the working set in bytes. ok is false without data.

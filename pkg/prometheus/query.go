@@ -34,12 +34,12 @@ type Window struct {
 
 // NewWindow ends at until and is at least so long as asked for.
 func NewWindow(until time.Time, length time.Duration) Window {
-	return windowOf(until, length, maxSteps)
+	return WindowOf(until, length, maxSteps)
 }
 
-// windowOf returns a window that ends at until and covers length in whole steps. It uses the shortest step that needs at most stepLimit
+// WindowOf returns a window that ends at until and covers length in whole steps. It uses the shortest step that needs at most stepLimit
 // steps.
-func windowOf(until time.Time, length time.Duration, stepLimit int) Window {
+func WindowOf(until time.Time, length time.Duration, stepLimit int) Window {
 	step := steps[len(steps)-1]
 	for _, duration := range steps {
 		if length <= time.Duration(stepLimit)*duration {
@@ -101,8 +101,8 @@ func Named(names ...string) string {
 	return strings.Join(quoted, "|")
 }
 
-// selector returns the PromQL label selector for the subject's pods, with the label names in l.
-func (s Subject) selector(l Labels) string {
+// Selector returns the PromQL label selector for the subject's pods, with the label names in l.
+func (s Subject) Selector(l Labels) string {
 	if l == (Labels{}) { // the metric is not about pods
 		return "{" + strings.Join(s.Match, ",") + "}"
 	}
@@ -164,14 +164,14 @@ func (m Metric) stepExpression(s Subject, l Labels, step time.Duration) string {
 	if m.Highest {
 		function = "max_over_time"
 	}
-	return fmt.Sprintf("%s(%s%s[%ds])", function, m.Name, s.selector(l), step/time.Second)
+	return fmt.Sprintf("%s(%s%s[%ds])", function, m.Name, s.Selector(l), step/time.Second)
 }
 
 // Probe returns a query for one value of each series of a metric in the window, which reveals their labels.
 func (m Metric) Probe(s Subject, l Labels, w Window) Query {
 	return Query{
 		Metric: m.Name, Labels: l, Window: Window{w.Until.Add(-time.Minute), w.Until, time.Minute}, StepSeconds: 60,
-		Query: fmt.Sprintf("last_over_time(%s%s[%ds])", m.Name, s.selector(l), w.Until.Sub(w.From)/time.Second),
+		Query: fmt.Sprintf("last_over_time(%s%s[%ds])", m.Name, s.Selector(l), w.Until.Sub(w.From)/time.Second),
 	}
 }
 

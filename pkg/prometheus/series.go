@@ -24,7 +24,7 @@ func (s Subject) All(l Labels) string {
 	for i, m := range Metrics() {
 		names[i] = m.Name
 	}
-	return strings.Replace(s.selector(l), "{", "{__name__=~"+strconv.Quote(strings.Join(names, "|"))+",", 1)
+	return strings.Replace(s.Selector(l), "{", "{__name__=~"+strconv.Quote(strings.Join(names, "|"))+",", 1)
 }
 
 // namesScrapeTarget reports whether the labels in l name the scraped pod, such as kube-state-metrics, because the series has its real pod
@@ -93,6 +93,26 @@ func OneCluster(series []map[string]string, uids map[types.UID]bool) ([]string, 
 		}
 	}
 	return nil, nil
+}
+
+// OnlyCluster returns a matcher for each cluster label that has one value in the series. If they are a sample, other series may be of other
+// clusters.
+func OnlyCluster(series []map[string]string) (match []string) {
+	labels := map[string]bool{}
+	for _, s := range series {
+		for label := range s {
+			labels[label] = true
+		}
+	}
+	for _, label := range slices.Sorted(maps.Keys(labels)) {
+		if !clusterLabel().MatchString(label) {
+			continue
+		}
+		if clusters, _, _ := clustersByLabel(series, label, nil); len(clusters) == 1 { // some scrape jobs may lack the label
+			match = append(match, label+"=~"+strconv.Quote(Named(slices.Collect(maps.Keys(clusters))...)+"|"))
+		}
+	}
+	return match
 }
 
 // clustersByLabel returns all values of a cluster label, and as candidates those on the series of the pods with these UIDs. unlabelled

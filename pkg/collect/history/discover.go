@@ -19,6 +19,8 @@ type seriesInfo struct {
 	labels map[string]prometheus.Labels
 	// match selects the subject's cluster.
 	match []string
+	// only selects the one cluster that has series of the subject, if they are labelled with it.
+	only []string
 	// pods counts the pods that have series.
 	pods int
 	// warning is the server's warning of a partial response.
@@ -55,6 +57,7 @@ func findSeries(ctx context.Context, server Server, ask Ask, subject prometheus.
 		copyProbedLabels(out.labels)
 	}
 	out.pods = len(pods)
+	out.only = prometheus.OnlyCluster(series)
 	out.match, err = prometheus.OneCluster(series, ask.UIDs)
 	return out, err
 }

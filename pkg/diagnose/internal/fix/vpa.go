@@ -17,6 +17,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
@@ -64,6 +65,26 @@ type listedVPA struct {
 	}
 }
 
+func (v *listedVPA) target() change.Object {
+	return change.Object{Kind: v.Spec.TargetRef.Kind, Namespace: v.Metadata.Namespace, Name: v.Spec.TargetRef.Name}
+}
+
+func (v *listedVPA) isOff() bool { return v.Spec.UpdatePolicy.UpdateMode == "Off" }
+
+// VPATargets returns the workloads whose requests one of the snapshot's VerticalPodAutoscalers sets.
+func VPATargets(s *snapshot.Snapshot) (targets []change.Object) {
+	var list struct{ Items []listedVPA }
+	if data, err := s.CustomList(vpaListName); err != nil || json.Unmarshal(data, &list) != nil {
+		return nil
+	}
+	for _, v := range list.Items {
+		if !v.isOff() {
+			targets = append(targets, v.target())
+		}
+	}
+	return targets
+}
+
 // activeVPAName returns the name of the VerticalPodAutoscaler that applies to the workload's next pod, or "". As in the VPA's admission
 // controller, that is the oldest one that is not Off, then the first by name. The fallback is fromAnnotation, the VPA that updated
 // this pod, unless the list of VPAs rules it out.
@@ -79,10 +100,7 @@ func activeVPAName(pod *facts.Pod, fromAnnotation string) string {
 	if vpaListIsConclusive(pod, list.Items, targets, fromAnnotation) {
 		fromAnnotation = ""
 	}
-	active := slices.DeleteFunc(list.Items, func(v listedVPA) bool {
-		target := change.Object{Kind: v.Spec.TargetRef.Kind, Namespace: v.Metadata.Namespace, Name: v.Spec.TargetRef.Name}
-		return v.Spec.UpdatePolicy.UpdateMode == "Off" || !slices.Contains(targets, target)
-	})
+	active := slices.DeleteFunc(list.Items, func(v listedVPA) bool { return v.isOff() || !slices.Contains(targets, v.target()) })
 	if len(active) == 0 {
 		return fromAnnotation
 	}

@@ -1,0 +1,198 @@
+package sizes
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
+	"github.com/noderes/kubectl-noderes/pkg/prometheus/usage"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+// A smaller change is not worth a rollout.
+const (
+	minChangeShare  = 0.2
+	minCPUChange    = 50
+	minMemoryChange = 64
+)
+
+// sizing decides one request of one container.
+type sizing struct {
+	*Sizer
+	Size
+	workload  *Workload
+	record    *usage.Workload
+	container facts.Container
+	history   *usage.Container
+}
+
+// decide returns the size, before the checks of the whole workload.
+func (s *sizing) decide() Size {
+	s.Request = positive(s.container.Resources.Requests, s.Resource)
+	s.Limit = positive(s.container.Resources.Limits, s.Resource)
+	s.LimitHit = s.limitHit()
+	s.Reason = s.measure()
+	if s.Reason == "" {
+		s.To, s.Reason = s.newRequest()
+	}
+	if s.To == nil && s.LimitHit != "" {
+		s.Reason = s.LimitHit
+	}
+	return s.Size
+}
+
+func positive(list corev1.ResourceList, name corev1.ResourceName) *resource.Quantity {
+	if q := list[name]; q.Sign() > 0 {
+		return &q
+	}
+	return nil
+}
+
+// measure sets the usage and the size that it supports, or returns why there is none.
+func (s *sizing) measure() report.Reason {
+	if s.History == nil {
+		return NeedsHistory
+	}
+	steps := stepsOf(s.history, s.Resource)
+	isScheduled := s.workload.Kind == workload.CronJob.Kind
+	s.Covered = time.Duration(stepsCovered(steps, isScheduled)) * s.History.Step()
+	used, measured := usedBy(s.history, s.Resource)
+	if measured {
+		s.Used = quantityOf(s.Resource, used)
+	}
+	switch {
+	case s.record != nil && s.record.Unread != "":
+		return IncompleteHistory
+	case !measured:
+		return NotMeasured
+	case s.record.Ambiguous:
+		return AmbiguousPods
+	case s.Covered < s.Needed:
+		return ShortHistory
+	case s.Resource == corev1.ResourceMemory && isGrowing(steps, s.History.Step()):
+		return Growing
+	}
+	s.Supported = quantityOf(s.Resource, roundUp(s.Resource, supportedBy(s.Resource, used)))
+	return ""
+}
+
+// limitHit returns OOMKilled or Throttled if that happened in the history, or to a present pod.
+func (s *sizing) limitHit() report.Reason {
+	if s.Resource == corev1.ResourceCPU {
+		if s.history != nil && s.history.Throttled != nil && *s.history.Throttled >= cputime.ThrottledShare {
+			return Throttled
+		}
+		return ""
+	}
+	wasKilled := func(pod *corev1.Pod) bool {
+		status := facts.StatusOf(slices.Concat(pod.Status.ContainerStatuses, pod.Status.InitContainerStatuses), s.container.Name)
+		return status != nil && (isOOMKill(status.State) || isOOMKill(status.LastTerminationState))
+	}
+	if (s.history != nil && s.history.OOMKilled) || slices.ContainsFunc(s.pods[subjectOf(s.workload.Object)], wasKilled) {
+		return OOMKilled
+	}
+	return ""
+}
+
+func isOOMKill(state corev1.ContainerState) bool {
+	return state.Terminated != nil && state.Terminated.Reason == facts.ReasonOOMKilled
+}
+
+// newRequest returns the request that follows the supported size, or why the request stays. A request rises only if usage exceeded it.
+func (s *sizing) newRequest() (*resource.Quantity, report.Reason) {
+	request := amountOf(s.Resource, s.Request)
+	size := amountOf(s.Resource, s.Supported)
+	if s.Limit != nil && request >= amountOf(s.Resource, s.Limit) {
+		return nil, RequestEqualsLimit
+	}
+	isTooLow := s.Request == nil || amountOf(s.Resource, s.Used) > request
+	if !isTooLow && !s.isWorthLowering(size) {
+		return nil, InUse
+	}
+	target, isScaled := s.utilizationTarget()
+	if isTooLow && isScaled {
+		return nil, HPAWouldScale
+	}
+	floor, unknown := s.settingFloor()
+	size = roundUp(s.Resource, max(size, floor))
+	if isTooLow {
+		return s.raiseTo(size)
+	}
+	if reason := s.whyNotLower(unknown); reason != "" {
+		return nil, reason
+	}
+	if !s.isWorthLowering(size) {
+		return nil, MemorySetting
+	}
+	if peak, _ := peakOf(s.history, s.Resource); isScaled { // below its target, an HPA adds no replica
+		size = roundUp(s.Resource, max(size, peak/target))
+	}
+	if !s.isWorthLowering(size) {
+		return nil, HPAWouldScale
+	}
+	return quantityOf(s.Resource, size), ""
+}
+
+// raiseTo returns a higher request, up to the limit.
+func (s *sizing) raiseTo(size float64) (*resource.Quantity, report.Reason) {
+	to := quantityOf(s.Resource, size)
+	if s.Limit != nil && to.Cmp(*s.Limit) > 0 {
+		to = s.Limit
+	}
+	if s.Request != nil && !s.isWorthChanging(amountOf(s.Resource, to)) {
+		return nil, InUse
+	}
+	return to, ""
+}
+
+// whyNotLower returns why the history may understate the demand, or "". isSettingUnknown is that of settingFloor.
+func (s *sizing) whyNotLower(isSettingUnknown bool) report.Reason {
+	const nearLimit = 0.5
+	peak, _ := peakOf(s.history, s.Resource)
+	cameNearLimit := s.Limit != nil && peak > nearLimit*amountOf(s.Resource, s.Limit)
+	switch {
+	case s.LimitHit != "":
+		return s.LimitHit
+	case s.Resource == corev1.ResourceCPU && s.history.Throttled == nil && cameNearLimit:
+		return ThrottlingUnknown
+	case isSettingUnknown:
+		return SettingUnread
+	case s.workload.Kind != workload.CronJob.Kind && slices.ContainsFunc(s.workload.Pods, runsUnready):
+		return NotReady
+	}
+	return ""
+}
+
+func runsUnready(pod *corev1.Pod) bool {
+	isUnready := func(c corev1.PodCondition) bool {
+		return c.Type == corev1.PodReady && c.Status == corev1.ConditionFalse
+	}
+	return pod.Status.Phase == corev1.PodRunning && pod.DeletionTimestamp == nil && slices.ContainsFunc(pod.Status.Conditions, isUnready)
+}
+
+// utilizationTarget returns the share of the request above which the workload's HPA adds replicas, and whether there is one.
+func (s *sizing) utilizationTarget() (float64, bool) {
+	if s.workload.HPA == nil {
+		return 1, false
+	}
+	return s.workload.HPA.TargetUtilization(s.container.Name, s.Resource)
+}
+
+func (s *sizing) isWorthLowering(size float64) bool {
+	return size < amountOf(s.Resource, s.Request) && s.isWorthChanging(size)
+}
+
+func (s *sizing) isWorthChanging(size float64) bool {
+	minChange := float64(minCPUChange)
+	if s.Resource == corev1.ResourceMemory {
+		minChange = minMemoryChange
+	}
+	request := amountOf(s.Resource, s.Request)
+	return math.Abs(size-request) >= max(minChange, minChangeShare*request)
+}

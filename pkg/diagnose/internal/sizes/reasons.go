@@ -1,0 +1,75 @@
+package sizes
+
+import "github.com/noderes/kubectl-noderes/pkg/report"
+
+// Why history gives no size.
+const (
+	NeedsHistory      report.Reason = "NeedsHistory"
+	ShortHistory      report.Reason = "ShortHistory"
+	IncompleteHistory report.Reason = "IncompleteHistory"
+	NotMeasured       report.Reason = "NotMeasured"
+	AmbiguousPods     report.Reason = "AmbiguousPods"
+	Growing           report.Reason = "Growing"
+)
+
+// Why a request does not follow its size.
+const (
+	InUse              report.Reason = "InUse"
+	RequestEqualsLimit report.Reason = "RequestEqualsLimit"
+	OOMKilled          report.Reason = "OOMKilled"
+	Throttled          report.Reason = "Throttled"
+	ThrottlingUnknown  report.Reason = "ThrottlingUnknown"
+	MemorySetting      report.Reason = "MemorySetting"
+	SettingUnread      report.Reason = "SettingUnread"
+	NotInTemplate      report.Reason = "NotInTemplate"
+	NotReady           report.Reason = "NotReady"
+	HPAWouldScale      report.Reason = "HPAWouldScale"
+	LimitRange         report.Reason = "LimitRange"
+	ResourceQuota      report.Reason = "ResourceQuota"
+	NoRoom             report.Reason = "NoRoom"
+)
+
+// Why no request of a workload changes.
+const (
+	UnsupportedKind   report.Reason = "UnsupportedKind"
+	WorkloadNotRead   report.Reason = "WorkloadNotRead"
+	OwnedByOperator   report.Reason = "OwnedByOperator"
+	ProviderAddon     report.Reason = "ProviderAddon"
+	NoRollout         report.Reason = "NoRollout"
+	PodLevelResources report.Reason = "PodLevelResources"
+	SizedByVPA        report.Reason = "SizedByVPA"
+	Placeholder       report.Reason = "Placeholder"
+)
+
+var descriptions = map[report.Reason]string{
+	NeedsHistory:       "needs history from Prometheus",
+	ShortHistory:       "too little history",
+	IncompleteHistory:  "its history is incomplete",
+	NotMeasured:        "Prometheus has no usage for it",
+	AmbiguousPods:      "another workload has the same pod names",
+	Growing:            "usage is still growing",
+	InUse:              "the request fits the usage",
+	RequestEqualsLimit: "request equals limit",
+	OOMKilled:          "a replica was OOMKilled",
+	Throttled:          "throttled at its CPU limit",
+	ThrottlingUnknown:  "throttling was not measured",
+	MemorySetting:      "its heap or cache may grow",
+	SettingUnread:      "its heap setting was not read",
+	NotInTemplate:      "pods differ from template",
+	NotReady:           "a replica is not ready",
+	HPAWouldScale:      "HPA would change replicas",
+	LimitRange:         "a LimitRange forbids the size",
+	ResourceQuota:      "a ResourceQuota has no room",
+	NoRoom:             "the new pods would not start",
+	UnsupportedKind:    "unsupported workload kind",
+	WorkloadNotRead:    "its template was not read",
+	OwnedByOperator:    "an operator owns it",
+	ProviderAddon:      "the provider reconciles it",
+	NoRollout:          "paused or manual rollout",
+	PodLevelResources:  "it has pod-level resources",
+	SizedByVPA:         "a VPA sets its requests",
+	Placeholder:        "it reserves headroom",
+}
+
+// Describe returns the words for the reason of a [Size], or "" for any other reason.
+func Describe(reason report.Reason) string { return descriptions[reason] }

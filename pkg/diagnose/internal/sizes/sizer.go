@@ -1,0 +1,110 @@
+package sizes
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
+	"github.com/noderes/kubectl-noderes/pkg/prometheus/usage"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+// Sizer sizes the workloads of a snapshot. It is not safe for concurrent use.
+type Sizer struct {
+	// History is nil if the snapshot has none, and Err then says why.
+	History *usage.History
+	Err     error
+	// Needed is the time that the history of a container must cover.
+	Needed time.Duration
+
+	snap        *snapshot.Snapshot
+	records     map[workload.Subject]*usage.Workload
+	workloads   map[workload.Subject]*facts.Workload
+	pods        map[workload.Subject][]*corev1.Pod // those that have ended too
+	hpas        facts.HPAs
+	sizedByVPA  map[workload.Subject]bool
+	limitRanges map[string][]corev1.LimitRange
+	sized       map[workload.Subject]*Workload
+}
+
+// New returns the sizer for the history of a snapshot in the duration since before until. Zero values mean all that is stored.
+func New(s *snapshot.Snapshot, since time.Duration, until time.Time) *Sizer {
+	z := &Sizer{
+		snap: s, records: map[workload.Subject]*usage.Workload{}, workloads: map[workload.Subject]*facts.Workload{}, pods: map[workload.Subject][]*corev1.Pod{},
+		sizedByVPA: map[workload.Subject]bool{}, limitRanges: map[string][]corev1.LimitRange{}, sized: map[workload.Subject]*Workload{},
+	}
+	for object, stored := range facts.ReadWorkloads(s) {
+		if isSizedKind(object.Kind) {
+			z.workloads[subjectOf(object)] = stored
+		}
+	}
+	pods, _ := s.Pods() // the caller reports a list that was not read
+	for i := range pods {
+		subject := usage.SubjectOf(&pods[i].ObjectMeta)
+		z.pods[subject] = append(z.pods[subject], &pods[i])
+	}
+	z.hpas, _ = facts.ReadHPAs(s)
+	for _, target := range fix.VPATargets(s) {
+		z.sizedByVPA[subjectOf(target)] = true
+	}
+	ranges, _ := s.LimitRanges()
+	for _, limitRange := range ranges {
+		z.limitRanges[limitRange.Namespace] = append(z.limitRanges[limitRange.Namespace], limitRange)
+	}
+	z.History, z.Err = usage.Read(s.File, since, until, z.targets)
+	if z.History != nil {
+		z.Needed = neededFor(cmp.Or(since, z.History.Until.Sub(z.History.From)))
+		for i := range z.History.Workloads {
+			z.records[z.History.Workloads[i].Subject()] = &z.History.Workloads[i]
+		}
+	}
+	return z
+}
+
+func subjectOf(o change.Object) workload.Subject {
+	return workload.Subject{Kind: o.Kind, Namespace: o.Namespace, Name: o.Name}
+}
+
+// targets returns the workloads of the snapshot, and the other owners of its pods.
+func (z *Sizer) targets() []usage.Target {
+	targets := usage.Targets{}
+	for subject, stored := range z.workloads {
+		targets.Add(subject, &stored.Template.Spec, "")
+	}
+	for subject, pods := range z.pods {
+		for _, pod := range pods {
+			targets.Add(subject, &pod.Spec, pod.Name)
+		}
+	}
+	return targets.Sorted()
+}
+
+// Objects returns the workloads of the snapshot and the other owners of its pods, by namespace and name.
+func (z *Sizer) Objects() (out []change.Object) {
+	for _, target := range z.targets() {
+		out = append(out, change.Object{Kind: target.Kind, Namespace: target.Namespace, Name: target.Name})
+	}
+	return out
+}
+
+// Of returns the sizes of a workload. Callers share the result.
+func (z *Sizer) Of(o change.Object) *Workload {
+	subject := subjectOf(o)
+	if w := z.sized[subject]; w != nil {
+		return w
+	}
+	w := &Workload{Object: o, Stored: z.workloads[subject], HPA: z.hpas.Of(o)}
+	if w.Stored != nil {
+		w.Object = w.Stored.Object
+	}
+	w.Pods = slices.DeleteFunc(slices.Clone(z.pods[subject]), func(pod *corev1.Pod) bool { return !facts.IsActivePod(pod) })
+	z.size(w)
+	z.sized[subject] = w
+	return w
+}

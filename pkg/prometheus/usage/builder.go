@@ -1,0 +1,112 @@
+package usage
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/noderes/kubectl-noderes/pkg/prometheus"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+// group is the series of one container in the pods of one stem.
+type group struct{ namespace, stem, container string }
+
+// Builder merges the results of queries into a [History]. It is not safe for concurrent use.
+type Builder struct {
+	history   *History
+	workloads map[workload.Subject]*Workload
+	// owners has the workloads to which each group may belong.
+	owners map[group][]*Workload
+}
+
+// NewBuilder returns a builder whose history has the targets, without data.
+func NewBuilder(server string, window prometheus.Window, targets []Target) *Builder {
+	h := &History{Server: server, From: window.From, Until: window.Until, StepSeconds: int(window.Step / time.Second), Workloads: make([]Workload, len(targets))}
+	b := &Builder{history: h, workloads: map[workload.Subject]*Workload{}, owners: map[group][]*Workload{}}
+	for i, target := range targets {
+		w := &h.Workloads[i]
+		*w = Workload{Kind: target.Kind, Namespace: target.Namespace, Name: target.Name}
+		b.workloads[target.Subject] = w
+		for _, container := range target.Containers {
+			w.Containers = append(w.Containers, Container{Name: container})
+			for _, stem := range target.stems {
+				key := group{target.Namespace, stem, container}
+				b.owners[key] = append(b.owners[key], w)
+			}
+		}
+	}
+	for _, owners := range b.owners {
+		for _, w := range owners {
+			w.Ambiguous = w.Ambiguous || len(owners) > 1
+		}
+	}
+	return b
+}
+
+// Add merges the result of a query. A selector can match some pods of other workloads, whose series are ignored.
+func (b *Builder) Add(q Query, source Source, result []prometheus.Series) {
+	asked := make(map[*Workload]bool, len(q.targets))
+	for _, target := range q.targets {
+		asked[b.workloads[target.Subject]] = true
+	}
+	labels := q.labels(source)
+	for _, series := range result {
+		key := group{series.Labels[labels.Namespace], series.Labels[stemLabel], series.Labels[labels.Container]}
+		for _, w := range b.owners[key] {
+			if asked[w] {
+				b.addPoints(w.Container(key.container), q.measure, series.Points)
+			}
+		}
+	}
+}
+
+// addPoints merges values, in the units of the queries, into the history of a container.
+func (b *Builder) addPoints(c *Container, m measure, points []prometheus.Point) {
+	for _, point := range points {
+		value := int32(min(max(point.Value, 0), math.MaxInt32))
+		switch m {
+		case cpuPercentile:
+			c.MilliCPUP99 = new(max(value, *cmp.Or(c.MilliCPUP99, &value)))
+		case cpuPeak:
+			b.raise(&c.MilliCPU, point.At(), value)
+		case memoryPeak:
+			b.raise(&c.MemoryMiB, point.At(), value)
+		case throttling:
+			share := float64(value) / 1000
+			c.Throttled = new(max(share, *cmp.Or(c.Throttled, &share)))
+		case oomEvents, oomTerminations:
+			c.OOMKilled = true
+		}
+	}
+}
+
+// raise makes value the peak of the step that ends at or after a time, unless that step has a higher one.
+func (b *Builder) raise(steps *Steps, at time.Time, value int32) {
+	h := b.history
+	if *steps == nil {
+		*steps = slices.Repeat(Steps{NoData}, h.stepCount())
+	}
+	i := min(max(int((at.Sub(h.From)-1)/h.Step()), 0), len(*steps)-1)
+	(*steps)[i] = max((*steps)[i], value)
+}
+
+// Fail records that the history of a query's workloads is incomplete. Of several reasons, the first in alphabetical order remains, so that
+// the record does not depend on the order of responses.
+func (b *Builder) Fail(q Query, why string) {
+	for _, target := range q.targets {
+		w := b.workloads[target.Subject]
+		w.Unread = min(cmp.Or(w.Unread, why), why)
+	}
+}
+
+// History returns the result.
+func (b *Builder) History() *History { return b.history }
+
+// HasData reports whether any container has a sample.
+func (h *History) HasData() bool {
+	return slices.ContainsFunc(h.Workloads, func(w Workload) bool {
+		return slices.ContainsFunc(w.Containers, func(c Container) bool { return len(c.MilliCPU)+len(c.MemoryMiB) > 0 })
+	})
+}

@@ -1,0 +1,241 @@
+package usage
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/noderes/kubectl-noderes/pkg/prometheus"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+const (
+	// stemLabel is the label by which the server groups pods.
+	stemLabel = "noderes_stem"
+	// resolution is the time over which CPU usage is averaged.
+	resolution = 5 * time.Minute
+	// maxSteps is enough to see gaps, growth and the days of a week, and keeps the response for a whole cluster small.
+	maxSteps = 168
+	// maxNamedPrefixes bounds the length of a selector that only saves work.
+	maxNamedPrefixes = 50
+	// DensityRange is the time in which [Source.DensityQuery] counts samples.
+	DensityRange = 15 * time.Minute
+)
+
+// NewWindow ends at until, and covers at least length in whole steps.
+func NewWindow(until time.Time, length time.Duration) prometheus.Window {
+	return prometheus.WindowOf(until, length, maxSteps)
+}
+
+// Source says how a server stores the metrics of a cluster.
+type Source struct {
+	// Kubelet and State are the label names of the kubelet's metrics and of those of kube-state-metrics.
+	Kubelet, State prometheus.Labels
+	// Match selects the cluster.
+	Match []string
+	// Density is the most samples that a series has in DensityRange, or 0 if that is unknown.
+	Density int
+}
+
+// measure is what a query computes.
+type measure int
+
+const (
+	cpuPercentile measure = iota
+	cpuPeak
+	memoryPeak
+	throttling
+	oomEvents
+	oomTerminations
+)
+
+// Query asks for one measure of some workloads.
+type Query struct {
+	measure measure
+	targets []Target
+	window  prometheus.Window
+	// isTail asks only for the window's last step. Query frontends round times down to a multiple of the step, and so omit its end.
+	isTail bool
+	// isPart is set after a split, when the selector must exclude the other parts.
+	isPart bool
+}
+
+// Queries returns the queries for the targets, the slowest first. Their number does not depend on the number of targets.
+func Queries(targets []Target, window prometheus.Window) (out []Query) {
+	var lasting, scheduled []Target
+	for _, target := range targets {
+		if target.Kind == workload.CronJob.Kind {
+			scheduled = append(scheduled, target)
+		} else {
+			lasting = append(lasting, target)
+		}
+	}
+	add := func(m measure, targets []Target) {
+		if len(targets) > 0 {
+			out = append(out, Query{measure: m, targets: targets, window: window})
+		}
+	}
+	for _, part := range [][]Target{lasting, scheduled} {
+		add(cpuPercentile, part)
+		add(cpuPeak, part)
+	}
+	for _, m := range []measure{memoryPeak, throttling, oomEvents, oomTerminations} {
+		add(m, targets)
+	}
+	for _, q := range slices.Clone(out) {
+		if q.measure != cpuPercentile {
+			q.isTail = true
+			out = append(out, q)
+		}
+	}
+	return out
+}
+
+// Split returns two queries that together give the same result, each with half of the workloads or else half of the time. It returns nil if
+// the query is of one workload and one day. The higher percentile of two halves is at least that of the whole.
+func (q Query) Split() []Query {
+	q.isPart = true
+	first := q
+	second := q
+	if middle := len(q.targets) / 2; middle > 0 {
+		first.targets = q.targets[:middle]
+		second.targets = q.targets[middle:]
+		return []Query{first, second}
+	}
+	length := q.window.Until.Sub(q.window.From)
+	if q.isTail || length <= 24*time.Hour {
+		return nil
+	}
+	first.window.Until = q.window.From.Add((length / 2).Truncate(q.window.Step))
+	second.window.From = first.window.Until
+	return []Query{first, second}
+}
+
+// Request returns the range query to send.
+func (q Query) Request(s Source) prometheus.Query {
+	window := q.window
+	if q.isTail || q.measure == cpuPercentile { // one value, at the end
+		window = prometheus.Window{From: window.Until.Add(-time.Minute), Until: window.Until, Step: time.Minute}
+	}
+	return prometheus.Query{Query: q.expression(s), Window: window, StepSeconds: int(window.Step / time.Second)}
+}
+
+func (q Query) labels(s Source) prometheus.Labels {
+	if q.measure == oomTerminations {
+		return s.State
+	}
+	return s.Kubelet
+}
+
+func (q Query) expression(s Source) string {
+	labels := q.labels(s)
+	matchers := strings.Join(append(q.matchers(labels), s.Match...), ",")
+	step := seconds(q.window.Step)
+	grouped := func(operator, values string) string {
+		return fmt.Sprintf("%s by (%s, %s, %s) (label_replace(%s, %q, %q, %q, %q))",
+			operator, labels.Namespace, stemLabel, labels.Container, values, stemLabel, stemTemplate, labels.Pod, stemPattern)
+	}
+	inStep := func(function, metric string) string {
+		return fmt.Sprintf("%s(%s{%s}[%s])", function, metric, matchers, step)
+	}
+	switch q.measure {
+	case cpuPercentile:
+		return fmt.Sprintf("round(1000 * quantile_over_time(%v, (%s)[%s:%s]))",
+			Percentile, grouped("max", q.cpuRate(s, matchers)), seconds(q.window.Until.Sub(q.window.From)), seconds(resolution))
+	case cpuPeak:
+		peak := fmt.Sprintf("max_over_time(%s[%s:%s])", q.cpuRate(s, matchers), step, seconds(min(resolution, q.window.Step)))
+		return "round(1000 * " + grouped("max", peak) + ")"
+	case memoryPeak:
+		return "ceil(" + grouped("max", inStep("max_over_time", prometheus.WorkingSet)) + " / 1048576)"
+	case throttling:
+		return "round(1000 * " + grouped("sum", inStep("increase", prometheus.ThrottledPeriods)) + " / " + grouped("sum", inStep("increase", prometheus.Periods)) + ")"
+	case oomEvents:
+		return grouped("max", inStep("max_over_time", prometheus.OOMEvents)+" > 0")
+	}
+	matchers += `,reason=~"(?i)OOMKilled"` // Azure's store does not keep the case of labels
+	return grouped("max", inStep("max_over_time", prometheus.LastReason)+" > 0")
+}
+
+// cpuRate returns the expression for the CPU usage of each container. It takes the last two samples instead of an average if scrapes are
+// rare, or for CronJobs, because the average of a run that is shorter than the resolution is too low.
+func (q Query) cpuRate(s Source, matchers string) string {
+	const (
+		denseSamples = 7
+		longestRange = 3 * time.Hour
+	)
+	function := "irate"
+	length := resolution
+	switch {
+	case s.Density == 1:
+		length = longestRange
+	case s.Density < denseSamples:
+		length = DensityRange
+	case q.targets[0].Kind != workload.CronJob.Kind:
+		function = "rate"
+	}
+	return fmt.Sprintf("%s(%s{%s}[%s])", function, prometheus.CPUSeconds, matchers, seconds(length))
+}
+
+// matchers select at least the containers of the targets.
+func (q Query) matchers(labels prometheus.Labels) []string {
+	var namespaces, prefixes []string
+	for _, target := range q.targets {
+		namespaces = append(namespaces, target.Namespace)
+		for _, stem := range target.stems {
+			prefixes = append(prefixes, prefixOf(stem))
+		}
+	}
+	namespaces = slices.Compact(namespaces)
+	slices.Sort(prefixes)
+	prefixes = slices.Compact(prefixes)
+	out := []string{labels.Container + `!=""`, labels.Container + `!="POD"`}
+	if q.isPart || len(namespaces) <= maxNamedPrefixes {
+		out = append(out, labels.Namespace+"=~"+strconv.Quote(prometheus.Named(namespaces...)))
+	}
+	if q.isPart || len(prefixes) <= maxNamedPrefixes {
+		out = append(out, labels.Pod+"=~"+strconv.Quote("("+prometheus.Named(prefixes...)+").*"))
+	} else if q.targets[0].Kind == workload.CronJob.Kind && q.measure <= cpuPeak {
+		out = append(out, labels.Pod+`=~".+-[0-9]{8,10}-.+|.{63}"`)
+	}
+	return out
+}
+
+// Probes returns the pods of a few targets in each of a few namespaces. Their series show how a server stores the metrics.
+func Probes(targets []Target, match []string) (out []prometheus.Subject) {
+	const (
+		maxNamespaces = 3
+		maxPrefixes   = 5
+	)
+	prefixes := map[string][]string{}
+	var namespaces []string
+	// Short runs say little about the scrape interval, so CronJobs come last.
+	for _, wantsCronJob := range []bool{false, true} {
+		for _, target := range targets {
+			if (target.Kind == workload.CronJob.Kind) != wantsCronJob || len(target.stems) == 0 || len(prefixes[target.Namespace]) == maxPrefixes {
+				continue
+			}
+			if prefixes[target.Namespace] == nil {
+				namespaces = append(namespaces, target.Namespace)
+			}
+			prefixes[target.Namespace] = append(prefixes[target.Namespace], regexp.QuoteMeta(prefixOf(target.stems[0]))+".*")
+		}
+	}
+	for _, namespace := range namespaces[:min(len(namespaces), maxNamespaces)] {
+		out = append(out, prometheus.Subject{Namespace: namespace, Pods: strings.Join(prefixes[namespace], "|"), Match: match})
+	}
+	return out
+}
+
+// DensityQuery asks for the most samples that a series of the probed pods has in DensityRange.
+func (s Source) DensityQuery(probe prometheus.Subject, window prometheus.Window) prometheus.Query {
+	probe.Match = s.Match
+	return prometheus.Query{
+		Query:  fmt.Sprintf("max(count_over_time(%s%s[%s]))", prometheus.CPUSeconds, probe.Selector(s.Kubelet), seconds(DensityRange)),
+		Window: window, StepSeconds: int(window.Step / time.Second),
+	}
+}
+
+func seconds(d time.Duration) string { return strconv.Itoa(int(d/time.Second)) + "s" }
