@@ -178,7 +178,7 @@ func (o *planOptions) run(ctx context.Context) (err error) {
 // collectRequest returns what plan has to read: the whole cluster, the objects that the files of -f are compared with, and the peak usage
 // for --since. revisions is nil without -f.
 func (o *planOptions) collectRequest(revisions *revision.Request) (want collect.Request, err error) {
-	want = collect.Request{Removal: collect.WholeCluster, Plan: true}
+	want = collect.Request{Removal: collect.WholeCluster, Plan: true, UsageKubelets: defaultMaxNodes}
 	if revisions != nil {
 		requestComparedKinds(&want, revisions)
 	}

@@ -19,6 +19,7 @@ import (
 type topAccountOptions struct {
 	*topOptions
 	karpenter     karpenterOptions
+	history       historyOptions
 	sortBy        string
 	namespaceFlag string
 	allNamespaces bool
@@ -90,6 +91,7 @@ func newCmdTopWorkloads(shared *topOptions) *cobra.Command {
 	cmd.Flags().BoolVarP(&o.allNamespaces, "all-namespaces", "A", false, "Show all namespaces, as --from does")
 	addSortFlag(cmd, &o.sortBy, top.OwnerColumns())
 	o.karpenter.addFlags(cmd)
+	o.karpenter.addPriceFlags(cmd)
 	return cmd
 }
 
@@ -129,13 +131,14 @@ func newCmdTopNamespaces(shared *topOptions) *cobra.Command {
 		Short:   "Compare namespaces or teams in the same way as workloads",
 		Long: templates.LongDesc(`
 			The columns are those of top workloads. With --owner-label, a pod without that label counts for
-			its namespace. The command only reads.`),
+			its namespace. With --since, CHANGE shows how the requests grew, at today's prices. That needs
+			kube-state-metrics in Prometheus. The command only reads.`),
 		Example: templates.Examples(`
 			# Try the built-in recording
 			kubectl noderes top namespaces --from demo/fleet
 
-			# Which team has the most idle requests?
-			kubectl noderes top namespaces --owner-label team --sort-by idle`),
+			# Why did the bill rise?
+			kubectl noderes top namespaces --owner-label team --since 30d --sort-by change`),
 		ValidArgsFunction: completeNamespaces(&o.sourceOptions),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			of := top.Options{OwnerLabel: o.ownerLabel}
@@ -156,12 +159,34 @@ func newCmdTopNamespaces(shared *topOptions) *cobra.Command {
 	mustRegisterCompletion(cmd, "owner-label", cobra.NoFileCompletions)
 	addSortFlag(cmd, &o.sortBy, top.OwnerColumns())
 	o.karpenter.addFlags(cmd)
+	o.karpenter.addPriceFlags(cmd)
+	o.history.addFlags(cmd)
 	return cmd
+}
+
+// addGrowth makes the query ask how requests grew in the period of --since, if that is set.
+func (o *topAccountOptions) addGrowth(q *topQuery) (err error) {
+	switch err := o.history.complete(); {
+	case err != nil:
+		return err
+	case o.history.since == 0 && o.sortBy == "change":
+		return errors.New("--sort-by=change requires --since, such as --since=30d")
+	case o.history.since == 0:
+		return nil
+	case o.watch.on:
+		return errors.New("--watch cannot be used with --since")
+	}
+	q.of.Since = o.history.since
+	q.of.Until = o.history.until
+	if o.from == "" {
+		q.want.History, err = o.history.request()
+	}
+	return err
 }
 
 // run validates the options, adds them to the query, and shows its table.
 func (o *topAccountOptions) run(ctx context.Context, columns []string, q topQuery) error {
-	if err := errors.Join(validateColumn(o.sortBy, columns), o.karpenter.validate(), o.validate(q.of.Names)); err != nil {
+	if err := errors.Join(validateColumn(o.sortBy, columns), o.karpenter.validate(), o.validate(q.of.Names), o.addGrowth(&q)); err != nil {
 		return err
 	}
 	q.of.SortBy = o.sortBy

@@ -76,6 +76,8 @@ type Request struct {
 	NodePools []string
 	// Plan adds to WholeCluster what decides whether a plan may change a workload, and what its pods use.
 	Plan bool
+	// UsageKubelets is how many kubelets a Plan may ask for usage if the Metrics API fails.
+	UsageKubelets int
 	// Drain adds to a Plan what a simulated drain needs, and leaves out usage. The cluster is then read even if it has no autoscaler.
 	Drain bool
 	// NodeClasses adds to WholeCluster those that are in use, and Compared the objects of these kinds, for a comparison with files.

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 	"sync"
 
 	corev1 "k8s.io/api/core/v1"
@@ -164,4 +165,23 @@ func storedPodMetrics(store *objectStore) map[kubeletstats.Cgroup]corev1.Resourc
 	}
 	usage, _ := kubeletstats.ParseMetrics(data)
 	return usage
+}
+
+// readKubeletUsage asks up to limit kubelets of the stored nodes for the usage of their pods. A failure is not recorded: the Metrics API
+// has its gap already, and the report counts the pods that were not measured.
+func (c *collector) readKubeletUsage(ctx context.Context, limit int) {
+	names := slices.Sorted(maps.Keys(maps.Collect(c.store.all("nodes"))))
+	var reads sync.WaitGroup
+	for _, key := range names[:min(len(names), limit)] {
+		reads.Go(func() {
+			node := strings.TrimPrefix(key, "/")
+			if !isPlainName(node) {
+				return
+			}
+			if data, err := getFromKubelet(ctx, c.client.api, node, topSummary.endpoint, topSummary.query); err == nil {
+				c.keepAnswer(node, topSummary, data, nil)
+			}
+		})
+	}
+	reads.Wait()
 }

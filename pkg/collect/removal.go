@@ -71,7 +71,6 @@ var nodesAndPods = cluster[:2]
 var forPlan = []struct{ resource, path string }{
 	statefulSetList,
 	{"limitranges", "/api/v1/limitranges"},
-	{kubeletstats.PodMetrics, "/apis/metrics.k8s.io/v1beta1/pods"},
 }
 
 // removalShare is the part of --timeout for which one of these lists may stay silent.
@@ -130,10 +129,12 @@ func (c *collector) removal(ctx context.Context, want Request) {
 	}
 	if want.Plan {
 		for _, list := range forPlan {
-			if !want.Drain || list.resource != kubeletstats.PodMetrics {
-				part.Go(func() { _ = c.whole(ctx, list.resource, list.path, "") })
-			}
+			part.Go(func() { _ = c.whole(ctx, list.resource, list.path, "") })
 		}
+	}
+	var usageErr error
+	if want.Plan && !want.Drain {
+		part.Go(func() { usageErr = c.whole(ctx, kubeletstats.PodMetrics, metricsAPI+"/pods", "") })
 	}
 	if want.Drain {
 		part.Go(func() { c.readDrainInputs(ctx) })
@@ -176,6 +177,9 @@ func (c *collector) removal(ctx context.Context, want Request) {
 	}
 	if part.Wait(); autoscaled {
 		c.readClusterAutoscalerInputs(ctx)
+	}
+	if usageErr != nil {
+		c.readKubeletUsage(ctx, want.UsageKubelets)
 	}
 	if served && c.store.anyContains("events", amiDrift) { // the drifted NodeClaims may be gone
 		c.listNodeClasses(ctx, nodeclass.EC2)

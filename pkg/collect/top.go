@@ -29,6 +29,8 @@ type TopRequest struct {
 	OfPools, OfOwners bool
 	// WithPools adds the node groups to a table of nodes, and WithPrices the prices that Karpenter reports.
 	WithPools, WithPrices bool
+	// History adds what the pods of OfOwners requested in the past. It may be nil.
+	History *History
 	// FoldReplicas saves time and memory with [snapshot.Snapshot.WithReplicas].
 	FoldReplicas bool
 	// OfCgroups asks for the cgroup tree of Node, or for that of the one pod in Names.
@@ -107,6 +109,10 @@ func (t *Top) Read(ctx context.Context, now time.Time) (TopReading, error) {
 	}
 	if err != nil {
 		return TopReading{}, err
+	}
+	if t.want.History != nil {
+		c.nodes.access = AccessAPI // the table only reads, so it opens no port-forward
+		c.readRequestHistory(ctx, Request{History: t.want.History, Now: now}, t.want.Namespace)
 	}
 	var names []string
 	for _, n := range asked {

@@ -46,13 +46,16 @@ func (t *Top) readAccount(ctx context.Context, c *collector) (skipped int, err e
 		err = t.client.checkNamespaceExists(ctx, t.want.Namespace)
 	}
 	c.settle("nodes", nodesErr)
-	if t.want.Namespace == "" && len(t.labelled()) == 0 {
+	hasAllPods := t.want.Namespace == "" && len(t.labelled()) == 0
+	if hasAllPods {
 		c.settle("pods", nil)
 	} else {
 		c.recordListedScopes(podscope.OfSelectors(workload.Selection{Namespace: t.want.Namespace, Labels: t.want.Labels}))
 	}
-	if t.want.OfPools {
+	if hasAllPods {
 		c.work.Go(func() { _ = c.metrics(ctx, runningKarpenters(pods)) }) // a failure leaves a gap
+	} else {
+		startPriceRead(ctx, c)
 	}
 	if metricsErr != nil {
 		skipped = t.startSummaryReads(ctx, c, pods, nodes)
@@ -67,7 +70,14 @@ func (t *Top) startPoolReads(ctx context.Context, c *collector) {
 		c.settle("nodes", nil)
 		c.work.Go(func() { c.autoscaler(ctx) })
 	}
-	if !t.want.WithPrices || !c.store.anyContains("nodes", poolLabel) {
+	if t.want.WithPrices {
+		startPriceRead(ctx, c)
+	}
+}
+
+// startPriceRead finds Karpenter's controller and reads its prices, if one of the stored nodes is Karpenter's.
+func startPriceRead(ctx context.Context, c *collector) {
+	if !c.store.anyContains("nodes", poolLabel) {
 		return
 	}
 	c.work.Go(func() {

@@ -68,6 +68,14 @@ var (
 	autoscalerHistory = controllerMetrics{prometheus.AutoscalerIndexFile, prometheus.AutoscalerWindow, history.ReadAutoscaler}
 )
 
+// readRequestHistory stores what the pods of a namespace, or of all, requested in the period of --since.
+func (c *collector) readRequestHistory(ctx context.Context, want Request, namespace string) {
+	read := func(ctx context.Context, server history.Server, w prometheus.Window, match []string) (map[string][]byte, error) {
+		return history.ReadRequests(ctx, server, w, namespace, match)
+	}
+	c.readControllerHistory(ctx, want, controllerMetrics{prometheus.RequestsIndexFile, prometheus.RequestsWindow, read}, false)
+}
+
 // readControllerHistory queries Prometheus for the --since history of an autoscaler or of deleted nodes, and stores it in the snapshot.
 // With announce, it tells the user which server answered, or why none did.
 func (c *collector) readControllerHistory(ctx context.Context, want Request, metrics controllerMetrics, announce bool) {

@@ -158,7 +158,9 @@ func (t *table) width() int {
 // dropEmpty drops the columns without any value, except for the first.
 func (t *table) dropEmpty() {
 	for i := len(t.columns) - 1; i > 0; i-- {
-		hasValue := func(row []string) bool { return row[i] != absent && (row[i] != none || !t.columns[i].sparse) }
+		hasValue := func(row []string) bool {
+			return row[i] != absent && row[i] != "" && (row[i] != none || !t.columns[i].sparse)
+		}
 		if !slices.ContainsFunc(t.rows, hasValue) {
 			t.drop(i)
 		}

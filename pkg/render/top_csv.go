@@ -18,9 +18,9 @@ func TopCSV(w io.Writer, top report.Top, headers bool) error {
 	case top.Nodes != nil:
 		return writeCSV(w, top.Nodes, headers, withTime(top, fillNodeRow))
 	case top.Workloads != nil:
-		return writeCSV(w, top.Workloads, headers, withTime(top, fillWorkloadRow))
+		return writeCSV(w, withUnrequested(top.Workloads, top.Cost), headers, withCostCells(withTime(top, fillWorkloadRow)))
 	case top.Namespaces != nil:
-		return writeCSV(w, top.Namespaces, headers, withTime(top, fillOwnerRow))
+		return writeCSV(w, withUnrequested(top.Namespaces, top.Cost), headers, withCostCells(withTime(top, fillOwnerRow)))
 	}
 	return writeCSV(w, top.Pods, headers, withTime(top, fillPodRow))
 }

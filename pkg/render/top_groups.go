@@ -20,9 +20,10 @@ func writeGroups(w io.Writer, top report.Top, o TopOptions, s Style) error {
 	var notes []screen.Row
 	dropped := false
 	if top.Account == nil {
-		t = ownersTable(top, &p.palette, true)
+		withCost := o.Headers || !top.GrowthSince.IsZero() // scripts count the columns
+		t = ownersTable(top, &p.palette, withCost, true)
 		if !o.Wide && !fitsWithUsage(t, o, s) {
-			t = ownersTable(top, &p.palette, false)
+			t = ownersTable(top, &p.palette, withCost, false)
 			dropped = t.known(len(t.columns) - 1)
 		}
 	} else {
@@ -77,6 +78,7 @@ func groupsLegend(top report.Top, dropped bool) string {
 	if slices.ContainsFunc(owners, func(row report.TopOwner) bool { return row.Blocks != nil }) {
 		sentences = append(sentences, "BLOCKS: nodes kept from scale-down; rows overlap.")
 	}
+	sentences = append(sentences, costLegend(top)...)
 	if dropped {
 		sentences = append(sentences, droppedColumnsText)
 	}
@@ -126,7 +128,7 @@ func poolsTable(top report.Top, colors *palette) table {
 	for _, name := range extended {
 		b.addColumn(column{head: resourceHead(name, extended), figure: true, sparse: true, extra: true}, func(row *pool) string { return colors.requestedCell(&row.Account, name) })
 	}
-	b.addColumn(column{head: "COST/MO", figure: true}, func(row *pool) string {
+	b.addColumn(column{head: costHead, figure: true}, func(row *pool) string {
 		return optional(row.HourlyCost, func(hourly float64) string { return marked(compose.Monthly(hourly), row.UnpricedNodes > 0) })
 	})
 	return b.table
@@ -146,7 +148,7 @@ func fitsWithUsage(t table, o TopOptions, s Style) bool {
 }
 
 // ownersTable returns the table of workloads or namespaces. withReasons adds what protects the pods to the last column.
-func ownersTable(top report.Top, colors *palette, withReasons bool) table {
+func ownersTable(top report.Top, colors *palette, withCost, withReasons bool) table {
 	type owner = report.TopOwner
 	b := newTableBuilder(slices.Concat(top.Workloads, top.Namespaces))
 	requested := map[string]report.PodTotals{}
@@ -162,7 +164,7 @@ func ownersTable(top report.Top, colors *palette, withReasons bool) table {
 			kind.wide = ""
 		}
 		b.addColumn(column{head: "WORKLOAD"}, nameOf)
-		b.addColumn(kind, func(row *owner) string { return Escape(row.Kind) })
+		b.addColumn(kind, func(row *owner) string { return orAbsent(row.Kind) })
 	} else {
 		b.addColumn(column{head: resourceHead(cmp.Or(top.OwnerLabel, "namespace"), nil)}, nameOf)
 	}
@@ -177,6 +179,9 @@ func ownersTable(top report.Top, colors *palette, withReasons bool) table {
 	for _, name := range extended {
 		b.addColumn(column{head: resourceHead(name, extended), figure: true, extra: true}, func(row *owner) string { return amountOrNone(name, row.Resources[name].Requested) })
 	}
+	if withCost {
+		addOwnerCost(b, !top.GrowthSince.IsZero())
+	}
 	b.addColumn(column{head: "BLOCKS", sparse: true}, func(row *owner) string {
 		if row.Blocks == nil {
 			return none
@@ -187,6 +192,9 @@ func ownersTable(top report.Top, colors *palette, withReasons bool) table {
 		}
 		return colors.doubtful.Render(Escape(compose.KeptNodes(kept)))
 	})
+	if withCost && top.Cost != nil {
+		addUnrequestedRow(&b.table, *top.Cost)
+	}
 	return b.table
 }
 

@@ -125,6 +125,32 @@ type TopOwner struct {
 	PodCounts
 	Resources map[string]PodTotals `json:"resources"`
 	Blocks    *KeptNodes           `json:"blocks,omitempty"`
+	OwnerCost
+}
+
+// OwnerCost is what the requests of some pods cost, and how they changed.
+type OwnerCost struct {
+	// HourlyCost is in USD, and leaves out the UnpricedPods.
+	HourlyCost   *float64 `json:"hourlyCost,omitempty"`
+	UnpricedPods int      `json:"unpricedPods,omitempty"`
+	Growth       *Growth  `json:"growth,omitempty"`
+}
+
+// Growth is how much more was requested at the end of a period than at its start. It is negative if the requests shrank.
+type Growth struct {
+	// CPU is in millicores, and Memory in bytes.
+	CPU    int64 `json:"cpu"`
+	Memory int64 `json:"memory"`
+	GPUs   int64 `json:"gpus,omitempty"`
+	// HourlyCost is in USD, at today's prices.
+	HourlyCost *float64 `json:"hourlyCost,omitempty"`
+}
+
+// NodesCost is the price of all nodes. Without the Unrequested part, it is the sum of the rows. Both are in USD an hour.
+type NodesCost struct {
+	HourlyCost    float64 `json:"hourlyCost"`
+	Unrequested   float64 `json:"unrequested"`
+	UnpricedNodes int     `json:"unpricedNodes,omitempty"`
 }
 
 // TopRequests has the requests of a pod or a container, in millicores and bytes.

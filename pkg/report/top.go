@@ -30,7 +30,10 @@ type Top struct {
 	Workloads  []TopOwner `json:"workloads,omitzero"`
 	Namespaces []TopOwner `json:"namespaces,omitzero"`
 	OwnerLabel string     `json:"ownerLabel,omitempty"`
-	Gaps       []Gap      `json:"gaps,omitempty"`
+	// Cost is set if the owners' rows have every pod, and a node has a price. GrowthSince is the start of their Growth.
+	Cost        *NodesCost  `json:"cost,omitempty"`
+	GrowthSince metav1.Time `json:"growthSince,omitzero"`
+	Gaps        []Gap       `json:"gaps,omitempty"`
 }
 
 // TopPod is a pod, or a container where Container is set. What is not known is

@@ -13,7 +13,8 @@ func maskFuncFor(path string) func([]byte) []byte {
 	switch {
 	case isLog(path), path == autoscalerStatusFile:
 		return mask.Log
-	case path == "cluster/history/queries.json", path == "cluster/history/karpenter/queries.json", path == "cluster/history/peaks/queries.json":
+	case path == "cluster/history/queries.json", path == "cluster/history/karpenter/queries.json", path == "cluster/history/peaks/queries.json",
+		path == "cluster/history/requests/queries.json":
 		return intake.Mask
 	}
 	return nil

@@ -15,6 +15,21 @@ const (
 	maxUntruncatedName = 46
 )
 
+const (
+	// GeneratedName matches a pod's name that ends in a random suffix. Its group has the rest of the name.
+	GeneratedName = "(.+)" + generated + "{5}"
+	// StemSuffix replaces that suffix in a [PodStem].
+	StemSuffix = "xxxxx"
+)
+
+// PodStem returns a pod's name with a fixed suffix in place of a random one. The pods of one controller have the same stem.
+func PodStem(name string) string {
+	if cut := len(name) - generatedSuffix; cut > 0 && isGenerated(name[cut:]) {
+		return name[:cut] + StemSuffix
+	}
+	return name
+}
+
 // PodNames returns a regular expression for the names of a workload's current and past pods.
 func PodNames(ref Ref) string {
 	if len(ref.Name) > maxUntruncatedName {

@@ -22,6 +22,7 @@ type ledger struct {
 	// bound counts the selected pods that have a node, and unscheduled are those that wait for one. addPods sets both.
 	bound       int
 	unscheduled []capacity.Pod
+	bill        capacity.Bill
 	gaps        gap.Log
 }
 
@@ -38,6 +39,16 @@ func overviewOf(s *snapshot.Snapshot, o Options) *scaledown.Overview {
 	return scaledown.NewOverview(s, now, o.Shrink)
 }
 
+// readPrices adds the nodes to the bill. It must precede addPods.
+func (l *ledger) readPrices() {
+	for _, name := range l.snap.NodeNames() {
+		if node, _ := l.snap.NodeNamed(name); capacity.IsReported(node) {
+			hourly, isPriced := l.overview.PriceOf(node)
+			l.bill.AddNode(node, hourly, isPriced)
+		}
+	}
+}
+
 // addPods passes each selected pod that has a node to add, which must not keep it. A large cluster's pods are never in memory
 // all at once.
 func (l *ledger) addPods(selects func(*corev1.Pod) bool, add func(capacity.Pod)) {
@@ -47,6 +58,7 @@ func (l *ledger) addPods(selects func(*corev1.Pod) bool, add func(capacity.Pod))
 		objects, _ := part.Pods() // readLedger has reported the error
 		pods := capacity.Weigh(capacity.Pointers(objects), sample.Usage)
 		hasUsage = measureOnNodes(part, pods) || hasUsage
+		l.bill.Book(pods)
 		for _, pod := range pods {
 			switch {
 			case !selects(pod.Pod):
@@ -73,23 +85,23 @@ func (l *ledger) notePartialPods() {
 	l.gaps.AddText(podsFile, "the input lacks some pods or containers", costs, "")
 }
 
-// noteFailedRead records a gap if the read of a file was tried and failed.
-func (l *ledger) noteFailedRead(file, costs string) {
+// noteUnreadPrices records a gap if the read of Karpenter's metrics was tried and failed.
+func (l *ledger) noteUnreadPrices() {
 	for _, read := range l.snap.FailedReads() {
-		if read.Path == file {
-			l.gaps.AddError(file, &snapshot.GapError{Gap: read.Gap}, costs, read.Request)
+		if read.Path == scaledown.MetricsFile {
+			l.gaps.AddError(read.Path, &snapshot.GapError{Gap: read.Gap}, "Karpenter's prices are unknown", read.Request)
 		}
 	}
 }
 
-// sumFor returns the sum of a key, and adds an empty one if there is none.
-func sumFor[K comparable](sums map[K]*capacity.Sum, key K) *capacity.Sum {
-	sum := sums[key]
-	if sum == nil {
-		sum = &capacity.Sum{}
-		sums[key] = sum
+// entryFor returns the entry of a key, and adds an empty one if there is none.
+func entryFor[K comparable, V any](entries map[K]*V, key K) *V {
+	entry := entries[key]
+	if entry == nil {
+		entry = new(V)
+		entries[key] = entry
 	}
-	return sum
+	return entry
 }
 
 // sortFraction orders by a part of a whole. Either may be unknown.

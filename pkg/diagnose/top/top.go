@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
@@ -40,6 +41,9 @@ type Options struct {
 	JoinJobs bool
 	// OwnerLabel is the label of pods that replaces their namespace in a table of namespaces.
 	OwnerLabel string
+	// Since adds to the rows of owners how their requests grew in the period that ends at Until, or at the end of the history.
+	Since time.Duration
+	Until time.Time
 	// Shrink has the prices and the autoscalers' settings that the user states.
 	Shrink scaledown.Options
 }

@@ -80,7 +80,7 @@ func NodePools(s *snapshot.Snapshot, o Options) (report.Top, error) {
 	}
 	l.gaps.AddError("cluster/nodes.json", s.Partial("cluster/nodes.json"), "nodes may be missing", "list nodes")
 	if slices.ContainsFunc(top.NodePools, func(row report.TopNodePool) bool { return row.UnpricedNodes > 0 }) {
-		l.noteFailedRead(scaledown.MetricsFile, "Karpenter's prices are unknown")
+		l.noteUnreadPrices()
 	}
 	top.Next = l.nextCommand(top, len(o.Names) > 0).String()
 	top.Gaps = l.gaps.List()
@@ -125,7 +125,7 @@ func (l *ledger) sumPodsOn(pools map[string][]*corev1.Node) (byNode map[string]*
 	l.addPods(func(*corev1.Pod) bool { return true }, func(pod capacity.Pod) {
 		if sum := byNode[pod.Spec.NodeName]; sum != nil {
 			sum.Add(pod)
-			sumFor(byWorkload, workload.SubjectOf(&pod.ObjectMeta)).Add(pod)
+			entryFor(byWorkload, workload.SubjectOf(&pod.ObjectMeta)).Add(pod)
 		}
 	})
 	return byNode, byWorkload

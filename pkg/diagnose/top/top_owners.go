@@ -45,6 +45,14 @@ func ownerColumns(rows []report.TopOwner) []column[report.TopOwner] {
 		{"blocks", func(row *report.TopOwner) sortValue {
 			return sortKey(new(ptr.Deref(row.Blocks, report.KeptNodes{}).Nodes))
 		}},
+		{"cost", func(row *report.TopOwner) sortValue { return sortKey(row.HourlyCost) }},
+		{"change", func(row *report.TopOwner) sortValue {
+			grown := ptr.Deref(row.Growth, report.Growth{})
+			if grown.HourlyCost != nil {
+				return sortKey(grown.HourlyCost)
+			}
+			return sortValue{order: isNone, number: float64(grown.CPU)/max(allCPU, 1) + float64(grown.Memory)/max(allMemory, 1)}
+		}},
 		{"name", nil},
 	}
 }
@@ -57,7 +65,7 @@ func OwnerColumns() []string { return columnNames(ownerColumns(nil)) }
 func Workloads(s *snapshot.Snapshot, o Options) (report.Top, error) {
 	top := newTop(s)
 	var err error
-	top.Workloads, err = ownerRows(&top, s, o, "workloads", o.workloadOf)
+	top.Workloads, err = ownerRows(&top, s, o, "workloads", func(owner workload.Subject, _ map[string]string) workload.Subject { return owner })
 	return top, err
 }
 
@@ -65,7 +73,8 @@ func Workloads(s *snapshot.Snapshot, o Options) (report.Top, error) {
 func (o Options) workloadOf(pod *corev1.Pod) workload.Subject {
 	owner := workload.SubjectOf(&pod.ObjectMeta)
 	cronJob, scheduled := workload.CronJobOf(owner.Name)
-	if !o.JoinJobs || !scheduled || owner.Kind != workload.Job.Kind {
+	joinsJobs := o.JoinJobs || o.Since > 0 // a single run has no growth
+	if !joinsJobs || !scheduled || owner.Kind != workload.Job.Kind {
 		return owner
 	}
 	isSelected := o.Kind == owner.Kind || slices.Contains(o.Names, owner.Name) || slices.Contains(o.Names, "job/"+owner.Name)
@@ -88,32 +97,39 @@ func Namespaces(s *snapshot.Snapshot, o Options) (report.Top, error) {
 	top := newTop(s)
 	top.OwnerLabel = o.OwnerLabel
 	var err error
-	top.Namespaces, err = ownerRows(&top, s, o, "pods of", func(pod *corev1.Pod) workload.Subject {
-		return workload.Subject{Name: cmp.Or(pod.Labels[o.OwnerLabel], pod.Namespace)}
+	top.Namespaces, err = ownerRows(&top, s, o, "pods of", func(owner workload.Subject, labels map[string]string) workload.Subject {
+		return workload.Subject{Name: cmp.Or(labels[o.OwnerLabel], owner.Namespace)}
 	})
 	return top, err
 }
 
 // ownerRows groups the selected pods by their owner. It sets the order and the gaps of top. noun is for the error about a missing name.
-func ownerRows(top *report.Top, s *snapshot.Snapshot, o Options, noun string, ownerOf func(*corev1.Pod) workload.Subject) ([]report.TopOwner, error) {
+func ownerRows(top *report.Top, s *snapshot.Snapshot, o Options, noun string, rowOf func(workload.Subject, map[string]string) workload.Subject) ([]report.TopOwner, error) {
 	l, err := readLedger(s, o)
 	if err != nil {
 		return nil, err
 	}
+	l.readPrices()
+	costs := newCosts(&l.bill, o, rowOf)
 	sums := map[workload.Subject]*capacity.Sum{}
 	kept := map[*capacity.Sum]*scaledown.KeptTally{}
 	mayBeAutoscaled := false
 	l.addPods(o.selects, func(pod capacity.Pod) {
-		sum := sumFor(sums, ownerOf(pod.Pod))
+		sum := entryFor(sums, costs.add(pod))
 		sum.Add(pod)
-		if kept[sum] == nil {
-			kept[sum] = &scaledown.KeptTally{}
-		}
-		kept[sum].Add(l.overview, pod.Pod)
+		entryFor(kept, sum).Add(l.overview, pod.Pod)
 		mayBeAutoscaled = mayBeAutoscaled || l.overview.MayBeAutoscaled(pod.Spec.NodeName)
 	})
 	for _, pod := range l.unscheduled {
-		sumFor(sums, ownerOf(pod.Pod)).UnscheduledPods++
+		entryFor(sums, costs.add(pod)).UnscheduledPods++
+	}
+	if o.Since > 0 {
+		l.readGrowth(top, costs)
+	}
+	for owner, grown := range costs.growths {
+		if grown.amounts != (capacity.Billed{}) { // it may have no pods now
+			entryFor(sums, owner)
+		}
 	}
 
 	hasAllPods := capacity.HasAllPodsOf(s, podscope.OfSelectors(workload.Selection{Namespace: o.Namespace, Labels: o.Labels}))
@@ -129,10 +145,16 @@ func ownerRows(top *report.Top, s *snapshot.Snapshot, o Options, noun string, ow
 		row := report.TopOwner{Kind: owner.Kind, Namespace: owner.Namespace, Name: owner.Name, PodCounts: sum.PodCounts, Resources: sum.Resources()}
 		row.AtLeast = row.AtLeast || !hasAllPods
 		row.Blocks = kept[sum].Nodes(hasAllPods)
+		row.OwnerCost = costs.of(owner)
 		rows = append(rows, row)
 	}
 	if !hasAllPods || slices.ContainsFunc(rows, func(row report.TopOwner) bool { return row.AtLeast }) {
 		l.notePartialPods()
+	} else if o.selectsAll() {
+		top.Cost = costs.ofNodes()
+	}
+	if l.bill.Total.Unpriced > 0 {
+		l.noteUnreadPrices()
 	}
 	if mayBeAutoscaled {
 		_, err := s.PodDisruptionBudgets()
@@ -148,6 +170,11 @@ func ownerRows(top *report.Top, s *snapshot.Snapshot, o Options, noun string, ow
 		in = fmt.Sprintf("namespace %q", o.Namespace)
 	}
 	return rows, wanted.missing(noun, in, known)
+}
+
+// selectsAll reports whether every pod of the cluster is in a row.
+func (o Options) selectsAll() bool {
+	return o.Namespace == "" && o.Labels == nil && len(o.Names) == 0 && o.Kind == ""
 }
 
 // takeOwner reports whether an owner is wanted by any of its names. A Job also has those of its CronJob.

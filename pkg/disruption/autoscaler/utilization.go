@@ -85,6 +85,9 @@ func gpuLabels(node *corev1.Node) []string {
 // alone.
 var gpuResources = []corev1.ResourceName{"nvidia.com/gpu", "habana.ai/gaudi", "gpu.intel.com/xe", "amd.com/gpu", "microsoft.com/directx"}
 
+// GPUResources returns the names of the resources that count as GPUs. The caller must not change them.
+func GPUResources() []corev1.ResourceName { return gpuResources }
+
 func gpuResourceOf(node *corev1.Node) (corev1.ResourceName, bool) {
 	for _, name := range gpuResources {
 		if q := node.Status.Allocatable[name]; !q.IsZero() {
