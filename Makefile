@@ -329,7 +329,7 @@ integration-karpenter: integration-karpenter-build
 	cd test/integration && $(GO) test -count=1 -timeout 100m -v ./karpenter -run '$(RUN)' -skip '$(SKIP)'
 
 integration-karpenter-build:
-	cd test/integration && $(GO) run . karpenter
+	cd test/integration && $(GO) run . karpenter prometheus
 
 ## integration-history: read history from a real Prometheus
 integration-history: integration-history-build

@@ -7,11 +7,11 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httputil"
 	"net/url"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -72,7 +72,7 @@ func with(programs plane.Programs, run func() int) (int, error) {
 		os.Exit(1)
 	}).Stop()
 	live = &stored{Plane: p, prometheus: programs["prometheus"], promtool: programs["promtool"], now: time.Now().UTC().Truncate(time.Minute)}
-	if err := live.store(ctx); err != nil {
+	if err := live.store(ctx, programs); err != nil {
 		return 1, fmt.Errorf("%w\n%s", err, p.Logs())
 	}
 	live.plugin, err = p.Plugin(ctx, filepath.Join("..", "..", ".."))
@@ -109,53 +109,13 @@ func (s *stored) week() past.World {
 }
 
 // store writes the week into blocks and starts a Prometheus on them.
-func (s *stored) store(ctx context.Context) error {
-	s.truth = slices.Concat(s.week().Scrape(s.ago(7*24+1), s.now), kills.Series(s.ago(1)), s.karpenter(), s.autoscaler(), s.peaks(), past.Removed(s.now))
+func (s *stored) store(ctx context.Context, programs plane.Programs) (err error) {
+	s.truth = slices.Concat(s.week().Scrape(s.ago(7*24+1), s.now), kills.Series(s.ago(1)), s.karpenter(), s.autoscaler(), s.peaks(), s.requests(), past.Removed(s.now))
 	slices.SortStableFunc(s.truth, func(left, right past.Series) int {
 		return strings.Compare(left.Labels["__name__"], right.Labels["__name__"])
 	})
-	file := filepath.Join(s.Dir(), "week.txt")
-	data := filepath.Join(s.Dir(), "stored")
-	f, err := os.Create(file)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	if err := past.OpenMetrics(f, s.truth); err != nil {
-		return err
-	}
-	if out, err := exec.CommandContext(ctx, s.promtool, "tsdb", "create-blocks-from", "openmetrics", "--max-block-duration=24h", "--quiet", file, data).CombinedOutput(); err != nil {
-		return fmt.Errorf("promtool: %w\n%s", err, out)
-	}
-	config := filepath.Join(s.Dir(), "prometheus.yml")
-	if err := os.WriteFile(config, []byte("{}\n"), 0o600); err != nil {
-		return err
-	}
-	port, err := plane.FreePort()
-	if err != nil {
-		return err
-	}
-	s.address = "http://127.0.0.1:" + port
-	process, err := s.Run(s.prometheus, "--config.file="+config, "--storage.tsdb.path="+data, "--storage.tsdb.retention.time=60d", "--web.listen-address=127.0.0.1:"+port)
-	if err != nil {
-		return err
-	}
-	for {
-		if err := process.Running(); err != nil {
-			return err
-		}
-		if resp, err := http.Get(s.address + "/-/ready"); err == nil {
-			resp.Body.Close()
-			if resp.StatusCode == http.StatusOK {
-				return nil
-			}
-		}
-		select {
-		case <-time.After(100 * time.Millisecond):
-		case <-ctx.Done():
-			return fmt.Errorf("prometheus is not ready: %w", ctx.Err())
-		}
-	}
+	s.address, err = s.StartPrometheus(ctx, programs, func(w io.Writer) error { return past.OpenMetrics(w, s.truth) })
+	return err
 }
 
 // proxy passes requests on to the Prometheus, as its pod.
