@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/demo"
@@ -21,25 +22,38 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// serverOf serves the objects and the kubelets' stats of a snapshot, and no Metrics API.
+// serverOf serves the objects, the prices and the kubelets' stats of a snapshot, and no Metrics API.
 func serverOf(t *testing.T, recorded *snapshot.Snapshot) *server {
 	t.Helper()
 	s := newServer(t)
 	s.absent = nil
-	for _, name := range []string{"nodes", "pods", pdbs, NodePools} {
+	for _, name := range []string{"nodes", "pods", pdbs, NodePools, NodeClaims} {
 		var list struct{ Items []map[string]any }
 		data, err := recorded.CustomList(name)
 		if err := errors.Join(err, json.Unmarshal(data, &list)); err != nil {
 			t.Fatal(err)
 		}
 		for _, object := range list.Items {
-			if metadata := object["metadata"].(map[string]any); metadata["namespace"] == nil {
+			metadata := object["metadata"].(map[string]any)
+			if metadata["namespace"] == nil {
 				metadata["namespace"] = ""
 			}
+			metadata["labels"], _, _ = unstructured.NestedStringMap(metadata, "labels") // the type by which the server selects
 		}
 		s.objects[strings.TrimSuffix(name, ".karpenter.sh")] = list.Items
 	}
 	s.answer = func(w http.ResponseWriter, r *http.Request) bool {
+		if strings.HasSuffix(r.URL.Path, "/leases/"+leaderLease) {
+			pods, _ := recorded.Pods()
+			leader := slices.IndexFunc(pods, func(pod corev1.Pod) bool { return strings.HasPrefix(pod.Name, "karpenter") })
+			_, _ = fmt.Fprintf(w, `{"spec":{"holderIdentity":"%s_0"}}`, pods[leader].Name)
+			return true
+		}
+		if strings.HasSuffix(r.URL.Path, "/proxy/metrics") {
+			data, _ := recorded.File(karpenterMetrics)
+			_, _ = w.Write(data)
+			return true
+		}
 		node, isSummary := strings.CutSuffix(strings.TrimPrefix(r.URL.Path, "/api/v1/nodes/"), "/proxy/stats/summary")
 		if !isSummary && !strings.HasPrefix(r.URL.Path, metricsAPI) {
 			return false
@@ -105,6 +119,26 @@ func TestLiveAccountEqualsTheRecording(t *testing.T) {
 	limited := liveTable(t, s, TopRequest{OfPools: true, MostNodes: 1}, top.NodePools).Account
 	if limited.Resources["cpu"].Requested != 137550 || limited.MeasuredPods >= pools.Account.MeasuredPods {
 		t.Errorf("--max-nodes must limit usage, and only that: %+v", limited)
+	}
+}
+
+func TestPlanAsksKubeletsWithoutMetricsAPI(t *testing.T) {
+	for _, denied := range []bool{false, true} {
+		s := serverOf(t, openFleet(t))
+		if denied {
+			s.forbid("/stats/summary")
+		}
+		collected, _, err := Collect(t.Context(), s.client(t), Request{Removal: WholeCluster, Plan: true, UsageKubelets: 50})
+		if err != nil {
+			t.Fatal(err)
+		}
+		r, err := diagnose.Plan(collected, diagnose.PlanOptions{}, diagnose.Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if isMeasured := r.Plan.Requests.Used != nil; isMeasured == denied || strings.Contains(fmt.Sprint(r.Incomplete), "proxy") {
+			t.Errorf("denied %t: got %+v, incomplete by %v", denied, r.Plan.Requests, r.Incomplete)
+		}
 	}
 }
 
