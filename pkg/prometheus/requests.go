@@ -31,7 +31,7 @@ var ErrNoRequests = errors.New("it has no history of " + containerRequests + " f
 
 // RequestsWindow is like [NewWindow], but has few steps, and begins exactly length before its end.
 func RequestsWindow(until time.Time, length time.Duration) Window {
-	w := windowOf(until, length, requestSteps)
+	w := WindowOf(until, length, requestSteps)
 	w.From = w.Until.Add(-length)
 	return w
 }
