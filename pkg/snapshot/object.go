@@ -113,6 +113,27 @@ func (s *Snapshot) indexEvents() map[string][]int {
 	return out
 }
 
+type eventSubject struct{ kind, namespace, name string }
+
+// EventsAbout are those of [Snapshot.Events] about an object of that name. The caller must not change them.
+func (s *Snapshot) EventsAbout(kind, namespace, name string) []*corev1.Event {
+	return s.eventsAbout()[eventSubject{kind, namespace, name}]
+}
+
+func (s *Snapshot) indexEventSubjects() map[eventSubject][]*corev1.Event {
+	events, _ := s.events()
+	out := map[eventSubject][]*corev1.Event{}
+	for i := range events {
+		about := events[i].InvolvedObject
+		if about.Kind == "Node" { // some components set a namespace
+			about.Namespace = ""
+		}
+		key := eventSubject{about.Kind, about.Namespace, about.Name}
+		out[key] = append(out[key], &events[i])
+	}
+	return out
+}
+
 // ReplicaSets are the items of cluster/replicasets.json, see [Snapshot.Pods].
 func (s *Snapshot) ReplicaSets() ([]appsv1.ReplicaSet, error) { return s.replicaSets() }
 

@@ -73,8 +73,9 @@ type Snapshot struct {
 	podsByNode   func() map[string][]int // indexes of pods
 	podsByOwner  func() map[workload.Subject][]*corev1.Pod
 	eventsFor    func() map[string][]int // indexes of events, by reason
-	nodesByName  func() map[string]int   // indexes of nodeObjects
-	derived      *sync.Map               // see Derived
+	eventsAbout  func() map[eventSubject][]*corev1.Event
+	nodesByName  func() map[string]int // indexes of nodeObjects
+	derived      *sync.Map             // see Derived
 
 	mu    *sync.Mutex // a pointer, so that overlays share it with nodes
 	nodes map[string]*Node
@@ -193,6 +194,7 @@ func newSnapshot(t tree, lim limits) (*Snapshot, error) {
 	s.newest = sync.OnceValue(s.findNewestTimestamp)
 	s.podsByNode, s.podsByOwner = sync.OnceValue(s.indexPods), sync.OnceValue(s.indexOwners)
 	s.eventsFor = sync.OnceValue(s.indexEvents)
+	s.eventsAbout = sync.OnceValue(s.indexEventSubjects)
 	s.nodesByName = sync.OnceValue(s.indexNodes)
 	return s, nil
 }

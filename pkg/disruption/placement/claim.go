@@ -34,6 +34,9 @@ func (t *trial) placeOnNewNode(r *resident, attempt *schedulingAttempt, rules []
 		}
 	}
 	for _, tmpl := range t.templates {
+		if !t.mayLaunch(tmpl, attempt.selection) {
+			continue
+		}
 		c, refusal := t.newClaim(tmpl, r, attempt, rules)
 		if refusal.Kind != "" {
 			continue
@@ -47,6 +50,26 @@ func (t *trial) placeOnNewNode(r *resident, attempt *schedulingAttempt, rules []
 		return c
 	}
 	return nil
+}
+
+// mayLaunch reports whether the NodePool has an instance type that passes the tolerations and node affinity. The result is cached, because
+// every replica would repeat the same refusal in every trial.
+func (t *trial) mayLaunch(tmpl *template, sel *selection) bool {
+	launchable, known := sel.launchable[tmpl]
+	if known {
+		return launchable
+	}
+	t.effort--
+	labels, changed, conflict := tmpl.labels.Narrow(sel.withPreference, tmpl.class.IsWellKnownLabel)
+	if conflict == "" && untolerated(tmpl.taints, sel.tolerations, true) == nil {
+		empty := claim{template: tmpl, options: t.optionsOf(tmpl)}
+		launchable = len(empty.optionsThatFit(nil, nil, labels, changed)) > 0
+	}
+	if sel.launchable == nil {
+		sel.launchable = map[*template]bool{}
+	}
+	sel.launchable[tmpl] = launchable
+	return launchable
 }
 
 // subtractFromLimits subtracts the claim's capacity from what remains of its NodePool's limits, in place. Any of the claim's instance

@@ -36,6 +36,7 @@ type selection struct {
 	required       requirement.Set
 	withPreference requirement.Set // with the heaviest preference
 	results        []nodeMatch     // by the index of a host
+	launchable     map[*template]bool
 }
 
 type nodeMatch uint8

@@ -207,6 +207,9 @@ func (t *trial) isOnLeavingNode(r *resident) bool { return r.on != nil && r.on.l
 // the trial's new nodes, then another new node.
 func (t *trial) schedule(r *resident) bool {
 	for _, attempt := range t.relaxationPlanOf(r, t.scheduler).attempts {
+		if !t.scheduler && t.selectsNothing(attempt.selection) {
+			continue
+		}
 		rules := t.topologyRules(r, attempt)
 		if h := t.findHost(r, attempt, rules); h != nil {
 			t.placeOnHost(h, r, attempt)
@@ -222,6 +225,13 @@ func (t *trial) schedule(r *resident) bool {
 		}
 	}
 	return false
+}
+
+// selectsNothing reports whether no node and no NodePool passes the tolerations and node affinity, so that an attempt needs no counts.
+func (t *trial) selectsNothing(sel *selection) bool {
+	selects := func(h *host) bool { return sel.matchNode(h) == selected }
+	return !slices.ContainsFunc(t.hosts, selects) &&
+		!slices.ContainsFunc(t.templates, func(tmpl *template) bool { return t.mayLaunch(tmpl, sel) })
 }
 
 // recordNeedForNewNode notes that the pod fit on no existing node. If the trial is to be explained, it also records why, for the first

@@ -19,7 +19,8 @@ const (
 
 // PodEvents returns the pod's events that have one of the reasons, oldest first.
 func (p *Pod) PodEvents(reasons ...string) []corev1.Event {
-	return p.EventsOf(p.IsPodEvent, reasons...)
+	wanted := func(e *corev1.Event) bool { return slices.Contains(reasons, e.Reason) && p.IsPodEvent(e) }
+	return oldestFirst(p.Snap.EventsAbout("Pod", p.Object.Namespace, p.Object.Name), wanted)
 }
 
 // IsPodEvent reports whether an event is about this pod, and not an earlier one of its name.
@@ -32,8 +33,12 @@ func (p *Pod) IsPodEvent(e *corev1.Event) bool {
 
 // EventsOf returns the snapshot's events that have one of the reasons and satisfy match, ordered by their last occurrence.
 func (n *Node) EventsOf(match func(*corev1.Event) bool, reasons ...string) []corev1.Event {
+	return oldestFirst(n.Snap.EventsFor(reasons...), match)
+}
+
+func oldestFirst(events []*corev1.Event, match func(*corev1.Event) bool) []corev1.Event {
 	var out []corev1.Event
-	for _, e := range n.Snap.EventsFor(reasons...) {
+	for _, e := range events {
 		if match(e) {
 			out = append(out, *e)
 		}

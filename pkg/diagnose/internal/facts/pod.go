@@ -126,7 +126,7 @@ func (c Container) Field(section string) string {
 
 // ContainersOf lists init containers, then app containers, in the spec's order.
 func ContainersOf(pod *corev1.Pod) []Container {
-	var out []Container
+	out := slices.Grow([]Container(nil), len(pod.Spec.InitContainers)+len(pod.Spec.Containers))
 	for i, container := range pod.Spec.InitContainers {
 		sidecar := container.RestartPolicy != nil && *container.RestartPolicy == corev1.ContainerRestartPolicyAlways
 		out = append(out, Container{Container: container, Init: true, Sidecar: sidecar, Index: i, Status: StatusOf(pod.Status.InitContainerStatuses, container.Name)})

@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/tables/program"
@@ -37,6 +38,11 @@ func (p *Profile) CurrentLog() Log {
 		return Log{}
 	}
 	return p.readLog(false)
+}
+
+// HasCurrentLog reports whether the log of a container's current run was read. It costs much less than a profile.
+func HasCurrentLog(pod *facts.Pod, container facts.Container) bool {
+	return (&Profile{Pod: pod, Container: container}).CurrentLog().Read
 }
 
 // LastLog returns the known messages in the log of the last terminated run. If that log was not read, it uses the termination message.

@@ -66,22 +66,7 @@ func quoteKinds(events []corev1.Event, now time.Time) (quotes []report.Evidence)
 
 // eventsOf returns the events about an object, ordered by their last occurrence.
 func eventsOf(s *snapshot.Snapshot, kind, namespace, name string) (events []corev1.Event) {
-	type object struct{ kind, namespace, name string }
-	type indexKey struct{}
-	index, _ := s.Derived(indexKey{}, func() any {
-		byObject := map[object][]*corev1.Event{}
-		all, _ := s.Events() // a failed read is already a gap
-		for i := range all {
-			about := all[i].InvolvedObject
-			if about.Kind == "Node" { // some components set a namespace
-				about.Namespace = ""
-			}
-			key := object{about.Kind, about.Namespace, about.Name}
-			byObject[key] = append(byObject[key], &all[i])
-		}
-		return byObject
-	}).(map[object][]*corev1.Event)
-	for _, event := range index[object{kind, namespace, name}] {
+	for _, event := range s.EventsAbout(kind, namespace, name) {
 		events = append(events, *event)
 	}
 	slices.SortStableFunc(events, func(left, right corev1.Event) int { return facts.LastSeen(left).Compare(facts.LastSeen(right)) })

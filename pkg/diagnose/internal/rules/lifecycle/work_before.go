@@ -211,11 +211,10 @@ func unexplainedWaits(pod *facts.Pod) []Wait {
 
 // lastWarning returns the pod's last Warning event that is not about scheduling.
 func lastWarning(pod *facts.Pod) (corev1.Event, bool) {
-	all, _ := pod.Snap.Events()
 	var reasons []string
-	for i := range all {
-		if all[i].Type == corev1.EventTypeWarning && all[i].InvolvedObject.Name == pod.Object.Name && all[i].Reason != "FailedScheduling" {
-			reasons = append(reasons, all[i].Reason)
+	for _, event := range pod.Snap.EventsAbout("Pod", pod.Object.Namespace, pod.Object.Name) {
+		if event.Type == corev1.EventTypeWarning && event.Reason != "FailedScheduling" {
+			reasons = append(reasons, event.Reason)
 		}
 	}
 	events := pod.PodEvents(reasons...)

@@ -104,7 +104,7 @@ var survivableErrors = []program.Reason{program.JVMHeapFull, program.JVMMetaspac
 // message must be one of the container's own runtime.
 func runningResourceError(pod *facts.Pod, container facts.Container) (resourceError, bool) {
 	const recent = time.Hour
-	if !container.Running() {
+	if !container.Running() || !profile.HasCurrentLog(pod, container) {
 		return resourceError{}, false
 	}
 	p := profile.Of(pod, container)
