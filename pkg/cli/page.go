@@ -34,11 +34,7 @@ func (o *outputOptions) embedsBundle() bool { return o.isHTML() && !o.noBundle }
 // redactSnapshot returns a copy of the snapshot with secrets redacted, so that an HTML page cannot quote them. If the snapshot cannot
 // be archived, it is returned unchanged; the page then says so and embeds no bundle.
 func redactSnapshot(s *snapshot.Snapshot) *snapshot.Snapshot {
-	var archive bytes.Buffer
-	if collect.WriteRedacted(&archive, s) != nil {
-		return s
-	}
-	redacted, err := snapshot.ReadArchive(&archive)
+	redacted, err := collect.Redacted(s)
 	if err != nil {
 		return s
 	}

@@ -128,18 +128,17 @@ func mapListItems(data []byte, transform func(json.RawMessage) json.RawMessage) 
 			list.Items = append(list.Items, o.JSON)
 		}
 	}
-	kept := []json.RawMessage{}
+	var kept [][]byte
 	for _, item := range list.Items {
 		if object := transform(item); object != nil {
 			kept = append(kept, object)
 		}
 	}
-	out, err := json.Marshal(map[string]any{"apiVersion": "v1", "kind": "List", "items": kept})
-	if err != nil {
-		return []byte("{}\n")
-	}
-	return append(out, '\n')
+	return slices.Concat([]byte(listStart), bytes.Join(kept, []byte(",")), []byte(`],"kind":"List"}`+"\n"))
 }
+
+// listStart begins each list that mapListItems writes.
+const listStart = `{"apiVersion":"v1","items":[`
 
 // redactItem redacts one object of a list of the given resource. Pods and pod events outside the namespaces that inScope selects keep fewer
 // fields. It returns nil for an object that is invalid or of another kind.

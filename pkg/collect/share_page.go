@@ -4,7 +4,10 @@ import (
 	"bytes"
 	"encoding/json"
 	"io"
+	"slices"
 	"strings"
+
+	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -22,12 +25,51 @@ type Excerpts interface {
 func WriteForPage(w io.Writer, s *snapshot.Snapshot, inScope func(namespace string) bool, excerpts Excerpts) error {
 	redact := redactorOf(s, inScope)
 	return s.WriteArchiveOf(w, func(name string, data []byte) []byte {
-		data = redact(name, data)
-		if isList := bytes.HasPrefix(data, []byte(`{"apiVersion":"v1","items":`)); !isList || !strings.Contains(name, "cluster/") {
+		if !isRedactedFor(s, name, inScope) {
+			data = redact(name, data)
+		}
+		hasMessages := bytes.HasPrefix(data, []byte(listStart)) && bytes.Contains(data, []byte(`"message"`))
+		if !hasMessages || !strings.Contains(name, "cluster/") {
 			return data
 		}
 		return mapListItems(data, func(item json.RawMessage) json.RawMessage { return withExcerpts(item, excerpts) })
 	})
+}
+
+// redactedKey marks a snapshot that [Redacted] returned.
+type redactedKey struct{}
+
+// Redacted returns a copy of the snapshot with what [WriteRedacted] keeps.
+func Redacted(s *snapshot.Snapshot) (*snapshot.Snapshot, error) {
+	var archive bytes.Buffer
+	if err := WriteRedacted(&archive, s); err != nil {
+		return nil, err
+	}
+	redacted, err := snapshot.ReadArchive(&archive)
+	if err != nil {
+		return nil, err
+	}
+	redacted.Derived(redactedKey{}, func() any { return true })
+	return redacted, nil
+}
+
+// isRedactedFor reports whether a file is one of the two largest lists, and another redaction would not change it.
+func isRedactedFor(s *snapshot.Snapshot, name string, inScope func(namespace string) bool) bool {
+	if redacted, _ := s.Derived(redactedKey{}, func() any { return false }).(bool); !redacted {
+		return false
+	}
+	if len(s.Unreadable()) > 0 { // the typed lists lack those objects
+		return false
+	}
+	switch name {
+	case "cluster/pods.json":
+		pods, err := s.Pods()
+		return err == nil && !slices.ContainsFunc(pods, func(pod corev1.Pod) bool { return !inScope(pod.Namespace) })
+	case "cluster/events.json":
+		events, err := s.Events()
+		return err == nil && !slices.ContainsFunc(events, func(event corev1.Event) bool { return !inScope(event.InvolvedObject.Namespace) })
+	}
+	return false
 }
 
 // withExcerpts returns an object with its messages reduced, or nil if it is invalid.
