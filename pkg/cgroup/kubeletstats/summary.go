@@ -16,6 +16,7 @@ type Summary struct {
 // use has the fields that nodes, pods and containers share.
 type use struct {
 	CPU *struct {
+		Time      time.Time `json:"time"`
 		NanoCores *uint64   `json:"usageNanoCores"`
 		PSI       *pressure `json:"psi"`
 	} `json:"cpu"`

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -303,6 +304,7 @@ func requestSuffix(container facts.Container, name corev1.ResourceName) string {
 }
 
 // CPUUsageOf returns a running container's usage in CPUs: the kubelet's average of the last 10 to 15 seconds, or else the Metrics API's.
+// It returns false if that average may include the time before a resize of the CPU limit.
 func CPUUsageOf(podFacts *facts.Pod, container facts.Container) (float64, report.Evidence, bool) {
 	if !container.Running() || podFacts.Node.Name == "" {
 		return 0, report.Evidence{}, false
@@ -311,8 +313,28 @@ func CPUUsageOf(podFacts *facts.Pod, container facts.Container) (float64, report
 	pod, _ := stats.Pod(podFacts.UID)
 	for _, containerStats := range pod.Containers {
 		if containerStats.Name == container.Name && containerStats.CPU != nil && containerStats.CPU.NanoCores != nil {
+			if mayPredateResize(podFacts, container, containerStats.CPU.Time, kubeletStatsWindow) {
+				return 0, report.Evidence{}, false
+			}
 			return float64(*containerStats.CPU.NanoCores) / 1e9, report.Evidence{Source: nodepressure.StatsSource, Field: "cpu.usageNanoCores", Value: fmt.Sprint(*containerStats.CPU.NanoCores), Means: "the average of the last 10 to 15 seconds"}, true
 		}
 	}
+	if mayPredateResize(podFacts, container, time.Time{}, metricsAPIWindow) {
+		return 0, report.Evidence{}, false
+	}
 	return cpuFromMetricsAPI(podFacts, container)
+}
+
+// How far before its time a CPU average can begin. metrics-server gives the last two scrapes, by default a minute apart.
+const (
+	kubeletStatsWindow = 30 * time.Second
+	metricsAPIWindow   = 2 * time.Minute
+)
+
+// mayPredateResize reports whether the container's CPU limit was resized after an average began. end is zero if the average has no time.
+func mayPredateResize(pod *facts.Pod, container facts.Container, end time.Time, window time.Duration) bool {
+	if end.IsZero() {
+		end = pod.Snap.Manifest().CapturedAt
+	}
+	return pod.Resize(container.Name, corev1.ResourceCPU).AppliedAfter(end.Add(-window))
 }
