@@ -79,6 +79,7 @@ func (s *Selected) NotExplained(from int) []report.PodState {
 			out = append(out, report.PodState{State: state})
 		}
 		out[j].Pods++
+		out[j].Dead = out[j].Dead || s.Pods[i].Status.Phase == corev1.PodFailed
 	}
 	return out
 }

@@ -36,4 +36,6 @@ type Verdict struct {
 type PodState struct {
 	State string `json:"state"`
 	Pods  int    `json:"pods"`
+	// Dead is set if one of them has failed for good.
+	Dead bool `json:"-"`
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // HealthOfAll is [HealthOf] for the pods of a selection, of which the worst are explained, up to most. A controller can leave hundreds of
-// rejected pods. If it also has a running pod or a pod of another template, the newest of them stands for all with its template and reason,
+// rejected or evicted pods. If it also has a running pod or a pod of another template, the newest of them stands for all with its template and reason,
 // and the others rank last.
 func HealthOfAll(pods []*corev1.Pod, most int) []PodHealth {
 	histories := map[Subject]*history{}
@@ -25,7 +25,8 @@ func HealthOfAll(pods []*corev1.Pod, most int) []PodHealth {
 	all := make([]PodHealth, len(pods))
 	for i, pod := range pods {
 		all[i] = HealthOf(pod)
-		if rejection.BeforeStart(pod) && histories[SubjectOf(&pod.ObjectMeta)].ranksLast(pod, most) {
+		competesForPlace := rejection.BeforeStart(pod) || (endedByKubelet(pod) && len(pods) > most)
+		if competesForPlace && histories[SubjectOf(&pod.ObjectMeta)].ranksLast(pod, most) {
 			all[i].grave = leftOver
 		}
 	}
@@ -39,7 +40,16 @@ type history struct {
 	rejected        map[rejectionKey]rejectedPods
 }
 
-type rejectionKey struct{ template, reason string }
+// endedByKubelet reports whether a pod was rejected, evicted or ended by a shutdown. A pod whose containers failed has no reason.
+func endedByKubelet(pod *corev1.Pod) bool {
+	return rejection.BeforeStart(pod) || (pod.Status.Phase == corev1.PodFailed && pod.Status.Reason != "")
+}
+
+type rejectionKey struct {
+	template, reason string
+	// atAdmission tells a pod that was rejected under node pressure from one that was evicted. Both have the reason Evicted.
+	atAdmission bool
+}
 
 type rejectedPods struct {
 	first  time.Time
@@ -47,7 +57,7 @@ type rejectedPods struct {
 }
 
 func rejectionKeyOf(pod *corev1.Pod) rejectionKey {
-	return rejectionKey{pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey] + pod.Labels[appsv1.ControllerRevisionHashLabelKey], pod.Status.Reason}
+	return rejectionKey{pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey] + pod.Labels[appsv1.ControllerRevisionHashLabelKey], pod.Status.Reason, len(pod.Status.ContainerStatuses) == 0 && pod.Status.Reason == "Evicted"}
 }
 
 func (h *history) add(pod *corev1.Pod) {
@@ -59,7 +69,7 @@ func (h *history) add(pod *corev1.Pod) {
 	if pod.Status.Phase == corev1.PodRunning {
 		h.newestRunning = newer(h.newestRunning, pod)
 	}
-	if !rejection.BeforeStart(pod) {
+	if !endedByKubelet(pod) {
 		return
 	}
 	group := h.rejected[key]

@@ -157,10 +157,11 @@ func removedPodsHaveAnswers(r report.Report, list report.List) bool {
 }
 
 // mayHaveMorePods reports whether pods that were not explained can belong to a group. They look no worse than those that were, so they have
-// no problem if one of these has none.
+// no problem if one of these has none. The exception is a workload's dead pods, which leave their places to the running ones.
 func mayHaveMorePods(group podGroup, groups []podGroup, selection *report.Selection) bool {
 	anyIsWell := slices.ContainsFunc(groups, func(other podGroup) bool { return hasNoProblem(other.first) })
-	return len(selection.NotExplained) > 0 && (hasNoProblem(group.first) || !anyIsWell)
+	anyIsDead := slices.ContainsFunc(selection.NotExplained, func(pods report.PodState) bool { return pods.Dead })
+	return len(selection.NotExplained) > 0 && (hasNoProblem(group.first) || !anyIsWell || anyIsDead)
 }
 
 // withPodCount adds to the subject how many pods have the same answer. -o wide names them.

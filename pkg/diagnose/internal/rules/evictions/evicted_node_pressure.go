@@ -101,6 +101,7 @@ func evictedFinding(pod *facts.Pod, evicted nodepressure.Eviction) check.Finding
 			check.Instead("If the eviction threshold is higher than the node needs, lower it.").With(nodefix.RelaxKubelet(pod.Node.Name, nodefix.MemoryThreshold))}
 	}
 	noteClearedPressure(pod, evicted, &f)
+	blameRunningWriter(pod, evicted, &f)
 	if _, stillUnderPressure := nodepressure.ConditionEvidence(pod.Node, nodepressure.SignalMemory); stillUnderPressure && nodeMemoryWasLow {
 		if outside, ok := memoryOutsidePods(pod.Node); ok {
 			f.Figures = append(f.Figures, outside.figure)
@@ -132,15 +133,11 @@ func noteClearedPressure(pod *facts.Pod, evicted nodepressure.Eviction, f *check
 	}
 }
 
-// preferLowerThreshold makes a lower eviction threshold the first fix of f, if the threshold is far above the default. Only the summary of
-// the previous first fix is kept.
+// preferLowerThreshold puts a lower eviction threshold first. It is only an alternative if a higher request keeps the pod.
 func preferLowerThreshold(pod *facts.Pod, evicted nodepressure.Eviction, f *check.Finding) {
-	if thresholdFix, because, ok := lowerThresholdFix(pod.Node, nodepressure.SuspectSignals(pod.Node, evicted)...); ok {
-		if _, hasRequestFix := requestAboveUsageFixes(pod, evicted); hasRequestFix && !evicted.IsForDisk() {
-			thresholdFix.Alternative = true
-		}
-		f.Remedies = []check.Remedy{thresholdFix, {Summary: f.Remedies[0].Summary}}
-		f.Because = append(f.Because, because)
+	if leadWithLowerThreshold(pod.Node, f, nodepressure.SuspectSignals(pod.Node, evicted)...) {
+		_, hasRequestFix := requestAboveUsageFixes(pod, evicted)
+		f.Remedies[0].Alternative = hasRequestFix && !evicted.IsForDisk()
 	}
 }
 

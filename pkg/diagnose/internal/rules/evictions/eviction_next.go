@@ -45,7 +45,7 @@ func evictionNext(n *facts.Node) (check.Finding, string, bool) {
 		return check.Finding{}, "", false // a pod that was not read may rank first
 	}
 	for _, pressure := range nodepressure.CompareWithThresholds(n) {
-		if !pressure.NearThreshold() {
+		if !pressure.NearThreshold() && !writerNearsThreshold(n, pressure) {
 			continue
 		}
 		queue, ok := nodepressure.RankForEviction(n, pressure.Signal)
@@ -115,7 +115,7 @@ func addNextEvictionFixes(n *facts.Node, f *check.Finding, p nodepressure.Pressu
 		Effect:  "The kubelet evicts one pod every 10s: first pods without stats (no running container), then pods above their request, then by lower priority, then by larger excess.",
 	}}
 	f.Remedies = append(nextVictimRequestFixes(podWithoutCgroups(n, pod), p, next), f.Remedies...)
-	if nodepressure.ConditionOf(p.Name) == corev1.NodeDiskPressure && p.ThresholdMet() {
+	if nodepressure.ConditionOf(p.Name) == corev1.NodeDiskPressure && needsCleanup(n, p) {
 		f.Remedies = append(diskPressureFixes(n, p), f.Remedies...)
 	}
 	if breakdown, ok := diskBreakdownFigure(n); ok && resourceOfSignal(p.Name) == string(corev1.ResourceEphemeralStorage) {
@@ -127,9 +127,9 @@ func addNextEvictionFixes(n *facts.Node, f *check.Finding, p nodepressure.Pressu
 			f.Remedies[0] = findProcessLeakFix(n, "pod "+pod.Namespace+"/"+pod.Name)
 		}
 	}
-	if thresholdFix, because, ok := lowerThresholdFix(n, p.Name); ok && p.ThresholdMet() && p.Available > p.Capacity/5 { // met with over 20% free
-		f.Remedies = []check.Remedy{thresholdFix, {Summary: f.Remedies[0].Summary}}
-		f.Because = append(f.Because, because)
+	metWithRoomLeft := p.ThresholdMet() && p.Available > p.Capacity/5 // with less memory free, a request protects the pod better
+	if metWithRoomLeft || nodepressure.ConditionOf(p.Name) == corev1.NodeDiskPressure {
+		leadWithLowerThreshold(n, f, p.Name)
 	}
 	if outside, ok := memoryOutsidePods(n); ok && p.ThresholdMet() && nodepressure.ConditionOf(p.Name) == corev1.NodeMemoryPressure {
 		f.Figures = append(f.Figures, outside.figure)
@@ -139,6 +139,11 @@ func addNextEvictionFixes(n *facts.Node, f *check.Finding, p nodepressure.Pressu
 	if !next.Known {
 		f.Remedies[len(f.Remedies)-1].Summary = "Get one of the pod's containers running. A pod with no running container is evicted first, regardless of request and priority."
 	}
+}
+
+// needsCleanup reports whether a disk is full or about to be, so that a higher request would only get another pod evicted.
+func needsCleanup(n *facts.Node, p nodepressure.Pressure) bool {
+	return p.ThresholdMet() || writerNearsThreshold(n, p)
 }
 
 // nextVictimRequestFixes raises the request of a pod that would be evicted next because it exceeds that request. Once a disk is full,
@@ -154,7 +159,7 @@ func nextVictimRequestFixes(pod *facts.Pod, p nodepressure.Pressure, next evicti
 	case resourceOfSignal(p.Name) == string(corev1.ResourceEphemeralStorage):
 		// The kubelet compares the pod's usage with the sum of its requests, so one container can request the excess.
 		used := min(next.Excess(), maxUsage) + min(container.Resources.Requests.StorageEphemeral().Value(), maxUsage)
-		if p.ThresholdMet() {
+		if needsCleanup(pod.Node, p) {
 			return storageRequestAlternative(pod, container.Name, used, "")
 		}
 		r, ok = containerRequestFix(pod, container.Name, corev1.ResourceEphemeralStorage, used, int64(memsize.WithHeadroom(uint64(max(used, 0)))), fmt.Sprintf(why, corev1.ResourceEphemeralStorage))

@@ -34,9 +34,7 @@ func describeThresholds(n *facts.Node, f *check.Finding, signal string) {
 	if below, ok := thresholdsFigure(n, resource); ok {
 		f.Figures = append(f.Figures, below)
 	}
-	if lower, because, ok := lowerThresholdFix(n, eviction.Signals(resource)...); ok {
+	if leadWithLowerThreshold(n, f, eviction.Signals(resource)...) {
 		f.Headline = "the kubelet evicts pods for " + nodepressure.ResourceDisplayName(resource) + " at an unusually high threshold"
-		f.Remedies = []check.Remedy{lower, {Summary: f.Remedies[0].Summary}}
-		f.Because = append(f.Because, because)
 	}
 }

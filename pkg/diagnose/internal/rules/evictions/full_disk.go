@@ -21,9 +21,7 @@ import (
 // fullDiskFixes returns the fixes for a node whose disk is full, depending on what uses most of it: a pod, images or host files. inodes
 // means that the disk is out of inodes instead of space.
 func fullDiskFixes(n *facts.Node, inodes bool) []check.Remedy {
-	pod, used, hasLargeWriter := largestWriter(n)
-	// The kubelet deletes a terminated pod's files, and kubectl exec cannot reach it.
-	hasLargeWriter = hasLargeWriter && !slices.ContainsFunc(n.Pods, func(p corev1.Pod) bool { return string(p.UID) == pod.PodRef.UID && !facts.IsActivePod(&p) })
+	pod, used, hasLargeWriter := largestRunningWriter(n)
 	if inodeUser, files, ok := largestInodeUser(n); ok && inodes {
 		return check.Remedy{
 			Summary: fmt.Sprintf("Make pod %s/%s create fewer files. It uses %d inodes on this disk.", inodeUser.PodRef.Namespace, inodeUser.PodRef.Name, files),
@@ -76,12 +74,14 @@ func largestWriterFixes(pod kubeletstats.PodStats, used uint64) []check.Remedy {
 		return []check.Remedy{{
 			Summary: fmt.Sprintf("Reduce the logging of pod %s/%s, whose logs use %s of the disk. The kubelet's containerLogMaxSize and containerLogMaxFiles cap log size.",
 				pod.PodRef.Namespace, pod.PodRef.Name, check.Bytes(logs)),
+			Short:  "reduce its logging",
 			Steps:  change.Inspect(pod.PodRef.Namespace, "logs", pod.PodRef.Name, "--all-containers", "--tail", "20"),
 			Effect: "Deleting the pod frees the space immediately.",
 		}}
 	}
 	return []check.Remedy{{
 		Summary: fmt.Sprintf("Clean up the files of pod %s/%s (%s), and set limits.ephemeral-storage. List its largest directories:", pod.PodRef.Namespace, pod.PodRef.Name, check.Bytes(used)),
+		Short:   "clean up its files",
 		Steps:   change.Inspect(pod.PodRef.Namespace, "exec", pod.PodRef.Name, "--", "sh", "-c", "du -xk / | sort -n | tail"),
 		Effect:  "Files written outside volumes are deleted with the pod.",
 	}}
@@ -121,6 +121,17 @@ func fullerDisk(n *facts.Node) (fuller, other nodepressure.Signal, ok bool) {
 	return disks[0], disks[1], true
 }
 
+// leadWithLowerThreshold makes a lower threshold the first fix of f, and reports whether it did. Of the previous first fix, only the
+// summary is kept. Every finding about pressure calls it, so that all commands give the same fix.
+func leadWithLowerThreshold(n *facts.Node, f *check.Finding, signals ...string) bool {
+	lower, because, ok := lowerThresholdFix(n, signals...)
+	if ok {
+		f.Remedies = []check.Remedy{lower, {Summary: f.Remedies[0].Summary}}
+		f.Because = append(f.Because, because)
+	}
+	return ok
+}
+
 // lowerThresholdFix proposes to lower a threshold for these signals that is set well above the default.
 func lowerThresholdFix(n *facts.Node, signals ...string) (check.Remedy, report.Evidence, bool) {
 	if n.ConfigErr != nil {
@@ -155,7 +166,7 @@ func lowerThresholdFix(n *facts.Node, signals ...string) (check.Remedy, report.E
 			setting = "evictionSoft."
 		}
 		summary := fmt.Sprintf("Lower the %s eviction threshold: %s evicts much earlier than the default of %s.", t.Signal, t.Text, defaultText)
-		return check.Remedy{Summary: summary, Steps: nodefix.RelaxKubelet(n.Name, setting+t.Signal)}, n.ConfigEvidence(t.Field, t.Text, "the default is "+defaultText), true
+		return check.Remedy{Summary: summary, Short: "lower the threshold", Steps: nodefix.RelaxKubelet(n.Name, setting+t.Signal)}, n.ConfigEvidence(t.Field, t.Text, "the default is "+defaultText), true
 	}
 	return check.Remedy{}, report.Evidence{}, false
 }

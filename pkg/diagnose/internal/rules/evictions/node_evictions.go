@@ -57,10 +57,7 @@ func nodeEvictions(n *facts.Node) []check.Finding {
 		f.Figures = append(f.Figures, imageGCFigure)
 	}
 	f.Remedies = evictionFixes(n, newest)
-	if thresholdFix, because, ok := lowerThresholdFix(n, nodepressure.SuspectSignals(n, newest)...); ok {
-		f.Remedies = []check.Remedy{thresholdFix, {Summary: f.Remedies[0].Summary}}
-		f.Because = append(f.Because, because)
-	}
+	leadWithLowerThreshold(n, &f, nodepressure.SuspectSignals(n, newest)...)
 	if topPod, ok := topMemoryPodFigure(n); ok && f.State == "low on memory" {
 		f.Figures = append(f.Figures, topPod)
 	}
