@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/kubelet"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
 func (n *nodeView) strictReservation() bool {
@@ -70,6 +71,11 @@ func (n *nodeView) explainFullPool(f *check.Finding, state checkpoint.CPUState) 
 		f.Remedies[0].Warn(report.CautionAvailability, "The same pods will empty the shared pool again, and the following start will fail.")
 		return
 	}
+	holders := n.podsWithCPUs(state, owned)
+	if owner, pods := largestWorkload(holders); pods > 0 {
+		f.Remedies = shrinkWorkloadFixes(owner, pods)
+		return
+	}
 	which := "a pod that has exclusive CPUs"
 	if len(owners) == 1 {
 		which = "pod " + owners[0]
@@ -80,8 +86,37 @@ func (n *nodeView) explainFullPool(f *check.Finding, state checkpoint.CPUState) 
 	f.ShortFix = "remove one pinned pod"
 	f.Remedies = []check.Remedy{{
 		Summary: fmt.Sprintf("Delete %s while the kubelet is running. Its CPUs return to the shared pool, which makes the checkpoint valid.", which),
-		Steps:   nodefix.RemovePod(n.podsWithCPUs(state, owned)...),
+		Steps:   nodefix.RemovePod(holders...),
 		Cautions: report.Warn(report.CautionPrecondition,
 			"Keep at least one CPU in the shared pool. A replacement of the same size would empty it again, so request fewer CPUs or use another node."),
 	}}
+}
+
+// largestWorkload returns the workload to which the most of the pods belong, and their number. That is 0 if none has a workload.
+func largestWorkload(pods []*corev1.Pod) (largest workload.Ref, most int) {
+	counts := map[string]int{}
+	for _, pod := range pods {
+		owner, owned := workload.Of(&pod.ObjectMeta)
+		if !owned {
+			continue
+		}
+		if counts[owner.String()]++; counts[owner.String()] > most {
+			largest, most = owner, counts[owner.String()]
+		}
+	}
+	return largest, most
+}
+
+// shrinkWorkloadFixes frees a CPU for good. A deleted pod would not, because its replacement takes the same CPUs. There is no command:
+// the workload's replicas on other nodes are not read, and a scale-in may remove one of those.
+func shrinkWorkloadFixes(owner workload.Ref, pods int) []check.Remedy {
+	summary := fmt.Sprintf("Lower the CPU request of %s, whose pod has exclusive CPUs here.", owner)
+	if pods > 1 {
+		summary = fmt.Sprintf("Run fewer than %d pods of %s on this node, or lower their CPU request.", pods, owner)
+	}
+	return check.Remedy{
+		Summary: summary + " Do that before the kubelet restarts.",
+		Short:   "free one pinned CPU",
+		Effect:  "One CPU in the shared pool makes the checkpoint valid. Deleting a pod is not enough, because its replacement takes the CPUs again.",
+	}.WithInstead("Remove strict-cpu-reservation from cpuManagerPolicyOptions, which needs a drain and a new checkpoint.")
 }
