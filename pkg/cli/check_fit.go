@@ -81,7 +81,8 @@ func (read laterRead) isNeededFor(answer *report.Answer, findings []report.Findi
 	}
 	needs := func(check *report.Check) bool { return check != nil && read.isNeeded(check) }
 	mayLead := func(remedy report.Remedy) bool {
-		return remedy.Harm == report.HarmReplacesWorkingPods && needs(remedy.Check)
+		pinsPod := answer.Code.Has(report.Unpinned) // verify leads with the command that placement offers as an alternative
+		return (remedy.Harm == report.HarmReplacesWorkingPods || pinsPod) && needs(remedy.Check)
 	}
 	if fix := answer.Fix; needs(fix.Check) || (fix.Withheld != nil && mayLead(*fix.Withheld)) {
 		return true

@@ -118,7 +118,19 @@ func (p Placed) SharedCPUsAdvice(cpuStep int) []check.Remedy {
 	if len(steps) == 0 {
 		return nil
 	}
-	return []check.Remedy{check.NoChange("Shared CPUs suit most workloads."), check.Instead(check.Sentences("For exclusive CPUs, "+strings.Join(steps, ", and ")+".", caveat))}
+	return []check.Remedy{SharedCPUsAreFine(), check.Instead(check.Sentences("For exclusive CPUs, "+strings.Join(steps, ", and ")+".", caveat))}
+}
+
+// SharedCPUsAreFine is the action for a container that has no exclusive CPUs, and was not asked to have them.
+func SharedCPUsAreFine() check.Remedy { return check.NoChange("Shared CPUs suit most workloads.") }
+
+// PinningFix returns the remedy whose commands give a pod exclusive CPUs without a change of its kubelet. Every command offers this one.
+func PinningFix(remedies []check.Remedy) (check.Remedy, bool) {
+	i := slices.IndexFunc(remedies, func(r check.Remedy) bool { return !check.IsAdvice(r) })
+	if i < 0 || !remedies[i].Steps.Runnable() || check.ChangesKubelet(remedies[i]) || check.Failed(remedies[i]) {
+		return check.Remedy{}, false
+	}
+	return remedies[i], true
 }
 
 // WholeCPUsText names the requests that get exclusive CPUs, which are the multiples of step.

@@ -123,8 +123,8 @@ func (e *evaluation) checkRollout() {
 
 func (e *evaluation) recordObstacle(obstacle *rollout.Obstacle) {
 	e.obstacle = obstacle
-	if obstacle.Reason == rollout.VolumeInUse {
-		return
+	if obstacle.Reason == rollout.VolumeInUse || (obstacle.OfSurge && !obstacle.Known && e.pinsPods()) {
+		return // the warning about the obstacle names the way out
 	}
 	// After a cordon ends, the edit is right as it is.
 	if obstacle.OnOneNode && e.needsMoreRoom() && obstacle.Reason != rollout.SchedulingConstraint && !obstacle.OfAdded {
@@ -217,7 +217,11 @@ func RoomForReplicas(r check.Remedy) (answer facts.Answer, why string) {
 	if wanted, _ := in.pod.Replicas(); wanted < 2 && !isParallelJob {
 		return facts.Yes, ""
 	}
-	switch e := in.evaluate(); {
+	e := in.evaluate()
+	if e.avoided == nil && e.obstacle != nil && e.obstacle.OfSurge { // a surge that lacks room changes the strategy, and not the size
+		e = in.evaluateAvoiding(e.obstacle)
+	}
+	switch {
 	case e.rejection != nil && (e.rejection.Reason == KubeletRejects || e.rejection.Reason == rollout.NodeAllocatable):
 		return facts.No, e.rejection.String()
 	case e.obstacle != nil && e.obstacle.Elsewhere:

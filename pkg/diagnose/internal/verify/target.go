@@ -12,6 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/alloc/cpuset"
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/kubelet"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -182,8 +183,9 @@ func (v *Verdict) notPinnedFinding(pod *facts.Pod, findings []check.Finding) che
 		f.Code = findings[i].Code
 		f.Figures = []report.Figure{report.FigureCause.Row(check.HeadlineOf(findings[i]))}
 		f.Because = slices.Concat(findings[i].Because, f.Because)
-		if fixes := findings[i].Remedies; len(fixes) > 0 && fixes[0].Steps.Runnable() && !check.ChangesKubelet(fixes[0]) {
-			f.Remedies = slices.Clone(fixes)
+		if pin, ok := diagnosis.PinningFix(findings[i].Remedies); ok {
+			pin.Alternative = false
+			f.Remedies = []check.Remedy{pin}
 		}
 	}
 	f.Severity = report.Warning

@@ -23,10 +23,13 @@ func init() {
 // podCPUSetDrift compares each container's cpuset with its ResourceClaim or, if it has none, with the CPU Manager's checkpoint. If another
 // allocator runs on the node, a difference from the checkpoint is reported as a conflict between the two.
 func podCPUSetDrift(pod *podView) []check.Finding {
+	if !staysOnNode(pod.Object) {
+		return nil
+	}
 	var out []check.Finding
 	claimed := map[string]bool{}
 	for _, container := range pod.Containers() {
-		if claim, ok := kubelet.CPUClaimOf(pod.Pod, container); ok && facts.IsActivePod(pod.Object) {
+		if claim, ok := kubelet.CPUClaimOf(pod.Pod, container); ok {
 			out = append(out, pod.claimDrift(container, claim)...)
 			claimed[container.Name] = true
 		}
@@ -52,7 +55,7 @@ func (p *podView) checkpointDrift() []check.Finding {
 		return p.cpusetSizeDrift()
 	}
 	state, ok := p.CPUCheckpoint()
-	if !ok || state.PolicyName != "static" || !facts.IsActivePod(p.Object) {
+	if !ok || state.PolicyName != "static" {
 		return nil
 	}
 	var out []check.Finding
@@ -85,6 +88,9 @@ func containerCheckpointDrift(p *podView, container facts.Container, sharedCPUs 
 		what = "the shared pool"
 	}
 	if have == want || p.movedByCRIO(container, have, want, sharedCPUs) {
+		return check.Finding{}, false
+	}
+	if !owns && p.host.sharedPoolIsChanging(have, want) {
 		return check.Finding{}, false
 	}
 	// An offline CPU is missing from the effective set without drift.
@@ -153,7 +159,7 @@ func nodeCPUSetDrift(n *nodeView) []check.Finding {
 // cpusetSizeDrift reports running containers whose cpuset size differs from the number of exclusive CPUs that they request under the static
 // policy. It works without the CPU Manager's checkpoint.
 func (p *podView) cpusetSizeDrift() []check.Finding {
-	if p.ConfigErr != nil || p.Config.CPUManagerPolicy != "static" || !facts.IsActivePod(p.Object) || !p.recordIsLater() {
+	if p.ConfigErr != nil || p.Config.CPUManagerPolicy != "static" || !p.recordIsLater() {
 		return nil
 	}
 	var out []check.Finding

@@ -116,7 +116,10 @@ func (v View) describeCPUs(findings []check.Finding, d *check.Draft) {
 		d.Headline = "in the node's shared pool"
 	}
 	d.Figures = slices.Concat(v.causeFigures(), v.containerFigures(), v.pictures(), v.hostFigures())
-	if !main.Exclusive {
+	if pin, ok := diagnosis.PinningFix(d.Remedies); ok && d.Code.Has(report.Unpinned) {
+		pin.Alternative = true
+		d.Remedies = []check.Remedy{diagnosis.SharedCPUsAreFine(), pin}
+	} else if !main.Exclusive {
 		d.Remedies = v.placed.SharedCPUsAdvice(v.pod.managers.CPUStep())
 	} else if advice := v.unpinAdvice(); advice != "" {
 		if len(d.Remedies) == 0 {

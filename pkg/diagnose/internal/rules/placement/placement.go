@@ -30,7 +30,8 @@ func replaySummary(n *nodeView) []check.Finding {
 	for _, s := range recordedReplay.Steps {
 		if holdsCPUsOrMemory := s.Verdict != history.Nothing; holdsCPUsOrMemory {
 			holders = append(holders, s)
-			if s.Verdict != history.Follows && s.Verdict != history.FollowsListed {
+			follows := s.Verdict == history.Follows || s.Verdict == history.FollowsListed
+			if !follows && s.Pod.DeletionTimestamp == nil {
 				mismatches = append(mismatches, s)
 			}
 		}

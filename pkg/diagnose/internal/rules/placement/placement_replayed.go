@@ -25,7 +25,7 @@ func init() {
 // rules give at the pod's place in the order of admission. The state of that
 // moment is not recorded, so that only the present pods are sure.
 func podReplayed(c *podView) []check.Finding {
-	if !facts.IsActivePod(c.Object) {
+	if !staysOnNode(c.Object) {
 		return nil
 	}
 	e, s, ok := c.pastStep()

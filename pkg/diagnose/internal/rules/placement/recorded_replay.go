@@ -67,8 +67,9 @@ func (n *nodeView) pastInput() (in history.Input, invalid, err error) {
 	in = history.Input{Config: m.Config, Recorded: m.Recorded}
 	in.Devices, in.FreeDevices = n.devicesThen(m)
 	for _, p := range m.Pods {
-		if admitted := startTime(p.Pod); !waiting(p.Pod) || n.recorded(m, string(p.UID)) {
-			in.Active = append(in.Active, history.Pod{Pod: p, Admitted: admitted})
+		mayHoldNothing := waiting(p.Pod) || p.DeletionTimestamp != nil
+		if !mayHoldNothing || n.recorded(m, string(p.UID)) {
+			in.Active = append(in.Active, history.Pod{Pod: p, Admitted: startTime(p.Pod)})
 		}
 	}
 	for i := range n.Pods {

@@ -67,10 +67,13 @@ func (p *podView) addExclusiveCPUsFix(f *check.Finding, container facts.Containe
 	limit := container.Resources.Limits.Cpu()
 	guaranteed := alloc.QOSClass(p.Object, p.Rules) == corev1.PodQOSGuaranteed
 	belowOneCPU := request.MilliValue() < 1000 && p.Object.Spec.Resources == nil // with pod-level resources, the container may have no request
+	if !container.Init && request.Cmp(*limit) < 0 && f.Code == report.SharedNotGuaranteed {
+		f.Remedies = p.burstableAlternative(container)
+		return
+	}
 	if container.Init || belowOneCPU || request.Cmp(*limit) != 0 {
 		return
 	}
-	const prefix = "For exclusive CPUs, "
 	switch f.Code {
 	case report.SharedFractionalCPU:
 		if guaranteed && request.MilliValue() > 0 {
@@ -80,7 +83,7 @@ func (p *podView) addExclusiveCPUsFix(f *check.Finding, container facts.Containe
 	case report.SharedPolicyNone:
 		if cpus, _ := alloc.GuaranteedCPUs(p.Object, container.Name, p.Rules); cpus > 0 {
 			f.Headline = "no exclusive CPUs: cpuManagerPolicy is none"
-			f.Remedies = []check.Remedy{{Summary: prefix + "set cpuManagerPolicy: static on the kubelet, with reserved CPUs.",
+			f.Remedies = []check.Remedy{{Summary: forExclusiveCPUs + "set cpuManagerPolicy: static on the kubelet, with reserved CPUs.",
 				Steps: p.thenRecreate(p.staticCPUPolicy())}}
 		}
 	case report.SharedNotGuaranteed:
@@ -88,16 +91,37 @@ func (p *podView) addExclusiveCPUsFix(f *check.Finding, container facts.Containe
 		if isOffender := slices.ContainsFunc(offenders, func(o alloc.Offender) bool { return o.Container == container.Name }); isOffender && alloc.IsWhole(*request) {
 			f.Headline = "no exclusive CPUs: " + notGuaranteedBecause(container)
 			f.Figures = diagnosis.OffenderFigures(offenders)
-			f.Remedies = p.guaranteedQoSFixes(offenders)
-			f.Remedies[0].Summary = prefix + strings.ToLower(f.Remedies[0].Summary[:1]) + f.Remedies[0].Summary[1:]
+			f.Remedies = p.pinByQoSFixes(offenders)
 		}
 	case report.SharedPodLevel, report.SharedNoLimit:
 		if p.Object.Spec.Resources == nil {
 			return
 		}
 		f.Headline = "no exclusive CPUs: resources are set on the pod, not the container"
-		f.Remedies = []check.Remedy{{Summary: prefix + "set equal requests and limits with whole CPUs on the container, and remove the pod-level resources.", Effect: "Newer kubelets support both together with the PodLevelResourceManagers feature gate."}}
+		f.Remedies = []check.Remedy{{Summary: forExclusiveCPUs + "set equal requests and limits with whole CPUs on the container, and remove the pod-level resources.", Effect: "Newer kubelets support both together with the PodLevelResourceManagers feature gate."}}
 	}
+}
+
+const forExclusiveCPUs = "For exclusive CPUs, "
+
+func (p *podView) pinByQoSFixes(offenders []alloc.Offender) []check.Remedy {
+	fixes := p.guaranteedQoSFixes(offenders)
+	fixes[0].Summary = forExclusiveCPUs + strings.ToLower(fixes[0].Summary[:1]) + fixes[0].Summary[1:]
+	return fixes
+}
+
+// burstableAlternative returns the command that pins a container whose request is below a limit of whole CPUs. That is no fault, so the
+// command is only an alternative.
+func (p *podView) burstableAlternative(container facts.Container) []check.Remedy {
+	if !alloc.IsWhole(*container.Resources.Limits.Cpu()) || p.Object.Spec.Resources != nil {
+		return nil
+	}
+	fixes := p.pinByQoSFixes(alloc.QOSOffenders(p.Object, p.Rules))
+	if len(fixes[0].Steps) == 0 {
+		return nil
+	}
+	fixes[0].Alternative = true
+	return []check.Remedy{diagnosis.SharedCPUsAreFine(), fixes[0]}
 }
 
 // staticCPUPolicy enables the static policy, which needs reserved CPUs. It never reserves less than the node does now.

@@ -47,7 +47,11 @@ func (p *podView) roundCPUsFix(container string, roundedUp, step int, summary fu
 	if hasRoom == facts.Yes || roundedDown <= 0 {
 		return more
 	}
-	fewer := p.shrinkFix(container, roundedDown, fmt.Sprintf("%s With %d, not all replicas would start.", summary(roundedDown), roundedUp))
+	obstacle := "not all replicas would start"
+	if hasRoom == facts.Unknown {
+		obstacle = "not all replicas fit on the nodes that were read"
+	}
+	fewer := p.shrinkFix(container, roundedDown, fmt.Sprintf("%s With %d, %s.", summary(roundedDown), roundedUp, obstacle))
 	if answer, _ := fix.RoomForReplicas(fewer); answer != facts.Yes {
 		return more
 	}
@@ -135,7 +139,7 @@ func (p *podView) wholeCPUsFix(container facts.Container) check.Remedy {
 	step := p.managers.CPUStep()
 	roundedUp := (int(container.Resources.Requests.Cpu().Value()) + step - 1) / step * step
 	cpus := p.mostCPUsWith(kubelet.Unaligned, container.Name, roundedUp)
-	summary := "For exclusive CPUs, request " + diagnosis.WholeCPUsText(step) + "."
+	summary := forExclusiveCPUs + "request " + diagnosis.WholeCPUsText(step) + "."
 	switch cpus {
 	case 0:
 		return check.Remedy{Summary: summary + " This node has no room for that, so move the pod or its neighbors first."}
