@@ -23,6 +23,9 @@ RUNS ?= 30
 # Nodes of the cluster of `make bench-scale`, and runs of each command in it.
 NODES ?= 1000
 SCALE_RUNS ?= 5
+# The usage by which `make bench-sizes` judges sizes; without it, a small generated one. It times CONTAINERS, unless that is 0.
+TRACES ?=
+CONTAINERS ?= 1000
 # The node of `make e2e`: prebuilt, with conda-forge's kubelet and Debian's containerd, or node, compiled from source.
 KUBELET ?= prebuilt
 # The tests of `make e2e` and `make integration-karpenter`.
@@ -400,6 +403,11 @@ bench-views:
 ## bench-plan: measure plan for NODES nodes
 bench-plan: build
 	$(GO) run ./hack/benchplan -bin $(BIN) -nodes $(NODES)
+
+## bench-sizes: judge the sizes for TRACES by later usage, and time the review of CONTAINERS, both against KRR's
+.PHONY: bench-sizes
+bench-sizes: integration-history-build
+	cd test/integration && $(GO) run ./sizes -traces '$(abspath $(TRACES))' -containers $(CONTAINERS)
 
 ## bench-manifests: measure scan -f for many overlays, and for 5,000 manifests against commit RELEASED or the binary EARLIER
 .PHONY: bench-manifests released-build

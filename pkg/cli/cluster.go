@@ -91,6 +91,9 @@ func (o *clusterOptions) read(ctx context.Context, want collect.Request) (*snaps
 		want.History.Used = func(server string) { line.above(render.Escape("Reading history from " + server + ".")) }
 		want.History.Lost = func(why string) { line.above("warning: " + render.Escape(why)) }
 	}
+	if want.History != nil {
+		want.History.Progress = func(done, of int) { line.say(fmt.Sprintf("reading history: %d of %d queries", done, of)) }
+	}
 	want.Tool, want.Now = "kubectl-noderes "+versionInfo().Version, time.Now()
 	if o.spareTimers {
 		want.NodePods.SparedTimer = func(node string) {

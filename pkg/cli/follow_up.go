@@ -81,6 +81,11 @@ func followUpsOf(r *report.Report) (commands []*string) {
 			commands = append(commands, &finding.Remedies[i].Command)
 		}
 	}
+	if r.Review != nil {
+		for i := range r.Review.Screen.Action {
+			commands = append(commands, &r.Review.Screen.Action[i].Command)
+		}
+	}
 	if r.Plan != nil && r.Plan.Screen != nil {
 		for i := range r.Plan.Screen.Action {
 			commands = append(commands, &r.Plan.Screen.Action[i].Command)

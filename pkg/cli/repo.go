@@ -120,6 +120,8 @@ func diffOf(r report.Report) *report.Diff {
 	switch {
 	case r.Plan != nil:
 		return r.Plan.Diff
+	case r.Review != nil:
+		return r.Review.Diff
 	case r.Answer != nil && r.Answer.Fix != nil:
 		return r.Answer.Fix.Diff
 	}
@@ -197,7 +199,7 @@ func (o *outputOptions) writeDiff(w io.Writer, reports []report.Report) error {
 		return err
 	}
 	warnings, hasFurtherSteps := repo.Caveats(first)
-	if first.Plan == nil {
+	if first.Plan == nil && first.Review == nil {
 		warnings = warnings.And(first.Answer.Fix.Cautions.Harmful())
 		hasFurtherSteps = hasFurtherSteps || len(first.Answer.Fix.Steps) > 1
 	}

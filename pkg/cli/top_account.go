@@ -70,17 +70,31 @@ func newCmdTopWorkloads(shared *topOptions) *cobra.Command {
 			a workload keeps from scale-down. It says "protected on" if their autoscaler is not known.
 
 			-o wide adds idle requests, limits, and what init containers add. An alias such as deploy
-			shows only that kind. The command only reads, and needs only the permission to list pods.`),
+			shows only that kind. The command only reads, and needs only the permission to list pods.
+
+			With --since, it reviews each container's requests against its history, and offers edits.`),
 		Example: templates.Examples(`
 			# Who requests the most? (built-in recording)
 			kubectl noderes top workloads --from demo/fleet
 
 			# Who keeps the most nodes?
-			kubectl noderes top workloads -A --sort-by blocks`),
+			kubectl noderes top workloads -A --sort-by blocks
+
+			# Which requests should change?
+			kubectl noderes top workloads -n shop --since 14d`),
 		ValidArgsFunction: completeTypes(&o.sourceOptions, &o.namespaceFlag, workloadTypes()...),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			of, err := o.selectWorkloads(cmd.CalledAs(), args)
 			if err != nil {
+				return err
+			}
+			if err := o.history.complete(); err != nil {
+				return err
+			}
+			if o.history.since > 0 {
+				return o.review(cmd, of)
+			}
+			if err := o.rejectReviewFlags(cmd); err != nil {
 				return err
 			}
 			return o.run(cmd.Context(), top.OwnerColumns(), topQuery{of: of, table: top.Workloads, want: collect.TopRequest{OfOwners: true}})
@@ -92,6 +106,8 @@ func newCmdTopWorkloads(shared *topOptions) *cobra.Command {
 	addSortFlag(cmd, &o.sortBy, top.OwnerColumns())
 	o.karpenter.addFlags(cmd)
 	o.karpenter.addPriceFlags(cmd)
+	o.history.addFlags(cmd)
+	o.addReviewFlags(cmd)
 	return cmd
 }
 

@@ -163,7 +163,7 @@ func (o *topCgroupsOptions) Run(ctx context.Context) error {
 }
 
 // tableStyle fits a table to COLUMNS if there is no terminal.
-func (o *topOptions) tableStyle(w io.Writer) render.Style {
+func (o *outputOptions) tableStyle(w io.Writer) render.Style {
 	style := o.style(w)
 	if columns, _ := strconv.Atoi(os.Getenv("COLUMNS")); style.Width == 0 {
 		style.Width = max(columns, 0)

@@ -78,6 +78,8 @@ type Request struct {
 	Plan bool
 	// UsageKubelets is how many kubelets a Plan may ask for usage if the Metrics API fails.
 	UsageKubelets int
+	// Review adds to a Plan the workloads of a namespace and their History. The rest of the cluster is then read only if that is allowed.
+	Review *Review
 	// Drain adds to a Plan what a simulated drain needs, and leaves out usage. The cluster is then read even if it has no autoscaler.
 	Drain bool
 	// NodeClasses adds to WholeCluster those that are in use, and Compared the objects of these kinds, for a comparison with files.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/history"
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
+	"github.com/noderes/kubectl-noderes/pkg/input/mask"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus/usage"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -65,6 +66,10 @@ func (c *collector) collectUsage(ctx context.Context, h *History, now time.Time,
 
 // storeUsage adds the record to the snapshot, with a failed read if the history of a workload is incomplete.
 func (c *collector) storeUsage(h *History, record *usage.History) error {
+	record.Server = mask.Text(record.Server)
+	for i := range record.Workloads { // a server's error can quote a credential
+		record.Workloads[i].Unread = mask.Text(record.Workloads[i].Unread)
+	}
 	unread := slices.DeleteFunc(slices.Clone(record.Workloads), func(w usage.Workload) bool { return w.Unread == "" })
 	if len(unread) > 0 {
 		detail := fmt.Sprintf("incomplete for %d of %d workloads: %s", len(unread), len(record.Workloads), unread[0].Unread)

@@ -141,8 +141,13 @@ func onceValue[T any](read func() T) func() T {
 
 // listWholeOnce lists all objects of a resource, unless the run has done so. Concurrent callers wait for that list.
 func (c *collector) listWholeOnce(ctx context.Context, resource, path string) {
+	_ = c.wholeOnce(ctx, resource, path)
+}
+
+// wholeOnce is listWholeOnce for a caller that cannot go on without the list.
+func (c *collector) wholeOnce(ctx context.Context, resource, path string) error {
 	list, _ := c.asked.LoadOrStore("whole "+path, onceValue(func() error { return c.whole(ctx, resource, path, "") }))
-	_ = list.(func() error)() // a failure leaves a gap
+	return list.(func() error)() // a failure leaves a gap
 }
 
 // firstTime reports whether this is the run's first call with this key, so that each read happens once.

@@ -18,7 +18,9 @@ import (
 func (c *collector) startClusterReads(ctx context.Context, want Request) {
 	c.work.Go(func() {
 		defer close(c.removed)
-		if want.Removal != NoRemoval {
+		if want.Review != nil {
+			c.readForReview(ctx, want)
+		} else if want.Removal != NoRemoval {
 			c.removal(ctx, want)
 		} else {
 			c.counting.setKeepAll(false)

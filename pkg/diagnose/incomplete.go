@@ -109,7 +109,7 @@ type readDependencies struct {
 	workarounds []check.Remedy
 	// onlyEvents is true if a watch saw nodes go. It cannot run without the nodes and pods, and events show which pods moved.
 	onlyEvents bool
-	// onlyDrain is true for a simulated drain, which needs neither usage nor prices.
+	// onlyDrain is true for a simulated drain or a review, which need neither a sample of usage nor prices.
 	onlyDrain bool
 	// onlyManifests is true for a manifest, which depends on nothing of a cluster.
 	onlyManifests bool
@@ -123,7 +123,7 @@ type readDependencies struct {
 func readDependenciesOf(r report.Report) readDependencies {
 	var d readDependencies
 	// Quotas, LimitRanges and the like matter only for a plan, or for a problem whose fix is checked against them.
-	d.needsFixData = r.Plan != nil || r.Drain != nil || r.Upgrade != nil || slices.ContainsFunc(r.Findings, func(f report.Finding) bool {
+	d.needsFixData = r.Plan != nil || r.Review != nil || r.Drain != nil || r.Upgrade != nil || slices.ContainsFunc(r.Findings, func(f report.Finding) bool {
 		return f.Severity != report.Info && slices.ContainsFunc(f.Remedies, func(fix report.Remedy) bool { return fix.Check != nil })
 	})
 	d.pricesOptional = r.Plan != nil && r.Plan.Applied != nil
@@ -162,6 +162,11 @@ func readDependenciesOf(r report.Report) readDependencies {
 		d.usageMeasured = r.Scan.Pods.Total > 0 && r.Scan.Pods.Measured >= r.Scan.Pods.Total
 	case report.DrainReport, report.UpgradeReport:
 		d.onlyDrain = true
+		d.needsBudgets = true
+		d.needsScaleDown = true
+	case report.ReviewReport:
+		d.onlyDrain = true
+		d.settingsOptional = true
 		d.needsBudgets = true
 		d.needsScaleDown = true
 	case report.BudgetReport:

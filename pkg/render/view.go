@@ -1,6 +1,7 @@
 package render
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -152,6 +153,9 @@ func (v View) Name() string {
 	}
 	if v.r.Upgrade != nil {
 		return "upgrade of " + Escape(compose.UpgradedCluster(v.r))
+	}
+	if v.r.Review != nil {
+		return "review of " + Escape(cmp.Or(v.r.Metadata.Namespace, "all namespaces"))
 	}
 	if v.r.Plan != nil && v.r.Metadata.Name == "" {
 		return "plan for all pools"

@@ -86,6 +86,12 @@ func (r *Report) eachCommand(visit func(command *string)) {
 			visit(&r.Plan.Screen.Action[i].Command)
 		}
 	}
+	if r.Review != nil {
+		diff(r.Review.Diff)
+		for i := range r.Review.Screen.Action {
+			visit(&r.Review.Screen.Action[i].Command)
+		}
+	}
 	if r.Scan != nil {
 		visit(&r.Scan.Next)
 		if gap := r.Scan.NotChecked; gap != nil {
@@ -119,6 +125,11 @@ func (r *Report) remedies() (all []*Remedy) {
 	for _, f := range r.Findings {
 		for i := range f.Remedies {
 			all = append(all, &f.Remedies[i])
+		}
+	}
+	if r.Review != nil {
+		for i := range r.Review.Fixes {
+			all = append(all, &r.Review.Fixes[i].Remedy)
 		}
 	}
 	return all

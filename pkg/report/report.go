@@ -62,6 +62,7 @@ type Report struct {
 	Consolidation *NodeVerdict `json:"consolidation,omitempty"`
 	Pool          *PoolSummary `json:"pool,omitempty"`
 	Plan          *Plan        `json:"plan,omitempty"`
+	Review        *Review      `json:"review,omitempty"`
 	Drain         *Drain       `json:"drain,omitempty"`
 	Upgrade       *Upgrade     `json:"upgrade,omitempty"`
 	Scan          *Scan        `json:"scan,omitempty"`

@@ -3,6 +3,7 @@ module github.com/noderes/kubectl-noderes/test/integration
 go 1.26.0
 
 require (
+	github.com/mikelolasagasti/xz v1.0.1
 	github.com/noderes/kubectl-noderes v0.0.0
 	golang.org/x/sys v0.49.0
 	google.golang.org/protobuf v1.36.12-0.20260120151049-f2248ac996af

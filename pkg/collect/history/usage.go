@@ -166,7 +166,7 @@ func isTooLarge(err error) bool {
 		text = refusal.Text
 	case !errors.As(err, &status), status.Code == http.StatusTooManyRequests:
 		return false
-	case status.Code == http.StatusGatewayTimeout, status.Code == http.StatusRequestEntityTooLarge:
+	case slices.Contains([]int{http.StatusGatewayTimeout, http.StatusRequestEntityTooLarge, http.StatusRequestURITooLong}, status.Code):
 		return true
 	default:
 		text = status.Text

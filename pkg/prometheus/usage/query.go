@@ -195,7 +195,8 @@ func (q Query) matchers(labels prometheus.Labels) []string {
 	if q.isPart || len(namespaces) <= maxNamedPrefixes {
 		out = append(out, labels.Namespace+"=~"+strconv.Quote(prometheus.Named(namespaces...)))
 	}
-	if q.isPart || len(prefixes) <= maxNamedPrefixes {
+	const maxSharedNamespaces = 2 // the first and the last, which other parts may have too
+	if needsNames := q.isPart && len(namespaces) <= maxSharedNamespaces; needsNames || len(prefixes) <= maxNamedPrefixes {
 		out = append(out, labels.Pod+"=~"+strconv.Quote("("+prometheus.Named(prefixes...)+").*"))
 	} else if q.targets[0].Kind == workload.CronJob.Kind && q.measure <= cpuPeak {
 		out = append(out, labels.Pod+`=~".+-[0-9]{8,10}-.+|.{63}"`)

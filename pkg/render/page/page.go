@@ -110,6 +110,8 @@ func pageTitle(sections []section, selection *report.Selection) string {
 		return strconv.Itoa(len(sections)) + " reports"
 	case sections[0].Scan != nil:
 		return render.Scanned(*sections[0].Scan)
+	case sections[0].Review != nil:
+		return sections[0].Review.Screen.Title
 	case sections[0].Plan != nil:
 		return "Plan: " + render.ViewOf(sections[0].Report).Plan().Headline
 	case sections[0].Answer != nil:
@@ -176,6 +178,10 @@ func (w *writer) writeReport(s section) {
 	}
 	if s.Upgrade != nil && s.Answer != nil {
 		w.writeUpgrade(s.Report, v)
+		return
+	}
+	if s.Review != nil {
+		w.writeReview(s.Report, v)
 		return
 	}
 	if s.Plan != nil {

@@ -110,7 +110,7 @@ func (s *stored) week() past.World {
 
 // store writes the week into blocks and starts a Prometheus on them.
 func (s *stored) store(ctx context.Context, programs plane.Programs) (err error) {
-	s.truth = slices.Concat(s.week().Scrape(s.ago(7*24+1), s.now), kills.Series(s.ago(1)), s.karpenter(), s.autoscaler(), s.peaks(), s.requests(), past.Removed(s.now))
+	s.truth = slices.Concat(s.week().Scrape(s.ago(7*24+1), s.now), kills.Series(s.ago(1)), s.karpenter(), s.autoscaler(), s.peaks(), s.reviewed(), s.requests(), past.Removed(s.now))
 	slices.SortStableFunc(s.truth, func(left, right past.Series) int {
 		return strings.Compare(left.Labels["__name__"], right.Labels["__name__"])
 	})

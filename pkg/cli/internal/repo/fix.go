@@ -25,6 +25,10 @@ func remediesOf(r report.Report) (remedies []report.Remedy) {
 		return remedies
 	}
 	switch {
+	case r.Review != nil:
+		for _, fix := range r.Review.Fixes {
+			remedies = append(remedies, fix.Remedy)
+		}
 	case r.Answer == nil || r.Answer.Fix == nil:
 		return nil
 	case r.Drain != nil || r.Upgrade != nil:
@@ -42,7 +46,7 @@ func (c *Cluster) fixOf(r report.Report) (fix Fix, err error) {
 		fix.Settings = append(fix.Settings, remedy.Settings...)
 		for _, step := range remedy.Steps {
 			for _, edit := range step.Edits {
-				isRepeated := r.Plan == nil && slices.ContainsFunc(fix.Edits, func(other change.Edit) bool { return reflect.DeepEqual(other, edit) })
+				isRepeated := r.Plan == nil && r.Review == nil && slices.ContainsFunc(fix.Edits, func(other change.Edit) bool { return reflect.DeepEqual(other, edit) })
 				if isRepeated || !isInRepository(edit, step) {
 					continue
 				}

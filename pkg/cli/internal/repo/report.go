@@ -61,6 +61,10 @@ func (c *Cluster) AddDiff(r *report.Report, rerun Rerun) error {
 	case r.Plan != nil:
 		r.Plan.Diff = shown
 		compose.ShowPlanDiff(r.Plan, apply, stepsBeyondDiff(r.Plan))
+	case r.Review != nil:
+		r.Review.Diff = shown
+		_, hasFurtherSteps := Caveats(*r)
+		compose.ShowReviewDiff(r.Review, apply, hasFurtherSteps)
 	case err == nil && compose.AdvisesFix(*r.Answer):
 		showDiff(r, shown, apply, diff.Warnings)
 	default:
@@ -151,6 +155,8 @@ func Suggest(snap *snapshot.Snapshot, r *report.Report) {
 		return
 	case r.Plan != nil && r.Plan.Screen != nil:
 		compose.SuggestRepo(r.Plan.Screen)
+	case r.Review != nil:
+		compose.SuggestRepo(r.Review.Screen)
 	case r.Answer != nil && r.Answer.Brief != nil:
 		r.Answer.Brief.SuggestsRepo = true
 	}

@@ -12,6 +12,7 @@ import (
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/utils/ptr"
 
@@ -133,15 +134,27 @@ var WorkloadOf = MemoizePerPod(func(pod *Pod) *Workload {
 	if ArgoRolloutOf(&pod.Object.ObjectMeta) != "" {
 		return nil
 	}
-	return resolveWorkload(pod.Object, func(ref workload.Ref) *Workload {
-		for w := range WorkloadsOfKind(pod.Snap, ref.Kind) {
-			if w.Name == ref.Name && w.Namespace == ref.Namespace {
-				return new(w)
-			}
-		}
-		return nil
-	})
+	return resolveWorkload(pod.Object, func(ref workload.Ref) *Workload { return FindWorkload(pod.Snap, ref) })
 })
+
+// FindWorkload returns a copy of a workload of the snapshot, or nil if it was not read. The snapshot may be nil.
+func FindWorkload(s *snapshot.Snapshot, ref workload.Ref) *Workload {
+	if s == nil {
+		return nil
+	}
+	type indexKey struct{ kind string }
+	byName := s.Derived(indexKey{ref.Kind.Kind}, func() any {
+		byName := map[types.NamespacedName]Workload{}
+		for _, w := range slices.Backward(slices.Collect(WorkloadsOfKind(s, ref.Kind))) { // the first of a name counts
+			byName[types.NamespacedName{Namespace: w.Namespace, Name: w.Name}] = w
+		}
+		return byName
+	}).(map[types.NamespacedName]Workload)
+	if w, isRead := byName[types.NamespacedName{Namespace: ref.Namespace, Name: ref.Name}]; isRead {
+		return &w
+	}
+	return nil
+}
 
 // resolveWorkload follows a pod's owner references to its top-level built-in workload, such as a Deployment or CronJob, or returns nil.
 // find looks up a workload, and returns nil if it was not read. The result then has only its kind and name.

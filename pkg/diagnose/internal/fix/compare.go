@@ -17,10 +17,8 @@ import (
 // storedWorkload returns workload o from the snapshot, or nil if o is not a workload or its template was not read.
 func storedWorkload(s *snapshot.Snapshot, o change.Object) *facts.Workload {
 	if kind, isWorkload := workload.Selectable(o.Kind); isWorkload {
-		for w := range facts.WorkloadsOfKind(s, kind) {
-			if w.Object == o && w.Spec != nil {
-				return new(w)
-			}
+		if w := facts.FindWorkload(s, workload.Ref{Kind: kind, Namespace: o.Namespace, Name: o.Name}); w != nil && w.Object == o && w.Spec != nil {
+			return w
 		}
 	}
 	return nil

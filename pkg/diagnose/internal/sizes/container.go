@@ -41,7 +41,7 @@ func (s *sizing) decide() Size {
 	if s.Reason == "" {
 		s.To, s.Reason = s.newRequest()
 	}
-	if s.To == nil && s.LimitHit != "" {
+	if s.To == nil && s.LimitHit != "" && !s.LacksHistory() {
 		s.Reason = s.LimitHit
 	}
 	return s.Size
@@ -61,7 +61,7 @@ func (s *sizing) measure() report.Reason {
 	}
 	steps := stepsOf(s.history, s.Resource)
 	isScheduled := s.workload.Kind == workload.CronJob.Kind
-	s.Covered = time.Duration(stepsCovered(steps, isScheduled)) * s.History.Step()
+	s.Covered = min(time.Duration(stepsCovered(steps, isScheduled))*s.History.Step(), s.period)
 	used, measured := usedBy(s.history, s.Resource)
 	if measured {
 		s.Used = quantityOf(s.Resource, used)

@@ -23,6 +23,7 @@ type Sizer struct {
 	// Needed is the time that the history of a container must cover.
 	Needed time.Duration
 
+	period      time.Duration // that was asked for
 	snap        *snapshot.Snapshot
 	records     map[workload.Subject]*usage.Workload
 	workloads   map[workload.Subject]*facts.Workload
@@ -59,7 +60,8 @@ func New(s *snapshot.Snapshot, since time.Duration, until time.Time) *Sizer {
 	}
 	z.History, z.Err = usage.Read(s.File, since, until, z.targets)
 	if z.History != nil {
-		z.Needed = neededFor(cmp.Or(since, z.History.Until.Sub(z.History.From)))
+		z.period = cmp.Or(since, z.History.Until.Sub(z.History.From))
+		z.Needed = neededFor(z.period)
 		for i := range z.History.Workloads {
 			z.records[z.History.Workloads[i].Subject()] = &z.History.Workloads[i]
 		}

@@ -19,10 +19,9 @@ var resources = []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory}
 func (z *Sizer) size(w *Workload) {
 	record := z.records[subjectOf(w.Object)]
 	frozen := z.whyFrozen(w)
-	for _, container := range facts.ContainersOf(z.NextPod(w)) {
-		if container.RunsToCompletion() {
-			continue
-		}
+	all := facts.ContainersOf(z.NextPod(w))
+	sidecars := slices.DeleteFunc(slices.Clone(all), func(c facts.Container) bool { return !c.Sidecar })
+	for _, container := range append(slices.DeleteFunc(all, func(c facts.Container) bool { return c.Init }), sidecars...) {
 		c := Container{Name: container.Name, Sidecar: container.Sidecar}
 		if record != nil {
 			c.History = record.Container(c.Name)

@@ -113,7 +113,11 @@ func isOneFieldOfWorkloads(changes []change.FieldChange) bool {
 	differs := func(c change.FieldChange) bool {
 		return c.Field != changes[0].Field || c.Object.Kind != changes[0].Object.Kind || c.Object.Kind == "" || c.Object.Kind == "Pod"
 	}
-	return len(changes) > 1 && changes[0].Object != changes[1].Object && !slices.ContainsFunc(changes, differs)
+	objects := map[change.Object]bool{}
+	for _, c := range changes {
+		objects[c.Object] = true
+	}
+	return len(changes) > 1 && len(objects) == len(changes) && !slices.ContainsFunc(changes, differs)
 }
 
 // Fields returns an entry for each changed field. Entries name their object and container if these differ, or if nameObjects is set. The

@@ -36,6 +36,8 @@ func recommendationsOf(reports []report.Report) (all Recommendations) {
 		switch {
 		case r.Plan != nil:
 			continue
+		case r.Review != nil:
+			all = append(all, recommendationsOfReview(r.Review)...)
 		case r.Scan != nil:
 			all = append(all, recommendationsOfScan(r)...)
 		default:

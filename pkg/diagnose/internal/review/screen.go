@@ -1,0 +1,168 @@
+package review
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/sizes"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/report/screen"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+// tally counts containers. One can have a request that is too high, and another that is too low.
+type tally struct {
+	all, changed, tooHigh, tooLow int
+	// unsized have a resource for which the history gives no size, and firstUnsized names the first with its reason.
+	unsized      int
+	firstUnsized string
+}
+
+func (r *Review) tally() (t tally) {
+	count := func(n *int, is bool) {
+		if is {
+			*n++
+		}
+	}
+	for _, w := range r.workloads {
+		for i := range w.Containers {
+			both := w.Containers[i].Sizes()
+			lowers := slices.ContainsFunc(both, (*sizes.Size).Lowers)
+			raises := slices.ContainsFunc(both, (*sizes.Size).Raises)
+			unsized := slices.IndexFunc(both, (*sizes.Size).LacksHistory)
+			t.all++
+			count(&t.tooHigh, lowers)
+			count(&t.tooLow, raises)
+			count(&t.changed, lowers || raises)
+			count(&t.unsized, unsized >= 0)
+			if unsized >= 0 && t.firstUnsized == "" {
+				t.firstUnsized = fmt.Sprintf("%s of %s/%s: %s", both[unsized].Resource, w.Namespace, w.Name, r.reported(both[unsized]).Summary)
+			}
+		}
+	}
+	return t
+}
+
+// Compose chooses the action and the screen. saving says in a sentence which nodes the fixes free, and is "" if that was not simulated.
+func (r *Review) Compose(saving string) {
+	t := r.tally()
+	s := &screen.Screen{Title: r.title(t), Evidence: r.evidence(saving != ""), More: "reasons in -o wide"}
+	s.EvidenceInFull = s.Evidence
+	next, hasNext := r.nextRow()
+	switch {
+	case t.changed > 0:
+		r.Action = report.ActionFix
+		s.Action = []screen.Row{screen.Fix.Row(r.fixSummary(t, saving)), screen.Warning.Row(r.warning())}
+	case hasNext:
+		r.Action = report.ActionNext
+	case t.unsized == t.all:
+		r.Action = report.ActionNext
+		s.Action = []screen.Row{screen.Next.Row("Ask again with a history that covers 7 days, or the whole of a --since of at least 24h.")}
+	default:
+		r.Action = report.ActionOK
+		s.Action = []screen.Row{screen.OK.Row("No edit is offered.")}
+	}
+	s.Action = slices.DeleteFunc(append(s.Action, next), screen.Row.IsEmpty)
+	if t.unsized > 0 {
+		s.Notes = append(s.Notes, screen.Missing.Row(fmt.Sprintf("No size for %s (%s).", check.Plural(t.unsized, "container"), t.firstUnsized)))
+	}
+	r.Screen = s
+}
+
+func (r *Review) title(t tally) string {
+	period := ""
+	if h := r.sizer.History; h != nil {
+		period = " (" + check.Duration(h.Until.Sub(h.From)) + " of history)"
+	}
+	share := func(n int) string {
+		verb := "request"
+		if n == 1 {
+			verb = "requests"
+		}
+		return fmt.Sprintf("%d of %s %s", n, check.Plural(t.all, "container"), verb)
+	}
+	switch {
+	case t.tooHigh > 0 && t.tooLow > 0:
+		return fmt.Sprintf("%s too much, and %d too little%s", share(t.tooHigh), t.tooLow, period)
+	case t.tooHigh > 0:
+		return share(t.tooHigh) + " too much" + period
+	case t.tooLow > 0:
+		return share(t.tooLow) + " too little" + period
+	case t.unsized == t.all:
+		return "The history gives no size for " + check.Plural(t.all, "container")
+	}
+	return "No change for " + check.Plural(t.all, "container") + period
+}
+
+func (r *Review) fixSummary(t tally, saving string) string {
+	changes := "the change"
+	if t.changed > 1 {
+		changes = fmt.Sprintf("the %d changes", t.changed)
+	}
+	inSource := ""
+	if slices.ContainsFunc(r.Fixes, func(fix report.ReviewFix) bool {
+		return slices.ContainsFunc(fix.Remedy.Steps, func(step change.Step) bool { return step.InSource }) || fix.Remedy.Routed
+	}) {
+		inSource = "For Helm or GitOps, -o wide has the place in the source."
+	}
+	return check.Sentences("Apply "+changes+" with -o patch.", saving, "No limit changes.", inSource)
+}
+
+// warning returns the most severe harm of the fixes, and counts the others. The summary already says what Helm or GitOps would revert.
+func (r *Review) warning() string {
+	var all report.Cautions
+	seen := map[string]bool{}
+	for _, fix := range r.Fixes {
+		for _, caution := range fix.Remedy.Cautions.Harmful() {
+			if caution.Kind != report.CautionReverted && !seen[caution.Text] {
+				seen[caution.Text] = true
+				all = append(all, caution)
+			}
+		}
+	}
+	if len(all) == 0 {
+		return ""
+	}
+	kinds := report.CautionKinds()
+	worst := slices.MinFunc(all, func(left, right report.Caution) int {
+		return slices.Index(kinds, left.Kind) - slices.Index(kinds, right.Kind)
+	})
+	if len(all) == 1 {
+		return worst.Text
+	}
+	return worst.Text + " -o wide has " + check.Plural(len(all)-1, "more warning") + "."
+}
+
+// nextRow returns the command that explains the first workload whose limit hid its demand, or whose memory still grows.
+func (r *Review) nextRow() (screen.Row, bool) {
+	for _, w := range r.workloads {
+		kind, isSelectable := workload.Selectable(strings.ToLower(w.Kind))
+		if isSelectable && slices.ContainsFunc(allSizes(w), func(size *sizes.Size) bool { return size.LimitHit != "" || size.Reason == sizes.Growing }) {
+			command := change.Plugin("explain", workload.Ref{Kind: kind, Name: w.Name}.Argument(), "-n", w.Namespace)
+			return screen.Row{Label: screen.Next, Command: command.Flags(r.options.HistoryFlags...).String()}, true
+		}
+	}
+	return screen.Row{}, false
+}
+
+func (r *Review) evidence(isSimulated bool) string {
+	if r.sizer.History == nil {
+		return "no history was read"
+	}
+	parts := []string{"likely from Prometheus"}
+	switch {
+	case len(r.Fixes) == 0:
+		return parts[0]
+	case r.checks.outcome.Outcome == report.Admissible:
+		parts = append(parts, "checked locally")
+	default:
+		parts = append(parts, "fix not checked")
+	}
+	if isSimulated {
+		parts = append(parts, "saving simulated")
+	}
+	return strings.Join(parts, "; ")
+}

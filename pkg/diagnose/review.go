@@ -1,0 +1,42 @@
+package diagnose
+
+import (
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/review"
+	"github.com/noderes/kubectl-noderes/pkg/prometheus/usage"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+)
+
+// ReviewOptions select the workloads of a review and its period.
+type ReviewOptions = review.Options
+
+// ReviewColumns are what a review can be sorted by, the default first.
+func ReviewColumns() []string { return review.Columns() }
+
+// Review compares the requests of workloads with their history, and offers edits. It is an error if a name matches no workload, but the
+// report still has the others.
+func Review(s *snapshot.Snapshot, of ReviewOptions, o Options) (report.Report, error) {
+	gaps := &gap.Log{}
+	made, err := review.New(s, of, func(findings []check.Finding) { finalizeFixes(s, findings) })
+	if made.HistoryErr != nil {
+		const (
+			costs = "no request has a size"
+			fix   = "a Prometheus that can be read: --prometheus URL"
+		)
+		gaps.AddError(usage.File, made.HistoryErr, costs, fix)
+		gaps.AddFailure(usage.File, report.FailureNotFound, "", costs, fix) // AddError takes an absent file for no gap
+	}
+	made.Compose("")
+	at := o.At
+	if at.IsZero() {
+		at, _ = s.Now()
+	}
+	return withFailedReads(s, report.Report{
+		APIVersion: report.APIVersion, Kind: report.ReviewReport, Metadata: report.Metadata{Namespace: of.Namespace}, ObservedAt: metav1.NewTime(at),
+		Findings: []report.Finding{}, Review: made.Review, Gaps: gaps.List(),
+	}), err
+}

@@ -1,0 +1,79 @@
+package report
+
+import (
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/report/screen"
+)
+
+// ReviewReport is the kind of the report of top workloads --since.
+const ReviewReport Kind = "ReviewReport"
+
+// Review compares the requests of containers with their history.
+type Review struct {
+	// Action is what the review asks of its reader. Screen has everything that is shown by default, except for the table.
+	Action Action         `json:"action"`
+	Screen *screen.Screen `json:"-"`
+	// From and Until bound the history. They are absent without one.
+	From  metav1.Time `json:"from,omitzero"`
+	Until metav1.Time `json:"until,omitzero"`
+	// Rows has a row for each container and sidecar.
+	Rows []ReviewRow `json:"rows"`
+	// Fixes has the edits: one fix for each workload, or for all workloads of a release.
+	Fixes []ReviewFix `json:"fixes"`
+	// Diff has the edits of all fixes, with --repo.
+	Diff *Diff `json:"diff,omitempty"`
+}
+
+// ReviewRow is one container of a workload.
+type ReviewRow struct {
+	Kind      string `json:"kind"`
+	Namespace string `json:"namespace"`
+	Name      string `json:"name"`
+	Container string `json:"container"`
+	Pods      int    `json:"pods"`
+	// CPU is in millicores, and Memory in bytes.
+	CPU    ReviewSize `json:"cpu"`
+	Memory ReviewSize `json:"memory"`
+	// IsBrief marks the rows of the default table, and HasSiblings those whose workload has other containers.
+	IsBrief     bool `json:"-"`
+	HasSiblings bool `json:"-"`
+}
+
+// ReviewSize is one request of a container.
+type ReviewSize struct {
+	// Request and Limit are absent if the container has none.
+	Request *int64 `json:"request,omitempty"`
+	Limit   *int64 `json:"limit,omitempty"`
+	// Used is the 99th percentile of CPU, or the peak of memory, in the busiest replica. It is absent if that was not measured.
+	Used *int64 `json:"used,omitempty"`
+	// Supported is the request that the history supports. It is absent if the history gives no size.
+	Supported *int64 `json:"supported,omitempty"`
+	// To is the new request. Without it, Reason says why the request stays, and Summary has that in words.
+	To      *int64 `json:"to,omitempty"`
+	Reason  Reason `json:"reason,omitempty"`
+	Summary string `json:"summary,omitempty"`
+	// LimitHit is OOMKilled or Throttled if the limit hid the demand.
+	LimitHit Reason `json:"limitHit,omitempty"`
+	// CoveredSeconds is the time with data.
+	CoveredSeconds int64 `json:"coveredSeconds"`
+	// Remark is Reason or LimitHit in a word or two, if the default table names it.
+	Remark string `json:"-"`
+	// Peaks has the highest usage in each equal part of the history, or a negative number for a part without data. It is set with To.
+	Peaks []int64 `json:"-"`
+}
+
+// ReviewFix changes the requests of some workloads.
+type ReviewFix struct {
+	Workloads []Subject `json:"workloads"`
+	Remedy    Remedy    `json:"remedy"`
+}
+
+// Edits returns the edits of all fixes.
+func (r *Review) Edits() (edits []change.Edit) {
+	for i := range r.Fixes {
+		edits = append(edits, r.Fixes[i].Remedy.Edits...)
+	}
+	return edits
+}

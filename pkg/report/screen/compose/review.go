@@ -1,0 +1,138 @@
+package compose
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/api/resource"
+
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/report/screen"
+)
+
+// reviewColumn is a column of a review's table.
+type reviewColumn struct {
+	screen.Column
+	// isShown is nil for a column that every table has.
+	isShown func(rows []report.ReviewRow, wide bool) bool
+	cell    func(*report.ReviewRow) string
+}
+
+func onlyWide(_ []report.ReviewRow, wide bool) bool { return wide }
+
+func namesContainers(rows []report.ReviewRow, wide bool) bool {
+	return wide || slices.ContainsFunc(rows, func(row report.ReviewRow) bool { return row.HasSiblings })
+}
+
+var reviewColumns = []reviewColumn{
+	{screen.Column{Head: "WORKLOAD"}, nil, func(row *report.ReviewRow) string { return row.Namespace + "/" + row.Name }},
+	{screen.Column{Head: "KIND"}, onlyWide, func(row *report.ReviewRow) string { return row.Kind }},
+	{screen.Column{Head: "CONTAINER"}, namesContainers, func(row *report.ReviewRow) string { return row.Container }},
+	{screen.Column{Head: "PODS", Right: true}, nil, func(row *report.ReviewRow) string { return strconv.Itoa(row.Pods) }},
+	{screen.Column{Head: "CPU-REQ"}, nil, func(row *report.ReviewRow) string { return requestCell(row.CPU, MilliCPU) }},
+	{screen.Column{Head: "P99", Right: true}, nil, func(row *report.ReviewRow) string { return amountOr(row.CPU.Used, MilliCPU, "?") }},
+	{screen.Column{Head: "CPU-LIM", Right: true}, onlyWide, func(row *report.ReviewRow) string { return amountOr(row.CPU.Limit, MilliCPU, "-") }},
+	{screen.Column{Head: "MEM-REQ"}, nil, func(row *report.ReviewRow) string { return requestCell(row.Memory, MemoryBytes) }},
+	{screen.Column{Head: "PEAK", Right: true}, nil, func(row *report.ReviewRow) string { return amountOr(row.Memory.Used, MemoryBytes, "?") }},
+	{screen.Column{Head: "MEM-LIM", Right: true}, onlyWide, func(row *report.ReviewRow) string { return amountOr(row.Memory.Limit, MemoryBytes, "-") }},
+	{screen.Column{Head: "STAYS BECAUSE"}, onlyWide, ReviewReasons},
+}
+
+// ReviewTable returns the table of a review. The wide table has every container, and the reason for each request that stays.
+func ReviewTable(review *report.Review, wide bool) *screen.Table {
+	rows := slices.DeleteFunc(slices.Clone(review.Rows), func(row report.ReviewRow) bool { return !wide && !row.IsBrief })
+	columns := slices.DeleteFunc(slices.Clone(reviewColumns), func(column reviewColumn) bool { return column.isShown != nil && !column.isShown(rows, wide) })
+	table := &screen.Table{Noun: "container"}
+	for _, column := range columns {
+		table.Columns = append(table.Columns, column.Column)
+	}
+	for i := range rows {
+		cells := make([]string, len(columns))
+		for k, column := range columns {
+			cells[k] = column.cell(&rows[i])
+		}
+		table.Add(cells...)
+	}
+	return table
+}
+
+// MilliCPU formats millicores as a manifest has them.
+func MilliCPU(amount int64) string {
+	return resource.NewMilliQuantity(amount, resource.DecimalSI).String()
+}
+
+// MemoryBytes formats bytes as a manifest has them.
+func MemoryBytes(amount int64) string {
+	if amount%(1<<20) != 0 && amount%1000 == 0 {
+		return resource.NewQuantity(amount, resource.DecimalSI).String()
+	}
+	return resource.NewQuantity(amount, resource.BinarySI).String()
+}
+
+func amountOr(amount *int64, format func(int64) string, absent string) string {
+	if amount == nil {
+		return absent
+	}
+	return format(*amount)
+}
+
+// RequestChange returns a request, and the new one if it changes.
+func RequestChange(size report.ReviewSize, format func(int64) string) string {
+	text := amountOr(size.Request, format, "-")
+	if size.To != nil {
+		text += " → " + format(*size.To)
+	}
+	return text
+}
+
+func requestCell(size report.ReviewSize, format func(int64) string) string {
+	if size.Remark == "" {
+		return RequestChange(size, format)
+	}
+	return RequestChange(size, format) + " (" + size.Remark + ")"
+}
+
+// ReviewReasons says why the requests of a container stay. It is "-" if both change.
+func ReviewReasons(row *report.ReviewRow) string {
+	if row.CPU.Summary == row.Memory.Summary && row.CPU.Summary != "" {
+		return row.CPU.Summary
+	}
+	var parts []string
+	if row.CPU.Summary != "" {
+		parts = append(parts, "cpu: "+row.CPU.Summary)
+	}
+	if row.Memory.Summary != "" {
+		parts = append(parts, "memory: "+row.Memory.Summary)
+	}
+	if len(parts) == 0 {
+		return "-"
+	}
+	return strings.Join(parts, "; ")
+}
+
+// recommendationsOfReview returns the fixes of a review, which its table lists.
+func recommendationsOfReview(review *report.Review) (all Recommendations) {
+	for _, fix := range review.Fixes {
+		all = append(all, Recommendation{Remedy: fix.Remedy, subject: fix.Workloads[0], isListed: true})
+	}
+	return all
+}
+
+// ShowReviewDiff makes the diff of a review its action, or says why there is none.
+func ShowReviewDiff(review *report.Review, apply report.Step, hasFurtherSteps bool) {
+	s := review.Screen
+	diff := review.Diff
+	if diff.Patch == "" {
+		s.Action = append(s.Action, noDiffRow(*diff, true))
+		return
+	}
+	action := commitText + " It has all changes of the table."
+	if hasFurtherSteps {
+		action += " -o wide has the further steps."
+	}
+	rows := []screen.Row{screen.Fix.Row(action), screen.Warning.Row(sentences(diff.Warnings...)), screen.Changes.Row(strings.Join(diff.Files, ", ")), {Text: apply.Manual, Command: apply.Command}}
+	s.Action = withoutEmpty(slices.Concat(rows[:1], rowsLabelled(s.Action, screen.Warning), rows[1:], rowsLabelled(s.Action, screen.Next)))
+	s.Evidence = joinParts("; ", s.Evidence, diffCheckedText(diff))
+	s.EvidenceInFull = joinParts("; ", s.EvidenceInFull, diffCheckedText(diff))
+}
