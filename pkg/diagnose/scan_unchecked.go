@@ -42,7 +42,7 @@ func (s *scanner) scanPartialScaleDown(scannedPools []string) (unsaved []string)
 			hasPoolReport := slices.Contains(scannedPools, pool) || (!isKarpenters && len(scannedPools) > 0)
 			blockers := s.blockersOf(state.Node.Name)
 			if hasPoolReport { // its notes get no row
-				blockers = slices.DeleteFunc(blockers, func(f check.Finding) bool { return f.Severity == report.Info })
+				blockers = slices.DeleteFunc(blockers, func(f check.Finding) bool { return !f.Matters() })
 			}
 			if len(blockers) == 0 {
 				s.out.Nodes.NotChecked++

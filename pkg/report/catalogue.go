@@ -79,6 +79,9 @@ func (c Code) Fix() string { return c.entry().ShortFix }
 // Happened is what a finding says has happened, in a word or two.
 func (f Finding) Happened() string { return cmp.Or(f.State, f.Code.State()) }
 
+// Matters reports whether the finding is more than a note: a problem, or an intended blocker.
+func (f Finding) Matters() bool { return f.Severity != Info || f.Intended }
+
 // Plays is the finding's role: its own, or else that of its code.
 func (f Finding) Plays() Role {
 	if f.Past {

@@ -197,6 +197,7 @@ const (
 	NodeRebooting               Code = "node-rebooting"
 	DrainStuck                  Code = "drain-stuck"
 	NodePoolLimitReached        Code = "nodepool-limit-reached"
+	NodePoolCannotLaunch        Code = "nodepool-cannot-launch"
 	PodEventNotRecorded         Code = "pod-event-not-recorded"
 	DoNotDisruptIgnored         Code = "do-not-disrupt-ignored"
 	BarePodLost                 Code = "bare-pod-lost"

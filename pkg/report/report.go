@@ -227,6 +227,8 @@ type Finding struct {
 	OfWorkload bool `json:"-"`
 	// Passing marks a state that ends by itself and is within its usual time, such as a launch. It ranks behind every lasting cause.
 	Passing bool `json:"passing,omitempty"`
+	// Intended marks a blocker that works as its owner wrote it. It fails no gate, but still answers why nodes stay.
+	Intended bool `json:"-"`
 	// Past puts it behind others of its severity: it is long over.
 	Past bool `json:"-"`
 

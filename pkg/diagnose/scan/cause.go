@@ -72,7 +72,7 @@ func (j *Judged) rows(at time.Time) []*row {
 		// A manifest has no symptom by which a minor mistake could show later.
 		ofManifest := j.Report.Kind == report.PodReport && j.Pods == 0 && f.Code.Has(report.Minor) && f.Confidence != report.Possible
 		leftPodsBehind := i == lead && f.Past && f.Code.Group() == report.GroupAdmission
-		notable := f.Severity != report.Info || keepsNode || leftPodsBehind || (i == lead && ofManifest) || (i == lead && wastesMuch(j.Report.Pool, checkFindings[i]))
+		notable := f.Matters() || keepsNode || leftPodsBehind || (i == lead && ofManifest) || (i == lead && wastesMuch(j.Report.Pool, checkFindings[i]))
 		setAside := isSetAside(f, findings[lead])
 		if !notable || len(f.Folded) > 0 || (i != lead && !setAside && redundant(findings, i, lead)) {
 			continue
@@ -107,7 +107,7 @@ func (j *Judged) rows(at time.Time) []*row {
 // that fails no check.
 func isSetAside(f, lead report.Finding) bool {
 	isMistake := f.Code.Has(report.Budgeted) && f.Code.Role() == report.RoleContext
-	return isMistake && f.Repeats && (lead.Code.Has(report.Need) || lead.Severity == report.Info)
+	return isMistake && f.Repeats && (lead.Code.Has(report.Need) || !lead.Matters())
 }
 
 // rowOf returns the row of the report's finding at index i.

@@ -98,12 +98,12 @@ func (c *cluster) followBudgetFix(ctx context.Context, t *testing.T, name string
 	}
 }
 
-// budgetWarnings returns the warnings about a NodePool's budgets that do not depend on the hour, and the answer's fix.
+// budgetWarnings returns the warnings about a NodePool's budgets, and the answer's fix.
 func (c *cluster) budgetWarnings(ctx context.Context, t *testing.T, name string) (codes []noderes.Code, fix *noderes.Fix) {
 	t.Helper()
 	answered := c.reports(ctx, t, name, "budgets", name)[0]
 	for _, finding := range answered.Findings {
-		if finding.Severity != noderes.Info && finding.Code != noderes.BudgetZeroNow {
+		if finding.Severity != noderes.Info {
 			codes = append(codes, finding.Code)
 		}
 	}

@@ -85,7 +85,7 @@ func warningsBehindReassurance(r report.Report) (hidden []report.Finding) {
 	listsBlockers := r.Answer.Table != nil || (r.Kind == report.NodeReport && leadOf(r).Code.Has(report.Need))
 	for _, finding := range r.Findings {
 		isListed := finding.Code.Has(report.Need) || (listsBlockers && finding.Code.Has(report.Blocker))
-		isWarning := finding.Severity != report.Info && finding.Code.Group() == report.GroupShrinking
+		isWarning := finding.Matters() && finding.Code.Group() == report.GroupShrinking
 		if isWarning && !isListed && !namesCode(r, finding.Code) && !hasCode(hidden, finding.Code) {
 			hidden = append(hidden, finding)
 		}
@@ -134,13 +134,11 @@ func otherAffectedContainers(r report.Report) []string {
 	return nil
 }
 
-// furtherFindings returns the critical findings and warnings that the answer is not about, each cause once.
+// furtherFindings returns the critical findings, warnings and intended blockers that the answer is not about, each cause once.
 func furtherFindings(r report.Report) (further []report.Finding) {
-	if r.Answer.More == 0 {
-		return nil
-	}
 	for i, finding := range r.Findings {
-		if i != r.LeadIndex() && finding.Severity != report.Info && !finding.Repeats {
+		isProblem := finding.Severity != report.Info && r.Answer.More > 0
+		if i != r.LeadIndex() && (isProblem || finding.Intended) && !finding.Repeats {
 			further = append(further, finding)
 		}
 	}

@@ -30,8 +30,8 @@ func (r Remedy) Does() report.Action {
 // isPassive reports whether a remedy asks the reader to do nothing.
 func isPassive(r Remedy) bool { return r.Does() == report.ActionOK || r.Does() == report.ActionWait }
 
-// Does returns the action that the answer has if no data is missing.
-func (d *Draft) Does() report.Action { return actionOf(*d, false) }
+// Does returns the action that an answer about the finding has if no data is missing.
+func (f Finding) Does() report.Action { return actionOf(Draft{Finding: f}, false) }
 
 // actionOf returns the action of an answer, which is that of the first remedy that it shows. Without a remedy, the action is to get missing
 // data if the answer is uncertain, to wait if the problem is transient, or else nothing.

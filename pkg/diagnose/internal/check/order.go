@@ -46,7 +46,7 @@ func catalogueRank(code report.Code) int {
 	return code.Position()
 }
 
-// relevanceRank returns a sort key that puts current problems first, then past and transient ones, and background information last.
+// relevanceRank returns a sort key that puts intended blockers and current problems first, then past and transient ones, and background information last.
 func relevanceRank(f Finding) int {
 	switch aside := f.Code.Has(report.Aside); {
 	case aside && f.Code.Group() == report.GroupEvidence:
@@ -55,6 +55,8 @@ func relevanceRank(f Finding) int {
 		return 2
 	case f.Past, f.Passing:
 		return 1
+	case f.Intended:
+		return -1
 	}
 	return 0
 }

@@ -25,9 +25,9 @@ func TestRootCauseLeads(t *testing.T) {
 }
 
 func TestLeadFollowsALessSevereCause(t *testing.T) {
-	findings := []Finding{finding(report.ExpiryIgnoresBudget, report.Proven, "", report.BudgetZeroNow), finding(report.BudgetZeroNow, report.Proven, "")}
+	findings := []Finding{finding(report.ExpiryIgnoresBudget, report.Proven, "", report.BudgetZeroAlways), finding(report.BudgetZeroAlways, report.Proven, "")}
 	Order(findings)
-	if lead := Lead(findings, []Tier{0, 1}); findings[0].Code != report.BudgetZeroNow || lead != 1 {
+	if lead := Lead(findings, []Tier{0, 1}); findings[0].Code != report.BudgetZeroAlways || lead != 1 {
 		t.Errorf("lead %d of %+v", lead, findings)
 	}
 }

@@ -9,7 +9,8 @@ type Question struct {
 	Run func() []Finding
 	// Combine are the rules that read other findings, in the order to apply them.
 	Combine []func([]Finding) []Finding
-	// Try checks the fixes of a finding that would lead, where that is too costly for all. It only records outcomes.
+	// Try checks the fixes of a finding that would lead, where that is too costly for all. It records the outcomes in the
+	// finding, with the title that follows from them. The findings are then ranked again.
 	Try func(findings []Finding, i int)
 	// CheckFixes checks the remaining fixes.
 	CheckFixes func([]Finding)
@@ -17,6 +18,9 @@ type Question struct {
 	Weigh func([]Finding)
 	// Tiers say how well each finding answers the question. Without them the first finding leads.
 	Tiers func(Ranking) []Tier
+	// Conclude returns a new finding if the lead stands for something larger, as one node does for its pool. That finding joins the others
+	// and leads. Conclude changes none of them.
+	Conclude func(findings []Finding, lead int) (_ Finding, found bool)
 	// Gaps are the data that the rules lacked.
 	Gaps func() []report.Gap
 	// Describe rewords the answer where the question is about more than the lead's own subject.
@@ -69,6 +73,12 @@ func (q Question) Answer() ([]Finding, *report.Answer) {
 	}
 	if q.Weigh != nil {
 		q.Weigh(findings)
+	}
+	if q.Conclude != nil {
+		if conclusion, found := q.Conclude(findings, lead); found {
+			lead = len(findings)
+			findings = append(findings, conclusion)
+		}
 	}
 	Mark(findings, lead)
 

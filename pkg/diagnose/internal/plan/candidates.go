@@ -41,8 +41,6 @@ type candidateFix struct {
 	irreplaceable bool
 	// harm is set if the fix may not lead. Its step then has no edit.
 	harm report.FixHarm
-	// onlySooner marks one that only shortens the wait for running timers.
-	onlySooner bool
 	// steps are built for the world that they apply to, since an earlier fix may have changed the same list; none where there is
 	// nothing to change.
 	steps func(*editedCluster) change.Steps
@@ -156,20 +154,19 @@ func (c *candidates) newCandidateFix(option scaledown.FixOption) *candidateFix {
 	}
 	candidate.irreplaceable = !option.Planned && (c.fixer.ExposesIrreplaceable(edits) || r.Cautions.Has(report.CautionDataLoss))
 	candidate.harm = r.AnyHarm()
-	candidate.onlySooner = option.OnlySooner
 	candidate.tier = tierOfFix(option, candidate)
 	return candidate
 }
 
 // tierOfFix rates the candidate that was made from option. A fix is routine if the table of blockers marks it as planned. It is a last
-// resort if it can lose a pod or its data, only shortens a wait, or is at least as risky as a weaker PodDisruptionBudget.
+// resort if it can lose a pod or its data, or is at least as risky as a weaker PodDisruptionBudget.
 func tierOfFix(option scaledown.FixOption, candidate *candidateFix) tier {
 	switch {
 	case candidate.harm != "":
 		return lastResort
 	case option.Planned:
 		return routine
-	case candidate.irreplaceable, option.OnlySooner, candidate.risk.Rank() >= report.WeakerPDB.Rank():
+	case candidate.irreplaceable, candidate.risk.Rank() >= report.WeakerPDB.Rank():
 		return lastResort
 	}
 	return unusual

@@ -16,12 +16,10 @@ type goal struct {
 	// minSaving is what a step has to save, and maxTier which changes it may make.
 	minSaving float64
 	maxTier   tier
-	// onlySooner is the goal to reach now what the running timers would bring anyway. before then has those timers.
-	onlySooner bool
 }
 
-// goals yields the goals to search for, the most desirable first: routine fixes before last resorts, now before a later budget window, a large
-// saving before any saving, and last a shorter wait for the timers. The caller stops at the first goal for which it finds a plan step.
+// goals yields the goals to search for, the most desirable first: routine fixes before last resorts, now before a later budget window, and a
+// large saving before any saving. The caller stops at the first goal for which it finds a plan step.
 func (s *search) goals(yield func(goal) bool) {
 	anySaving := scaledown.MinSaving(s.baseline.initialSize())
 	if s.node != "" {
@@ -40,9 +38,6 @@ func (s *search) goals(yield func(goal) bool) {
 				}
 			}
 		}
-	}
-	if s.saving(s.present, s.baseline) >= s.minStepSaving {
-		yield(goal{before: s.present, minSaving: s.minStepSaving, maxTier: lastResort, onlySooner: true})
 	}
 }
 
@@ -87,9 +82,6 @@ func (s *search) reachesGoal(before *forecast, set *fixSet, after *forecast) boo
 	}
 	if s.node != "" {
 		return s.freesTargetNode(before, set, after, effect)
-	}
-	if s.goal.onlySooner && s.saving(after, s.baseline) >= s.minDifference { // the plan would end larger than no change does
-		return false
 	}
 	// A saving on other nodes than the target nodes can depend on the order in which the autoscaler acts. It does not justify
 	// removing a protection, and if it is small and removes no node, it may only be a different bin packing.

@@ -53,9 +53,6 @@ func Make(c *scaledown.Cluster, o Options) (*report.Plan, error) {
 	present := scaledown.RecordedForecast(scaledown.OverlayOf(c), planner.effort)
 	s := planner.newPlanSearch(present, scaledown.ForecastAfterTimers(scaledown.OverlayOf(c), present, planner.effort))
 	found := s.solve()
-	if found.goal.onlySooner {
-		s.baseline = s.present
-	}
 	out := s.newPlan()
 	last := s.baseline
 	if s.baseline.Simulated {

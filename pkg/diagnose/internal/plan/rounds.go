@@ -17,10 +17,6 @@ const maxSingleSteps = 12
 func (s *search) fixSetBatches(current *forecast, stepsTaken int) iter.Seq[[]*fixSet] {
 	return func(yield func([]*fixSet) bool) {
 		all := s.candidateFixSets(current).fixSets
-		if s.goal.onlySooner {
-			yield(slices.DeleteFunc(slices.Clone(all), func(set *fixSet) bool { return len(set.fixes) > 1 || !set.fixes[0].onlySooner }))
-			return
-		}
 		for tier := routine; tier <= s.goal.maxTier; tier++ {
 			if !s.yieldLevelBatches(groupByLevel(all, tier), stepsTaken, yield) {
 				return

@@ -44,15 +44,10 @@ func (p *Planner) Try(edits []change.Edit) (*Trial, error) {
 	return p.trials[key], nil
 }
 
-// Effect returns the nodes that the fix frees, and what it saves once the running timers have elapsed. For a fix that only shortens
-// that wait, it returns what comes sooner.
+// Effect returns the nodes that the fix frees, and what it saves once the running timers have elapsed.
 func (t *Trial) Effect() scaledown.Effect {
 	unedited := t.planner.cluster
-	effect := scaledown.Judge(unedited, unedited.SettlementAfterTimers(), t.Cluster.SettlementAfterTimers())
-	if !effect.Worthwhile && scaledown.ShortensTimer(t.Cluster) {
-		return scaledown.Judge(unedited, unedited.Settlement(), t.Cluster.Settlement())
-	}
-	return effect
+	return scaledown.Judge(unedited, unedited.SettlementAfterTimers(), t.Cluster.SettlementAfterTimers())
 }
 
 // HasDoubts reports whether the forecast with the fix may be inaccurate.

@@ -26,7 +26,7 @@ const (
 func BlocksRemoval(f check.Finding) bool {
 	// A drain that was blocked for a long time looks overdue right after it is unblocked.
 	drainJustReleased := f.Code == report.DrainStuck && f.Reason == "PodsNotEvicted"
-	informational := f.Severity == report.Info && f.Code.Has(report.Budgeted)
+	informational := !f.Matters() && f.Code.Has(report.Budgeted)
 	unknownBlocker := f.Code == report.ShrinkBlockerUnknown // a cause only if the removal is overdue
 	if drainJustReleased || informational {
 		return false

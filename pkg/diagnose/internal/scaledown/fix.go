@@ -21,8 +21,6 @@ type FixOption struct {
 	Target, Action string
 	// Planned marks a fix that is safe enough for a plan to try first. The search tries other fixes only if no routine fix helps.
 	Planned bool
-	// OnlySooner marks a fix that only speeds up what would happen anyway after a wait.
-	OnlySooner bool
 	// CoversAll marks a setting that removes the blocker for every workload.
 	CoversAll bool
 	// Rebuild returns the steps for another overlay. It is set if they index a list that other fixes change too.

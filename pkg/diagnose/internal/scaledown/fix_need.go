@@ -1,10 +1,8 @@
 package scaledown
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -93,43 +91,14 @@ func (f *Fixer) hasLongConsolidateAfterWait() bool {
 	return *f.longWaitCache
 }
 
-// shortenConsolidateAfter returns the fix that lowers consolidateAfter so that other nodes can take the blocked node's pods immediately.
-// It returns nil if those nodes are in several NodePools, or consolidateAfter is short enough to wait for.
+// shortenConsolidateAfter returns the fix for a destination of the blocked node's pods whose timer keeps restarting. Any other timer ends by
+// itself, so a shorter one saves nothing.
 func (f *Fixer) shortenConsolidateAfter(b Block) []FixOption {
 	destinations, _ := f.simulator().AfterTimers(b.Node)
-	if len(destinations) == 0 {
-		return nil
-	}
 	for _, destination := range destinations {
 		if f.ChurnOn(destination) != nil {
 			return f.shortenRestartingTimer(f.RestartBlock(destination))
 		}
 	}
-	if !slices.ContainsFunc(destinations, func(n *disruption.Node) bool { return !TimerFollowsConsolidation(f.origin, n) }) {
-		return nil // the timer only paces a pool that is shrinking
-	}
-	pool := f.poolOf(destinations[0])
-	if pool == nil || pool.Disruption().ConsolidateAfter.Duration <= passing.Timer || slices.ContainsFunc(destinations, func(n *disruption.Node) bool { return f.poolOf(n) != pool }) {
-		return nil
-	}
-	sinceLastPodEvent := func(n *disruption.Node) time.Duration {
-		return f.Known.Now.Sub(disruption.TimerOf(pool, n.NodeClaim, f.Known.Now).Start).Truncate(time.Second)
-	}
-	mostRecentlyChanged := slices.MinFunc(destinations, func(left, right *disruption.Node) int {
-		return cmp.Compare(sinceLastPodEvent(left), sinceLastPodEvent(right))
-	})
-	if sinceLastPodEvent(mostRecentlyChanged) < time.Second {
-		return nil
-	}
-	shorter := FormatDuration(sinceLastPodEvent(mostRecentlyChanged))
-	fix := newPoolFix(pool.Name, "consolidateAfter "+shorter, check.Remedy{
-		Summary:  fmt.Sprintf("Set consolidateAfter in NodePool %s to %s or less, the time since the last pod event on node %s.", pool.Name, shorter, mostRecentlyChanged.Name()),
-		Steps:    patchPoolSpec(pool.Name, shorter, "disruption", "consolidateAfter"),
-		Short:    "shorten consolidateAfter",
-		Effect:   "those nodes become consolidation destinations, and all of this node's pods fit in the simulation",
-		Cautions: report.Warn(report.CautionRestart, "Every node in the NodePool without a pod event for that long becomes consolidatable."),
-	})
-	fix.Planned = false
-	fix.OnlySooner = true
-	return []FixOption{fix}
+	return nil
 }

@@ -29,6 +29,7 @@ func (o *Overlay) PDBFixes(pdb *policyv1.PodDisruptionBudget, blockedPods []*cor
 		if unready := o.origin.unreadyPodOf(pdb); unready != nil {
 			fixes = append(fixes, FixOption{Remedy: check.Remedy{Summary: fmt.Sprintf("Fix unready pod %s. The PodDisruptionBudget then allows an eviction.", PodName(unready)),
 				Steps: change.ExplainPod(unready.Namespace, unready.Name)}})
+			fixes = append(fixes, o.origin.recreateUnready(unready)...)
 		}
 	}
 	if operator := operators.Of(pdb); operator != nil {

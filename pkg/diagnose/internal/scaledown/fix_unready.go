@@ -5,9 +5,11 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/drains"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -31,4 +33,21 @@ func (o *Overlay) markUnreadySafeToEvict(pdb *policyv1.PodDisruptionBudget, bloc
 	return []FixOption{{Target: "Pod " + strings.Join(qualified, ","), Action: "safe-to-evict=true", Remedy: check.Remedy{Summary: "Let Cluster Autoscaler evict " + JoinFirstFew(qualified) + " (not ready).",
 		Steps: change.AnnotatePods(pdb.Namespace, names, autoscaler.SafeToEvict, "true"), Risk: report.PodsMove, Effect: "the PodDisruptionBudget still protects ready pods",
 		Cautions: report.Warn(report.CautionSideEffect, "An evicted pod loses its local data, and its replacement blocks scale-down of another node until it is ready.")}}}
+}
+
+// recreateUnready returns the alternative to delete an unready pod, if its ReplicaSet has a Ready one. That shows that the template works.
+func (c *Cluster) recreateUnready(pod *corev1.Pod) []FixOption {
+	owner := metav1.GetControllerOfNoCopy(pod)
+	if owner == nil || owner.Kind != "ReplicaSet" || !c.failsToStart(pod) || drains.HarmOfRemoving(pod) != "" {
+		return nil
+	}
+	for i := range c.Pods {
+		sibling := &c.Pods[i]
+		other := metav1.GetControllerOfNoCopy(sibling)
+		isSibling := other != nil && other.Kind == owner.Kind && other.Name == owner.Name && sibling.Namespace == pod.Namespace
+		if isSibling && sibling.DeletionTimestamp == nil && HasReadyStatus(sibling, corev1.ConditionTrue) {
+			return []FixOption{{Remedy: check.Instead("Delete pod " + PodName(pod) + ", which loses its logs. Another replica with the same template is Ready, so a new one may be too.")}}
+		}
+	}
+	return nil
 }

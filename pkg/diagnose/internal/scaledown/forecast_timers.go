@@ -75,14 +75,3 @@ func (c *Cluster) SettlementAfterTimers() *Settlement {
 	}
 	return c.afterTimers
 }
-
-// ShortensTimer reports whether a NodePool of an edited copy of the cluster has a shorter consolidateAfter than before.
-func ShortensTimer(edited *Cluster) bool {
-	for name, pool := range edited.base.Karpenter.Pools {
-		before := pool.Disruption().ConsolidateAfter
-		if after := edited.Karpenter.Pools[name].Disruption().ConsolidateAfter; before.Set && after.Set && after.Duration < before.Duration {
-			return true
-		}
-	}
-	return false
-}

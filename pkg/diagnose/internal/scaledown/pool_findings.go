@@ -27,6 +27,9 @@ func IsIneffectiveWindow(f check.Finding) bool {
 	return f.Code.Has(report.Budgeted) && !f.Code.Has(report.Blocker) && f.Role == report.RoleCause
 }
 
+// ReasonPoolNotReady marks a NodePool that launches no node because of its conditions.
+const ReasonPoolNotReady report.Reason = "NodePoolNotReady"
+
 // ReasonManyLeaving marks the finding that a large part of a pool is being removed at once.
 const ReasonManyLeaving report.Reason = "ManyNodesLeaving"
 

@@ -146,7 +146,8 @@ func TestDisruptedInWindow(t *testing.T) {
 		reason report.Reason
 		patch  string
 	}{
-		"a reason that is not listed": {freeze(karpenter.Underutilized).lived(0, "", 10, "Empty"), "ReasonNotListed", `["Underutilized","Empty"]`},
+		"a reason that is not listed": {freeze(karpenter.Underutilized).lived(0, "", 10, "Drifted"), "ReasonNotListed", `["Underutilized","Drifted"]`},
+		"only an empty node":          {freeze(karpenter.Underutilized).lived(0, "", 10, "Empty"), "ReasonNotListed", ""},
 		"an interruption":             {freeze().lived(0, "", 10, "SpotInterrupted"), "NotBudgeted", ""},
 		"before the window":           {world: freeze(karpenter.Underutilized).lived(0, "", 40, "Empty")},
 		"the budget has changed":      {world: freeze(karpenter.Empty).lived(0, "", 10, "Empty")},
@@ -156,7 +157,7 @@ func TestDisruptedInWindow(t *testing.T) {
 			if found := r.Answer.Code == report.DisruptedInWindow; found != (c.reason != "") || len(r.Budgets[0].Disruptions) != 1 {
 				t.Fatalf("%s, disruptions %+v", r.Answer.Code, r.Budgets[0].Disruptions)
 			}
-			if c.reason != "" && (r.Answer.Reason != c.reason || !strings.Contains(patchOf(r), c.patch)) {
+			if c.reason != "" && (r.Answer.Reason != c.reason || !strings.Contains(patchOf(r), c.patch) || (c.patch == "") != (patchOf(r) == "")) {
 				t.Errorf("%s with the patch %s", r.Answer.Reason, patchOf(r))
 			}
 			noteData(t, r.Findings, report.DisruptedInWindow)

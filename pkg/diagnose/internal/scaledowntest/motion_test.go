@@ -61,13 +61,13 @@ func TestOneRolloutIsNoChurnUnderALongTimer(t *testing.T) {
 
 // A pod arrived on node y a minute ago. If Karpenter moved it there, the pool is working, and only waits for that node's timer.
 func TestTimerThatAConsolidationStartedIsAPause(t *testing.T) {
-	for removedAgo, want := range map[int]report.Action{1: report.ActionWait, 30: report.ActionFix} {
+	for removedAgo, wantBlocked := range map[int]bool{1: false, 30: true} {
 		w := newWorld().pool("a", consolidateAfter(5*time.Minute)).lived(0, "", removedAgo, "Underutilized")
 		w.node("a", "x").pod("x", "stays")
 		w.node("a", "y", waiting, recorded(time.Minute)).pod("y", "old").pod("y", "moved", bound(time.Minute))
 		got := answerAboutPool(t, w)
-		if isBlocked := strings.Contains(got.Title, "blocked"); got.Action != want || isBlocked != (want == report.ActionFix) {
-			t.Errorf("a node left %d minutes ago: %s, %s for %s, want %s", removedAgo, got.Title, got.Action, got.Code, want)
+		if isBlocked := strings.Contains(got.Title, "blocked"); got.Action != report.ActionWait || isBlocked != wantBlocked {
+			t.Errorf("a node left %d minutes ago: %s, %s for %s", removedAgo, got.Title, got.Action, got.Code)
 		}
 	}
 }

@@ -244,9 +244,9 @@ func TestVerdict(t *testing.T) {
 		{name: "about to elapse", world: newWorld().pool("a", consolidateAfter(2*time.Minute)).node("a", "x", quietFor(3*time.Minute)).node("a", "y", quietFor(110*time.Second)).node("a", "z", quietFor(105*time.Second)).
 			pod("x", "p", cpus("2")).pod("x", "q", cpus("2")).pod("y", "r", cpus("2")).pod("z", "s", cpus("2")), want: []string{destination},
 			has: details{Values: []string{"10s 15s"}}, hasNot: details{Commands: []string{"patch"}}},
-		{name: "of one pool, the shorter", world: newWorld().pool("a", consolidateAfter(10*time.Minute)).node("a", "x", quietFor(20*time.Minute)).node("a", "y", quietFor(7*time.Minute)).node("a", "z", quietFor(4*time.Minute)).
+		{name: "long timers that end by themselves", world: newWorld().pool("a", consolidateAfter(10*time.Minute)).node("a", "x", quietFor(20*time.Minute)).node("a", "y", quietFor(7*time.Minute)).node("a", "z", quietFor(4*time.Minute)).
 			pod("x", "p", cpus("2")).pod("x", "q", cpus("2")).pod("y", "r", cpus("2")).pod("z", "s", cpus("2")), want: []string{destination},
-			has: details{Values: []string{"3m 6m"}, Edits: []string{"disruption.consolidateAfter=4m"}}},
+			has: details{Values: []string{"3m 6m"}}, hasNot: details{Commands: []string{"patch"}}},
 		{name: "before 1.14", world: altered(room(), func(w *world) { quietFor(20*time.Second)(nil, &w.Claims[1]) }), o: diagnose.RemovalOptions{KarpenterVersion: "1.13.0"}, want: []string{removable}},
 		{name: "while its own clock runs longer", world: altered(room(), func(w *world) {
 			quietFor(20*time.Second)(nil, &w.Claims[1])

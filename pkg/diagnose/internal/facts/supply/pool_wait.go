@@ -48,7 +48,7 @@ func PodsWaitingFor(s *snapshot.Snapshot, pool string, at time.Time) (waiting []
 	for i := range pods {
 		if pod := &pods[i]; waitsForNewNode(pod) {
 			wait := WaitOf(s, pod, at)
-			if _, isChosen := wait.FitOf(pool); isChosen && !wait.NodeExpected {
+			if fit, isChosen := wait.FitOf(pool); isChosen && (!wait.NodeExpected || fit.Has(LaunchFailed) || fit.Has(NodeNotJoined)) {
 				waiting = append(waiting, pod)
 			}
 		}

@@ -39,6 +39,7 @@ func caCooldown(node *Node) []check.Finding {
 		out = append(out, f)
 	}
 	if f, ok := node.cooldownFinding(); ok {
+		node.offerLocalCooldown(&f)
 		f.Cap(node.Belongs)
 		f.Because = append(f.Because, node.Tie)
 		out = append(out, f)

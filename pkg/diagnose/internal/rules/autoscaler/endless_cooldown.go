@@ -8,6 +8,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -37,23 +38,59 @@ func (c Cluster) currentScaleUpSeries() (out scaleUpSeries) {
 	return out
 }
 
+// grew reports whether an event of the series may be about the node group. That holds for any event if the group is unknown.
+func (s scaleUpSeries) grew(group string) bool {
+	isSeparator := func(r rune) bool { return strings.ContainsRune(" /[]{}", r) }
+	return group == "" || slices.ContainsFunc(s.cooldowns, func(period cooldown) bool {
+		return slices.Contains(strings.FieldsFunc(period.message, isSeparator), group)
+	})
+}
+
 // overdueGroups returns the node group of each node that has been unneeded for long enough. The name is empty if the group is unknown.
 func (c Cluster) overdueGroups() (names []string) {
 	for _, n := range c.Nodes {
-		if n.Node == nil {
-			continue
+		if group, isOverdue := c.groupIfOverdue(n); isOverdue {
+			names = append(names, group)
 		}
-		_, since, marked := autoscaler.TaintOf(n.Node, autoscaler.DeletionCandidateTaint)
-		if !marked || since.IsZero() || c.At.Sub(since) < c.Autoscaler().Settings.UnneededTime {
-			continue
-		}
-		name := ""
-		if m := c.Cluster.NodeOf(n).Autoscaled(); m != nil && m.Group != nil {
-			name = m.Group.Name[strings.LastIndex(m.Group.Name, "/")+1:]
-		}
-		names = append(names, name)
 	}
 	return names
+}
+
+func (c Cluster) groupIfOverdue(n *disruption.Node) (group string, isOverdue bool) {
+	if n.Node == nil {
+		return "", false
+	}
+	_, since, marked := autoscaler.TaintOf(n.Node, autoscaler.DeletionCandidateTaint)
+	if !marked || since.IsZero() || c.At.Sub(since) < c.Autoscaler().Settings.UnneededTime {
+		return "", false
+	}
+	if m := c.Cluster.NodeOf(n).Autoscaled(); m != nil && m.Group != nil {
+		group = m.Group.Name[strings.LastIndex(m.Group.Name, "/")+1:]
+	}
+	return group, true
+}
+
+// offerLocalCooldown adds an alternative to waiting for the cooldown f, if only the scale-ups of other groups delay the node.
+func (n *Node) offerLocalCooldown(f *check.Finding) {
+	if f.Key != autoscaler.FlagDelayAfterAdd || len(f.Remedies) > 0 || n.Settings.DelayTypeLocal {
+		return
+	}
+	group, isOverdue := n.groupIfOverdue(n.State)
+	series := n.currentScaleUpSeries()
+	namesGroups := slices.ContainsFunc(series.cooldowns, func(period cooldown) bool { return period.message != "" })
+	if !isOverdue || !namesGroups || series.grew(group) {
+		return
+	}
+	f.Figures = []report.Figure{report.FigureCause.Row("Another node group scaled up, and each scale-up restarts the cooldown of all groups.")}
+	f.Remedies = []check.Remedy{check.Wait("The cooldown ends by itself, unless a group scales up again.")}
+	for _, local := range n.localCooldownFixes() {
+		local.Alternative = true
+		f.Remedies = append(f.Remedies, local)
+	}
+}
+
+func (c Cluster) localCooldownFixes() []check.Remedy {
+	return c.setFlagFixes(autoscaler.FlagDelayTypeLocal, false, true, "so that a scale-up pauses only its own node group")
 }
 
 // describeEndlessCooldown turns the finding of a cooldown into a warning with a fix, if scale-ups keep restarting it while a node waits.
@@ -69,11 +106,7 @@ func (c Cluster) describeEndlessCooldown(f *check.Finding) {
 		return
 	}
 	groups := c.overdueGroups()
-	// The events name the group that grew.
-	grew := func(group string) bool {
-		return slices.ContainsFunc(series.cooldowns, func(period cooldown) bool { return strings.Contains(period.message, group) })
-	}
-	ownGroupGrew := slices.ContainsFunc(groups, grew)
+	ownGroupGrew := slices.ContainsFunc(groups, series.grew)
 	if len(groups) == 0 || (settings.DelayTypeLocal && !ownGroupGrew) {
 		return // no node is waiting, or the cooldown applies only to other node groups
 	}
@@ -92,7 +125,7 @@ func (c Cluster) describeEndlessCooldown(f *check.Finding) {
 // not the group of a waiting node. The shorter cooldown is half of the longest gap between the scale-ups.
 func (c Cluster) addEndlessCooldownFixes(f *check.Finding, series scaleUpSeries, currentDelay time.Duration, ownGroupGrew bool) {
 	if !ownGroupGrew {
-		f.Remedies = c.setFlagFixes(autoscaler.FlagDelayTypeLocal, false, true, "so that a scale-up pauses only its own node group")
+		f.Remedies = c.localCooldownFixes()
 	}
 	shorter := c.setFlagFixes(autoscaler.FlagDelayAfterAdd, scaledown.FormatDuration(currentDelay), scaledown.FormatDuration((series.longestGap / 2).Truncate(10*time.Second)), "so that the cooldown ends between scale-ups")
 	for _, r := range shorter {

@@ -54,6 +54,8 @@ func (s Simulation) Each(progress func(done int) error) (Simulated, error) {
 		return cmp.Or(s.rankOf(left.Outcome)-s.rankOf(right.Outcome), urgency(right.Pod)-urgency(left.Pod), len(right.nodes)-len(left.nodes))
 	})
 	out.Findings = all.findings()
+	check.Order(out.Findings)
+	out.Findings[0].Title = all.title()
 	out.Describe = all.describe
 	return out, nil
 }
@@ -208,6 +210,17 @@ func (s *survey) shortFix(cause *sharedCause) string {
 	return ""
 }
 
+// title is that of the first finding, which speaks for all nodes.
+func (s *survey) title() string {
+	switch {
+	case s.harmed > 0:
+		return "Not drainable"
+	case s.unknown > 0:
+		return wordings[report.DrainUnknown].title
+	}
+	return "Drainable"
+}
+
 func (s *survey) describe(d *check.Draft) {
 	if len(s.causes) > 0 {
 		d.Table = s.table()
@@ -215,15 +228,12 @@ func (s *survey) describe(d *check.Draft) {
 	all := check.Plural(len(s.Nodes), "node")
 	switch {
 	case s.harmed > 0:
-		d.Title = "Not drainable"
 		d.SubjectText = fmt.Sprint(s.harmed, " of ", all)
 		d.Headline = "each alone would hang, or leave a pod Pending or lost"
 	case s.unknown > 0:
-		d.Title = wordings[report.DrainUnknown].title
 		d.SubjectText = fmt.Sprint(s.unknown, " of ", all)
 		d.Headline = "the data do not show what a drain would do"
 	default:
-		d.Title = "Drainable"
 		d.SubjectText = all
 		d.Headline = "each can be drained, one at a time"
 		if len(s.Accept) > 0 {

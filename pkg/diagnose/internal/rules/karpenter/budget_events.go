@@ -62,6 +62,7 @@ func (c *Cluster) BudgetFromEvents(pool string) (f check.Finding, found bool) {
 	slices.Sort(reasons)
 	f = check.NewFinding(report.BudgetZeroNow, report.Likely, report.Subject{Kind: "NodePool", Name: pool},
 		fmt.Sprintf("Karpenter reported that the disruption budgets of NodePool %s allow 0 nodes for %s.", pool, joinReasons(reasons)), because...)
+	f.Severity = report.Warning // the budget may be no window, and never end
 	f.Reason = "ReportedByEvents"
 	f.Title = disruptionBlocked
 	f.Headline = "a disruption budget blocked " + joinReasons(reasons)

@@ -73,11 +73,9 @@ func (p *Pool) ZeroNowFindings(states []ReasonState) []check.Finding {
 		switch {
 		case p.blocksNoNode(group):
 			// No node is waiting for the blocked reasons.
-			f.Severity = report.Info
 			f.Headline = ""
-		case p.isAboutSpecOnly():
-			f.Severity = report.Info
-		default:
+		case !p.isAboutSpecOnly():
+			f.Intended = true // a mistake in the window has a finding of its own, at every hour
 			f.Remedies = p.zeroNowFixes(group)
 			if !p.BudgetsOnly {
 				f.Title = "Paused"

@@ -4,100 +4,88 @@ import (
 	"cmp"
 	"slices"
 	"strings"
-	"time"
-
-	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/supply"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/report"
-	"github.com/noderes/kubectl-noderes/pkg/report/screen"
 )
 
-// DescribeLaunches makes the answer d say that a NodePool cannot launch a node, and which pods wait for it. It reports whether that has
-// become the answer. A fault or a fix stays the answer, and gets rows.
-func (c *Cluster) DescribeLaunches(name string, d *check.Draft) (isAnswer bool) {
-	p := c.poolOf(c.Karpenter.Pools[name])
+func init() { poolRule(cannotLaunch, report.NodePoolCannotLaunch) }
+
+// launchReasons has the obstacles that stop a pool for any pod.
+var launchReasons = map[supply.PoolObstacleKind]report.Reason{
+	supply.PoolDeleting:      "NodePoolDeleting",
+	supply.PoolNotReady:      scaledown.ReasonPoolNotReady,
+	supply.LaunchFailed:      "LaunchFailed",
+	supply.NodeNotJoined:     "NodeNotJoined",
+	supply.OtherLaunchFailed: "OtherLaunchFailed",
+}
+
+// cannotLaunch reports a NodePool that gives no pod a node. That is a warning only while a pod waits for it.
+func cannotLaunch(p *Pool) []check.Finding {
 	obstacle, found := p.launchObstacle()
 	if !found {
-		return false
+		return nil
 	}
-	headline := "the NodePool " + obstacle.String()
 	cause := p.causeOf(obstacle)
-	isFault := d.Severity != report.Info && !scaledown.IsAboutPoolSize(d.Finding)
-	isAboutLaunch := d.Code == report.KarpenterUnsynced || d.Code == report.NodeClaimNotInitialized
-	if isFault || isAboutLaunch || d.Does() == report.ActionFix {
-		rows := p.waitingRows()
-		if !isAboutLaunch || obstacle.Kind == supply.PoolNotReady {
-			rows = slices.Insert(rows, 0, report.FigureNote.Row(check.Sentences("The NodePool "+obstacle.String()+".", check.Capitalize(cause))))
-		}
-		d.Figures = slices.Concat(rows, d.Figures)
-		return false
-	}
-	d.Title = "Cannot launch"
-	d.Role = report.RoleCause
-	d.Headline = headline
-	d.Status = ""
-	d.Table = nil
-	d.Figures = nil
+	summary := "NodePool " + p.Object.Name + " " + obstacle.String() + "."
+	f := check.NewFinding(report.NodePoolCannotLaunch, report.Proven, p.Subject(), summary, p.obstacleEvidence(obstacle))
+	f.Reason = launchReasons[obstacle.Kind]
+	f.Headline = "the NodePool " + obstacle.String()
 	if cause != "" {
-		d.Figures = append(d.Figures, report.FigureCause.Row(cause))
-	}
-	d.Figures = append(d.Figures, p.waitingRows()...)
-	d.Remedies = []check.Remedy{p.nextStepFor(obstacle)}
-	d.Proof = "NodePool"
-	if obstacle.Claim != nil {
-		d.Proof = "NodeClaim"
-	} else if obstacle.Event != nil {
-		d.Proof = "events"
+		f.Summary = check.Sentences(summary, check.Capitalize(strings.TrimSuffix(cause, "."))+".")
+		f.Figures = []report.Figure{report.FigureCause.Row(cause)}
 	}
 	if obstacle.Inferred {
-		d.Cap(report.Likely)
+		f.Cap(report.Likely)
 	}
-	return true
+	waiting := p.waitingPods()
+	if len(waiting) == 0 {
+		f.Severity = report.Info
+	}
+	f.Figures = append(f.Figures, p.waitingRows(waiting, false)...)
+	f.Remedies = []check.Remedy{p.nextStepFor(obstacle)}
+	f.ShortFix = shortFixFor(obstacle)
+	return []check.Finding{f}
+}
+
+// NotReady returns the finding that the named NodePool is not Ready, if that is so.
+func (c *Cluster) NotReady(name string) []check.Finding {
+	pool := c.Karpenter.Pools[name]
+	if pool == nil || len(supply.OwnObstacles(pool)) == 0 {
+		return nil
+	}
+	return slices.DeleteFunc(cannotLaunch(c.poolOf(pool)), func(f check.Finding) bool { return f.Reason != scaledown.ReasonPoolNotReady })
+}
+
+func (p *Pool) obstacleEvidence(obstacle supply.PoolObstacle) report.Evidence {
+	const means = "why no node is added"
+	switch condition := obstacle.Condition; {
+	case obstacle.Claim != nil:
+		return claimEvidence(obstacle.Claim, "status.conditions", check.Clip(cmp.Or(obstacle.Message, "(not initialized)")), means)
+	case obstacle.Event != nil:
+		return facts.EventEvidence(*obstacle.Event, means)
+	case condition != nil:
+		return p.Field("status.conditions["+condition.Type+"]", check.Clip(string(condition.Status)+" "+condition.Reason+": "+condition.Message), means)
+	}
+	return p.Field("metadata.deletionTimestamp", "(set)", means)
 }
 
 // launchObstacle returns the first obstacle that stops the pool for any pod.
 func (p *Pool) launchObstacle() (_ supply.PoolObstacle, found bool) {
 	obstacles := slices.Concat(supply.OwnObstacles(p.Object), supply.LaunchObstacles(p.Snap, p.Object, p.Cluster.At))
 	for _, pod := range p.waitingPods() { // only events remain of a NodeClaim that found no capacity
-		fit, _ := supply.WaitOf(p.Snap, pod, p.Cluster.At).FitOf(p.Object.Name)
-		obstacles = append(obstacles, fit.Obstacles...)
+		obstacles = append(obstacles, p.fitOf(pod).Obstacles...)
 	}
-	forAnyPod := []supply.PoolObstacleKind{supply.PoolDeleting, supply.PoolNotReady, supply.LaunchFailed, supply.NodeNotJoined, supply.OtherLaunchFailed}
 	for _, obstacle := range obstacles {
-		if slices.Contains(forAnyPod, obstacle.Kind) {
+		if launchReasons[obstacle.Kind] != "" {
 			return obstacle, true
 		}
 	}
 	return supply.PoolObstacle{}, false
-}
-
-// waitingPods returns the Pending pods that are meant for the pool, and that its labels and taints allow.
-func (p *Pool) waitingPods() []*corev1.Pod {
-	type key struct {
-		pool string
-		at   time.Time
-	}
-	name := p.Object.Name
-	at := p.Cluster.At
-	return p.Snap.Derived(key{name, at}, func() any {
-		return slices.DeleteFunc(supply.PodsWaitingFor(p.Snap, name, at), func(pod *corev1.Pod) bool {
-			fit, _ := supply.WaitOf(p.Snap, pod, at).FitOf(name)
-			return !fit.IsEligible() || !fit.Suits()
-		})
-	}).([]*corev1.Pod)
-}
-
-func (p *Pool) waitingRows() []report.Figure {
-	waiting := p.waitingPods()
-	if len(waiting) == 0 {
-		return nil
-	}
-	text := check.Plural(len(waiting), "Pending pod") + " of " + workloads(waiting) + check.Verb(len(waiting), " waits", " wait") + " for the NodePool"
-	return []report.Figure{{Name: "pending", Label: screen.Pods, Text: text}}
 }
 
 // causeOf returns the message behind an obstacle, or "".
@@ -111,6 +99,18 @@ func (p *Pool) causeOf(obstacle supply.PoolObstacle) string {
 		return "node class " + p.Object.Spec.Template.Spec.NodeClassRef.Name + ": " + message
 	}
 	return message
+}
+
+func shortFixFor(obstacle supply.PoolObstacle) string {
+	switch {
+	case obstacle.Kind == supply.PoolDeleting:
+		return "use another NodePool"
+	case obstacle.Kind != supply.PoolNotReady:
+		return "check the launch"
+	case obstacle.Condition != nil && obstacle.Condition.Type == supply.NodeClassReady:
+		return "repair the node class"
+	}
+	return ""
 }
 
 func (p *Pool) nextStepFor(obstacle supply.PoolObstacle) check.Remedy {

@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
@@ -55,6 +56,23 @@ func (n *nodeCase) destinationConsolidateAfter(need *placement.Need, destination
 	}
 	f.Remedies = n.fixer().Remedies(scaledown.ConstraintBlock(n.State, need))
 	return []check.Finding{f}
+}
+
+// waitForDestinations makes f advise waiting, unless the timer of a destination keeps restarting.
+func (n *nodeCase) waitForDestinations(f *check.Finding) {
+	destinations := n.need().delayedDestinations
+	if n.restartingDestination(destinations) != nil {
+		return
+	}
+	passing.Wait(f, "Those nodes accept pods once their consolidateAfter has elapsed.")
+	long := slices.IndexFunc(destinations, func(to *disruption.Node) bool { return !n.nodeOf(to).timerOnlyPauses() })
+	if long < 0 {
+		f.Title = scaledown.TitleWaiting
+		return
+	}
+	pool := n.nodeOf(destinations[long]).pool.Object
+	f.Remedies = append(f.Remedies, check.Instead(fmt.Sprintf("If new pods keep restarting those timers, lower consolidateAfter (%s) in NodePool %s.",
+		scaledown.FormatDuration(pool.Disruption().ConsolidateAfter.Duration), pool.Name)))
 }
 
 // waitsForDestination reports whether a destination's consolidateAfter is still running when this node's own has elapsed.

@@ -130,7 +130,7 @@ func disruptedInWindow(p *Pool) []check.Finding {
 	f := check.NewFinding(report.DisruptedInWindow, report.Likely, p.Subject(),
 		fmt.Sprintf("NodePool %s removed %s while %s was active: %s.", p.Object.Name, check.Plural(len(inside), "node"), budgetText(p.Spec, i), removed.Text),
 		append(p.BudgetEvidence([]int{i}, "was active"), last.Evidence)...)
-	f.Headline = check.Plural(len(inside), "node") + " removed inside a window that allows 0"
+	nodes := check.Plural(len(inside), "node")
 	f.Key = budgetPath(i, "")
 	window := fmt.Sprintf("budgets[%d]", i)
 	if text := p.clock.windowText(&p.Spec.Budgets[i]); text != "" {
@@ -145,12 +145,18 @@ func disruptedInWindow(p *Pool) []check.Finding {
 	}
 	if len(unlisted) == 0 {
 		f.Reason = "NotBudgeted"
+		f.Headline = nodes + " removed during a window, for a reason that no budget limits"
 		f.Remedies = unbudgetedReasonFixes(last.Reason)
 		f.Figures = []report.Figure{removed, report.FigureCause.Row(window + " cannot delay expiration, interruptions or repairs")}
 		return []check.Finding{f}
 	}
 	f.Reason = "ReasonNotListed"
+	f.Headline = nodes + " removed during a window that does not block " + joinReasons(unlisted)
 	f.Remedies = p.addReasonsToWindowFixes(i, unlisted, inside)
+	if onlyEmpty := !slices.ContainsFunc(inside, func(d turnover.Disruption) bool { return d.Reason != turnover.Empty }); onlyEmpty {
+		f.Remedies[0].Alternative = true
+		f.Remedies = slices.Insert(f.Remedies, 0, check.NoChange("The window works as written. It lets empty nodes go, which moves no pod."))
+	}
 	f.Figures = []report.Figure{removed, report.FigureCause.Row(fmt.Sprintf("%s does not list %s among its reasons", window, joinReasons(unlisted)))}
 	return []check.Finding{f}
 }

@@ -78,6 +78,7 @@ func adjustFindingsForDrift(claim *karpenter.NodeClaim, blockers []disruption.Bl
 		f := &found[i]
 		if scaledown.BlocksRemoval(*f) && f.Code.Has(report.Liftable|report.Need) {
 			f.Severity = report.Info
+			f.Intended = false
 			f.Role = report.RoleContext
 		}
 		if f.Code == report.DriftQueued { // it comes before the reasons for which consolidation would keep the node

@@ -95,7 +95,9 @@ func nodePoolLimitReached(p *Pool) []check.Finding {
 	if exceeded {
 		f.Headline = "spec.limits exceeded: " + check.Join(reached)
 	}
-	if r, ok := p.raiseLimitsFix(); ok {
+	if hold := scaledown.LimitHoldOf(p.Snap, p.Object, p.Cluster.At); hold != nil {
+		f.Remedies[0] = hold.Fix()
+	} else if r, ok := p.raiseLimitsFix(); ok {
 		f.Remedies[0] = r
 	}
 	return []check.Finding{f}

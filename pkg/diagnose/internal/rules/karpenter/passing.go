@@ -42,11 +42,7 @@ func (n *nodeCase) markTransient(found []check.Finding) []check.Finding {
 				f.Remedies = []check.Remedy{check.Wait("The timer elapses at " + n.Clock(n.timer().Ends) + ", unless a pod is added or removed first.")}
 			}
 		case report.DestinationConsolidateAfter:
-			hasLongTimer := func(to *disruption.Node) bool { return !n.nodeOf(to).timerOnlyPauses() }
-			if !slices.ContainsFunc(n.need().delayedDestinations, hasLongTimer) {
-				f.Title = scaledown.TitleWaiting
-				passing.Wait(f, "Those nodes accept pods once their consolidateAfter has elapsed.")
-			}
+			n.waitForDestinations(f)
 		case report.NodeNominated:
 			f.Passing = f.Reason == "" // only a lasting or repeated nomination has a reason
 			if f.Passing {

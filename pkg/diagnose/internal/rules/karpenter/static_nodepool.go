@@ -47,8 +47,8 @@ func staticNodePool(p *Pool) []check.Finding {
 	}
 	f.Remedies = []check.Remedy{r}
 	f.Headline = "the static NodePool always keeps " + check.Plural(s.Replicas, "node") + " (spec.replicas)"
-	if waiting := p.waitingPods(); len(waiting) > 0 { // with fewer nodes, running pods would wait too
-		f.Figures = p.waitingRows()
+	if waiting := p.eligiblePods(); len(waiting) > 0 { // with fewer nodes, running pods would wait too
+		f.Figures = p.waitingRows(waiting, false)
 		f.ShortFix = "explain the Pending pod"
 		f.Remedies = []check.Remedy{check.Next("The pool has no node to spare, and adds none for a Pending pod. Raise spec.replicas, or move that pod.",
 			change.ExplainPod(waiting[0].Namespace, waiting[0].Name))}

@@ -25,11 +25,11 @@ const (
 	forPool
 )
 
-// checkRemainingFixes simulates the unchecked fixes of findings above Info severity, and adds the resulting disruption budgets to the
+// checkRemainingFixes simulates the unchecked fixes of findings that are more than a note, and adds the resulting disruption budgets to the
 // fixes that edit them. about is the Node or NodePool that the user asked about.
 func (c *Cluster) checkRemainingFixes(about report.Subject, findings []check.Finding) {
 	for i := range findings {
-		c.checkFix(about, &findings[i], findings[i].Severity != report.Info, forSubject)
+		c.checkFix(about, &findings[i], findings[i].Matters(), forSubject)
 		findings[i].Remedies = slices.Clone(findings[i].Remedies) // findings can share them
 		for j, remedy := range findings[i].Remedies {
 			findings[i].Remedies[j] = scaledown.WithBudgets(c.Cluster, remedy)

@@ -73,7 +73,7 @@ func (s nodeSituation) tierOf(f check.Finding) check.Tier {
 		return check.TierDecisive
 	case role == report.RoleCause && f.Code.Has(report.Minor):
 		return check.TierMinor
-	case s.drifted && (f.Severity == report.Info || isNodeNeededFinding(f)) && scaledown.BlocksOnlyConsolidation(f):
+	case s.drifted && (!f.Matters() || isNodeNeededFinding(f)) && scaledown.BlocksOnlyConsolidation(f):
 		return check.TierOpen // a drifted node does not wait for consolidation
 	case f.Passing && !f.Code.Has(report.Forced): // nothing holds a node that is already leaving
 		return check.TierPassing
@@ -167,7 +167,7 @@ func rankBlockers(r check.Ranking, tiers []check.Tier, v *report.NodeVerdict) {
 	if isNodeNeededFinding(r.Findings[i]) {
 		// The need leads so far. Look for a blocker that can take its place.
 		i = slices.IndexFunc(r.Findings, isLastingBlockerFinding)
-		if i < 0 || (!dependsOnConsolidation && r.Findings[i].Severity == report.Info) {
+		if i < 0 || (!dependsOnConsolidation && !r.Findings[i].Matters()) {
 			return
 		}
 	}

@@ -23,7 +23,26 @@ func poolTiers(c *Cluster, r check.Ranking, kind report.Kind, about report.Subje
 	if pool.Summary != nil {
 		rankPoolActivity(c.Cluster, r, tiers, pool.Summary)
 	}
+	rankLaunch(r, tiers)
 	return tiers
+}
+
+// rankLaunch changes tiers so that a pool that cannot launch says so first. A critical problem and the NodeClaim that is stuck stay ahead.
+// While no pod waits, so do other faults and a fix that frees nodes.
+func rankLaunch(r check.Ranking, tiers []check.Tier) {
+	i := slices.IndexFunc(r.Findings, cannotLaunch)
+	if i < 0 {
+		return
+	}
+	lead := check.Lead(r.Findings, tiers)
+	rival := r.Findings[lead]
+	isFault := rival.Severity != report.Info && !scaledown.IsAboutPoolSize(rival)
+	hasFix := actionOf(rival) == report.ActionFix && (!r.Tried[lead] || fixFreesNode(rival))
+	podsWait := r.Findings[i].Severity != report.Info
+	if rival.Severity == report.Critical || isAboutNodeClaim(rival) || (!podsWait && (isFault || hasFix)) {
+		return
+	}
+	tiers[i] = tiers[lead] - 1
 }
 
 // rankMotion changes tiers so that the autoscaler's own removals rank first, unless a lasting blocker has a fix. Once they are over, the
@@ -71,10 +90,22 @@ func faultTiers(r check.Ranking, kind report.Kind) []check.Tier {
 	frozen := slices.ContainsFunc(r.Findings, func(f check.Finding) bool { return isClosedWindow(f) && scaledown.BlocksRemoval(f) })
 	tiers := r.MapTiers(func(f check.Finding) check.Tier {
 		if kind == report.BudgetReport && f.Code.Has(report.Decisive) {
-			return check.TierProblem - 1 // a removal inside a window is why users ask, so it ranks before problems
+			return check.TierProblem - 2 // a removal inside a window is why users ask, so it ranks before problems
 		}
-		if f.Reason == scaledown.ReasonPodsPending && !frozen {
+		if f.Reason == scaledown.ReasonPodsPending && frozen {
+			return check.TierOver
+		}
+		if f.Reason == scaledown.ReasonPodsPending {
 			return check.TierProblem - 1 // pods that do not run matter more than nodes that stay
+		}
+		if cannotLaunch(f) {
+			return check.TierLast // rankLaunch sets its final tier
+		}
+		if f.Intended && kind == report.BudgetReport {
+			return check.TierProblem - 1 // what the budgets block now is the question
+		}
+		if f.Intended {
+			return check.TierProblem
 		}
 		if tier, ok := check.ProblemTier(f); ok {
 			return tier
@@ -105,6 +136,9 @@ func faultTiers(r check.Ranking, kind report.Kind) []check.Tier {
 // isAnswerAboutSize reports whether the answer for a pool should explain its number of nodes, which it does unless a fault ranks first.
 func isAnswerAboutSize(findings []check.Finding, kind report.Kind, pool scaledown.PoolFindings) bool {
 	if pool.Summary == nil || slices.ContainsFunc(findings, scaledown.StopsScaleDown) {
+		return false
+	}
+	if slices.ContainsFunc(findings, func(f check.Finding) bool { return cannotLaunch(f) && f.Severity != report.Info }) {
 		return false
 	}
 	lead := findings[check.Lead(findings, faultTiers(check.Ranking{Findings: findings}, kind))]
@@ -185,7 +219,7 @@ func rankPoolNeeds(r check.Ranking, tiers []check.Tier, summary *report.PoolSumm
 // isOutweighedByRemoval reports whether a blocker matters less than the node removals that the autoscaler is about to make. Those removals
 // are over in minutes, so they outweigh only an Info finding.
 func isOutweighedByRemoval(blocker check.Finding, blockedNodes, pendingRemovals int) bool {
-	return blocker.Severity == report.Info && blockedNodes <= pendingRemovals
+	return !blocker.Matters() && blockedNodes <= pendingRemovals
 }
 
 // rankTransientBlockers changes tiers so that transient blockers of otherwise removable nodes rank before the finding that nodes are

@@ -46,7 +46,7 @@ func (m motion) findingIndex(findings []check.Finding) int {
 		func(f check.Finding) bool { return scaledown.IsDrift(f) && f.Reason == "" && m.drifts() },
 		func(f check.Finding) bool { return f.Code.Has(report.Forced) && f.Passing },
 		isRemovableFinding,
-		func(f check.Finding) bool { return f.Passing && f.Code.Has(report.ConsolidationOnly) },
+		isRunningTimer,
 		func(f check.Finding) bool { return f.Passing && scaledown.BlocksRemoval(f) },
 	} {
 		if i := slices.IndexFunc(findings, matches); i >= 0 {
@@ -61,58 +61,65 @@ func hasUndisputedStep(steps []report.ForecastStep) bool {
 	return slices.ContainsFunc(steps, func(step report.ForecastStep) bool { return step.Doubt == "" })
 }
 
-// isAnswer reports whether the answer d about findings[lead] should say what happens to the pool, and not why its nodes stay.
-func (m motion) isAnswer(forecast poolForecast, findings []check.Finding, lead int, d *check.Draft) bool {
-	f := findings[lead]
+// isAnswer reports whether the answer should say what happens to the pool, and not why its nodes stay. f is findings[lead] with the fix
+// that the answer would show.
+func (m motion) isAnswer(forecast poolForecast, findings []check.Finding, lead int, f check.Finding) bool {
 	switch {
-	case f.Reason == scaledown.ReasonManyLeaving, d.Does() == report.ActionFix && !scaledown.IsDrift(f):
+	case f.Reason == scaledown.ReasonManyLeaving, f.Does() == report.ActionFix && !scaledown.IsDrift(f):
 		return false
 	case lead == m.findingIndex(findings):
 		return true
 	case isRemovableFinding(f):
 		return len(forecast.steps) > 0
 	}
-	return isNodeNeededFinding(f) && d.Does() == report.ActionOK && hasUndisputedStep(forecast.steps)
+	return isNodeNeededFinding(f) && f.Does() == report.ActionOK && hasUndisputedStep(forecast.steps)
 }
 
-// describe rewords the answer d about a pool whose nodes the autoscaler removes or replaces by itself.
-func (m motion) describe(activity *scaledown.Activity, forecast poolForecast, summary *report.PoolSummary, d *check.Draft) {
-	if d.Category() == report.CategoryBlocked {
-		d.SetState("goes later")
-		d.Cap(report.Likely) // the blocker may be proven, but what follows is simulated
+// conclude makes f say which nodes of a pool the autoscaler removes or replaces by itself.
+func (m motion) conclude(activity *scaledown.Activity, forecast poolForecast, summary *report.PoolSummary, f *check.Finding) {
+	if f.Category() == report.CategoryBlocked {
+		f.State = "goes later"
+		f.Cap(report.Likely) // the blocker may be proven, but what follows is simulated
 	}
-	d.Title = m.title(forecast.steps)
-	d.Figures = []report.Figure{{Name: "nodes", Label: screen.Nodes, Text: poolSizeText(summary, forecast)}}
-	d.Table = nil
+	f.Title = m.title(forecast.steps)
+	f.Figures = []report.Figure{{Name: "nodes", Label: screen.Nodes, Text: poolSizeText(summary, forecast)}}
 	if cause := m.causeRow(activity, summary); cause.Text != "" {
-		d.Figures = append(d.Figures, cause)
+		f.Figures = append(f.Figures, cause)
 	}
+	f.Headline = "the autoscaler has selected " + shareOfPool(summary, len(m.begun)) + " for removal"
 	if len(forecast.steps) > 0 {
-		d.Headline = "the autoscaler " + scaledown.RemovalsText(forecast.steps, summary.Now.Nodes)
+		f.Headline = "the autoscaler " + scaledown.RemovalsText(forecast.steps, summary.Now.Nodes)
 		if start := scaledown.StartText(forecast.steps[0]); start != "" {
-			d.Headline += ", " + start
+			f.Headline += ", " + start
 		}
-		d.Table = compose.ShortForecast(forecast.steps)
-	} else {
-		d.Headline = "the autoscaler has selected " + shareOfPool(summary, len(m.begun)) + " for removal"
 	}
 	if wave, found := activity.Wave(); found && m.drifts() && wave.Example().Reason == turnover.Drifted {
-		d.Headline = waveProgressText(wave)
+		f.Headline = waveProgressText(wave)
 		size := *summary
 		size.Drifted = 0 // the headline counts them, among the nodes before the drift
-		d.Figures[0].Text = "now " + poolSizeText(&size, forecast)
-	}
-	if m.drifts() && d.Table != nil { // only times pair a node with its replacement, and drift has no aim to save
-		d.Table.Drop("SAVES/MO")
-	}
-	if d.Does() == report.ActionFix { // the change needs the room
-		d.Table = nil
+		f.Figures[0].Text = "now " + poolSizeText(&size, forecast)
 	}
 	switch {
-	case isRemovableFinding(d.Finding) && len(m.begun) == 0:
-		d.Remedies = nil // the title says it all
-	case !scaledown.IsDrift(d.Finding):
-		d.Remedies = []check.Remedy{check.Wait(m.advice(forecast.steps))}
+	case isRemovableFinding(*f) && len(m.begun) == 0:
+		f.Remedies = nil // the title says it all
+	case !scaledown.IsDrift(*f):
+		f.Remedies = []check.Remedy{check.Wait(m.advice(forecast.steps))}
+	}
+	if isNodeNeededFinding(*f) { // nodes that go are not needed
+		f.Code = report.ProbablyRemovable
+		f.Reason = ""
+		f.Key = ""
+	}
+}
+
+// addSteps gives the answer d the table of the forecast, unless a change needs the room.
+func (m motion) addSteps(forecast poolForecast, d *check.Draft) {
+	if len(forecast.steps) == 0 || d.Does() == report.ActionFix {
+		return
+	}
+	d.Table = compose.ShortForecast(forecast.steps)
+	if m.drifts() { // only times pair a node with its replacement, and drift has no aim to save
+		d.Table.Drop("SAVES/MO")
 	}
 }
 

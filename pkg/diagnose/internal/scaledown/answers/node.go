@@ -28,6 +28,8 @@ type NodeQuestion struct {
 	place forecastPlace
 	// waitsUntil is set if the node has several blockers, and needs no fix because they end by then.
 	waitsUntil time.Time
+	// foreseen has the indexes of the findings whose node the forecast removes later, without a change.
+	foreseen map[int]bool
 	// listed are the blockers that the answer lists.
 	listed []scaledown.Cause
 }
@@ -35,7 +37,7 @@ type NodeQuestion struct {
 // AskNode runs the scale-down rules on a node, and returns a NodeQuestion that ranks their findings, checks fixes and words the answer.
 // others are the findings of the other rules about the node.
 func (c *Cluster) AskNode(name string, others []check.Finding) *NodeQuestion {
-	q := &NodeQuestion{cluster: c, about: report.Subject{Kind: "Node", Name: name}, found: append(others, c.DiagnoseNode(name)...)}
+	q := &NodeQuestion{cluster: c, about: report.Subject{Kind: "Node", Name: name}, found: append(others, c.DiagnoseNode(name)...), foreseen: map[int]bool{}}
 	q.verdict = sync.OnceValue(func() *report.NodeVerdict { return c.verdictOf(name, q.found) })
 	return q
 }
@@ -43,15 +45,25 @@ func (c *Cluster) AskNode(name string, others []check.Finding) *NodeQuestion {
 // Findings returns the findings of all rules about the node.
 func (q *NodeQuestion) Findings() []check.Finding { return q.found }
 
-// Combine adds findings on the node turnover of the node's pool, and gives untitled findings the autoscaler's own term as their title.
-// What blocks a drain gets the fixes for that drain.
+// Combine adds the findings about the node's pool that bear on the node, and gives all their titles. What blocks a drain gets the fixes for
+// that drain.
 func (q *NodeQuestion) Combine(findings []check.Finding) []check.Finding {
 	c := q.cluster
 	name := q.about.Name
+	pool := scaledown.PoolOf(c.Cluster, name)
+	if check.Has(findings, report.ShrinkBlockerUnknown) { // Karpenter's simulation leaves out a pool that is not Ready
+		findings = append(findings, c.karpenter.NotReady(pool)...)
+	}
+	findings = c.titleSetter(c.Managed(name))(c.turnover.Combine(pool)(findings))
+	for i, f := range findings {
+		if f.Code.Has(report.PoolWide) {
+			findings[i].State = "stays" // the state of its code is that of a pool
+		}
+	}
 	if isDrainBlocked(findings) {
 		c.useDrainFixes(name, findings)
 	}
-	return titleSetter(c.Managed(name))(c.turnover.Combine(scaledown.PoolOf(c.Cluster, name))(findings))
+	return findings
 }
 
 // Tiers stores r's findings in q and returns the ranking tier of each. See [NodeTiers], also for whatIfRestart.
@@ -60,16 +72,43 @@ func (q *NodeQuestion) Tiers(r check.Ranking, whatIfRestart bool) []check.Tier {
 	return NodeTiers(r, q.verdict(), whatIfRestart)
 }
 
-// Try checks the fixes of findings[i]. If they do not free the node, it searches once for a fix that does.
+// Try checks the fixes of findings[i], and titles it by their outcome and the forecast. If they do not free the node, it searches once for a
+// fix that does.
 func (q *NodeQuestion) Try(findings []check.Finding, i int) {
-	q.cluster.checkFix(q.about, &findings[i], true, forSubject)
-	if isDrainBlocked(findings) { // the search would aim at a removal by the autoscaler
+	c := q.cluster
+	f := &findings[i]
+	c.checkFix(q.about, f, true, forSubject)
+	if !isDrainBlocked(findings) { // the search would aim at a removal by the autoscaler
+		if q.nodeStaysAfterFix(*f) && !q.searched {
+			q.search(findings, i)
+		}
+		c.coverOtherCulprits(findings, i)
+	}
+	if q.verdict() == nil || isAboutBlockedDrain(*f, findings) {
 		return
 	}
-	if q.nodeStaysAfterFix(findings[i]) && !q.searched {
-		q.search(findings, i)
+	c.titleIfFixFreesNodes(c.Managed(q.about.Name), f)
+	if q.onlyWaits(*f) {
+		f.Title = "Paused"
 	}
-	q.cluster.coverOtherCulprits(findings, i)
+	if isNodeNeededFinding(*f) || isRemovableFinding(*f) {
+		q.foreseen[i] = q.placeFor(*f, findings).conclude(f)
+	}
+}
+
+// onlyWaits reports whether the node's blockers all end by themselves, and f says so.
+func (q *NodeQuestion) onlyWaits(f check.Finding) bool {
+	return !q.waitsUntil.IsZero() && actionOf(f) == report.ActionWait
+}
+
+// placeFor returns the node's place in the forecast. It has none if f calls it removable, while Karpenter's event says otherwise.
+func (q *NodeQuestion) placeFor(f check.Finding, findings []check.Finding) forecastPlace {
+	c := q.cluster
+	name := q.about.Name
+	if _, isKept := c.karpenter.UnexplainedEvent(name); isKept && isRemovableFinding(f) {
+		return forecastPlace{node: name}
+	}
+	return c.placeOf(*q.verdict(), c.blockers(name, findings))
 }
 
 // search looks for a fix that frees the node, and attaches it to the finding that it resolves, preferably findings[i].
@@ -132,9 +171,10 @@ func withWaitFirst(fix check.Remedy) []check.Remedy {
 	return []check.Remedy{check.Wait("The autoscaler removes other nodes first, and may remove this one instead."), fix}
 }
 
-// markAlternatives drops advice without steps, and marks every remedy after the first as an alternative, which -o wide shows.
+// markAlternatives marks the remedies after the first as alternatives, which -o wide shows, and drops those that are advice without steps.
 func markAlternatives(remedies []check.Remedy) []check.Remedy {
-	remedies = slices.DeleteFunc(remedies, func(r check.Remedy) bool { return len(r.Steps) == 0 && !r.NoChange })
+	others := slices.DeleteFunc(remedies[1:], func(r check.Remedy) bool { return len(r.Steps) == 0 && !r.NoChange })
+	remedies = remedies[:1+len(others)]
 	for i := range remedies[1:] {
 		remedies[i+1].Alternative = true
 	}
@@ -146,8 +186,8 @@ func (q *NodeQuestion) CheckFixes(findings []check.Finding) {
 	q.cluster.checkRemainingFixes(q.about, findings)
 }
 
-// Describe rewrites the answer d, which is about findings[lead], so that it has one scale-down verdict and one action. It also hides the
-// findings that repeat the answer.
+// Describe adds the node's blockers and its place in the forecast to the answer d, which is about findings[lead], and leaves it one
+// action. It also hides the findings that repeat the answer.
 func (q *NodeQuestion) Describe(findings []check.Finding, lead int, d *check.Draft) {
 	c := q.cluster
 	name := q.about.Name
@@ -156,7 +196,7 @@ func (q *NodeQuestion) Describe(findings []check.Finding, lead int, d *check.Dra
 		return
 	}
 	blockers := c.blockers(name, findings)
-	if isAboutDrain := d.Code.Has(report.BlocksEviction) || d.Code == report.DrainStuck; isAboutDrain && isDrainBlocked(findings) {
+	if isAboutBlockedDrain(d.Finding, findings) {
 		q.listed = c.relevantBlockers(name, blockers)
 		ofDrain := blockersOfDrain(blockers)
 		hideCoveredBlockers(ofDrain, findings, lead, d)
@@ -164,9 +204,8 @@ func (q *NodeQuestion) Describe(findings []check.Finding, lead int, d *check.Dra
 		return
 	}
 	hideCoveredBlockers(blockers, findings, lead, d)
-	c.replaceIneffectiveNodeFix(name, findings, d)
+	c.replaceIneffectiveNodeFix(name, findings, &d.Finding)
 	c.addNodeWorkloads(*q.verdict(), d)
-	retitleIfFixFreesNodes(c.Managed(name), d)
 	if scaledown.StopsDrift(c.Cluster, findings[lead]) {
 		describeBlockedDrift(scaledown.PoolOf(c.Cluster, name), d)
 	}
@@ -179,14 +218,13 @@ func (q *NodeQuestion) Describe(findings []check.Finding, lead int, d *check.Dra
 		q.listed = c.relevantBlockers(name, blockers)
 		c.addNodeBlockers(q.listed, d)
 	}
-	if onlyWaits := !q.waitsUntil.IsZero() && len(d.Remedies) > 0 && d.Remedies[0].Does() == report.ActionWait; onlyWaits {
+	if q.onlyWaits(d.Finding) {
 		c.describeWait(name, q.waitsUntil, d)
 	}
-	q.place = forecastPlace{node: name}
-	if isKept := c.quoteUnexplainedEvent(name, d); !isKept || !isRemovableFinding(d.Finding) {
-		q.place = c.placeOf(*q.verdict(), blockers)
-		c.describePlace(q.place, d)
-	}
+	c.quoteUnexplainedEvent(name, d)
+	q.place = q.placeFor(d.Finding, findings)
+	c.describePlace(q.place, q.foreseen[lead], d)
+	c.noteIfPoolIsNotReady(name, d)
 	if scaledown.IsDrift(d.Finding) && len(d.Remedies) == 0 {
 		d.Remedies = []check.Remedy{check.Wait("Karpenter replaces the node as the budgets allow.")}
 		c.addWaveAlternatives(scaledown.PoolOf(c.Cluster, name), d)
@@ -254,14 +292,14 @@ func (c *Cluster) blockers(name string, found []check.Finding) []scaledown.Cause
 	return c.karpenter.Blockers(n)
 }
 
-// replaceIneffectiveNodeFix replaces the fix in the answer d with advice if the fix does not make the named node removable. For a cordoned
+// replaceIneffectiveNodeFix replaces the fix of f, a copy of the lead, with advice if the fix does not make the named node removable. For a cordoned
 // node the fix is kept, because it unblocks the drain.
-func (c *Cluster) replaceIneffectiveNodeFix(name string, found []check.Finding, d *check.Draft) {
+func (c *Cluster) replaceIneffectiveNodeFix(name string, found []check.Finding, f *check.Finding) {
 	v := c.verdictOf(name, found)
 	if v == nil || v.Verdict == report.FateLeaving {
 		return
 	}
 	if node := c.NodeNamed(name).State.Node; node == nil || !node.Spec.Unschedulable {
-		replaceIneffectiveFix(*v, c.blockers(name, found), d)
+		replaceIneffectiveFix(*v, c.blockers(name, found), f)
 	}
 }

@@ -80,7 +80,6 @@ func (c *Cluster) addNodeBlockers(blockers []scaledown.Cause, d *check.Draft) {
 
 // describeWait rewords the answer d about a node that only has to wait until from, whatever blocker its finding names.
 func (c *Cluster) describeWait(node string, from time.Time, d *check.Draft) {
-	d.Title = "Paused"
 	d.Headline = "blocked until " + c.Clock(from)
 	if scaledown.HasDrifted(c.Cluster, node) {
 		d.Headline = "its replacement is " + d.Headline
@@ -101,19 +100,19 @@ func addNoSavingRow(d *check.Draft) {
 	d.PrependFigure(report.Figure{Kind: scaledown.FigureSaving, Name: "saving", Label: screen.Detail, Text: text})
 }
 
-// replaceIneffectiveFix replaces the fix in the answer d with advice if the simulation shows that its edits leave the node blocked or
-// needed, or was skipped at the limit of checks. The findings keep their fixes.
-func replaceIneffectiveFix(node report.NodeVerdict, blockers []scaledown.Cause, d *check.Draft) {
-	fix := check.BestChange(d.Remedies)
+// replaceIneffectiveFix replaces the fix of f with advice if the simulation shows that its edits leave the node blocked or
+// needed, or was skipped at the limit of checks.
+func replaceIneffectiveFix(node report.NodeVerdict, blockers []scaledown.Cause, f *check.Finding) {
+	fix := check.BestChange(f.Remedies)
 	if fix == nil || len(fix.Edits) == 0 {
 		return
 	}
 	freesNothing := fix.Check != nil && !freesNode(fix.Check)
-	if !freesNothing || !scaledown.HasSimulatedFixes(d.Finding) || !scaledown.BlocksRemoval(d.Finding) {
+	if !freesNothing || !scaledown.HasSimulatedFixes(*f) || !scaledown.BlocksRemoval(*f) {
 		return
 	}
 	if !mayStillFreeNode(fix.Check, node, len(blockers)) {
-		d.Remedies = []check.Remedy{adviceForIneffectiveFix(fix.Check, node.Name, len(blockers), d)}
+		f.Remedies = []check.Remedy{adviceForIneffectiveFix(fix.Check, node.Name, len(blockers), f)}
 	}
 }
 
@@ -130,16 +129,16 @@ func mayStillFreeNode(c *report.Check, node report.NodeVerdict, blockers int) bo
 	return false
 }
 
-// adviceForIneffectiveFix returns the advice that the answer d gives instead of a fix whose check c does not free the node. It reuses
-// advice that d already has, if the node has at most one blocker or is needed.
-func adviceForIneffectiveFix(c *report.Check, node string, blockers int, d *check.Draft) check.Remedy {
+// adviceForIneffectiveFix returns the advice that f gives instead of a fix whose check c does not free the node. It reuses
+// advice that f already has, if the node has at most one blocker or is needed.
+func adviceForIneffectiveFix(c *report.Check, node string, blockers int, f *check.Finding) check.Remedy {
 	advice := check.Remedy{Action: report.ActionNext, Summary: "No tested change frees the node. -o wide shows the fix for each blocker."}
-	adviceIndex := slices.IndexFunc(d.Remedies, func(r check.Remedy) bool { return len(r.Steps.Edits()) == 0 && r.Check == nil })
+	adviceIndex := slices.IndexFunc(f.Remedies, func(r check.Remedy) bool { return len(r.Steps.Edits()) == 0 && r.Check == nil })
 	switch {
 	case c.Reason == scaledown.ReasonTooManyFixes:
 		return check.Remedy{Summary: "Explain this node alone to get a tested fix.", Steps: change.ExplainNode(node)}
-	case adviceIndex >= 0 && (blockers <= 1 || d.Code.Has(report.Need)):
-		return d.Remedies[adviceIndex]
+	case adviceIndex >= 0 && (blockers <= 1 || f.Code.Has(report.Need)):
+		return f.Remedies[adviceIndex]
 	case blockers > 1:
 		advice.Summary = fmt.Sprintf("No tested change removes the %d blockers together. -o wide shows the fix for each.", blockers)
 	}
@@ -157,9 +156,10 @@ func (c *Cluster) describeScaleDown(name string, findings []check.Finding, lead 
 		}
 	}
 	describeCordon(findings, d)
-	if d.Code.Has(report.PoolWide) {
-		d.State = "stays"
+	if d.Code.Has(report.PoolWide) || cannotLaunch(d.Finding) {
 		d.SubjectText = "node " + name + " of " + d.SubjectText
+	} else if d.Code == report.CACooldown { // a cooldown is the whole cluster's
+		d.SubjectText = "node " + name
 	}
 	if i := slices.IndexFunc(findings, func(f check.Finding) bool { return f.Code.Has(report.Queued) }); i >= 0 && i != lead {
 		d.PrependFigure(report.FigureNote.Row(findings[i].Headline))

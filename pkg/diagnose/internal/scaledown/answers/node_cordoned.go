@@ -20,10 +20,13 @@ func (c *Cluster) useDrainFixes(node string, findings []check.Finding) {
 			findings[i].Remedies = []check.Remedy{check.NoChange("This concerns only the removal by the autoscaler, and not the drain.")}
 			findings[i].ShortFix = ""
 		}
-		if !f.Code.Has(report.BlocksEviction) || f.Passing {
+		if !f.Code.Has(report.BlocksEviction) {
 			continue
 		}
 		findings[i].Title = titleDrainBlocked
+		if f.Passing {
+			continue
+		}
 		// Without an edit, the rule's own advice says more about the unhealthy pods.
 		if fixes := blocked.FixesFor(f); len(fixes) > 0 && len(fixes[0].Steps.Edits()) > 0 {
 			findings[i].Remedies = fixes
@@ -52,8 +55,11 @@ func describeCordon(findings []check.Finding, d *check.Draft) {
 	if stuck { // the answer about a critical blocker keeps its wording
 		return
 	}
-	d.Title = titleDrainBlocked
 	d.PrependFigure(report.FigureNote.Row("The node is cordoned, which is the first step of a drain."))
+}
+
+func isAboutBlockedDrain(f check.Finding, findings []check.Finding) bool {
+	return (f.Code.Has(report.BlocksEviction) || f.Code == report.DrainStuck) && isDrainBlocked(findings)
 }
 
 func isIgnoredByDrain(f check.Finding) bool {

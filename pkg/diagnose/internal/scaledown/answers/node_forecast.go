@@ -53,8 +53,52 @@ func (c *Cluster) placeOf(v report.NodeVerdict, blockers []scaledown.Cause) fore
 	return place
 }
 
-// describePlace adds a node's place in the forecast to an answer d that is about its removal.
-func (c *Cluster) describePlace(place forecastPlace, d *check.Draft) {
+// conclude makes f, which calls the node needed or removable by itself, say what the forecast does with it. It reports whether the node goes
+// later without a change. The fixes of f are then only alternatives to waiting.
+func (p forecastPlace) conclude(f *check.Finding) (goesLater bool) {
+	var advice string
+	switch {
+	case p.stays && isRemovableFinding(*f):
+		p.concludeStaying(f)
+		return false
+	case p.step == nil || p.step.Doubt != "":
+		return false
+	case isRemovableFinding(*f) && p.follows:
+		f.Headline = "other nodes go first, and this one follows"
+		advice = "The forecast removes the node once consolidateAfter has elapsed on other nodes."
+	case isNodeNeededFinding(*f) && p.step.From.IsZero():
+		advice = "The node cannot go alone, but the forecast removes it with or after others."
+	case isNodeNeededFinding(*f) && f.Does() == report.ActionOK:
+		advice = "The node cannot go yet, but the forecast removes it once other nodes accept its pods."
+	default:
+		return false
+	}
+	f.Title = "Needed for now"
+	f.Remedies = markAlternatives(slices.Concat([]check.Remedy{check.Wait(advice)}, slices.DeleteFunc(slices.Clone(f.Remedies), check.IsAdvice)))
+	return true
+}
+
+// concludeStaying makes f say that the node could be removed alone, but that other nodes take its room first.
+func (p forecastPlace) concludeStaying(f *check.Finding) {
+	if f.Does() == report.ActionNext { // the autoscaler does not act as forecast
+		return
+	}
+	f.Title = scaledown.TitleLikelyToStay
+	f.Headline = "it could go alone, but other nodes go first"
+	if len(f.Remedies) > 0 {
+		return
+	}
+	f.Remedies = []check.Remedy{check.Wait("The autoscaler removes the other nodes instead.")}
+	for _, step := range p.steps {
+		if slices.ContainsFunc(step.TiedWith, func(rival report.ForecastNode) bool { return rival.Name == p.node }) {
+			f.Remedies = []check.Remedy{check.Wait(fmt.Sprintf("The node is tied with step %d of the forecast, and may be removed instead.", step.Order))}
+		}
+	}
+}
+
+// describePlace adds a node's place in the forecast to an answer d that is about its removal. goesLater is what [forecastPlace.conclude]
+// has returned for its finding.
+func (c *Cluster) describePlace(place forecastPlace, goesLater bool, d *check.Draft) {
 	switch {
 	case place.stays && isRemovableFinding(d.Finding):
 		c.describeStaying(place, d)
@@ -64,30 +108,27 @@ func (c *Cluster) describePlace(place forecastPlace, d *check.Draft) {
 		addToAdvice(d, "In the forecast, other nodes go first and this one stays.")
 	case place.step == nil || place.step.Doubt != "":
 		return
+	case goesLater:
+		d.Remedies = d.Remedies[:1]
+		hideFigures(d, func(figure report.Figure) bool { return place.holdsOnlyNow(d.Finding, figure) })
+		describeStep(place, d)
 	case advisesWaiting(d) && scaledown.BlocksRemoval(d.Finding): // the rows explain the wait
-		addToAdvice(d, place.briefText())
+		addToAdvice(d, place.briefText(d.Finding))
 	default:
 		describeStep(place, d)
 	}
 }
 
+// holdsOnlyNow reports whether a row of f is no longer true at the node's step.
+func (p forecastPlace) holdsOnlyNow(f check.Finding, figure report.Figure) bool {
+	if isRemovableFinding(f) {
+		return figure.Kind == report.FigureCause
+	}
+	return figure.Kind == report.FigureNote && !p.step.From.IsZero()
+}
+
 // describeStep adds the step that removes a node to the answer d. Its saving replaces that of removing the node alone.
 func describeStep(place forecastPlace, d *check.Draft) {
-	step := *place.step
-	if isNodeNeededFinding(d.Finding) && (step.From.IsZero() || d.Does() == report.ActionOK) {
-		d.Title = "Needed for now"
-		d.Remedies = []check.Remedy{check.Wait("The node cannot go alone, but the forecast removes it with or after others.")}
-		if !step.From.IsZero() {
-			hideFigures(d, func(figure report.Figure) bool { return figure.Kind == report.FigureNote }) // they hold only now
-			d.Remedies = []check.Remedy{check.Wait("The node cannot go yet, but the forecast removes it once other nodes accept its pods.")}
-		}
-	}
-	if place.follows && isRemovableFinding(d.Finding) {
-		d.Title = "Needed for now"
-		d.Headline = "other nodes go first, and this one follows"
-		hideFigures(d, func(figure report.Figure) bool { return figure.Kind == report.FigureCause }) // it holds only now
-		d.Remedies = []check.Remedy{check.Wait("The forecast removes the node once consolidateAfter has elapsed on other nodes.")}
-	}
 	// A change to propose, or a list of blockers, needs the room.
 	wide := d.Table != nil || d.Does() == report.ActionFix
 	hideFigures(d, isSavingFigure)
@@ -123,11 +164,15 @@ func (p forecastPlace) orderText() string {
 	return text
 }
 
-// briefText describes the step of a node in one sentence, for an answer whose rows are taken.
-func (p forecastPlace) briefText() string {
+// briefText describes the step of a node in one sentence, for an answer whose rows are taken. It names no saving beside a
+// timer f, because a shorter one would not bring it.
+func (p forecastPlace) briefText(f check.Finding) string {
 	text := fmt.Sprintf("The node is step %d of the forecast (%s)", p.step.Order, compose.ForecastMethod(*p.step))
 	if len(p.removal.Moves) > 0 {
 		text += ": " + compose.Moves(p.removal, 2)
+	}
+	if isRunningTimer(f) {
+		return text + "."
 	}
 	return text + p.savingClause() + "."
 }
@@ -141,7 +186,7 @@ func (p forecastPlace) savingClause() string {
 	return "; the step saves " + scaledown.FormatMonthlyCost(*step.HourlySaving)
 }
 
-// describeStaying rewords the answer d about a node that could be removed alone, but whose room other nodes take first.
+// describeStaying adds to the answer d which nodes go first, and why this one then stays.
 func (c *Cluster) describeStaying(place forecastPlace, d *check.Draft) {
 	cause := "The forecast removes " + removedNames(place.steps, place.node) + " first."
 	switch why, need := c.Settlement().WhyKept(c.NodeNamed(place.node).State); {
@@ -152,18 +197,4 @@ func (c *Cluster) describeStaying(place forecastPlace, d *check.Draft) {
 	}
 	hideFigures(d, isSavingFigure)
 	d.PrependFigure(report.FigureCause.Row(cause))
-	if d.Does() == report.ActionNext { // the autoscaler does not act as forecast
-		return
-	}
-	d.Title = scaledown.TitleLikelyToStay
-	d.Headline = "it could go alone, but other nodes go first"
-	if len(d.Remedies) > 0 {
-		return
-	}
-	d.Remedies = []check.Remedy{check.Wait("The autoscaler removes the other nodes instead.")}
-	for _, step := range place.steps {
-		if slices.ContainsFunc(step.TiedWith, func(rival report.ForecastNode) bool { return rival.Name == place.node }) {
-			d.Remedies = []check.Remedy{check.Wait(fmt.Sprintf("The node is tied with step %d of the forecast, and may be removed instead.", step.Order))}
-		}
-	}
 }

@@ -80,6 +80,14 @@ func joinWorkloadNames(keepers []scaledown.Keeper) string {
 	return check.Join(names)
 }
 
+// describeBlockedDrift adds to the answer d about something that keeps drifted nodes where to find all such blockers. Its fix treats one.
+func describeBlockedDrift(pool string, d *check.Draft) {
+	if isNodeNeededFinding(d.Finding) { // the upgrade copies the old node, so it misses a label that the NodePool has dropped
+		return
+	}
+	addFigure(d, report.FigureNote.Row("For all blockers, see "+scaledown.UpgradeCommand(pool).String()+"."))
+}
+
 // addFigure appends a row to the answer d, unless it already has report.MaxFigures rows.
 func addFigure(d *check.Draft, f report.Figure) {
 	if len(d.Figures) < report.MaxFigures {

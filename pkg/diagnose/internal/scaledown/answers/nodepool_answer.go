@@ -14,31 +14,19 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report/screen/compose"
 )
 
-// describePool rewords the answer out, which is about findings[lead], to cover the whole pool. Its title, headline and table all come from
-// that finding. It adds the pool's size, and hides the findings that the pool's summary already lists.
-func describePool(poolTitle string, result scaledown.PoolFindings, forecast poolForecast, findings []check.Finding, lead int, out *check.Draft) {
+// describePool rewords the answer out, which is about f, to cover the whole pool. Its headline and table come from that finding.
+func describePool(poolTitle string, result scaledown.PoolFindings, forecast poolForecast, f check.Finding, out *check.Draft) {
 	pool := result.Summary
-	f := findings[lead]
 	if headline := rewordForPool(result, f, out); headline != "" {
 		out.SubjectText = poolTitle
 		out.Headline = headline
-		out.Title = cmp.Or(titleOfPoolLosingNodes(f), out.Title)
 	}
 	addPoolCauses(result, f, out)
-	addPoolSize(pool, forecast, out)
-	hideFindingsInPoolSummary(pool, findings, lead)
-}
-
-// waitIfPoolShrinksAnyway makes a fix that saves nothing the alternative to waiting, if the pool loses nodes without it.
-func waitIfPoolShrinksAnyway(pool *report.PoolSummary, out *check.Draft) {
-	fix := check.BestChange(out.Remedies)
-	savesNothing := fix != nil && fix.Check != nil && fix.Check.ShrinksAnyway
-	if !savesNothing || pool == nil || pool.Settled == nil || pool.Settled.Nodes >= pool.Now.Nodes {
-		return
+	if outlastsTimer(f) {
+		out.Headline = "nodes stay even once consolidateAfter has elapsed"
+		out.Figures = slices.DeleteFunc(slices.Clone(out.Figures), report.Figure.Essential)
 	}
-	out.Title = "Partly blocked"
-	wait := check.Wait("The pool loses " + check.Plural(pool.Now.Nodes-pool.Settled.Nodes, "node") + " without a change.")
-	out.Remedies = slices.Insert(slices.Clone(out.Remedies), 0, wait)
+	addPoolSize(pool, forecast, out)
 }
 
 // addPoolSize adds the pool's size as the first row of the answer out. If the answer is crowded and
@@ -119,11 +107,6 @@ func rewordForPool(result scaledown.PoolFindings, f check.Finding, out *check.Dr
 		return rewordNeed(result, f, out)
 	case scaledown.IsWidespreadDrift(pool, f) && f.Reason == "":
 		return driftedText(pool, f) + " and waiting for replacement"
-	case isRemovableFinding(f):
-		out.Figures = nil
-		out.Title = ""
-		out.Remedies = nil
-		return "no known blocker on " + shareOfPool(pool, scaledown.CountNodes(pool, isRemovableNode))
 	case f.Subject.Kind != "Node" || !scaledown.IsAboutPoolSize(f):
 		return ""
 	}
@@ -158,20 +141,6 @@ func needOf(result scaledown.PoolFindings, f check.Finding) (need scaledown.Need
 		return scaledown.Need{}, false
 	}
 	return result.Needs[i], true
-}
-
-// titleOfPoolLosingNodes returns the title for a pool whose finding f is about a drifted or disrupted node. It returns "" for any other
-// finding, and if f has its own title or says that the node is blocked.
-func titleOfPoolLosingNodes(f check.Finding) string {
-	switch {
-	case f.Title != "":
-		return ""
-	case scaledown.IsDrift(f) && f.Category() != report.CategoryBlocked:
-		return titleDrifting
-	case f.Code.Has(report.Queued|report.Forced) && f.Category() != report.CategoryBlocked:
-		return "Removing a node"
-	}
-	return ""
 }
 
 // driftedText counts the drifted nodes of a pool, with the reason in the finding about them.

@@ -94,7 +94,7 @@ func (c *Cluster) withProblemOfPool(out Outlook, name string, pool scaledown.Poo
 	if lead < 0 || actionOf(findings[lead]) != report.ActionFix {
 		return out
 	}
-	out.Held = out.Held || findings[lead].Severity != report.Info || fixFreesNode(findings[lead])
+	out.Held = out.Held || findings[lead].Matters() || fixFreesNode(findings[lead])
 	return out
 }
 

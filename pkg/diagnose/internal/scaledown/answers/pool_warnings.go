@@ -38,7 +38,7 @@ func (c *Cluster) poolWarnings(pools []string) (warnings []plan.PoolWarning) {
 		check.Order(findings)
 		named := map[report.Code]bool{}
 		for _, f := range findings {
-			if f.Severity != report.Info && f.Plays() != report.RoleUnknown && !named[f.Code] {
+			if f.Matters() && f.Plays() != report.RoleUnknown && !named[f.Code] {
 				named[f.Code] = true
 				warnings = append(warnings, plan.PoolWarning{Pool: name, Finding: f})
 			}

@@ -92,7 +92,7 @@ func withFindingResolvedByStep(c *Cluster, step plan.Step, findings []check.Find
 		}
 		ofNode := c.DiagnoseNode(node)
 		if i := slices.IndexFunc(ofNode, isResolved); i >= 0 {
-			findings = append(findings, titleSetter(c.Managed(node))(ofNode)[i])
+			findings = append(findings, c.titleSetter(c.Managed(node))(ofNode)[i])
 		}
 	}
 	return findings

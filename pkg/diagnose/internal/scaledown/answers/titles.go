@@ -8,17 +8,21 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+// A finding gets its title and state before it is ranked, or when its fix is tried. The answer only copies them.
+
 const (
 	titleDrifting     = "Drifting"
 	titleDrainBlocked = "Drain blocked"
 	titleDriftBlocked = "Drift blocked"
 )
 
-// titleSetter returns a function that titles untitled findings with the autoscaler's own term for a node that it does not remove.
-func titleSetter(byKarpenter bool) func([]check.Finding) []check.Finding {
+// titleSetter returns a function that titles findings with the autoscaler's own term for a node that it does not remove.
+func (c *Cluster) titleSetter(byKarpenter bool) func([]check.Finding) []check.Finding {
 	return func(findings []check.Finding) []check.Finding {
 		for i, f := range findings {
 			switch entry, _ := report.Lookup(f.Code); {
+			case scaledown.StopsDrift(c.Cluster, f):
+				findings[i].Title = titleDriftBlocked
 			case f.Title != "":
 				continue
 			case entry.Heading != "":
@@ -33,43 +37,57 @@ func titleSetter(byKarpenter bool) func([]check.Finding) []check.Finding {
 	}
 }
 
-// describeBlockedDrift titles the answer d about something that keeps drifted nodes. Its fix treats one blocker, and the upgrade has all.
-func describeBlockedDrift(pool string, d *check.Draft) {
-	d.Title = titleDriftBlocked
-	if isNodeNeededFinding(d.Finding) { // the upgrade copies the old node, so it misses a label that the NodePool has dropped
-		return
+// titleForPool gives the findings about a pool's nodes the titles that are also true of the pool.
+func titleForPool(findings []check.Finding) []check.Finding {
+	for i, f := range findings {
+		isLeaving := f.Title == "" && f.Subject.Kind == "Node" && f.Category() != report.CategoryBlocked && scaledown.IsAboutPoolSize(f)
+		switch {
+		case f.Passing && f.Code.Has(report.BlocksEviction|report.PoolWide): // a budget that running replacements use up
+			findings[i].Title = scaledown.TitleWaiting
+		case isLeaving && scaledown.IsDrift(f):
+			findings[i].Title = titleDrifting
+		case isLeaving && f.Code.Has(report.Queued|report.Forced):
+			findings[i].Title = "Removing a node"
+		}
 	}
-	addFigure(d, report.FigureNote.Row("For all blockers, see "+scaledown.UpgradeCommand(pool).String()+"."))
+	return findings
 }
 
-// retitleIfTimerIsNotTheCause rewords the answer d about a running timer if its fix is a plan step, which frees more than waiting does.
-func (c *Cluster) retitleIfTimerIsNotTheCause(d *check.Draft) {
-	isRunningTimer := d.Code.Has(report.ConsolidationOnly) && d.Passing
-	if !isRunningTimer || !hasPlannedFix(d.Finding) {
-		return
-	}
-	frees := check.FirstFixCheck(d.Finding).Frees
-	outlastsTimers := func(node string) bool { return !c.SettlementAfterTimers().Removed(node) }
-	if onlySooner := len(frees) > 0 && !slices.ContainsFunc(frees, outlastsTimers); onlySooner {
-		return
-	}
-	d.Title = report.TitleOf("stays")
-	d.Headline = "nodes stay even once consolidateAfter has elapsed"
-	d.Figures = slices.DeleteFunc(slices.Clone(d.Figures), func(figure report.Figure) bool { return figure.Kind == report.FigureCause })
-}
-
-// retitleIfFixFreesNodes replaces the title "Still needed" of the answer d with the autoscaler's title for a blocked node, if the answer's
-// fix makes nodes removable.
-func retitleIfFixFreesNodes(byKarpenter bool, d *check.Draft) {
-	fix := check.BestChange(d.Remedies)
-	if fix == nil || fix.Check == nil || !isNodeNeededFinding(d.Finding) {
+// titleIfFixFreesNodes replaces the title "Still needed" with the autoscaler's title for a blocked node, if the tried fix of f makes nodes
+// removable.
+func (c *Cluster) titleIfFixFreesNodes(byKarpenter bool, f *check.Finding) {
+	fix := check.BestChange(f.Remedies)
+	if fix == nil || fix.Check == nil || !isNodeNeededFinding(*f) || scaledown.StopsDrift(c.Cluster, *f) {
 		return
 	}
 	if !freesNode(fix.Check) && fix.Check.Reason != scaledown.ReasonLargerMachines {
 		return
 	}
-	d.Title = report.TitleScaleDownBlocked
+	f.Title = report.TitleScaleDownBlocked
 	if byKarpenter {
-		d.Title = report.TitleOf(d.State)
+		f.Title = report.TitleOf(f.Happened())
 	}
+}
+
+// outlastsTimer reports whether f is about a running timer, but has a plan step as its fix, which frees more than waiting does.
+func outlastsTimer(f check.Finding) bool {
+	return isRunningTimer(f) && hasPlannedFix(f)
+}
+
+func isRunningTimer(f check.Finding) bool { return f.Passing && f.Code.Has(report.ConsolidationOnly) }
+
+// titleByOutcomeInPool titles a finding by what its tried fix does to a pool. A fix that saves nothing becomes the alternative to waiting,
+// if the pool loses nodes without it.
+func titleByOutcomeInPool(pool *report.PoolSummary, f *check.Finding) {
+	if outlastsTimer(*f) {
+		f.Title = report.TitleOf("stays")
+	}
+	fix := check.BestChange(f.Remedies)
+	savesNothing := fix != nil && fix.Check != nil && fix.Check.ShrinksAnyway
+	if !savesNothing || pool.Settled == nil || pool.Settled.Nodes >= pool.Now.Nodes {
+		return
+	}
+	f.Title = "Partly blocked"
+	wait := check.Wait("The pool loses " + check.Plural(pool.Now.Nodes-pool.Settled.Nodes, "node") + " without a change.")
+	f.Remedies = slices.Insert(slices.Clone(f.Remedies), 0, wait)
 }
