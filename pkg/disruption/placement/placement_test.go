@@ -162,10 +162,10 @@ func TestOf(t *testing.T) {
 			w.nodes[1].Spec.Taints = []corev1.Taint{taint("k", corev1.TaintEffectNoExecute)}
 			w.pods[0].Spec.Tolerations = []corev1.Toleration{{Key: "k", Value: "other"}}
 		}, "cannot be deleted; p: 1 taints"},
-		{"a toleration that is not understood", func(w *world) {
+		{"a toleration that compares with no number", func(w *world) {
 			w.nodes[1].Spec.Taints = []corev1.Taint{taint("k", corev1.TaintEffectNoExecute)}
 			w.pods[0].Spec.Tolerations = []corev1.Toleration{{Key: "k", Operator: "Gt", Value: "1"}}
-		}, "unknown; " + string(DoubtPacking)},
+		}, "cannot be deleted; p: 1 taints"},
 		{"a taint that is only a preference", func(w *world) {
 			w.nodes[1].Spec.Taints = []corev1.Taint{taint("k", corev1.TaintEffectPreferNoSchedule)}
 		}, "unknown; " + string(DoubtPacking)},

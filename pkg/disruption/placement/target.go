@@ -6,6 +6,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/klog/v2"
 
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
@@ -168,31 +169,18 @@ func isTerminal(pod *corev1.Pod) bool {
 	return pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
 }
 
-// untolerated is the first taint that keeps a pod off, nil where none does. Those that are only preferred count if strict.
+// untolerated is the first taint that keeps a pod off, nil where none does. Those that are only preferred count if strict. Karpenter
+// always applies the operators Gt and Lt (pkg/scheduling/taints.go).
 func untolerated(taints []corev1.Taint, tolerations []corev1.Toleration, strict bool) *corev1.Taint {
 	for i := range taints {
 		if taints[i].Effect == corev1.TaintEffectPreferNoSchedule && !strict {
 			continue
 		}
-		if !slices.ContainsFunc(tolerations, func(t corev1.Toleration) bool { return tolerates(t, taints[i], strict) }) {
+		if !slices.ContainsFunc(tolerations, func(t corev1.Toleration) bool { return t.ToleratesTaint(klog.Logger{}, &taints[i], true) }) {
 			return &taints[i]
 		}
 	}
 	return nil
-}
-
-// tolerates: operators other than the two old ones are in favour of the pod, unless strict.
-func tolerates(t corev1.Toleration, taint corev1.Taint, strict bool) bool {
-	if t.Effect != "" && t.Effect != taint.Effect || t.Key != "" && t.Key != taint.Key {
-		return false
-	}
-	switch t.Operator {
-	case corev1.TolerationOpExists:
-		return true
-	case "", corev1.TolerationOpEqual:
-		return t.Value == taint.Value
-	}
-	return !strict
 }
 
 // hostPort is a port of the node that a pod takes.

@@ -31,7 +31,18 @@ func UntoleratedTaint(pod *corev1.Pod, node *corev1.Node) (corev1.Taint, bool) {
 		}
 	}
 	hard := func(t *corev1.Taint) bool { return t.Effect != corev1.TaintEffectPreferNoSchedule }
-	return scheduling.FindMatchingUntoleratedTaint(klog.Background(), taints, pod.Spec.Tolerations, hard, false)
+	return firstUntolerated(taints, pod, hard)
+}
+
+// firstUntolerated applies the operators Gt and Lt, because the API server admits them only while their feature gate is on. The empty
+// logger drops the complaint about a value that is no number.
+func firstUntolerated(taints []corev1.Taint, pod *corev1.Pod, counts func(*corev1.Taint) bool) (corev1.Taint, bool) {
+	return scheduling.FindMatchingUntoleratedTaint(klog.Logger{}, taints, pod.Spec.Tolerations, counts, true)
+}
+
+// NamesNode reports whether a label identifies one node, as the host name and the topology keys of local CSI drivers do.
+func NamesNode(node *corev1.Node, key string) bool {
+	return key == corev1.LabelHostname || (node.Labels[key] == node.Name && strings.Contains(key, "/"))
 }
 
 // IsNodeEligible reports whether a pod tolerates a node's taints and selects its labels. Unlike [Filter], it ignores the node's other pods.
@@ -46,7 +57,7 @@ func (p filterProfile) untoleratedTaint(pod *corev1.Pod, node *corev1.Node) (cor
 		return UntoleratedTaint(pod, node)
 	}
 	noExecute := func(t *corev1.Taint) bool { return t.Effect == corev1.TaintEffectNoExecute }
-	return scheduling.FindMatchingUntoleratedTaint(klog.Background(), node.Spec.Taints, pod.Spec.Tolerations, noExecute, false)
+	return firstUntolerated(node.Spec.Taints, pod, noExecute)
 }
 
 // RequiredLabel is a node label that a pod requires.

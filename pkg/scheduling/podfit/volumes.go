@@ -125,7 +125,12 @@ func (v podVolumes) check(verdict *Verdict) {
 
 // HasLocalVolume reports whether a volume ties the pod to a node by its name, so that no new node can run the pod.
 func (f *Filter) HasLocalVolume() bool {
-	namesHost := func(requirement corev1.NodeSelectorRequirement) bool { return requirement.Key == corev1.LabelHostname }
+	namesHost := func(requirement corev1.NodeSelectorRequirement) bool {
+		return requirement.Key == corev1.LabelHostname || slices.ContainsFunc(requirement.Values, func(name string) bool {
+			host := f.cluster.Host(name)
+			return host != nil && NamesNode(host.Node, requirement.Key)
+		})
+	}
 	for _, claim := range f.volumes.bound {
 		if affinity := claim.volume.Spec.NodeAffinity; affinity != nil && affinity.Required != nil {
 			for _, term := range affinity.Required.NodeSelectorTerms {
