@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"maps"
 	"reflect"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -72,7 +73,7 @@ func trimSpec(s *corev1.PodSpec) corev1.PodSpec {
 	for _, list := range [][]corev1.Container{s.InitContainers, s.Containers} {
 		for i, c := range list {
 			list[i] = corev1.Container{Name: c.Name, Image: c.Image, Ports: c.Ports, Resources: c.Resources, ResizePolicy: c.ResizePolicy,
-				RestartPolicy: c.RestartPolicy, RestartPolicyRules: c.RestartPolicyRules}
+				RestartPolicy: c.RestartPolicy, RestartPolicyRules: c.RestartPolicyRules, VolumeMounts: localMounts(s, c.VolumeMounts)}
 		}
 	}
 	for i := range s.Volumes {
@@ -87,6 +88,19 @@ func trimSpec(s *corev1.PodSpec) corev1.PodSpec {
 		RestartPolicy: s.RestartPolicy, TerminationGracePeriodSeconds: s.TerminationGracePeriodSeconds, ActiveDeadlineSeconds: s.ActiveDeadlineSeconds,
 		HostNetwork: s.HostNetwork, HostPID: s.HostPID, HostIPC: s.HostIPC, HostUsers: s.HostUsers, ShareProcessNamespace: s.ShareProcessNamespace,
 	}
+}
+
+// localMounts keeps where and how a container mounts the volumes that are on its node's disk. That tells data from scratch files.
+func localMounts(spec *corev1.PodSpec, mounts []corev1.VolumeMount) (kept []corev1.VolumeMount) {
+	for _, mount := range mounts {
+		isLocal := func(volume corev1.Volume) bool {
+			return volume.Name == mount.Name && (volume.EmptyDir != nil || volume.HostPath != nil)
+		}
+		if slices.ContainsFunc(spec.Volumes, isLocal) {
+			kept = append(kept, corev1.VolumeMount{Name: mount.Name, MountPath: mount.MountPath, ReadOnly: mount.ReadOnly})
+		}
+	}
+	return kept
 }
 
 // trimVolume keeps the sources that tie a pod to a node, and only the type of the others.
