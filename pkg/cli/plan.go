@@ -104,6 +104,9 @@ func (o *planOptions) completeAndValidate(args []string) (err error) {
 	if len(o.manifests.files) > 0 && (o.repo.dir != "" || o.output == formatDiff) {
 		return errors.New("--filename and --kustomize check your own change: they take no --repo and no -o diff")
 	}
+	if upgrade := &o.drain.upgrade; upgrade.question.OwnerLabel != "" && !upgrade.isAsked() {
+		return errors.New("--owner-label needs --upgrade")
+	}
 	if o.drain.isAsked() {
 		return errors.Join(o.validateDrain(args), o.explainOptions.validate(), o.values.validate(), o.karpenter.validate())
 	}

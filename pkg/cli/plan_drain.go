@@ -186,5 +186,5 @@ func (o *planOptions) argsOfDrain() []string {
 	if upgrade := &o.drain.upgrade; upgrade.isAsked() {
 		args = append([]string{"plan", "--upgrade=" + upgrade.strategy}, upgrade.question.Pools...)
 	}
-	return append(args, nonEmptyFlags("--at", o.atFlag, "--accept", strings.Join(o.change.accept, ","))...)
+	return append(args, nonEmptyFlags("--at", o.atFlag, "--accept", strings.Join(o.change.accept, ","), "--owner-label", o.drain.upgrade.question.OwnerLabel)...)
 }

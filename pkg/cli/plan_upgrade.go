@@ -16,7 +16,7 @@ import (
 // platformStrategy is the value of --upgrade without a strategy.
 const platformStrategy = "auto"
 
-// upgradeOptions is the flag that makes plan simulate an upgrade.
+// upgradeOptions are the flags that make plan simulate an upgrade.
 type upgradeOptions struct {
 	strategy string
 	flag     *pflag.Flag
@@ -29,6 +29,8 @@ func (o *upgradeOptions) addFlag(cmd *cobra.Command) {
 	o.flag.NoOptDefVal = platformStrategy
 	strategies := []string{string(report.UpgradeInPlace), string(report.UpgradeSurge)}
 	mustRegisterCompletion(cmd, "upgrade", cobra.FixedCompletions(strategies, cobra.ShellCompDirectiveNoFileComp))
+	cmd.Flags().StringVar(&o.question.OwnerLabel, "owner-label", "", "Label that names the owner, such as team, instead of the namespace")
+	mustRegisterCompletion(cmd, "owner-label", cobra.NoFileCompletions)
 }
 
 func (o *upgradeOptions) isAsked() bool { return o.flag.Changed }

@@ -25,6 +25,8 @@ type UpgradeOptions struct {
 	Strategy report.UpgradeStrategy
 	// Accept are the outcomes that do not count for the severity, each alone or as OUTCOME@NAMESPACE/NAME.
 	Accept []string
+	// OwnerLabel is the label of pods that names the owner of each workload. Without it, the report has no owners.
+	OwnerLabel string
 	// Progress is called before each node of each simulation, and its error ends the run. It may be nil.
 	Progress func(done, of int) error
 }
@@ -58,7 +60,9 @@ func Upgrade(s *snapshot.Snapshot, u UpgradeOptions, o Options) (report.Report, 
 	if err != nil {
 		return report.Report{}, err
 	}
-	asked := drain.Upgrade{Cluster: state.Cluster, Nodes: nodes, Pools: u.Pools, Strategy: u.Strategy, Accept: u.Accept, Progress: u.Progress}
+	asked := drain.Upgrade{
+		Cluster: state.Cluster, Nodes: nodes, Pools: u.Pools, Strategy: u.Strategy, Accept: u.Accept, OwnerLabel: u.OwnerLabel, Progress: u.Progress,
+	}
 	simulated, err := asked.Simulate()
 	if err != nil {
 		return report.Report{}, err

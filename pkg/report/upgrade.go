@@ -21,7 +21,7 @@ type UpgradeOutcome string
 
 // The outcomes, the worst first.
 const (
-	UpgradeLost        UpgradeOutcome = "lost"        // a bare pod, a Job that fails, or a volume that goes with its node
+	UpgradeLost        UpgradeOutcome = "lost"        // a bare pod, a Job that fails, or data that is deleted
 	UpgradeBlocked     UpgradeOutcome = "blocked"     // its eviction is refused for good, or never ends
 	UpgradeDown        UpgradeOutcome = "down"        // it has no Ready pod until a node returns, or lacks one at the end
 	UpgradeUnknown     UpgradeOutcome = "unknown"     // the data do not decide it
@@ -91,6 +91,8 @@ type UpgradeSubject struct {
 	Namespace string `json:"namespace"`
 	Kind      string `json:"kind"`
 	Name      string `json:"name"`
+	// Owner is set with --owner-label. It is the value of that label, or the namespace.
+	Owner string `json:"owner,omitempty"`
 	// Outcome is that of the first effect, which is the worst.
 	Outcome UpgradeOutcome  `json:"outcome"`
 	Effects []UpgradeEffect `json:"effects,omitempty"`

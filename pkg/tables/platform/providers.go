@@ -27,6 +27,9 @@ type Provider struct {
 	poolLabel, mark string
 }
 
+// UsuallyDeletesMachine reports whether the provider replaces machines by default, but can also upgrade them in place.
+func (p Provider) UsuallyDeletesMachine() bool { return p.Name != "" && !p.DeletesMachine }
+
 const eksNodeGroup = "eks.amazonaws.com/nodegroup"
 
 // providers are tried in order. Each comment names the source of its row.

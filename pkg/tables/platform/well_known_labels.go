@@ -87,3 +87,18 @@ func nameInProviderDomain(key string) string {
 	}
 	return ""
 }
+
+// machineDomains have the labels in which the kubelet, a provider or a device's agent describes a machine.
+var machineDomains = []string{"kubernetes.io", "k8s.io", "k8s.aws", "amazonaws.com", "google.com", "gke.io", "azure.com", "karpenter.sh", "nvidia.com"}
+
+// DescribesMachine reports whether software sets a label from the type or the place of a machine, so that the nodes of one pool may differ
+// in it.
+func DescribesMachine(key string) bool {
+	domain, _, _ := strings.Cut(key, "/")
+	if domain == "node-role.kubernetes.io" || strings.HasSuffix(domain, "node-restriction.kubernetes.io") {
+		return false
+	}
+	contains := func(parent string) bool { return strings.HasSuffix("."+domain, "."+parent) }
+	isTopology := strings.HasPrefix(domain, "topology.") || strings.HasSuffix(key, "zone")
+	return isTopology || strings.HasPrefix(domain, "karpenter.") || slices.ContainsFunc(machineDomains, contains)
+}

@@ -44,6 +44,8 @@ func PoolCauseOf(fit supply.Fit, pod *corev1.Pod) PoolCause {
 		c.static()
 	case supply.PoolLabel:
 		c.label()
+	case supply.PodIgnored:
+		c.ignored()
 	case supply.PoolTaint:
 		c.taint(fit)
 	case supply.PoolVolume:
@@ -311,6 +313,10 @@ func (c *poolCause) limit() {
 }
 
 func (c *poolCause) instanceTypes(fit supply.Fit) {
+	if len(c.obstacle.Daemons) > 0 {
+		c.crowdedOut()
+		return
+	}
 	requests := podfit.Requests(c.pod)
 	var amounts []string
 	for _, name := range c.obstacle.Resources {

@@ -54,7 +54,7 @@ func isDrifted(node *disruption.Node) bool {
 
 // mayReplace reports whether a NodePool's template allows a node for a pod. The forecast judges the limits.
 func (a *assessment) mayReplace(pool *karpenter.NodePool, pod *corev1.Pod) bool {
-	return supply.FitOf(a.Cluster.Snap, pool, pod).Without(supply.PoolNotReady, supply.PoolStatic, supply.PoolLimit).OK()
+	return supply.FitOf(a.Cluster.Snap, pool, pod).Without(supply.PoolNotReady, supply.PoolStatic, supply.PoolLimit, supply.PodIgnored).OK()
 }
 
 func (a *assessment) anyPoolMayReplace(own string, pod *corev1.Pod) bool {

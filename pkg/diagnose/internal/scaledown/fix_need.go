@@ -8,6 +8,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/supply"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
@@ -56,11 +57,22 @@ func maxSkewToEmptyNode(b Block, workloadName string, current int32) int64 {
 func (f *Fixer) removeNodeSelector(b Block) []FixOption {
 	pod := b.Pods[0]
 	value, selected := pod.Spec.NodeSelector[b.Key]
-	if !selected {
+	if _, isCrowdedOut := f.CrowdedOut(b.Node, pod); !selected || isCrowdedOut {
 		return nil
 	}
 	return f.placementFix(pod, "remove nodeSelector "+check.Truncate(b.Key, 100), change.Field(nil, "nodeSelector", b.Key), check.Remedy{
 		Summary: fmt.Sprintf("If %s can run elsewhere, remove its nodeSelector %s=%s.", WorkloadName(pod), check.Truncate(b.Key, 100), check.Truncate(value, 60))})
+}
+
+// CrowdedOut returns the fit of a node's own NodePool, if only the DaemonSets keep a pod off its new nodes. The pod's selector is then not
+// the cause.
+func (f *Fixer) CrowdedOut(node *disruption.Node, pod *corev1.Pod) (_ supply.Fit, isCrowdedOut bool) {
+	pool := f.poolOf(node)
+	if pool == nil {
+		return supply.Fit{}, false
+	}
+	fit := supply.FitOf(f.origin.Snap, pool, pod).Without(supply.PoolStatic, supply.PoolLimit, supply.PodIgnored)
+	return fit, !fit.OK() && len(fit.Obstacles[0].Daemons) > 0
 }
 
 // placementFix returns a fix that loosens a scheduling constraint by applying a pod spec patch to the template of the pod's workload.

@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/operators"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/rollout"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/drain"
@@ -31,8 +32,9 @@ type Cluster struct {
 	terminating []*corev1.Pod
 	// notServing has the active pods that are not Ready or are terminating, by namespace.
 	notServing map[string][]*corev1.Pod
-	// serving counts the other active pods.
-	serving map[workload.Subject]int
+	// serving counts the other active pods, and replicasOf has all. Both are by [serviceOf].
+	serving    map[workload.Subject]int
+	replicasOf map[workload.Subject][]*corev1.Pod
 
 	pdbs      disruption.PDBs
 	pdbsErr   error
@@ -55,7 +57,7 @@ func Of(s *snapshot.Snapshot) *Cluster {
 
 func read(s *snapshot.Snapshot) *Cluster {
 	c := &Cluster{snap: s, workloads: facts.ReadWorkloads(s), kubelets: rollout.ReadKubelets(s)}
-	c.scheduling = sync.OnceValue(func() *scheduling { return newScheduling(facts.SchedulerView(s)) })
+	c.scheduling = sync.OnceValue(func() *scheduling { return newScheduling(s) })
 	c.volumes = sync.OnceValue(c.readVolumes)
 	c.indexPods()
 
@@ -75,6 +77,7 @@ func (c *Cluster) indexPods() {
 	c.usersOf = map[types.NamespacedName][]*corev1.Pod{}
 	c.notServing = map[string][]*corev1.Pod{}
 	c.serving = map[workload.Subject]int{}
+	c.replicasOf = map[workload.Subject][]*corev1.Pod{}
 	pods, _ := c.snap.Pods() // the scheduler's view knows which nodes lack their pods
 	for i := range pods {
 		pod := &pods[i]
@@ -89,17 +92,35 @@ func (c *Cluster) indexPods() {
 func (c *Cluster) indexActivePod(pod *corev1.Pod) {
 	owner := workload.SubjectOf(&pod.ObjectMeta)
 	c.podsOf[owner] = append(c.podsOf[owner], pod)
+	service := serviceOf(pod, owner)
+	c.replicasOf[service] = append(c.replicasOf[service], pod)
 	for _, claim := range claimsOf(pod) {
 		c.usersOf[claim] = append(c.usersOf[claim], pod)
 	}
 	if facts.IsServing(pod) {
-		c.serving[owner]++
+		c.serving[service]++
 	} else {
 		c.notServing[pod.Namespace] = append(c.notServing[pod.Namespace], pod)
 	}
 	if pod.DeletionTimestamp != nil {
 		c.terminating = append(c.terminating, pod)
 	}
+}
+
+// serviceOf returns what is down if none of its pods is Ready. That is the pod's workload, unless an operator has one for each replica.
+func serviceOf(pod *corev1.Pod, owner workload.Subject) workload.Subject {
+	if name := operators.ClusterOf(pod); name != "" {
+		return workload.Subject{Namespace: pod.Namespace, Name: name}
+	}
+	return owner
+}
+
+// LabelOf returns a label of a workload's pods, or "".
+func (c *Cluster) LabelOf(owner workload.Subject, key string) (value string) {
+	for _, pod := range c.podsOf[owner] {
+		value = cmp.Or(value, pod.Labels[key])
+	}
+	return value
 }
 
 // clock returns the time of a question, or zero if it is not known. at replaces the time of the snapshot, unless it is zero.
@@ -147,7 +168,7 @@ func byNamespace[T any, P interface {
 
 // IsOnlyReplica reports whether a workload has no Ready pod while a drain moves this one.
 func (c *Cluster) IsOnlyReplica(pod *corev1.Pod) bool {
-	return facts.IsServing(pod) && !podfit.IsDaemon(pod) && !runsOnce(pod) && c.serving[workload.SubjectOf(&pod.ObjectMeta)] == 1
+	return facts.IsServing(pod) && !podfit.IsDaemon(pod) && !runsOnce(pod) && c.serving[serviceOf(pod, workload.SubjectOf(&pod.ObjectMeta))] == 1
 }
 
 // runsOnce reports whether a pod has a task to finish, instead of serving.

@@ -1,29 +1,40 @@
 package drains
 
 import (
+	"path"
 	"slices"
 	"strings"
+	"unicode"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/supply"
+	"github.com/noderes/kubectl-noderes/pkg/tables/program"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// This file says which volume of a pod holds data, and not scratch files.
+// This file says which volume of a pod holds data, and not scratch files. [DataDirOf] fails a gate, so it needs more evidence than
+// [DataVolumeOf], which only keeps a fix from leading.
 
-// DataVolumeOf returns a volume whose data a pod loses when it moves to another node, or "".
+// DataVolumeOf returns a volume whose data a pod may lose when it moves to another node, or "".
 func DataVolumeOf(pod *corev1.Pod) string {
-	if name := DataDirOf(pod); name != "" {
+	if dir := DataDirOf(pod); dir != nil {
+		return dir.Name
+	}
+	if name := EmptyDirNamedAsData(pod); name != "" {
 		return name
 	}
 	for _, volume := range pod.Spec.Volumes {
-		if isHostData(pod, volume) || (isEphemeral(volume) && suggestsData(volume.Name)) {
+		isHostData := isOwnHostDirectory(volume) && !mountsOf(pod, volume.Name).areReadOnly()
+		if isHostData || (isEphemeral(volume) && suggestsData(volume.Name)) {
 			return volume.Name
 		}
 	}
 	return ""
 }
 
-// DataDirOf returns an emptyDir of a pod whose name suggests more than scratch space, or "".
-func DataDirOf(pod *corev1.Pod) string {
+// EmptyDirNamedAsData returns an emptyDir of a pod whose name suggests more than scratch space, or "".
+func EmptyDirNamedAsData(pod *corev1.Pod) string {
 	for i := range pod.Spec.Volumes {
 		if volume := &pod.Spec.Volumes[i]; volume.EmptyDir != nil && suggestsData(volume.Name) {
 			return volume.Name
@@ -32,34 +43,146 @@ func DataDirOf(pod *corev1.Pod) string {
 	return ""
 }
 
+// DataDirOf returns a volume in which a pod keeps data on its node's disk, or nil. That is an emptyDir of a StatefulSet or a known
+// database, or else a writable hostPath. Sockets, logs and caches are no data, and neither are the files of daemons and Jobs.
+func DataDirOf(pod *corev1.Pod) (hostPath *corev1.Volume) {
+	hasFiles := pod.Status.Phase != corev1.PodPending && pod.DeletionTimestamp == nil
+	// A pod without a controller is lost as a whole. In a dump without annotations, only its owner shows a static pod.
+	isExempt := slices.Contains([]string{"", "Node", workload.Job.Kind}, controllerKind(pod))
+	if !hasFiles || isExempt || supply.BelongsToNode(pod) {
+		return nil
+	}
+	for i := range pod.Spec.Volumes {
+		volume := &pod.Spec.Volumes[i]
+		if isOnDisk := volume.EmptyDir != nil && volume.EmptyDir.Medium == corev1.StorageMediumDefault; isOnDisk && isStore(pod, volume.Name) {
+			return volume
+		}
+		if hostPath == nil && isHostDirectory(*volume) && holdsHostData(pod, volume) {
+			hostPath = volume
+		}
+	}
+	return hostPath
+}
+
+// isStore reports whether a volume is the data directory of a StatefulSet or a known database.
+func isStore(pod *corev1.Pod, volume string) bool {
+	mounts := mountsOf(pod, volume)
+	if mounts.areReadOnly() || mounts.areScratch() || isScratch(volume) {
+		return false
+	}
+	isData := suggestsData(volume) || slices.ContainsFunc(mounts, mount.suggestsData)
+	if !isData {
+		return slices.ContainsFunc(mounts, mount.isHomeOfDatabase)
+	}
+	isStateful := controllerKind(pod) == workload.StatefulSet.Kind && !runsOneOf(caches, pod.Spec.Containers...)
+	return isStateful || runsOneOf(databases, pod.Spec.Containers...)
+}
+
+// holdsHostData needs a name that suggests data if the input lacks the mounts, or if the hostPath is in /opt, where software is installed.
+func holdsHostData(pod *corev1.Pod, volume *corev1.Volume) bool {
+	mounts := mountsOf(pod, volume.Name)
+	if slices.ContainsFunc(mounts, mount.isHomeOfDatabase) && isStore(pod, volume.Name) { // wherever it is on the node
+		return true
+	}
+	directory := volume.HostPath.Path
+	if !isOwnHostDirectory(*volume) || mounts.areReadOnly() || mounts.areScratch() || isScratch(volume.Name) || isScratch(directory) {
+		return false
+	}
+	if suggestsData(volume.Name) || suggestsData(path.Base(directory)) || slices.ContainsFunc(mounts, mount.suggestsData) {
+		return true
+	}
+	isMounted := slices.ContainsFunc(mounts, func(m mount) bool { return m.MountPath != "" })
+	return isMounted && !strings.HasPrefix(directory, "/opt/")
+}
+
+var (
+	databases = []program.Name{
+		"PostgreSQL", "MySQL", "MariaDB", "MongoDB", "SQL Server", "ClickHouse", "CockroachDB", "etcd", "Cassandra", "Elasticsearch",
+		"OpenSearch", "Solr", "Neo4j", "MinIO", "Kafka", "ZooKeeper", "RabbitMQ", "Prometheus",
+	}
+	caches = []program.Name{"Memcached", "Varnish", "Squid"}
+)
+
+func runsOneOf(names []program.Name, containers ...corev1.Container) bool {
+	return slices.ContainsFunc(containers, func(container corev1.Container) bool {
+		row, _ := program.OfImage(container.Image)
+		return slices.Contains(names, row.Name)
+	})
+}
+
 func suggestsData(volume string) bool {
 	if volume == "istio-data" { // that sidecar keeps only its configuration there
 		return false
 	}
-	name := strings.TrimSuffix(volume, "-volume")
+	name := strings.TrimSuffix(strings.TrimSuffix(volume, "-volume"), "-dir")
 	return slices.ContainsFunc([]string{"data", "datadir", "db", "storage"}, func(suffix string) bool { return strings.HasSuffix(name, suffix) })
 }
 
-// nodeDirectories belong to the node, so a pod that mounts them finds the same on another one.
-var nodeDirectories = []string{"/dev", "/etc", "/lib", "/proc", "/run", "/sys", "/tmp", "/usr", "/var/lib/kubelet", "/var/log", "/var/run"}
+var scratchWords = []string{
+	"sock", "socket", "sockets", "run", "log", "logs", "cache", "caches", "tmp", "temp", "scratch", "shm", "dshm",
+	"conf", "config", "certs", "plugins", "metadata", "istio",
+}
 
-// isHostData reports whether a volume is a directory on the node in which the pod can keep files of its own.
-func isHostData(pod *corev1.Pod, volume corev1.Volume) bool {
+// isScratch reports whether a word of a name or path says that its files are temporary, or can be made again.
+func isScratch(text string) bool {
+	words := strings.FieldsFunc(strings.ToLower(text), func(r rune) bool { return !unicode.IsLetter(r) })
+	return slices.ContainsFunc(words, func(word string) bool { return slices.Contains(scratchWords, word) })
+}
+
+// nodeDirectories belong to the node, so a pod that mounts them finds the same on another one.
+var nodeDirectories = []string{
+	"/bin", "/boot", "/dev", "/etc", "/home/kubernetes", "/lib", "/lib64", "/opt/cni", "/proc", "/run", "/sbin", "/sys", "/tmp", "/usr",
+	"/var/lib/calico", "/var/lib/cni", "/var/lib/containerd", "/var/lib/containers", "/var/lib/csi", "/var/lib/docker", "/var/lib/kubelet",
+	"/var/log", "/var/run",
+}
+
+// isOwnHostDirectory reports whether a volume is a directory on the node in which a pod can keep files of its own.
+func isOwnHostDirectory(volume corev1.Volume) bool {
 	if !isHostDirectory(volume) {
 		return false
 	}
-	contains := func(directory string) bool { return strings.HasPrefix(volume.HostPath.Path+"/", directory+"/") }
-	return !slices.ContainsFunc(nodeDirectories, contains) && !isOnlyRead(pod, volume.Name)
+	own := path.Clean(volume.HostPath.Path)
+	contains := func(directory string) bool { return strings.HasPrefix(own+"/", directory+"/") }
+	return !slices.Contains([]string{"/", "/var", "/var/lib"}, own) && !slices.ContainsFunc(nodeDirectories, contains)
 }
 
-func isOnlyRead(pod *corev1.Pod, volume string) (isMounted bool) {
-	for _, container := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
-		for _, mount := range container.VolumeMounts {
-			if mount.Name == volume && !mount.ReadOnly {
-				return false
+// mount is one use of a volume.
+type mount struct {
+	corev1.VolumeMount
+	container *corev1.Container
+}
+
+func (m mount) suggestsData() bool { return !m.ReadOnly && suggestsData(path.Base(m.MountPath)) }
+
+// isHomeOfDatabase reports whether a known database writes to a directory where such programs keep their files.
+func (m mount) isHomeOfDatabase() bool {
+	isBelow := func(parent string) bool { return strings.HasPrefix(m.MountPath+"/", parent+"/") }
+	isHome := m.suggestsData() || slices.ContainsFunc([]string{"/var/lib", "/var/opt", "/bitnami", "/prometheus"}, isBelow)
+	return isHome && !m.ReadOnly && runsOneOf(databases, *m.container)
+}
+
+type mounts []mount
+
+func mountsOf(pod *corev1.Pod, volume string) (found mounts) {
+	for _, containers := range [][]corev1.Container{pod.Spec.InitContainers, pod.Spec.Containers} {
+		for i := range containers {
+			for _, use := range containers[i].VolumeMounts {
+				if use.Name == volume {
+					found = append(found, mount{use, &containers[i]})
+				}
 			}
-			isMounted = isMounted || mount.Name == volume
 		}
 	}
-	return isMounted
+	return found
+}
+
+func (m mounts) areReadOnly() bool {
+	return len(m) > 0 && !slices.ContainsFunc(m, func(one mount) bool { return !one.ReadOnly })
+}
+
+// areScratch holds if every mount is at such a path, or if one is /tmp. Some charts put all their scratch directories into one volume.
+func (m mounts) areScratch() bool {
+	isTemporary := func(one mount) bool { return one.MountPath == "/tmp" }
+	mayBeData := func(one mount) bool { return !isScratch(one.MountPath) }
+	return slices.ContainsFunc(m, isTemporary) || (len(m) > 0 && !slices.ContainsFunc(m, mayBeData))
 }

@@ -1,7 +1,7 @@
 // Package drains is the one model of a drain. It proceeds as the real one does: it cordons the nodes, evicts what the PodDisruptionBudgets
 // allow, lets the controllers create pods from their present templates, schedules those, and repeats until nothing changes.
 //
-// The rules of eviction are those of disruption/drain, the scheduler's filters those of podfit, and new nodes come from supply.Supply.
+// The rules of eviction are those of disruption/drain, the scheduler's filters those of podfit, and new nodes come from package supply.
 // Package operators says which budgets a drain lifts.
 //
 // It answers three questions:

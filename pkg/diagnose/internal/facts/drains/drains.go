@@ -11,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/operators"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/supply"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/drain"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/scheduling/podfit"
@@ -27,6 +28,8 @@ type Request struct {
 	At time.Time
 	// Edited is set to try a fix.
 	Edited *Edited
+	// Autoscaler has the flags of Cluster Autoscaler. If it is nil, those of its pod apply.
+	Autoscaler *autoscaler.Settings
 }
 
 // Edited is what a fix has changed.
@@ -58,6 +61,11 @@ const (
 	NoController report.Reason = "NoController"
 	JobFails     report.Reason = "JobFails"
 	VolumeLost   report.Reason = "VolumeLost"
+	DataDirLost  report.Reason = "DataDirLost" // see [DataDirOf]
+
+	MachineMayBeDeleted report.Reason = "MachineMayBeDeleted" // its provider usually deletes the machine that has its data
+	IgnoredByKarpenter  report.Reason = "IgnoredByKarpenter"
+	ServedByDRA         report.Reason = "ServedByDRA"
 
 	NoReadyPod          report.Reason = "NoReadyPod"
 	JobRestarts         report.Reason = "JobRestarts"
@@ -126,8 +134,15 @@ type MissingRoom struct {
 	// IsRestricted is set if labels, taints or volumes may rule out some nodes. IsTied is set if a local volume rules out all, and
 	// IsPinned if the name of a node does.
 	IsRestricted, IsTied, IsPinned bool
-	// Like is a node whose empty copy would take the pod, or nil.
+	// Like is a node whose new copy would take the pod, or nil.
 	Like *corev1.Node
+	// LostLabel is a label that the pod requires, and that its node has but Pool does not give. Daemons leave it too little of a new
+	// node of Pool. Like is nil if either is set.
+	LostLabel string
+	Daemons   supply.Daemons
+	Pool      string
+	// IsExpendable is set if Cluster Autoscaler adds no node for the pod's priority.
+	IsExpendable bool
 	// FullPool and FullGroup could add a node, but are at their limit.
 	FullPool, FullGroup string
 	// Exclusion is set if the NodePool of the pod's node cannot launch another for it. Like is then nil.

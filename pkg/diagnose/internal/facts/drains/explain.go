@@ -1,13 +1,17 @@
 package drains
 
 import (
+	"cmp"
 	"fmt"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/supply"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/scheduling/podfit"
+	"github.com/noderes/kubectl-noderes/pkg/tables/platform"
 )
 
 // maxChecked bounds the nodes that are checked only to explain an outcome.
@@ -51,15 +55,34 @@ func (t *trial) missingRoom(r *replica) *MissingRoom {
 	offer := t.offerFor(r)
 	room.FullPool = offer.FullPool
 	room.FullGroup = offer.FullGroup
+	room.IsExpendable = offer.IsExpendable
 	room.Cordoned = t.cordonedWithRoom(filter)
 	room.Exclusion = t.exclusionByOwnPool(r)
-	if room.Exclusion == nil {
-		room.Like = t.nodeToCopy(r, filter)
+	if room.Exclusion != nil {
+		return room
+	}
+	room.Like = t.nodeToCopy(r, filter)
+	if own, found := t.shared.view.Index(r.Pod.Pod.Spec.NodeName); found && room.Like == nil {
+		room.compare(r.now, &t.shared.view.Hosts[own], t.shared.spareLike(own))
 	}
 	return room
 }
 
-// nodeToCopy returns a node of the snapshot whose empty copy would take a replica, or nil. It prefers the one that the replica had.
+// compare notes why a new node does not take a pod, although a present one of its pool does.
+func (m *MissingRoom) compare(pod *corev1.Pod, present, successor *podfit.Host) {
+	m.Pool = cmp.Or(present.Node.Labels[karpenter.NodePoolLabel], platform.PoolOf(present.Node.Labels))
+	for _, label := range podfit.RequiredLabels(pod) {
+		if label.MetBy(present.Node) && !label.MetBy(successor.Node) {
+			m.LostLabel = label.String()
+			return
+		}
+	}
+	if shortages := successor.Insufficient(pod); len(shortages) > 0 && len(present.Emptied().Insufficient(pod)) == 0 {
+		m.Daemons = supply.DaemonsUsing(shortages[0].Resource, successor.Pods)
+	}
+}
+
+// nodeToCopy returns a node of the snapshot whose new copy would take a replica, or nil. It prefers the one that the replica had.
 func (t *trial) nodeToCopy(r *replica, filter *podfit.Filter) *corev1.Node {
 	eligible := r.selection.eligible
 	tried := eligible[:min(len(eligible), maxChecked)]
@@ -123,6 +146,12 @@ func (m MissingRoom) describe() string {
 		return why + ", and node group " + m.FullGroup + " is at its maximum size"
 	case m.Exclusion != nil:
 		return why + ", and " + m.Exclusion.String()
+	case m.LostLabel != "":
+		return why + ", and a new one does not get " + m.LostLabel
+	case len(m.Daemons) > 0:
+		return why + ", nor has a new one beside " + m.Daemons.String()
+	case m.IsExpendable:
+		return why + ", and Cluster Autoscaler adds none for its low priority"
 	}
 	return why
 }

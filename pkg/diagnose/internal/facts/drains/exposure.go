@@ -10,6 +10,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/supply"
 	"github.com/noderes/kubectl-noderes/pkg/scheduling/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -26,7 +27,7 @@ func (c *Cluster) UnguardedReplicas(owner workload.Subject) []*corev1.Pod {
 	}
 	ready := slices.DeleteFunc(slices.Clone(c.podsOf[owner]), func(pod *corev1.Pod) bool { return !facts.IsServing(pod) })
 	for _, pod := range ready {
-		if belongsToNode(pod) || runsOnce(pod) || slices.ContainsFunc(c.pdbs.Matching(pod), keepsOne) {
+		if supply.BelongsToNode(pod) || runsOnce(pod) || slices.ContainsFunc(c.pdbs.Matching(pod), keepsOne) {
 			return nil
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/supply"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -26,7 +27,7 @@ func IsLostIfRemoved(pod *corev1.Pod) bool {
 }
 
 func losesData(pod *corev1.Pod) bool {
-	return facts.IsActivePod(pod) && pod.Status.Phase != corev1.PodPending && !belongsToNode(pod) && DataVolumeOf(pod) != ""
+	return facts.IsActivePod(pod) && pod.Status.Phase != corev1.PodPending && !supply.BelongsToNode(pod) && DataVolumeOf(pod) != ""
 }
 
 // HarmedByDeleting returns the harm of deleting a node with its disks, and the workloads that it does that harm to.

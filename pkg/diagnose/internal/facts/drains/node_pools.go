@@ -34,7 +34,19 @@ func (t *trial) exclusionBy(name string, r *replica) *supply.Fit {
 
 // isExcludedFrom reports whether a host is a copy of an old node that Karpenter would no longer launch for a replica.
 func (t *trial) isExcludedFrom(index int, r *replica) bool {
-	return t.successors[index] && t.exclusionBy(t.cluster.Hosts[index].Node.Labels[karpenter.NodePoolLabel], r) != nil
+	if !t.successors[index] {
+		return false
+	}
+	exclusion := t.exclusionBy(t.cluster.Hosts[index].Node.Labels[karpenter.NodePoolLabel], r)
+	return exclusion != nil && !exclusion.Without(supply.PodIgnored).OK()
+}
+
+// doubtIfIgnored notes a replica that needs a node of Karpenter's, although Karpenter ignores it once it is Pending. It has only the room
+// that other pods leave on that node.
+func (r *replica) doubtIfIgnored() {
+	if required, isIgnored := supply.IgnoredRequirement(r.now); isIgnored {
+		r.doubt(IgnoredByKarpenter, "Karpenter adds no node if it is Pending, because it selects by "+required.Requirement.Key)
+	}
 }
 
 // exclusionByOwnPool is [trial.exclusionBy] for the NodePool of the node that a replica had.

@@ -27,14 +27,35 @@ func (t *trial) schedule(r *replica) bool {
 	}
 	t.isTight = true
 	if index >= 0 {
-		r.lack(verdict.Missing, verdict.Unknown)
+		r.doubtFit(verdict)
 		return t.start(r, index)
+	}
+	if name := servedByDRA(r.Pod.Pod); name != "" {
+		r.doubt(ServedByDRA, "DRA serves its "+name+", and ResourceClaims are not simulated")
+		return true
 	}
 	if t.cluster.Partial && !filter.HasLocalVolume() {
 		r.lack("Pods", "the other nodes and their pods were not read")
 		return true
 	}
 	return t.preempt(r, filter) || t.addNodeFor(r, filter)
+}
+
+// doubtFit notes that a replica only may fit on a node. More data would not help if its ResourceClaims are the reason.
+func (r *replica) doubtFit(verdict podfit.Verdict) {
+	if verdict.Missing == "" && len(r.now.Spec.ResourceClaims) > 0 {
+		r.doubt(ServedByDRA, verdict.Unknown)
+	} else {
+		r.lack(verdict.Missing, verdict.Unknown)
+	}
+}
+
+// servedByDRA returns an extended resource that a pod gets through a DeviceClass, so that no node has to advertise it, or "".
+func servedByDRA(pod *corev1.Pod) string {
+	if status := pod.Status.ExtendedResourceClaimStatus; status != nil && len(status.RequestMappings) > 0 {
+		return status.RequestMappings[0].ResourceName
+	}
+	return ""
 }
 
 // bestNode returns the index of the best node on which a pod fits, or -1. If it only may fit there, the verdict says why.
@@ -92,6 +113,9 @@ func (t *trial) start(r *replica, index int) bool {
 	} else if index >= len(t.shared.view.Hosts) {
 		r.To = ""
 		r.note(OnNewNode, "on a new node")
+	}
+	if t.successors[index] {
+		r.doubtIfIgnored()
 	}
 	return true
 }
@@ -162,7 +186,7 @@ func (t *trial) addNodeFor(r *replica, filter *podfit.Filter) bool {
 	for _, node := range offer.Nodes {
 		if verdict := filter.Check(&node.Host); len(verdict.Misfits) == 0 {
 			if verdict.Unknown != "" {
-				r.lack(verdict.Missing, verdict.Unknown)
+				r.doubtFit(verdict)
 			}
 			return t.start(r, t.addNode(node))
 		}

@@ -92,12 +92,17 @@ func (t *trial) scheduleOnce(queue []*replica) (anyPlaced bool) {
 	return anyPlaced
 }
 
-var readyConditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
+// Karpenter applies unhealthyPodEvictionPolicy only to a pod that has the condition.
+var (
+	readyConditions   = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
+	unreadyConditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionFalse}}
+)
 
 // run starts the pod of a replica that has got a node.
 func (r *replica) run() {
 	r.isWaiting = false
 	r.now.Status.Phase = corev1.PodRunning
+	r.now.Status.Conditions = unreadyConditions
 	if r.recovers {
 		r.now.Status.Conditions = readyConditions
 		r.setReady()

@@ -8,6 +8,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/operators"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/supply"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -47,7 +48,7 @@ type replica struct {
 	mustMigrate bool
 }
 
-// group is the state of a workload.
+// group is the state of the pods with one [serviceOf].
 type group struct {
 	// served counts its Ready pods in the snapshot, and ready those of now. hadOutage is set if none was left.
 	served, ready int
@@ -69,7 +70,7 @@ func (t *trial) groupOf(owner workload.Subject) *group {
 		return known
 	}
 	g := &group{served: t.serving[owner], ready: t.serving[owner], onHost: map[int]int{}}
-	for _, pod := range t.podsOf[owner] {
+	for _, pod := range t.replicasOf[owner] {
 		if index, found := t.cluster.Index(pod.Spec.NodeName); found {
 			g.onHost[index]++
 			g.placement += int64(index * index * index)
@@ -86,7 +87,7 @@ func (t *trial) follow(pod *corev1.Pod) *replica {
 	}
 	r := &replica{demand: t.shared.demandOf(pod), now: pod, host: -1, isServing: facts.IsServing(pod), isCreated: true}
 	r.Pod = Pod{Pod: pod, Workload: workload.SubjectOf(&pod.ObjectMeta), Outcome: report.DrainMoves}
-	r.group = t.groupOf(r.Workload)
+	r.group = t.groupOf(serviceOf(pod, r.Workload))
 	r.isHealthy = r.isServing || t.isStarting(pod)
 	if index, found := t.cluster.Index(pod.Spec.NodeName); found && facts.IsActivePod(pod) {
 		r.host = index
@@ -169,5 +170,5 @@ func (r *replica) setReady() {
 func (r *replica) serves() bool {
 	hasHealthyPeer := slices.ContainsFunc(r.budgets, func(b *budget) bool { return b.Status.CurrentHealthy > 0 })
 	isCovered := hasHealthyPeer && operators.IsOneOfSeveral(r.now)
-	return r.group.served > 0 && !runsOnce(r.now) && !belongsToNode(r.now) && !isCovered
+	return r.group.served > 0 && !runsOnce(r.now) && !supply.BelongsToNode(r.now) && !isCovered
 }

@@ -1,18 +1,15 @@
 package drains
 
 import (
-	"maps"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/kubelet"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/operators"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/supply"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/scheduling/podfit"
-	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
 // scheduler is the cluster of one trial. It passes each change only to the filters that it concerns, so the move of a pod costs the same
@@ -37,15 +34,15 @@ type scheduler struct {
 	peers []int
 }
 
-// start returns a scheduler that has the filters for the pods of some nodes.
-func (s *scheduling) start(snap *snapshot.Snapshot, nodes []string) *scheduler {
+// start returns a scheduler that has the filters for the pods of the drained nodes.
+func (s *scheduling) start(request Request) *scheduler {
 	fork := s.index.Fork()
 	started := &scheduler{
-		shared: s, fork: fork, cluster: fork.Cluster, rooms: slices.Clone(s.rooms), supply: supply.NewSupply(snap),
+		shared: s, fork: fork, cluster: fork.Cluster, rooms: slices.Clone(s.rooms), supply: supply.NewSupply(s.snap, request.Autoscaler),
 		filters: map[*shape]*podfit.Filter{}, audiences: map[*shape][]*podfit.Filter{}, selections: map[*selection]*selection{},
 		replays: map[string]*kubelet.Replacement{},
 	}
-	for _, name := range nodes {
+	for _, name := range request.Nodes {
 		if host := s.view.Host(name); host != nil {
 			started.forkFilters(host.Pods)
 		}
@@ -171,21 +168,3 @@ func (s *scheduler) deleteNode(index int) {
 	s.rooms[index].isDrained = false
 	s.rooms[index].isDeleted = true
 }
-
-// emptyCopy returns a healthy node of the same pool, zone and size, with only the daemons.
-func emptyCopy(host *podfit.Host, name string) podfit.Host {
-	node := supply.NewNodeLike(host.Node)
-	node.Name = name
-	node.Labels = maps.Clone(node.Labels)
-	node.Status = corev1.NodeStatus{Capacity: host.Node.Status.Capacity, Allocatable: host.Node.Status.Allocatable}
-	for key, value := range node.Labels {
-		if (label{key, value}).namesNode(host.Node) {
-			node.Labels[key] = name
-		}
-	}
-	empty := podfit.SchedulerHost(node, slices.DeleteFunc(slices.Clone(host.Pods), func(pod *corev1.Pod) bool { return !belongsToNode(pod) }))
-	empty.Unread = host.Unread
-	return empty
-}
-
-func belongsToNode(pod *corev1.Pod) bool { return podfit.IsDaemon(pod) || operators.ServesOwnNode(pod) }

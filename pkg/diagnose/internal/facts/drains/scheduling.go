@@ -9,16 +9,20 @@ import (
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/supply"
 	"github.com/noderes/kubectl-noderes/pkg/scheduling/podfit"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
 // scheduling is what all trials share. What a pod's template needs is computed once, so that draining each node of a large cluster does
 // not count its pods again and again.
 type scheduling struct {
+	snap  *snapshot.Snapshot
 	view  *podfit.Cluster
 	index *podfit.Index
 	rooms []room
-	// cordoned has the indexes of such nodes, and spares an empty copy of a node by its index.
+	// cordoned has the indexes of such nodes, and spares a new node like the one with an index.
 	cordoned []int
 	spares   map[int]*podfit.Host
 	// zones numbers the zones. The first ones have a node in the snapshot.
@@ -54,9 +58,10 @@ type selection struct {
 	checked  int
 }
 
-func newScheduling(view *podfit.Cluster) *scheduling {
+func newScheduling(snap *snapshot.Snapshot) *scheduling {
+	view := facts.SchedulerView(snap)
 	s := &scheduling{
-		view: view, index: podfit.NewIndex(view), spares: map[int]*podfit.Host{}, zones: map[string]int{},
+		snap: snap, view: view, index: podfit.NewIndex(view), spares: map[int]*podfit.Host{}, zones: map[string]int{},
 		shapes: map[string]*shape{}, selections: map[string]*selection{}, demands: map[*corev1.Pod]demand{},
 	}
 	for i := range view.Hosts {
@@ -69,10 +74,10 @@ func newScheduling(view *podfit.Cluster) *scheduling {
 	return s
 }
 
-// spareLike returns an empty copy of a node, which is in no trial.
+// spareLike returns a new node like a present one, which is in no trial.
 func (s *scheduling) spareLike(index int) *podfit.Host {
 	if s.spares[index] == nil {
-		s.spares[index] = new(emptyCopy(&s.view.Hosts[index], "a spare node"))
+		s.spares[index] = new(supply.NewHostLike(s.snap, &s.view.Hosts[index], "a spare node"))
 	}
 	return s.spares[index]
 }

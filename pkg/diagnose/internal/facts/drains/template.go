@@ -12,8 +12,8 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/policy"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/supply"
 	"github.com/noderes/kubectl-noderes/pkg/report"
-	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
 // This file has what a replacement takes from the present template of its controller.
@@ -23,7 +23,7 @@ import (
 func (t *trial) fromPresentTemplate(r *replica, next *corev1.Pod, owner *facts.Workload) *corev1.Pod {
 	hasTemplate := owner != nil && owner.Spec != nil
 	if hasTemplate && hasNewTemplate(r.now, owner) {
-		applyResources(next, owner.Template)
+		supply.ApplyResources(next, owner.Template)
 		applyPlacement(next, owner.Template)
 		r.demand = t.shared.newDemand(next)
 		if !maps.Equal(next.Labels, r.now.Labels) {
@@ -31,7 +31,7 @@ func (t *trial) fromPresentTemplate(r *replica, next *corev1.Pod, owner *facts.W
 		}
 		t.judgeRevision(r, owner.StatefulSet)
 	} else if isResized := r.now.Generation > 1; hasTemplate && isResized {
-		applyResources(next, owner.Template)
+		supply.ApplyResources(next, owner.Template)
 	}
 	if ranges := t.ranges[next.Namespace]; len(ranges) > 0 {
 		next = next.DeepCopy()
@@ -75,30 +75,6 @@ func hasNewTemplate(pod *corev1.Pod, owner *facts.Workload) bool {
 	// Below a partition, a pod is recreated from the old revision.
 	rolling := set.Spec.UpdateStrategy.RollingUpdate
 	return rolling == nil || ordinalOf(pod) >= int(ptr.Deref(rolling.Partition, 0))
-}
-
-// applyResources gives a pod the containers of a template. Injected ones stay.
-func applyResources(pod *corev1.Pod, template *corev1.PodTemplateSpec) {
-	vpa, _ := workload.VPAUpdates(&pod.ObjectMeta)
-	merge := func(running, written []corev1.Container) []corev1.Container {
-		var merged []corev1.Container
-		for _, container := range written {
-			if present := facts.ContainerIn(&pod.Spec, container.Name); present != nil && vpa != "" {
-				container.Resources = present.Resources
-			}
-			merged = append(merged, *container.DeepCopy())
-		}
-		for _, container := range running {
-			if facts.ContainerIn(&template.Spec, container.Name) == nil {
-				merged = append(merged, *container.DeepCopy())
-			}
-		}
-		return merged
-	}
-	pod.Spec.InitContainers = merge(pod.Spec.InitContainers, template.Spec.InitContainers)
-	pod.Spec.Containers = merge(pod.Spec.Containers, template.Spec.Containers)
-	pod.Spec.Resources = template.Spec.Resources.DeepCopy()
-	policy.ApplyDefaults(pod, nil)
 }
 
 // applyPlacement gives a pod the labels and the constraints of a template. Injected tolerations stay.

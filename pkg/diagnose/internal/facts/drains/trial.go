@@ -62,7 +62,7 @@ func (c *Cluster) newTrial(request Request, order order) *trial {
 	newest, _ := c.snap.Now()
 	at := c.clock(request.At)
 	return &trial{
-		Cluster: c, scheduler: c.scheduling().start(c.snap, request.Nodes), request: request, order: order,
+		Cluster: c, scheduler: c.scheduling().start(request), request: request, order: order,
 		random: rand.New(rand.NewPCG(order.seed, 0)), at: at, latest: cmp.Or(at, newest), byKarpenter: request.Karpenter != nil,
 		followed: map[*corev1.Pod]*replica{}, groups: map[workload.Subject]*group{}, budgets: map[*policyv1.PodDisruptionBudget]*budget{},
 		quotasNow: maps.Clone(c.quotas), jobFailures: map[*batchv1.Job]int32{}, exclusions: map[poolAndPod]*supply.Fit{},

@@ -6,7 +6,9 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/tables/platform"
@@ -20,9 +22,10 @@ type UpgradeRequest struct {
 	Strategy report.UpgradeStrategy
 	// Karpenter has the NodeClaims, and the pods with their annotations after any fix.
 	Karpenter *disruption.Cluster
-	// At and Edited are as in [Request].
-	At     time.Time
-	Edited *Edited
+	// At, Edited and Autoscaler are as in [Request].
+	At         time.Time
+	Edited     *Edited
+	Autoscaler *autoscaler.Settings
 	// Spares name the nodes of which a fix adds a copy beforehand, once for each copy.
 	Spares []string
 	// Progress is called before each node, and its error ends the simulation. It may be nil.
@@ -46,6 +49,18 @@ func (r UpgradeRequest) ProviderOf(node *corev1.Node) platform.Provider {
 		return platform.Provider{}
 	}
 	return platform.UpgraderOf(node)
+}
+
+// deletesMachine answers whether the disks of a node go with it. A node of no known provider is taken to keep them.
+func (r UpgradeRequest) deletesMachine(node *corev1.Node) facts.Answer {
+	provider := r.ProviderOf(node)
+	switch {
+	case provider.DeletesMachine, r.StrategyOf(node) == report.UpgradeSurge:
+		return facts.Yes
+	case provider.UsuallyDeletesMachine():
+		return facts.Unknown
+	}
+	return facts.No
 }
 
 // IsByKarpenter reports whether Karpenter drains a node. It never upgrades one in place.

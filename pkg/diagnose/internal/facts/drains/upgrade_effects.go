@@ -83,7 +83,7 @@ func (u *upgrade) recordCosts(r *replica) {
 	if r.NoReadyPod {
 		interrupt(NoReadyPod, r.group.describeOutage())
 	}
-	if len(drain.EmptyDirs(r.Pod.Pod)) > 0 {
+	if len(drain.EmptyDirs(r.Pod.Pod)) > 0 && !u.loseEmptyDir(r) {
 		interrupt(EmptyDirLost, whyEmptied)
 	}
 	if hasEphemeralVolume(r.Pod.Pod) {

@@ -81,7 +81,7 @@ func TestUpgradeOutcomes(t *testing.T) {
 		"replicas move":                {inPlace, []object{web, otherWeb, pdb("maxUnavailable: 1", "")}, ""},
 		"an only replica restarts":     {surge, []object{web}, "web interrupted NoReadyPod"},
 		"an emptyDir":                  {surge, []object{web.withVolume("emptyDir: {}"), otherWeb}, "web interrupted EmptyDirLost"},
-		"a hostPath":                   {surge, []object{web.withVolume("hostPath: {path: /data}")}, "web interrupted HostPathLeft"},
+		"a hostPath":                   {surge, []object{web.withVolume("hostPath: {path: /var/log}")}, "web interrupted HostPathLeft"},
 		"an ephemeral volume":          {surge, []object{web.withVolume("ephemeral: {}"), otherWeb}, "web interrupted EphemeralVolumeLost"},
 		"a pending revision":           {surge, []object{pod("StatefulSet", "db-0", "a", "1"), pod("StatefulSet", "db-1", "b", "1"), grownStatefulSet("")}, "db interrupted NewRevision"},
 		"a zonal disk in place":        {inPlace, zonal, "web down Unschedulable"},

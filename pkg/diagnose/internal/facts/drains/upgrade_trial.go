@@ -8,6 +8,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/operators"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/supply"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/scheduling/podfit"
@@ -25,7 +26,8 @@ type upgrade struct {
 }
 
 func (c *Cluster) newUpgrade(request UpgradeRequest, order order) *upgrade {
-	u := &upgrade{trial: c.newTrial(Request{Nodes: request.Nodes, At: request.At, Edited: request.Edited}, order), asked: request, effects: Effects{}}
+	drains := Request{Nodes: request.Nodes, At: request.At, Edited: request.Edited, Autoscaler: request.Autoscaler}
+	u := &upgrade{trial: c.newTrial(drains, order), asked: request, effects: Effects{}}
 	u.upgraded = map[string]bool{}
 	u.successors = map[int]bool{}
 	u.protections = protectionsOf(request.Karpenter)
@@ -61,7 +63,7 @@ func (u *upgrade) run() error {
 // now waits for something that is not modelled.
 func (u *upgrade) addPendingPods() {
 	waiting := slices.DeleteFunc(slices.Clone(u.podsByNode[""]), func(pod *corev1.Pod) bool {
-		return !facts.IsActivePod(pod) || pod.DeletionTimestamp != nil || belongsToNode(pod) || len(pod.Spec.SchedulingGates) > 0
+		return !facts.IsActivePod(pod) || pod.DeletionTimestamp != nil || supply.BelongsToNode(pod) || len(pod.Spec.SchedulingGates) > 0
 	})
 	for _, r := range u.inNamelessOrder(waiting) {
 		if index, _ := u.bestNode(r, u.filterFor(r)); index < 0 {
@@ -83,7 +85,7 @@ func (u *upgrade) nodesInTurn() []int {
 		}
 	}
 	for i, name := range u.asked.Spares {
-		others = append(others, u.addHost(emptyCopy(u.cluster.Host(name), fmt.Sprint("spare node ", i+1))))
+		others = append(others, u.addHost(supply.NewHostLike(u.snap, u.cluster.Host(name), fmt.Sprint("spare node ", i+1))))
 	}
 	if u.order.reversesNodes {
 		slices.Reverse(others)
@@ -106,13 +108,16 @@ func (u *upgrade) upgradeNode(index int) {
 	for _, pod := range u.podsByNode[u.turn] {
 		u.meet(workload.SubjectOf(&pod.ObjectMeta))
 	}
-	isInPlace := u.isInPlace(index)
-	losesVolumes := u.asked.ProviderOf(host.Node).DeletesMachine && len(u.volumes().claimsOn[u.turn]) > 0
-	if isInPlace && !losesVolumes {
-		u.drainNode(index)
-		u.uncordon(index)
+	deletesMachine := u.asked.deletesMachine(host.Node)
+	if deletesMachine == facts.Yes {
+		u.replaceNode(index, supply.NewHostLike(u.snap, &host, u.turn+"'s successor"), !u.isInPlace(index))
 	} else {
-		u.replaceNode(index, emptyCopy(&host, u.turn+"'s successor"), !isInPlace)
+		u.drainNode(index)
+		u.bindWaitingDaemons(index)
+		u.uncordon(index)
+	}
+	if deletesMachine == facts.Unknown {
+		u.doubtLocalData(u.asked.ProviderOf(host.Node))
 	}
 	u.upgraded[u.turn] = true
 	for _, r := range u.affected {
@@ -125,6 +130,15 @@ func (u *upgrade) upgradeNode(index int) {
 	u.recordAffected()
 }
 
+// bindWaitingDaemons gives the room of a drained node to the DaemonSet pods that found none. They tolerate its cordon, and so come first.
+func (u *upgrade) bindWaitingDaemons(index int) {
+	for _, pod := range supply.DaemonsWaitingFor(u.snap, u.turn) {
+		if len(u.cluster.Hosts[index].Insufficient(pod)) == 0 {
+			u.bind(pod, u.shared.demandOf(pod).shape, index)
+		}
+	}
+}
+
 // replaceNode adds the successor first if the upgrade surges, and a NodePool's limits allow that.
 func (u *upgrade) replaceNode(index int, successor podfit.Host, surges bool) {
 	canSurge := surges && (!u.byKarpenter || u.supply.CanReplace(successor.Node))
@@ -134,7 +148,7 @@ func (u *upgrade) replaceNode(index int, successor podfit.Host, surges bool) {
 	}
 	u.drainNode(index)
 	for _, pod := range u.cluster.Hosts[index].Pods {
-		if !belongsToNode(pod) { // it has returned, or was never evicted
+		if !supply.BelongsToNode(pod) { // it has returned, or was never evicted
 			r := u.follow(pod)
 			u.affect(r)
 			u.terminate(r)
@@ -142,6 +156,7 @@ func (u *upgrade) replaceNode(index int, successor podfit.Host, surges bool) {
 	}
 	u.deleteNode(index)
 	u.loseVolumes()
+	u.loseHostPaths()
 	if !canSurge {
 		u.successors[u.addHost(successor)] = u.byKarpenter
 	}
@@ -197,28 +212,5 @@ func (u *upgrade) deleteBlocked(r *replica) {
 		u.leave(r)
 	case !r.isWaiting:
 		u.terminate(r)
-	}
-}
-
-const whyVolumeLost = "its local volume is deleted with the node"
-
-// loseVolumes notes the volumes whose last node has just been deleted.
-func (u *upgrade) loseVolumes() {
-	exists := func(node string) bool {
-		index, _ := u.cluster.Index(node)
-		return !u.rooms[index].isDeleted
-	}
-	for _, claim := range u.volumes().claimsOn[u.turn] {
-		if slices.ContainsFunc(u.volumes().homes[claim], exists) {
-			continue
-		}
-		if len(u.usersOf[claim]) == 0 {
-			u.record(report.UpgradeLost, unusedClaim(claim).with(report.DrainLost, VolumeLost, whyVolumeLost))
-		}
-		for _, pod := range u.usersOf[claim] {
-			r := u.follow(pod)
-			r.hasLostVolume = r.isWaiting && u.isTied(r, u.filterFor(r))
-			u.record(report.UpgradeLost, r.with(report.DrainLost, VolumeLost, whyVolumeLost))
-		}
 	}
 }

@@ -2,13 +2,13 @@ package drains
 
 import (
 	"slices"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/rollout"
+	"github.com/noderes/kubectl-noderes/pkg/scheduling/podfit"
 )
 
 // volumes is what the scheduler's filters do not know about the claims.
@@ -32,19 +32,14 @@ func claimsOf(pod *corev1.Pod) (claims []types.NamespacedName) {
 
 type label struct{ key, value string }
 
-// namesNode reports whether a label identifies one node, as the host name and the topology keys of local CSI drivers do.
-func (l label) namesNode(node *corev1.Node) bool {
-	return l.key == corev1.LabelHostname || (l.value == node.Name && strings.Contains(l.key, "/"))
-}
-
 func (c *Cluster) readVolumes() *volumes {
 	view := c.scheduling().view
 	nodeByLabel := map[label]string{}
 	for i := range view.Hosts {
 		node := view.Hosts[i].Node
 		for key, value := range node.Labels {
-			if one := (label{key, value}); one.namesNode(node) {
-				nodeByLabel[one] = node.Name
+			if podfit.NamesNode(node, key) {
+				nodeByLabel[label{key, value}] = node.Name
 			}
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/supply"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/drain"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/report/screen"
@@ -71,7 +72,7 @@ func (r Result) UpgradeLosses() report.Cautions {
 // leavesWith returns a condition for the pods that go to another node, and have such a volume.
 func leavesWith(is func(corev1.Volume) bool) func(Pod) bool {
 	return func(pod Pod) bool {
-		return !belongsToNode(pod.Pod) && pod.Outcome != report.DrainLost && slices.ContainsFunc(pod.Pod.Spec.Volumes, is)
+		return !supply.BelongsToNode(pod.Pod) && pod.Outcome != report.DrainLost && slices.ContainsFunc(pod.Pod.Spec.Volumes, is)
 	}
 }
 

@@ -67,3 +67,12 @@ func IsOneOfSeveral(pod *corev1.Pod) bool {
 func Recreates(pod *corev1.Pod) bool {
 	return slices.ContainsFunc(pod.OwnerReferences, func(owner metav1.OwnerReference) bool { return owner.Kind == "CatalogSource" })
 }
+
+// ClusterOf returns the database of a pod whose operator has a StatefulSet for each instance, or "".
+func ClusterOf(pod *corev1.Pod) string {
+	const prefix = "postgres-operator.crunchydata.com/"
+	if pod.Labels[prefix+"instance"] == "" && pod.Labels[prefix+"instance-set"] == "" {
+		return ""
+	}
+	return pod.Labels[prefix+"cluster"]
+}

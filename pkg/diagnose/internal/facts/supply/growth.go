@@ -29,15 +29,21 @@ type Growth struct {
 	// groupsUnread is set if Cluster Autoscaler may run although there are no Groups. poolsUnread lets the label of a node stand for
 	// its NodePool.
 	groupsUnread, poolsUnread bool
+	// settings replace those of [AutoscalerSettings], unless they are nil.
+	settings *autoscaler.Settings
 }
 
 type growthKey struct{}
+
+func growthOf(s *snapshot.Snapshot) Growth {
+	return s.Derived(growthKey{}, func() any { return readGrowth(s) }).(Growth)
+}
 
 // GrowthFor returns the autoscalers that the snapshot of a pod shows or suggests.
 var GrowthFor = facts.MemoizePerPod(func(pod *facts.Pod) Growth {
 	var growth Growth
 	if pod.Snap != nil {
-		growth = pod.Snap.Derived(growthKey{}, func() any { return readGrowth(pod.Snap) }).(Growth)
+		growth = growthOf(pod.Snap)
 	}
 	growth.Host, _ = pod.FitOn(pod.Node.Object, pod.Object)
 	growth.poolsUnread = true
@@ -64,17 +70,6 @@ func readGrowth(s *snapshot.Snapshot) Growth {
 	}
 	growth.groupsUnread = err == nil || HasClusterAutoscalerPod(s)
 	return growth
-}
-
-// HasClusterAutoscalerPod reports whether Cluster Autoscaler is among the active pods that were read.
-func HasClusterAutoscalerPod(s *snapshot.Snapshot) bool {
-	pods, _ := s.Pods()
-	for i := range pods {
-		if _, found := autoscaler.IsController(pods[i].Labels, pods[i].Spec.Containers); found && facts.IsActivePod(&pods[i]) {
-			return true
-		}
-	}
-	return false
 }
 
 // Label returns a label of the present node.
@@ -144,7 +139,8 @@ func (g Growth) PoolsFor(pod *corev1.Pod) (pools []*karpenter.NodePool) {
 		}
 	}
 	known, unknown := g.groupsFor(pod)
-	if len(known)+len(unknown) > 0 || (len(g.Groups) == 0 && g.groupsUnread) || g.hasUnreadPoolFor(pod) {
+	hasUnreadGroup := len(g.Groups) == 0 && g.groupsUnread && !g.isExpendable(pod)
+	if len(known)+len(unknown) > 0 || hasUnreadGroup || g.hasUnreadPoolFor(pod) {
 		pools = append(pools, nil)
 	}
 	return pools

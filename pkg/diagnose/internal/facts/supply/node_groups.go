@@ -1,8 +1,8 @@
 package supply
 
 import (
+	"fmt"
 	"slices"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -31,11 +31,13 @@ func (g Growth) groupsFor(pod *corev1.Pod) (known, unknown []string) {
 // After a backoff, the next attempt may fail as the last one did.
 func (g Growth) groupAdds(group autoscaler.Group, pod *corev1.Pod) facts.Answer {
 	isFull := group.Max > 0 && group.Size() >= group.Max
-	if isFull || group.Health.Status == autoscaler.Unhealthy {
+	if isFull || group.Health.Status == autoscaler.Unhealthy || g.isExpendable(pod) {
 		return facts.No
 	}
-	nodes := g.nodesByGroup()[group.Name]
-	takesPod := func(node *corev1.Node) bool { return podfit.IsNodeEligible(pod, node) && !g.isTooSmall(node, pod) }
+	nodes := g.modelsByGroup()[group.Name]
+	takesPod := func(model podfit.Host) bool {
+		return podfit.IsNodeEligible(pod, model.Node) && !g.isTooSmall(model, pod)
+	}
 	switch {
 	case len(nodes) > 0 && !slices.ContainsFunc(nodes, takesPod):
 		return facts.No
@@ -45,54 +47,64 @@ func (g Growth) groupAdds(group autoscaler.Group, pod *corev1.Pod) facts.Answer 
 	return facts.Yes
 }
 
-// isTooSmall reports whether a node is known to lack room for a pod even when it is empty. A resource that the pod's present node does not
-// advertise either comes from elsewhere.
-func (g Growth) isTooSmall(node *corev1.Node, pod *corev1.Pod) bool {
-	return slices.ContainsFunc(podfit.SchedulerHost(node, nil).Insufficient(pod), func(shortage podfit.Insufficient) bool {
+// isTooSmall reports whether a new node is known to lack room for a pod. A resource that the pod's present node does not advertise either
+// comes from elsewhere.
+func (g Growth) isTooSmall(model podfit.Host, pod *corev1.Pod) bool {
+	return slices.ContainsFunc(model.Insufficient(pod), func(shortage podfit.Insufficient) bool {
 		isDevice := podfit.IsExtendedResource(shortage.Resource) && g.Host.Node != nil && g.Host.Allocatable(shortage.Resource) > 0
 		return shortage.Allocatable > 0 || isDevice
 	})
 }
 
-type nodesByGroupKey struct{ groups *autoscaler.Group }
+type groupsByNodeKey struct{ groups *autoscaler.Group }
 
-// nodesByGroup returns the models of new nodes, from the nodes whose provider ID, labels or name show their group. It needs a group.
-func (g Growth) nodesByGroup() map[string][]*corev1.Node {
-	if g.Snap == nil {
+// groupsByNode returns the node group of each node whose provider ID, labels or name show it.
+func (g Growth) groupsByNode() map[string]string {
+	if g.Snap == nil || len(g.Groups) == 0 {
 		return nil
 	}
 	all, _ := g.Snap.Nodes()
 	if len(all)*len(g.Groups) > MaxNodeGroupPairs {
 		return nil
 	}
-	return g.Snap.Derived(nodesByGroupKey{&g.Groups[0]}, func() any {
+	return g.Snap.Derived(groupsByNodeKey{&g.Groups[0]}, func() any {
 		var nodes []*corev1.Node
 		for i := range all {
 			if all[i].Labels[karpenter.NodePoolLabel] == "" {
 				nodes = append(nodes, &all[i])
 			}
 		}
-		ties := autoscaler.Match(nodes, g.Groups, false).Ties
-		byGroup := map[string][]*corev1.Node{}
-		for _, node := range nodes {
-			if matched := ties[node.Name].Groups; len(matched) == 1 {
-				name := g.Groups[matched[0]].Name
-				model := NewNodeLike(node)
-				model.Status.Allocatable = node.Status.Allocatable
-				byGroup[name] = append(byGroup[name], model)
+		groups := map[string]string{}
+		for name, tie := range autoscaler.Match(nodes, g.Groups, false).Ties {
+			if len(tie.Groups) == 1 {
+				groups[name] = g.Groups[tie.Groups[0]].Name
 			}
 		}
-		return byGroup
-	}).(map[string][]*corev1.Node)
+		return groups
+	}).(map[string]string)
 }
 
-// NewNodeLike returns a node with the labels and the lasting taints of another.
-func NewNodeLike(node *corev1.Node) *corev1.Node {
-	taints := slices.DeleteFunc(slices.Clone(node.Spec.Taints), IsLifecycleTaint)
-	return &corev1.Node{ObjectMeta: node.ObjectMeta, Spec: corev1.NodeSpec{Taints: taints}}
-}
+type modelsByGroupKey struct{ groups *autoscaler.Group }
 
-// IsLifecycleTaint reports whether a taint describes the state of a node, and so is not inherited by a new node of its pool.
-func IsLifecycleTaint(taint corev1.Taint) bool {
-	return taint.Key == autoscaler.ToBeDeletedTaint || strings.HasPrefix(taint.Key, "node.kubernetes.io/") || strings.HasPrefix(taint.Key, "karpenter.sh/")
+// modelsByGroup returns a new node of each node group, for each zone and size that its nodes have.
+func (g Growth) modelsByGroup() map[string][]podfit.Host {
+	groups := g.groupsByNode()
+	if len(groups) == 0 {
+		return nil
+	}
+	return g.Snap.Derived(modelsByGroupKey{&g.Groups[0]}, func() any {
+		models := map[string][]podfit.Host{}
+		seen := map[string]bool{}
+		for _, host := range facts.SchedulerView(g.Snap).Hosts {
+			node := host.Node
+			group := groups[node.Name]
+			size := node.Status.Allocatable
+			kind := fmt.Sprintln(group, node.Labels[corev1.LabelTopologyZone], node.Labels[corev1.LabelInstanceTypeStable], size.Cpu(), len(size), host.Unread)
+			if group != "" && !seen[kind] {
+				seen[kind] = true
+				models[group] = append(models[group], NewHostLike(g.Snap, &host, modelName))
+			}
+		}
+		return models
+	}).(map[string][]podfit.Host)
 }

@@ -32,12 +32,18 @@ type Fit struct {
 func FitOf(s *snapshot.Snapshot, pool *karpenter.NodePool, pod *corev1.Pod) Fit {
 	fit := Fit{Pool: pool, Obstacles: OwnObstacles(pool)}
 	fit.add(labelObstacles(s, pool, pod)...)
+	if required, isIgnored := IgnoredRequirement(pod); isIgnored && !fit.Has(PoolLabel) {
+		fit.add(PoolObstacle{Kind: PodIgnored, Required: required})
+	}
 	if taints := untoleratedTaints(pool, pod); len(taints) > 0 {
 		fit.add(PoolObstacle{Kind: PoolTaint, Taints: taints})
 	}
 	growth := Growth{Snap: s}
 	requests := podfit.Requests(pod)
 	fit.add(growth.instanceObstacles(pool, requests)...)
+	if !fit.Has(PoolLacksDevice, PoolTooSmall) {
+		fit.add(growth.daemonObstacles(pool, requests)...)
+	}
 	limits := limitsExceededBy(pool, growth.smallestNodeFor(pool, requests))
 	// A limit that only an oversized request exceeds is a symptom of that size.
 	if len(limits) > 0 && (!fit.Has(PoolTooSmall) || !hasRoomFor(pool, nil)) {
@@ -132,7 +138,7 @@ func (f Fit) String() string {
 
 // PoolsOf returns the NodePools of a snapshot by name. There are none if they were not read. The caller must not change them.
 func PoolsOf(s *snapshot.Snapshot) map[string]*karpenter.NodePool {
-	return s.Derived(growthKey{}, func() any { return readGrowth(s) }).(Growth).Pools
+	return growthOf(s).Pools
 }
 
 // boundVolumes returns the PersistentVolumes of a pod that were read.

@@ -116,11 +116,11 @@ func requiredTerms(pod *corev1.Pod) (terms [][]corev1.NodeSelectorRequirement) {
 		value := pod.Spec.NodeSelector[key]
 		selector = append(selector, corev1.NodeSelectorRequirement{Key: key, Operator: corev1.NodeSelectorOpIn, Values: []string{value}})
 	}
-	affinity := pod.Spec.Affinity
-	if affinity == nil || affinity.NodeAffinity == nil || affinity.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution == nil {
+	alternatives := nodeSelectorTerms(pod)
+	if len(alternatives) == 0 {
 		return append(terms, selector)
 	}
-	for _, term := range affinity.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution.NodeSelectorTerms {
+	for _, term := range alternatives {
 		// Karpenter launches no node for matchFields. In a DaemonSet's pod, they only name its present node.
 		if len(term.MatchFields) == 0 || podfit.IsDaemon(pod) {
 			terms = append(terms, slices.Concat(selector, term.MatchExpressions))

@@ -67,11 +67,11 @@ func MayBeLaunching(s *snapshot.Snapshot, pool *karpenter.NodePool, at time.Time
 	return l.claims == nil
 }
 
-// SmallestModelFor returns the smallest node of a pool that would hold a pod beside its DaemonSet pods, emptied.
+// SmallestModelFor returns the smallest new node of a pool that would hold a pod beside its DaemonSet pods.
 func SmallestModelFor(s *snapshot.Snapshot, pool string, pod *corev1.Pod) (_ podfit.Host, found bool) {
 	for _, model := range emptyNodesOf(s, pool) {
 		if len(model.CheckAlone(pod).Misfits) == 0 {
-			return model.Emptied(), true
+			return model, true
 		}
 	}
 	return podfit.Host{}, false
@@ -79,20 +79,20 @@ func SmallestModelFor(s *snapshot.Snapshot, pool string, pod *corev1.Pod) (_ pod
 
 type emptyNodesKey struct{ pool string }
 
-// emptyNodesOf returns an emptied node of the pool for each instance type, capacity type and zone, the smallest first.
+// emptyNodesOf returns a new node of the pool for each instance type, capacity type and zone, the smallest first.
 func emptyNodesOf(s *snapshot.Snapshot, pool string) []podfit.Host {
 	return s.Derived(emptyNodesKey{pool}, func() any {
 		var models []podfit.Host
 		seen := map[string]bool{}
 		for _, host := range facts.SchedulerView(s).Hosts {
 			node := host.Node
-			if node.Labels[karpenter.NodePoolLabel] != pool || node.Spec.Unschedulable || node.Status.Capacity.Cpu().IsZero() {
+			if node.Labels[karpenter.NodePoolLabel] != pool || node.Status.Capacity.Cpu().IsZero() {
 				continue
 			}
-			kind := fmt.Sprintln(node.Labels[corev1.LabelInstanceTypeStable], node.Labels[karpenter.CapacityTypeLabel], node.Labels[corev1.LabelTopologyZone], len(node.Spec.Taints))
+			kind := fmt.Sprintln(node.Labels[corev1.LabelInstanceTypeStable], node.Labels[karpenter.CapacityTypeLabel], node.Labels[corev1.LabelTopologyZone])
 			if !seen[kind] {
 				seen[kind] = true
-				models = append(models, host.Emptied())
+				models = append(models, NewHostLike(s, &host, modelName))
 			}
 		}
 		slices.SortStableFunc(models, func(left, right podfit.Host) int {

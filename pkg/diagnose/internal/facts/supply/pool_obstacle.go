@@ -20,6 +20,8 @@ const (
 	PoolNotReady
 	PoolStatic
 	PoolLabel
+	// PodIgnored is about a requirement for which Karpenter launches no node for a Pending pod, in any pool.
+	PodIgnored
 	PoolLacksDevice
 	PoolTaint
 	PoolVolume
@@ -52,6 +54,8 @@ type PoolObstacle struct {
 	Misfit podfit.Misfit
 	// Resources are the limits that a new node would exceed, or the requests that no instance of the pool holds.
 	Resources []corev1.ResourceName
+	// Daemons are set for PoolTooSmall if the pod would fit without them.
+	Daemons Daemons
 	// Claim is the NodeClaim whose launch is the obstacle. It is nil if that was deleted.
 	Claim *karpenter.NodeClaim
 	// Message is Karpenter's error, and Event is where it stands, unless a condition has it.
@@ -75,6 +79,8 @@ func (o PoolObstacle) String() string {
 			return "does not have the label " + o.Required.String()
 		}
 		return "does not allow " + o.Required.String()
+	case PodIgnored:
+		return "launches no node for a pod with a requirement on " + o.Required.Requirement.Key
 	case PoolLacksDevice:
 		return "allows no instance type with " + o.ResourceNames()
 	case PoolTaint:
@@ -95,6 +101,9 @@ func (o PoolObstacle) String() string {
 	case OtherLaunchFailed:
 		return "waits for NodeClaim " + o.Claim.Name + ", which gets no instance"
 	case PoolTooSmall:
+		if len(o.Daemons) > 0 {
+			return "allows no instance type with enough " + o.ResourceNames() + " beside its DaemonSets"
+		}
 		return "allows no instance type with enough " + o.ResourceNames()
 	default:
 		return "is rejected by Karpenter"

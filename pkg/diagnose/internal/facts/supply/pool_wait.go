@@ -190,7 +190,9 @@ func (p pendingPod) mayHold(claim *karpenter.NodeClaim) bool {
 // isMeantForOtherNodes reports whether no NodePool is eligible for the pod, while it names its node, or selects a node or a node group
 // that Karpenter does not manage.
 func (p pendingPod) isMeantForOtherNodes(fits []Fit) bool {
-	namesNode := func(obstacle PoolObstacle) bool { return obstacle.Required.Requirement.Key == corev1.LabelHostname }
+	namesNode := func(obstacle PoolObstacle) bool {
+		return obstacle.Kind != PodIgnored && obstacle.Required.Requirement.Key == corev1.LabelHostname
+	}
 	mayLaunch := func(fit Fit) bool { return !slices.ContainsFunc(fit.Obstacles, namesNode) }
 	if !slices.ContainsFunc(fits, mayLaunch) {
 		return true
@@ -238,45 +240,67 @@ func hasDevices(node *corev1.Node, requests corev1.ResourceList) bool {
 	return true
 }
 
-// addObserved adds the obstacles that only NodeClaims and events show.
+// addObserved adds the obstacles that only NodeClaims and events show. The kind of an obstacle decides whether it leads.
 func (p pendingPod) addObserved(fit *Fit, wait PoolWait) {
-	if claim := wait.Starting; claim != nil {
-		if IsLaunchOverdue(claim, p.at) {
-			fit.add(PoolObstacle{Kind: LaunchFailed, Claim: claim})
-		} else if !claim.IsTrue(karpenter.ConditionInitialized) {
-			fit.add(p.withoutNode(claim, fit.Pool)...)
-		}
+	if wait.Starting != nil {
+		fit.add(p.obstaclesOfClaim(wait.Starting, fit.Pool)...)
 		return
 	}
+	p.addRejections(fit, wait)
+	launches := Fit{Obstacles: p.withoutInstance(fit.Pool)}
+	launchFails := fit.Has(LaunchFailed) || launches.Has(LaunchFailed)
+	var inferred []PoolObstacle
+	if !launchFails && !wait.NodeExpected {
+		inferred = p.inferredFromEvents(*fit)
+	}
+	*fit = fit.Without(p.symptoms(wait, launchFails)...)
+	fit.add(slices.Concat(launches.Obstacles, inferred)...)
+}
+
+// obstaclesOfClaim returns what keeps the NodeClaim that is starting for the pod from becoming a node.
+func (p pendingPod) obstaclesOfClaim(claim *karpenter.NodeClaim, pool *karpenter.NodePool) []PoolObstacle {
+	switch {
+	case IsLaunchOverdue(claim, p.at):
+		return []PoolObstacle{{Kind: LaunchFailed, Claim: claim}}
+	case claim.IsTrue(karpenter.ConditionInitialized):
+		return nil
+	}
+	return p.withoutNode(claim, pool)
+}
+
+// addRejections adds why Karpenter would not choose the pool for the pod: the other pods, and its own FailedScheduling event.
+func (p pendingPod) addRejections(fit *Fit, wait PoolWait) {
 	if !wait.NodeExpected {
 		p.addPodNeeds(fit)
 	}
 	if wait.Event != nil && wait.Event.Reason == failedReason {
 		fit.add(reportedObstacles(p.snap, *fit, p.pod, wait.Event)...)
 	}
-	isRejected := !fit.OK()
-	fit.add(p.withoutInstance(fit.Pool)...)
-	if fit.Has(LaunchFailed) {
-		*fit = fit.Without(PoolStatic) // it lacks one of its replicas
-		return
+}
+
+// symptoms returns the kinds of obstacle that only follow from a launch.
+func (p pendingPod) symptoms(wait PoolWait, launchFails bool) []PoolObstacleKind {
+	switch {
+	case launchFails: // a static pool then lacks one of its replicas
+		return []PoolObstacleKind{PoolStatic}
+	case wait.NodeExpected, p.isStillNominated(wait): // that node may be what fills the limits, and a higher one launches no other
+		return []PoolObstacleKind{PoolLimit}
 	}
-	// While Karpenter counts on a node for the pod, a higher limit launches no other. That node may be what fills the limits.
-	if wait.NodeExpected || p.isStillNominated(wait) {
-		*fit = fit.Without(PoolLimit)
-	}
-	if wait.NodeExpected {
-		return
-	}
-	if failure := p.capacityErrorOf(fit.Pool, isRejected); failure != nil {
-		fit.add(PoolObstacle{Kind: LaunchFailed, Message: failure.Reason + ": " + failure.Message, Event: failure, Inferred: true})
+	return nil
+}
+
+// inferredFromEvents returns the obstacles that recent events about the pool and its deleted NodeClaims suggest.
+func (p pendingPod) inferredFromEvents(fit Fit) (obstacles []PoolObstacle) {
+	if failure := p.capacityErrorOf(fit.Pool, !fit.OK()); failure != nil {
+		obstacles = append(obstacles, PoolObstacle{Kind: LaunchFailed, Message: failure.Reason + ": " + failure.Message, Event: failure, Inferred: true})
 	}
 	// Karpenter repeats this event every minute, and leaves such a pool out of the pod's event.
 	for _, event := range slices.Backward(p.events[eventObject{kind: "NodePool", name: fit.Pool.Name}]) {
 		if event.Reason == noInstanceTypesReason && passing.Within(passing.Nomination, facts.LastSeen(*event), p.at) {
-			fit.add(PoolObstacle{Kind: PoolRejects, Message: event.Message, Event: event, Inferred: true})
-			break
+			return append(obstacles, PoolObstacle{Kind: PoolRejects, Message: event.Message, Event: event, Inferred: true})
 		}
 	}
+	return obstacles
 }
 
 // isStillNominated reports whether Karpenter's last word on the pod is a recent nomination, whose launch has not failed.

@@ -9,11 +9,11 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/utils/ptr"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/scheduling/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -46,11 +46,15 @@ type Offer struct {
 	Unknown string
 	// FullPool and FullGroup could take the pod, but are at their limit.
 	FullPool, FullGroup string
+	// IsExpendable is set if Cluster Autoscaler may run, but adds no node for the pod's priority.
+	IsExpendable bool
 }
 
-// NewSupply returns the supply of a snapshot's autoscalers, before any node is added.
-func NewSupply(s *snapshot.Snapshot) *Supply {
-	growth := s.Derived(growthKey{}, func() any { return readGrowth(s) }).(Growth)
+// NewSupply returns the supply of a snapshot's autoscalers, before any node is added. settings replace those of
+// [AutoscalerSettings], unless they are nil.
+func NewSupply(s *snapshot.Snapshot, settings *autoscaler.Settings) *Supply {
+	growth := growthOf(s)
+	growth.settings = settings
 	models := s.Derived(nodeModelsKey{}, func() any { return readNodeModels(growth) }).(*nodeModels)
 	return &Supply{growth: growth, models: models, added: map[string]int64{}}
 }
@@ -61,7 +65,9 @@ func (s *Supply) Offer(pod *corev1.Pod, from podfit.Host) (offer Offer) {
 	if own.OnFargate() || platform.Of(from.Node).Name == platform.Autopilot {
 		return Offer{Serverless: true}
 	}
-	offer.Unknown = s.unreadAutoscaler(from.Node)
+	if name := from.Node.Labels[karpenter.NodePoolLabel]; name != "" && len(s.growth.Pools) == 0 {
+		offer.Unknown = "NodePool " + name + " was not read"
+	}
 	pools := slices.SortedFunc(maps.Values(s.growth.Pools), func(left, right *karpenter.NodePool) int {
 		return cmp.Or(cmp.Compare(ptr.Deref(right.Spec.Weight, 0), ptr.Deref(left.Spec.Weight, 0)), cmp.Compare(left.Name, right.Name))
 	})
@@ -70,7 +76,7 @@ func (s *Supply) Offer(pod *corev1.Pod, from podfit.Host) (offer Offer) {
 			s.offerFromPool(&offer, pool, pod, from)
 		}
 	}
-	s.offerFromGroups(&offer, pod)
+	s.offerFromGroups(&offer, pod, from.Node)
 	return offer
 }
 
@@ -110,23 +116,10 @@ func (s *Supply) CanReplace(node *corev1.Node) bool {
 	return true
 }
 
-// unreadAutoscaler says which autoscaler may manage a node although its settings were not read, or returns "".
-func (s *Supply) unreadAutoscaler(node *corev1.Node) string {
-	if name := node.Labels[karpenter.NodePoolLabel]; name != "" && len(s.growth.Pools) == 0 {
-		return "NodePool " + name + " was not read"
-	}
-	isHosted := platform.ProviderOf(node.Labels).HostsAutoscaler
-	mayRun := s.growth.groupsUnread || (isHosted && !s.models.hasNoStatus)
-	if mayRun && len(s.growth.Groups) == 0 {
-		return "Cluster Autoscaler's node groups were not read"
-	}
-	return ""
-}
-
 func (s *Supply) offerFromPool(offer *Offer, pool *karpenter.NodePool, pod *corev1.Pod, from podfit.Host) {
 	models := s.models.byPool[pool.Name]
 	if len(models) == 0 {
-		models = []podfit.Host{withoutDevices(from.Emptied())}
+		models = []podfit.Host{newHostOfEmptyPool(s.growth.Snap, pool, from.Node)}
 	}
 	for _, model := range models {
 		model.Node = s.nodeOfPool(pool, model.Node, pod)
@@ -149,15 +142,6 @@ func (s *Supply) offerFromPool(offer *Offer, pool *karpenter.NodePool, pod *core
 	}
 }
 
-// withoutDevices returns a host without its extended resources, which say nothing about the nodes of another pool.
-func withoutDevices(host podfit.Host) podfit.Host {
-	isDevice := func(name corev1.ResourceName, _ resource.Quantity) bool { return podfit.IsExtendedResource(name) }
-	host.Node = host.Node.DeepCopy()
-	maps.DeleteFunc(host.Node.Status.Capacity, isDevice)
-	maps.DeleteFunc(host.Node.Status.Allocatable, isDevice)
-	return host
-}
-
 func (s *Supply) offerInZones(offer *Offer, pool *karpenter.NodePool, model podfit.Host) {
 	ownZone := model.Node.Labels[corev1.LabelTopologyZone]
 	if ownZone == "" {
@@ -171,9 +155,18 @@ func (s *Supply) offerInZones(offer *Offer, pool *karpenter.NodePool, model podf
 	}
 }
 
-func (s *Supply) offerFromGroups(offer *Offer, pod *corev1.Pod) {
+func (s *Supply) offerFromGroups(offer *Offer, pod *corev1.Pod, from *corev1.Node) {
+	isHosted := platform.ProviderOf(from.Labels).HostsAutoscaler
+	mayRun := s.growth.groupsUnread || (isHosted && !s.models.hasNoStatus)
+	if mayRun && s.growth.isExpendable(pod) {
+		offer.IsExpendable = true
+		return
+	}
+	if mayRun && len(s.growth.Groups) == 0 {
+		offer.Unknown = cmp.Or(offer.Unknown, "Cluster Autoscaler's node groups were not read")
+	}
 	for _, group := range s.growth.Groups {
-		models := s.models.byGroup[group.Name]
+		models := slices.DeleteFunc(slices.Clone(s.growth.modelsByGroup()[group.Name]), func(model podfit.Host) bool { return model.Unread })
 		if isFull := group.Max > 0 && group.Size()+s.added[group.Name] >= group.Max; isFull {
 			if slices.ContainsFunc(models, func(model podfit.Host) bool { return podfit.IsNodeEligible(pod, model.Node) }) {
 				offer.FullGroup = cmp.Or(offer.FullGroup, group.Name)
@@ -203,12 +196,10 @@ func (s *Supply) newNode(model podfit.Host, nodeLabels labels.Set, pool string) 
 	return NewNode{Host: model, Pool: pool}
 }
 
-// nodeOfPool returns a node of the model's size, with the labels and taints that a pool would give it for a pod.
+// nodeOfPool returns a new node of a pool, with the values that Karpenter would choose for a pod where the pool allows several.
 func (s *Supply) nodeOfPool(pool *karpenter.NodePool, model *corev1.Node, pod *corev1.Pod) *corev1.Node {
-	node := &corev1.Node{Spec: corev1.NodeSpec{Taints: pool.Spec.Template.Spec.Taints}}
-	node.Status = corev1.NodeStatus{Capacity: model.Status.Capacity, Allocatable: model.Status.Allocatable}
-	node.Labels = labels.Merge(model.Labels, pool.Spec.Template.Metadata.Labels)
-	maps.Copy(node.Labels, classOf(pool).FixedLabels(pool.Name))
+	node := new(*model)
+	node.Labels = maps.Clone(model.Labels)
 	term, _ := firstSatisfiableTerm(offeredLabels(s.growth.Snap, pool), requiredTerms(pod), classOf(pool).IsWellKnownLabel)
 	for _, expression := range term {
 		required := podfit.RequiredLabel{Requirement: expression}
@@ -243,11 +234,11 @@ func enlarged(node *corev1.Node, multiple float64) *corev1.Node {
 	return &larger
 }
 
-// nodeModels are present nodes without their workloads, which stand for the new nodes of their pools.
+// nodeModels are the new nodes of the NodePools.
 type nodeModels struct {
-	// byPool has one for each instance type, and byGroup one for each zone.
-	byPool, byGroup map[string][]podfit.Host
-	zones           []string
+	// byPool has one for each instance type.
+	byPool map[string][]podfit.Host
+	zones  []string
 	// hasNoStatus is set if Cluster Autoscaler's status is known not to exist.
 	hasNoStatus bool
 }
@@ -257,36 +248,21 @@ type nodeModelsKey struct{}
 func readNodeModels(g Growth) *nodeModels {
 	const maxTypes = 16
 	_, err := g.Snap.File("cluster/cluster-autoscaler-status.yaml")
-	models := &nodeModels{byPool: map[string][]podfit.Host{}, byGroup: map[string][]podfit.Host{}, hasNoStatus: errors.Is(err, fs.ErrNotExist)}
+	models := &nodeModels{byPool: map[string][]podfit.Host{}, hasNoStatus: errors.Is(err, fs.ErrNotExist)}
 	view := facts.SchedulerView(g.Snap)
 	models.zones = g.KnownZones(view, &corev1.Pod{})
 	for i := range view.Hosts {
 		host := &view.Hosts[i]
 		if pool := host.Node.Labels[karpenter.NodePoolLabel]; pool != "" && len(models.byPool[pool]) < maxTypes {
-			models.byPool[pool] = withModel(models.byPool[pool], host, corev1.LabelInstanceTypeStable)
-		}
-	}
-	if len(g.Groups) == 0 {
-		return models
-	}
-	for group, nodes := range g.nodesByGroup() {
-		for _, node := range nodes {
-			models.byGroup[group] = withModel(models.byGroup[group], view.Host(node.Name), corev1.LabelTopologyZone)
+			isAlike := func(model podfit.Host) bool {
+				return model.Node.Labels[corev1.LabelInstanceTypeStable] == host.Node.Labels[corev1.LabelInstanceTypeStable]
+			}
+			if !host.Unread && !slices.ContainsFunc(models.byPool[pool], isAlike) {
+				models.byPool[pool] = append(models.byPool[pool], NewHostLike(g.Snap, host, modelName))
+			}
 		}
 	}
 	return models
-}
-
-// withModel adds the model of a host, unless another has the same value of a label.
-func withModel(models []podfit.Host, host *podfit.Host, key string) []podfit.Host {
-	isAlike := func(model podfit.Host) bool { return model.Node.Labels[key] == host.Node.Labels[key] }
-	if host.Unread || slices.ContainsFunc(models, isAlike) {
-		return models
-	}
-	model := host.Emptied()
-	model.Node = NewNodeLike(host.Node)
-	model.Node.Status = corev1.NodeStatus{Capacity: host.Node.Status.Capacity, Allocatable: host.Node.Status.Allocatable}
-	return append(models, model)
 }
 
 // showsEveryType reports whether a NodePool allows only instance types that its nodes have.

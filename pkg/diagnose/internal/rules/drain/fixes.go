@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/drains"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/operators"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/supply"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -45,6 +46,16 @@ func fixesFor(c *scaledown.Cluster, cause drains.Pod) []scaledown.FixOption {
 		return []scaledown.FixOption{roomFix(cause)}
 	case drains.VolumeLost:
 		return []scaledown.FixOption{moveData(name)}
+	case drains.DataDirLost:
+		return advise("move the data first", check.Remedy{
+			Summary: "First move the files of " + name + " from its volume " + drains.DataDirOf(pod).Name + " to a PersistentVolumeClaim, or back them up.",
+		})
+	case drains.IgnoredByKarpenter:
+		required, _ := supply.IgnoredRequirement(pod)
+		return []scaledown.FixOption{dropRequirement(name, required)}
+	case drains.ServedByDRA:
+		summary := "Check that another node has free devices for " + name + ", and then add --accept unknown."
+		return advise("check the devices", check.Next(summary, change.Inspect("", "get", "resourceslices")))
 	case drains.DiskInUse:
 		return advise("keep them together", check.Remedy{
 			Summary: "Keep the pods that share the volume of " + name + " on one node by a required pod affinity, or use a ReadWriteMany volume.",

@@ -40,6 +40,12 @@ func roomFix(pod drains.Pod) scaledown.FixOption {
 		return manual("uncordon a node", "First uncordon node "+room.Cordoned+" if its maintenance is over, or add a node that "+pod.Name()+" can use.")
 	case room.Exclusion != nil:
 		return exclusionFix(pod.Name(), *room.Exclusion)
+	case room.LostLabel != "":
+		return manual("label the pool", "Add "+room.LostLabel+" to the node labels of "+poolText(room.Pool)+", or change what "+pod.Name()+" selects. Only some of its nodes have that label.")
+	case len(room.Daemons) > 0:
+		return roomBesideDaemons(pod.Name(), poolText(room.Pool), room.Daemons)
+	case room.Like != nil && room.IsExpendable:
+		return manual("add a node", "First add a node "+needOf(pod)+", "+placeText(nodesLike(room.Like))+". Or give it a priority of at least Cluster Autoscaler's --expendable-pods-priority-cutoff.")
 	case room.Like != nil:
 		return manual("add a node", "First add a node "+needOf(pod)+", "+placeText(nodesLike(room.Like))+".")
 	}
@@ -60,6 +66,12 @@ func exclusionFix(name string, fit supply.Fit) scaledown.FixOption {
 		next := check.Next(fit.String()+", so it launches no node for "+name+". Find out why.", change.Plugin("explain", "nodepool", fit.Pool.Name))
 		return scaledown.FixOption{Remedy: next, Action: "check the NodePool"}
 	}
+	if obstacle.Kind == supply.PodIgnored {
+		return dropRequirement(name, obstacle.Required)
+	}
+	if len(obstacle.Daemons) > 0 {
+		return roomBesideDaemons(name, "NodePool "+fit.Pool.Name, obstacle.Daemons)
+	}
 	advice := "Change " + cmp.Or(obstacle.Offered.Field, supply.RequirementsField) + ", or what " + name + " requires."
 	switch {
 	case obstacle.Kind == supply.PoolTaint:
@@ -70,6 +82,23 @@ func exclusionFix(name string, fit supply.Fit) scaledown.FixOption {
 		advice = "Allow that in " + cmp.Or(obstacle.Offered.Field, supply.RequirementsField) + ", or move the data of " + name + "."
 	}
 	return scaledown.FixOption{Remedy: check.Remedy{Summary: fit.String() + ". " + advice}, Action: "edit it or its NodePool"}
+}
+
+func dropRequirement(name string, required podfit.RequiredLabel) scaledown.FixOption {
+	summary := "Remove the requirement " + required.String() + " from " + name + ", because Karpenter launches no node for a Pending pod that has it."
+	return scaledown.FixOption{Remedy: check.Remedy{Summary: summary}, Action: "edit its affinity"}
+}
+
+func roomBesideDaemons(name, pool string, daemons supply.Daemons) scaledown.FixOption {
+	summary := "Give " + pool + " a larger instance type, or lower the requests of " + name + " or of " + daemons.String() + ". A new node must hold them together."
+	return scaledown.FixOption{Remedy: check.Remedy{Summary: summary}, Action: "use larger nodes"}
+}
+
+func poolText(name string) string {
+	if name == "" {
+		return "its node's pool"
+	}
+	return "pool " + name
 }
 
 func moveData(name string) scaledown.FixOption {

@@ -76,7 +76,7 @@ func (s Simulation) Together() Simulated {
 }
 
 func (s Simulation) simulate(nodes []string, edited *drains.Edited) drains.Result {
-	return drains.Of(s.Snap).Simulate(drains.Request{Nodes: nodes, At: s.At, Edited: edited})
+	return drains.Of(s.Snap).Simulate(drains.Request{Nodes: nodes, At: s.At, Edited: edited, Autoscaler: &s.Autoscaler().Settings})
 }
 
 // isObstacle reports whether an outcome withholds the command. A drain that hangs has none, even if that is accepted.

@@ -33,6 +33,8 @@ var shortCauses = map[report.Reason]string{
 	drains.NoController:       "it has no controller",
 	drains.JobFails:           "the eviction fails the Job",
 	drains.VolumeLost:         "local volumes are deleted",
+	drains.IgnoredByKarpenter: "Karpenter ignores it while Pending",
+	drains.ServedByDRA:        "DRA serves its devices",
 	drains.Returns:            "returns to the cordoned node",
 	drains.NoReadyPod:         "briefly no Ready pod",
 }
@@ -47,12 +49,20 @@ func shortCause(pod drains.Pod) string {
 		return "tied to a local volume"
 	case pod.Reason == drains.Unschedulable && pod.Room.IsPinned:
 		return "selects one host name"
+	case pod.Reason == drains.Unschedulable && pod.Room.LostLabel != "":
+		return "a new node lacks " + pod.Room.LostLabel
+	case pod.Reason == drains.Unschedulable && isCrowdedOut(pod.Room):
+		return "no room beside the DaemonSets of a new node"
 	case pod.Reason == drains.Unschedulable && pod.Room.Exclusion != nil && pod.Room.FullPool == "":
 		return "its NodePool cannot serve it"
 	case pod.Reason == drains.Unschedulable && pod.Room.Like != nil:
 		return "fits on no other node"
 	}
 	return cmp.Or(shortCauses[pod.Reason], pod.Why)
+}
+
+func isCrowdedOut(room *drains.MissingRoom) bool {
+	return len(room.Daemons) > 0 || (room.Exclusion != nil && len(room.Exclusion.Obstacles[0].Daemons) > 0)
 }
 
 func shortRefusal(pod drains.Pod) string {

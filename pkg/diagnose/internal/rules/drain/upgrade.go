@@ -25,8 +25,10 @@ type Upgrade struct {
 	// Strategy is empty for that of each node's platform.
 	Strategy report.UpgradeStrategy
 	// Accept has outcomes, each alone or as OUTCOME@NAMESPACE/NAME.
-	Accept   []string
-	Progress func(done, of int) error
+	Accept []string
+	// OwnerLabel is the label that names the owner of a workload or node, or "".
+	OwnerLabel string
+	Progress   func(done, of int) error
 }
 
 // The reasons for which Karpenter does not begin with a node.
@@ -41,7 +43,11 @@ func (u Upgrade) Command() change.Steps {
 	if u.Strategy != "" {
 		flag += "=" + string(u.Strategy)
 	}
-	return withAccepted(change.Plugin(slices.Concat([]string{"plan"}, u.Pools, []string{flag})...), u.Accept)
+	command := change.Plugin(slices.Concat([]string{"plan"}, u.Pools, []string{flag})...)
+	if u.OwnerLabel != "" {
+		command = command.Flags("--owner-label", u.OwnerLabel)
+	}
+	return withAccepted(command, u.Accept)
 }
 
 // Simulate upgrades the nodes, and again with the fixes for all that stands in the way.
@@ -59,7 +65,7 @@ func (u Upgrade) Simulate() (Simulated, error) {
 }
 
 func (u Upgrade) request() drains.UpgradeRequest {
-	request := drains.UpgradeRequest{Strategy: u.Strategy, At: u.At, Progress: u.Progress}
+	request := drains.UpgradeRequest{Strategy: u.Strategy, At: u.At, Autoscaler: &u.Autoscaler().Settings, Progress: u.Progress}
 	for _, node := range u.Nodes {
 		request.Nodes = append(request.Nodes, node.Name)
 	}
@@ -171,7 +177,25 @@ func acceptValue(effect drains.Effect) string {
 	return string(effect.Outcome) + "@" + nameOf(effect.Cause.Workload)
 }
 
+// ownerOf returns the value of a subject's OwnerLabel, or else its namespace. It is "" without that label's name.
+func (u Upgrade) ownerOf(subject workload.Subject) string {
+	if u.OwnerLabel == "" {
+		return ""
+	}
+	if pool := u.Karpenter.Pools[subject.Name]; pool != nil && subject.Kind == "NodePool" {
+		return cmp.Or(pool.Labels[u.OwnerLabel], pool.Spec.Template.Metadata.Labels[u.OwnerLabel])
+	}
+	if host := facts.SchedulerView(u.Snap).Host(subject.Name); host != nil && subject.Kind == "Node" {
+		return host.Node.Labels[u.OwnerLabel]
+	}
+	return cmp.Or(drains.Of(u.Snap).LabelOf(subject, u.OwnerLabel), subject.Namespace)
+}
+
 func (u Upgrade) accepts(effect drains.Effect) bool {
+	canAtWorstBeLost := effect.Cause.Reason == drains.MachineMayBeDeleted && effect.Outcome == report.UpgradeUnknown
+	if canAtWorstBeLost && u.accepts(drains.Effect{Outcome: report.UpgradeLost, Cause: effect.Cause}) {
+		return true
+	}
 	return slices.Contains(u.Accept, string(effect.Outcome)) || slices.Contains(u.Accept, acceptValue(effect))
 }
 

@@ -227,6 +227,7 @@ func (r *repairs) output() *report.Upgrade {
 func (r *repairs) outputOf(subject workload.Subject) report.UpgradeSubject {
 	effects := r.before.effects[subject]
 	out := report.UpgradeSubject{Namespace: subject.Namespace, Kind: subject.Kind, Name: subject.Name, Outcome: worstOutcome(effects)}
+	out.Owner = r.ownerOf(subject)
 	out.MayLoseAllReplicas = r.isUnguarded[subject]
 	for _, effect := range effects {
 		out.Effects = append(out.Effects, report.UpgradeEffect{

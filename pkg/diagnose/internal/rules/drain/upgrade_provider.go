@@ -5,6 +5,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/drains"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -13,29 +14,30 @@ import (
 
 // This file says where a provider's upgrade goes beyond the simulated one.
 
-// keptVolumesWarning names the local volumes that survive only because the default strategy assumes that their machines stay.
+// keptVolumesWarning names the local volumes on the nodes of no known provider. They survive only if their machines stay.
 func (r *repairs) keptVolumesWarning() report.Cautions {
 	if r.Strategy != "" {
 		return nil
 	}
 	var users []drains.Pod
-	usually := ""
 	for _, node := range r.Nodes {
-		provider := platform.UpgraderOf(node)
 		for _, user := range drains.Of(r.Snap).LocalVolumesOn(node.Name) {
-			if provider.DeletesMachine || r.accepts(drains.Effect{Outcome: report.UpgradeLost, Cause: user}) {
-				continue
-			}
-			users = append(users, user)
-			if provider.Name != "" {
-				usually = ", as " + provider.Name + " usually does,"
+			if platform.UpgraderOf(node).Name == "" && !r.accepts(drains.Effect{Outcome: report.UpgradeLost, Cause: user}) {
+				users = append(users, user)
 			}
 		}
 	}
 	if len(users) == 0 {
 		return nil
 	}
-	return report.Warn(report.CautionDataLoss, "Replacing the machines"+usually+" deletes the local volumes of "+drains.Names(users)+". --upgrade=surge simulates that.")
+	return report.Warn(report.CautionDataLoss, "Replacing the machines deletes the local volumes of "+drains.Names(users)+". --upgrade=surge simulates that.")
+}
+
+// askForStrategy is the action if the plugin cannot tell whether the machines stay.
+func (r *repairs) askForStrategy() check.Remedy {
+	surge := r.Upgrade
+	surge.Strategy = report.UpgradeSurge
+	return check.Next("Find out whether your upgrade keeps the machines. If it does, write --upgrade=in-place. Otherwise, run:", surge.Command())
 }
 
 // providerRemarks has what matters of each provider's ways, the most harmful first.
@@ -53,7 +55,7 @@ func (r *repairs) providerRemarks() (remarks []string) {
 	for _, provider := range providers {
 		nodes := nodesOf[provider]
 		assumesNoSurge := provider.DeletesMachine && !provider.Surges && r.Strategy == ""
-		if assumesNoSurge && r.happensOn(nodes, hasReason(drains.VolumeLost)) {
+		if assumesNoSurge && r.happensOn(nodes, goesWithMachine) {
 			remarks = append(remarks, provider.Name+" deletes each machine with its disks. If yours stay, write --upgrade=in-place.")
 		}
 		if assumesNoSurge && r.happensOn(nodes, r.lacksRoom) {
@@ -67,6 +69,11 @@ func (r *repairs) providerRemarks() (remarks []string) {
 		}
 	}
 	return remarks
+}
+
+func goesWithMachine(effect drains.Effect) bool {
+	cause := effect.Cause
+	return cause.Reason == drains.VolumeLost || (cause.Reason == drains.DataDirLost && drains.DataDirOf(cause.Pod).HostPath != nil)
 }
 
 // lacksRoom reports whether an effect stands in the way because a pod finds no room, which a surge node would have.

@@ -76,6 +76,9 @@ func (r *repairs) obstacleLike(effect drains.Effect) *obstacle {
 }
 
 func (r *repairs) fixesOf(cause drains.Pod) []scaledown.FixOption {
+	if cause.Reason == drains.MachineMayBeDeleted {
+		return advise("choose a strategy", r.askForStrategy())
+	}
 	if cause.Reason != budgetNeverAllows && cause.Reason != nodeDoNotDisrupt {
 		return upgradeFixesFor(r.Cluster, cause)
 	}
@@ -168,7 +171,7 @@ func needsSpare(cause drains.Pod) bool {
 func (r *repairs) spareFor(cause drains.Pod, spares []report.NodesToAdd) int {
 	view := facts.SchedulerView(r.Snap)
 	return slices.IndexFunc(spares, func(spare report.NodesToAdd) bool {
-		node := supply.NewNodeLike(view.Host(spare.Like).Node)
+		node := supply.NewHostLike(r.Snap, view.Host(spare.Like), "a spare node").Node
 		return podfit.IsNodeEligible(cause.Pod, node) && (!needsZone(cause) || spare.Zone == nodesLike(cause.Room.Like).Zone)
 	})
 }

@@ -125,9 +125,7 @@ func (r *repairs) lastAdvice() check.Remedy {
 	case node != "":
 		return check.Next("Check node "+node+". Karpenter replaces no node of its pool until the budget is free.", change.ExplainNode(node))
 	case len(r.keptVolumesWarning()) > 0:
-		surge := r.Upgrade
-		surge.Strategy = report.UpgradeSurge
-		return check.Next("Find out whether your upgrade keeps the machines. If it does, write --upgrade=in-place. Otherwise, run:", surge.Command())
+		return r.askForStrategy()
 	case len(r.forced) > 0:
 		return check.Remedy{Summary: "Make these changes, or each node with such a pod uses up the budget until its deadline. Then run this again."}
 	case len(r.unguarded) > 0:

@@ -47,9 +47,10 @@ func (r *repairs) table() *screen.Table {
 	rows := slices.Concat(r.obstacleRows(), r.unreadRows(), r.harmlessRows())
 	slices.SortStableFunc(rows, func(left, right row) int { return cmp.Compare(left.rank, right.rank) })
 	table := newWorkloadTable()
+	table.Columns = slices.Insert(table.Columns, 1, screen.Column{Head: "OWNER"})
 	notable := 0
 	for _, one := range rows {
-		table.Add(one.name(), one.outcome, one.fix)
+		table.Add(one.name(), r.ownersOf(one), one.outcome, one.fix)
 		table.Keys = append(table.Keys, one.key)
 		if one.rank < outageWithVolume {
 			notable++
@@ -58,12 +59,29 @@ func (r *repairs) table() *screen.Table {
 			table.Noun = "row"
 		}
 	}
+	if r.OwnerLabel == "" {
+		table.Drop("OWNER")
+	}
 	if !slices.ContainsFunc(rows, func(one row) bool { return one.fix != "" }) {
 		table.Drop("FIX")
 	} else if len(r.obstacles) > 0 {
 		table.MaxLines = min(table.MaxLines, notable+1)
 	}
 	return table
+}
+
+// ownersOf names the owner of a row's subjects, or counts them if they differ. JSON has each.
+func (r *repairs) ownersOf(one row) string {
+	var owners []string
+	for _, subject := range one.subjects {
+		if owner := r.ownerOf(subject); owner != "" {
+			owners = appendNew(owners, owner)
+		}
+	}
+	if len(owners) > 1 {
+		return check.Plural(len(owners), "owner")
+	}
+	return cmp.Or(strings.Join(owners, ""), "<none>")
 }
 
 // name counts the workloads of a shared row or, without any, its nodes or NodePools.
@@ -240,7 +258,7 @@ func (r *repairs) forcedClause(cause drains.Pod) row {
 
 func lostDataDir(effects []drains.Effect) string {
 	if i := slices.IndexFunc(effects, hasReason(drains.EmptyDirLost)); i >= 0 {
-		return drains.DataDirOf(effects[i].Cause.Pod)
+		return drains.EmptyDirNamedAsData(effects[i].Cause.Pod)
 	}
 	return ""
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
@@ -119,6 +120,10 @@ func (n *nodeCase) podsFitNowhere(need *need) check.Finding {
 		return f
 	}
 	if need.Need != nil {
+		if fit, isCrowdedOut := n.fixer().CrowdedOut(n.State, need.Pod); isCrowdedOut {
+			explainCrowdedOut(&f, diagnosis.PoolCauseOf(fit, need.Pod), need.Pod)
+			return f
+		}
 		setConstraintReason(&f, need.Constraint)
 		if need.Constraint.Kind == placement.ByNodeAffinity {
 			f.Remedies = n.fixer().Remedies(scaledown.ConstraintBlock(n.State, need.Need))
@@ -139,6 +144,17 @@ func (n *nodeCase) podsFitNowhere(need *need) check.Finding {
 	}
 	f.Remedies = append(f.Remedies, n.neededAdvice(need))
 	return f
+}
+
+// explainCrowdedOut adds to f the DaemonSets that leave a pod too little of a new node, with the fix for that.
+func explainCrowdedOut(f *check.Finding, cause diagnosis.PoolCause, pod *corev1.Pod) {
+	f.Headline = check.Headline("pod " + scaledown.PodName(pod) + " does not fit a new node beside the DaemonSets")
+	f.Reason = cause.Reason
+	f.Key = cause.Key
+	f.ShortFix = cause.ShortFix
+	f.Figures = cause.Figures
+	f.Because = append(f.Because, cause.Because...)
+	f.Remedies = []check.Remedy{cause.Remedy}
 }
 
 // explainPoolLimit adds to f the limit of need.limitedPool that prevents a new node, with the fixes for it.

@@ -15,6 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/supply"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -209,20 +210,17 @@ func nodeCreatedSince(pod *facts.Pod, e corev1.Event) bool {
 	return !known || slices.ContainsFunc(nodes, func(n corev1.Node) bool { return n.CreationTimestamp.After(facts.LastSeen(e)) })
 }
 
-// expendablePriorityCutoff is the default --expendable-pods-priority-cutoff of Cluster Autoscaler.
-const expendablePriorityCutoff = -10
-
 // ignoredByAutoscaler explains an expendable pod, for which Cluster Autoscaler adds no node.
 func ignoredByAutoscaler(pod *facts.Pod, nodeExpected bool) (status scaleUpStatus) {
 	priority := pod.Object.Spec.Priority
-	expendable := priority != nil && *priority < expendablePriorityCutoff
-	if nodeExpected || !expendable || !hasAutoscaler(pod) {
+	settings := supply.AutoscalerSettings(pod.Snap)
+	if nodeExpected || !autoscaler.IsExpendable(pod.Object, settings) || !hasAutoscaler(pod) {
 		return status
 	}
 	status.headline = fmt.Sprintf("no node is added for a priority of %d", *priority)
 	status.shortFix = "raise the pod's priority"
-	status.because = []report.Evidence{pod.PodField("spec.priority", fmt.Sprint(*priority), fmt.Sprintf("the Cluster Autoscaler adds no nodes for pods below %d", expendablePriorityCutoff))}
-	status.remedy = check.Remedy{Summary: fmt.Sprintf("If the pod is to run in any case, give it a priorityClassName of %d or more: the Cluster Autoscaler adds no nodes for pods below (--expendable-pods-priority-cutoff).", expendablePriorityCutoff)}
+	status.because = []report.Evidence{pod.PodField("spec.priority", fmt.Sprint(*priority), fmt.Sprintf("the Cluster Autoscaler adds no nodes for pods below %d", settings.ExpendablePriority))}
+	status.remedy = check.Remedy{Summary: fmt.Sprintf("If the pod is to run in any case, give it a priorityClassName of %d or more: the Cluster Autoscaler adds no nodes for pods below (--expendable-pods-priority-cutoff).", settings.ExpendablePriority)}
 	return status
 }
 
