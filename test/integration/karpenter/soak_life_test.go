@@ -15,10 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-var (
-	daemonSets  = schema.GroupVersionResource{Group: "apps", Version: "v1", Resource: "daemonsets"}
-	autoscalers = schema.GroupVersionResource{Group: "autoscaling", Version: "v2", Resource: "horizontalpodautoscalers"}
-)
+var autoscalers = schema.GroupVersionResource{Group: "autoscaling", Version: "v2", Resource: "horizontalpodautoscalers"}
 
 // The NodePools of the soak. All have ordinary life; all but healthyPool also have a fault.
 const (
