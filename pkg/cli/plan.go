@@ -45,14 +45,13 @@ func NewCmdPlan(streams genericiooptions.IOStreams) *cobra.Command {
 		Short: "Simulate consolidation, a change, a drain or an upgrade",
 		Long: templates.LongDesc(`
 			The plan shows where each NodePool or node group settles if nobody acts, which changes free
-			the most nodes, and what each saves and risks. With -f, it simulates your own changes
-			instead. The command only reads.
+			the most nodes, and what each saves and risks. It only reads.
 
-			With -f, the files are compared with --base, or else with the cluster, and only what differs
-			is checked. For --fail-on, a saving is info. A change is a warning if it drifts or deletes
+			With -f, it compares your files with --base, or else with the cluster, and simulates only what
+			differs. For --fail-on, a saving is info. A change is a warning if it drifts or deletes
 			nodes, raises the cost, leaves pods Pending, or adds a problem such as a blocker or a limit
 			below usage. What could not be checked exits with 1. --accept lets any of these pass. A drain or
-			an upgrade is a warning if it would hang, or leave a workload Pending or lost.`),
+			an upgrade is a warning if it would hang, leave a workload Pending, or lose pods or data.`),
 		Example: templates.Examples(`
 			# What would free nodes, and what would it save? (built-in recording)
 			kubectl noderes plan --from demo/fleet
