@@ -25,6 +25,8 @@ type bundledCluster struct {
 	at    time.Time
 	// version is the API server's.
 	version string
+	// hasNoKarpenter makes discovery say so, whatever the bundle records.
+	hasNoKarpenter bool
 }
 
 func bundled(t *testing.T, archive string) *bundledCluster {
@@ -83,7 +85,7 @@ func (c *bundledCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if r.URL.Path == "/apis/karpenter.sh" {
-		if c.lacksKarpenter() {
+		if c.hasNoKarpenter || c.lacksKarpenter() {
 			http.NotFound(w, r)
 			return
 		}

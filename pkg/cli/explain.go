@@ -79,7 +79,8 @@ func (o *explainOptions) explainIn(ctx context.Context, s *snapshot.Snapshot, ki
 			subject = want.Pods[i].String()
 		}
 		lost := failed[subject]
-		if lost != nil && len(want.Pods) == 0 && !collect.IsNodeGone(lost) {
+		isGone := collect.IsNodeGone(lost) || (len(want.Pods) > 0 && collect.IsGone(lost))
+		if lost != nil && !isGone { // events would explain it as deleted
 			errs = append(errs, lost)
 			continue
 		}

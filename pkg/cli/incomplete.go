@@ -21,6 +21,7 @@ func (o *outputOptions) checkComplete(reports []report.Report, hasFinding bool) 
 	for _, r := range reports {
 		reads = append(reads, r.Incomplete...)
 	}
+	o.warnOfDeniedReads(reports)
 	return o.checkFailedReads(reads, hasFinding, o.showsFailedReads())
 }
 
@@ -40,6 +41,20 @@ func (o *outputOptions) checkFailedReads(reads []report.FailedRead, hasFinding, 
 		}
 	}
 	return nil
+}
+
+// warnOfDeniedReads prints the denied reads that leave the reports complete, if the output format omits them.
+func (o *outputOptions) warnOfDeniedReads(reports []report.Report) {
+	if o.warnTo == nil || !o.forPrograms() || o.output == formatJSON || o.output == formatYAML {
+		return
+	}
+	var reads []report.FailedRead
+	for _, r := range reports {
+		reads = append(reads, r.Denied...)
+	}
+	for _, line := range render.Denied(reads, false) {
+		printMessage(o.warnTo(), "warning: "+line)
+	}
 }
 
 // withIgnoredReads returns a copy of the reports in which the failed reads that --ignore-forbidden accepts are marked as ignored.

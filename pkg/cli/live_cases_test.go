@@ -34,6 +34,8 @@ func TestLiveRunsFindWhatBundlesTell(t *testing.T) {
 		t.Run(question.Name(), func(t *testing.T) {
 			t.Parallel()
 			cluster := clusterOfFiles(t, question.files(t))
+			// Denied NodePools would change the answer about a Pending pod, unlike those that a bundle never asked for.
+			cluster.hasNoKarpenter = question.args[1] == "pod" && cluster.files["cluster/nodepools.karpenter.sh.json"] == nil
 			server := tlstest.NewServer(t, cluster)
 			config := configOf(t, server.URL, server.Certificate())
 			dir := t.TempDir()

@@ -156,6 +156,9 @@ func (q *topQuery) without(reading collect.TopReading) (notes []string, err erro
 	if gaps := reading.ExecGaps(); gaps != "" && q.want.Access == collect.AccessExec {
 		notes = append(notes, "not all containers were read: "+gaps)
 	}
+	if !q.isAccount() { // such a table names its own gaps
+		notes = append(notes, reading.APIGaps()...)
+	}
 	if !q.isAccount() && reading.UsesMetricsAPI() {
 		notes = append(notes, "without a kubelet, CPU and memory (the working set) come from metrics.k8s.io, which does not report throttling")
 	}

@@ -3,17 +3,17 @@ package collect
 import (
 	"context"
 	"encoding/json"
-	"slices"
+	"errors"
 
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot/records/unread"
 )
 
 // WithAllNodes returns a copy of a snapshot with all nodes and pods of the cluster, which show where else a pod fits. The objects that it
-// already has stay as they are. If the API server refuses a list, it returns the snapshot unchanged. Any other failure is added as a
-// failed read.
+// already has stay as they are. If a list fails, it adds only that failure.
 func WithAllNodes(ctx context.Context, client *Client, s *snapshot.Snapshot) (*snapshot.Snapshot, error) {
 	return withLists(ctx, client, s, nodesAndPods)
 }
@@ -26,20 +26,18 @@ func WithAllPDBs(ctx context.Context, client *Client, s *snapshot.Snapshot) (*sn
 func withLists(ctx context.Context, client *Client, s *snapshot.Snapshot, lists []struct{ resource, path string }) (*snapshot.Snapshot, error) {
 	ctx = apiclient.WithIdleTimeout(ctx, apiclient.IdleTimeoutDivisor, nil)
 	c := newCollector(ctx, client, Request{})
+	ctx = c.readingFor(ctx, unread.ForFix)
 	errs := make([]error, len(lists))
 	for i, list := range lists {
 		c.work.Go(func() { errs[i] = c.list(ctx, list.resource, list.path, nil, ofCluster) })
 	}
 	c.work.Wait()
-	if slices.ContainsFunc(errs, apiclient.Refuses) {
-		return s, nil
+	if errors.Join(errs...) != nil {
+		return c.withFailedReadsIn(ctx, s)
 	}
 	files := map[string][]byte{}
-	for i, list := range lists {
+	for _, list := range lists {
 		file := "cluster/" + list.resource + ".json"
-		if errs[i] != nil {
-			return s.WithFailedReads([]snapshot.FailedRead{newFailedRead(file, errs[i], rightToList(list.resource))})
-		}
 		c.store.putAll(list.resource, itemsOfFile(s, file))
 		files[file] = encodeList(c.store.lists[list.resource])
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/collect/nodepod"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot/records/unread"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
@@ -247,6 +248,7 @@ func (c *collector) listPodsIn(ctx context.Context, namespace string, query url.
 		err := c.client.api.Each(ctx, "/api/v1/pods", query, apiclient.Protobuf, visit)
 		wrapped := apiclient.WrapError(err, "", "list pods of all namespaces")
 		if apiclient.HasStatus(err, http.StatusForbidden) && c.listPodsOfEachNamespace(ctx, query, visit) {
+			apiclient.Account(err)
 			return nil
 		}
 		return wrapped
@@ -264,7 +266,7 @@ func (c *collector) listPodsOfEachNamespace(ctx context.Context, query url.Value
 	names := c.client.names(ctx, "/api/v1/namespaces")
 	listedCount := 0
 	for _, name := range names {
-		if c.listPodsIn(ctx, name, query, visit) == nil {
+		if c.listPodsIn(apiclient.WithoutObserver(ctx), name, query, visit) == nil {
 			listedCount++
 		}
 	}
@@ -396,7 +398,7 @@ func (c *collector) copyPreviouslyScannedNodes(ctx context.Context, listsNodes b
 		}
 		if !listsNodes && apiclient.ValidatePathSegments(name) == nil {
 			c.work.Go(func() { // without the Node object, fixes for its pods are marked unchecked
-				if data, err := c.client.api.Get(ctx, apiclient.NodePath(name), nil); err == nil {
+				if data, err := c.client.api.Get(c.readingFor(ctx, unread.ForCheck), apiclient.NodePath(name), nil); err == nil {
 					_ = c.store.putRequested("nodes", types.NamespacedName{Name: name}, data)
 				}
 			})

@@ -14,6 +14,10 @@
 //   - kubeletReader and usageReader: the reads of kubelets and of the Metrics API.
 //   - pendingPods: what the selected pods wait for.
 //   - subjectErrors: why an object that the user named could not be read.
+//   - failedRequests: each read that failed.
+//
+// A failed read always leaves a gap, even if its caller ignores the error. The caller only chooses the file that the gap is for
+// (recordGap), or says that the read serves less than the whole answer (readingFor).
 //
 // A live table keeps only the pod fields in pod_shape_fields.go. Pods that are equal in those are decoded once, and enter the snapshot as
 // replicas.
@@ -35,6 +39,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/debugpods"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot/records/podscope"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot/records/unread"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot/records/values"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -124,10 +129,11 @@ type Request struct {
 
 // collector is one run. Each theme has a type for its own state.
 type collector struct {
-	client  *Client
-	builder *snapshot.Builder
-	store   *objectStore
-	failed  *subjectErrors
+	client   *Client
+	builder  *snapshot.Builder
+	store    *objectStore
+	failed   *subjectErrors
+	requests failedRequests
 
 	// work has the reads that run in the background.
 	work sync.WaitGroup
@@ -178,6 +184,7 @@ func newCollector(ctx context.Context, client *Client, want Request) *collector 
 	c := &collector{
 		client: client, builder: builder, store: store, failed: newSubjectErrors(), removed: make(chan struct{}),
 
+		requests: failedRequests{all: map[failedRequest]bool{}},
 		events:   &eventLists{client: client, needs: newEventNeeds(want)},
 		nodes:    newNodeAccess(ctx, client, want),
 		kubelets: newKubeletReader(client, builder),
@@ -210,9 +217,10 @@ func Collect(ctx context.Context, client *Client, want Request) (*snapshot.Snaps
 		ctx = context.WithValue(ctx, scanKey{}, true)
 	}
 	c := newCollector(ctx, client, want)
+	ctx = c.readingFor(ctx, unread.ForCause)
 	var version string
 	if !want.ObjectsOnly {
-		c.work.Go(func() { version = serverVersion(apiclient.WithNarrowPolicy(ctx), client) })
+		c.work.Go(func() { version = c.serverVersion(ctx) })
 	}
 	c.startClusterReads(ctx, want)
 	if want.Census != nil {
@@ -247,7 +255,7 @@ func Collect(ctx context.Context, client *Client, want Request) (*snapshot.Snaps
 	if err := c.missingSubjects(ctx, want); err != nil {
 		return nil, nil, err
 	}
-	s, err := c.buildSnapshot(snapshot.Manifest{Tool: want.Tool, Server: version, Context: want.Context}, want.Now)
+	s, err := c.buildSnapshot(ctx, snapshot.Manifest{Tool: want.Tool, Server: version, Context: want.Context}, want.Now)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -279,9 +287,12 @@ func (c *collector) missingSubjects(ctx context.Context, want Request) error {
 	return errors.Join(errs...)
 }
 
-// serverVersion asks for the server's; a bundle does without.
-func serverVersion(ctx context.Context, client *Client) string {
-	data, err := client.api.Get(ctx, "/version", nil)
+// serverVersion returns the API server's version, or "".
+func (c *collector) serverVersion(ctx context.Context) string {
+	if !c.readsRemoval { // otherwise it also decides how evictions and Cluster Autoscaler are simulated
+		ctx = c.readingFor(ctx, unread.ForFix)
+	}
+	data, err := c.client.api.Get(apiclient.WithNarrowPolicy(ctx), "/version", nil)
 	var v struct {
 		GitVersion string `json:"gitVersion"`
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot/records/unread"
 	"github.com/noderes/kubectl-noderes/pkg/tables/nodeclass"
 )
 
@@ -61,10 +62,10 @@ func (c *collector) readComparedKind(ctx context.Context, kind string) {
 	}
 }
 
-// readAllQuotas lists the ResourceQuotas that the pods of plan -f must pass. The check notes a gap itself, and its verdict stays.
+// readAllQuotas lists the ResourceQuotas that the pods of plan -f must pass.
 func (c *collector) readAllQuotas(ctx context.Context) {
 	list := comparedPaths["ResourceQuota"]
-	err := c.list(ctx, list.resource, list.path, url.Values{}, ofNode)
+	err := c.list(c.readingFor(ctx, unread.ForCheck), list.resource, list.path, url.Values{}, ofNode)
 	c.store.setComplete(list.resource, err == nil)
 	c.recordListGap(list.resource, "", err, false)
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // readCronRuns stores when the latest pods of each CronJob were bound to each of Karpenter's nodes. They restart consolidateAfter, and are
-// often deleted at once. The read of Karpenter's events has the same list, and reports its failure.
+// often deleted at once.
 func (c *collector) readCronRuns(ctx context.Context) {
 	const runsPerNode = 3
 	type place struct{ node, namespace, cronJob string }

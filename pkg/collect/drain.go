@@ -11,6 +11,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot/records/unread"
 	"github.com/noderes/kubectl-noderes/pkg/tables/platform"
 )
 
@@ -65,9 +66,9 @@ func (c *collector) readReplicaSetsInUse(ctx context.Context) error {
 	return err
 }
 
-// readWhereDrainedPodsGo reads what a drain needs in a cluster without an autoscaler, for the advice about a node. That advice says what it
-// lacks, so a failed read is not recorded.
+// readWhereDrainedPodsGo reads what a drain needs in a cluster without an autoscaler, for the advice about a node.
 func (c *collector) readWhereDrainedPodsGo(ctx context.Context) {
+	ctx = c.readingFor(ctx, unread.ForFix)
 	var part sync.WaitGroup
 	defer part.Wait()
 	for _, list := range slices.Concat(cluster, forDrain, []listPath{statefulSetList}) {
@@ -86,12 +87,12 @@ func (c *collector) readWhereDrainedPodsGo(ctx context.Context) {
 	}
 }
 
-// readVirtualMachines lists KubeVirt's VMs, if a pod runs one. The outcome of such a pod says what it lacks, so a failed read is not recorded.
+// readVirtualMachines lists KubeVirt's VMs, if a pod runs one. The outcome of such a pod says what it lacks.
 func (c *collector) readVirtualMachines(ctx context.Context) {
 	if !c.store.anyContains("pods", `"VirtualMachineInstance"`) {
 		return
 	}
-	if c.list(ctx, platform.VirtualMachines, "/apis/kubevirt.io/v1/virtualmachineinstances", url.Values{}, ofCluster) == nil {
+	if c.list(c.readingFor(ctx, unread.ForCheck), platform.VirtualMachines, "/apis/kubevirt.io/v1/virtualmachineinstances", url.Values{}, ofCluster) == nil {
 		c.store.setComplete(platform.VirtualMachines, true)
 	}
 }

@@ -67,7 +67,7 @@ func TestDrainReadsVirtualMachinesWherePodsRunThem(t *testing.T) {
 			return denies
 		}
 		snap, _, err := Collect(t.Context(), s.client(t), forOneDrain)
-		if err != nil || len(snap.FailedReads()) > 0 {
+		if err != nil || len(requiredFailedReads(snap)) > 0 {
 			t.Fatal(err, snap.FailedReads())
 		}
 		data, _ := snap.CustomList(platform.VirtualMachines)

@@ -31,7 +31,6 @@ func (c *collector) checkSelectedNamespace(ctx context.Context, want Request) er
 		}
 	}
 	err := c.client.getNamespace(ctx, selection.Namespace)
-	c.recordGapUnlessDenied("cluster/namespaces.json", err, "get namespaces")
 	return namespaceNotFoundError(selection.Namespace, err)
 }
 
@@ -60,7 +59,7 @@ func (c *Client) objectExists(ctx context.Context, listPath, name string) bool {
 	if apiclient.ValidatePathSegments(name) != nil {
 		return false
 	}
-	_, err := c.api.Get(ctx, listPath+"/"+url.PathEscape(name), nil)
+	_, err := c.api.Get(apiclient.WithoutObserver(ctx), listPath+"/"+url.PathEscape(name), nil)
 	return err == nil
 }
 
@@ -69,7 +68,7 @@ func (c *Client) objectExists(ctx context.Context, listPath, name string) bool {
 func (c *Client) namespacesWithObject(ctx context.Context, listPath, name string) (namespaces []string) {
 	const maxNamespaces = 3
 	query := url.Values{"fieldSelector": {fields.OneTermEqualSelector("metadata.name", name).String()}, "resourceVersion": {"0"}}
-	_ = c.api.Each(ctx, listPath, query, apiclient.MetadataOnly, func(l apiclient.ListItem) error { // errors are ignored: this is only a hint
+	_ = c.api.Each(apiclient.WithoutObserver(ctx), listPath, query, apiclient.MetadataOnly, func(l apiclient.ListItem) error { // errors are ignored: this is only a hint
 		var object metav1.PartialObjectMetadata
 		if l.Decode(&object) == nil && object.Name == name {
 			namespaces = append(namespaces, object.Namespace)

@@ -20,12 +20,11 @@ func (c *collector) recordNodeGap(node, path string, err error, permission strin
 	c.builder.FailedRead(failedRead)
 }
 
-// recordGapUnlessDenied records why a file is missing, unless the request was denied or the resource does not exist. Use it for resources
-// that most users may not read, or that most clusters do not serve.
-func (c *collector) recordGapUnlessDenied(path string, err error, permission string) {
-	if err != nil && !apiclient.Refuses(err) {
-		c.recordGap(path, err, permission)
-	}
+// markUnread tells the rules that a list which most users may not read is missing. The failed request gets its own gap, which decides
+// whether a report is complete.
+func (c *collector) markUnread(resource string, err error, permission string) {
+	_, detail := apiclient.ReasonOf(err, permission)
+	c.builder.Gap(snapshot.Gap{Path: "cluster/" + resource + ".json", Reason: snapshot.ReasonRefused, Detail: detail})
 }
 
 // FailedRead converts the error of a request to a record of why path is missing from the snapshot.
@@ -36,6 +35,7 @@ func FailedRead(path, request string, err error) snapshot.FailedRead {
 // newFailedRead converts an error to a record of why path is missing from the snapshot. The record names permission as the failed
 // request, unless the data does not exist or a policy makes it unavailable.
 func newFailedRead(path string, err error, permission string) snapshot.FailedRead {
+	apiclient.Account(err)
 	failedRead := snapshot.FailedRead{Gap: snapshot.Gap{Path: path}}
 	failedRead.Reason, failedRead.Detail = apiclient.ReasonOf(err, permission)
 	unavailable := failedRead.Reason == snapshot.ReasonNotFound || failedRead.Reason == snapshot.ReasonRefused || errors.Is(err, errNoSeries)

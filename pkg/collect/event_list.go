@@ -51,13 +51,12 @@ type eventList struct {
 // covering returns a shared event list that includes the events of a namespace, or of all namespaces if it is "". It uses the cluster-wide
 // list if the request needs that anyway.
 func (l *eventLists) covering(ctx context.Context, namespace string) *eventList {
-	if l.needs.clusterWide {
-		all := l.listOnce(ctx, "")
-		if !apiclient.Refuses(all.err) { // otherwise RBAC may still allow the namespace
-			return all
-		}
+	if l.needs.clusterWide && !apiclient.Refuses(l.listOnce(ctx, "").err) { // otherwise RBAC may still allow the namespace
+		namespace = ""
 	}
-	return l.listOnce(ctx, namespace)
+	list := l.listOnce(ctx, namespace)
+	apiclient.Observe(ctx, list.err)
+	return list
 }
 
 // matching returns the events of a namespace, or of all namespaces if it is "", for which wanted returns true.
@@ -80,7 +79,7 @@ func (l *eventLists) forObject(ctx context.Context, object workload.Subject) ([]
 }
 
 func (l *eventLists) listOnce(ctx context.Context, namespace string) *eventList {
-	read, _ := l.byNamespace.LoadOrStore(namespace, onceValue(func() *eventList { return l.list(ctx, namespace) }))
+	read, _ := l.byNamespace.LoadOrStore(namespace, onceValue(func() *eventList { return l.list(apiclient.WithoutObserver(ctx), namespace) }))
 	return read.(func() *eventList)()
 }
 

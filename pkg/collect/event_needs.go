@@ -148,7 +148,7 @@ func excludeReasons(reasons []string) string {
 func (n *eventNeeds) mayNeed(ctx context.Context, event *corev1.Event) bool {
 	object := event.InvolvedObject
 	source := eventSource(event)
-	if n.scaleDown && (source == karpenterSource || source == autoscalerSource) {
+	if n.scaleDown && (trace.IsKarpenter(source) || source == autoscalerSource) {
 		return true
 	}
 	if object.Kind != "Pod" {

@@ -124,7 +124,7 @@ func (c *collector) readAttachConflicts(ctx context.Context, name types.Namespac
 	}
 }
 
-// readDebugPodEvents reads the events of earlier debug pods. They only add detail, so a failure leaves no gap.
+// readDebugPodEvents reads the events of earlier debug pods.
 func (c *collector) readDebugPodEvents(ctx context.Context) {
 	events, err := c.events.matching(ctx, "", func(event *corev1.Event) bool { return event.InvolvedObject.FieldPath == debugContainerPath })
 	if err == nil {
@@ -133,11 +133,11 @@ func (c *collector) readDebugPodEvents(ctx context.Context) {
 }
 
 // startEventLists lists, in the background, the events of the namespaces of a selection or scan, so that they arrive with the pods.
-// Their readers record a failure.
+// A failure counts only if a reader needs the list.
 func (c *collector) startEventLists(ctx context.Context) {
 	for namespace := range c.events.needs.podNamespaces {
 		if namespace == "" || apiclient.ValidatePathSegments(namespace) == nil {
-			c.work.Go(func() { c.events.covering(ctx, namespace) })
+			c.work.Go(func() { c.events.covering(apiclient.WithoutObserver(ctx), namespace) })
 		}
 	}
 }

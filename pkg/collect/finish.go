@@ -1,6 +1,7 @@
 package collect
 
 import (
+	"context"
 	"maps"
 	"slices"
 	"time"
@@ -12,7 +13,8 @@ import (
 
 // buildSnapshot writes the collected objects and returns the finished snapshot. Its capture time is the API server's time if that is known,
 // and otherwise now.
-func (c *collector) buildSnapshot(manifest snapshot.Manifest, now time.Time) (*snapshot.Snapshot, error) {
+func (c *collector) buildSnapshot(ctx context.Context, manifest snapshot.Manifest, now time.Time) (*snapshot.Snapshot, error) {
+	c.recordFailedRequests(ctx)
 	if err := c.writeCollected(); err != nil {
 		return nil, err
 	}
@@ -49,6 +51,19 @@ func (c *collector) writeCollected() error {
 	c.builder.Gap(snapshot.Gap{Path: "cluster", Reason: snapshot.ReasonRefused, Detail: "not requested"})
 	c.builder.Gap(snapshot.Gap{Path: "nodes", Reason: snapshot.ReasonRefused, Detail: "not requested"})
 	return nil
+}
+
+// withFailedReadsIn returns a snapshot that also has the failed reads of this collection, which added to it.
+func (c *collector) withFailedReadsIn(ctx context.Context, s *snapshot.Snapshot) (*snapshot.Snapshot, error) {
+	c.recordFailedRequests(ctx)
+	reads, err := c.builder.Build(s.Manifest())
+	if err != nil {
+		return nil, err
+	}
+	if len(reads.FailedReads()) == 0 {
+		return s, nil
+	}
+	return s.WithFailedReads(reads.FailedReads())
 }
 
 // encodeList joins items, which are compact JSON, into a List in the order of their keys.

@@ -285,6 +285,7 @@ func (c *collector) readHistory(ctx context.Context, named *history.Server, ask 
 // queryServers calls read on the named server or, if named is nil, on each discovered server until one answers, and returns the result
 // and that server's name. With allowForward, a denied API server proxy request falls back to a port-forward, which sends no credentials.
 func queryServers[T any](ctx context.Context, client *Client, named *history.Server, allowForward bool, read func(history.Server) (T, error)) (T, string, error) {
+	ctx = apiclient.WithoutObserver(ctx) // the callers know whether the user asked for history
 	var none T
 	if named != nil {
 		answer, err := read(client.api.WithRetryPolicy(*named))

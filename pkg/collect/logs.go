@@ -74,6 +74,7 @@ func (c *collector) readLog(ctx context.Context, pod *corev1.Pod, s corev1.Conta
 	}
 	noSuchRun := apiclient.HasStatus(err, http.StatusBadRequest) // as for the container of an evicted pod
 	if errors.Is(err, errLogGone) || noSuchRun {
+		apiclient.Account(err)
 		c.builder.Gap(snapshot.Gap{Path: file, Reason: snapshot.ReasonNotFound, Detail: errLogGone.Error()})
 	} else if err != nil {
 		c.recordGap(file, err, logRight)

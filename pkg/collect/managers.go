@@ -18,6 +18,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot/records/unread"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot/records/values"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 	"github.com/noderes/kubectl-noderes/pkg/workload/objectref"
@@ -30,7 +31,7 @@ const maxManagerDepth = 6
 var argoNamespaces = []string{"argocd", "openshift-gitops"}
 
 // readManagers follows, in the background, the chain of custom resources that manage an object, such as an Argo CD Application, and
-// stores a summary of each. A failed read does not make the report incomplete: only fixes need this data, and they report the failure.
+// stores a summary of each.
 func (c *collector) readManagers(ctx context.Context, object *metav1.ObjectMeta) {
 	if !c.objectsOnly {
 		c.followManagers(ctx, object, 0)
@@ -109,6 +110,7 @@ func (c *collector) followManagers(ctx context.Context, object *metav1.ObjectMet
 	if depth == maxManagerDepth {
 		return
 	}
+	ctx = c.readingFor(ctx, unread.ForCheck)
 	for _, ref := range values.References(object) {
 		// A reference may lack a namespace, so a placeholder is validated in its place.
 		isValid := apiclient.ValidatePathSegments(ref.Name, cmp.Or(ref.Namespace, "any"), ref.GroupResource().Group) == nil
@@ -133,7 +135,7 @@ func (c *collector) followManagers(ctx context.Context, object *metav1.ObjectMet
 	}
 }
 
-// listReaders keeps the paths that each Application reads. A diff says what it does not know, so a failed read is not recorded.
+// listReaders keeps the paths that each Application reads.
 func (c *collector) listReaders(ctx context.Context) {
 	var readers []values.Source
 	err := c.client.api.Each(ctx, comparedPaths[values.Application].path, url.Values{}, apiclient.WholeObjects, func(item apiclient.ListItem) error {
@@ -216,7 +218,8 @@ func getCustomObject(ctx context.Context, client *Client, api string, resource m
 		return list.Items[0], nil
 	}
 	for _, namespace := range argoNamespaces {
-		if data, err := getIn(namespace); err == nil {
+		if data, getErr := getIn(namespace); getErr == nil {
+			apiclient.Account(err)
 			return data, nil
 		}
 	}

@@ -50,7 +50,7 @@ func (c *Client) names(ctx context.Context, path string) []string {
 
 // metadata reads the first page of a list, and of it only what every object has.
 func (c *Client) metadata(ctx context.Context, path string, each func(*metav1.ObjectMeta)) {
-	data, err := c.api.GetAs(ctx, path, url.Values{"limit": {"500"}}, apiclient.MetadataOnly, nil)
+	data, err := c.api.GetAs(apiclient.WithoutObserver(ctx), path, url.Values{"limit": {"500"}}, apiclient.MetadataOnly, nil)
 	if err != nil {
 		return
 	}

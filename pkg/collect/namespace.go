@@ -72,7 +72,7 @@ func (c *collector) readAllPolicies(ctx context.Context) {
 	var reading sync.WaitGroup
 	for _, resource := range policyResources {
 		reading.Go(func() {
-			if c.list(ctx, resource, policyAPIPath(resource)+resource, nil, own) == nil {
+			if c.list(apiclient.WithoutObserver(ctx), resource, policyAPIPath(resource)+resource, nil, own) == nil {
 				c.settle(resource, nil)
 				c.asked.Store(policyAPIPath(resource)+resource, true)
 			}

@@ -173,7 +173,8 @@ func (c *collector) node(ctx context.Context, name string, object nodeObject) {
 	if !c.kubelets.hasAnswered(name) {
 		silent = unansweredErr
 	}
-	all := c.nodeFiles(ctx, name, object.data, configz, silent)
+	// The requests for a debug pod or an exec leave gaps for the files that they did not get.
+	all := c.nodeFiles(apiclient.WithoutObserver(ctx), name, object.data, configz, silent)
 	statistics.Wait()
 	if c.nodes.access != AccessAPI {
 		c.refreshPods(ctx, name)

@@ -30,8 +30,7 @@ func (c *collector) readClusterAutoscalerInputs(ctx context.Context) {
 			part.Go(func() { _ = c.whole(ctx, list.resource, list.path, "") })
 		}
 	}
-	if err := c.list(ctx, resourceSlices, draAPI+resourceSlices, nil, ofCluster); err != nil {
-		c.recordGapUnlessDenied("cluster/"+resourceSlices+".json", err, rightToList(resourceSlices))
+	if c.list(ctx, resourceSlices, draAPI+resourceSlices, nil, ofCluster) != nil {
 		return
 	}
 	c.settle(resourceSlices, nil)

@@ -11,9 +11,10 @@ import (
 
 // karpenterGroup is the discovery path, read if v1 is not served: Karpenter before 1.0 has v1beta1, and before 0.32 it has
 // Provisioners instead of NodePools.
-const karpenterGroup = "/apis/karpenter.sh"
+const karpenterGroup = "/apis/" + karpenterGroupName
 
 const (
+	karpenterGroupName  = "karpenter.sh"
 	provisioners        = "provisioners.karpenter.sh"
 	provisionersAPIPath = karpenterGroup + "/v1alpha5"
 )
@@ -23,10 +24,8 @@ const (
 func (c *collector) readNodePools(ctx context.Context) (apiPath string, err error) {
 	apiPath = karpenterGroup + "/v1"
 	err = c.list(ctx, NodePools, nodePoolsPath, nil, ofCluster)
-	if apiclient.HasStatus(err, http.StatusForbidden) { // RBAC also denies a resource that does not exist, but every user can read discovery
-		if _, groupErr := c.client.api.Get(ctx, karpenterGroup, nil); apiclient.HasStatus(groupErr, http.StatusNotFound) {
-			err = groupErr
-		}
+	if c.isDeniedAndNotServed(ctx, karpenterGroupName, err) {
+		err = &apiclient.StatusError{Code: http.StatusNotFound}
 	} else if apiclient.HasStatus(err, http.StatusNotFound) {
 		apiPath, err = c.readOlderNodePools(ctx, err)
 	}

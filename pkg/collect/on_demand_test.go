@@ -48,7 +48,7 @@ func TestAllNodesAreAddedToASnapshot(t *testing.T) {
 		s.failLists(code, "pods")
 		after, err := WithAllNodes(t.Context(), s.client(t), before)
 		mustSucceed(t, err)
-		if after.Partial("cluster/nodes.json") == nil || len(after.FailedReads()) != failures {
+		if after.Partial("cluster/nodes.json") == nil || len(after.FailedReads()) != 1 || len(requiredFailedReads(after)) != failures {
 			t.Errorf("status %d: got %v, want %d failed reads and only the pod's node", code, after.FailedReads(), failures)
 		}
 	}
@@ -58,14 +58,14 @@ func TestKarpenterIsReadOnlyForAPodThatAwaitsIt(t *testing.T) {
 	for _, test := range []struct {
 		node, source string
 		read         bool
-	}{{"", karpenterSource, true}, {"", "default-scheduler", false}, {"n1", karpenterSource, false}} {
+	}{{"", "karpenter", true}, {"", "default-scheduler", false}, {"n1", "karpenter", false}} {
 		s := newServer(t)
 		s.pod("new", test.node)
 		s.add("events", "shop", "new.1", map[string]any{"reason": "Nominated", "source": map[string]any{"component": test.source},
 			"involvedObject": map[string]any{"kind": "Pod", "name": "new", "namespace": "shop"}})
 		s.failLists(http.StatusForbidden, "nodepools", "nodeclaims")
 		snap := s.collect(t, podRequest("new"))
-		if s.used["list nodeclaims"] != test.read || s.used["list nodepools"] != test.read || len(snap.FailedReads()) > 0 {
+		if s.used["list nodeclaims"] != test.read || s.used["list nodepools"] != test.read || len(requiredFailedReads(snap)) > 0 {
 			t.Errorf("%+v: used %v, with the failed reads %v", test, s.used, snap.FailedReads())
 		}
 	}

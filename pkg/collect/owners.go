@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot/records/unread"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
@@ -38,22 +39,24 @@ func (c *collector) readVPAs(ctx context.Context, pod *metav1.ObjectMeta) {
 }
 
 // listVPAs lists a namespace's VerticalPodAutoscalers in the background. If that fails, it fetches the named VPA, which needs only get.
-// Without VPA installed, RBAC denies most users, so a denial is recorded only if a VPA has updated the pod (podWasUpdated).
+// Without VPA installed, RBAC denies most users, so a denial makes a report incomplete only if a VPA has updated the pod (podWasUpdated).
 func (c *collector) listVPAs(ctx context.Context, namespace, name string, podWasUpdated bool) {
 	path := "/apis/autoscaling.k8s.io/v1/namespaces/" + url.PathEscape(namespace) + "/" + vpas
 	if apiclient.ValidatePathSegments(namespace) != nil || !c.firstTime(fmt.Sprint(path, name, podWasUpdated)) {
 		return
 	}
+	ctx = c.readingFor(ctx, unread.ForFix)
 	c.work.Go(func() {
 		err := c.list(ctx, vpas, path, nil, own)
 		if err != nil && name != "" && apiclient.ValidatePathSegments(name) == nil {
+			apiclient.Account(err) // the next request takes its place
 			var data []byte
 			data, err = c.client.api.Get(ctx, path+"/"+url.PathEscape(name), nil)
 			if err == nil {
 				err = c.store.putRequested(vpas, types.NamespacedName{Namespace: namespace, Name: name}, data)
 			}
 		}
-		if err != nil && (podWasUpdated || !apiclient.Refuses(err)) && !apiclient.HasStatus(err, http.StatusNotFound) {
+		if err != nil && podWasUpdated && !apiclient.HasStatus(err, http.StatusNotFound) {
 			c.recordGap("cluster/"+vpas+".json", err, "list "+vpas+".autoscaling.k8s.io in namespace "+namespace)
 		}
 	})

@@ -98,7 +98,7 @@ func (otherObjectError) NamesOtherObject() {}
 func resizeEntries(entries []metav1.ManagedFieldsEntry) (resizes []metav1.ManagedFieldsEntry) {
 	for _, entry := range entries {
 		if entry.Subresource == "resize" {
-			resizes = append(resizes, entry)
+			resizes = append(resizes, metav1.ManagedFieldsEntry{Subresource: entry.Subresource, Time: entry.Time, FieldsV1: entry.FieldsV1})
 		}
 	}
 	return resizes

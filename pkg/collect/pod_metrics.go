@@ -18,6 +18,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cgroup/kubeletstats"
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot/records/unread"
 )
 
 const (
@@ -65,9 +66,10 @@ func (u *usageReader) readFallback(ctx context.Context, selected *subjects, scan
 	u.read(ctx, wanted)
 }
 
-// startNodeUsageReads starts reading from the Metrics API the usage of those nodes that reported none. A failure adds no gap, because the
-// kubelet's gap already says that the usage is missing.
+// startNodeUsageReads starts reading from the Metrics API the usage of those nodes that reported none. The kubelet's gap already
+// says that the usage is missing.
 func (c *collector) startNodeUsageReads(ctx context.Context, nodes []string) {
+	ctx = c.readingFor(ctx, unread.ForCheck)
 	for _, node := range nodes {
 		if c.usage.unmeasured[node] {
 			c.work.Go(func() {
@@ -101,10 +103,12 @@ func (u *usageReader) read(ctx context.Context, pods []types.NamespacedName) {
 		return err
 	}
 	if len(namesByNamespace) > maxMetricsLists {
-		if err := read("/pods", nil); !apiclient.HasStatus(err, http.StatusForbidden) {
+		err := read("/pods", nil)
+		if !apiclient.HasStatus(err, http.StatusForbidden) {
 			recordMetricsGap(u.builder, kubeletstats.PodMetrics, err, " of all namespaces")
 			return
 		}
+		apiclient.Account(err) // the lists of the namespaces take its place
 	}
 	namespaces := slices.Sorted(maps.Keys(namesByNamespace))
 	errs := make([]error, len(namespaces))
@@ -113,8 +117,8 @@ func (u *usageReader) read(ctx context.Context, pods []types.NamespacedName) {
 		reading.Go(func() { errs[i] = read(podMetricsRequest(namespace, namesByNamespace[namespace])) })
 	}
 	reading.Wait()
-	if i := slices.IndexFunc(errs, func(err error) bool { return err != nil }); i >= 0 {
-		recordMetricsGap(u.builder, kubeletstats.PodMetrics, errs[i], " in namespace "+namespaces[i])
+	for i, err := range errs {
+		recordMetricsGap(u.builder, kubeletstats.PodMetrics, err, " in namespace "+namespaces[i])
 	}
 }
 

@@ -34,7 +34,7 @@ func (c *collector) requestUsageEarly(ctx context.Context, nodes map[string]node
 	early := &earlyPodUsage{done: make(chan struct{})}
 	early.path, early.query = podMetricsRequest(pod.Namespace, []string{pod.Name})
 	c.usage.early = early
-	ctx, cancel = withKubeletTimeout(ctx)
+	ctx, cancel = withKubeletTimeout(apiclient.WithoutObserver(ctx)) // readFallback records a failure, if it needs the usage
 	go func() {
 		defer close(early.done)
 		early.items, early.err = listPodMetrics(ctx, c.client, early.path, early.query, map[types.NamespacedName]bool{pod: true})

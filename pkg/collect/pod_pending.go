@@ -9,7 +9,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot/records/unread"
 )
 
 // pendingPods records what the selected pods wait for. Its fields are read after all pods have been noted.
@@ -65,6 +65,7 @@ func startWasAttempted(s corev1.ContainerStatus) bool {
 // readVolumeClaims reads the PersistentVolumeClaims in the namespaces of the pods that have any, and all PersistentVolumes, unless
 // alreadyListed says that both were listed cluster-wide. Where a pod waits for a volume, it also reads the events of the claims.
 func (c *collector) readVolumeClaims(ctx context.Context, alreadyListed bool) {
+	forCheck := c.readingFor(ctx, unread.ForCheck)
 	var anyWaits, anyListed bool
 	for namespace, waits := range c.pending.volumeNamespaces {
 		if waits {
@@ -76,29 +77,27 @@ func (c *collector) readVolumeClaims(ctx context.Context, alreadyListed bool) {
 		}
 		anyListed = true
 		c.work.Go(func() {
-			err := c.list(ctx, "persistentvolumeclaims", "/api/v1/namespaces/"+url.PathEscape(namespace)+"/persistentvolumeclaims", nil, own)
+			err := c.list(forCheck, "persistentvolumeclaims", "/api/v1/namespaces/"+url.PathEscape(namespace)+"/persistentvolumeclaims", nil, own)
 			c.recordListGap("persistentvolumeclaims", " in namespace "+namespace, err, waits)
 		})
 	}
 	if anyListed {
 		c.work.Go(func() {
-			err := c.list(ctx, "persistentvolumes", "/api/v1/persistentvolumes", nil, ofCluster)
+			err := c.list(forCheck, "persistentvolumes", "/api/v1/persistentvolumes", nil, ofCluster)
 			c.store.setComplete("persistentvolumes", err == nil)
 			c.recordListGap("persistentvolumes", "", err, anyWaits)
 		})
 	}
 }
 
-// recordListGap records a failed list. Unless a pod waits, only the check of a fix needs the list. That check reports the gap itself,
-// so the report stays complete.
+// recordListGap records a failed list. Unless a pod waits, only the check of a fix needs the list.
 func (c *collector) recordListGap(resource, scope string, err error, podWaits bool) {
 	if err == nil {
 		return
 	}
-	read := newFailedRead("cluster/"+resource+".json", err, "list "+resource+scope)
-	if !podWaits {
-		read.Request = ""
-		read.Reason = snapshot.ReasonRefused
+	if permission := "list " + resource + scope; podWaits {
+		c.recordGap("cluster/"+resource+".json", err, permission)
+	} else {
+		c.markUnread(resource, err, permission)
 	}
-	c.builder.FailedRead(read)
 }

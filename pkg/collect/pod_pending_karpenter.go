@@ -14,7 +14,8 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
-	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot/records/unread"
+	"github.com/noderes/kubectl-noderes/pkg/tables/trace"
 )
 
 // maxNewNodes limits the newest Karpenter nodes whose pods a scan lists.
@@ -26,6 +27,7 @@ func (c *collector) startKarpenterReads(ctx context.Context) {
 	if c.readsRemoval || c.objectsOnly {
 		return
 	}
+	ctx = c.readingFor(ctx, unread.ForScheduling)
 	isReported := awaitsKarpenter(c.store)
 	if isReported {
 		c.work.Go(func() { c.readNodeClaimsForPods(ctx, isReported) })
@@ -34,7 +36,7 @@ func (c *collector) startKarpenterReads(ctx context.Context) {
 	}
 	c.work.Go(func() {
 		if c.firstTime(NodePools) {
-			c.listIfAllowed(ctx, NodePools, nodePoolsPath, isReported)
+			c.listIfAllowed(ctx, NodePools, nodePoolsPath)
 		}
 		if len(maps.Collect(c.store.all(NodePools))) == 0 {
 			return
@@ -47,14 +49,14 @@ func (c *collector) startKarpenterReads(ctx context.Context) {
 }
 
 func (c *collector) readNodeClaimsForPods(ctx context.Context, isReported bool) {
-	c.listIfAllowed(ctx, NodeClaims, karpenterGroup+"/v1/nodeclaims", isReported)
+	c.listIfAllowed(ctx, NodeClaims, karpenterGroup+"/v1/nodeclaims")
 	if c.counting != nil && isReported { // other questions list all pods
 		c.readPodsOfNewNodes(ctx)
 	}
 }
 
-// readLaunchEvents reads the events that say why a NodePool has no instance type, or why its NodeClaims were deleted. They only add detail,
-// so a failure leaves no gap, which would cast doubt on the pods' own events.
+// readLaunchEvents reads the events that say why a NodePool has no instance type, or why its NodeClaims were deleted. A failure is no gap
+// of the file of events, which would cast doubt on the pods' own events.
 func (c *collector) readLaunchEvents(ctx context.Context) {
 	events, _ := c.events.matching(ctx, metav1.NamespaceDefault, func(event *corev1.Event) bool {
 		return event.InvolvedObject.Kind != "Pod" && (event.Reason == "NoCompatibleInstanceTypes" || event.Reason == "InsufficientCapacityError")
@@ -66,7 +68,7 @@ func awaitsKarpenter(store *objectStore) bool {
 	var reported []types.NamespacedName
 	for _, stored := range store.all("events") {
 		var event corev1.Event
-		if json.Unmarshal(stored.object, &event) == nil && event.InvolvedObject.Kind == "Pod" && eventSource(&event) == karpenterSource {
+		if json.Unmarshal(stored.object, &event) == nil && event.InvolvedObject.Kind == "Pod" && trace.IsFromKarpenter(&event) {
 			reported = append(reported, types.NamespacedName{Namespace: event.InvolvedObject.Namespace, Name: event.InvolvedObject.Name})
 		}
 	}
@@ -76,17 +78,16 @@ func awaitsKarpenter(store *objectStore) bool {
 	})
 }
 
-// listIfAllowed lists a resource of Karpenter cluster-wide. A refusal leaves a gap that makes no report incomplete. So does any other
-// failure, unless Karpenter has reported on a pod.
-func (c *collector) listIfAllowed(ctx context.Context, resource, path string, isReported bool) {
-	err := c.list(ctx, resource, path, nil, ofCluster)
-	isSettled := err == nil || apiclient.HasStatus(err, http.StatusNotFound)
-	if isSettled || (isReported && !apiclient.Refuses(err)) {
+// listIfAllowed lists a resource of Karpenter cluster-wide. A denial makes no report incomplete.
+func (c *collector) listIfAllowed(ctx context.Context, resource, path string) {
+	switch err := c.list(ctx, resource, path, nil, ofCluster); {
+	case c.isDeniedAndNotServed(ctx, karpenterGroupName, err):
+		c.settle(resource, &apiclient.StatusError{Code: http.StatusNotFound})
+	case apiclient.HasStatus(err, http.StatusForbidden):
+		c.markUnread(resource, err, rightToList(resource))
+	default:
 		c.settle(resource, err)
-		return
 	}
-	_, detail := apiclient.ReasonOf(err, rightToList(resource))
-	c.builder.Gap(snapshot.Gap{Path: "cluster/" + resource + ".json", Reason: snapshot.ReasonRefused, Detail: detail})
 }
 
 // readPodsOfNewNodes reads, in the background, the pods of Karpenter's newest nodes. They show how much of a new node DaemonSets take.
@@ -97,8 +98,7 @@ func (c *collector) readPodsOfNewNodes(ctx context.Context) {
 	})
 	for _, claim := range claims[:min(len(claims), maxNewNodes)] {
 		c.work.Go(func() {
-			err := c.list(ctx, "pods", "/api/v1/pods", url.Values{"fieldSelector": {"spec.nodeName=" + claim.Status.NodeName}}, ofCluster)
-			c.recordGapUnlessDenied("cluster/pods.json", err, rightToList("pods"))
+			_ = c.list(ctx, "pods", "/api/v1/pods", url.Values{"fieldSelector": {"spec.nodeName=" + claim.Status.NodeName}}, ofCluster)
 		})
 	}
 }

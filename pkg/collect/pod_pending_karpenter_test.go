@@ -2,6 +2,7 @@ package collect
 
 import (
 	"net/http"
+	"slices"
 	"testing"
 )
 
@@ -32,13 +33,37 @@ func TestNodePoolsAreReadForAnUnschedulablePod(t *testing.T) {
 	}
 }
 
-func TestUnreadNodePoolsLeaveTheReportComplete(t *testing.T) {
-	for _, code := range []int{http.StatusForbidden, http.StatusNotFound, http.StatusInternalServerError} {
+func TestUnreadNodePoolsLeaveAGap(t *testing.T) {
+	for code, want := range map[int][]string{
+		http.StatusNotFound:            nil,
+		http.StatusForbidden:           {"requests/scheduling/nodepools"},
+		http.StatusInternalServerError: {"cluster/nodepools.karpenter.sh.json"},
+	} {
 		s := unschedulableServer(t)
 		s.failLists(code, "nodepools")
-		snap := s.collect(t, podRequest("new"))
-		if !s.used["list nodepools"] || s.used["list nodeclaims"] || len(snap.FailedReads()) > 0 {
-			t.Errorf("status %d: used %v, with the failed reads %v", code, s.used, snap.FailedReads())
+		var paths []string
+		for _, read := range s.collect(t, podRequest("new")).FailedReads() {
+			paths = append(paths, read.Path)
+		}
+		if !s.used["list nodepools"] || s.used["list nodeclaims"] || !slices.Equal(paths, want) {
+			t.Errorf("status %d: used %v, with the failed reads %v", code, s.used, paths)
+		}
+	}
+}
+
+func TestEventsOfAutoModeAreKarpenters(t *testing.T) {
+	for _, source := range []string{"karpenter", "eks-auto-mode/compute"} {
+		s := karpenterServer(t)
+		s.add("events", "shop", "other.1", map[string]any{"reason": "FailedScheduling", "source": map[string]any{"component": source},
+			"involvedObject": map[string]any{"kind": "Pod", "namespace": "shop", "name": "other"}})
+		s.add("events", "default", "n9.1", map[string]any{"reason": "Unconsolidatable", "reportingComponent": source,
+			"involvedObject": map[string]any{"kind": "Node", "name": "n9"}})
+		var names []string
+		for _, event := range s.collect(t, Request{Removal: WholeCluster}).EventsFor("FailedScheduling", "Unconsolidatable") {
+			names = append(names, event.Name)
+		}
+		if !slices.Contains(names, "other.1") || !slices.Contains(names, "n9.1") {
+			t.Errorf("source %s: got the events %v", source, names)
 		}
 	}
 }

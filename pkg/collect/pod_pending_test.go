@@ -29,7 +29,7 @@ func TestVolumesOfARunningPodAreOptional(t *testing.T) {
 		if wereRead := len(claims) == 1 && len(volumes) == 1; wereRead == denied {
 			t.Errorf("denied %t: got %d claims and %d volumes", denied, len(claims), len(volumes))
 		}
-		for _, read := range snap.FailedReads() {
+		for _, read := range requiredFailedReads(snap) {
 			if strings.Contains(read.Path, "persistentvolume") {
 				t.Errorf("got the failed read %+v, which changes the exit status", read)
 			}

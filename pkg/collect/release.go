@@ -8,6 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot/records/unread"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot/records/values"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -23,12 +24,12 @@ func releaseOf(object *metav1.ObjectMeta) string {
 }
 
 // readReleaseWorkloads reads, in the background, the other workloads of an object's Helm release in its namespace.
-// Errors are ignored: a fix does not claim to know all that the chart renders, and its preview command shows these workloads too.
 func (c *collector) readReleaseWorkloads(ctx context.Context, object *metav1.ObjectMeta) {
 	release := releaseOf(object)
 	if !c.readsReleases || release == "" || apiclient.ValidatePathSegments(object.Namespace) != nil || !c.firstTime("release "+release+" in "+object.Namespace) {
 		return
 	}
+	ctx = c.readingFor(ctx, unread.ForFix)
 	query := url.Values{"labelSelector": {"app.kubernetes.io/managed-by=Helm"}}
 	for _, kind := range []workload.Kind{workload.Deployment, workload.StatefulSet, workload.DaemonSet} {
 		c.work.Go(func() {

@@ -16,6 +16,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/tables/nodeclass"
+	"github.com/noderes/kubectl-noderes/pkg/tables/trace"
 )
 
 // Removal is how much of what decides whether nodes go is read: Karpenter's
@@ -40,9 +41,8 @@ const NodePools = "nodepools.karpenter.sh"
 const nodePoolsPath = "/apis/karpenter.sh/v1/nodepools"
 
 const (
-	poolLabel       = "karpenter.sh/nodepool"
-	karpenterSource = "karpenter" // of events
-	statusFile      = "cluster/cluster-autoscaler-status.yaml"
+	poolLabel  = "karpenter.sh/nodepool"
+	statusFile = "cluster/cluster-autoscaler-status.yaml"
 )
 
 // The autoscaler's status, by its default name.
@@ -162,7 +162,6 @@ func (c *collector) removal(ctx context.Context, want Request) {
 			part.Go(func() { c.readControllerHistory(ctx, want, autoscalerHistory, h.NodePools && !served) })
 		}
 	}
-	// Both only add detail, so that a failure leaves no gap.
 	if served && len(want.Nodes) > 0 { // an earlier debug pod may have restarted consolidateAfter
 		part.Go(func() { c.readDebugPodEvents(ctx) })
 	}
@@ -172,7 +171,7 @@ func (c *collector) removal(ctx context.Context, want Request) {
 		})
 	}
 	if served || old {
-		part.Go(func() { c.readMatchingEvents(ctx, "", fromSource(karpenterSource)) })
+		part.Go(func() { c.readMatchingEvents(ctx, "", trace.IsFromKarpenter) })
 		part.Go(func() { c.controllers(ctx, true) })
 	}
 	if part.Wait(); autoscaled {
@@ -243,11 +242,15 @@ func rightToList(resource string) string {
 	if group, _, ok := strings.Cut(kinds[resource].APIVersion, "/"); ok {
 		right += "." + group
 	}
-	switch resource {
-	case "pods", "persistentvolumeclaims", "poddisruptionbudgets", "deployments", "daemonsets", "replicasets", "jobs", "replicationcontrollers", resourceClaims, hpas, kubeletstats.PodMetrics:
+	if isNamespaced(resource) {
 		right += " of all namespaces"
 	}
 	return right
+}
+
+func isNamespaced(resource string) bool {
+	return slices.Contains([]string{"pods", "events", "persistentvolumeclaims", pdbs, "deployments", "daemonsets", "replicasets", "jobs", "replicationcontrollers",
+		resourceClaims, hpas, kubeletstats.PodMetrics}, resource)
 }
 
 // autoscaler reads the Cluster Autoscaler's status, and reports whether it has one or holds a lease.

@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"path"
 	"slices"
+	"strconv"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot/records/podscope"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot/records/unread"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot/records/values"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 	"github.com/noderes/kubectl-noderes/pkg/workload/imagepull"
@@ -157,7 +159,8 @@ func changedWorkloadOf(pod *metav1.ObjectMeta, get func(workload.Ref) []byte) (r
 		return revisedWorkload{}, false
 	}
 	object := decodeWorkload(get(ref))
-	return newRevisedWorkload(ref, object), object.Generation > 1
+	revision, _ := strconv.Atoi(object.Annotations["deployment.kubernetes.io/revision"])
+	return newRevisedWorkload(ref, object), object.Generation > 1 || revision > 1 // a restored workload has generation 1 again
 }
 
 // changedRolloutOf returns the Argo Rollout of a ReplicaSet that is not its first revision. The ReplicaSet has all that the lists need, so
@@ -193,7 +196,7 @@ func hasKilledContainer(status *corev1.PodStatus) bool {
 }
 
 // readPendingRestartRevisions reads the revisions of a StatefulSet or DaemonSet whose requested restart has not reached all pods. They show
-// whether the restart is the only pending change. Without them a fix assumes that it is not, so a failed read is not recorded.
+// whether the restart is the only pending change. Without them a fix assumes that it is not.
 func (c *collector) readPendingRestartRevisions(ctx context.Context, ref workload.Ref, data []byte) {
 	var object struct {
 		Spec struct {
@@ -208,6 +211,6 @@ func (c *collector) readPendingRestartRevisions(ctx context.Context, ref workloa
 	status := object.Status
 	outdated := status.UpdatedReplicas < status.Replicas || status.UpdatedNumberScheduled < status.DesiredNumberScheduled
 	if outdated && object.Spec.Template.Metadata.Annotations["kubectl.kubernetes.io/restartedAt"] != "" {
-		_ = c.readRevisions(ctx, ref)
+		_ = c.readRevisions(c.readingFor(ctx, unread.ForFix), ref)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot/records/podscope"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot/records/unread"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
@@ -21,6 +22,7 @@ import (
 func WithRevisions(ctx context.Context, client *Client, s *snapshot.Snapshot, pods []types.NamespacedName) (*snapshot.Snapshot, error) {
 	ctx = apiclient.WithIdleTimeout(ctx, apiclient.IdleTimeoutDivisor, nil)
 	c := newCollector(ctx, client, Request{})
+	ctx = c.readingFor(ctx, unread.ForFix)
 	resources := []string{"pods", workload.ControllerRevisions, workload.CronJob.Resource}
 	for _, kind := range workload.Kinds() {
 		resources = append(resources, kind.Resource)
@@ -48,10 +50,7 @@ func WithRevisions(ctx context.Context, client *Client, s *snapshot.Snapshot, po
 			files["cluster/"+resource+".json"] = after
 		}
 	}
-	reads, err := c.builder.Build(s.Manifest())
-	if err == nil && len(reads.FailedReads()) > 0 {
-		s, err = s.WithFailedReads(reads.FailedReads())
-	}
+	s, err := c.withFailedReadsIn(ctx, s)
 	if err != nil {
 		return nil, err
 	}

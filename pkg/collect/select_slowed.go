@@ -67,7 +67,7 @@ func (c *collector) rankBySlowness(ctx context.Context, pods []selectedPod) {
 // nodes. An entry is nil if the kubelet could not be read.
 func (c *collector) fetchCountersForRanking(ctx context.Context, nodes []string) []map[kubeletstats.Cgroup]kubeletstats.Counters {
 	countersByNode := make([]map[kubeletstats.Cgroup]kubeletstats.Counters, min(len(nodes), maxRankingKubelets))
-	kubeletCtx, cancel := context.WithTimeout(ctx, rankingTimeout)
+	kubeletCtx, cancel := context.WithTimeout(apiclient.WithoutObserver(ctx), rankingTimeout) // the ranking counts the unknown pods
 	defer cancel()
 	kubeletCtx = apiclient.WithoutNarrowPolicy(kubeletCtx) // each response has megabytes
 	var wg sync.WaitGroup

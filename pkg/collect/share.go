@@ -26,6 +26,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot/records/runs"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot/records/values"
 	"github.com/noderes/kubectl-noderes/pkg/tables/program"
+	"github.com/noderes/kubectl-noderes/pkg/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
@@ -167,7 +168,7 @@ func isOutOfScope(o map[string]any, resource string, inScope func(string) bool) 
 	if resource == "events" {
 		reporter, _ := o["reportingComponent"].(string)
 		source := cmp.Or(textAt(o, "source", "component"), reporter)
-		fromAutoscaler := source == karpenterSource || source == autoscalerSource
+		fromAutoscaler := trace.IsKarpenter(source) || source == autoscalerSource
 		return textAt(o, "involvedObject", "kind") == "Pod" && !inScope(textAt(o, "involvedObject", "namespace")) && !fromAutoscaler
 	}
 	return resource == "pods" && !inScope(textAt(o, "metadata", "namespace"))

@@ -3,6 +3,8 @@ package collect
 import (
 	"maps"
 	"sync"
+
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 )
 
 // subjectErrors records why objects that the user named could not be read. It is safe for concurrent use.
@@ -14,6 +16,7 @@ type subjectErrors struct {
 func newSubjectErrors() *subjectErrors { return &subjectErrors{byName: map[string]error{}} }
 
 func (s *subjectErrors) record(subject string, err error) {
+	apiclient.Account(err)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.byName[subject] = err

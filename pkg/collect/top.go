@@ -19,6 +19,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/debugpods"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot/records/runs"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot/records/unread"
 )
 
 // TopRequest is what a table compares: pods, or nodes.
@@ -100,6 +101,7 @@ type TopReading struct {
 // Read reads once. The error is about the reading as a whole.
 func (t *Top) Read(ctx context.Context, now time.Time) (TopReading, error) {
 	c := newCollector(ctx, t.client, Request{})
+	ctx = c.readingFor(ctx, unread.ForCause)
 	asked, left, err := t.chooseNodes(ctx, c)
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return TopReading{}, apiclient.ErrInterrupted
@@ -147,7 +149,7 @@ func (t *Top) Read(ctx context.Context, now time.Time) (TopReading, error) {
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return TopReading{}, apiclient.ErrInterrupted
 	}
-	s, err := c.buildSnapshot(snapshot.Manifest{Tool: t.want.Tool}, now)
+	s, err := c.buildSnapshot(ctx, snapshot.Manifest{Tool: t.want.Tool}, now)
 	if err != nil {
 		return TopReading{}, err
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"net/url"
+	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -147,6 +148,20 @@ func (r TopReading) KubeletGaps() string {
 		}
 	}
 	return perReason(all)
+}
+
+// APIGaps returns a line for each failed read of API objects. Of the denials, it names only those that cost the table its requests or usage.
+func (r TopReading) APIGaps() (lines []string) {
+	for _, read := range r.Snapshot.FailedReads() {
+		file := path.Base(read.Path)
+		fillsColumns := file == "pods.json" || strings.Contains(file, ".metrics.k8s.io")
+		isOtherFailure := !strings.HasPrefix(read.Path, "nodes/") && read.Reason != snapshot.ReasonForbidden
+		line := "could not " + read.Request + ": " + (&snapshot.GapError{Gap: read.Gap}).Error()
+		if (fillsColumns || isOtherFailure) && !slices.Contains(lines, line) {
+			lines = append(lines, line)
+		}
+	}
+	return lines
 }
 
 // PodGaps tells in one line which nodes' files no node pod reads, and why; "" where

@@ -91,7 +91,6 @@ func (c *collector) readPDBsAndVPAs(ctx context.Context, events []traceEvent, re
 }
 
 // readPreemptor finds the preempting pod among a node's pods and stores it, because the preemption event gives only its UID.
-// Errors are ignored, since the report would only lack the pod's name.
 func (c *collector) readPreemptor(ctx context.Context, node string, uid types.UID) {
 	if !c.firstTime("preemptor " + string(uid)) {
 		return

@@ -2,6 +2,7 @@ package collect
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -112,7 +113,7 @@ func summarizeNodeRemovals(events []traceEvent, names map[string]bool) nodeRemov
 }
 
 // readOldNode reads a node from which a pod was removed. If the node was cordoned, it also reads its remaining pods, which show whether it
-// was drained. Both only add detail to the node's events, so a failed read is not recorded.
+// was drained.
 func (c *collector) readOldNode(ctx context.Context, name string, wasCordoned bool, neighbors *workloadTraces) {
 	var node corev1.Node
 	if data, err := c.getNode(ctx, name); err == nil {
@@ -165,13 +166,12 @@ func (c *collector) readRemovedNodeClaims(ctx context.Context) {
 
 // readEKSUpgradeNode stores the first node that has the taint of an EKS node group upgrade, if there is such a node.
 func (c *collector) readEKSUpgradeNode(ctx context.Context) {
-	errFound := errors.New("found")
 	_ = c.client.api.Each(ctx, "/api/v1/nodes", url.Values{"labelSelector": {trace.EKSNodeGroup}}, apiclient.WholeObjects, func(l apiclient.ListItem) error {
 		var node corev1.Node
 		if l.Decode(&node) != nil || !slices.ContainsFunc(node.Spec.Taints, func(t corev1.Taint) bool { return t.Key == trace.EKSNodeGroup }) {
 			return nil
 		}
-		return errors.Join(c.store.redactAndPut("nodes", l.Data), errFound)
+		return cmp.Or(c.store.redactAndPut("nodes", l.Data), apiclient.ErrStop)
 	})
 }
 
@@ -185,7 +185,7 @@ func (c *collector) readPodRemovalEventsOnNodes(ctx context.Context, nodes map[s
 }
 
 // readPodsRemovedFrom reads the removal events of pods and their workloads, for those of the given existing nodes on which a pod was
-// stopped. A node's report does not depend on them, so a failed read is not recorded.
+// stopped.
 func (c *collector) readPodsRemovedFrom(ctx context.Context, nodes map[string]bool) {
 	events, _ := listRemovalEvents(ctx, c.events, "", nonNodeSelector)
 	affected := map[string]bool{}
@@ -256,8 +256,7 @@ func (c *collector) startDeletedNodeHistory(ctx context.Context, want Request, n
 	})
 }
 
-// nodesWithKarpenterEvents returns the nodes that have a removal event from Karpenter. It ignores a failed list, which
-// readNodeRemovalEvents reports.
+// nodesWithKarpenterEvents returns the nodes that have a removal event from Karpenter.
 func (c *collector) nodesWithKarpenterEvents(ctx context.Context) map[string]bool {
 	events, _ := listRemovalEvents(ctx, c.events, metav1.NamespaceDefault, "involvedObject.kind=Node")
 	nodes := map[string]bool{}

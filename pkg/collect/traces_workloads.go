@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot/records/unread"
 	"github.com/noderes/kubectl-noderes/pkg/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -294,8 +295,7 @@ func (t traceEvent) lastSeen() time.Time {
 	return t.Event.LastTimestamp.Time
 }
 
-// readRevisionsOf reads a workload's ReplicaSets or ControllerRevisions, which show how its template changed. A failed read of
-// ControllerRevisions is not recorded: a rollout is then reported as a deletion by the controller.
+// readRevisionsOf reads a workload's ReplicaSets or ControllerRevisions, which show how its template changed.
 func (c *collector) readRevisionsOf(ctx context.Context, traces workloadTraces, owner workload.Subject) {
 	for _, set := range latestControllers(traces, owner, workload.ReplicaSet.Kind, func(traceEvent) bool { return true }) {
 		c.readWorkload(ctx, set)
@@ -310,8 +310,7 @@ func (c *collector) readRevisionsOf(ctx context.Context, traces workloadTraces, 
 	}
 }
 
-// readJobsOf reads the Jobs of the removed pods, and the KEDA ScaledJob that a Job's name suggests. A failed read of the ScaledJob is not
-// recorded, because most clusters lack that kind and a fix then only lacks its command.
+// readJobsOf reads the Jobs of the removed pods, and the KEDA ScaledJob that a Job's name suggests.
 func (c *collector) readJobsOf(ctx context.Context, traces workloadTraces, owner workload.Subject, removed map[string]bool) {
 	for _, job := range latestControllers(traces, owner, workload.Job.Kind, func(t traceEvent) bool { return removed[t.PodName()] }) {
 		c.readWorkload(ctx, job)
@@ -322,7 +321,7 @@ func (c *collector) readJobsOf(ctx context.Context, traces workloadTraces, owner
 		guess.Add(creator)
 		if guess.Workload(job) == creator && c.firstTime(fmt.Sprint("removals of ", creator)) {
 			path := "/apis/keda.sh/v1alpha1/namespaces/" + url.PathEscape(job.Namespace) + "/scaledjobs"
-			c.fetchObject(ctx, trace.ScaledJobs, path, types.NamespacedName{Namespace: creator.Namespace, Name: creator.Name})
+			c.fetchObject(c.readingFor(ctx, unread.ForFix), trace.ScaledJobs, path, types.NamespacedName{Namespace: creator.Namespace, Name: creator.Name})
 		}
 	}
 }

@@ -55,6 +55,7 @@ func podBeside(pod *corev1.Pod) (json.RawMessage, error) {
 			Name: m.Name, Namespace: m.Namespace, UID: m.UID, Generation: m.Generation, CreationTimestamp: m.CreationTimestamp,
 			DeletionTimestamp: m.DeletionTimestamp, DeletionGracePeriodSeconds: m.DeletionGracePeriodSeconds,
 			Labels: m.Labels, Annotations: keptAnnotations(m.Annotations), OwnerReferences: m.OwnerReferences, Finalizers: m.Finalizers,
+			ManagedFields: resizeEntries(m.ManagedFields),
 		},
 		Spec: trimSpec(&pod.Spec), Status: trimStatus(&pod.Status),
 	})

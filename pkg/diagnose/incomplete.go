@@ -16,6 +16,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot/records/dryrun"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot/records/inputs"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot/records/podscope"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot/records/unread"
 	"github.com/noderes/kubectl-noderes/pkg/tables/program"
 )
 
@@ -24,6 +25,11 @@ import (
 
 // WatchGaps is the prefix of the paths of reads that failed during a watch, before its last snapshot.
 const WatchGaps = "watch/"
+
+const (
+	eventsFile     = "cluster/events.json"
+	nodeClaimsFile = "cluster/nodeclaims.karpenter.sh.json"
+)
 
 // readPurpose is what a read is for.
 type readPurpose int
@@ -53,7 +59,7 @@ var purposeByFile = map[string]readPurpose{
 
 // purposeOf returns what the data of a failed read is needed for, judging by its path.
 func purposeOf(read snapshot.FailedRead) readPurpose {
-	if path.Dir(read.Path) != "cluster" {
+	if path.Dir(strings.TrimPrefix(read.Path, WatchGaps)) != "cluster" {
 		return forAnything
 	}
 	return purposeByFile[strings.TrimSuffix(path.Base(read.Path), path.Ext(read.Path))]
@@ -87,7 +93,8 @@ func FailedReadsOfEmptySelection(s *snapshot.Snapshot) []report.FailedRead {
 
 // FailedReads returns the failed reads that could make any report from a snapshot incomplete.
 func FailedReads(s *snapshot.Snapshot) []report.FailedRead {
-	all := readDependencies{anyNode: true, logsFolder: program.LogsFolder, revisionsFolder: podscope.RevisionGaps, needsFixData: true, needsBudgets: true, needsScaleDown: true}
+	all := readDependencies{anyNode: true, logsFolder: program.LogsFolder, revisionsFolder: podscope.RevisionGaps, needsFixData: true, needsBudgets: true, needsScaleDown: true,
+		hasProblem: true, hasPendingPod: true}
 	return all.appendRelevantReads(nil, s.FailedReads())
 }
 
@@ -115,6 +122,10 @@ type readDependencies struct {
 	onlyManifests bool
 	// pricesOptional is true for plan -f, which reports the pods that it cannot place without Karpenter's metrics.
 	pricesOptional bool
+	// hasProblem is true if the report has a problem or a fix, and hasPendingPod if it is about a pod without a node.
+	hasProblem, hasPendingPod bool
+	// hasRemovals is true if the report says who removed a pod or node, which the events of nodes and the NodePools decide.
+	hasRemovals bool
 	// settingsOptional is true for a scan, which needs no permission for ConfigMaps.
 	settingsOptional bool
 }
@@ -126,10 +137,12 @@ func readDependenciesOf(r report.Report) readDependencies {
 	d.needsFixData = r.Plan != nil || r.Review != nil || r.Drain != nil || r.Upgrade != nil || slices.ContainsFunc(r.Findings, func(f report.Finding) bool {
 		return f.Severity != report.Info && slices.ContainsFunc(f.Remedies, func(fix report.Remedy) bool { return fix.Check != nil })
 	})
+	d.hasProblem = d.needsFixData || (r.Answer != nil && r.Answer.Fix != nil) || slices.ContainsFunc(r.Findings, func(f report.Finding) bool { return f.Severity != report.Info })
 	d.pricesOptional = r.Plan != nil && r.Plan.Applied != nil
 	switch r.Kind {
 	case report.PodReport:
 		d.nodes = []string{r.Metadata.Node}
+		d.hasPendingPod = r.Metadata.Node == ""
 		d.logsFolder = path.Join(program.LogsFolder, r.Metadata.Namespace, r.Metadata.Name)
 		d.usageMeasured = r.Answer != nil && r.Answer.Role == report.RoleHealthy
 		if !d.usageMeasured {
@@ -157,6 +170,7 @@ func readDependenciesOf(r report.Report) readDependencies {
 		}
 	case report.ScanReport:
 		d.settingsOptional = true
+		d.hasPendingPod = slices.ContainsFunc(r.Findings, func(f report.Finding) bool { return f.Code == report.PodUnschedulable })
 		d.revisionsFolder = podscope.RevisionGaps
 		d.anyNode = true
 		d.usageMeasured = r.Scan.Pods.Total > 0 && r.Scan.Pods.Measured >= r.Scan.Pods.Total
@@ -178,8 +192,41 @@ func readDependenciesOf(r report.Report) readDependencies {
 	return d
 }
 
-// includes reports whether a failed read could have changed the report.
+// includes reports whether a failed read makes the report incomplete.
 func (d readDependencies) includes(read snapshot.FailedRead) bool {
+	return d.requires(read) || (d.mayUse(read) && read.Reason != snapshot.ReasonForbidden)
+}
+
+// isNamedDenial reports whether a read was denied, and the report names it but stays complete.
+func (d readDependencies) isNamedDenial(read snapshot.FailedRead) bool {
+	purpose, _ := unread.PurposeOf(strings.TrimPrefix(read.Path, WatchGaps))
+	return d.mayUse(read) && !d.includes(read) && purpose != unread.ForCheck
+}
+
+// mayUse reports whether a read that few users may make could have changed the report.
+func (d readDependencies) mayUse(read snapshot.FailedRead) bool {
+	if d.onlyManifests || d.onlyEvents || (d.watchComplete && isLateLastRead(read)) {
+		return false
+	}
+	purpose, isRequest := unread.PurposeOf(strings.TrimPrefix(read.Path, WatchGaps))
+	switch {
+	case purposeOf(read) == forPools:
+		return d.hasPendingPod || d.hasRemovals
+	case !isRequest:
+		return (d.hasPendingPod && read.Path == nodeClaimsFile) || (d.hasRemovals && read.Path == eventsFile)
+	case purpose == unread.ForScheduling:
+		return d.hasPendingPod
+	case purpose == unread.ForFix, purpose == unread.ForCheck:
+		return d.hasProblem
+	}
+	return !d.onlyDrain || path.Base(read.Path) != "events"
+}
+
+// requires reports whether a failed read makes the report incomplete even if it was denied.
+func (d readDependencies) requires(read snapshot.FailedRead) bool {
+	if _, isRequest := unread.PurposeOf(strings.TrimPrefix(read.Path, WatchGaps)); isRequest {
+		return false
+	}
 	ofLastSample := read.Path == WatchGaps+"sample" || read.Node != ""
 	if d.watchComplete && (isLateLastRead(read) || ofLastSample) {
 		return false
@@ -189,10 +236,10 @@ func (d readDependencies) includes(read snapshot.FailedRead) bool {
 	switch {
 	case d.onlyManifests:
 		return read.Path == inputs.NamedManifests
-	case d.onlyDrain && (purpose == forUsage || read.Path == scaledown.MetricsFile || read.Path == "cluster/events.json"):
+	case d.onlyDrain && (purpose == forUsage || read.Path == scaledown.MetricsFile || read.Path == eventsFile):
 		return false
 	case d.onlyEvents:
-		return read.Path == "cluster/events.json"
+		return read.Path == eventsFile
 	case read.Node != "" && !d.anyNode && !slices.Contains(d.nodes, read.Node):
 		return false // the report does not depend on that node
 	case d.watchComplete && purpose == forUsage:
@@ -231,7 +278,15 @@ func isLateLastRead(read snapshot.FailedRead) bool {
 // becomes unknown, and a scan is marked incomplete. Except for a scan, it also chooses what the default screen shows, because the answer
 // is then final.
 func (d readDependencies) markIncomplete(s *snapshot.Snapshot, r report.Report) report.Report {
-	r.Incomplete = d.appendRelevantReads(r.Incomplete, slices.Concat(s.FailedReads(), s.FailedParses(), failedDryRuns(s, r)))
+	d.hasRemovals = len(r.Findings) > 0 && len(r.Findings[r.LeadIndex()].Removals) > 0
+	failed := slices.Concat(s.FailedReads(), s.FailedParses(), failedDryRuns(s, r))
+	r.Incomplete = d.appendRelevantReads(r.Incomplete, failed)
+	r.Denied = slices.DeleteFunc(appendReads(nil, failed, d.isNamedDenial), func(denied report.FailedRead) bool {
+		return slices.ContainsFunc(r.Incomplete, func(read report.FailedRead) bool { return read.Request == denied.Request })
+	})
+	if slices.ContainsFunc(s.FailedReads(), d.leavesDoubt) {
+		r = check.Unproven(r)
+	}
 	if r.Scan != nil {
 		r.Scan.Incomplete = r.Scan.Incomplete || len(r.Incomplete) > 0
 		return r
@@ -242,16 +297,30 @@ func (d readDependencies) markIncomplete(s *snapshot.Snapshot, r report.Report) 
 	return brief.Add(r)
 }
 
-// appendRelevantReads appends to reported the failed reads that could have changed the report. Reads with the same request and reason
-// become one entry, which lists their nodes.
+// leavesDoubt reports whether a failed read keeps the report's cause from being proven. What a node reports is an exception, because each
+// rule takes its confidence from those of the node's sources that it has. So is a denied read of the node's objects.
+func (d readDependencies) leavesDoubt(read snapshot.FailedRead) bool {
+	file := strings.TrimPrefix(read.Path, WatchGaps)
+	isNodeSource := (strings.HasPrefix(file, "nodes/") && path.Base(file) != "pods.json") || strings.HasPrefix(file, program.LogsFolder+"/") || purposeOf(read) == forUsage
+	decidesRemoval := d.hasRemovals && file == eventsFile
+	isDeniedNode := read.Node != "" && read.Reason == snapshot.ReasonForbidden && !decidesRemoval
+	return !isNodeSource && !isDeniedNode && (d.includes(read) || d.isNamedDenial(read))
+}
+
+// appendRelevantReads appends to reported the failed reads that make the report incomplete.
 func (d readDependencies) appendRelevantReads(reported []report.FailedRead, failed []snapshot.FailedRead) []report.FailedRead {
+	return appendReads(reported, failed, d.includes)
+}
+
+// appendReads appends the wanted failed reads to reported. Reads with the same request and reason become one entry, which lists their nodes.
+func appendReads(reported []report.FailedRead, failed []snapshot.FailedRead, isWanted func(snapshot.FailedRead) bool) []report.FailedRead {
 	type key struct {
 		request string
 		reason  report.GapFailure
 	}
 	index := map[key]int{}
 	for _, failedRead := range failed {
-		if !d.includes(failedRead) {
+		if !isWanted(failedRead) {
 			continue
 		}
 		read := toReportedRead(failedRead)

@@ -49,7 +49,7 @@ func SelectionAnswer(w io.Writer, list report.List, s Style) error {
 		}
 		writeScreen(&p, group.Screen)
 	}
-	p.incomplete(report.Report{Incomplete: failedReadsOf(list.Items)}, false)
+	p.incomplete(withFailedReadsOf(list.Items), false)
 	if text := unexplainedText(list.Selection); text != "" {
 		p.blank()
 		p.prose(0, p.palette.faint, text)
@@ -62,19 +62,26 @@ func SelectionAnswer(w io.Writer, list report.List, s Style) error {
 	return p.flush(w)
 }
 
-// failedReadsOf merges the failed reads of several reports, so that each request is named once with all of its nodes.
-func failedReadsOf(reports []report.Report) (reads []report.FailedRead) {
+// withFailedReadsOf returns a report that has only the failed reads of several reports.
+func withFailedReadsOf(reports []report.Report) (merged report.Report) {
 	for _, r := range reports {
-		for _, read := range r.Incomplete {
-			i := slices.IndexFunc(reads, func(known report.FailedRead) bool {
-				return known.Request == read.Request && known.Reason == read.Reason
-			})
-			if i < 0 {
-				reads = append(reads, read)
-				continue
-			}
-			reads[i].Nodes = slices.Compact(slices.Sorted(slices.Values(slices.Concat(reads[i].Nodes, read.Nodes))))
+		merged.Incomplete = mergeFailedReads(merged.Incomplete, r.Incomplete)
+		merged.Denied = mergeFailedReads(merged.Denied, r.Denied)
+	}
+	return merged
+}
+
+// mergeFailedReads adds to reads, so that each request is named once with all of its nodes.
+func mergeFailedReads(reads, more []report.FailedRead) []report.FailedRead {
+	for _, read := range more {
+		i := slices.IndexFunc(reads, func(known report.FailedRead) bool {
+			return known.Request == read.Request && known.Reason == read.Reason
+		})
+		if i < 0 {
+			reads = append(reads, read)
+			continue
 		}
+		reads[i].Nodes = slices.Compact(slices.Sorted(slices.Values(slices.Concat(reads[i].Nodes, read.Nodes))))
 	}
 	return reads
 }

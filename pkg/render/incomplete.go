@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/report/screen"
 )
 
 // maxIncomplete bounds the errors that a short form names, and the requests of each.
@@ -15,6 +16,20 @@ const maxIncomplete = 3
 // Incomplete returns a message for each distinct error among the failed reads, with missing permissions last. Unless all is set, long lists
 // are truncated and the rest is counted.
 func Incomplete(reads []report.FailedRead, all bool) []string {
+	return failedReadLines(report.TitleIncomplete, reads, all)
+}
+
+// Denied is like [Incomplete], for the denied reads that leave a report complete.
+func Denied(reads []report.FailedRead, all bool) []string {
+	return failedReadLines(screen.Missing.String(), reads, all)
+}
+
+// FailedReads returns the messages for all reads that could have changed a report.
+func FailedReads(r report.Report, all bool) []string {
+	return append(Incomplete(r.Incomplete, all), Denied(r.Denied, all)...)
+}
+
+func failedReadLines(title string, reads []report.FailedRead, all bool) []string {
 	causes, requests, denied := groupFailedReads(reads)
 	listNames := func(names []string) string {
 		if more := len(names) - maxIncomplete; more > 0 && !all {
@@ -34,7 +49,7 @@ func Incomplete(reads []report.FailedRead, all bool) []string {
 		lines = append(lines, "forbidden to "+listNames(denied))
 	}
 	for i, line := range lines {
-		lines[i] = report.TitleIncomplete + ": " + line
+		lines[i] = title + ": " + line
 	}
 	return lines
 }
@@ -79,7 +94,7 @@ func forNodes(nodes []string) string {
 
 // incomplete writes the failed reads of a report.
 func (p *page) incomplete(r report.Report, all bool) {
-	for _, text := range Incomplete(r.Incomplete, all) {
+	for _, text := range FailedReads(r, all) {
 		for i, line := range wrap(Escape(text), p.room(2)) {
 			p.line(2*min(i, 1), p.palette.strong, line)
 		}
@@ -87,7 +102,7 @@ func (p *page) incomplete(r report.Report, all bool) {
 }
 
 func markdownIncomplete(b *strings.Builder, r report.Report) {
-	for _, line := range Incomplete(r.Incomplete, true) {
+	for _, line := range FailedReads(r, true) {
 		b.WriteString("\n> " + markdownText(line) + "\n")
 	}
 }

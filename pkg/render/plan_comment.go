@@ -32,7 +32,7 @@ func markdownChange(b *strings.Builder, r report.Report) {
 	}
 	writeParagraph(b, string(verdict.Action), verdict.Advice)
 	writeList(b, "What follows", commentTexts(consequences), false)
-	writeList(b, "Not checked", commentTexts(slices.Concat(uncheckedTexts(r.Incomplete), acceptedGaps(applied))), false)
+	writeList(b, "Not checked", commentTexts(slices.Concat(uncheckedTexts(r.Incomplete), Denied(r.Denied, true), acceptedGaps(applied))), false)
 	writeList(b, "What changed", changeItems(applied), len(applied.Changed) > unfoldedChanges)
 	writeList(b, "Notes", commentTexts(applied.Notes), false)
 	if applied.Simulated {

@@ -69,6 +69,8 @@ type Report struct {
 	Gaps          []Gap        `json:"gaps,omitempty"`
 	// Incomplete lists the reads that failed and could have changed the answer. A report that has any is no all-clear.
 	Incomplete []FailedRead `json:"incomplete,omitempty"`
+	// Denied lists the reads that could have changed the answer, but that few users may make. They leave the report complete.
+	Denied []FailedRead `json:"denied,omitempty"`
 	// NodeResources says where the CPU, memory and pods of a node went.
 	NodeResources []NodeResource `json:"nodeResources,omitempty"`
 	// Protected is set if the workload of a pod keeps nodes.

@@ -126,7 +126,7 @@ func (w *writer) openProblem(title, tone, headline string) {
 
 // writeFailedReads writes a paragraph for each error among the report's failed reads.
 func (w *writer) writeFailedReads(r report.Report) {
-	for _, line := range render.Incomplete(r.Incomplete, true) {
+	for _, line := range render.FailedReads(r, true) {
 		w.Put(markup.P, line, markup.Class.Is("remark"))
 	}
 }

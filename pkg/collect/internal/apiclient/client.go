@@ -112,8 +112,8 @@ func Refuses(err error) bool {
 // Get reads one answer whole. Path is relative to the server, its elements
 // already escaped.
 func (c *Client) Get(ctx context.Context, path string, query url.Values) ([]byte, error) {
-	data, err := c.GetAs(ctx, path, query, WholeObjects, nil)
-	return whole(data, err)
+	data, err := whole(c.get(ctx, path, query, WholeObjects, nil))
+	return data, observed(ctx, path, err)
 }
 
 // whole is an answer that is decoded at once, if it is JSON.
@@ -129,6 +129,11 @@ func whole(data []byte, err error) ([]byte, error) {
 
 // GetAs is get of one media type. The answer overwrites into, if that is large enough.
 func (c *Client) GetAs(ctx context.Context, path string, query url.Values, accept string, into []byte) ([]byte, error) {
+	data, err := c.get(ctx, path, query, accept, into)
+	return data, observed(ctx, path, err)
+}
+
+func (c *Client) get(ctx context.Context, path string, query url.Values, accept string, into []byte) ([]byte, error) {
 	slot := c.slot
 	if readPolicyFrom(ctx).narrow {
 		slot = c.narrowSlot

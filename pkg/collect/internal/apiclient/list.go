@@ -33,6 +33,9 @@ var (
 	protobufMark = []byte("k8s\x00") // begins every answer in protobuf
 )
 
+// ErrStop ends [Client.Each] without an error, if its callback returns it.
+var ErrStop = errors.New("the rest of the list is not needed")
+
 // ListItem is one object of a list as it came, in JSON or protobuf. Its data are overwritten by the next page.
 type ListItem struct {
 	Data     []byte
@@ -49,13 +52,20 @@ func (l ListItem) Decode(object interface{ Unmarshal([]byte) error }) error {
 // Each reads a list page by page, of one media type. One object is decoded at a
 // time, and none once ctx is done: of a small answer there may be very many.
 func (c *Client) Each(ctx context.Context, path string, query url.Values, accept string, take func(ListItem) error) error {
+	if err := c.each(ctx, path, query, accept, take); !errors.Is(err, ErrStop) {
+		return observed(ctx, path, err)
+	}
+	return nil
+}
+
+func (c *Client) each(ctx context.Context, path string, query url.Values, accept string, take func(ListItem) error) error {
 	query = clone(query)
 	if !query.Has("limit") {
 		query.Set("limit", "500")
 	}
 	var page []byte // a page has several MB, so all share one buffer
 	for n := 0; ; {
-		data, err := c.GetAs(ctx, path, query, accept, page)
+		data, err := c.get(ctx, path, query, accept, page)
 		var status *StatusError
 		if errors.As(err, &status) && status.Code == http.StatusGone && status.next != "" && status.next != query.Get("continue") && query.Has("continue") {
 			query.Set("continue", status.next)

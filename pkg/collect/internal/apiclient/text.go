@@ -9,7 +9,7 @@ import (
 
 // GetText reads at most limit bytes of a response that is not an API object.
 func (c *Client) GetText(ctx context.Context, path string, query url.Values, limit int64) ([]byte, error) {
-	return c.withRetries(ctx, func() ([]byte, time.Duration, error) {
+	data, err := c.withRetries(ctx, func() ([]byte, time.Duration, error) {
 		resp, text, err := c.roundTrip(ctx, http.MethodGet, path, query, http.Header{"Accept": {WholeObjects}}, nil, nil, limit)
 		if resp == nil {
 			return nil, -1, err
@@ -20,4 +20,5 @@ func (c *Client) GetText(ctx context.Context, path string, query url.Values, lim
 		}
 		return text, -1, err
 	})
+	return data, observed(ctx, path, err)
 }

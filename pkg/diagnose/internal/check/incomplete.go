@@ -41,3 +41,17 @@ func Incomplete(r report.Report, workarounds ...Remedy) *report.Answer {
 	a.Cap(report.Likely)
 	return &a
 }
+
+// Unproven returns a copy of a report whose answer and lead are at most likely, because a read failed that could have changed them.
+func Unproven(r report.Report) report.Report {
+	if r.Answer == nil || r.Answer.Code == report.EvidenceMissing { // that answer states no cause
+		return r
+	}
+	r.Answer = new(*r.Answer)
+	r.Answer.Cap(report.Likely)
+	if len(r.Findings) > 0 {
+		r.Findings = slices.Clone(r.Findings)
+		r.Findings[r.LeadIndex()].Cap(report.Likely)
+	}
+	return r
+}

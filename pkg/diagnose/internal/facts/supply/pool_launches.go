@@ -1,7 +1,6 @@
 package supply
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+	"github.com/noderes/kubectl-noderes/pkg/tables/trace"
 )
 
 // launches is what NodeClaims and Karpenter's events show about new nodes at one time.
@@ -74,7 +74,7 @@ func (l *launches) readEvents(s *snapshot.Snapshot) {
 	events := slices.Clone(s.EventsFor(nominatedReason, failedReason, noCapacityReason, noInstanceTypesReason))
 	slices.SortStableFunc(events, func(left, right *corev1.Event) int { return facts.LastSeen(*left).Compare(facts.LastSeen(*right)) })
 	for _, event := range events {
-		if event.Reason == failedReason && cmp.Or(event.Source.Component, event.ReportingController) != "karpenter" {
+		if event.Reason == failedReason && !trace.IsFromKarpenter(event) {
 			continue
 		}
 		object := eventObject{kind: event.InvolvedObject.Kind, name: event.InvolvedObject.Name}

@@ -15,6 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/tables/trace"
 )
 
 // What OpenShift's Machine Config Operator writes down on a node (machine-config-operator, pkg/daemon/constants).
@@ -53,7 +54,7 @@ func (n *Node) MachineConfigFailed() []check.Finding {
 // DrainFails reports a failed drain from the event of the controller that updates or removes the node.
 func (n *Node) DrainFails() []check.Finding {
 	event, ok := n.LastEvent(func(e corev1.Event) bool {
-		if slices.Contains([]string{"karpenter", "cluster-autoscaler"}, e.Source.Component) {
+		if trace.IsFromKarpenter(&e) || e.Source.Component == "cluster-autoscaler" {
 			return false
 		}
 		_, known := drainErrors.Match(e.Message)

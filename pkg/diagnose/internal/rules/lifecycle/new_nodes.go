@@ -18,6 +18,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/tables/trace"
 )
 
 // Reasons of the events that node autoscalers emit for a pod.
@@ -28,7 +29,6 @@ const (
 	karpenterNominatedReason  = "Nominated"
 	karpenterFailedReason     = "FailedScheduling" // the scheduler has the same reason
 	karpenterNoCapacityReason = "InsufficientCapacityError"
-	karpenterSourceName       = "karpenter"
 )
 
 // lastAutoscalerEvent returns the pod's last event from Cluster Autoscaler or Karpenter, and whether a new node may be coming. That is
@@ -38,7 +38,7 @@ func lastAutoscalerEvent(pod *facts.Pod) (event *corev1.Event, nodeExpected bool
 		return nil, true
 	}
 	for _, e := range slices.Backward(pod.PodEvents(caScaleUpReason, caNoScaleUpReason, caFailedScaleUpReason, karpenterNominatedReason, karpenterFailedReason)) {
-		if e.Reason == karpenterFailedReason && e.Source.Component != karpenterSourceName && e.ReportingController != karpenterSourceName {
+		if e.Reason == karpenterFailedReason && !trace.IsFromKarpenter(&e) {
 			continue
 		}
 		if e.Reason != karpenterNominatedReason {

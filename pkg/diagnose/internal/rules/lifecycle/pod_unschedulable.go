@@ -15,6 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/report/screen"
 	"github.com/noderes/kubectl-noderes/pkg/scheduling/podfit"
+	"github.com/noderes/kubectl-noderes/pkg/tables/trace"
 )
 
 func init() {
@@ -75,7 +76,7 @@ func lacksClaim(message string) bool {
 // schedulingWaitsFromEvents quotes the scheduler's event if the pod's status has no PodScheduled condition, as up to Kubernetes 1.2 and
 // with schedulers that set none.
 func schedulingWaitsFromEvents(pod *facts.Pod) []Wait {
-	events := slices.DeleteFunc(pod.PodEvents("FailedScheduling", "failedScheduling"), func(e corev1.Event) bool { return e.Source.Component == karpenterSourceName })
+	events := slices.DeleteFunc(pod.PodEvents("FailedScheduling", "failedScheduling"), func(e corev1.Event) bool { return trace.IsFromKarpenter(&e) })
 	if len(events) == 0 || pod.Object.Spec.NodeName != "" {
 		return nil
 	}
@@ -100,6 +101,11 @@ func podUnschedulableAs(pod *facts.Pod, w Wait, code report.Code) check.Finding 
 	}
 	scaleUp := scaleUpStatusOf(pod, w, fs)
 	e, remedies := whyUnschedulable(pod, w, fs, scaleUp)
+	if dependsOnUnreadPools(pod) && needsNewNode(pod, w, fs) && !lacksClaim(w.message) {
+		e, _ = whyUnschedulable(pod, w, fs, scaleUpStatus{})
+		e = withUnreadPools(e)
+		remedies = nil
+	}
 	e.confidence = cmp.Or(e.confidence, scaleUp.confidence)
 	if scaleUp.message != "" {
 		e.figures = slices.Insert(e.figures, 0, report.Figure{Name: "nodes", Label: screen.Nodes, Text: check.Truncate(scaleUp.message, maxReasonLength/2)})
