@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/test/cases"
 )
 
@@ -238,7 +239,8 @@ func (c *failingCluster) ask(t *testing.T) liveOutcome {
 	for _, r := range append(document.Items, document) {
 		answer, _ := json.Marshal([]any{r.Answer.judgedAnswer, r.Scan, r.Plan}) // it was decoded from JSON
 		outcome.answer += string(answer)
-		outcome.isProven = outcome.isProven || (r.Answer.Confidence == "proven" && r.Kind != "ScanReport")
+		statesCause := r.Answer.Code != string(report.EvidenceMissing)
+		outcome.isProven = outcome.isProven || (r.Answer.Confidence == "proven" && statesCause)
 		outcome.isComplete = outcome.isComplete || (len(r.Items) == 0 && len(r.Incomplete) == 0)
 	}
 	return outcome
@@ -246,7 +248,6 @@ func (c *failingCluster) ask(t *testing.T) liveOutcome {
 
 // judgedReport has the causes and fixes of a report or a list of reports.
 type judgedReport struct {
-	Kind       string
 	Items      []judgedReport
 	Incomplete []json.RawMessage
 	Answer     struct {
