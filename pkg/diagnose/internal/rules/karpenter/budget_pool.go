@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/budget"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
@@ -33,6 +34,9 @@ type Pool struct {
 	guesses  []guessedFix  // see correctedFix
 
 	afterRollout *bool // see rolloutResetTimers
+
+	// limitHold returns the pods that the limits keep Pending, or nil. Every node of the pool asks for them.
+	limitHold func() *scaledown.LimitHold
 }
 
 // Usage returns the pool's node count and the nodes that count against its budgets for a reason.

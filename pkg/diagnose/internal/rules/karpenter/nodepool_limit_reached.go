@@ -31,7 +31,7 @@ func poolLimits(p *Pool) []check.Finding {
 
 // limitKeepsPodsPending is only likely, because something else may keep a pod Pending too.
 func limitKeepsPodsPending(p *Pool) []check.Finding {
-	hold := scaledown.LimitHoldOf(p.Snap, p.Object, p.Cluster.At)
+	hold := p.limitHold()
 	if hold == nil {
 		return nil
 	}
@@ -95,7 +95,7 @@ func nodePoolLimitReached(p *Pool) []check.Finding {
 	if exceeded {
 		f.Headline = "spec.limits exceeded: " + check.Join(reached)
 	}
-	if hold := scaledown.LimitHoldOf(p.Snap, p.Object, p.Cluster.At); hold != nil {
+	if hold := p.limitHold(); hold != nil {
 		f.Remedies[0] = hold.Fix()
 	} else if r, ok := p.raiseLimitsFix(); ok {
 		f.Remedies[0] = r

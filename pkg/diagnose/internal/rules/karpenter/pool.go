@@ -3,6 +3,7 @@ package karpenter
 import (
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
@@ -131,6 +132,7 @@ func (c *Cluster) poolOf(pool *karpenter.NodePool) *Pool {
 	}
 	p.editor = poolEditor{pool: pool, spec: p.Spec, rules: c.Release.Rules, fromFile: c.Stated(pool.Name)}
 	p.corrector = corrector{at: p.At, onlyEmpty: p.ConsolidatesOnlyEmpty(), fromHelmValues: p.isFromHelmValues(), requested: p.requested, loadZone: question.LoadZone}
+	p.limitHold = sync.OnceValue(func() *scaledown.LimitHold { return scaledown.LimitHoldOf(c.Snap, pool, c.At) })
 	c.pools[pool.Name] = p
 	return p
 }

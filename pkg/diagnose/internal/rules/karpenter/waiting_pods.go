@@ -32,7 +32,7 @@ func (c *Cluster) WaitingRows(name string, lead check.Finding) (rows []report.Fi
 func (p *Pool) podsNamedBy(f check.Finding) []*corev1.Pod {
 	switch {
 	case f.Code == report.NodePoolLimitReached && f.Reason == scaledown.ReasonPodsPending:
-		return scaledown.LimitHoldOf(p.Snap, p.Object, p.Cluster.At).Pods
+		return p.limitHold().Pods
 	case f.Code == report.StaticNodePool:
 		return p.eligiblePods()
 	}
