@@ -14,21 +14,46 @@
   examples:
   - 'InsufficientFreeAddressesInSubnet: There are not enough free addresses in subnet'
   - 'Node scale up in zones z associated with this pod failed: IP space exhausted. Pod is at risk of not being scheduled.'
-# Karpenter wraps an exhausted quota in an InsufficientCapacityError.
+# Karpenter wraps an exhausted quota in an InsufficientCapacityError. Azure's provider replaces the cloud's codes with its own reasons
+# and texts (Azure/karpenter-provider-azure 1.14, pkg/providers/instance/offerings).
 - reason: QuotaExceeded
-  pattern: '(?i)VcpuLimitExceeded|vCPU (?:capacity|limit)|InstanceCountExceeded|InstanceLimitExceeded|MaxSpotInstanceCountExceeded|quota[\s_]?exceeded|exceeded quota|exceeding approved .* quota'
+  pattern: '(?i)LowPriorityQuota|LowPriorityCores|regional spot vCPU quota'
+  headline: 'the subscription''s regional quota for spot vCPUs is exhausted'
+  fix: 'Request a higher regional spot quota, or allow on-demand in {pool}. No other size or zone helps.'
+  shortFix: 'raise the cloud quota'
+  examples:
+  - 'SubscriptionQuotaReached: this subscription has reached the regional vCPU quota for spot (LowPriorityQuota)'
+- reason: QuotaExceeded
+  pattern: '(?i)RegionalQuotaReached|regional \S+ vCPU quota|Total Regional Cores quota'
+  headline: 'the subscription''s regional vCPU quota is exhausted'
+  fix: 'Request a higher regional vCPU quota, or free some of it. No other size or zone helps.'
+  shortFix: 'raise the cloud quota'
+  examples:
+  - 'insufficient capacity, regional on-demand vCPU quota limit for subscription has been reached'
+- reason: QuotaExceeded
+  pattern: 'MaxFleetCountExceeded|FleetQuotaExceeded'
+  headline: 'the account''s quota for EC2 Fleets is exhausted'
+  fix: 'Request a higher quota for EC2 Fleets, or delete fleets that are not needed.'
+  shortFix: 'raise the cloud quota'
+  examples:
+  - 'insufficient capacity, with fleet error(s), MaxFleetCountExceeded'
+- reason: QuotaExceeded
+  pattern: '(?i)VcpuLimitExceeded|vCPU (?:capacity|limit|quota)|SubscriptionQuotaReached|InstanceCountExceeded|InstanceLimitExceeded|MaxSpotInstanceCountExceeded|quota[\s_]?exceeded|exceeded quota|exceeding approved .* quota'
   headline: 'the account''s quota for these instances is exhausted'
   fix: 'Request a quota increase, or allow another instance family in {pool}.'
   shortFix: 'raise the cloud quota'
   examples:
+  - 'SubscriptionQuotaReached: subscription level on-demand vCPU quota for Standard_NC4as_T4_v3 has been reached'
   - 'VcpuLimitExceeded: You have requested more vCPU capacity than your current vCPU limit'
   - 'Node scale up in zones z associated with this pod failed: GCE quota exceeded. Pod is at risk of not being scheduled.'
 - reason: InsufficientCapacity
-  pattern: '(?i)InsufficientInstanceCapacity|insufficient capacity|out of resources|stockout|InsufficientCapacity|ZonalAllocationFailed|OverconstrainedAllocation|AllocationFailed|SkuNotAvailable|RESOURCE_POOL_EXHAUSTED|UnfulfillableCapacity|instance types were unavailable'
+  pattern: '(?i)InsufficientInstanceCapacity|insufficient capacity|out of resources|stockout|InsufficientCapacity|OverconstrainedAllocation|AllocationFail(?:ed|ure)|unable to allocate resources|SkuNotAvailable|SKU is unavailable|RESOURCE_POOL_EXHAUSTED|UnfulfillableCapacity|instance types were unavailable'
   headline: 'the cloud provider has insufficient capacity'
   fix: 'Allow more instance types, more zones, or on-demand as well as spot in {pool}.'
   shortFix: 'allow more instance types'
   examples:
+  - 'ZonalAllocationFailure: unable to allocate resources in the selected zone (westeurope-1)'
+  - 'SKUNotAvailable: the requested SKU is unavailable for instance type Standard_D2_v5'
   - 'InsufficientCapacityError: all requested instance types were unavailable during launch'
   - 'Node scale up in zones z associated with this pod failed: GCE out of resources. Pod is at risk of not being scheduled.'
 - reason: ActionNotAuthorized
