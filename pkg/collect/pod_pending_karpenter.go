@@ -31,7 +31,7 @@ func (c *collector) startKarpenterReads(ctx context.Context) {
 	isReported := awaitsKarpenter(c.store)
 	if isReported {
 		c.work.Go(func() { c.readNodeClaimsForPods(ctx, isReported) })
-	} else if !c.pending.unschedulable {
+	} else if !c.pending.unschedulable && !c.scansUnschedulablePod() {
 		return
 	}
 	c.work.Go(func() {
@@ -48,11 +48,33 @@ func (c *collector) startKarpenterReads(ctx context.Context) {
 	})
 }
 
+// scansUnschedulablePod reports whether a scan keeps such a pod as an example. It may be one whose Nominated event Karpenter has dropped.
+func (c *collector) scansUnschedulablePod() bool {
+	return c.counting != nil && slices.ContainsFunc(c.counting.census.Kept(), func(pod *corev1.Pod) bool {
+		return slices.ContainsFunc(pod.Status.Conditions, func(condition corev1.PodCondition) bool { return condition.Reason == corev1.PodReasonUnschedulable })
+	})
+}
+
 func (c *collector) readNodeClaimsForPods(ctx context.Context, isReported bool) {
 	c.listIfAllowed(ctx, NodeClaims, karpenterGroup+"/v1/nodeclaims")
+	claims := storedNodeClaims(c.store)
+	if c.counting != nil && slices.ContainsFunc(claims, isStarting) { // all pods without a node compete for its room
+		c.work.Go(func() {
+			_ = c.list(ctx, "pods", "/api/v1/pods", url.Values{"fieldSelector": {"spec.nodeName="}}, ofCluster)
+		})
+	}
+	if slices.ContainsFunc(claims, keepsStartupTaint) { // one of the DaemonSets should remove it
+		c.listIfAllowed(ctx, "daemonsets", "/apis/apps/v1/daemonsets")
+	}
 	if c.counting != nil && isReported { // other questions list all pods
 		c.readPodsOfNewNodes(ctx)
 	}
+}
+
+func isStarting(claim karpenter.NodeClaim) bool { return !claim.IsTrue(karpenter.ConditionInitialized) }
+
+func keepsStartupTaint(claim karpenter.NodeClaim) bool {
+	return len(claim.Spec.StartupTaints) > 0 && claim.IsTrue(karpenter.ConditionRegistered) && isStarting(claim)
 }
 
 // readLaunchEvents reads the events that say why a NodePool has no instance type, or why its NodeClaims were deleted. A failure is no gap

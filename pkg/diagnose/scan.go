@@ -240,7 +240,7 @@ func (s *scanner) scanPods() error {
 			}
 		}
 		if len(examples) > 0 {
-			s.explainGroup(group, examples)
+			s.explainGroupOrParts(group, examples)
 		}
 	}
 	s.out.NotJudged += census.Left

@@ -170,6 +170,7 @@ func Select(s *snapshot.Snapshot, sel workload.Selection) (Selected, error) {
 		out.slowed = slowedOnNodes(s, out.Pods)
 	}
 	slices.SortStableFunc(out.Pods, func(a, b corev1.Pod) int { return out.health(&a).Compare(out.health(&b)) })
+	includeReplicaOverLimit(s, out.Pods, sel.Most)
 	return out, errors.Join(errs...)
 }
 

@@ -77,7 +77,8 @@ func weigh(r report.Report) []int {
 		count[f.Severity]++
 	}
 	first := r.Findings[r.LeadIndex()]
-	if first.Past && first.Severity == report.Info && first.Code.Group() == report.GroupAdmission { // the current pods lead
+	wasRejectedEarlier := first.Past && first.Severity == report.Info && first.Code.Group() == report.GroupAdmission
+	if wasRejectedEarlier || first.Reason == lifecycle.ReasonOlderTemplate { // the current pods lead
 		return []int{len(report.Severities())}
 	}
 	backsOff := first.Code == report.CrashLoopBackOff && first.Severity == report.Info

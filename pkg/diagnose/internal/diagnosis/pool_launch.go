@@ -96,12 +96,25 @@ func (c *poolCause) nodeNotJoined() {
 	if claim.IsTrue(karpenter.ConditionRegistered) {
 		c.Headline = "has a new node that is not initialized"
 		c.citeClaim("status.conditions[Initialized]", c.obstacle.Message, "what Karpenter waits for")
+		c.addAgent()
 	} else {
 		c.Headline = "launches instances that do not join"
 		c.citeClaim("status.nodeName", "(absent)", "no node has joined")
 		c.Remedy.Summary = "Check the node role's access entry or aws-auth, the route to the API server, and the kubelet log of the instance."
 	}
 	c.addMessage(c.obstacle.Message)
+}
+
+func (c *poolCause) addAgent() {
+	if c.obstacle.Agent == nil {
+		return
+	}
+	agent := AgentCause(c.obstacle.Agent)
+	c.Figures = agent.Figures
+	c.Because = append(c.Because, agent.Because...)
+	c.Remedy = agent.Remedy
+	c.ShortFix = agent.ShortFix
+	c.Confidence = agent.Confidence
 }
 
 // requirementsInError matches the long list of all requirements that precedes the total request in Karpenter's error.
@@ -113,12 +126,24 @@ func (c *poolCause) rejected() {
 	c.Headline = "cannot launch a node for the pod"
 	c.ShortFix = "see Karpenter's event"
 	c.Remedy = check.Next("Compare Karpenter's message with "+c.title()+".", change.Get(change.NodePool(c.pool.Name)))
-	if m, isKnown := ScaleUpErrors.Match(c.obstacle.Message); isKnown {
+	m, isKnown := ScaleUpErrors.Match(c.obstacle.Message)
+	if isKnown {
 		c.Reason = m.Reason
 		c.advise(m.ShortFix, "%s", InPool(m.Fix, c.title()))
+	}
+	hasFigures := m.Reason != "MinValuesUnmet" && (c.obstacle.Shortage != nil || len(c.obstacle.Narrowed) > 0)
+	switch {
+	case hasFigures && c.obstacle.Shortage != nil:
+		c.shortage()
+	case hasFigures:
+		c.narrowed()
+	case isKnown:
 		c.addCause("%s%s", m.Headline, c.minValuesText(m.Reason))
 	}
 	c.addMessage(requirementsInError().ReplaceAllString(c.obstacle.Message, "$1"))
+	if hasFigures {
+		c.Figures[len(c.Figures)-1].Wide = true
+	}
 }
 
 func (c *poolCause) minValuesText(reason report.Reason) (text string) {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/ptr"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
@@ -67,7 +68,7 @@ func PoolCauseOf(fit supply.Fit, pod *corev1.Pod) PoolCause {
 		c.Because = append(c.Because, facts.EventEvidence(*obstacle.Event, "why no node is added"))
 	}
 	mayNotSuffice := fit.Doubt != "" && (obstacle.Kind == supply.PoolTaint || obstacle.Kind == supply.PoolLimit)
-	if obstacle.Inferred || mayNotSuffice {
+	if obstacle.Inferred || mayNotSuffice || fit.Choice.IsGuessed {
 		c.Confidence = report.Likely
 	}
 	return c.PoolCause
@@ -184,34 +185,12 @@ func (c *poolCause) adviseSelector(label string) {
 
 // undefinedLabel does not advise adding the label to the pool, because that drifts all of its nodes.
 func (c *poolCause) undefinedLabel() {
-	if similar := c.similarLabel(); similar != "" {
+	if similar := c.obstacle.Similar.Text; similar != "" {
 		c.addCause("the pod selects %s, and the pool's nodes have %s", c.obstacle.Required, similar)
 		c.adviseSelector(similar)
 		return
 	}
 	c.advise("correct the selector", "Correct or remove the selector in the pod template, or add a NodePool with %s. A new label on %s would replace all its nodes.", c.obstacle.Required, c.title())
-}
-
-// similarLabel returns a label of the pool with a value that the pod selects, or with the same name in another domain.
-func (c *poolCause) similarLabel() string {
-	wanted := c.obstacle.Required.Requirement
-	own := requirement.Set{}.AddLabels(c.pool.Spec.Template.Metadata.Labels).AddLabels(map[string]string{karpenter.NodePoolLabel: c.pool.Name})
-	for _, r := range c.pool.Spec.Template.Spec.Requirements {
-		own.Add(r.Key, requirement.Of(r.NodeSelectorRequirement))
-	}
-	keys := slices.Sorted(maps.Keys(own))
-	// The pool's name often repeats the value of another label, which is then the better guess.
-	keys = append(slices.DeleteFunc(keys, func(key string) bool { return key == karpenter.NodePoolLabel }), karpenter.NodePoolLabel)
-	for _, key := range keys {
-		values := own[key].Only()
-		if i := slices.IndexFunc(values, func(value string) bool { return slices.Contains(wanted.Values, value) }); i >= 0 {
-			return key + "=" + values[i]
-		}
-		if len(values) > 0 && path.Base(key) == path.Base(wanted.Key) {
-			return key + "=" + values[0]
-		}
-	}
-	return ""
 }
 
 func (c *poolCause) taint(fit supply.Fit) {
@@ -228,6 +207,8 @@ func (c *poolCause) taint(fit supply.Fit) {
 		c.advise("use startupTaints", "If an agent removes %s from a new node, move it from taints to startupTaints in %s. That replaces the pool's nodes.", check.Join(taints), c.title())
 	case slices.ContainsFunc(c.obstacle.Taints, isSystemTaint):
 		c.advise("add a NodePool", "Add a NodePool for workloads. The taint %s reserves %s for system pods.", check.Join(taints), c.title())
+	case fit.Choice.IsAskedFor && !fit.Choice.SingledOut:
+		c.advise("add a toleration", "Tolerate the taint of the NodePool that the pod is meant for. For %s, that is %s.", c.title(), check.Join(taints))
 	case !fit.Choice.SingledOut:
 		c.advise("add a NodePool", "Add a NodePool without a taint. Tolerate %s only if the pod is meant for %s.", check.Join(taints), c.title())
 	default:
@@ -259,10 +240,21 @@ func (c *poolCause) volume() {
 	c.Reason = "NodePoolVolumeZone"
 	c.Key = required.String()
 	c.Headline = "does not allow its volume's zone"
-	c.addCause("the volume is in %s, and the pool has %s", place, c.obstacle.Offered)
-	c.Because = append(c.Because, report.Evidence{Source: "api:persistentvolumes/" + c.obstacle.Volume, Field: "spec.nodeAffinity", Value: required.String(), Means: "where the volume is"})
 	c.citeOffered()
 	c.advise("allow the volume's zone", "Allow %s in %s of %s, and give its node class a subnet there.", place, c.obstacle.Offered.Field, c.title())
+	if unbound := c.obstacle.Unbound; len(unbound) > 0 {
+		var claims []string
+		for _, claim := range unbound {
+			claims = append(claims, fmt.Sprintf("StorageClass %s of PVC %s", ptr.Deref(claim.Spec.StorageClassName, "(default)"), claim.Name))
+		}
+		c.addCause("%s allows only %s, and the pool has %s", strings.Join(claims, " or "), place, c.obstacle.Offered)
+		c.Alternatives = check.Alternatives("The PVC has no volume yet, so you can recreate it with a StorageClass that allows one of the pool's zones.")
+		return
+	}
+	c.addCause("the volume is in %s, and the pool has %s", place, c.obstacle.Offered)
+	if c.obstacle.Volume != "" {
+		c.Because = slices.Insert(c.Because, 0, report.Evidence{Source: "api:persistentvolumes/" + c.obstacle.Volume, Field: "spec.nodeAffinity", Value: required.String(), Means: "where the volume is"})
+	}
 }
 
 func (c *poolCause) affinity() {
@@ -317,15 +309,11 @@ func (c *poolCause) instanceTypes(fit supply.Fit) {
 		c.crowdedOut()
 		return
 	}
-	requests := podfit.Requests(c.pod)
-	var amounts []string
-	for _, name := range c.obstacle.Resources {
-		amounts = append(amounts, fmt.Sprintf("%s: %s", name, new(requests[name])))
-	}
+	amounts := amountsText(podfit.Requests(c.pod), c.obstacle.Resources)
 	c.Reason = "NoInstanceType"
 	c.Key = c.obstacle.ResourceNames()
-	c.addCause("the pod requests %s, and the pool's requirements have %s", check.Join(amounts), c.obstacle.Offered)
-	c.citePod("spec.containers[*].resources.requests", check.Join(amounts), "as the scheduler counts the pod")
+	c.addCause("the pod requests %s, and the pool's requirements have %s", amounts, c.obstacle.Offered)
+	c.citePod("spec.containers[*].resources.requests", amounts, "as the scheduler counts the pod")
 	c.citeOffered()
 	if c.obstacle.Kind == supply.PoolLacksDevice && fit.Choice.Device != "" { // it has GPUs of another manufacturer
 		c.advise("add a GPU NodePool", "Correct the request, or add a NodePool whose instances have %s.", c.obstacle.ResourceNames())

@@ -7,6 +7,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/removals"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/supply"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown/turnover"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
@@ -95,6 +96,9 @@ func slowDownOf(c *Cluster, pool string, left []Departure) string {
 	nodePool := c.Karpenter.Pools[pool]
 	if nodePool == nil {
 		return groupSlowDown(c, pool)
+	}
+	if last.Reason == turnover.Empty && len(supply.RedundantLaunchesOf(c.Snap, nodePool, c.At)) > 0 {
+		return "" // a longer timer would keep the nodes that no pod needed
 	}
 	return NodePoolSlowDown(nodePool, last.Reason, last.At.Time)
 }

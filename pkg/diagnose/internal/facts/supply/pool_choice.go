@@ -21,8 +21,12 @@ type Choice struct {
 	Label string
 	// Device is one that the pod requests, and that the pool's nodes are known to have.
 	Device corev1.ResourceName
-	// SingledOut is set if the pod's selector or device leaves no other pool. A pod that merely fits has not asked for the pool.
+	// IsAskedFor is set if the pod's selector or device leaves only the chosen pools. A pod that merely fits has not asked for a pool.
+	IsAskedFor bool
+	// SingledOut is set if, besides, the pod needs a toleration for this pool's taints whichever of them it is meant for.
 	SingledOut bool
+	// IsGuessed is set if only a label that resembles the pod's selector tells the pool from others.
+	IsGuessed bool
 }
 
 // PoolsFor chooses the NodePools that a pod is meant for, the likeliest first. To learn whether any pool can launch a node, ask [FitOf]
@@ -41,7 +45,7 @@ func fitsOf(s *snapshot.Snapshot, pools map[string]*karpenter.NodePool, pod *cor
 	return fits
 }
 
-// choose narrows the pools by their labels and devices, and then by their taints. Size does not count.
+// choose narrows the pools by their labels and devices, by a label that the pod may have meant, and then by their taints. Size does not count.
 func choose(s *snapshot.Snapshot, all []Fit, pod *corev1.Pod) []Fit {
 	fits := slices.Clone(all)
 	for i := range fits {
@@ -50,14 +54,41 @@ func choose(s *snapshot.Snapshot, all []Fit, pod *corev1.Pod) []Fit {
 	hasLabel := func(fit Fit) bool { return fit.Choice.Label != "" }
 	hasDevice := func(fit Fit) bool { return fit.Choice.Device != "" }
 	fits = narrow(fits, Fit.Suits, hasLabel, hasDevice)
-	if len(fits) == 1 && fits[0].Suits() {
-		// A selector such as an architecture does not ask for an expensive device.
-		leavesNoOther := len(all) > 1 && (needsGPU(podfit.Requests(pod)) || !allowsOnlyGPUs(fits[0].Pool))
-		fits[0].Choice.SingledOut = hasLabel(fits[0]) || hasDevice(fits[0]) || (leavesNoOther && !selectsOnlyDefaults(pod))
+	// A selector such as an architecture does not ask for an expensive device.
+	excludesOthers := len(fits) < len(all) && !selectsOnlyDefaults(pod)
+	for i, fit := range fits {
+		isWorthIt := needsGPU(podfit.Requests(pod)) || !allowsOnlyGPUs(fit.Pool)
+		fits[i].Choice.IsAskedFor = fit.Suits() && (hasLabel(fit) || hasDevice(fit) || (excludesOthers && isWorthIt))
 	}
 	isTolerated := func(fit Fit) bool { return !fit.Has(PoolTaint) }
-	isAskedFor := func(fit Fit) bool { return namesTaintOf(fit.Pool, pod) }
-	return narrow(fits, isTolerated, isAskedFor)
+	namesTaint := func(fit Fit) bool { return namesTaintOf(fit.Pool, pod) }
+	byTaints := narrow(fits, isTolerated, namesTaint)
+	fits = narrow(fits, Fit.hasSimilarLabel, isTolerated, namesTaint)
+	isGuessed := !slices.EqualFunc(fits, byTaints, func(left, right Fit) bool { return left.Pool == right.Pool })
+	for i, fit := range fits {
+		fits[i].Choice.IsGuessed = isGuessed
+		fits[i].Choice.SingledOut = fit.Choice.IsAskedFor && !slices.ContainsFunc(fits, fit.hasTaintBeyond)
+	}
+	return fits
+}
+
+func (f Fit) hasSimilarLabel() bool {
+	return slices.ContainsFunc(f.Obstacles, func(obstacle PoolObstacle) bool { return obstacle.Similar.HasValue })
+}
+
+// Untolerated returns the pool's taints that the pod does not tolerate.
+func (f Fit) Untolerated() (taints []corev1.Taint) {
+	for _, obstacle := range f.Obstacles {
+		taints = append(taints, obstacle.Taints...)
+	}
+	return taints
+}
+
+// hasTaintBeyond reports whether the pod needs a toleration for this pool that it does not need for another.
+func (f Fit) hasTaintBeyond(other Fit) bool {
+	return slices.ContainsFunc(f.Untolerated(), func(taint corev1.Taint) bool {
+		return !slices.ContainsFunc(other.Untolerated(), func(shared corev1.Taint) bool { return shared.MatchTaint(&taint) && shared.Value == taint.Value })
+	})
 }
 
 // narrow keeps the fits that pass each step, and skips a step that would leave none.
@@ -70,13 +101,14 @@ func narrow(fits []Fit, steps ...func(Fit) bool) []Fit {
 	return fits
 }
 
-// sortByCloseness starts with the pool that has the fewest obstacles. Among equals, one that launches for no pod comes last, and Karpenter's
-// own order decides the rest.
+// sortByCloseness starts with the pool that has the fewest obstacles. Among equals, one that launches for no pod comes last, and the
+// number of taints and the weight decide the rest.
 func sortByCloseness(fits []Fit) {
 	slices.SortStableFunc(fits, func(left, right Fit) int {
 		return cmp.Or(
 			cmp.Compare(left.distance(), right.distance()),
 			cmp.Compare(len(OwnObstacles(left.Pool)), len(OwnObstacles(right.Pool))),
+			cmp.Compare(len(left.Untolerated()), len(right.Untolerated())),
 			cmp.Compare(ptr.Deref(right.Pool.Spec.Weight, 0), ptr.Deref(left.Pool.Spec.Weight, 0)),
 		)
 	})

@@ -18,7 +18,7 @@ func (p pendingPod) addPodNeeds(fit *Fit) {
 		fit.add(PoolObstacle{Kind: PoolAffinity, Misfit: affinity.misfit})
 	}
 	growth := Growth{Snap: p.snap}
-	fit.Doubt = cmp.Or(affinity.doubt, growth.deviceDoubt(fit.Pool, p.pod), growth.selectorDoubt(p.pod))
+	fit.Doubt = cmp.Or(affinity.doubt, growth.deviceDoubt(fit.Pool, p.pod), growth.selectorDoubt(p.pod), p.diskDoubt(fit.Pool))
 	fit.SizeUnknown = growth.allowsOnlyUnknownTypes(fit.Pool, podfit.Requests(p.pod))
 }
 

@@ -16,11 +16,19 @@ import (
 
 // labelObstacles returns the label for which a NodePool cannot launch a node for a pod, or else the volume that its nodes cannot reach.
 func labelObstacles(s *snapshot.Snapshot, pool *karpenter.NodePool, pod *corev1.Pod) []PoolObstacle {
-	offered := offeredLabels(s, pool)
+	return labelConflicts(s, pool, offeredLabels(s, pool), pod)
+}
+
+// labelConflicts is [labelObstacles] for a node of the pool with some labels.
+func labelConflicts(s *snapshot.Snapshot, pool *karpenter.NodePool, offered requirement.Set, pod *corev1.Pod) []PoolObstacle {
 	terms := requiredTerms(pod)
 	_, conflict := firstSatisfiableTerm(offered, terms, classOf(pool).IsWellKnownLabel)
 	if conflict.Key != "" {
-		return []PoolObstacle{{Kind: PoolLabel, Required: podfit.RequiredLabel{Requirement: conflict}, Offered: offeredLabel(pool, offered, conflict.Key)}}
+		obstacle := PoolObstacle{Kind: PoolLabel, Required: podfit.RequiredLabel{Requirement: conflict}, Offered: offeredLabel(pool, offered, conflict.Key)}
+		if obstacle.Offered.Field == "" {
+			obstacle.Similar = similarLabel(pool, conflict)
+		}
+		return []PoolObstacle{obstacle}
 	}
 	if len(terms) == 0 { // only matchFields, which name a node
 		byName := corev1.NodeSelectorRequirement{Key: corev1.LabelHostname, Operator: corev1.NodeSelectorOpExists}

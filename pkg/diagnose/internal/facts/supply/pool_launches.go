@@ -18,7 +18,8 @@ import (
 
 // launches is what NodeClaims and Karpenter's events show about new nodes at one time.
 type launches struct {
-	at time.Time
+	snap *snapshot.Snapshot
+	at   time.Time
 	// claims is nil if the NodeClaims were not read. unfinished are those that are not initialized, the oldest first.
 	claims     map[string]*karpenter.NodeClaim
 	unfinished []*karpenter.NodeClaim
@@ -41,7 +42,7 @@ type launchesKey struct{ at time.Time }
 
 func launchesOf(s *snapshot.Snapshot, at time.Time) *launches {
 	return s.Derived(launchesKey{at}, func() any {
-		l := &launches{at: at, events: map[eventObject][]*corev1.Event{}, soldOut: map[string]*corev1.Event{}}
+		l := &launches{snap: s, at: at, events: map[eventObject][]*corev1.Event{}, soldOut: map[string]*corev1.Event{}}
 		l.readClaims(s)
 		l.readEvents(s)
 		return l
@@ -144,15 +145,22 @@ func (l *launches) withoutInstance(pool *karpenter.NodePool) (obstacles []PoolOb
 	return obstacles
 }
 
-// registrationHealthy is False after a NodeClaim of the pool was deleted because no node joined.
-const registrationHealthy = "NodeRegistrationHealthy"
+// failedRegistration returns the pool's condition that earlier instances did not join, or nil. The condition is also False after launches
+// that timed out, but then has their reason, and keeps it after a repair (Karpenter 1.16, pkg/controllers/nodeclaim/lifecycle/liveness.go).
+func failedRegistration(pool *karpenter.NodePool) *metav1.Condition {
+	condition := meta.FindStatusCondition(pool.Status.Conditions, "NodeRegistrationHealthy")
+	if condition == nil || condition.Status != metav1.ConditionFalse || condition.Reason != "RegistrationFailed" {
+		return nil
+	}
+	return condition
+}
 
 // hasNotRegistered reports whether an instance has not joined in time, or follows one that did not.
 func (l *launches) hasNotRegistered(claim *karpenter.NodeClaim, pool *karpenter.NodePool) bool {
 	if claim.Status.ProviderID == "" || claim.IsTrue(karpenter.ConditionRegistered) {
 		return false
 	}
-	return l.isOlderThan(claim, passing.Join) || meta.IsStatusConditionFalse(pool.Status.Conditions, registrationHealthy)
+	return l.isOlderThan(claim, passing.Join) || failedRegistration(pool) != nil
 }
 
 func (l *launches) isOlderThan(claim *karpenter.NodeClaim, usual time.Duration) bool {
@@ -166,10 +174,11 @@ func (l *launches) withoutNode(claim *karpenter.NodeClaim, pool *karpenter.NodeP
 	case l.hasNotRegistered(claim, pool) && l.isOlderThan(claim, passing.Join):
 		obstacle.Condition = registered
 	case l.hasNotRegistered(claim, pool):
-		obstacle.Condition = meta.FindStatusCondition(pool.Status.Conditions, registrationHealthy)
+		obstacle.Condition = failedRegistration(pool)
 		obstacle.Inferred = true
 	case claim.IsTrue(karpenter.ConditionRegistered) && l.at.Sub(registered.LastTransitionTime.Time) > passing.NodeStart:
 		obstacle.Condition = claim.Condition(karpenter.ConditionInitialized)
+		obstacle.Agent = FailingAgentOf(l.snap, claim)
 	default:
 		return nil
 	}

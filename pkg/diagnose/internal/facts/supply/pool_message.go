@@ -7,7 +7,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
-	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
 // Karpenter's FailedScheduling event joins the errors of all NodePools. It checks a pool's limits before its taints and labels, leaves out
@@ -18,6 +17,8 @@ var (
 	limitError  = lazyregexp.New(`exceed limits|limits have been exhausted`)
 	// sizeError may also follow from a limit, because Karpenter first drops the instance types that exceed the rest of one.
 	sizeError = lazyregexp.New(`enough resources|required resources`)
+	// offeringError says that no instance type has the labels, or none is offered with them.
+	offeringError = lazyregexp.New(`met all requirements|met the scheduling requirements(?:,| or)|(?:has|had) (?:a|the) required offering|offering tuple`)
 )
 
 // errorOfPool returns the part of Karpenter's message that is about a NodePool. Without one, it returns the parts that name no pool.
@@ -41,10 +42,10 @@ func errorOfPool(message, pool string) string {
 }
 
 // reportedObstacles returns what Karpenter's FailedScheduling event adds to a fit, unless the objects contradict it.
-func reportedObstacles(s *snapshot.Snapshot, fit Fit, pod *corev1.Pod, event *corev1.Event) []PoolObstacle {
+func (p pendingPod) reportedObstacles(fit Fit, event *corev1.Event) []PoolObstacle {
 	obstacle := PoolObstacle{Kind: PoolRejects, Message: errorOfPool(event.Message, fit.Pool.Name), Event: event, Inferred: true}
 	if match := labelError().FindStringSubmatch(obstacle.Message); match != nil {
-		if _, isDefinedNow := offeredLabels(s, fit.Pool)[match[1]]; isDefinedNow {
+		if _, isDefinedNow := offeredLabels(p.snap, fit.Pool)[match[1]]; isDefinedNow {
 			return nil
 		}
 	}
@@ -52,10 +53,23 @@ func reportedObstacles(s *snapshot.Snapshot, fit Fit, pod *corev1.Pod, event *co
 	if obstacle.Message == "" || (namesLimit && (fit.Has(PoolLimit) || len(fit.Pool.Spec.Limits) == 0)) {
 		return nil
 	}
+	if ofVolume, isAboutVolume := p.volumeObstacleIn(obstacle, fit.Pool); isAboutVolume && !fit.Has(PoolVolume, PoolLabel) {
+		return ofVolume
+	}
+	if offeringError().MatchString(obstacle.Message) {
+		obstacle.Narrowed = p.narrowedIn(obstacle.Message, fit.Pool)
+	}
 	if !namesLimit && !sizeError().MatchString(obstacle.Message) {
 		return []PoolObstacle{obstacle}
 	}
-	model, hasModel := SmallestModelFor(s, fit.Pool.Name, pod)
+	// No limit causes the lack of a disk or of a device plugin's resource.
+	lacking, shortage := p.shortageIn(obstacle.Message, fit.Pool)
+	model, hasModel := SmallestModelFor(p.snap, fit.Pool.Name, p.pod)
+	if shortage != nil && (shortage.Kind != OfInstanceType || !hasModel) {
+		obstacle.Resources = lacking
+		obstacle.Shortage = shortage
+		return []PoolObstacle{obstacle}
+	}
 	if hasModel {
 		obstacle.Resources = limitsExceededBy(fit.Pool, CapacityOf(model.Node))
 	}

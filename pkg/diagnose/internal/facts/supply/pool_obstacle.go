@@ -48,6 +48,10 @@ type PoolObstacle struct {
 	// Required is what the pod or its Volume requires of a label.
 	Required podfit.RequiredLabel
 	Volume   string
+	// Unbound are the pod's PVCs without a volume, if one of their StorageClasses has that requirement.
+	Unbound []*corev1.PersistentVolumeClaim
+	// Similar is what the pod may have meant, if the pool does not define the label.
+	Similar SimilarLabel
 	// Offered is the pool's own label or requirement that excludes the pod. Its Field is "" if the pool does not define the label.
 	Offered podfit.RequiredLabel
 	// Misfit is why the scheduler would reject a new node, for PoolAffinity.
@@ -56,6 +60,11 @@ type PoolObstacle struct {
 	Resources []corev1.ResourceName
 	// Daemons are set for PoolTooSmall if the pod would fit without them.
 	Daemons Daemons
+	// Shortage and Narrowed are what the figures in Message show, for PoolRejects.
+	Shortage *Shortage
+	Narrowed []Narrowed
+	// Agent is what fails to remove a startup taint, for NodeNotJoined. It may be nil.
+	Agent *Agent
 	// Claim is the NodeClaim whose launch is the obstacle. It is nil if that was deleted.
 	Claim *karpenter.NodeClaim
 	// Message is Karpenter's error, and Event is where it stands, unless a condition has it.

@@ -25,7 +25,7 @@ type PoolWait struct {
 	Event *corev1.Event
 	// CapacityError is the event for which the nominated NodeClaim was deleted, or nil.
 	CapacityError *corev1.Event
-	// NodeExpected is set if a node is on its way. Starting is its NodeClaim, if that was read.
+	// NodeExpected is set if a node is on its way, with or without a Nominated event. Starting is its NodeClaim, if that was read.
 	NodeExpected bool
 	Starting     *karpenter.NodeClaim
 }
@@ -38,7 +38,7 @@ type poolWaitKey struct {
 // WaitOf returns what Karpenter does for a pod of the snapshot that has no node. The caller must not change it.
 func WaitOf(s *snapshot.Snapshot, pod *corev1.Pod, at time.Time) PoolWait {
 	return s.Derived(poolWaitKey{pod.Namespace, pod.Name, at}, func() any {
-		return pendingPod{launches: launchesOf(s, at), snap: s, pod: pod}.wait()
+		return pendingPod{launches: launchesOf(s, at), pod: pod}.wait()
 	}).(PoolWait)
 }
 
@@ -76,8 +76,7 @@ func waitsForNewNode(pod *corev1.Pod) bool {
 // pendingPod is a pod without a node, beside the launches of its snapshot.
 type pendingPod struct {
 	*launches
-	snap *snapshot.Snapshot
-	pod  *corev1.Pod
+	pod *corev1.Pod
 }
 
 // claimInMessage captures the NodeClaim of a Nominated or InsufficientCapacityError event.
@@ -103,6 +102,8 @@ func (p pendingPod) wait() PoolWait {
 	isNominated := wait.Event != nil && wait.Event.Reason == nominatedReason
 	if isNominated {
 		wait.Starting, wait.NodeExpected = p.startingClaim(wait.Event, all)
+	} else {
+		wait.Starting, wait.NodeExpected = p.unannouncedClaim(wait.Event)
 	}
 	if failure := p.lastCapacityError(); isNominated && !wait.NodeExpected && ClaimOfEvent(failure) == ClaimOfEvent(wait.Event) {
 		wait.CapacityError = failure
@@ -274,7 +275,7 @@ func (p pendingPod) addRejections(fit *Fit, wait PoolWait) {
 		p.addPodNeeds(fit)
 	}
 	if wait.Event != nil && wait.Event.Reason == failedReason {
-		fit.add(reportedObstacles(p.snap, *fit, p.pod, wait.Event)...)
+		fit.add(p.reportedObstacles(*fit, wait.Event)...)
 	}
 }
 

@@ -10,7 +10,9 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/supply"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
@@ -81,9 +83,23 @@ func nodeClaimNotInitialized(n *nodeCase) []check.Finding {
 		f.Remedies[0].Warn(report.CautionNote, "If new nodes fail to initialize too, explain one of them for the cause.")
 	} else {
 		f.Remedies = initializationFixes(n.State, progress)
+		n.addFailingAgent(&f, progress)
 	}
 	setUninitializedReason(&f, n.State, progress)
 	return []check.Finding{f}
+}
+
+// addFailingAgent names the DaemonSet that fails to remove a startup taint, and replaces the first fix, which looks for it.
+func (n *nodeCase) addFailingAgent(f *check.Finding, progress initialization) {
+	agent := supply.FailingAgentOf(n.Snap, n.State.NodeClaim)
+	if agent == nil || len(progress.remainingTaints) == 0 {
+		return
+	}
+	cause := diagnosis.AgentCause(agent)
+	f.Figures = append(f.Figures, cause.Figures...)
+	f.Because = append(f.Because, cause.Because...)
+	f.Remedies[0] = cause.Remedy
+	f.CapCause(cause.Confidence)
 }
 
 // uninitializedHeadline names the main thing that an uninitialized node is waiting for.
@@ -141,12 +157,7 @@ type initialization struct {
 func initializationOf(node *disruption.Node) (progress initialization) {
 	claim := node.NodeClaim
 	progress.nodeDeleted = node.Node == nil && claim.IsTrue(karpenter.ConditionRegistered)
-	for _, startup := range claim.Spec.StartupTaints {
-		same := func(t corev1.Taint) bool { return t.Key == startup.Key && t.Effect == startup.Effect }
-		if node.Node != nil && slices.ContainsFunc(node.Node.Spec.Taints, same) {
-			progress.remainingTaints = append(progress.remainingTaints, startup)
-		}
-	}
+	progress.remainingTaints = supply.RemainingStartupTaints(claim, node.Node)
 	if c := claim.Condition(karpenter.ConditionInitialized); c != nil && c.Status != "True" {
 		if match, known := initializationWaits.Match(c.Message); known {
 			progress.wait = &match

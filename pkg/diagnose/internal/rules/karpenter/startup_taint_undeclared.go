@@ -8,6 +8,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/supply"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
@@ -29,7 +31,14 @@ var (
 )
 
 func startupTaintOfNode(n *nodeCase) []check.Finding {
-	if n.pool == nil || len(undeclaredTaints(n.pool, n.State)) == 0 {
+	if n.pool == nil || n.State.NodeClaim == nil {
+		return nil
+	}
+	if len(undeclaredTaints(n.pool, n.State)) == 0 {
+		isOwn := func(launch supply.RedundantLaunch) bool { return launch.Claim == n.State.NodeClaim.Name }
+		if slices.ContainsFunc(supply.RedundantLaunchesOf(n.Snap, n.pool.Object, n.Cluster.At), isOwn) {
+			return startupTaintUndeclared(n.pool)
+		}
 		return nil
 	}
 	return slices.DeleteFunc(startupTaintUndeclared(n.pool), func(f check.Finding) bool { return !hasTaintKey(n.State, f.Key) })
@@ -53,7 +62,25 @@ func startupTaintUndeclared(p *Pool) (out []check.Finding) {
 			out = append(out, undeclaredTaintFinding(p, taints[name], tainted[name]))
 		}
 	}
+	if len(out) == 0 {
+		return redundantLaunches(p)
+	}
 	return out
+}
+
+// redundantLaunches reports the traces of such a taint while no node has it, which is most of the time.
+func redundantLaunches(p *Pool) []check.Finding {
+	launches := supply.RedundantLaunchesOf(p.Snap, p.Object, p.Cluster.At)
+	if len(launches) == 0 {
+		return nil
+	}
+	cause := diagnosis.RedundantLaunchCause(p.Object.Name, launches)
+	f := check.NewFinding(report.StartupTaintUndeclared, cause.Confidence, p.Subject(),
+		fmt.Sprintf("NodePool %s had %s. Its new nodes may have a taint that it does not declare.", p.Object.Name, cause.Headline), cause.Because...)
+	cause.ApplyTo(&f)
+	f.Title = "Redundant launches"
+	f.Figures = cause.Figures
+	return []check.Finding{f}
 }
 
 // undeclaredTaints returns the taints that keep pods off a new, empty node, and that neither its NodeClaim nor its NodePool has.

@@ -16,6 +16,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/tables/trace"
@@ -32,9 +33,12 @@ const (
 )
 
 // lastAutoscalerEvent returns the pod's last event from Cluster Autoscaler or Karpenter, and whether a new node may be coming. That is
-// assumed if events were not read or the pod has a nominated node.
+// assumed if events were not read or the pod has a nominated node. There is no event either if only a starting NodeClaim shows it.
 func lastAutoscalerEvent(pod *facts.Pod) (event *corev1.Event, nodeExpected bool) {
 	if _, err := pod.Snap.Events(); err != nil || pod.Object.Status.NominatedNodeName != "" {
+		return nil, true
+	}
+	if wait := poolWaitOf(pod); wait.NodeExpected && !isNominated(wait) {
 		return nil, true
 	}
 	for _, e := range slices.Backward(pod.PodEvents(caScaleUpReason, caNoScaleUpReason, caFailedScaleUpReason, karpenterNominatedReason, karpenterFailedReason)) {
@@ -96,6 +100,8 @@ func scaleUpStatusOf(pod *facts.Pod, w Wait, fs filterFailures) scaleUpStatus {
 		return nominationStatus(pod, *event)
 	case len(pools) > 0 && pools[0].OK() && !nodeExpected && (isKarpenter || event == nil) && !isAboutPod(fs):
 		return idlePoolStatus(pools[0])
+	case event == nil && poolWaitOf(pod).Starting != nil:
+		return startingStatus(pod, poolWaitOf(pod).Starting)
 	case event == nil:
 		return ignoredByAutoscaler(pod, nodeExpected)
 	case isKarpenter && event.Reason == karpenterFailedReason && len(supply.PoolsOf(pod.Snap)) > 0:
@@ -180,8 +186,7 @@ func nominationStatus(pod *facts.Pod, event corev1.Event) (status scaleUpStatus)
 		status.headline = "each new node is smaller than its NodeClaim"
 		status.shortFix = status.remedy.Short
 	case wait.Starting != nil:
-		status.message = fmt.Sprintf("NodeClaim %s was created %s ago", wait.Starting.Name, check.Duration(pod.At.Sub(wait.Starting.CreationTimestamp.Time)))
-		status.remedy = diagnosis.AwaitNodeFix(wait.Starting.Name)
+		return startingStatus(pod, wait.Starting)
 	case node != nil:
 		status.remedy = check.Remedy{Summary: fmt.Sprintf("Check why the scheduler rejects %s, which Karpenter nominated for this pod.", node[1]), Steps: whatIfSteps(pod, "--node", node[1])}
 	case awaitedClaim(wait) != "":
@@ -193,6 +198,13 @@ func nominationStatus(pod *facts.Pod, event corev1.Event) (status scaleUpStatus)
 		status.remedy = check.Next("Check Karpenter's log for why it launches no other node.", change.Inspect("", "get", "nodeclaims.karpenter.sh"))
 	}
 	return status
+}
+
+func startingStatus(pod *facts.Pod, claim *karpenter.NodeClaim) scaleUpStatus {
+	return scaleUpStatus{
+		message: fmt.Sprintf("NodeClaim %s was created %s ago", claim.Name, check.Duration(pod.At.Sub(claim.CreationTimestamp.Time))),
+		remedy:  diagnosis.AwaitNodeFix(claim.Name),
+	}
 }
 
 // shortfallOf returns by how much the node of the pod's nominated NodeClaim is smaller than announced, or nil.

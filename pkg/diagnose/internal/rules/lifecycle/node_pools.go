@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
@@ -54,7 +56,7 @@ func explainPools(pod *facts.Pod) (explanation, bool) {
 		e.remedy = hold.Fix()
 		e.shortFix = e.remedy.Short
 	}
-	if taints := cause.Tolerable; len(taints) > 0 {
+	if taints := tolerableTaints(pod, fit, cause); len(taints) > 0 {
 		if typed, ok := fix.Tolerate(pod, taints, check.Remedy{Summary: "Tolerate the " + check.Noun(len(taints), "taint") + "."}); ok {
 			e.remedy = typed
 			if fit.SizeUnknown {
@@ -73,6 +75,16 @@ func explainPools(pod *facts.Pod) (explanation, bool) {
 		e.confidence = report.Likely
 	}
 	return e, true
+}
+
+// tolerableTaints returns the taints for [fix.Tolerate]. Those that the template tolerates already count whatever else stops the pool.
+func tolerableTaints(pod *facts.Pod, fit supply.Fit, cause diagnosis.PoolCause) []corev1.Taint {
+	taints := fit.Obstacles[0].Taints
+	owner := pod.Workload()
+	if owner == nil || owner.Spec == nil || slices.ContainsFunc(taints, func(taint corev1.Taint) bool { return !supply.Tolerates(owner.Spec, taint) }) {
+		return cause.Tolerable
+	}
+	return taints
 }
 
 func poolNames(fits []supply.Fit) string {
@@ -122,6 +134,9 @@ func withOtherPools(pod *facts.Pod, fits []supply.Fit, e explanation) explanatio
 			text += ": " + details[0].Text
 		} else if fit.Obstacles[0].Message != "" && len(cause.Figures) > 0 {
 			text += ": " + cause.Figures[0].Text
+		}
+		if further := fit.Without(fit.Obstacles[0].Kind, supply.PoolRejects); fit.Choice.IsAskedFor && !further.OK() {
+			text += "; it also " + further.Obstacles[0].String()
 		}
 		if more := len(fits) - maxFigures; i == maxFigures-1 && more > 0 {
 			text += "; " + check.Plural(more, "more pool")

@@ -22,6 +22,8 @@ type poolScene struct {
 	// pools is nil if the NodePools were not read.
 	pools, claims, nodes, events []string
 	scheduler                    string
+	// others are further pods.
+	others []string
 }
 
 func nodePool(name, template, rest string) string {
@@ -58,10 +60,10 @@ func (s poolScene) findings(t *testing.T) []check.Finding {
 	}
 	spec := fmt.Sprintf(`{containers: [{name: app, resources: {requests: {%s}}}], %s}`, cmp.Or(s.requests, "cpu: 1"), s.spec)
 	add("deployments", `{metadata: {name: web, namespace: shop}, spec: {template: {spec: `+spec+`}}}`)
-	add("pods", fmt.Sprintf(`{metadata: {name: web-5d-x, namespace: shop, creationTimestamp: "2027-01-04T09:50:00Z", labels: {pod-template-hash: 5d},
+	add("pods", append([]string{fmt.Sprintf(`{metadata: {name: web-5d-x, namespace: shop, creationTimestamp: "2027-01-04T09:50:00Z", labels: {pod-template-hash: 5d},
 		ownerReferences: [{apiVersion: apps/v1, kind: ReplicaSet, name: web-5d, controller: true}]}, spec: %s,
 		status: {phase: Pending, conditions: [{type: PodScheduled, status: "False", reason: Unschedulable, message: %q}]}}`,
-		spec, cmp.Or(s.scheduler, "0/1 nodes are available: 1 Insufficient cpu.")))
+		spec, cmp.Or(s.scheduler, "0/1 nodes are available: 1 Insufficient cpu."))}, s.others...)...)
 	add("nodes", s.nodes...)
 	add("events", s.events...)
 	add("nodeclaims.karpenter.sh", s.claims...)

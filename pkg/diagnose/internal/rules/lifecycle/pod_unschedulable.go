@@ -62,6 +62,10 @@ func waitsOfScheduledCondition(pod *facts.Pod, cond corev1.PodCondition) []Wait 
 		if event != nil {
 			w.because = append(w.because, facts.EventEvidence(*event, "a new node was expected"))
 			w.scaleUpMessage = check.Clip(event.Message)
+		} else if claim := poolWaitOf(pod).Starting; claim != nil {
+			w.scaleUpMessage = "NodeClaim " + claim.Name + " is starting"
+			w.because = append(w.because, report.Evidence{Source: "api:nodeclaims.karpenter.sh/" + claim.Name, Field: "metadata.creationTimestamp",
+				Value: check.UTC(claim.CreationTimestamp.Time), Means: "it is starting and has room for the pod; Karpenter drops Nominated events in a large scale-up"})
 		}
 	}
 	return []Wait{w}
@@ -90,6 +94,9 @@ func schedulingWaitsFromEvents(pod *facts.Pod) []Wait {
 func podUnschedulable(pod *facts.Pod, w Wait) check.Finding {
 	if w.cause == notScheduled {
 		return noSchedulerFinding(pod, w)
+	}
+	if next := successionOf(pod); next != nil {
+		return w.supersededFinding(pod, w.Code, next)
 	}
 	return podUnschedulableAs(pod, w, w.Code)
 }

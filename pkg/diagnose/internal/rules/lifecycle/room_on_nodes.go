@@ -16,10 +16,13 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/report/screen"
 	"github.com/noderes/kubectl-noderes/pkg/scheduling/podfit"
+	"github.com/noderes/kubectl-noderes/pkg/scheduling/requirement"
+	"github.com/noderes/kubectl-noderes/pkg/tables/platform"
 )
 
 // insufficientResource captures the resource in the scheduler's "Insufficient" reason.
@@ -343,7 +346,7 @@ func describeShortfall(pod *facts.Pod, fits []podfit.Host, name corev1.ResourceN
 		pod.PodField("requests."+string(name), amount(requested), "as the scheduler counts the pod"),
 		{Source: "api:nodes/" + freest.Node.Name, Field: "status.allocatable." + string(name), Value: amount(check.CountedAmount(name, freest.Node.Status.Allocatable[name])), Means: fmt.Sprintf("its pods request %s", amount(freest.Used[name]))},
 	}
-	figure, remedy := adviceForShortfall(pod, figure, freest, name, requested)
+	figure, remedy := adviceForShortfall(pod, figure, freest, name, requested, selectedGroupOf(pod, fits))
 	if requested > largest {
 		headline, figure.Text, remedy = exceedsEveryNode(pod, fits, name, requested, largest)
 		return headline, []report.Figure{figure}, because, []check.Remedy{remedy}
@@ -357,13 +360,16 @@ func describeShortfall(pod *facts.Pod, fits []podfit.Host, name corev1.ResourceN
 
 // adviceForShortfall returns the fix for a request that exceeds what is free on freest, the node with the most room. A request from a
 // LimitRange, a pending resize on the node and a DaemonSet pod each have their own fix, and the last one that applies wins. The first two
-// are also added to the figure.
-func adviceForShortfall(pod *facts.Pod, figure report.Figure, freest podfit.Host, name corev1.ResourceName, requested int64) (report.Figure, check.Remedy) {
+// are also added to the figure. group is the node group that the pod selects, or "".
+func adviceForShortfall(pod *facts.Pod, figure report.Figure, freest podfit.Host, name corev1.ResourceName, requested int64, group string) (report.Figure, check.Remedy) {
 	free := max(freest.Free(name), 0)
 	amount := func(v int64) string { return formatRounded(name, v) }
-	remedy := check.Remedy{Summary: fmt.Sprintf("Request at most %s of %s, free capacity on a node, or add a node.", amount(free), name)}
+	if group != "" {
+		group = " to node group " + group
+	}
+	remedy := check.Remedy{Summary: fmt.Sprintf("Request at most %s of %s, free capacity on a node, or add a node%s.", amount(free), name, group)}
 	if free == 0 {
-		remedy.Summary = fmt.Sprintf("Free capacity on a node, or add one: pod requests use all %s.", name)
+		remedy.Summary = fmt.Sprintf("Free capacity on a node, or add one%s: pod requests use all %s.", group, name)
 	}
 	if slices.ContainsFunc(pod.Containers(), func(container facts.Container) bool { return pod.DefaultRequest(container.Name, name) }) && free > 0 {
 		figure.Text = fmt.Sprintf("requests %s by the namespace's default; at most %s is free, on %s", amount(requested), amount(free), freest.Node.Name)
@@ -378,6 +384,21 @@ func adviceForShortfall(pod *facts.Pod, figure report.Figure, freest podfit.Host
 		remedy.Summary = fmt.Sprintf("Free capacity on %s, or raise the DaemonSet's priorityClassName so that the scheduler preempts other pods.", freest.Node.Name)
 	}
 	return figure, remedy
+}
+
+// selectedGroupOf returns the provider's node group to which the pod's selector confines it, or "". eligible must not be empty.
+func selectedGroupOf(pod *facts.Pod, eligible []podfit.Host) string {
+	group := platform.PoolOf(eligible[0].Node.Labels)
+	isInOther := func(host podfit.Host) bool {
+		return platform.PoolOf(host.Node.Labels) != group || host.Node.Labels[karpenter.NodePoolLabel] != ""
+	}
+	selects := func(label podfit.RequiredLabel) bool {
+		return requirement.NormalizeLabel(label.Requirement.Key) != corev1.LabelOSStable && label.Requirement.Key != corev1.LabelHostname
+	}
+	if !slices.ContainsFunc(podfit.RequiredLabels(pod.Object), selects) || slices.ContainsFunc(eligible, isInOther) {
+		return ""
+	}
+	return group
 }
 
 // pendingResize returns the name of a pod on the node with a pending in-place resize, and its new request for the resource. Both are "" if

@@ -11,9 +11,11 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/supply"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -264,6 +266,8 @@ func (w Wait) Finding(pod *facts.Pod, code report.Code) check.Finding {
 	switch {
 	case w.Code == report.ContainerNotCreated && w.message != "":
 		f = containerNotCreatedAs(pod, w, code)
+	case w.Code == report.PodUnschedulable && w.cause == "" && successionOf(pod) != nil:
+		return w.supersededFinding(pod, code, successionOf(pod))
 	case w.scaleUpMessage != "":
 		return w.waitingForNewNodeFinding(pod, code)
 	case w.Code == report.PodUnschedulable && len(parseFailures(w.message).list) > 0:
@@ -299,6 +303,10 @@ func (w Wait) waitingForNewNodeFinding(pod *facts.Pod, code report.Code) check.F
 		e.figures = append(e.figures, stopped.figures...)
 		e.because = stopped.because
 		e.remedy = stopped.remedy
+	}
+	if left := supply.ReplicasOf(pod).OverLimit; len(left) > 0 && e.remedy.Summary == "" {
+		e.figures = append(e.figures, report.FigureNote.Row("the NodePool's limits leave no node for "+check.Plural(len(left), "other replica")))
+		e.remedy = check.Next("Explain a replica that gets no node.", change.ExplainPod(left[0].Namespace, left[0].Name))
 	}
 	return w.finding(pod, code, e)
 }

@@ -9,7 +9,9 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/supply"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown/turnover"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
@@ -23,6 +25,7 @@ const (
 	keyShortTimer  = "ShortTimer"
 	keyPendingPod  = "PendingPod"
 	keySmallerNode = "SmallerNode"
+	keyRedundant   = "RedundantLaunches"
 )
 
 // hasRelaunchLoop reports whether the pool's nodes are removed as unneeded and then needed again, as opposed to being replaced.
@@ -34,6 +37,14 @@ func (p replacedPool) hasRelaunchLoop() bool {
 // cause.
 func (p replacedPool) explainRelaunches(f *check.Finding) (cause string) {
 	pod := p.neverScheduledPod()
+	if launches := p.redundantLaunches(); pod == nil && len(launches) > 0 {
+		redundant := diagnosis.RedundantLaunchCause(p.NodePool, launches)
+		f.Key = keyRedundant
+		f.Remedies = redundant.Fixes()
+		f.Because = append(redundant.Because, f.Because...)
+		f.CapCause(redundant.Confidence)
+		return redundant.Figures[0].Text
+	}
 	if pod == nil && p.Emptier != nil {
 		return p.explainEmptier(f)
 	}
@@ -59,6 +70,18 @@ func (p replacedPool) explainRelaunches(f *check.Finding) (cause string) {
 	f.Remedies = []check.Remedy{{Summary: "Find out why the scheduler rejects the new nodes for this pod. A longer timer would only keep more empty nodes.",
 		Short: "fix the pending pod", Steps: change.ExplainPod(pod.Namespace, pod.Name)}}
 	return cause
+}
+
+// redundantLaunches returns the launches that no pod needed, if they explain half of the recent removals. A longer timer would keep them.
+func (p replacedPool) redundantLaunches() []supply.RedundantLaunch {
+	if p.NodeGroup {
+		return nil
+	}
+	launches := supply.RedundantLaunchesOf(p.cluster.Snap, p.nodePool, p.cluster.At)
+	if 2*len(launches) < len(p.Recent) {
+		return nil
+	}
+	return launches
 }
 
 var nominatedClaim = lazyregexp.New(`nodeclaim/([a-z0-9.-]+)-[a-z0-9]{5}\b`)

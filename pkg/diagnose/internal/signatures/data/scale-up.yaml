@@ -97,12 +97,19 @@
     - no instance type satisfied resources {"cpu":"530m","pods":"4","vpc.amazonaws.com/pod-eni":"1"} and requirements x (no instance type has enough resources)
 - reason: NoInstanceType
   pattern: '"([a-z0-9-]{1,63}\.[a-z0-9.-]{1,200}/[A-Za-z0-9._-]{1,63})":"[0-9]{1,9}"[^}]{0,300}\}.*enough resources|enough resources, requirements=.*"([a-z0-9-]{1,63}\.[a-z0-9.-]{1,200}/[A-Za-z0-9._-]{1,63})":'
-  headline: no allowed instance type has enough
-  fix: Allow {pool} instance types with enough $1$2, or request less.
+  headline: no instance type has enough $1$2
+  fix: Allow {pool} instance types with enough $1$2, or request less. If only a device plugin adds that resource, declare it in a NodeOverlay.
   shortFix: allow more instance types
   examples:
     - no instance type satisfied resources {"cpu":"530m","nvidia.com/gpu":"1","pods":"4"} and requirements x (no instance type has enough resources)
     - no instance type has enough resources, requirements=x, resources={"cpu":"530m","nvidia.com/gpu":"1","pods":"4"}
+- reason: NoInstanceType
+  pattern: '"ephemeral-storage":"([^"]{1,30})".*no instance type has enough resources|no instance type has enough resources, .*"ephemeral-storage":"([^"]{1,30})"'
+  headline: no new node has the cpu, memory and ephemeral-storage
+  fix: The node class of {pool} sets the disk, so check that it has $1$2 of ephemeral-storage. If it has, request less cpu or memory, or allow more instance sizes.
+  shortFix: check the node's disk
+  examples:
+    - no instance type has enough resources, requirements=x, resources={"cpu":"2","ephemeral-storage":"150Gi"}
 - reason: NoInstanceType
   pattern: 'no instance type (?:has enough resources|which had enough resources|met the scheduling requirements or had enough resources)|the required offering had the required resources'
   headline: no allowed instance type is large enough
@@ -187,6 +194,13 @@
   shortFix: free that node's capacity
   examples:
     - key kubernetes.io/hostname, kubernetes.io/hostname In [n1] not in kubernetes.io/hostname In [hostname-placeholder-0001]
+- reason: VolumeZoneUnavailable
+  pattern: 'incompatible volume requirements, key ([^\s,]{1,300}), \S+ In \[([^\]]{1,300})\]'
+  headline: no new node can be where the pod's volume is
+  fix: The pod's volume or its StorageClass needs $2 for $1. Allow that in the requirements of {pool}, and in any selector of the pod.
+  shortFix: allow the volume's zone
+  examples:
+    - incompatible volume requirements, key topology.kubernetes.io/zone, topology.kubernetes.io/zone In [b] not in topology.kubernetes.io/zone In [a]
 - reason: IncompatibleRequirements
   pattern: 'key ([^\s,]{1,300}), [^;]{1,300}? not in '
   headline: no NodePool allows the labels that the pod selects
