@@ -26,7 +26,10 @@ func replicasOf(s *snapshot.Snapshot, pod *corev1.Pod, at time.Time) supply.Repl
 // includeReplicaOverLimit puts a replica that gets no node in the place of the first of some pods that gets one, unless one is among the
 // first most.
 func includeReplicaOverLimit(s *snapshot.Snapshot, pods []corev1.Pod, most int) {
-	for i := range pods[:min(len(pods), most)] {
+	if len(pods) <= most {
+		return
+	}
+	for i := range pods[:most] {
 		overLimit := replicasOf(s, &pods[i], time.Time{}).OverLimit
 		if len(overLimit) == 0 {
 			continue

@@ -18,7 +18,6 @@ func (c *poolCause) shortage() {
 	shortage := c.obstacle.Shortage
 	names := c.obstacle.ResourceNames()
 	needed := amountsText(shortage.Needed, c.obstacle.Resources)
-	largest := amountsText(shortage.Largest, c.obstacle.Resources)
 	c.Reason = "NoInstanceType"
 	c.Key = names
 	switch shortage.Kind {
@@ -32,7 +31,12 @@ func (c *poolCause) shortage() {
 		c.enlargeDisk(shortage.Unseen.StorageEphemeral().Sign() > 0)
 	case supply.OfInstanceType:
 		c.Headline = "allows no instance type with enough " + names
-		c.addCause("the pod and the DaemonSets need %s, and the pool's largest node has %s", needed, largest)
+		if shortage.Largest == nil {
+			c.Key = ""
+			c.addCause("the pod and the DaemonSets need %s together", needed)
+		} else {
+			c.addCause("the pod and the DaemonSets need %s, and the pool's largest node has %s", needed, amountsText(shortage.Largest, c.obstacle.Resources))
+		}
 		c.advise("allow larger instances", "Request less %s, or allow larger instance types in %s of %s.", names, supply.RequirementsField, c.title())
 	}
 }

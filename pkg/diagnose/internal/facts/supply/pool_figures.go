@@ -30,7 +30,8 @@ var (
 // Shortage is a resource of which Karpenter needs more than any known node of a NodePool has.
 type Shortage struct {
 	Kind ShortageKind
-	// Needed has the requests of the pod and the DaemonSets, and Largest the most that is allocatable on one node.
+	// Needed has the requests of the pod and the DaemonSets, and Largest the most that is allocatable on one node. It is nil
+	// for a pool without nodes, where only the resources together are known to be too much.
 	Needed, Largest corev1.ResourceList
 	// Unseen is how much of a disk the pool's Nodes have, if they hold the pod although Karpenter counts less.
 	Unseen corev1.ResourceList
@@ -89,8 +90,16 @@ func (l *launches) shortageIn(message string, pool *karpenter.NodePool) ([]corev
 		return []corev1.ResourceName{corev1.ResourceEphemeralStorage}, shortage
 	case len(lacking) > 0:
 		return lacking, shortage
+	case !sizes.hasNodes && needsOnlyCPUAndMemory(needed):
+		return []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory}, &Shortage{Needed: needed}
 	}
 	return nil, nil
+}
+
+func needsOnlyCPUAndMemory(needed corev1.ResourceList) bool {
+	others := maps.Clone(needed)
+	delete(others, corev1.ResourcePods)
+	return slices.Equal(slices.Sorted(maps.Keys(others)), []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory})
 }
 
 // poolSizes is what Karpenter counts on the nodes of a NodePool. A Node can have more, if its user data or a plugin adds it.

@@ -57,6 +57,8 @@ func TestFixNamesWhatToChange(t *testing.T) {
 			want: "NoInstanceType general:ephemeral-storage enlarge the disk"},
 		"disks that vary with the instance type": {poolScene: poolScene{pools: general, claims: []string{one[0], claim("b", "a", "120Gi")}, events: tooLarge(`{"ephemeral-storage":"150Gi"}`)},
 			want: "NoInstanceType general:ephemeral-storage allow larger instances"},
+		"a pool without nodes": {poolScene: poolScene{pools: general, events: tooLarge(`{"cpu":"1","memory":"99Gi","pods":"2"}`)},
+			want: "NoInstanceType general allow larger instances", names: "less cpu and memory"},
 		"a disk without any node": {poolScene: poolScene{pools: general, events: tooLarge(`{"ephemeral-storage":"150Gi"}`)}, want: "NoInstanceType general check the node's disk", names: "150Gi"},
 		"a device plugin's resource": {poolScene: poolScene{pools: general, claims: one, events: tooLarge(`{"cpu":"1","github.com/fuse":"1"}`)},
 			want: "NoInstanceType general:github.com/fuse declare the resource", names: "NodeOverlay"},
