@@ -99,6 +99,9 @@ func (n *nodeCase) addFailingAgent(f *check.Finding, progress initialization) {
 	f.Figures = append(f.Figures, cause.Figures...)
 	f.Because = append(f.Because, cause.Because...)
 	f.Remedies[0] = cause.Remedy
+	if agent.Pod == nil { // removing the taint would let pods start where the agent cannot run
+		f.Remedies = f.Remedies[:1]
+	}
 	f.CapCause(cause.Confidence)
 }
 
