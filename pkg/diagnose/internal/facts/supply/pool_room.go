@@ -224,7 +224,7 @@ func (a applicant) isAllowedByPoolOf(claim *karpenter.NodeClaim) bool {
 	}
 	isAllowed, isKnown := a.allowedBy[pool.Name]
 	if !isKnown {
-		isAllowed = !FitOf(a.snap, pool, a.pod).Has(PoolLabel, PoolLacksDevice, PoolTaint, PoolVolume) && !affinityVerdictOf(a.snap, pool, a.pod).excludes()
+		isAllowed = !FitOf(a.snap, pool, a.pod).Has(PoolLabel, PoolLacksDevice, PoolTaint, PoolVolume, PodIgnored) && !affinityVerdictOf(a.snap, pool, a.pod).excludes()
 		a.allowedBy[pool.Name] = isAllowed
 	}
 	return isAllowed
