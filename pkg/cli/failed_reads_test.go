@@ -38,6 +38,8 @@ var liveQuestions = []liveQuestion{
 	{"pods/liveness-kill-with-any-exit-code/bundle", "explain deploy/ranker -n shop"},
 	{"pods/crio-pids-limit-causes-crash-loop/bundle", "explain pod coredns-7c65d6cfc9-4hr9x -n kube-system"},
 	{"removals/azure-spot-eviction/bundle", "explain pod reviews-64d89c4dfc-f6zt4 -n shop-68"},
+	{"removals/preempted/bundle", "explain deploy/orders -n shop-51"},
+	{"rollouts/new-image-in-a-statefulset/bundle", "explain sts/ledger -n ledger"},
 	{"scale-down/pdb-single-replica/bundle", "explain node node-a"},
 	{"scale-down/ca-cooldown-never-ends/bundle", "explain node n2"},
 	{"scale-down/short-expiry-drains-the-services/bundle", "explain nodepool compute"},
@@ -236,12 +238,13 @@ func (c *failingCluster) ask(t *testing.T) liveOutcome {
 	if json.Unmarshal([]byte(out), &document) != nil {
 		return outcome
 	}
+	outcome.isComplete = true
 	for _, r := range append(document.Items, document) {
 		answer, _ := json.Marshal([]any{r.Answer.judgedAnswer, r.Scan, r.Plan}) // it was decoded from JSON
 		outcome.answer += string(answer)
 		statesCause := r.Answer.Code != string(report.EvidenceMissing)
 		outcome.isProven = outcome.isProven || (r.Answer.Confidence == "proven" && statesCause)
-		outcome.isComplete = outcome.isComplete || (len(r.Items) == 0 && len(r.Incomplete) == 0)
+		outcome.isComplete = outcome.isComplete && len(r.Incomplete) == 0
 	}
 	return outcome
 }
