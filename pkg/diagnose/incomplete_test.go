@@ -15,7 +15,7 @@ func TestOnlyAPodWithAFixDependsOnNodePools(t *testing.T) {
 	failed := snapshot.FailedRead{Gap: snapshot.Gap{Path: "cluster/nodepools.karpenter.sh.json", Reason: snapshot.ReasonUnreadable}}
 	killed := report.Finding{Severity: report.Critical, Remedies: []report.Remedy{{Check: &report.Check{Outcome: report.Admissible}}}}
 	for want, findings := range map[bool][]report.Finding{true: {killed}, false: {{Severity: report.Info}}} {
-		if got := readDependenciesOf(report.Report{Kind: report.PodReport, Findings: findings}).includes(failed); got != want {
+		if got := readDependenciesOf(report.Report{Kind: report.PodReport, Metadata: report.Metadata{Node: "n1"}, Findings: findings}).includes(failed); got != want {
 			t.Errorf("%+v: %t", findings, got)
 		}
 	}
