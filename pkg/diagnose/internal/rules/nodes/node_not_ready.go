@@ -8,6 +8,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
@@ -97,6 +98,8 @@ func (n *Node) explainStillStarting(cond corev1.NodeCondition, f *check.Finding)
 	switch {
 	case n.NoClock: // its age is only a lower bound
 		return false
+	case cond.Status == corev1.ConditionUnknown && slices.ContainsFunc(n.Pods, hasServed): // it had started, and is lost
+		return false
 	case age < passing.NodeStart:
 		f.Figures = append([]report.Figure{report.FigureCause.Row(f.Headline)}, f.Figures...)
 		f.Headline = fmt.Sprintf("it joined %s ago and is not ready yet", check.Duration(age))
@@ -111,6 +114,13 @@ func (n *Node) explainStillStarting(cond corev1.NodeCondition, f *check.Finding)
 	f.ShortFix = "wait for the node"
 	f.Remedies = append([]check.Remedy{{Action: report.ActionWait, Summary: "This is normal for a few minutes. If it persists, run this again.", Steps: change.Inspect("", "get", "nodes", n.Name, "--watch")}}, f.Remedies...)
 	return true
+}
+
+// hasServed reports whether a pod shows that its node has been Ready. Those of DaemonSets and static pods also run before that.
+func hasServed(pod corev1.Pod) bool {
+	owner := metav1.GetControllerOfNoCopy(&pod)
+	runsEarly := owner != nil && (owner.Kind == "DaemonSet" || owner.Kind == "Node")
+	return !runsEarly && slices.ContainsFunc(pod.Status.ContainerStatuses, func(status corev1.ContainerStatus) bool { return status.Ready })
 }
 
 // shutdownTaint is the taint of a node whose machine is stopped.
