@@ -107,7 +107,10 @@ func (o *ExplainPodOptions) problemsIn(s *snapshot.Snapshot) (found inputProblem
 		return inputProblems{ofPods: true}
 	}
 	found.manifests = scanned.Scan.Manifests
-	for _, row := range scanned.Scan.Rows {
+	for i, row := range scanned.Scan.Rows {
+		if row.ExplainedBy != "" { // explain takes the node that shows the problem
+			row.Subject = scanned.Findings[i].Subject
+		}
 		isOfNode := row.Subject.Kind == "Node" && !(row.Pods > 0 && o.knowsOnlyPodsOf(s, row.Subject.Name))
 		isOfScaleDown := row.Code.Group() == report.GroupShrinking
 		rank := slices.Index(severityOrder, row.Severity)

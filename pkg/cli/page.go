@@ -64,7 +64,7 @@ func isNamespaceOfPage(namespace string, o *outputOptions, reports []report.Repo
 		return true
 	}
 	if o.scanned != nil {
-		return o.scanned.Namespace == "" || o.scanned.Namespace == namespace
+		return o.scanned.HasNamespace(namespace)
 	}
 	return slices.ContainsFunc(reports, func(r report.Report) bool { return r.Metadata.Namespace == namespace })
 }

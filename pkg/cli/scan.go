@@ -35,6 +35,7 @@ type ScanOptions struct {
 	namespaceFlag string
 	allNamespaces bool
 	selector      string
+	fieldSelector string
 	nodes         bool
 	maxNodes      int
 	maxNodesFlag  *pflag.Flag
@@ -71,13 +72,16 @@ func NewCmdScan(streams genericiooptions.IOStreams) *cobra.Command {
 		Use:        "scan [NAME... | nodepool/NAME]",
 		Short:      "List the problems of many pods and nodes, worst first",
 		Long: templates.LongDesc(`
-			The table has one row per cause and workload; (+N) marks a cause that N others share. AGE is
-			the time since the first sign of the problem. To see a row's evidence and fix, pass its NAME
-			to scan or explain.`),
+			Workloads without a Ready pod come first. The table has one row per cause and workload; (+N)
+			marks a cause that N others share. AGE is the time since the first sign of the problem. To see
+			a row's evidence and fix, pass its NAME to scan or explain.`),
 		Example: templates.Examples(`
 			# Scan the current namespace, or the whole cluster with its nodes
 			kubectl noderes scan
 			kubectl noderes scan -A
+
+			# Leave out a namespace
+			kubectl noderes scan -A --field-selector metadata.namespace!=staging
 
 			# Show the rows of one workload in full
 			kubectl noderes scan deploy/web -n shop
@@ -109,6 +113,7 @@ func NewCmdScan(streams genericiooptions.IOStreams) *cobra.Command {
 	flags := cmd.Flags()
 	flags.BoolVarP(&o.allNamespaces, "all-namespaces", "A", false, "Scan all namespaces and the nodes, as --from does")
 	flags.StringVarP(&o.selector, "selector", "l", "", "Label selector for pods, such as app=web")
+	flags.StringVar(&o.fieldSelector, "field-selector", "", "Selector for namespaces, such as metadata.namespace!=staging")
 	flags.BoolVar(&o.nodes, "nodes", false, "Scan only nodes and their scale-down blockers")
 	flags.IntVar(&o.maxNodes, "max-nodes", 50, "Most nodes to read usage from, worst first; 8 with --access=node")
 	o.maxNodesFlag = flags.Lookup("max-nodes")
@@ -122,7 +127,7 @@ func NewCmdScan(streams genericiooptions.IOStreams) *cobra.Command {
 	flags.StringVar(&o.sortBy, "sort-by", scanOrders[0], "Sort the rows by one of: "+strings.Join(scanOrders, ", "))
 	mustRegisterCompletion(cmd, "sort-by", cobra.FixedCompletions(scanOrders, cobra.ShellCompDirectiveNoFileComp))
 	mustRegisterCompletion(cmd, "namespace", completeNamespaces(&o.sourceOptions))
-	for _, name := range []string{"selector", "owner-label", "owner"} {
+	for _, name := range []string{"selector", "field-selector", "owner-label", "owner"} {
 		mustRegisterCompletion(cmd, name, cobra.NoFileCompletions)
 	}
 	mustRegisterCompletion(cmd, "code", cobra.FixedCompletions(findingCodes(), cobra.ShellCompDirectiveNoFileComp))
@@ -180,6 +185,8 @@ func (o *ScanOptions) addNameArgument(arg string) error {
 		kind := string(resourceKind(resource))
 		if k, ok := workload.Selectable(resource); ok {
 			kind = k.Kind
+		} else if slices.Contains([]string{"pdb", "poddisruptionbudget", "poddisruptionbudgets"}, strings.ToLower(resource)) {
+			kind = scan.PDBKind
 		}
 		if kind == "" || name == "" || strings.Contains(name, "/") {
 			return fmt.Errorf("%q is not a valid name of a workload, pod, node or NodePool", arg)
@@ -219,6 +226,9 @@ func (o *ScanOptions) Validate(cmd *cobra.Command) error {
 	}
 	if o.nodes && (o.selector != "" || o.namespaceFlag != "") {
 		return usageErrorf(cmd, "--nodes cannot be used with --selector or --namespace")
+	}
+	if o.nodes && o.fieldSelector != "" {
+		return usageErrorf(cmd, "--nodes cannot be used with --field-selector; use -A instead")
 	}
 	if o.maxNodes < 0 || o.maxNodes > maxScannedNodes {
 		return fmt.Errorf("--max-nodes=%d must be between 0 and %d", o.maxNodes, maxScannedNodes)
@@ -277,7 +287,8 @@ func (o *ScanOptions) argsToReproduce() []string {
 	if o.scope.Pods != nil {
 		namespace = o.scope.Pods.Namespace
 	}
-	return append(words, nonEmptyFlags("-n", namespace, "-l", o.selector, "--owner-label", o.ownerLabel, "--owner", o.filter.Owner, "--severity", o.severity,
+	return append(words, nonEmptyFlags("-n", namespace, "-l", o.selector, "--field-selector", o.fieldSelector,
+		"--owner-label", o.ownerLabel, "--owner", o.filter.Owner, "--severity", o.severity,
 		"--code", strings.Join(o.codes, ","), "--accept", strings.Join(o.accept, ","), "--at", o.atFlag)...)
 }
 
@@ -418,6 +429,10 @@ func (o *ScanOptions) completeScope() (err error) {
 		if err != nil {
 			return err
 		}
+		sel.Fields, err = workload.ParseNamespaceSelector(o.fieldSelector)
+		if err != nil {
+			return fmt.Errorf("--field-selector=%q: %w", o.fieldSelector, err)
+		}
 		if o.from == "" && !o.allNamespaces && o.scope.NodePool == "" {
 			sel.Namespace, err = o.cluster.namespace(o.namespaceFlag)
 			if err != nil {
@@ -433,10 +448,11 @@ func (o *ScanOptions) completeScope() (err error) {
 	return nil
 }
 
-// includesNodes reports whether the scan covers nodes: with --nodes, for a NodePool, or when it covers all pods of the cluster.
+// includesNodes reports whether the scan covers nodes: with --nodes, for a NodePool, or when it covers all pods of the cluster except
+// those of some namespaces.
 func (o *ScanOptions) includesNodes() bool {
 	if o.nodes || o.scope.NodePool != "" {
 		return true
 	}
-	return o.scope.Pods.Namespace == "" && o.selector == ""
+	return o.scope.Pods.Namespace == "" && o.selector == "" && o.scope.Pods.FieldsAllow("")
 }

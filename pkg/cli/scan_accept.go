@@ -39,7 +39,7 @@ func validateAccepted(values []string) error {
 // failingRows returns the rows of a scan that match --fail-on, and are not accepted.
 func (o *ScanOptions) failingRows(r report.Report) (rows []report.ScanRow) {
 	for i, row := range r.Scan.Rows {
-		if !row.Accepted && o.failsOn(r.Findings[i].Severity) {
+		if !row.Accepted && !row.Ungated && o.failsOn(r.Findings[i].Severity) {
 			rows = append(rows, row)
 		}
 	}

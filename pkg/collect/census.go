@@ -25,7 +25,7 @@ import (
 
 // Census requests a scan of many pods and nodes. A few pods with each set of symptoms are kept, and the others are counted.
 type Census struct {
-	// Pods are those of a selection, which names no workloads; nil for none.
+	// Pods are those of a selection, which names no workloads and no field but the namespace; nil for none.
 	Pods *workload.Selection
 	// Nodes asks for all nodes too.
 	Nodes bool
@@ -137,6 +137,9 @@ func (c *collector) countPods(ctx context.Context) {
 		state.census.Of = state.want.Pods.String()
 	}
 	state.census.Close()
+	if err == nil && !query.Has("labelSelector") { // a label may select only some pods of a workload
+		state.census.MarkNoneReady()
+	}
 }
 
 // readPoolNodes fills c.poolNodes with the names of the nodes in the scan's NodePool.
@@ -169,6 +172,7 @@ func (c *censusState) countListedPod(client *Client, l apiclient.ListItem, items
 	if c.census.At.IsZero() {
 		c.census.At = client.api.ServerTime()
 	}
+	c.census.NoteReadiness(pod)
 	sampled := false
 	if c.selectsPod(pod) {
 		c.nodesWithPods[node] = true
@@ -200,13 +204,16 @@ func (c *censusState) listScope() (namespace string, query url.Values) {
 		return "", query
 	}
 	byLabel := selection.Labels != nil && !selection.Labels.Empty()
-	selectsAll := selection.Namespace == "" && !byLabel
+	selectsAll := selection.Namespace == "" && !byLabel && selection.Fields == nil
 	// selectsAll is tested first, because keepsAll blocks until the autoscalers have been discovered.
 	if selectsAll || c.keepsAll() {
 		return "", query
 	}
 	if byLabel {
 		query.Set("labelSelector", selection.Labels.String())
+	}
+	if selection.Fields != nil {
+		query.Set("fieldSelector", selection.Fields.String())
 	}
 	return selection.Namespace, query
 }
@@ -281,15 +288,14 @@ func (c *collector) previouslyScannedNodes() []string {
 	return c.counting.want.Earlier.ReadNodes()
 }
 
-// selectsPod reports whether a pod matches the scan's NodePool, namespace and label selector.
+// selectsPod reports whether a pod matches the scan's NodePool, namespaces and label selector.
 func (c *censusState) selectsPod(pod *corev1.Pod) bool {
 	sel := c.want.Pods
 	if sel == nil {
 		return false
 	}
 	inPool := c.poolNodes == nil || c.poolNodes[pod.Spec.NodeName]
-	inNamespace := sel.Namespace == "" || sel.Namespace == pod.Namespace
-	if !inPool || !inNamespace {
+	if !inPool || !sel.HasNamespace(pod.Namespace) {
 		return false
 	}
 	return sel.Labels == nil || sel.Labels.Matches(labels.Set(pod.Labels))

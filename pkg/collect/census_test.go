@@ -12,6 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"k8s.io/apimachinery/pkg/labels"
+
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -241,4 +243,23 @@ func TestDryRunOfAScanNamesItsNodes(t *testing.T) {
 			t.Errorf("got %d debug pods and the error %v, want 3: %q", len(plan.Pods), err, plan.Notes)
 		}
 	})
+}
+
+// A label can select only the failing pods of a workload, so its list does not show that no pod is Ready.
+func TestCensusMarksWorkloadsWithoutAReadyPod(t *testing.T) {
+	for name, test := range map[string]struct {
+		selection workload.Selection
+		want      bool
+	}{
+		"all pods": {workload.Selection{}, true},
+		"a label":  {workload.Selection{Labels: labels.SelectorFromSet(labels.Set{"track": "canary"})}, false},
+	} {
+		s := newServer(t)
+		s.objects["pods"] = nil
+		s.owned("pods", "web-0", "StatefulSet", "web", map[string]string{"track": "canary"}, map[string]any{"status": map[string]any{"phase": "Pending"}})
+		census := censusOf(t, s.collect(t, Request{Tool: "test", Census: &Census{Pods: &test.selection}}))
+		if len(census.Looks) != 1 || census.Looks[0].NoneReady != test.want {
+			t.Errorf("%s: got %+v", name, census.Looks)
+		}
+	}
 }

@@ -99,10 +99,15 @@ func withoutPlaceholderNames(r report.Report) report.Report {
 	if r.Scan == nil {
 		return r
 	}
+	clearOutagePlaceholders(r.Scan.Down)
 	for i := range r.Scan.Rows {
 		row := &r.Scan.Rows[i]
 		clearSubjectPlaceholders(&row.Subject)
 		clearPlaceholders(&row.Owner)
+		clearOutagePlaceholders(row.DownWorkloads)
+		if strings.Contains(row.ExplainedBy, fragment.UnknownPrefix) {
+			row.ExplainedBy = ""
+		}
 		clearAnswerPlaceholders(row.Answer)
 		for j := range row.Workloads {
 			clearSubjectPlaceholders(&row.Workloads[j])
@@ -112,6 +117,14 @@ func withoutPlaceholderNames(r report.Report) report.Report {
 		}
 	}
 	return r
+}
+
+func clearOutagePlaceholders(all []report.DownWorkload) {
+	for i := range all {
+		clearSubjectPlaceholders(&all[i].Subject)
+		clearSubjectPlaceholders(&all[i].Cause)
+		clearPlaceholders(&all[i].Owner)
+	}
 }
 
 func clearAnswerPlaceholders(a *report.Answer) {

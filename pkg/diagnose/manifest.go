@@ -99,7 +99,7 @@ func selectsManifest(sel workload.Selection, pod *corev1.Pod) bool {
 		return strings.EqualFold(ref.Kind.Kind, subject.Kind) && ref.Name == subject.Name
 	})
 	hasLabels := sel.Labels == nil || sel.Labels.Matches(labels.Set(pod.Labels))
-	return inNamespace && hasName && hasLabels
+	return inNamespace && hasName && hasLabels && sel.FieldsAllow(pod.Namespace)
 }
 
 // manifestSubject returns the report subject for a pod from a manifest: the workload if the pod stands for its template, or else the pod.

@@ -92,6 +92,7 @@ func Node(s *snapshot.Snapshot, name string, o Options) (report.Report, error) {
 		placement.NoteEditedCheckpoints(n, d)
 		preview.Describe(findings, d)
 		describeVersion(n, d)
+		describeOutages(n, d)
 	}
 	q.Warnings = nodeWarnings(n)
 	assumed := diagnosis.AssumedFor(preview.Node)

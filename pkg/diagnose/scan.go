@@ -15,6 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/outage"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/scan"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -58,6 +59,9 @@ type scanner struct {
 	invalid []report.FailedRead
 	// specNotes counts the notes of the manifests.
 	specNotes *screen.Spec
+	outages   *outage.Observer
+	// owners is built on first use.
+	owners *ownerLabels
 }
 
 // Scan diagnoses the pods and nodes in scope, and returns one report with a row for each problem, most severe first.
@@ -71,6 +75,8 @@ func Scan(s *snapshot.Snapshot, scope Scope, o Options) (report.Report, error) {
 	if o.History == nil {
 		scanner.options.History = ReadHistory(s, 0, time.Time{})
 	}
+	scanner.out.Context = s.Manifest().Context
+	scanner.outages = outage.NewObserver(s, nil)
 	scanner.findNotReadyNodes()
 	if scope.Pods != nil {
 		if err := scanner.scanPodScope(); err != nil {
@@ -92,7 +98,8 @@ func Scan(s *snapshot.Snapshot, scope Scope, o Options) (report.Report, error) {
 		}
 	}
 	scanner.recordUnreadableObjects()
-	findings := scan.Rank(scanner.results, o.At, &scanner.out)
+	selection := cmp.Or(scope.Pods, &workload.Selection{})
+	findings := scan.Rank(scanner.results, scan.Context{At: o.At, OwnerOf: scanner.ownerOfObject, Allows: selection.FieldsAllow}, &scanner.out)
 	scanner.noteExcerpt()
 	r := report.Report{
 		APIVersion: report.APIVersion,
@@ -194,16 +201,12 @@ func (s *scanner) poolOf(node string) string {
 // loadCensus returns the pod counts of the scan, grouped by workload and status. It uses the counts stored in the snapshot, which may keep
 // only example pods, or else counts the given pods.
 func (s *scanner) loadCensus(pods []corev1.Pod) *workload.Census {
-	if data, err := s.snap.File(workload.CensusFile); err == nil {
-		census := &workload.Census{}
-		err := json.Unmarshal(data, census)
-		if err == nil && slices.Contains(census.Looks, nil) {
-			err = errors.New("a group of pods is null")
-		}
-		if err == nil {
-			return census
-		}
+	stored, err := storedCensus(s.snap)
+	if err != nil {
 		s.gaps.AddError(workload.CensusFile, err, "how many pods look like those that are explained", "")
+	}
+	if stored != nil {
+		return stored
 	}
 	census := &workload.Census{At: s.options.At}
 	counted := map[string]bool{} // concatenated lists can repeat a pod
@@ -218,6 +221,22 @@ func (s *scanner) loadCensus(pods []corev1.Pod) *workload.Census {
 	return census
 }
 
+// storedCensus returns the census of a snapshot, or nil if it has none or that is damaged.
+func storedCensus(s *snapshot.Snapshot) (*workload.Census, error) {
+	data, err := s.File(workload.CensusFile)
+	if err != nil {
+		return nil, nil
+	}
+	census := &workload.Census{}
+	if err := json.Unmarshal(data, census); err != nil {
+		return nil, err
+	}
+	if slices.Contains(census.Looks, nil) {
+		return nil, errors.New("a group of pods is null")
+	}
+	return census, nil
+}
+
 // scanPods counts the selected pods, groups those with problems, and adds a result for each group to the scan.
 func (s *scanner) scanPods() error {
 	pods, err := s.snap.Pods()
@@ -225,6 +244,7 @@ func (s *scanner) scanPods() error {
 		return facts.NoPodsError{Err: err}
 	}
 	census := s.loadCensus(pods)
+	s.outages = outage.NewObserver(s.snap, census.Looks)
 	byName := map[string]*corev1.Pod{}
 	for i := range pods {
 		if s.inScope(&pods[i]) && !s.snap.IsManifest(&pods[i]) {
@@ -255,16 +275,25 @@ func (s *scanner) scanPods() error {
 	return nil
 }
 
-// takeCensusTotals copies the number of pods from the census into the scan, if both cover the same selection. A scan without a filter
-// adopts the selection of the census.
+// takeCensusTotals copies the number of pods from the census into the scan, if both cover the same selection or the scan selects only by
+// namespace. A scan without a filter adopts the selection of the census.
 func (s *scanner) takeCensusTotals(census *workload.Census) {
-	unfiltered := s.scope.Pods.Namespace == "" && s.scope.Pods.Labels == nil && s.scope.NodePool == ""
-	if census.Of != "" && unfiltered {
+	selection := s.scope.Pods
+	byNamespace := selection.Labels == nil && !selection.SelectsPodFields() && s.scope.NodePool == ""
+	if census.Of != "" && byNamespace && selection.Namespace == "" && selection.Fields == nil {
 		s.out.Of = census.Of // the selection that the bundle was collected with
 	}
-	if census.Of == "" || census.Of == s.out.Of { // otherwise the census covers more pods than the scan
+	switch {
+	case census.Of == "" || census.Of == s.out.Of:
 		s.out.Pods.Total = census.Pods
 		s.out.Pods.AtLeast = census.Partial
+	case byNamespace && census.Namespaces != nil:
+		for namespace, pods := range census.Namespaces {
+			if selection.HasNamespace(namespace) {
+				s.out.Pods.Total += pods
+			}
+		}
+		s.out.Pods.AtLeast = census.Partial || census.Of != workload.Selection{}.String()
 	}
 }
 
@@ -279,8 +308,9 @@ func (s *scanner) explainGroup(group *workload.Look, examples []*corev1.Pod) {
 		result := scan.Judged{
 			Report: r, Of: scan.SubjectOf(group.Of), Pods: group.Pods, Down: group.Down, Nodes: len(group.On), Since: s.problemStart(group, pod), Last: group.Last,
 			Owner: s.ownerOf(pod.Labels, pod.Namespace), Pool: s.poolOf(pod.Spec.NodeName), Begins: s.isStarting(pod), Restarts: restartCounts(pod),
-			SettledAt: scan.SettledAt(examples, group.Last),
+			SettledAt: scan.SettledAt(examples, group.Last), Onset: estimatedOnset(group, pod),
 		}
+		result.Outages = s.outageBy(group, result.Owner)
 		if s.scope.JoinJobs && r.Workload.Kind == workload.CronJob.Kind {
 			result.Of = r.Workload
 		}
@@ -310,9 +340,4 @@ func (s *scanner) explainGroup(group *workload.Look, examples []*corev1.Pod) {
 	if firstKey == "" {
 		s.out.NotJudged += group.Pods
 	}
-}
-
-// ownerOf returns the value of the label that --owner-label names, or else the namespace.
-func (s *scanner) ownerOf(labels map[string]string, namespace string) string {
-	return cmp.Or(labels[s.scope.OwnerLabel], namespace)
 }

@@ -23,6 +23,7 @@ type notReadyNodePods struct {
 	pods      int
 	workloads []report.Subject
 	owners    []string
+	outages   []report.DownWorkload
 }
 
 // findNotReadyNodes records since when each node has been NotReady, except for nodes that are being deleted.
@@ -60,6 +61,7 @@ func (s *scanner) attributeToNotReadyNodes(group *workload.Look, owner string) *
 		affected.pods += pods
 		if subject := scan.SubjectOf(group.Of); !slices.Contains(affected.workloads, subject) {
 			affected.workloads = append(affected.workloads, subject)
+			affected.outages = append(affected.outages, s.outageOf(group.Of, owner)...)
 		}
 		if !slices.Contains(affected.owners, owner) {
 			affected.owners = append(affected.owners, owner)
@@ -184,6 +186,7 @@ func (s *scanner) scanNode(node *corev1.Node) {
 		result.Nodes = 1
 		result.Workloads = affected.workloads
 		result.Owners = affected.owners
+		result.Outages = affected.outages
 	}
 }
 
@@ -221,7 +224,8 @@ func (s *scanner) scanPools() (names []string) {
 		s.options.Removal = ReadRemoval(s.snap, s.options)
 	}
 	names = s.options.Removal.NodePools()
-	names = append(names, s.options.Removal.NodeGroups()...)
+	groups := s.options.Removal.NodeGroups()
+	names = append(names, groups...)
 	for _, name := range slices.Concat(names, s.options.Removal.explainer.PoolsKnownByEvents()) {
 		if s.scope.NodePool != "" && name != s.scope.NodePool {
 			continue
@@ -236,7 +240,7 @@ func (s *scanner) scanPools() (names []string) {
 				check.Mark(findings, r.LeadIndex()) // the pool's screen lists its causes in a table, but here each needs a row
 				r.Findings = check.Output(findings)
 			}
-			s.results = append(s.results, scan.Judged{Report: r, Pool: name})
+			s.results = append(s.results, scan.Judged{Report: r, Pool: name, IsNodeGroup: slices.Contains(groups, name)})
 		}
 	}
 	if unrendered := s.snap.UnrenderedNodePools(); len(unrendered) > 0 {

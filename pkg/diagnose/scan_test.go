@@ -85,7 +85,7 @@ func TestScanOfRecordings(t *testing.T) {
 			"topology-affinity-refused mill/reject-topology mill/reject-topology shop/reject-topology", "topology-affinity-refused mill/four", "container-memory-limit-oom mill/oom", "container-memory-limit-oom mill/child-oom"},
 		{"cpu-quota-throttled shop/throttled", "cpu-quota-throttled shop/frac", "cpu-quota-throttled shop/podlevel", "cpu-quota-throttled shop/resized",
 			"cpu-quota-throttled mill/throttled", "cpu-quota-throttled mill/two-app", "cpu-starved-by-weight mill/starved", "numa-split mill/wide"},
-		{"budget-zero-always /np-ceil", "pod-do-not-disrupt /", "node-do-not-disrupt /", "do-not-disrupt-ignored /"},
+		{"budget-zero-always /np-ceil", "pod-do-not-disrupt default/kept", "node-do-not-disrupt /", "do-not-disrupt-ignored default/bad"},
 	}
 	next := 0
 	for i, part := range parts {

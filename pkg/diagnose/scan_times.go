@@ -26,6 +26,26 @@ func (s *scanner) problemStart(group *workload.Look, pod *corev1.Pod) time.Time 
 	return group.Since
 }
 
+// estimatedOnset returns when the restarts of a pod began if it has been in back-off ever since, or the zero time if it has not restarted.
+func estimatedOnset(group *workload.Look, pod *corev1.Pod) time.Time {
+	const (
+		longestBackOff = 5 * time.Minute
+		maxRestarts    = 100_000 // keeps the product within a Duration
+	)
+	restarts := 0
+	for _, count := range restartCounts(pod) {
+		restarts = max(restarts, min(count, maxRestarts))
+	}
+	if restarts == 0 || group.Last.IsZero() {
+		return time.Time{}
+	}
+	onset := group.Last.Add(-time.Duration(restarts) * longestBackOff)
+	if created := pod.CreationTimestamp.Time; created.After(onset) {
+		return created
+	}
+	return onset
+}
+
 // isStarting reports whether a pod may still become ready by itself: it waits for a scheduling gate, or it runs without restarts and
 // started less than five minutes ago, or within the longer time that its startup probe allows.
 func (s *scanner) isStarting(pod *corev1.Pod) bool {

@@ -62,17 +62,17 @@ func (s *scanner) addRejectedPods() {
 			down = 0
 		}
 		report := rejectionReport(n, r)
+		owner := s.ownerOf(templates.lookup(r), r.Of.Namespace)
 		s.results = append(s.results, scan.Judged{Report: report, Of: report.Findings[0].Subject, Pods: missing, Down: down, Last: r.At,
-			Owner: s.ownerOf(templates.lookup(r), r.Of.Namespace), Uncreated: true, NoPods: r.Wants > 0 && r.Has == 0})
+			Owner: owner, Uncreated: true, Outages: s.outageOf(workload.Subject{Kind: r.Of.Kind.Kind, Namespace: r.Of.Namespace, Name: r.Of.Name}, owner)})
 	}
 }
 
 // rejectionsOf returns the latest rejected pod creation of each selected workload. A label selector is matched against the pod template.
-// A field selector matches nothing, because there is no pod.
+// Of the fields, only the namespace can match, because there is no pod.
 func rejectionsOf(s *snapshot.Snapshot, n *facts.Node, sel workload.Selection) []lifecycle.CreateRejection {
 	byLabel := sel.Labels != nil && !sel.Labels.Empty()
-	byField := sel.Fields != nil && !sel.Fields.Empty()
-	if byField {
+	if sel.SelectsPodFields() {
 		return nil
 	}
 	templates := templateLabels{snap: s}
@@ -83,7 +83,7 @@ func rejectionsOf(s *snapshot.Snapshot, n *facts.Node, sel workload.Selection) [
 			}
 		}
 		if len(sel.Workloads) == 0 {
-			return sel.Namespace != "" && sel.Namespace != r.Of.Namespace
+			return !sel.HasNamespace(r.Of.Namespace)
 		}
 		return !containsWorkload(r.Of, sel.Workloads)
 	})

@@ -142,8 +142,13 @@ func problemTests(r report.Report) []testCase {
 			subject = rowSubject(r.Scan.Rows[i])
 		}
 		t := testCase{name: string(f.Code) + " " + subject, kind: string(f.Severity), failure: f.Heading() + ": " + headlineOf(f), text: f.Summary + fixText(r, i)}
+		if r.Scan != nil && len(r.Scan.Rows[i].DownWorkloads) > 0 {
+			t.failure += "; down: " + downNames(r.Scan.Rows[i].DownWorkloads)
+		}
 		if r.Scan != nil && r.Scan.Rows[i].Accepted {
 			t = testCase{name: t.name, skipped: "accepted: " + t.failure}
+		} else if r.Scan != nil && r.Scan.Rows[i].Ungated {
+			t = testCase{name: t.name, skipped: t.failure}
 		}
 		out = append(out, t)
 	}

@@ -47,7 +47,7 @@ func planPoolsTable(plan *report.Plan) table {
 func planKeptTable(plan *report.Plan) table {
 	t := table{gap: 2, columns: []column{{head: "NODES", figure: true}, {head: "REASON"}, {head: "OBJECT"}, {head: "DETAIL"}}}
 	for _, k := range plan.Kept {
-		t.add(strconv.Itoa(k.Nodes), Escape(cmp.Or(k.Summary, string(k.Reason))), Escape(cmp.Or(k.Name, k.Key)), Escape(k.Detail))
+		t.add(strconv.Itoa(k.Nodes), Escape(cmp.Or(k.Summary, string(k.Reason))), Escape(k.Key), Escape(k.Detail))
 	}
 	return t
 }

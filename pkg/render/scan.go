@@ -20,6 +20,7 @@ func Scan(w io.Writer, r report.Report, open bool, s Style) error {
 		return ScanTable(w, r, ScanOptions{}, s)
 	}
 	p := answerPage(s)
+	p.scanDown(ScanDown(r))
 	for i := range r.Scan.Rows {
 		p.scanRow(r, i)
 		p.blank()
@@ -61,14 +62,14 @@ func scanNext(s report.Scan) []screen.Row {
 }
 
 // scanGaps says what a scan did not check, and what would help. It does not repeat the summary line.
-func scanGaps(s report.Scan, allFiles bool) (rows []screen.Row) {
+func scanGaps(s report.Scan, inFull bool) (rows []screen.Row) {
 	if s.NotJudged > 0 {
 		rows = append(rows, screen.Note.Row(countOf(s.NotJudged, "more unhealthy pod")+" not analyzed. Narrow the scan with -n or -l."))
 	}
 	if gap := s.NotChecked; leadsWithNotChecked(s) {
 		rows = append(rows, screen.Row{Label: screen.Next, Text: gap.Advice, Command: gap.Command})
 	}
-	rows = append(rows, compose.UnreadFiles(s.NotRead, allFiles)...)
+	rows = append(rows, compose.UnreadFiles(s.NotRead, inFull)...)
 	label := screen.Missing
 	if len(s.NotRead) > 0 {
 		label = screen.NoLabel
@@ -82,7 +83,11 @@ func scanGaps(s report.Scan, allFiles bool) (rows []screen.Row) {
 		label = screen.NoLabel
 	}
 	if gap := s.NotChecked; gap != nil && !leadsWithNotChecked(s) {
-		rows = append(rows, compose.NotChecked(label, *gap)...)
+		shown := *gap
+		if isScript := strings.Contains(gap.Command, "\n"); isScript && !inFull { // it would be longer than the problems
+			shown = report.ScanGap{What: gap.What, Advice: "-o wide shows how to save what that needs."}
+		}
+		rows = append(rows, compose.NotChecked(label, shown)...)
 		label = screen.NoLabel
 	}
 	return append(rows, compose.NotChecked(label, s.Skipped...)...)
@@ -244,6 +249,8 @@ func rowSubject(row report.ScanRow) string {
 		name = countOf(row.Nodes, "node") + ", " + s.Name
 	case s.Kind == "Node" || s.Kind == "NodePool":
 		name = capitalizeKind(s.Kind, lower(s.Kind)+" "+s.Name)
+	case s.Kind == pdbKind:
+		name = withOthers("PDB "+name, len(row.Workloads)-1)
 	case len(row.Workloads) > 1:
 		name += fmt.Sprintf(" and %d more", len(row.Workloads)-1)
 	}

@@ -13,7 +13,7 @@ import (
 // ScanCSV writes a line for each row of a scan, below the names of the columns.
 func ScanCSV(w io.Writer, r report.Report) error {
 	out := csv.NewWriter(w)
-	_ = out.Write([]string{"severity", "code", "kind", "namespace", "name", "owner", "pods", "down", "nodes", "since", "last", "what", "headline", "fix", "command"})
+	_ = out.Write([]string{"severity", "code", "kind", "namespace", "name", "owner", "pods", "down", "nodes", "since", "last", "what", "headline", "fix", "command", "downWorkloads"})
 	for _, row := range r.Scan.Rows {
 		var command []string // as it is pasted, on several lines
 		fix := row.Fix
@@ -29,7 +29,7 @@ func ScanCSV(w io.Writer, r report.Report) error {
 		for i, cell := range cells {
 			cells[i] = escapeFormula(Escape(cell))
 		}
-		cells = append(cells, escapeFormula(strings.Join(command, "\n")))
+		cells = append(cells, escapeFormula(strings.Join(command, "\n")), escapeFormula(downNames(row.DownWorkloads)))
 		_ = out.Write(cells)
 	}
 	out.Flush()

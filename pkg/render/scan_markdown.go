@@ -10,40 +10,143 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report/screen/compose"
 )
 
-// ScanMarkdown writes the table of a scan for a ticket, with each row in full folded below it.
+// The limits of the part of a scan's Markdown that is not folded, so that it fits a chat message.
+const (
+	// maxPostedLines leaves two of 25 lines for the title of the fold.
+	maxPostedLines = 23
+	maxPostedDown  = 10
+	// minPostedTable is the number of lines that the notes leave for the problems.
+	minPostedTable = 9
+	// tableFrame is the number of lines of a table before its first row.
+	tableFrame = 3
+)
+
+// ScanMarkdown writes a scan for a chat or a ticket: the cluster, the time, what is down and the first rows. The rest is folded.
 func ScanMarkdown(w io.Writer, r report.Report) error {
 	var b strings.Builder
-	b.WriteString("**" + markdownText(Scanned(*r.Scan)) + "**\n")
-	markdownIncomplete(&b, r)
-	writeMarkdownTable(&b, tableOf(markdownProblems(r)))
-	writeMarkdownTable(&b, tableOf(compose.ScanKept(r.Scan.KeptBy)))
-	for _, row := range slices.Concat(scanProtections(*r.Scan, len(r.Scan.Protected)), scanNext(*r.Scan), scanSpecNotes(r), scanGaps(*r.Scan, true)) {
-		markdownRow(&b, row)
+	b.WriteString("**" + markdownText(scanTitle(r)) + "**\n\n" + markdownText(Scanned(*r.Scan)) + "\n")
+	if lines := Incomplete(r.Incomplete, true); len(lines) > 0 {
+		b.WriteString("\n> " + markdownText(strings.Join(lines, " ")) + "\n")
 	}
-	if len(r.Scan.Rows) > 0 {
-		p := answerPage(Style{Unicode: true})
-		for i := range r.Scan.Rows {
-			if i > 0 {
-				p.blank()
-			}
-			p.scanRow(r, i)
+	markdownRow(&b, downSummary(r))
+	room := maxPostedLines - lineCount(&b)
+	tables := []screen.Table{markdownProblems(r), compose.ScanKept(r.Scan.KeptBy)}
+	reserved := 0
+	for _, t := range tables {
+		if len(t.Rows) > 0 {
+			reserved = min(reserved+tableFrame+len(t.Rows), minPostedTable)
 		}
-		b.WriteString("\n<details><summary>Details and fixes</summary>\n")
-		writeCodeBlock(&b, "text", p.out.String())
+	}
+	var notes, folded strings.Builder
+	for _, row := range slices.Concat(scanNext(*r.Scan), scanSpecNotes(r), scanGaps(*r.Scan, len(r.Scan.Rows) == 0), scanProtections(*r.Scan, len(r.Scan.Protected))) {
+		var note strings.Builder
+		markdownNote(&note, row)
+		if folded.Len() == 0 && lineCount(&notes)+lineCount(&note) <= room-reserved {
+			notes.WriteString(note.String())
+		} else {
+			folded.WriteString(note.String())
+		}
+	}
+	var cut strings.Builder
+	for _, t := range tables {
+		if !writeFirstRows(&b, t, maxPostedLines-lineCount(&b)-lineCount(&notes)) {
+			writeMarkdownTable(&cut, tableOf(t))
+		}
+	}
+	b.WriteString(notes.String())
+	if len(r.Scan.Rows)+folded.Len() > 0 {
+		b.WriteString("\n<details><summary>Details and fixes</summary>\n" + cut.String() + folded.String())
+		writeCodeBlock(&b, "text", scanDetails(r))
 		b.WriteString("\n</details>\n")
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
 }
 
+// markdownNote is markdownRow, but writes a row that has only a short command on one line.
+func markdownNote(b *strings.Builder, row screen.Row) {
+	if row.Text != "" || row.Command == "" || strings.ContainsAny(row.Command, "`\n") {
+		markdownRow(b, row)
+		return
+	}
+	b.WriteString("\n**" + row.Name() + ":** `" + Escape(row.Command) + "`\n")
+}
+
+func lineCount(b *strings.Builder) int { return strings.Count(b.String(), "\n") }
+
+// scanTitle names the cluster and the time of a scan, as far as the input has them.
+func scanTitle(r report.Report) string {
+	title := "Scan"
+	if r.Scan.Context != "" {
+		title += " of cluster " + r.Scan.Context
+	}
+	if !r.ObservedAt.IsZero() {
+		title += " at " + r.ObservedAt.UTC().Format("2006-01-02 15:04 UTC")
+	}
+	return title
+}
+
+// downSummary names the first workloads that are down, with their causes. It is empty if there are none.
+func downSummary(r report.Report) screen.Row {
+	if len(r.Scan.Down) == 0 {
+		return screen.Row{}
+	}
+	reasons := downReasons(r)
+	var entries []string
+	for _, down := range r.Scan.Down[:min(len(r.Scan.Down), maxPostedDown)] {
+		entries = append(entries, downName(down)+" ("+reasons[down.Subject]+")")
+	}
+	if more := len(r.Scan.Down) - maxPostedDown; more > 0 {
+		entries = append(entries, "and "+countOf(more, "more workload"))
+	}
+	return screen.Down.Row(strings.Join(entries, ", "))
+}
+
+// writeFirstRows writes as much of a table as fits a number of lines, and reports whether that was all of it.
+func writeFirstRows(b *strings.Builder, t screen.Table, lines int) (isWhole bool) {
+	rows := lines - tableFrame
+	if len(t.Rows) == 0 || len(t.Rows) <= rows {
+		writeMarkdownTable(b, tableOf(t))
+		return true
+	}
+	if rows > 1 {
+		first := t.First(rows)
+		first.Rows = append(slices.Clone(first.Rows), []string{first.Rest()})
+		writeMarkdownTable(b, tableOf(*first))
+	}
+	return false
+}
+
+// scanDetails returns each row in full, with the rest of what is down and the advice for what was not checked.
+func scanDetails(r report.Report) string {
+	if len(r.Scan.Rows) == 0 {
+		return ""
+	}
+	p := answerPage(Style{Unicode: true})
+	if len(r.Scan.Down) > maxPostedDown {
+		p.scanDown(ScanDown(r))
+	}
+	for i := range r.Scan.Rows {
+		p.scanRow(r, i)
+		p.blank()
+	}
+	writeRowsAroundAction(&p, scanGaps(*r.Scan, true))
+	return p.out.String()
+}
+
 // markdownProblems returns the table of a scan's problems, except the scale-down blockers, which have their own table.
 func markdownProblems(r report.Report) screen.Table {
-	t := screen.Table{Columns: screen.Columns("Name", "Affects", "Reason", "Age", "Fix")}
+	t := screen.Table{Noun: "row", Columns: screen.Columns("Name", "Affects", "Reason", "Age", "Owner", "Fix")}
+	hasOwners := false
 	reasons := scanReasons(r)
 	for i, row := range r.Scan.Rows {
 		if len(row.KeptBy) == 0 {
-			t.Add(rowSubject(row), affectedCount(row), reasons[i], age(r.ObservedAt.Time, row.Since.Time), row.Fix)
+			t.Add(rowSubject(row), affectedCount(row), reasons[i], age(r.ObservedAt.Time, row.Since.Time), withOthers(orNone(row.Owner), len(row.Owners)), row.Fix)
+			hasOwners = hasOwners || (row.Owner != "" && row.Owner != row.Subject.Namespace)
 		}
+	}
+	if !hasOwners {
+		t.Drop("Owner")
 	}
 	return t
 }

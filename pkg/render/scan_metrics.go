@@ -43,6 +43,11 @@ func ScanMetrics(w io.Writer, r report.Report) error {
 			}
 		})
 	}
+	family("noderes_workload_down", "1 for each workload that wants pods and has none Ready.", func(sample func(string, int64)) {
+		for _, w := range r.Scan.Down {
+			sample(labelSet("kind", w.Subject.Kind, "namespace", w.Subject.Namespace, "name", w.Subject.Name, "owner", w.Owner, "code", string(w.Code)), 1)
+		}
+	})
 	family("noderes_scan_pods", "Pods scanned.", func(sample func(string, int64)) { sample("", int64(r.Scan.Pods.Total)) })
 	family("noderes_scan_nodes", "Nodes scanned.", func(sample func(string, int64)) { sample("", int64(r.Scan.Nodes.Total)) })
 	family("noderes_scan_incomplete", "1 if a read failed that could have added a cause, else 0.", func(sample func(string, int64)) { sample("", int64(min(len(r.Incomplete), 1))) })

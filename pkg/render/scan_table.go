@@ -13,8 +13,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report/screen/compose"
 )
 
-// The lines that the two tables of a scan take on a terminal. A pipe gets every problem, so that grep misses none.
+// The lines that the tables of a scan take on a terminal. A pipe gets every problem, so that grep misses none.
 const (
+	maxDownLines = 6
 	maxScanLines = 15
 	maxKeptLines = 10
 	minKeptLines = 3
@@ -40,6 +41,11 @@ func ScanTable(w io.Writer, r report.Report, o ScanOptions, s Style) error {
 		return writeScanWithoutHeaders(w, r, o, s)
 	}
 	p := answerPage(s)
+	down := ScanDown(r)
+	if s.Width > 0 { // only a terminal limits the rows
+		down = *down.First(maxDownLines)
+	}
+	p.scanDown(down)
 	hasBlockerTable := len(r.Scan.KeptBy) > 0
 	folded := resolvedRestarts(r.Scan.Rows)
 	if o.Unfolded || len(folded) < 2 {
@@ -49,10 +55,10 @@ func ScanTable(w io.Writer, r report.Report, o ScanOptions, s Style) error {
 		return (hasBlockerTable && len(row.KeptBy) > 0) || (folded != nil && isResolvedRestart(row))
 	}
 	problems := problemsTable(r, o.Namespaces, countedReasons(r), shownElsewhere)
-	hasMore := folded != nil // whether rows or columns were omitted
+	hasMore := folded != nil || down.Omitted > 0 // whether rows or columns were omitted
 	if len(problems.Rows) > 0 {
-		if s.Width > 0 { // only a terminal limits the rows
-			problems = *problems.First(maxScanLines)
+		if s.Width > 0 {
+			problems = *problems.First(maxScanLines - len(down.Rows))
 		}
 		hasMore = writeProblemRows(&p, problems, slices.DeleteFunc(slices.Clone(r.Scan.Rows), shownElsewhere), cmp.Or(s.Width, o.Columns)) || hasMore
 	}
@@ -63,7 +69,7 @@ func ScanTable(w io.Writer, r report.Report, o ScanOptions, s Style) error {
 		p.blank()
 	}
 	if hasBlockerTable {
-		kept := compose.ScanKept(r.Scan.KeptBy).First(max(minKeptLines, maxKeptLines-len(problems.Rows)))
+		kept := compose.ScanKept(r.Scan.KeptBy).First(max(minKeptLines, maxKeptLines-len(problems.Rows)-len(down.Rows)))
 		dropEmptyColumns(kept, "SAVES")
 		hasMore = hasMore || kept.Omitted > 0
 		writeTableAt(&p, kept, 0)
@@ -82,16 +88,26 @@ func ScanTable(w io.Writer, r report.Report, o ScanOptions, s Style) error {
 	return p.flush(w)
 }
 
-// writeProblemRows writes each problem on one line. A width of 0 is unlimited. It reports whether rows or columns are left out.
+// writeProblemRows writes each problem on one line, except that a name which leaves no room for the fix precedes its row. A width of 0 is
+// unlimited. It reports whether rows or columns are left out.
 func writeProblemRows(p *page, problems screen.Table, rows []report.ScanRow, width int) (hasMore bool) {
 	dropEmptyColumns(&problems, "PODS", "LAST", "AGE", "FIX")
-	dropped := width > 0 && dropColumnsToFit(&problems, Style{Width: width, Unicode: p.style.Unicode}, "AGE", "PODS", "OWNER", "RESTARTS", "FIX", "LAST")
-	t := tableOf(problems)
+	for _, cells := range problems.Rows {
+		for j := range cells {
+			cells[j] = p.style.printable(cells[j])
+		}
+	}
+	var above map[int]string
+	dropped := false
+	if width > 0 {
+		above, dropped = fitProblems(&problems, width)
+	}
+	t := table{gap: gap, rows: problems.Rows, above: above}
+	for _, c := range problems.Columns {
+		t.columns = append(t.columns, column{head: c.Head})
+	}
 	reason := problems.Index("REASON")
 	for i, cells := range t.rows {
-		for j := range cells {
-			cells[j] = p.style.printable(problems.Rows[i][j])
-		}
 		cells[reason] = p.palette.ofScanRow(rows[i]).Render(cells[reason])
 	}
 	p.block(0, t, 0)
@@ -137,7 +153,15 @@ func killsOfRow(r report.Report, i int) uint64 {
 // writeScanWithoutHeaders writes each problem on one line with the same columns, for a script.
 func writeScanWithoutHeaders(w io.Writer, r report.Report, o ScanOptions, s Style) error {
 	problems := problemsTable(r, o.Namespaces, scanReasons(r), func(report.ScanRow) bool { return false })
-	problems.Drop("LAST") // scripts count the columns
+	// Scripts count the columns, so an object that only keeps a node adds none.
+	keepsNode := func(row report.ScanRow) bool { return row.ExplainedBy != "" || len(row.KeptBy) > 0 }
+	others := problemsTable(r, o.Namespaces, scanReasons(r), keepsNode)
+	for _, head := range []string{"NAMESPACE", "OWNER"} {
+		if others.Index(head) < 0 {
+			problems.Drop(head)
+		}
+	}
+	problems.Drop("LAST")
 	problems.Drop("RESTARTS")
 	problems.Drop("FILE")
 	t := tableOf(problems)
@@ -147,6 +171,7 @@ func writeScanWithoutHeaders(w io.Writer, r report.Report, o ScanOptions, s Styl
 	p := answerPage(s)
 	p.block(0, t, 0)
 	summary := answerPage(Style{Width: s.Width, Unicode: s.Unicode})
+	summary.scanDown(ScanDown(r))
 	summary.scanSummary(*r.Scan)
 	summary.incomplete(r, false)
 	return cmp.Or(p.flush(w), summary.flush(o.Summary))
@@ -166,6 +191,7 @@ func problemsTable(r report.Report, namespaces bool, reasons []string, shownElse
 		namespace := row.Subject.Namespace
 		if namespace != "" {
 			seen[namespace] = true
+			namespaces = namespaces || row.ExplainedBy != "" // the next command names only its node
 		}
 		hasOwners = hasOwners || (row.Owner != "" && row.Owner != namespace)
 		pods := none
@@ -206,24 +232,6 @@ func dropEmptyColumns(t *screen.Table, heads ...string) {
 	}
 }
 
-// dropColumnsToFit drops those of the named columns for which a line has no room, and reports whether it dropped any. heads has the least
-// important first.
-func dropColumnsToFit(t *screen.Table, s Style, heads ...string) (dropped bool) {
-	for i, head := range slices.Backward(heads) {
-		trial := *t
-		for _, lessImportant := range heads[:i] {
-			trial.Drop(lessImportant)
-		}
-		layout := layOutTable(&trial, Style{Unicode: s.Unicode}, 0)
-		layout.width = s.Width
-		if t.Index(head) >= 0 && layout.roomToWrap() < layout.widths[layout.wrapping] {
-			t.Drop(head)
-			dropped = true
-		}
-	}
-	return dropped
-}
-
 func withOthers(name string, others int) string {
 	if others <= 0 {
 		return name
@@ -231,13 +239,22 @@ func withOthers(name string, others int) string {
 	return fmt.Sprintf("%s (+%d)", name, others)
 }
 
-var shortKinds = map[string]string{"Deployment": "deploy", "StatefulSet": "sts", "DaemonSet": "ds", "ReplicaSet": "rs", "ReplicationController": "rc"}
+var shortKinds = map[string]string{"Deployment": "deploy", "StatefulSet": "sts", "DaemonSet": "ds", "ReplicaSet": "rs", "ReplicationController": "rc", pdbKind: "pdb"}
 
-// scanName returns the TYPE/NAME argument for explaining a scan row, followed by the number of other nodes or workloads in that row.
+const pdbKind = "PodDisruptionBudget"
+
+// typedName returns an object as TYPE/NAME.
+func typedName(s report.Subject) string {
+	return cmp.Or(shortKinds[s.Kind], lower(s.Kind)) + "/" + cmp.Or(s.Name, "<unknown>")
+}
+
+// scanName returns the TYPE/NAME argument that selects a scan row, followed by the number of other nodes or workloads in that row.
 func scanName(row report.ScanRow) string {
 	s := row.Subject
-	name := cmp.Or(row.ExplainedBy, cmp.Or(shortKinds[s.Kind], lower(s.Kind))+"/"+cmp.Or(s.Name, "<unknown>"))
+	name := typedName(s)
 	switch s.Kind {
+	case "ClusterAutoscaler": // no command takes it
+		return cmp.Or(row.ExplainedBy, name)
 	case "Node":
 		return withOthers(name, row.Nodes-1)
 	case "NodePool":

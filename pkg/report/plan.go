@@ -169,8 +169,6 @@ type PlanKept struct {
 	Constraint string `json:"constraint,omitempty"`
 	// NodesOfReason counts the nodes that stay for Reason, whatever their key and detail.
 	NodesOfReason int `json:"nodesOfReason,omitempty"`
-	// Name is Key for people. It names an Argo Rollout, where Key has its ReplicaSet.
-	Name string `json:"-"`
 }
 
 // PlanApplied says what the -f files change, and what follows.

@@ -201,6 +201,10 @@ type Finding struct {
 	Consequence bool     `json:"-"`
 	// Folded names the objects that the finding only counts, because others already show their problem.
 	Folded []string `json:"-"`
+	// Culprit is the workload to change for a finding about a node, if Key does not name it.
+	Culprit Subject `json:"-"`
+	// Parts has one finding for each object to change, if these have nothing in common but their node.
+	Parts []Finding `json:"-"`
 	// ShortFix overrides the fix of the code in a table.
 	ShortFix string `json:"-"`
 	// RunShows is what a recorded run would add to its cause or fix, see [RunOffer].

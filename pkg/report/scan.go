@@ -39,6 +39,21 @@ type Scan struct {
 	NotChecked *ScanGap `json:"notChecked,omitempty"`
 	// Skipped are the checks that were left out although the input is whole. They change no exit status.
 	Skipped []ScanGap `json:"skipped,omitempty"`
+	// Down lists each workload of the rows' DownWorkloads once, with the first row that names it.
+	Down []DownWorkload `json:"down,omitempty"`
+	// Context is that of the kubeconfig with which the cluster was read, if the input has it.
+	Context string `json:"context,omitempty"`
+}
+
+// DownWorkload is a workload that wants pods, was read in full, and has none Ready.
+type DownWorkload struct {
+	Subject Subject `json:"subject"`
+	Owner   string  `json:"owner,omitempty"`
+	// Wanted is the number of pods that it wants or, if its spec was not read, that it has.
+	Wanted int `json:"wanted"`
+	// Code and Cause are the code and the subject of the row that keeps its pods from being Ready.
+	Code  Code    `json:"code"`
+	Cause Subject `json:"cause"`
 }
 
 // ScanGap says what a scan could not check in its input, and what to give instead.
@@ -70,9 +85,9 @@ type ScanCount struct {
 type ScanRow struct {
 	Code     Code     `json:"code"`
 	Severity Severity `json:"severity"`
-	// Subject is the object to fix: a workload, a bare pod, a node or a NodePool.
+	// Subject is the object to fix: a workload, a bare pod, a PodDisruptionBudget, a node, a NodePool or a node group.
 	Subject Subject `json:"subject"`
-	// ExplainedBy is the TYPE/NAME to pass to explain if it does not take the subject, which is then Cluster Autoscaler itself.
+	// ExplainedBy is the TYPE/NAME to pass to explain if the problem shows on a node or pool other than the subject.
 	ExplainedBy string `json:"explainedBy,omitempty"`
 	// Owner is the subject's value of --owner-label, or its namespace.
 	Owner string `json:"owner,omitempty"`
@@ -93,6 +108,8 @@ type ScanRow struct {
 	Accepted bool `json:"accepted,omitempty"`
 	// AcceptedBy has the values of --accept that the row needs in order to pass, one for each of its objects.
 	AcceptedBy []string `json:"-"`
+	// Ungated marks a row about scale-down that a filter by owner or workload shows. As in a scan of one namespace, it passes --fail-on.
+	Ungated bool `json:"-"`
 	// Fix is a short form of the fix; Answer has the command.
 	Fix    string  `json:"fix,omitempty"`
 	Answer *Answer `json:"answer"`
@@ -104,6 +121,8 @@ type ScanRow struct {
 	KeptBy []ScanBlocker `json:"keptBy,omitempty"`
 	// Examples are a few of the pods or nodes, for explain.
 	Examples []Metadata `json:"examples,omitempty"`
+	// DownWorkloads are the workloads that this problem leaves without a Ready pod. They do not raise its severity.
+	DownWorkloads []DownWorkload `json:"downWorkloads,omitempty"`
 }
 
 // ScanBlocker is a cause for which nodes of a NodePool or node group stay.
@@ -111,4 +130,6 @@ type ScanBlocker struct {
 	Pool string `json:"pool"`
 	PoolCause
 	Accepted bool `json:"accepted,omitempty"`
+	// Owner is the value of --owner-label, if the object has one.
+	Owner string `json:"owner,omitempty"`
 }

@@ -33,12 +33,17 @@ type Census struct {
 	// Left counts the unhealthy pods whose Looks exceeded the limit.
 	Left int `json:"left,omitempty"`
 
+	// Namespaces counts the pods of each namespace.
+	Namespaces map[string]int `json:"namespaces,omitempty"`
+
 	// At is the time of the data. A pod that is still terminating well past its deletionTimestamp is unhealthy too.
 	At time.Time `json:"-"`
 
 	byKey map[string]*Look
 	// succeededJobs has the Jobs with a succeeded pod, whose earlier failures were retried.
 	succeededJobs map[Subject]bool
+	// serving has the workloads with a Ready pod.
+	serving map[Subject]bool
 }
 
 // Look is a group of one workload's pods that have the same symptoms.
@@ -54,6 +59,8 @@ type Look struct {
 	Last  time.Time `json:"last,omitzero"`
 	// Judged names the example pods, the least healthy first.
 	Judged []string `json:"judged"`
+	// NoneReady is set if all pods of the workload were listed, and none of them is Ready.
+	NoneReady bool `json:"noneReady,omitempty"`
 
 	key      string
 	examples []examplePod
@@ -89,6 +96,10 @@ func SubjectOf(pod *metav1.ObjectMeta) Subject {
 // census keeps the pod as an example, in which case the caller must not modify it.
 func (c *Census) Count(pod *corev1.Pod) (held bool) {
 	c.Pods++
+	if c.Namespaces == nil {
+		c.Namespaces = map[string]int{}
+	}
+	c.Namespaces[pod.Namespace]++
 	health := HealthOf(pod)
 	subject := SubjectOf(&pod.ObjectMeta)
 	overdue := pod.DeletionTimestamp != nil && c.At.Sub(pod.DeletionTimestamp.Time) > terminationSlack
@@ -108,6 +119,24 @@ func (c *Census) Count(pod *corev1.Pod) (held bool) {
 		c.Close() // drops the smallest groups, which bounds the memory
 	}
 	return held
+}
+
+// NoteReadiness records whether a pod serves its workload. Call it for every listed pod, including those that are not counted.
+func (c *Census) NoteReadiness(pod *corev1.Pod) {
+	if pod.Status.Phase != corev1.PodRunning || pod.DeletionTimestamp != nil || !ready(pod) {
+		return
+	}
+	if c.serving == nil {
+		c.serving = map[Subject]bool{}
+	}
+	c.serving[SubjectOf(&pod.ObjectMeta)] = true
+}
+
+// MarkNoneReady marks the groups of the workloads without a Ready pod. Call it only if the list had all pods of each workload.
+func (c *Census) MarkNoneReady() {
+	for _, look := range c.Looks {
+		look.NoneReady = !c.serving[look.Of]
+	}
 }
 
 // groupFor returns the group of a workload's pods that have the symptoms of pod. It creates the group if there is none.

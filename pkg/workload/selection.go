@@ -39,6 +39,9 @@ func (s Selection) String() string {
 		text = "pods with " + s.Labels.String()
 	}
 	if s.Fields != nil && !s.Fields.Empty() {
+		if s.Namespace == "" && !s.SelectsPodFields() {
+			return text + " where " + s.Fields.String()
+		}
 		text += ", " + s.Fields.String()
 	}
 	if s.Namespace == "" {

@@ -11,8 +11,8 @@ import (
 )
 
 // AcceptObjects marks the rows that match a value as accepted. They keep their place and their severity. A value is CODE,
-// CODE@NAMESPACE/NAME or CODE@NAME. A row about several objects is accepted only if all of them are. The values that are given are removed
-// from each row's AcceptedBy.
+// CODE@NAMESPACE/NAME or CODE@NAME. A row about several objects is accepted only if all of them are. A pool's name accepts the reasons
+// for which its nodes are needed. The values that are given are removed from each row's AcceptedBy.
 func AcceptObjects(s *report.Scan, values []string) {
 	if len(values) == 0 {
 		return
@@ -29,7 +29,8 @@ func AcceptObjects(s *report.Scan, values []string) {
 		row := &s.Rows[i]
 		open := slices.DeleteFunc(slices.Clone(row.AcceptedBy), isGiven)
 		hasAllObjects := len(row.AcceptedBy) > 0 && len(open) == 0
-		row.Accepted = given[string(row.Code)] || hasAllObjects
+		hasPool := row.Code.Has(report.Need) && len(row.KeptBy) > 0 && given[acceptValue(row.Code, "", row.KeptBy[0].Pool)]
+		row.Accepted = given[string(row.Code)] || hasAllObjects || hasPool
 		row.AcceptedBy = open
 	}
 	summarize(s)
@@ -58,19 +59,10 @@ func (j *Judged) valuesOfRow(r *row) []string {
 	return []string{acceptValue(r.Code, subject.Namespace, subject.Name)}
 }
 
-// valuesOfCause returns the values that accept a blocker of a pool: its PDBs or workload, or else its nodes if all are named, or else the
-// pool. rows are those of the report's findings.
-func (j *Judged) valuesOfCause(cause report.PoolCause, rows []*row) (values []string) {
-	kind, object, _ := strings.Cut(cause.Object, " ")
-	if namespace, names, isNamespaced := strings.Cut(object, "/"); isNamespaced {
-		for name := range strings.SplitSeq(names, ",") {
-			if cronJob, scheduled := workload.CronJobOf(name); scheduled && kind == workload.Job.Kind {
-				name = cronJob
-			}
-			values = append(values, acceptValue(cause.Code, namespace, name))
-		}
-		return values
-	}
+// valuesOfCause returns the values that accept a blocker of a pool: its nodes if all are named, or else the pool. rows are those of the
+// report's findings.
+func (j *Judged) valuesOfCause(cause report.PoolCause, rows []*row) []string {
+	kind, _, _ := strings.Cut(cause.Object, " ")
 	nodes := map[string]bool{}
 	for _, r := range rows {
 		if r.Code == cause.Code {
@@ -81,6 +73,17 @@ func (j *Judged) valuesOfCause(cause report.PoolCause, rows []*row) (values []st
 		return valuesOfNodes(cause.Code, nodes)
 	}
 	return []string{acceptValue(cause.Code, "", j.Report.Metadata.Name)}
+}
+
+// acceptByObjects lets the objects to change accept a row, instead of the nodes or the pool on which the problem shows.
+func (r *row) acceptByObjects() {
+	if len(r.objects) == 0 {
+		return
+	}
+	r.AcceptedBy = nil
+	for _, object := range r.objects {
+		r.AcceptedBy = append(r.AcceptedBy, acceptValue(r.Code, object.Namespace, object.Name))
+	}
 }
 
 func valuesOfNodes(code report.Code, nodes map[string]bool) (values []string) {

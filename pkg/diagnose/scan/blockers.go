@@ -24,12 +24,16 @@ func (j *Judged) withRowPerCause(rows []*row) []*row {
 	for _, cause := range j.Report.Pool.Causes {
 		if i := slices.IndexFunc(rows, func(r *row) bool { return r.blocks && r.Code == cause.Code }); i >= 0 {
 			r := j.rowOfCause(cause, rows[i], findings)
-			if slices.ContainsFunc(causes, func(other *row) bool { return other.Code == r.Code && other.finding.Key == r.finding.Key }) {
+			hasSameFinding := func(other *row) bool {
+				return other.Code == r.Code && other.finding.Key == r.finding.Key && other.finding.Culprit == r.finding.Culprit
+			}
+			if slices.ContainsFunc(causes, hasSameFinding) {
 				r.Answer = new(*r.Answer) // one finding is about several causes, and its headline names the first
 				r.Answer.Headline = check.Headline(cause.Summary)
 				r.finding.Headline = r.Answer.Headline
 			}
 			r.KeptBy = []report.ScanBlocker{{Pool: j.Pool, PoolCause: cause}}
+			r.objects = j.objectsOfCause(cause, r, rows)
 			r.AcceptedBy = j.valuesOfCause(cause, rows)
 			r.Nodes = cause.Nodes
 			r.nodes = nil
@@ -47,10 +51,14 @@ func (j *Judged) withRowPerCause(rows []*row) []*row {
 
 // rowOfCause returns the row with the finding about a cause. alike is a row with the same code.
 func (j *Judged) rowOfCause(cause report.PoolCause, alike *row, findings []check.Finding) *row {
-	if cause.Key == "" || cause.Key == alike.finding.Key {
+	isAbout := func(f report.Finding) bool { return cause.Key == "" || cause.Key == f.Key }
+	if named := namespacedObjects(cause.Object); cause.Code.Has(report.Need) && len(named) > 0 { // a need has no key
+		isAbout = func(f report.Finding) bool { return slices.Equal(j.objectsOf(f), named) }
+	}
+	if isAbout(alike.finding) {
 		return new(*alike)
 	}
-	if i := slices.IndexFunc(findings, func(f check.Finding) bool { return f.Code == cause.Code && f.Key == cause.Key && len(f.Folded) == 0 }); i >= 0 {
+	if i := slices.IndexFunc(findings, func(f check.Finding) bool { return f.Code == cause.Code && isAbout(f.Finding) && len(f.Folded) == 0 }); i >= 0 {
 		return j.rowOf(findings, i)
 	}
 	if alike.finding.Subject.Kind != "Node" { // one finding is about all causes with this code
@@ -58,7 +66,7 @@ func (j *Judged) rowOfCause(cause report.PoolCause, alike *row, findings []check
 	}
 	// The report of a large pool has findings for only some of its causes.
 	text := check.Plural(cause.Nodes, "node") + " kept by " + cause.Summary
-	f := check.NewFinding(cause.Code, alike.finding.Confidence, report.Subject{Kind: "NodePool", Name: j.Pool}, text+".")
+	f := check.NewFinding(cause.Code, alike.finding.Confidence, j.poolSubject(), text+".")
 	f.Severity = alike.Severity
 	f.Title = alike.finding.Title
 	f.Key = cause.Key
@@ -67,10 +75,26 @@ func (j *Judged) rowOfCause(cause report.PoolCause, alike *row, findings []check
 	return j.newRow(f.Output(), check.NewAnswer(check.NewDraft([]check.Finding{f}, 0)))
 }
 
-// listAsBlocker gives a blocker that is none of its pool's causes, such as a risky budget, its entry in the table.
+// listAsBlocker gives a blocker that is none of its pool's causes, such as a risky budget, its entry in the table. It adds the owner
+// to each entry.
 func (r *row) listAsBlocker() {
 	if r.blocks && r.KeptBy == nil {
-		cause := report.PoolCause{Code: r.Code, Summary: r.Answer.Headline, Nodes: r.Nodes, Object: r.Subject.Kind + " " + r.Subject.Name}
+		cause := report.PoolCause{Code: r.Code, Summary: r.Answer.Headline, Nodes: r.Nodes, Object: objectText(r.Subject)}
 		r.KeptBy = []report.ScanBlocker{{Pool: r.reportedBy, PoolCause: cause}}
 	}
+	if len(r.KeptBy) > 0 && r.Owner != r.Subject.Namespace {
+		r.KeptBy[0].Owner = r.Owner
+	}
+}
+
+// objectText names an object as the cause of a pool does.
+func objectText(object report.Subject) string {
+	kind := object.Kind
+	if kind == PDBKind {
+		kind = "PDB"
+	}
+	if object.Namespace == "" {
+		return kind + " " + object.Name
+	}
+	return kind + " " + object.Namespace + "/" + object.Name
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -33,14 +34,17 @@ type Judged struct {
 	Owners    []string
 	// Begins is set if the pod is starting, and may become ready by itself.
 	Begins bool
-	// NoPods is set for a workload that has none of the pods that it wants.
-	NoPods bool
+	// Outages are the workloads that are down, and whose pods have the report's problem.
+	Outages []report.DownWorkload
+	// Onset is an estimate of Since where that is not known. It only orders the rows.
+	Onset time.Time
 	// Uncreated is set if Pods counts pods that do not exist.
 	Uncreated bool
 	// Restarts has the restart count of each container of the pod.
 	Restarts map[string]int
 	// Pool is the node's NodePool or node group, from its labels.
-	Pool string
+	Pool        string
+	IsNodeGroup bool
 	// AsInfo makes the rows informational, so that they fail no check.
 	AsInfo bool
 }
@@ -51,7 +55,10 @@ type row struct {
 	finding report.Finding
 	pool    string
 	nodes   map[string]bool
-	noPods  bool
+	// objects are those to change, if the finding is about another. They become the subject once the rows are merged.
+	objects []report.Subject
+	// onset is when the problem began, by its Since or an estimate.
+	onset time.Time
 	// blocks is set for a scale-down blocker of the pool reportedBy. Unlike pool, that stays when rows merge.
 	blocks     bool
 	reportedBy string
@@ -67,6 +74,10 @@ func (j *Judged) rows(at time.Time) []*row {
 	lead := j.Report.LeadIndex()
 	checkFindings := check.FromReport(findings)
 	for i, f := range findings {
+		if len(f.Parts) > 0 && f.Severity != report.Info {
+			out = append(out, j.rowsOfParts(f)...)
+			continue
+		}
 		// Without the report of its pool, nothing else says why a node stays.
 		keepsNode := i == lead && j.Report.Kind == report.NodeReport && scaledown.BlocksRemoval(checkFindings[i])
 		// A manifest has no symptom by which a minor mistake could show later.
@@ -103,6 +114,18 @@ func (j *Judged) rows(at time.Time) []*row {
 	return j.unreadyPodRows(checkFindings, lead, at)
 }
 
+// rowsOfParts returns a row for each part of a finding.
+func (j *Judged) rowsOfParts(f report.Finding) (rows []*row) {
+	for _, part := range f.Parts {
+		part.Cap(f.Confidence)
+		if j.AsInfo {
+			part.Severity = report.Info
+		}
+		rows = append(rows, j.newRow(part, check.NewAnswer(check.NewDraft(check.FromReport([]report.Finding{part}), 0))))
+	}
+	return rows
+}
+
 // isSetAside reports whether a pool's answer has put aside a mistake in its budgets, and may itself get no row. The mistake then gets one
 // that fails no check.
 func isSetAside(f, lead report.Finding) bool {
@@ -132,7 +155,7 @@ func (j *Judged) rowOf(checkFindings []check.Finding, i int) *row {
 func addFoldedNodes(rows []*row, findings []report.Finding) {
 	for _, f := range findings {
 		i := slices.IndexFunc(rows, func(r *row) bool { return r.Code == f.Code })
-		if i < 0 {
+		if i < 0 || len(f.Parts) > 0 {
 			continue
 		}
 		for _, name := range f.Folded {
@@ -263,7 +286,8 @@ func coveredByOtherRow(findings []report.Finding, i, lead int) bool {
 			return other.Severity != report.Info && other.Code.Group() == report.GroupAdmission && other.Code != f.Code
 		}
 		hasRow := other.Severity != report.Info && !other.Repeats && !other.Consequence
-		sameEvent := otherSubject == ownSubject && other.Happened() == f.Happened()
+		sameCause := other.Subject == f.Subject && diagnosis.SharedCauseOf(other) == diagnosis.SharedCauseOf(f)
+		sameEvent := sameCause || (otherSubject == ownSubject && other.Happened() == f.Happened())
 		return hasRow && sameEvent && f.Code.Group() != report.GroupShrinking
 	}
 	return covers(findings[lead]) || slices.ContainsFunc(findings[:i], covers)
@@ -271,7 +295,7 @@ func coveredByOtherRow(findings []report.Finding, i, lead int) bool {
 
 // newRow returns the table row for a finding, with the pods, workloads and nodes that it affects.
 func (j *Judged) newRow(f report.Finding, answer *report.Answer) *row {
-	r := &row{finding: f, pool: j.Pool, noPods: j.NoPods, nodes: map[string]bool{}, ScanRow: report.ScanRow{
+	r := &row{finding: f, pool: j.Pool, objects: j.objectsOf(f), nodes: map[string]bool{}, ScanRow: report.ScanRow{
 		Code: f.Code, Severity: f.Severity, Subject: f.Subject, Owner: j.Owner, Fix: shortFix(f), Answer: answer, Nodes: j.Nodes,
 	}}
 	if f.Subject.Kind == "ClusterAutoscaler" {
@@ -283,6 +307,10 @@ func (j *Judged) newRow(f report.Finding, answer *report.Answer) *row {
 	r.Subject.Container = ""
 	r.finding.Lead = false
 	r.Since.Time, r.Last.Time = j.timesOf(f)
+	r.onset = cmp.Or(r.Since.Time, j.Onset, r.Last.Time)
+	if !isEvent(f) { // the last time of a state is only that of its reading
+		r.onset = r.Since.Time
+	}
 	if len(j.Workloads) > 0 { // a node's report, with the workloads on that node
 		r.Pods = j.Pods
 		r.Down = j.Down

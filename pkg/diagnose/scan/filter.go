@@ -28,6 +28,7 @@ func Keep(r *report.Report, f Filter) {
 	var findings []report.Finding
 	for i, row := range r.Scan.Rows {
 		if f.keeps(&row) {
+			row.Ungated = f.showsOnlyForItsOwner(&row)
 			rows = append(rows, row)
 			findings = append(findings, r.Findings[i])
 		}
@@ -74,6 +75,15 @@ func (f *Filter) keeps(row *report.ScanRow) bool {
 	return len(f.Names) == 0 || slices.ContainsFunc(f.Names, func(n Name) bool { return n.matchesRow(row) })
 }
 
+// showsOnlyForItsOwner reports whether a row is about scale-down, and the filter asks about an owner or workload instead of about nodes.
+func (f *Filter) showsOnlyForItsOwner(row *report.ScanRow) bool {
+	if f.Owner != "" {
+		return row.ExplainedBy != "" || len(row.KeptBy) > 0
+	}
+	isOfWorkload := row.ExplainedBy != "" && row.Subject.Namespace != ""
+	return len(f.Names) > 0 && isOfWorkload && !slices.ContainsFunc(f.Names, func(n Name) bool { return n.Kind == PDBKind || n.matchesNodeOf(row) })
+}
+
 // dropsProtected reports whether the filter leaves out a workload that keeps nodes. It is filtered as an informational row would be.
 func (f *Filter) dropsProtected(protected report.ProtectedWorkload) bool {
 	row := report.ScanRow{Severity: report.Info, Subject: protected.Subject, Owner: protected.Owner}
@@ -90,10 +100,15 @@ func (f *Filter) empty() bool {
 	return len(f.Codes)+len(f.Names) == 0 && f.Severity == "" && f.Owner == ""
 }
 
-// matchesRow reports whether the name is that of a row's subject, or of one of its workloads or example pods.
+// matchesRow reports whether the name is that of a row's subject, of the node that shows it, or of one of its workloads or example pods.
 func (n Name) matchesRow(row *report.ScanRow) bool {
 	isExample := func(m report.Metadata) bool { return n.matches(report.Subject{Kind: "Pod", Name: m.Name}) }
-	return n.matches(row.Subject) || slices.ContainsFunc(slices.Concat(row.Workloads, row.TopWorkloads), n.matches) || slices.ContainsFunc(row.Examples, isExample)
+	return n.matches(row.Subject) || n.matchesNodeOf(row) || slices.ContainsFunc(slices.Concat(row.Workloads, row.TopWorkloads), n.matches) || slices.ContainsFunc(row.Examples, isExample)
+}
+
+func (n Name) matchesNodeOf(row *report.ScanRow) bool {
+	node, isOnNode := strings.CutPrefix(row.ExplainedBy, "node/")
+	return isOnNode && n.matches(report.Subject{Kind: "Node", Name: node})
 }
 
 func (n Name) matches(s report.Subject) bool {

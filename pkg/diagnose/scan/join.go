@@ -57,6 +57,9 @@ func keyWithinWorkloadOrPool(r *row) (key string, subject report.Subject, mergea
 	if r.Subject.Kind != "Node" {
 		return r.causeKey(r.finding.Subject.Container, r.Subject.Kind, r.Subject.Namespace, r.Subject.Name), report.Subject{}, true
 	}
+	if len(r.objects) > 0 {
+		return strings.Join([]string{string(r.Code), r.pool, objectText(r.objects[0])}, "\x00"), report.Subject{}, true
+	}
 	return r.causeKey(r.pool), report.Subject{}, true
 }
 
@@ -134,6 +137,8 @@ func (r *row) merge(other *row) {
 		r.Answer = other.Answer
 		r.Severity = other.Severity
 		r.Subject = other.Subject
+		r.Owner, other.Owner = other.Owner, r.Owner
+		r.Owners = slices.DeleteFunc(slices.Clone(r.Owners), func(owner string) bool { return owner == r.Owner })
 		r.Fix = other.Fix
 		r.Examples, other.Examples = other.Examples, r.Examples // the worse row's examples come first
 	}
@@ -141,7 +146,11 @@ func (r *row) merge(other *row) {
 	r.Down += other.Down
 	r.Restarts = max(r.Restarts, other.Restarts)
 	r.idle = min(r.idle, other.idle)
-	r.noPods = r.noPods || other.noPods
+	r.objects = append(r.objects, other.objects...)
+	r.DownWorkloads = append(r.DownWorkloads, other.DownWorkloads...)
+	if r.onset.IsZero() || (!other.onset.IsZero() && other.onset.Before(r.onset)) {
+		r.onset = other.onset
+	}
 	for node := range other.nodes {
 		r.nodes[node] = true
 	}
@@ -157,9 +166,7 @@ func (r *row) merge(other *row) {
 		}
 	}
 	for _, owner := range append([]string{other.Owner}, other.Owners...) {
-		if owner != "" && owner != r.Owner && !slices.Contains(r.Owners, owner) {
-			r.Owners = append(r.Owners, owner)
-		}
+		r.addOwner(owner)
 	}
 	r.AcceptedBy = append(r.AcceptedBy, other.AcceptedBy...)
 	r.TopWorkloads = append(r.TopWorkloads, other.TopWorkloads...)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -16,13 +17,22 @@ const resolvedAfter = 24 * time.Hour
 // currentFor is the time after a restart of ready pods in which it counts as happening now.
 const currentFor = time.Hour
 
+// Context is what the rows need to know beyond their reports.
+type Context struct {
+	At time.Time
+	// OwnerOf returns the owner of an object to change.
+	OwnerOf func(report.Subject) string
+	// Allows reports whether the objects of a namespace get rows.
+	Allows func(namespace string) bool
+}
+
 // Rank fills the scan with its rows, the worst first, and with the counts of affected pods and nodes. It returns the finding of each row.
-func Rank(judged []Judged, at time.Time, into *report.Scan) []report.Finding {
+func Rank(judged []Judged, context Context, into *report.Scan) []report.Finding {
 	var rows, ofFindings []*row
 	ofPods := problemsOfPods(judged)
 	rowsOf := make([][]*row, len(judged))
 	for i := range judged {
-		rowsOf[i] = judged[i].rows(at)
+		rowsOf[i] = judged[i].rows(context.At)
 	}
 	dropRepeatedEvictions(judged, rowsOf)
 	for i, causes := range rowsOf {
@@ -40,13 +50,18 @@ func Rank(judged []Judged, at time.Time, into *report.Scan) []report.Finding {
 		for _, r := range causes {
 			r.AcceptedBy = judged[i].valuesOfRow(r)
 		}
-		ofFindings = append(ofFindings, causes...)
-		rows = append(rows, judged[i].withRowPerCause(causes)...)
+		judged[i].attributeOutages(causes)
+		isExcluded := func(r *row) bool { return !r.keepSelected(context.Allows) }
+		rows = append(rows, slices.DeleteFunc(slices.Clone(judged[i].withRowPerCause(causes)), isExcluded)...)
+		ofFindings = append(ofFindings, slices.DeleteFunc(causes, isExcluded)...)
 	}
 	into.Nodes.Hurt = countAffectedNodes(ofFindings)
-	rows = mergeRows(rows)
+	rows = mergeManyBarePods(mergeRows(rows), context.OwnerOf)
 	for _, r := range rows {
 		r.Nodes = max(r.Nodes, len(r.nodes))
+		r.nameObjects(context.OwnerOf)
+		r.acceptByObjects()
+		r.listOutages()
 		r.listAsBlocker()
 		slices.Sort(r.AcceptedBy)
 		r.AcceptedBy = slices.Compact(r.AcceptedBy)
@@ -56,7 +71,7 @@ func Rank(judged []Judged, at time.Time, into *report.Scan) []report.Finding {
 		}
 	}
 	slices.SortStableFunc(rows, func(left, right *row) int {
-		return cmp.Or(cmp.Compare(left.urgency(), right.urgency()), compareWorstBlockers(left.KeptBy, right.KeptBy), compareRows(left, right))
+		return cmp.Or(cmp.Compare(left.urgency(), right.urgency()), compareWorstBlockers(left.KeptBy, right.KeptBy), compareHarm(left, right), compareRows(left, right))
 	})
 	into.Rows = make([]report.ScanRow, len(rows))
 	findings := make([]report.Finding, len(rows))
@@ -87,9 +102,12 @@ func problemsOfPods(judged []Judged) map[problem]bool {
 	return found
 }
 
-// urgency returns the sort rank of a row, where lower is more urgent. Workloads without pods come first, then problems that keep pods from
-// serving, then the others by severity, then restarts that are not current, then scale-down blockers. Resolved problems come last.
+// urgency returns the sort rank of a row, where lower is more urgent. Problems that leave a workload down come first, then the others by
+// severity, then restarts that are not current, then scale-down blockers. Resolved problems come last.
 func (r *row) urgency() int {
+	if len(r.DownWorkloads) > 0 {
+		return report.Critical.Rank() - 1
+	}
 	if r.Over {
 		return len(report.Severities()) + 2
 	}
@@ -99,13 +117,23 @@ func (r *row) urgency() int {
 	if r.idle > currentFor {
 		return len(report.Severities())
 	}
-	if r.noPods {
-		return report.Critical.Rank() - 1
-	}
-	if r.Down > 0 && !r.Code.Has(report.Coverage) {
-		return report.Critical.Rank()
-	}
 	return r.Severity.Rank()
+}
+
+// compareHarm orders rows by severity, then by whether pods fail now, then by the order of magnitude of the affected pods. Of two rows that
+// are equal in these, the newer is first, because it more likely belongs to the incident at hand.
+func compareHarm(left, right *row) int {
+	return cmp.Or(cmp.Compare(left.Severity.Rank(), right.Severity.Rank()), cmp.Compare(right.failingMagnitude(), left.failingMagnitude()),
+		cmp.Compare(left.idle/currentFor, right.idle/currentFor), right.onset.Compare(left.onset))
+}
+
+// failingMagnitude returns the number of digits in the count of a row's pods, or 0 if they are Ready and have not restarted. A pod that
+// restarts fails, even if it is Ready between two restarts.
+func (r *row) failingMagnitude() int {
+	if r.Down == 0 && r.Restarts == 0 {
+		return 0
+	}
+	return len(strconv.Itoa(r.Pods))
 }
 
 // compareRows orders rows with the worst first: by unready pods, severity, affected pods and nodes, hours since the last restart,

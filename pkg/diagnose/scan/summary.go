@@ -11,8 +11,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// summarize sets the fields that derive from a scan's rows: the objects that block scale-down, and the command to run next.
+// summarize sets the fields that derive from a scan's rows: what is down, the objects that block scale-down, and the command to run next.
 func summarize(s *report.Scan) {
+	s.Down = downWorkloads(s.Rows)
 	s.KeptBy = blockersByObject(s.Rows)
 	s.Next = nextCommand(s).String()
 }
@@ -94,10 +95,13 @@ func nextCommand(s *report.Scan) change.Steps {
 func explainRow(row report.ScanRow) change.Steps {
 	subject := row.Subject
 	argument := cmp.Or(row.ExplainedBy, strings.ToLower(subject.Kind)+"/"+subject.Name)
+	if strings.Contains(row.ExplainedBy, fragment.UnknownPrefix) {
+		return nil
+	}
 	switch {
 	case subject.Name == "" || fragment.IsUnknown(subject.Name) || fragment.IsUnknown(subject.Namespace):
 		return nil
-	case subject.Namespace == "":
+	case subject.Namespace == "" || row.ExplainedBy != "":
 		return change.Plugin("explain", argument)
 	}
 	return change.Plugin("explain", argument, "-n", subject.Namespace)

@@ -25,6 +25,7 @@ func (w *writer) writeScan(r report.Report, v render.View) {
 	w.Shut()
 	w.writeSubject(r, v)
 	w.writeFailedReads(r)
+	w.writeScreenTable(new(render.ScanDown(r)), "Workloads without a Ready pod")
 	if slices.ContainsFunc(r.Scan.Rows, func(row report.ScanRow) bool { return len(row.KeptBy) == 0 }) {
 		w.writeProblemsTable(r, rows)
 	}

@@ -19,6 +19,7 @@ const (
 	Limits
 	Probe
 	Pods
+	Down
 	Node
 	Nodes
 	Budget
@@ -52,7 +53,7 @@ const (
 var labelTexts = [endOfLabels]string{
 	Status: "Status", Cause: "Cause", Message: "Message", When: "When", Memory: "Memory", CPU: "CPU", Requests: "Requests", Usage: "Usage",
 	Limits: "Limits", Probe: "Probe", Pods: "Pods", Node: "Node", Nodes: "Nodes", Budget: "Budget", NUMA: "NUMA", Applied: "Applied",
-	Drawback: "Drawback", Detail: "Detail",
+	Down: "Down", Drawback: "Drawback", Detail: "Detail",
 	Fix: "Fix", Next: "Next", Wait: "Wait", OK: "OK",
 	Changes: "Changes", Warning: "Warning", Step: "Step", Verify: "Verify", Instead: "Instead",
 	Note: "Note", Missing: "Missing", Also: "Also", Evidence: "Evidence",

@@ -19,6 +19,9 @@ type SharedCause struct {
 // SharedCauseOf returns the cause of a finding, without what replicas in one restart loop differ in by chance: whether the container runs or
 // backs off just now, and whether it exited on SIGTERM in time when a probe stopped it.
 func SharedCauseOf(f report.Finding) SharedCause {
+	if f.Reason == "PostStartHookError" || f.Reason == "FailedPostStartHook" { // the wait, the kill or the back-off after a failed hook
+		return SharedCause{Code: report.ContainerNotCreated, Reason: "PostStartHookError"}
+	}
 	cause := SharedCause{Code: f.Code, Reason: f.Reason, Key: f.Key}
 	switch f.Code {
 	case report.Exit137NotOOM:

@@ -30,9 +30,6 @@ type summary struct {
 // Summarize sets the action and the default screen of a finished plan. pools are the names that the user asked about, resolved
 // are their names in the plan, and activity has the findings on what is happening to them.
 func Summarize(c *scaledown.Cluster, plan *report.Plan, pools, resolved []string, gaps []report.Gap, activity []check.Finding) {
-	for i, cause := range plan.Kept {
-		plan.Kept[i].Name = scaledown.NameOfKey(c, cause.Key)
-	}
 	s := summary{cluster: c, plan: plan, pools: pools, gaps: gaps, activity: activity}
 	s.onlyOthersShrink = len(pools) > 0 && len(plan.Forecast) > 0 && len(scaledown.StepsOfPools(plan.Forecast, resolved)) == 0
 	out := &screen.Screen{Facts: s.facts(), Evidence: s.evidence(), EvidenceInFull: s.evidence()}
@@ -256,7 +253,7 @@ func keptTable(kept []report.PlanKept) *screen.Table {
 			objects[cause.Reason] = map[string]bool{}
 			firsts = append(firsts, cause)
 		}
-		objects[cause.Reason][cause.Name] = true
+		objects[cause.Reason][cause.Key] = true
 	}
 	table := screen.Table{Noun: "cause", Columns: []screen.Column{{Head: "NODES", Right: true}, {Head: "KEPT BY"}}}
 	for _, cause := range firsts {
@@ -280,7 +277,7 @@ func stayText(plan *report.Plan) string {
 }
 
 func keptText(cause report.PlanKept, otherObjects int) string {
-	text := cause.Summary + ": " + cause.Name
+	text := cause.Summary + ": " + cause.Key
 	switch {
 	case otherObjects > 0:
 		return text + " and " + check.Plural(otherObjects, "other")

@@ -56,7 +56,7 @@ func (s summary) neededAction() (report.Action, []screen.Row) {
 	for _, cause := range s.plan.Kept {
 		if kind := placement.ConstraintKind(cause.Constraint); scaledown.ConstraintField(kind) != "" {
 			return report.ActionOK, []screen.Row{screen.OK.Row("Nothing is needed if the scheduling constraints are intended."),
-				screen.Instead.Row(scaledown.RelaxConstraintText(kind, cause.Name))}
+				screen.Instead.Row(scaledown.RelaxConstraintText(kind, cause.Key))}
 		}
 	}
 	return report.ActionOK, []screen.Row{screen.OK.Row("The nodes are needed with the current requests and minimum sizes.")}
@@ -160,7 +160,7 @@ func (s summary) notes() []screen.Row {
 	restarts := slices.IndexFunc(s.plan.Kept, func(cause report.PlanKept) bool { return cause.Reason == scaledown.ReasonTimerRestarts })
 	if hasOtherTable := len(s.plan.Steps) > 0 || s.leadsWithForecast(); hasOtherTable && restarts >= 0 {
 		cause := s.plan.Kept[restarts]
-		remarks = append(remarks, screen.Note.Row(cause.Name+" keeps restarting consolidateAfter on "+check.Plural(cause.Nodes, "node")+": see explain nodepool."))
+		remarks = append(remarks, screen.Note.Row(cause.Key+" keeps restarting consolidateAfter on "+check.Plural(cause.Nodes, "node")+": see explain nodepool."))
 	}
 	if s.plan.Bounded {
 		remarks = append(remarks, screen.Note.Row(compose.SearchStopped))

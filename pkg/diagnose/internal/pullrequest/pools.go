@@ -103,11 +103,7 @@ func (a *assessment) describeMoves(workloads []string) string {
 	if len(workloads) == 0 {
 		return ""
 	}
-	var names []string
-	for _, key := range workloads {
-		names = append(names, scaledown.NameOfKey(a.Cluster, key))
-	}
-	return "Pods of " + a.list(sortedUnion(nil, names)) + " would be evicted."
+	return "Pods of " + a.list(sortedUnion(nil, workloads)) + " would be evicted."
 }
 
 // notePoolsWithoutFile adds a note about the NodePools that have nodes but are missing from the files, because a new NodePool may be one of

@@ -47,12 +47,12 @@ func CollapseFindings(owner report.Subject, findings []check.Finding) []check.Fi
 	return out
 }
 
-// distinctCausesFirst moves the first finding of each cause (reason and key) to the front. distinct is the number of causes.
+// distinctCausesFirst moves the first finding of each cause (reason, key and culprit) to the front. distinct is the number of causes.
 func distinctCausesFirst(findings []check.Finding) (sorted []check.Finding, distinct int) {
 	var first, repeats []check.Finding
-	seen := map[[2]string]bool{}
+	seen := map[[4]string]bool{}
 	for _, f := range findings {
-		cause := [2]string{string(f.Reason), f.Key}
+		cause := [4]string{string(f.Reason), f.Key, f.Culprit.Namespace, f.Culprit.Name}
 		if seen[cause] {
 			repeats = append(repeats, f)
 			continue
@@ -84,6 +84,9 @@ func summaryFinding(owner report.Subject, listed, rest []check.Finding) check.Fi
 		fmt.Sprintf("The same finding applies to %s of %s %s besides the %d listed individually (%s): %s.", check.Plural(unlistedNodes, "other object"), owner.Kind, owner.Name, len(listed), entry.Title, JoinFirstFew(names)))
 	f.Severity = severity
 	f.Folded = names
+	for _, folded := range rest {
+		f.Parts = append(f.Parts, folded.Parts...)
+	}
 	f.Headline = check.Plural(unlistedNodes, "more node") + " like " + listed[0].Subject.Name
 	if unlistedNodes == 0 {
 		f.Summary = fmt.Sprintf("There are %s of this kind (%s) on %s.", check.Plural(len(rest), "more finding"), entry.Title, JoinFirstFew(names))

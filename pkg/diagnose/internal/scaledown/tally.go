@@ -73,16 +73,25 @@ func (t *Tally) AddBlocked(node string, causes []Cause, freeable bool) {
 
 // AddKept counts a node that stays for a reason other than a blocker, under that reason's code and summary.
 func (t *Tally) AddKept(code report.Code, summary string) {
+	t.addKept(report.PoolCause{Code: code, Summary: summary})
+}
+
+func (t *Tally) addKept(cause report.PoolCause) {
 	if t.keptByCause == nil {
 		t.keptByCause = map[report.PoolCause]int{}
 	}
-	t.keptByCause[report.PoolCause{Code: code, Summary: summary}]++
+	t.keptByCause[cause]++
 }
 
 // AddNeeded counts a node under the reason for which it is needed.
 func (t *Tally) AddNeeded(node string, code report.Code, reason string) {
+	t.AddNeededFor(node, code, reason, "")
+}
+
+// AddNeededFor is [Tally.AddNeeded] for a reason that names a workload, which is then the object to change.
+func (t *Tally) AddNeededFor(node string, code report.Code, reason, workload string) {
 	t.NoteNeed(node, code, reason)
-	t.AddKept(code, Need{Reason: reason}.Cause().Summary)
+	t.addKept(report.PoolCause{Code: code, Summary: Need{Reason: reason}.Cause().Summary, Object: workload})
 }
 
 // NoteNeed records why a node is needed, without counting the node under that reason. Use it for a node that is already counted under its

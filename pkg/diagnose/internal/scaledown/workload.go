@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -23,30 +24,23 @@ func WorkloadName(pod *corev1.Pod) string {
 	return owner.Kind + " " + owner.Namespace + "/" + owner.Name
 }
 
-// WorkloadKey is [WorkloadName] for the fields that scripts read. Those name the ReplicaSet of an Argo Rollout, and the Node of a static pod.
+// WorkloadKey is [WorkloadName] for the fields that scripts read. Those name the Node of a static pod.
 func WorkloadKey(pod *corev1.Pod) string {
-	controller := ControllerOf(pod)
-	if controller.Kind == "Node" || facts.ArgoRolloutOf(&pod.ObjectMeta) != "" {
+	if controller := ControllerOf(pod); controller.Kind == "Node" {
 		return controller.Kind + " " + pod.Namespace + "/" + controller.Name
 	}
 	return WorkloadName(pod)
 }
 
-type rolloutNamesKey struct{}
-
-// NameOfKey returns the name of the Argo Rollout that a [WorkloadKey] stands for. It returns any other key unchanged.
-func NameOfKey(c *Cluster, key string) string {
-	names := c.Snap.Derived(rolloutNamesKey{}, func() any {
-		byKey := map[string]string{}
-		pods, _ := c.Snap.Pods()
-		for i := range pods {
-			if pod := &pods[i]; facts.ArgoRolloutOf(&pod.ObjectMeta) != "" {
-				byKey[WorkloadKey(pod)] = WorkloadName(pod)
-			}
-		}
-		return byKey
-	}).(map[string]string)
-	return cmp.Or(names[key], key)
+// CulpritOf returns the workload whose constraint keeps a node, for a finding with the given code. There is none if a pod only lacks room,
+// because any other pod of the node could be the one that is left over.
+func CulpritOf(code report.Code, need *placement.Need) report.Subject {
+	ofConstraint := []report.Code{report.TopologySpreadFloor, report.AntiAffinityFloor, report.VolumeZone, report.PodsFitNowhere}
+	if !slices.Contains(ofConstraint, code) || need.Constraint.Kind == placement.ByResources {
+		return report.Subject{}
+	}
+	owner := workload.SubjectOf(&need.Pod.ObjectMeta)
+	return report.Subject{Kind: owner.Kind, Namespace: owner.Namespace, Name: owner.Name}
 }
 
 // workloadOf returns the workload that controls the pod. If that is of no built-in kind, w is empty and ok is false.

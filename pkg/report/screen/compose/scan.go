@@ -1,6 +1,8 @@
 package compose
 
 import (
+	"cmp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -10,7 +12,7 @@ import (
 
 // ScanKept returns the table of the objects that block the scale-down of nodes, with the saving of each fix.
 func ScanKept(kept []report.ScanBlocker) screen.Table {
-	t := screen.Table{Noun: "row", Columns: []screen.Column{{Head: "POOL"}, {Head: "NODES", Right: true}, {Head: "SAVES", Right: true}, {Head: "KEPT BY"}}}
+	t := screen.Table{Noun: "row", Columns: []screen.Column{{Head: "POOL"}, {Head: "NODES", Right: true}, {Head: "SAVES", Right: true}, {Head: "OWNER"}, {Head: "KEPT BY"}}}
 	for _, blocker := range kept {
 		saves := "-"
 		if blocker.Saves != nil {
@@ -19,7 +21,10 @@ func ScanKept(kept []report.ScanBlocker) screen.Table {
 		if blocker.Accepted {
 			blocker.Summary += " (accepted)"
 		}
-		t.Add(blocker.Pool, strconv.Itoa(blocker.Nodes), saves, blocker.Summary)
+		t.Add(blocker.Pool, strconv.Itoa(blocker.Nodes), saves, cmp.Or(blocker.Owner, "-"), blocker.Summary)
+	}
+	if !slices.ContainsFunc(kept, func(blocker report.ScanBlocker) bool { return blocker.Owner != "" }) {
+		t.Drop("OWNER")
 	}
 	return t
 }

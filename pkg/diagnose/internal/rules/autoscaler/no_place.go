@@ -36,6 +36,7 @@ func podFitsNoOtherNode(node *Node) []check.Finding {
 		fmt.Sprintf("Cluster Autoscaler keeps node %s: pod %s fits on no other node (%s).", node.State.Name(), scaledown.PodName(need.Pod), scaledown.ConstraintsText(need)))
 	f.Because, f.Arithmetic = scaledown.UnmovablePodEvidence(node.Node, need)
 	f.Because = append(f.Because, node.Tie)
+	f.Culprit = scaledown.CulpritOf(f.Code, need)
 	var detail string
 	f.Headline, detail = scaledown.UnmovablePodText(need)
 	if detail != "" {

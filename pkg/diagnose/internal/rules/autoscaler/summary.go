@@ -107,7 +107,8 @@ func (n *Node) addToTally(t *scaledown.Tally, summary report.NodeVerdict, found 
 	case v.Need != nil && scaledown.LacksOnlyRoom(decidingNeed(v)):
 		t.AddNeeded(summary.Name, report.PodsFitNowhere, "the pods fit on no other node")
 	case v.Need != nil:
-		t.AddNeeded(summary.Name, constraintCode(v.Need.Constraint), summary.Constraint+" of "+scaledown.WorkloadName(v.Need.Pod))
+		workload := scaledown.WorkloadName(v.Need.Pod)
+		t.AddNeededFor(summary.Name, constraintCode(v.Need.Constraint), summary.Constraint+" of "+workload, workload)
 	case v.Needed():
 		t.AddNeeded(summary.Name, report.CAMinSize, "a minimum in Cluster Autoscaler's flags")
 	case summary.Verdict == report.FateBlocked:

@@ -229,6 +229,9 @@ func (n *nodeCase) needFinding(code report.Code, need *need) check.Finding {
 		f.Summary = fmt.Sprintf("Node %s cannot be deleted: in the simulation, pod %s fits on no other node (%s). %s.", n.State.Name(), scaledown.PodName(need.Pod), scaledown.ConstraintsText(need.Need), check.Capitalize(replacement))
 		f.Because, f.Arithmetic = scaledown.UnmovablePodEvidence(n.Node, need.Need)
 	}
+	if need.Need != nil {
+		f.Culprit = scaledown.CulpritOf(code, need.Need)
+	}
 	if need.Need != nil && need.Constraint.Kind == placement.ByResources {
 		moving := slices.DeleteFunc(slices.Clone(n.State.Pods), func(pod *corev1.Pod) bool { return !disruption.IsReschedulable(pod) })
 		f.Figures = append(f.Figures, scaledown.LargestRequests(moving, corev1.ResourceName(need.Constraint.Key))...)

@@ -36,7 +36,7 @@ func (n *nodeCase) addToTally(t *scaledown.Tally, found []check.Finding) {
 		}
 	case report.FateNeeded:
 		if needIndex >= 0 {
-			t.AddNeeded(v.Name, found[needIndex].Code, n.needReason(found[needIndex], v))
+			t.AddNeededFor(v.Name, found[needIndex].Code, n.needReason(found[needIndex], v), constrainedWorkload(found[needIndex]))
 		}
 	case report.FateDeleted, report.FateReplaced:
 		if v.StaysAfter != "" {
@@ -47,11 +47,19 @@ func (n *nodeCase) addToTally(t *scaledown.Tally, found []check.Finding) {
 	}
 }
 
+// constrainedWorkload returns the workload that the reason of a need names, or "".
+func constrainedWorkload(f check.Finding) string {
+	if f.Code == report.TopologySpreadFloor || f.Code == report.AntiAffinityFloor {
+		return f.Key
+	}
+	return ""
+}
+
 // needReason says in a few words why a node is needed.
 func (n *nodeCase) needReason(f check.Finding, v report.NodeVerdict) string {
 	switch f.Code {
 	case report.TopologySpreadFloor, report.AntiAffinityFloor:
-		return v.Constraint + " of " + scaledown.NameOfKey(n.Cluster.Cluster, f.Key)
+		return v.Constraint + " of " + f.Key
 	case report.VolumeZone:
 		return "zonal volumes"
 	case report.PodsFitNowhere:
