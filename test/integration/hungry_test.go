@@ -24,6 +24,7 @@ type hungry struct {
 	// flapping are the namespaces in which such a pod has been killed, but is Ready again.
 	flapping sync.Map
 	usage    sync.Map // the PodMetrics last written, by pod
+	lost     sync.Map // the nodes whose kubelet has stopped
 }
 
 var needed = resource.MustParse("300Mi")
@@ -73,9 +74,17 @@ func (h *hungry) heartbeat(ctx context.Context) {
 		return
 	}
 	for i := range nodes.Items {
+		if h.isLost(nodes.Items[i].Name) {
+			continue
+		}
 		nodes.Items[i].Status.Conditions = nodeReady()
 		_, _ = h.admin.CoreV1().Nodes().UpdateStatus(ctx, &nodes.Items[i], metav1.UpdateOptions{})
 	}
+}
+
+func (h *hungry) isLost(node string) bool {
+	_, lost := h.lost.Load(node)
+	return lost
 }
 
 func nodeReady() []corev1.NodeCondition {
@@ -94,7 +103,7 @@ func (h *hungry) syncPods(ctx context.Context) {
 		_, flapping := h.flapping.Load(pod.Namespace)
 		killed := starved && memoryLimit(pod).Cmp(needed) < 0
 		switch {
-		case isStopping(pod):
+		case isStopping(pod), h.isLost(pod.Spec.NodeName):
 			continue
 		case pod.DeletionTimestamp != nil:
 			_ = pods.Delete(ctx, pod.Name, metav1.DeleteOptions{GracePeriodSeconds: ptr.To[int64](0), Preconditions: metav1.NewUIDPreconditions(string(pod.UID))})
