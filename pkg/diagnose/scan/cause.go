@@ -121,7 +121,9 @@ func (j *Judged) rowsOfParts(f report.Finding) (rows []*row) {
 		if j.AsInfo {
 			part.Severity = report.Info
 		}
-		rows = append(rows, j.newRow(part, check.NewAnswer(check.NewDraft(check.FromReport([]report.Finding{part}), 0))))
+		const noLead = -1
+		answer := j.answerForRow(check.FromReport([]report.Finding{part}), 0, noLead)
+		rows = append(rows, j.newRow(part, &answer))
 	}
 	return rows
 }
@@ -187,7 +189,7 @@ func (j *Judged) unreadyPodRows(checkFindings []check.Finding, lead int, at time
 // answerForRow returns the answer for the row of the finding at index i. The lead keeps the report's own answer. A node's fix that may
 // leave other blockers is replaced with the advice to explain that node.
 func (j *Judged) answerForRow(checkFindings []check.Finding, i, lead int) report.Answer {
-	f := j.Report.Findings[i]
+	f := checkFindings[i]
 	d := check.NewDraft(checkFindings, i)
 	answer := *check.NewAnswer(d)
 	switch {
