@@ -43,12 +43,12 @@ func LimitHoldOf(s *snapshot.Snapshot, pool *karpenter.NodePool, at time.Time) *
 	hold := &LimitHold{Pool: pool}
 	var added []*corev1.Node
 	var newest podfit.Host
-	mayBeLaunching := supply.MayBeLaunching(s, pool, at)
+	_, claimsErr := s.CustomList("nodeclaims.karpenter.sh")
 	for _, pod := range supply.PodsWaitingFor(s, pool.Name, at) {
 		wait := supply.WaitOf(s, pod, at)
 		fit, _ := wait.FitOf(pool.Name)
-		// The events of other pods may not have been read, so only a launch suggests that such a pod gets a node.
-		mayGetNode := mayBeLaunching && wait.Event == nil && passing.Within(passing.Join, pod.CreationTimestamp.Time, at)
+		// The events of other pods may not have been read, so the NodeClaims decide whether a node is on its way.
+		mayGetNode := claimsErr != nil && wait.Event == nil && passing.Within(passing.Join, pod.CreationTimestamp.Time, at)
 		if mayGetNode || fit.OK() || fit.Obstacles[0].Kind != supply.PoolLimit {
 			continue
 		}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
@@ -54,17 +53,6 @@ func CapacityOf(node *corev1.Node) corev1.ResourceList {
 	capacity := facts.MergeResourceLists(node.Status.Allocatable, node.Status.Capacity)
 	capacity[nodesResource] = *resource.NewQuantity(1, resource.DecimalSI)
 	return capacity
-}
-
-// MayBeLaunching reports whether a node of the pool is on its way or has just arrived, or the NodeClaims were not read.
-func MayBeLaunching(s *snapshot.Snapshot, pool *karpenter.NodePool, at time.Time) bool {
-	l := launchesOf(s, at)
-	for _, claim := range l.claims {
-		if isOfPool(claim, pool) && (l.isJustInitialized(claim) || slices.Contains(l.unfinished, claim)) {
-			return true
-		}
-	}
-	return l.claims == nil
 }
 
 // SmallestModelFor returns the smallest new node of a pool that would hold a pod beside its DaemonSet pods.
