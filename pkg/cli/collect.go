@@ -106,7 +106,10 @@ func (o *CollectOptions) Complete(args []string) error {
 		return err
 	}
 	if history := o.want.History; history != nil {
-		defer func() { history.Peaks = o.want.Plan }()
+		defer func() {
+			history.Usage = o.want.Plan
+			history.Growth = o.want.Plan
+		}()
 	}
 	if len(args) == 1 && !strings.Contains(args[0], "/") && (resourceKind(args[0]) != "" || isWorkload(args[0])) {
 		return o.completeType(args[0])

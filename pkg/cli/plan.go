@@ -177,23 +177,22 @@ func (o *planOptions) run(ctx context.Context) (err error) {
 	return o.exitForPlan(r)
 }
 
-// collectRequest returns what plan has to read: the whole cluster, the objects that the files of -f are compared with, and the peak usage
-// for --since. revisions is nil without -f.
+// collectRequest returns what plan has to read: the whole cluster, the objects that the files of -f are compared with, and the history
+// of usage. revisions is nil without -f.
 func (o *planOptions) collectRequest(revisions *revision.Request) (want collect.Request, err error) {
 	want = collect.Request{Removal: collect.WholeCluster, Plan: true, UsageKubelets: defaultMaxNodes}
 	if revisions != nil {
 		requestComparedKinds(&want, revisions)
 	}
-	if o.from == "" && o.history.since > 0 {
-		want.History, err = o.history.request()
-		if err != nil {
-			return want, err
-		}
-		if want.History != nil {
-			want.History.Peaks = true
-		}
+	needsHistory := o.history.since > 0 || (revisions == nil && o.output != formatPrices)
+	if o.from != "" || !needsHistory {
+		return want, nil
 	}
-	return want, nil
+	want.History, err = o.history.request()
+	if want.History != nil {
+		want.History.Usage = true
+	}
+	return want, err
 }
 
 // exitForPlan returns the error that sets the exit status for a printed plan. A missing forecast is an error if the files of -f need a

@@ -47,12 +47,13 @@ type History struct {
 	Match []string
 	// NodePools is true if the question is about an autoscaler's metrics, so that Used and Lost are called for them.
 	NodePools bool
-	// Peaks also requests the peak usage of all Deployments and StatefulSets, which a plan uses to lower requests.
-	Peaks bool
 	// Usage requests the history from which requests are sized, for the workloads that UsageOf accepts, or for all if that is nil. Without
 	// Since, it covers 14 days.
 	Usage   bool
 	UsageOf func(workload.Subject) bool
+	// Growth requests what the pods of the namespace GrowthIn, or of all, requested in the time range. It needs Since.
+	Growth   bool
+	GrowthIn string
 	// Progress is called with the number of finished queries for Usage. It may be nil.
 	Progress func(done, of int)
 	// Used is called with the server that answered, and Lost with the reason for missing history. Both may be nil.
@@ -60,13 +61,10 @@ type History struct {
 	Lost func(why string)
 }
 
-// collectHistory queries Prometheus and stores the history of the selected pods or, if peaks is set, the peak usage of all workloads.
+// collectHistory queries Prometheus and stores the history of the selected pods.
 // A failure is recorded in the snapshot instead of being returned.
-func (c *collector) collectHistory(ctx context.Context, want Request, chosen []selectedPod, peaks bool) {
+func (c *collector) collectHistory(ctx context.Context, want Request, chosen []selectedPod) {
 	h := want.History
-	if peaks {
-		<-c.removed // wait for the cluster's pods, which determine the namespaces
-	}
 	until := h.Until
 	if until.IsZero() {
 		until = cmp.Or(c.client.api.ServerTime(), want.Now)
@@ -84,36 +82,28 @@ func (c *collector) collectHistory(ctx context.Context, want Request, chosen []s
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	query := history.Ask{Window: prometheus.NewWindow(until, since), Metrics: prometheus.Metrics(), UIDs: map[types.UID]bool{}, Unasked: h.Since == 0}
-	folder := prometheus.Folder
-	if peaks {
-		folder = prometheus.PeaksFolder
-		query.Window = prometheus.NewPeakWindow(until, since)
-		query.Metrics = prometheus.PeakMetrics()
-		query.Subjects = peakSubjects(c.store, h.Match, query.UIDs)
-	} else {
-		query.Subjects = historySubjects(c.store, want, chosen, query.UIDs)
-		query.Nodes = h.Since > 0 && want.Watched == nil
-	}
+	query.Subjects = historySubjects(c.store, want, chosen, query.UIDs)
+	query.Nodes = h.Since > 0 && want.Watched == nil
 	if len(query.Subjects) == 0 {
 		return
 	}
-	c.queryAndStoreHistory(ctx, h, query, folder)
+	c.queryAndStoreHistory(ctx, h, query)
 }
 
-// queryAndStoreHistory runs a history query, stores its results in a folder of the snapshot, and calls the Used and Lost callbacks of h.
+// queryAndStoreHistory runs a history query, stores its results in the snapshot, and calls the Used and Lost callbacks of h.
 // A failure is recorded, unless the user set neither --since nor a server.
-func (c *collector) queryAndStoreHistory(ctx context.Context, h *History, query history.Ask, folder string) {
+func (c *collector) queryAndStoreHistory(ctx context.Context, h *History, query history.Ask) {
 	answers, server, err := c.readHistory(ctx, h.Server, query)
 	if err != nil && h.Since == 0 && h.Server == nil {
 		return // the cluster may have no Prometheus, and the report lists what is missing
 	}
 	if err != nil {
 		reason, detail := apiclient.ReasonOf(err, "")
-		c.builder.FailedRead(snapshot.FailedRead{Gap: snapshot.Gap{Path: folder, Reason: reason, Detail: detail}, Request: h.requestName()})
+		c.builder.FailedRead(snapshot.FailedRead{Gap: snapshot.Gap{Path: prometheus.Folder, Reason: reason, Detail: detail}, Request: h.requestName()})
 		h.notifyLost("History is unavailable: " + cmp.Or(detail, string(reason)))
 		return
 	}
-	c.storeHistoryAnswers(h, folder, answers)
+	c.storeHistoryAnswers(h, answers)
 	if h.Used != nil {
 		h.Used(server)
 	}
@@ -123,8 +113,9 @@ func (c *collector) queryAndStoreHistory(ctx context.Context, h *History, query 
 	}
 }
 
-// storeHistoryAnswers adds the results of history queries to a folder of the snapshot, and records each failed query as a failed read.
-func (c *collector) storeHistoryAnswers(h *History, folder string, answers history.Answers) {
+// storeHistoryAnswers adds the results of history queries to the snapshot, and records each failed query as a failed read.
+func (c *collector) storeHistoryAnswers(h *History, answers history.Answers) {
+	const folder = prometheus.Folder
 	for name, data := range answers.Files {
 		if err := c.builder.Add(folder+"/"+name, data); err != nil {
 			c.recordGap(folder+"/"+name, err, "")

@@ -32,11 +32,11 @@ var sizedKinds = []workload.Kind{workload.Deployment, workload.StatefulSet, work
 
 // collectUsage stores the usage history of the stored workloads for which wanted is true, or of all if it is nil. A failure is recorded in
 // the snapshot, unless the user set neither --since nor a server.
-func (c *collector) collectUsage(ctx context.Context, h *History, now time.Time, wanted func(workload.Subject) bool) {
+func (c *collector) collectUsage(ctx context.Context, h *History, now time.Time, wanted func(workload.Subject) bool) (stored bool) {
 	ask := history.UsageAsk{Match: h.Match, Progress: h.Progress, Window: usage.NewWindow(cmp.Or(h.Until, c.client.api.ServerTime(), now), cmp.Or(h.Since, usagePeriod))}
 	ask.Targets, ask.UIDs = usageTargets(c.store, wanted)
 	if len(ask.Targets) == 0 {
-		return
+		return false
 	}
 	if end, ok := ctx.Deadline(); ok {
 		share := usageShare
@@ -62,6 +62,7 @@ func (c *collector) collectUsage(ctx context.Context, h *History, now time.Time,
 		c.builder.FailedRead(snapshot.FailedRead{Gap: snapshot.Gap{Path: usage.File, Reason: reason, Detail: detail}, Request: h.requestName()})
 		h.notifyLost("History is unavailable: " + cmp.Or(detail, string(reason)))
 	}
+	return err == nil
 }
 
 // storeUsage adds the record to the snapshot, with a failed read if the history of a workload is incomplete.

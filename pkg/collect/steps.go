@@ -146,15 +146,18 @@ func (c *collector) startHistoryReads(ctx context.Context, want Request, pods []
 	if want.History == nil {
 		return
 	}
-	c.work.Go(func() { c.collectHistory(ctx, want, pods, false) })
+	c.work.Go(func() { c.collectHistory(ctx, want, pods) })
 	if want.History.Usage {
 		c.work.Go(func() {
 			<-c.removed // the cluster's workloads are the targets
 			c.collectUsage(ctx, want.History, want.Now, want.History.UsageOf)
 		})
 	}
-	if want.History.Peaks && want.History.Since > 0 {
-		c.work.Go(func() { c.collectHistory(ctx, want, nil, true) })
+	if want.History.Growth && want.History.Since > 0 {
+		c.work.Go(func() {
+			<-c.removed // the pods show which cluster is ours
+			c.readRequestHistory(ctx, want, want.History.GrowthIn)
+		})
 	}
 }
 
@@ -180,6 +183,7 @@ func (c *collector) readNodesAndWait(ctx context.Context, want Request, nodes ma
 		c.startNodeUsageReads(ctx, want.Nodes)
 	}
 	c.startKarpenterReads(ctx)
+	c.readUsageOfFullPool(ctx, want)
 	c.readManagersOfBlockers(ctx, want)
 	c.readDRAObjects(ctx, nodes)
 	c.work.Wait()

@@ -71,7 +71,9 @@ var (
 // readRequestHistory stores what the pods of a namespace, or of all, requested in the period of --since.
 func (c *collector) readRequestHistory(ctx context.Context, want Request, namespace string) {
 	read := func(ctx context.Context, server history.Server, w prometheus.Window, match []string) (map[string][]byte, error) {
-		return history.ReadRequests(ctx, server, w, namespace, match)
+		ask := history.UsageAsk{Window: w, Match: match}
+		ask.Targets, ask.UIDs = usageTargets(c.store, nil)
+		return history.ReadRequests(ctx, server, ask, namespace)
 	}
 	c.readControllerHistory(ctx, want, controllerMetrics{prometheus.RequestsIndexFile, prometheus.RequestsWindow, read}, false)
 }

@@ -12,11 +12,12 @@ import (
 )
 
 // `make record-demo` records shop and shop-fixed, and crashloop is the incident atlas of the lab. fleet is constructed: to
-// change it, edit its files and pack them with trim -whole. The others are cut from folders of bundles below $RECORDINGS.
+// change it, edit its files and pack them with trim -whole. fleethistory then adds its history. The others are cut from folders of bundles below $RECORDINGS.
 //
 //go:generate go run ./internal/trim -o smt2.packed $RECORDINGS/smt2-k612/bundle
 //go:generate go run ./internal/trim -o numa4.packed $RECORDINGS/numa4-k61/bundle
 //go:generate go run ./internal/trim -whole -o karpenter.packed $RECORDINGS/karpenter/02-reasons-ceil/bundle
+//go:generate go run ./internal/fleethistory fleet.packed
 
 //go:embed *.packed
 var bundles embed.FS

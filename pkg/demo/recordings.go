@@ -96,7 +96,7 @@ var clusters = []Recording{
 	},
 	{
 		Name:  Priced,
-		About: "a constructed Karpenter cluster, not a recording; 40 nodes and 60 workloads, with example prices and usage; for plan",
+		About: "a constructed Karpenter cluster, not a recording; 40 nodes and 60 workloads, with example prices and 14 days of usage; for plan and top",
 		Node:  "general-01",
 		NodePools: []NodePool{
 			{"general", "budget windows without a gap; oversized requests"},

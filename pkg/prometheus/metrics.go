@@ -37,8 +37,6 @@ type Metric struct {
 	Highest bool
 	// As is the metric that the result is merged into: kube-state-metrics has separate metrics for init containers.
 	As string
-	// peak has the server reduce each container to one value for each step; see [PeakMetrics].
-	peak bool
 }
 
 // PeerMetrics returns the metrics that show the memory usage, OOM kills and removals of the other pods of a workload.

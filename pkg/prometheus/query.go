@@ -157,9 +157,6 @@ func (m Metric) Queries(s Subject, l Labels, w Window, name string) []Query {
 
 // stepExpression returns the PromQL for the value of the metric in each step, which is either the highest or the last one.
 func (m Metric) stepExpression(s Subject, l Labels, step time.Duration) string {
-	if m.peak {
-		return m.peakExpression(s, l, step)
-	}
 	function := "last_over_time"
 	if m.Highest {
 		function = "max_over_time"

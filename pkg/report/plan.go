@@ -249,6 +249,8 @@ type PlanWorkload struct {
 	HPA       string     `json:"hpa,omitempty"`
 	// Step is the number, from 1, of the step that lowers a request.
 	Step int `json:"step,omitempty"`
+	// LooksIdle is set if at least half of a request is unused, and that would fill half a node.
+	LooksIdle bool `json:"looksIdle,omitempty"`
 	// Fixed marks a kind of workload whose requests a plan never changes, such as a DaemonSet.
 	Fixed bool `json:"-"`
 	// Reason says why the most idle request stays, and Summary says it in words.

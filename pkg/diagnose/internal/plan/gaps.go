@@ -9,7 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
-	"github.com/noderes/kubectl-noderes/pkg/prometheus"
+	usagehistory "github.com/noderes/kubectl-noderes/pkg/prometheus/usage"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/tables/support"
@@ -137,13 +137,8 @@ func (s *search) recordAutoscalerGaps(last *forecast, plan *report.Plan) {
 // recordWorkloadGaps notes for the report which usage data and workload lists could not be read. It skips lists that were not requested,
 // because a plan without usage data already says that it assumes the current requests.
 func (s *search) recordWorkloadGaps(plan *report.Plan) {
-	if err := s.usage.historyErr; err != nil && (s.Since > 0 || s.usage.history != nil) {
-		const (
-			costs = "without a complete history, memory requests stay"
-			fix   = "a Prometheus that can be read: --prometheus URL"
-		)
-		s.cluster.Gaps.AddError(prometheus.PeaksFolder, err, costs, fix)
-		s.cluster.Gaps.AddFailure(prometheus.PeaksFolder, report.FailureNotFound, "", costs, fix)
+	if s.usage.sizer != nil {
+		s.recordHistoryGaps()
 	}
 	if s.Files != nil { // a check of files lowers no requests
 		return
@@ -162,5 +157,24 @@ func (s *search) recordWorkloadGaps(plan *report.Plan) {
 		note("horizontalpodautoscalers", s.hpasErr, "a HorizontalPodAutoscaler may undo the saving of lower requests")
 		_, err = s.cluster.Snap.LimitRanges()
 		note("limitranges", err, "lower requests were not checked against LimitRanges")
+	}
+}
+
+// recordHistoryGaps notes a history that is incomplete, or that was asked for and not read.
+func (s *search) recordHistoryGaps() {
+	const (
+		costs = "without a complete history, requests stay"
+		fix   = "a Prometheus that can be read: --prometheus URL"
+	)
+	history := s.usage.sizer.History
+	if history == nil && s.Since > 0 {
+		s.cluster.Gaps.AddError(usagehistory.File, s.usage.sizer.Err, costs, fix)
+		s.cluster.Gaps.AddFailure(usagehistory.File, report.FailureNotFound, "", costs, fix)
+	}
+	if history == nil {
+		return
+	}
+	if i := slices.IndexFunc(history.Workloads, func(w usagehistory.Workload) bool { return w.Unread != "" }); i >= 0 {
+		s.cluster.Gaps.AddFailure(usagehistory.Folder, report.FailureUnreadable, history.Workloads[i].Unread, costs, fix)
 	}
 }

@@ -9,12 +9,14 @@ import (
 	"strconv"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/capacity"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/sizes"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/report/screen"
@@ -50,7 +52,7 @@ func (a amounts) toPlanAmount() report.PlanAmount {
 // demand is what the pods of a workload request and use on some nodes.
 type demand struct {
 	object change.Object
-	peaks  map[peakKey]peak
+	peaks  map[peakKey]float64
 	// nodes has the node of each pod. requested and used are sums over the measured pods.
 	nodes           []*disruption.Node
 	measured        int
@@ -65,8 +67,8 @@ type demand struct {
 func (d *demand) highestUsageFunc(u *usage) func(*corev1.Pod, string, corev1.ResourceName) (float64, bool) {
 	return func(pod *corev1.Pod, container string, r corev1.ResourceName) (float64, bool) {
 		used, measured := u.sample.Of(pod, container, r)
-		p, known := d.peaks[peakKey{container, r}]
-		return max(used, p.Peak), measured || known
+		peak, known := d.peaks[peakKey{container, r}]
+		return max(used, peak), measured || known
 	}
 }
 
@@ -190,8 +192,9 @@ func (s *search) workloadRow(workloadDemand *demand, steps []planStep) report.Pl
 		keptBecause = staysNoSaving
 	}
 	out.Reason = keptBecause
-	out.Summary = stayTexts[keptBecause]
-	out.Fixed = keptBecause == staysKind
+	out.Summary = cmp.Or(stayTexts[keptBecause], sizes.Describe(keptBecause))
+	out.Fixed = keptBecause == sizes.UnsupportedKind
+	out.LooksIdle = workloadDemand.looksIdle()
 	return out
 }
 
@@ -199,7 +202,7 @@ func (s *search) workloadRow(workloadDemand *demand, steps []planStep) report.Pl
 // requests amount to less than half a node, or if usage is unknown.
 func IdleFigures(c *scaledown.Cluster, pool string) []report.Figure {
 	u := readUsage(c, Options{})
-	if len(u.sample)+len(u.historyPods) == 0 {
+	if len(u.sample) == 0 && u.sizer.History == nil {
 		return nil
 	}
 	all := u.demands(slices.DeleteFunc(slices.Clone(c.Nodes), func(n *disruption.Node) bool {
@@ -234,15 +237,16 @@ func IdleCPU(c *scaledown.Cluster, pods []*corev1.Pod) (used string, idle bool) 
 		idleCores = 0.005
 		idleShare = 0.02
 	)
-	u := readUsage(c, Options{})
+	sample := scaledown.UsageOf(c)
 	requested := float64(capacity.SumOf(pods).Of(corev1.ResourceCPU).Requested) / 1000
 	var sum float64
 	for _, pod := range pods {
-		own, measured := sumUsage(longRunningContainers(pod), func(name string) (float64, bool) { return u.sample.Of(pod, name, corev1.ResourceCPU) })
+		own, measured := sumUsage(longRunningContainers(pod), func(name string) (float64, bool) { return sample.Of(pod, name, corev1.ResourceCPU) })
 		if !measured {
 			return "", false
 		}
 		sum += own
 	}
-	return new(roundUp(corev1.ResourceCPU, sum, false)).String(), sum <= max(idleCores*float64(len(pods)), idleShare*requested)
+	const tolerance = 1e-6 // keeps a floating-point error from adding a millicore
+	return resource.NewMilliQuantity(int64(math.Ceil(min(sum, 1e9)*1000-tolerance)), resource.DecimalSI).String(), sum <= max(idleCores*float64(len(pods)), idleShare*requested)
 }

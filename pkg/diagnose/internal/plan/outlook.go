@@ -56,13 +56,12 @@ func ReadUsage(cluster *scaledown.Cluster, options Options) *Usage {
 
 // Highest returns a function that gives the highest usage of a container in any of the pods, in cores or bytes.
 func (u *Usage) Highest(pods []*corev1.Pod) func(container string, name corev1.ResourceName) (highest float64, measured bool) {
-	var peaks map[peakKey]peak
+	var peaks map[peakKey]float64
 	if len(pods) > 0 {
 		peaks = u.usage.peaks(pods[0])
 	}
 	return func(container string, name corev1.ResourceName) (float64, bool) {
-		past, measured := peaks[peakKey{container, name}]
-		highest := past.Peak
+		highest, measured := peaks[peakKey{container, name}]
 		for _, pod := range pods {
 			used, sampled := u.usage.sample.Of(pod, container, name)
 			highest = max(highest, used)

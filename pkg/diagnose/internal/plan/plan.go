@@ -28,7 +28,7 @@ type Options struct {
 	NodePools []string
 	// Files are checked by package pullrequest, instead of a search.
 	Files *revision.Request
-	// Since and Until limit the history by whose peaks requests are lowered. Zero values take all that the snapshot has.
+	// Since and Until limit the history from which requests are sized. Zero values take all that the snapshot has.
 	Since time.Duration
 	Until time.Time
 	// Windows are the schedules of the budgets to open where windows cover all times. By default the shortest is opened.

@@ -7,14 +7,11 @@ import (
 	"sync"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
-
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
-	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
 // limits bound how much the search tries. They are lower in a large cluster, where each simulation costs more.
@@ -56,12 +53,9 @@ type Planner struct {
 	measure                      func(placement.Size) float64
 	minDifference, minStepSaving float64
 
-	workloads map[string]*facts.Workload // by workloadName, of those that were read
-	podsOf    map[string][]*corev1.Pod   // by workloadName
-	usage     usage
-	usageRead bool
-	hpas      facts.HPAs
-	hpasErr   error
+	usage   usage
+	hpas    facts.HPAs
+	hpasErr error
 
 	results map[question]*result
 	trials  map[string]*Trial // by editsKey
@@ -83,7 +77,7 @@ func NewPlanner(c *scaledown.Cluster) *Planner {
 }
 
 func newPlanner(c *scaledown.Cluster, o Options, effort *scaledown.Effort) *Planner {
-	p := &Planner{Options: o, cluster: c, effort: effort, limits: smallLimits, podsOf: map[string][]*corev1.Pod{},
+	p := &Planner{Options: o, cluster: c, effort: effort, limits: smallLimits,
 		results: map[question]*result{}, trials: map[string]*Trial{}, laterBaselines: map[time.Time]*forecast{}}
 	if len(c.Nodes) > scaledown.LargeCluster {
 		p.limits = largeLimits
@@ -98,15 +92,9 @@ func (p *Planner) prepare() {
 	}
 }
 
-// startFrom sets the forecasts without a change, derives the thresholds for savings from them, and indexes the workloads.
+// startFrom sets the forecasts without a change, and derives the thresholds for savings from them.
 func (p *Planner) startFrom(present, afterTimers *scaledown.Settlement) {
 	cluster := editedClusterOf(new(scaledown.OverlayOf(p.cluster)))
-	p.workloads = readWorkloads(p.cluster.Snap)
-	for pod := range cluster.Pods {
-		if ref, ok := workload.Of(&pod.ObjectMeta); ok {
-			p.podsOf[workloadName(ref)] = append(p.podsOf[workloadName(ref)], pod)
-		}
-	}
 	p.present = p.newForecast(cluster, present)
 	p.baseline = new(*p.present) // shares the verdicts
 	if afterTimers != present {

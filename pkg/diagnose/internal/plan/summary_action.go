@@ -42,16 +42,23 @@ func (s summary) action() (report.Action, []screen.Row) {
 		return report.ActionWait, []screen.Row{screen.Wait.Row(s.laterText() + " To plan for that time, add --at " + at + ".")}
 	case s.leadsWithForecast():
 		return report.ActionWait, []screen.Row{screen.Wait.Row("Nothing has to be changed. No change was found that frees more.")}
-	case !slices.ContainsFunc(plan.Kept, isWorthExplaining) && !s.onlyOthersShrink:
+	case s.needsAllNodes():
 		return s.neededAction()
 	}
 	return next("See what keeps the nodes, and the fixes that a plan leaves out:", change.Plugin(slices.Concat([]string{"explain", "nodepool"}, s.poolsToExplain())...))
 }
 
+// needsAllNodes reports whether the action of the plan is about nodes that all stay for their pods, or for a minimum size.
+func (s summary) needsAllNodes() bool {
+	_, hasFix := s.mainActivity()
+	hasOtherAction := len(s.plan.Steps) > 0 || s.leadsWithTurnover() || hasFix || s.onlyWaits() || s.leadsWithForecast()
+	return !hasOtherAction && !slices.ContainsFunc(s.plan.Kept, isWorthExplaining) && !s.onlyOthersShrink
+}
+
 // neededAction returns the action of a plan whose nodes all stay for their pods, or for a minimum size.
 func (s summary) neededAction() (report.Action, []screen.Row) {
-	if advice := warmUpAdvice(s.plan.Requests); advice != "" {
-		return report.ActionWait, []screen.Row{screen.Wait.Row(advice)}
+	if advice, found := unsizedAdvice(s.plan.Requests); found {
+		return report.ActionNext, []screen.Row{{Label: screen.Next, Text: advice.Summary, Command: advice.Steps.String()}}
 	}
 	for _, cause := range s.plan.Kept {
 		if kind := placement.ConstraintKind(cause.Constraint); scaledown.ConstraintField(kind) != "" {
@@ -183,6 +190,9 @@ func (s summary) notes() []screen.Row {
 		remarks = append(remarks, screen.Note.Row("Removing the protection of "+firstAndCount(s.plan.NoSaving)+" would not free another node."))
 	}
 	notes := append(remarks, missing...)
+	if advice, found := unsizedAdvice(s.plan.Requests); found && !s.needsAllNodes() {
+		notes = slices.Insert(notes, min(len(notes), 1), screen.Note.Row(advice.Summary))
+	}
 	if onlyReplaces := len(s.plan.Steps) > 0 && s.plan.Saves.Nodes == 0; onlyReplaces && len(s.plan.Kept) > 0 {
 		notes = append(notes, screen.Note.Row(stayText(s.plan)))
 	}

@@ -3,6 +3,7 @@ package sizes
 import (
 	"cmp"
 	"slices"
+	"sync"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -15,7 +16,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// Sizer sizes the workloads of a snapshot. It is not safe for concurrent use.
+// Sizer sizes the workloads of a snapshot.
 type Sizer struct {
 	// History is nil if the snapshot has none, and Err then says why.
 	History *usage.History
@@ -31,7 +32,9 @@ type Sizer struct {
 	hpas        facts.HPAs
 	sizedByVPA  map[workload.Subject]bool
 	limitRanges map[string][]corev1.LimitRange
-	sized       map[workload.Subject]*Workload
+
+	mu    sync.Mutex
+	sized map[workload.Subject]*Workload
 }
 
 // New returns the sizer for the history of a snapshot in the duration since before until. Zero values mean all that is stored.
@@ -69,6 +72,23 @@ func New(s *snapshot.Snapshot, since time.Duration, until time.Time) *Sizer {
 	return z
 }
 
+// Shared is like [New], but returns the same sizer to all callers with these arguments.
+func Shared(s *snapshot.Snapshot, since time.Duration, until time.Time) *Sizer {
+	type key struct {
+		since time.Duration
+		until time.Time
+	}
+	return s.Derived(key{since, until}, func() any { return New(s, since, until) }).(*Sizer)
+}
+
+// RecordOf returns the history of a pod's workload, or nil.
+func (z *Sizer) RecordOf(pod *corev1.Pod) *usage.Workload {
+	if len(z.records) == 0 {
+		return nil
+	}
+	return z.records[usage.SubjectOf(&pod.ObjectMeta)]
+}
+
 func subjectOf(o change.Object) workload.Subject {
 	return workload.Subject{Kind: o.Kind, Namespace: o.Namespace, Name: o.Name}
 }
@@ -97,6 +117,8 @@ func (z *Sizer) Objects() (out []change.Object) {
 
 // Of returns the sizes of a workload. Callers share the result.
 func (z *Sizer) Of(o change.Object) *Workload {
+	z.mu.Lock()
+	defer z.mu.Unlock()
 	subject := subjectOf(o)
 	if w := z.sized[subject]; w != nil {
 		return w

@@ -98,7 +98,7 @@ func podUnschedulable(pod *facts.Pod, w Wait) check.Finding {
 	if next := successionOf(pod); next != nil {
 		return w.supersededFinding(pod, w.Code, next)
 	}
-	return podUnschedulableAs(pod, w, w.Code)
+	return withIdleRequests(pod, w, podUnschedulableAs(pod, w, w.Code))
 }
 
 func podUnschedulableAs(pod *facts.Pod, w Wait, code report.Code) check.Finding {

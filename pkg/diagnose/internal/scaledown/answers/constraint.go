@@ -91,12 +91,12 @@ func (c *Cluster) nodesForRequests(pool *report.PoolSummary) (needed, all int) {
 	return needed, len(inService.Nodes)
 }
 
-// waitForUsage replaces the OK of an answer d about needed nodes if a workload looks oversized, but is too new to be measured.
-func (c *Cluster) waitForUsage(pool string, d *check.Draft) {
+// askForHistory replaces the OK of an answer d about needed nodes if a workload looks idle, but lacks the history for a size.
+func (c *Cluster) askForHistory(pool string, d *check.Draft) {
 	if !isNodeNeededFinding(d.Finding) || d.Does() != report.ActionOK {
 		return
 	}
-	if advice := c.planner().WarmUpAdvice(c.resolvePoolName(pool)); advice != "" {
-		d.Remedies = []check.Remedy{check.Wait(advice)}
+	if advice, found := c.planner().UnsizedAdvice(c.resolvePoolName(pool)); found {
+		d.Remedies = []check.Remedy{advice}
 	}
 }

@@ -222,7 +222,7 @@ func (s *poolSteps) describeNodes(findings []check.Finding, lead int, d *check.D
 		}
 	default:
 		describePool(s.subjectText(), s.pool, forecast, findings[lead], d)
-		s.waitForUsage(name, d)
+		s.askForHistory(name, d)
 		s.describeConstraint(summary, d)
 		s.addRecentLosses(name, d)
 		addPastDepartures(summary, d)

@@ -1,0 +1,66 @@
+package plan
+
+import (
+	"slices"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+// SavingOf forecasts the cluster with and without edits of requests, once the running timers have elapsed. It returns nil if there is no
+// autoscaler, or nothing could be simulated.
+func SavingOf(c *scaledown.Cluster, edits []change.Edit) *report.ReviewSaving {
+	if len(edits) == 0 || len(c.NodePools())+len(c.NodeGroups()) == 0 {
+		return nil
+	}
+	planner := newPlanPlanner(c, Options{})
+	present := scaledown.RecordedForecast(scaledown.OverlayOf(c), planner.effort)
+	s := planner.newPlanSearch(present, scaledown.ForecastAfterTimers(scaledown.OverlayOf(c), present, planner.effort))
+	edited, err := s.baseline.cluster.withEdits(edits)
+	if err != nil || !s.baseline.complete() {
+		return nil
+	}
+	after := s.forecastAfter(s.baseline, edited)
+	effect := s.effect(s.baseline, after)
+	if !effect.Known {
+		return nil
+	}
+	saving := &report.ReviewSaving{Now: scaledown.ToPlanSize(s.baseline.initialSize()), AddsPending: effect.AddsPending}
+	if max(effect.Saving, -effect.Saving) >= s.minDifference { // less is an accident of packing
+		saving.Saves = effect.Saves
+	}
+	saving.KeptBy = s.mainBlocker(after)
+	return saving
+}
+
+// mainBlocker returns the blocker that keeps the most of the nodes on which the edited workloads run, or nil.
+func (s *search) mainBlocker(after *forecast) *report.PlanKept {
+	runsEdited := func(n *disruption.Node) bool {
+		for _, pod := range n.Pods {
+			ref, owned := workload.Of(&pod.ObjectMeta)
+			isOwner := func(o change.Object) bool {
+				return o.Kind == ref.Kind.Kind && o.Namespace == ref.Namespace && o.Name == ref.Name
+			}
+			if owned && slices.ContainsFunc(after.cluster.Rolled, isOwner) {
+				return true
+			}
+		}
+		return false
+	}
+	ofKarpenter, inGroups := after.verdicts()
+	ofKarpenter = slices.DeleteFunc(slices.Clone(ofKarpenter), func(v *placement.Verdict) bool { return !runsEdited(v.Node) })
+	inGroups = slices.DeleteFunc(slices.Clone(inGroups), func(v *placement.GroupVerdict) bool { return !runsEdited(v.Node) })
+	narrowed := *after
+	narrowed.verdicts = func() ([]*placement.Verdict, []*placement.GroupVerdict) { return ofKarpenter, inGroups }
+	for _, cause := range s.keptNodesByCause(&narrowed) {
+		if isWorthExplaining(cause) {
+			cause.Name = scaledown.NameOfKey(s.cluster, cause.Key)
+			return &cause
+		}
+	}
+	return nil
+}

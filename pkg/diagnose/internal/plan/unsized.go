@@ -1,0 +1,45 @@
+package plan
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/sizes"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// looksIdle reports whether a workload leaves at least half of a request unused, and that would fill half a node.
+func (d *demand) looksIdle() bool {
+	return d.idleNodes >= 0.5 && 2*d.used[d.mostIdle] <= d.requested[d.mostIdle]
+}
+
+// UnsizedAdvice returns the next command for the workloads in the pools that look idle but lack the history for a size.
+func (p *Planner) UnsizedAdvice(pools []string) (_ check.Remedy, found bool) {
+	searched := p.results[question{pools: strings.Join(pools, "\n"), brief: p.limits.brief}]
+	if searched == nil {
+		return check.Remedy{}, false
+	}
+	return unsizedAdvice(searched.summarizeRequests(searched.steps))
+}
+
+func unsizedAdvice(requests *report.PlanRequests) (_ check.Remedy, found bool) {
+	if requests == nil {
+		return check.Remedy{}, false
+	}
+	unsized := slices.DeleteFunc(slices.Clone(requests.Workloads), func(row report.PlanWorkload) bool { return !row.LooksIdle || !sizes.LacksHistory(row.Reason) })
+	if len(unsized) == 0 {
+		return check.Remedy{}, false
+	}
+	var names, namespaces []string
+	for _, row := range unsized {
+		name := row.Namespace + "/" + row.Name
+		if row.HPA != "" {
+			name += " (with an HPA)"
+		}
+		names = append(names, name)
+		namespaces = append(namespaces, row.Namespace)
+	}
+	text := firstAndCount(names) + check.Verb(len(names), " looks idle, but its", " look idle, but their") + " requests can only be sized from history in Prometheus."
+	return check.Next(text, sizes.ReviewCommand(namespaces)), true
+}
