@@ -124,7 +124,8 @@ func suggestForTopic(args []string) error {
 	pools := append([]string{"top", "nodepools"}, flags...)
 	switch args[0] {
 	case "cost", "costs", "price", "prices", "savings":
-		return errors.Join(suggest("to see what each pool costs", pools...), suggest("to find savings", append([]string{"plan"}, flags...)...))
+		return errors.Join(suggest("to see what each pool costs", pools...), suggest("to see what each namespace costs", append([]string{"top", "namespaces"}, flags...)...),
+			suggest("to find savings", append([]string{"plan"}, flags...)...))
 	case "recommend", "recommendation", "recommendations", "rightsize", "optimize":
 		return errors.Join(suggest("to see which workloads request more than they use", append([]string{"top", "workloads", "--sort-by", "idle"}, allFlags...)...),
 			suggest("to find the requests and settings that would free nodes", append([]string{"plan"}, flags...)...))

@@ -230,6 +230,8 @@ type PlanRequests struct {
 	Used       *PlanAmount `json:"used,omitempty"`
 	// Workloads are those with the most idle requests, the most first.
 	Workloads []PlanWorkload `json:"workloads,omitempty"`
+	// Unsized names in a sentence those that look idle, but lack the history for a size.
+	Unsized string `json:"unsized,omitempty"`
 }
 
 // PlanAmount is a sum of requests or of usage.

@@ -8,8 +8,14 @@ import (
 	"testing"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+
 	"github.com/noderes/kubectl-noderes/pkg/cgroup/kubeletstats"
-	"github.com/noderes/kubectl-noderes/pkg/prometheus"
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/sizes"
+	usagehistory "github.com/noderes/kubectl-noderes/pkg/prometheus/usage"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -41,31 +47,33 @@ func (c *cluster) withMemory() *cluster {
 	return c.edit("pods", `"cpu":"3"`, `"cpu":"3","memory":"6Gi"`).edit("statefulsets", `"cpu":"3"`, `"cpu":"3","memory":"6Gi"`)
 }
 
-// history gives a replica that is gone 100m and 1Gi for some hours, and once the peak.
-func (c *cluster) history(hours int, peakCores, peakGi float64, warning string) *cluster {
-	index := prometheus.Index{Window: prometheus.NewPeakWindow(now, 48*time.Hour)}
-	c.files = map[string]string{}
-	for i, m := range prometheus.PeakMetrics() {
-		q := m.Queries(prometheus.Subject{}, prometheus.UsualLabels, index.Window, "")[0]
-		usual := [2]float64{0.1, 1 << 30}[i]
-		peak := [2]float64{peakCores, peakGi * (1 << 30)}[i]
-		var points []string
-		for hour := range hours {
-			points = append(points, fmt.Sprintf(`[%d,"%f"]`, now.Add(-time.Duration(hour)*time.Hour).Unix(), peak))
-			peak = usual
-		}
-		index.Queries = append(index.Queries, q)
-		c.files[prometheus.PeaksFolder+"/"+q.File] = fmt.Sprintf(`{"status":"success","warnings":[%q],"data":{"resultType":"matrix","result":[
-			{"metric":{"namespace":"ns","pod":"a-7","container":"c"},"values":[%s]},
-			{"metric":{"namespace":"ns","pod":"a-other-0","container":"c"},"values":[[%d,"1e12"]]}]}}`, warning, strings.Join(points, ","), now.Unix())
+// history gives each StatefulSet these peaks in the last days of two weeks.
+func (c *cluster) history(days int, milliCPU, mebibytes int32, unread string) *cluster {
+	record := usagehistory.History{From: now.Add(-14 * 24 * time.Hour), Until: now, StepSeconds: 24 * 3600}
+	steps := func(value int32) usagehistory.Steps {
+		return append(slices.Repeat(usagehistory.Steps{usagehistory.NoData}, 14-days), slices.Repeat(usagehistory.Steps{value}, days)...)
 	}
-	data, _ := json.Marshal(index)
-	c.files[prometheus.PeaksFolder+"/queries.json"] = string(data)
+	for _, name := range []string{"a", "b"} {
+		record.Workloads = append(record.Workloads, usagehistory.Workload{Kind: "StatefulSet", Namespace: "ns", Name: name, Unread: unread,
+			Containers: []usagehistory.Container{{Name: "c", MilliCPUP99: &milliCPU, MilliCPU: steps(milliCPU), MemoryMiB: steps(mebibytes)}}})
+	}
+	data, _ := json.Marshal(record)
+	c.files = map[string]string{usagehistory.File: string(data)}
 	return c
 }
 
+// lowersAsSized checks that a plan's only step has exactly the sizes of StatefulSet a.
+func lowersAsSized(t *testing.T, c *scaledown.Cluster, plan *report.Plan) {
+	t.Helper()
+	want := sizes.New(c.Snap, 0, time.Time{}).Of(change.Object{Kind: "StatefulSet", Namespace: "ns", Name: "a"}).Containers[0]
+	if flag := fmt.Sprintf("--requests=cpu=%s,memory=%s", want.CPU.To, want.Memory.To); plan.Usage == "" || !strings.HasSuffix(plan.Steps[0].Command, flag) {
+		t.Errorf("usage %q, steps %+v, want %s", plan.Usage, plan.Steps, flag)
+	}
+}
+
 func TestLowerRequests(t *testing.T) {
-	low := func() *cluster { return idle(open, "100m", "610m", "1m") }
+	quiet := func(disruption string) *cluster { return idle(disruption, "100m", "100m", "1m").withMemory() }
+	low := func() *cluster { return idle(open, "100m", "100m", "1m").history(14, 700, 1024, "") }
 	hpa := func(metrics string) *cluster {
 		return low().hpa(`"minReplicas":3,"maxReplicas":9,"metrics":[` + metrics + `]`)
 	}
@@ -74,46 +82,66 @@ func TestLowerRequests(t *testing.T) {
 		kept    = "3"
 	)
 	for _, c := range []struct {
-		name           string
-		cluster        *cluster
-		want, requests string
-		stays          report.Reason
+		name    string
+		cluster *cluster
+		want    string
+		stays   report.Reason
+		unsized bool
 	}{
-		{"twice the busiest replica", low(), lowered, "cpu=1250m", ""},
-		{"a quarter at least", idle(open, "0", "0", "0"), lowered, "cpu=750m", ""},
-		{"with the policy", idle(`"consolidationPolicy":"WhenEmpty"`, "0", "0", "0"), "3; LowerRequests [p a] 1", "cpu=750m", ""},
-		{"one busy replica", idle(open, "100m", "800m", "100m"), kept, "", staysUsed},
-		{"a replica that was not measured", idle(open, "100m", "100m"), kept, "", staysUnmeasured},
-		{"a request that equals the limit", low().edit("statefulsets", `"requests"`, `"limits":{"cpu":"3"},"requests"`), kept, "", staysAtLimit},
-		{"requests that admission changed", low().edit("statefulsets", `"cpu":"3"`, `"cpu":"2500m"`), kept, "", staysNoRequest},
-		{"an operator's", low().edit("statefulsets", `"namespace"`, `"ownerReferences":[{"apiVersion":"db.example/v1","kind":"DB","controller":true}],"namespace"`), kept, "", staysOperator},
-		{"no rollout", low().edit("statefulsets", `"replicas"`, `"updateStrategy":{"type":"OnDelete"},"replicas"`), kept, "", staysNoRollout},
-		{"a VPA", low().edit("pods", `"annotations":{`, `"annotations":{"vpaUpdates":"x"`), kept, "", staysVPA},
-		{"pods that have just started", low().edit("pods", `"labels"`, `"creationTimestamp":"2026-07-14T08:55:00Z","labels"`), kept, "", staysYoung},
-		{"an HPA keeps its replicas", hpa(target("cpu", 70)), "3; LowerRequests [a] 2", "cpu=1750m", ""},
-		{"an HPA with a low target", hpa(target("cpu", 30)), kept, "", staysHPA},
-		{"an HPA on a value", hpa(`{"type":"Resource","resource":{"name":"cpu","target":{"averageValue":"2"}}}`), lowered, "cpu=1250m", ""},
-		{"a LimitRange", low().add("limitranges", `{"apiVersion":"v1","kind":"LimitRange","metadata":{"namespace":"ns","name":"r"},"spec":{"limits":[{"type":"Container","min":{"cpu":"2"}}]}}`), kept, "", staysLimitRange},
-		{"memory is not lowered by one sample", low().withMemory(), kept, "", staysNoSaving},
-		{"a quarter above the peaks", low().withMemory().history(48, 1, 2, ""), lowered, "cpu=1250m,memory=2560Mi", ""},
-		{"a sample above the peak", low().withMemory().history(48, 0.2, 1, ""), lowered, "cpu=800m,memory=1280Mi", ""},
-		{"a nightly peak of memory", low().withMemory().history(48, 1, 5, ""), kept, "", staysNoSaving},
-		{"a nightly peak of CPU", low().history(48, 2, 1, ""), kept, "", staysUsed},
-		{"less than a day", idle(open, "2", "2", "2").withMemory().history(12, 1, 2, ""), kept, "", staysNoHistory},
-		{"a partial response", idle(open, "2", "2", "2").withMemory().history(48, 1, 2, "a store is down"), kept, "", staysNoHistory},
+		{"two weeks", quiet(open).history(14, 700, 1024, ""), lowered, "", false},
+		{"with the policy", quiet(`"consolidationPolicy":"WhenEmpty"`).history(14, 700, 1024, ""), "3; LowerRequests [p a] 1", "", false},
+		{"without a sample", idle(open).withMemory().history(14, 700, 1024, ""), lowered, "", false},
+		{"a missing request is set too", low(), lowered, "", false},
+		{"one sample", quiet(open), kept, sizes.NeedsHistory, true},
+		{"a weekend", quiet(open).history(2, 700, 1024, ""), kept, sizes.ShortHistory, true},
+		{"a partial response", quiet(open).history(14, 700, 1024, "a store is down"), kept, sizes.IncompleteHistory, true},
+		{"a quiet sample of a busy workload", idle(open, "0", "0", "0").history(14, 2700, 1024, ""), kept, sizes.InUse, false},
+		{"a nightly peak of memory", quiet(open).history(14, 700, 5120, ""), kept, staysNoSaving, false},
+		{"a request that equals the limit", low().edit("statefulsets", `"requests"`, `"limits":{"cpu":"3"},"requests"`), kept, sizes.RequestEqualsLimit, false},
+		{"requests that admission changed", low().edit("statefulsets", `"cpu":"3"`, `"cpu":"2500m"`), kept, sizes.NotInTemplate, false},
+		{"an operator's", low().edit("statefulsets", `"namespace"`, `"ownerReferences":[{"apiVersion":"db.example/v1","kind":"DB","controller":true}],"namespace"`), kept, sizes.OwnedByOperator, false},
+		{"no rollout", low().edit("statefulsets", `"replicas"`, `"updateStrategy":{"type":"OnDelete"},"replicas"`), kept, sizes.NoRollout, false},
+		{"a VPA", low().edit("pods", `"annotations":{`, `"annotations":{"vpaUpdates":"x"`), kept, sizes.SizedByVPA, false},
+		{"an HPA keeps its replicas", hpa(target("cpu", 45)), "3; LowerRequests [a] 2", "", false},
+		{"an HPA with a low target", hpa(target("cpu", 20)), kept, sizes.HPAWouldScale, false},
+		{"an HPA on a value", hpa(`{"type":"Resource","resource":{"name":"cpu","target":{"averageValue":"2"}}}`), lowered, "", false},
+		{"a LimitRange", low().add("limitranges", `{"apiVersion":"v1","kind":"LimitRange","metadata":{"namespace":"ns","name":"r"},"spec":{"limits":[{"type":"Container","min":{"cpu":"2"}}]}}`), kept, sizes.LimitRange, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			plan := mustMake(t, c.cluster.read(t), Options{})
+			read := c.cluster.read(t)
+			plan := mustMake(t, read, Options{})
 			if got := spell(plan); got != c.want {
 				t.Fatalf("got  %s\nwant %s", got, c.want)
 			}
-			if (plan.Usage == "") != (c.requests == "") || (c.requests != "" && !strings.HasSuffix(plan.Steps[0].Command, "--requests="+c.requests)) {
-				t.Errorf("usage %q, steps %+v", plan.Usage, plan.Steps)
+			if c.want != kept {
+				lowersAsSized(t, read, plan)
 			}
-			if w := plan.Requests.Workloads[0]; w.Reason != c.stays || (w.Step == 1) != (c.requests != "") || (w.Summary == "") != (c.stays == "") {
+			if w := plan.Requests.Workloads[0]; w.Reason != c.stays || (w.Step == 1) != (c.want != kept) || (w.Summary == "") != (c.stays == "") {
 				t.Errorf("%+v, want the reason %q", w, c.stays)
 			}
+			if _, unsized := unsizedAdvice(plan.Requests); unsized != c.unsized {
+				t.Errorf("named as idle: %t", unsized)
+			}
 		})
+	}
+}
+
+func TestSavingIsWhatTheForecastFrees(t *testing.T) {
+	for name, test := range map[string]struct {
+		disruption, cpu string
+		frees           int
+		isKept          bool
+	}{
+		"nodes go":        {open, "750m", 2, false},
+		"too little":      {open, "2400m", 0, false},
+		"a blocker stays": {`"consolidationPolicy":"WhenEmpty"`, "750m", 0, true},
+	} {
+		lower := change.SetResources(change.Object{APIVersion: "apps/v1", Kind: "StatefulSet", Namespace: "ns", Name: "a"},
+			change.Resources{Container: "c", Own: corev1.ResourceRequirements{Requests: corev1.ResourceList{"cpu": resource.MustParse(test.cpu)}}})
+		got := SavingOf(idle(test.disruption).read(t), lower.Edits())
+		if got == nil || got.Now.Nodes != 3 || got.Saves.Nodes != test.frees || (got.KeptBy != nil) != test.isKept {
+			t.Errorf("%s: got %+v", name, got)
+		}
 	}
 }
 
@@ -122,11 +150,11 @@ func TestAllRequestsAreOneStep(t *testing.T) {
 	c := newCluster(open, 5)
 	c.pods("StatefulSet", "a", "3", false, 0, 1, 2).statefulSet("a", "3").pods("StatefulSet", "b", "3", false, 3).statefulSet("b", "3").pods("Job", "j", "3", false, 4)
 	c.lists["statefulsets"][1] = strings.Replace(c.lists["statefulsets"][1], `"replicas":3`, `"replicas":1`, 1)
-	plan := mustMake(t, c.uses("a", 0, "0").uses("a", 1, "0").uses("a", 2, "0").uses("b", 3, "100m").uses("j", 4, "1").read(t), Options{})
-	if got := spell(plan); got != "5; Downtime [a b] 2" || len(plan.Steps[0].Requests) != 2 || len(plan.Steps[0].Changes) != 1 {
+	plan := mustMake(t, c.uses("a", 0, "0").uses("a", 1, "0").uses("a", 2, "0").uses("b", 3, "100m").uses("j", 4, "1").history(14, 700, 1024, "").read(t), Options{})
+	if got := spell(plan); got != "5; Downtime [a b] 2" || len(plan.Steps[0].Requests) != 4 || len(plan.Steps[0].Changes) != 1 {
 		t.Fatalf("%s: %+v", got, plan.Steps)
 	}
-	if r := plan.Requests; r.Requested.CPUs != 15 || r.Used.CPUs != 1.1 || r.Used.MemoryBytes != 5<<30 || len(r.Workloads) != 3 || r.Workloads[2].Reason != staysKind {
+	if r := plan.Requests; r.Requested.CPUs != 15 || r.Used.CPUs != 3.8 || r.Used.MemoryBytes != 5<<30 || len(r.Workloads) != 3 || r.Workloads[2].Reason != sizes.UnsupportedKind {
 		t.Errorf("%+v", r)
 	}
 }
@@ -137,7 +165,7 @@ func TestForbiddenUsageIsAGap(t *testing.T) {
 	c.gaps = []snapshot.Gap{{Path: file, Reason: snapshot.ReasonForbidden}}
 	read := c.read(t)
 	plan := mustMake(t, read, Options{Since: time.Hour})
-	for _, wanted := range []string{file, prometheus.PeaksFolder} {
+	for _, wanted := range []string{file, usagehistory.File} {
 		if spell(plan) != "3" || plan.Requests.Used != nil || !slices.ContainsFunc(read.Gaps.List(), func(g report.Gap) bool { return g.Wanted == wanted }) {
 			t.Errorf("%s, gaps %v", spell(plan), read.Gaps.List())
 		}

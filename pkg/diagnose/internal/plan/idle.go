@@ -175,6 +175,8 @@ func (s *search) summarizeRequests(steps []planStep) *report.PlanRequests {
 	if out.Peaks {
 		out.Source = s.usage.describeHistory()
 	}
+	advice, _ := unsizedAdvice(out)
+	out.Unsized = advice.Summary
 	return out
 }
 

@@ -33,9 +33,8 @@ func PlanSteps(plan *report.Plan, maxChanges int) screen.Table {
 // stepChanges returns the description of a plan step. It lists up to maxChanges changes and counts the rest.
 func stepChanges(step report.PlanStep, maxChanges int) string {
 	changes := slices.Clone(step.Changes)
-	if len(step.Requests) == 1 && len(changes) > 0 { // lower requests are the last change of a step
-		request := step.Requests[0]
-		changes[len(changes)-1] += fmt.Sprintf(" (%s %s → %s)", request.Resource, request.From, request.To)
+	if amounts := requestsOfOneContainer(step.Requests); amounts != "" && len(changes) > 0 { // lower requests are the last change of a step
+		changes[len(changes)-1] += " (" + amounts + ")"
 	}
 	if hours := changedPeriod(step); hours != "" && len(changes) == 1 {
 		changes[0] += " (" + hours + ")"
@@ -44,6 +43,18 @@ func stepChanges(step report.PlanStep, maxChanges int) string {
 		changes = append(changes[:maxChanges], fmt.Sprintf("and %d more", len(changes)-maxChanges))
 	}
 	return strings.Join(changes, "; ")
+}
+
+// requestsOfOneContainer lists the old and new amounts, or returns "" if the requests are of several containers.
+func requestsOfOneContainer(requests []report.PlanRequest) string {
+	var parts []string
+	for _, request := range requests {
+		if request.Workload != requests[0].Workload || request.Container != requests[0].Container {
+			return ""
+		}
+		parts = append(parts, fmt.Sprintf("%s %s → %s", request.Resource, request.From, request.To))
+	}
+	return strings.Join(parts, ", ")
 }
 
 // changedPeriod returns the period of the week in which a step changes a budget. It returns "" unless the step changes exactly one limited
