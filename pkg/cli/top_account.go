@@ -81,7 +81,7 @@ func newCmdTopWorkloads(shared *topOptions) *cobra.Command {
 			kubectl noderes top workloads -A --sort-by blocks
 
 			# Which requests should change?
-			kubectl noderes top workloads -n shop --since 14d`),
+			kubectl noderes top workloads -n shop --since 14d --from demo/fleet`),
 		ValidArgsFunction: completeTypes(&o.sourceOptions, &o.namespaceFlag, workloadTypes()...),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			of, err := o.selectWorkloads(cmd.CalledAs(), args)

@@ -47,13 +47,9 @@ type History struct {
 	Match []string
 	// NodePools is true if the question is about an autoscaler's metrics, so that Used and Lost are called for them.
 	NodePools bool
-	// Usage requests the history from which requests are sized, for the workloads that UsageOf accepts, or for all if that is nil. Without
-	// Since, it covers 14 days.
-	Usage   bool
-	UsageOf func(workload.Subject) bool
-	// Growth requests what the pods of the namespace GrowthIn, or of all, requested in the time range. It needs Since.
-	Growth   bool
-	GrowthIn string
+	// Usage requests the history from which the requests of all workloads are sized. Without Since, it covers 14 days. Growth requests
+	// what all pods requested in the time range, and needs Since.
+	Usage, Growth bool
 	// Progress is called with the number of finished queries for Usage. It may be nil.
 	Progress func(done, of int)
 	// Used is called with the server that answered, and Lost with the reason for missing history. Both may be nil.

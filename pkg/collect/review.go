@@ -55,10 +55,11 @@ func (c *collector) readForReview(ctx context.Context, want Request) {
 		c.failed.record(ReviewedPods, podsErr)
 		return
 	}
-	if h := want.History; h != nil {
-		c.work.Go(func() { c.collectUsage(ctx, h, want.Now, scope.includes) })
+	if h, now := want.History, want.Now; h != nil {
+		c.work.Go(func() { c.collectUsage(ctx, h, now, scope.includes) })
+		c.work.Go(func() { c.readRequestHistory(ctx, Request{History: h, Now: now}, scope.Namespace) })
 	}
-	c.readSourcesOfTemplates(ctx, scope)
+	c.readSourcesOfTemplates(ctx, scope, true)
 	for _, list := range nodesAndPods {
 		if _, err := c.client.api.Get(ctx, list.path, url.Values{"limit": {"1"}}); apiclient.HasStatus(err, http.StatusForbidden) {
 			return // the review then has no forecast
@@ -106,22 +107,27 @@ func (c *collector) listReviewedKind(ctx context.Context, kind workload.Kind, na
 	}
 }
 
-// readAllReviewPolicies lists the policies and VerticalPodAutoscalers of all namespaces. Without VPA installed, RBAC denies most users that
-// list, so a denial is no gap. A pod's annotation also shows its VPA.
+// readAllReviewPolicies lists the policies and VerticalPodAutoscalers of all namespaces.
 func (c *collector) readAllReviewPolicies(ctx context.Context) {
 	var part sync.WaitGroup
 	defer part.Wait()
 	for _, resource := range policyResources {
 		part.Go(func() { _ = c.whole(ctx, resource, policyAPIPath(resource)+resource, "") }) // a failure leaves a gap
 	}
+	c.listAllVPAs(ctx)
+}
+
+// listAllVPAs lists the VerticalPodAutoscalers of all namespaces. Without VPA installed, RBAC denies most users that list, so a denial is
+// no gap. A pod's annotation also shows its VPA.
+func (c *collector) listAllVPAs(ctx context.Context) {
 	err := c.list(ctx, vpas, "/apis/autoscaling.k8s.io/v1/"+vpas, nil, own)
 	if !apiclient.Refuses(err) && !apiclient.HasStatus(err, http.StatusNotFound) {
 		c.settle(vpas, err)
 	}
 }
 
-// readSourcesOfTemplates reads, in the background, the managers of the reviewed workloads and the ConfigMaps that can set their heap.
-func (c *collector) readSourcesOfTemplates(ctx context.Context, scope *Review) {
+// readSourcesOfTemplates reads, in the background, the ConfigMaps that can set the heap of the workloads, and optionally their managers.
+func (c *collector) readSourcesOfTemplates(ctx context.Context, scope *Review, withManagers bool) {
 	type withTemplate struct{ Template corev1.PodTemplateSpec }
 	for _, kind := range sizedKinds {
 		var objects []json.RawMessage
@@ -139,7 +145,9 @@ func (c *collector) readSourcesOfTemplates(ctx context.Context, scope *Review) {
 			if json.Unmarshal(data, &object) != nil || !scope.includes(workload.Subject{Namespace: object.Metadata.Namespace, Name: object.Metadata.Name}) {
 				continue
 			}
-			c.readManagers(ctx, &object.Metadata)
+			if withManagers {
+				c.readManagers(ctx, &object.Metadata)
+			}
 			for _, template := range []corev1.PodTemplateSpec{object.Spec.Template, object.Spec.JobTemplate.Spec.Template} {
 				pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: object.Metadata.Namespace}, Spec: template.Spec}
 				c.readConfigMapsOf(ctx, pod, func(string) bool { return true })

@@ -149,14 +149,17 @@ func (c *collector) startHistoryReads(ctx context.Context, want Request, pods []
 	c.work.Go(func() { c.collectHistory(ctx, want, pods) })
 	if want.History.Usage {
 		c.work.Go(func() {
-			<-c.removed // the cluster's workloads are the targets
-			c.collectUsage(ctx, want.History, want.Now, want.History.UsageOf)
+			<-c.removed                                           // the cluster's workloads are the targets
+			if c.collectUsage(ctx, want.History, want.Now, nil) { // a size also depends on these
+				c.readSourcesOfTemplates(ctx, &Review{}, false)
+				c.listAllVPAs(ctx)
+			}
 		})
 	}
 	if want.History.Growth && want.History.Since > 0 {
 		c.work.Go(func() {
 			<-c.removed // the pods show which cluster is ours
-			c.readRequestHistory(ctx, want, want.History.GrowthIn)
+			c.readRequestHistory(ctx, want, "")
 		})
 	}
 }

@@ -95,6 +95,8 @@ func (c *collector) readControllerHistory(ctx context.Context, want Request, met
 		err = errors.Join(err, c.builder.Add(name, data))
 	}
 	switch {
+	case errors.Is(err, prometheus.ErrNoRequests): // kube-state-metrics is optional
+		c.builder.Gap(snapshot.Gap{Path: metrics.indexFile, Reason: snapshot.ReasonNotFound, Detail: err.Error()})
 	case err != nil:
 		reason, detail := apiclient.ReasonOf(err, "")
 		c.builder.FailedRead(snapshot.FailedRead{Gap: snapshot.Gap{Path: metrics.indexFile, Reason: reason, Detail: detail}, Request: h.requestName()})

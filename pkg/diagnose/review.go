@@ -5,7 +5,10 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/plan"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/review"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/top"
+	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus/usage"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -30,7 +33,18 @@ func Review(s *snapshot.Snapshot, of ReviewOptions, o Options) (report.Report, e
 		gaps.AddError(usage.File, made.HistoryErr, costs, fix)
 		gaps.AddFailure(usage.File, report.FailureNotFound, "", costs, fix) // AddError takes an absent file for no gap
 	}
-	made.Compose("")
+	// The review reports a name that is missing, and the table's other gaps are about its own columns.
+	table, _ := top.Workloads(s, top.Options{Namespace: of.Namespace, Kind: of.Kind, Names: of.Names, Labels: of.Labels, Since: of.Since, Until: of.Until, Shrink: o.Shrink})
+	made.AddCosts(table)
+	for _, missing := range table.Gaps {
+		if missing.Wanted == prometheus.RequestsIndexFile {
+			gaps.Add(missing)
+		}
+	}
+	if edits := made.RequestEdits(); len(edits) > 0 {
+		made.SetSaving(plan.SavingOf(o.scaleDownState(s, &gap.Log{}).Cluster, edits))
+	}
+	made.Compose()
 	at := o.At
 	if at.IsZero() {
 		at, _ = s.Now()

@@ -2,6 +2,7 @@ package render
 
 import (
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -23,7 +24,7 @@ func Review(w io.Writer, r report.Report, o TopOptions, s Style) error {
 	p := answerPage(s)
 	writeTitle(&p, *review.Screen)
 	p.blank()
-	dropped := writeTopTable(list, &t, o, "PODS", "P99", "PEAK")
+	dropped := writeTopTable(list, &t, o, "PODS", "CHANGE", costHead, "P99", "PEAK")
 	p.out.WriteString(list.out.String())
 	if dropped {
 		p.prose(0, p.palette.faint, droppedColumnsText)
@@ -86,7 +87,11 @@ func ReviewMarkdown(w io.Writer, r report.Report) error {
 
 // ReviewCSV writes a line for each container of a review.
 func ReviewCSV(w io.Writer, review *report.Review, headers bool) error {
-	return writeCSV(w, review.Rows, headers, func(line *csvRow, row *report.ReviewRow) {
+	rows := review.Rows
+	if review.Cost != nil {
+		rows = append(slices.Clip(rows), report.ReviewRow{Name: compose.UnrequestedName, OwnerCost: report.OwnerCost{HourlyCost: &review.Cost.Unrequested}})
+	}
+	return writeCSV(w, rows, headers, func(line *csvRow, row *report.ReviewRow) {
 		line.addText("namespace", row.Namespace)
 		line.addText("kind", row.Kind)
 		line.addText("name", row.Name)
@@ -94,6 +99,7 @@ func ReviewCSV(w io.Writer, review *report.Review, headers bool) error {
 		line.add("pods", strconv.Itoa(row.Pods))
 		line.addReviewSize("cpu", "p99", "millicores", row.CPU)
 		line.addReviewSize("memory", "peak", "bytes", row.Memory)
+		fillCost(line, row.OwnerCost)
 	})
 }
 

@@ -1,7 +1,6 @@
 package render
 
 import (
-	"math"
 	"slices"
 	"strconv"
 
@@ -9,19 +8,15 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report/screen/compose"
 )
 
-const (
-	costHead = "COST/MO"
-	// unrequestedName names the row with the part of the nodes' price that no pod requests.
-	unrequestedName = "<unrequested>"
-)
+const costHead = "COST/MO"
 
 // addOwnerCost adds the column of the cost and, if asked, those of the growth. Without prices, the growth is shown in CPU and memory.
 func addOwnerCost(b *tableBuilder[report.TopOwner], withGrowth bool) {
-	b.addColumn(column{head: costHead, figure: true}, func(row *report.TopOwner) string { return costCell(row.OwnerCost, row.AtLeast) })
+	b.addColumn(column{head: costHead, figure: true}, func(row *report.TopOwner) string { return compose.CostCell(row.OwnerCost, row.AtLeast) })
 	if !withGrowth {
 		return
 	}
-	b.addColumn(column{head: "CHANGE", figure: true}, func(row *report.TopOwner) string { return changeCell(row.OwnerCost) })
+	b.addColumn(column{head: "CHANGE", figure: true}, func(row *report.TopOwner) string { return compose.ChangeCell(row.OwnerCost) })
 	cpu := column{head: "CPU-CHANGE", figure: true}
 	memory := column{head: "MEM-CHANGE", figure: true}
 	if slices.ContainsFunc(b.of, func(row report.TopOwner) bool { return row.HourlyCost != nil }) {
@@ -30,26 +25,6 @@ func addOwnerCost(b *tableBuilder[report.TopOwner], withGrowth bool) {
 	}
 	b.addColumn(cpu, func(row *report.TopOwner) string { return signedAmount(resourceCPU, valueOrZero(row.Growth).CPU) })
 	b.addColumn(memory, func(row *report.TopOwner) string { return signedAmount(resourceMemory, valueOrZero(row.Growth).Memory) })
-}
-
-// costCell formats a monthly cost. lacksPods makes it a lower bound, as an unpriced pod does.
-func costCell(cost report.OwnerCost, lacksPods bool) string {
-	return optional(cost.HourlyCost, func(hourly float64) string {
-		return marked(compose.Monthly(hourly), lacksPods || cost.UnpricedPods > 0)
-	})
-}
-
-// changeCell formats how the monthly cost changed.
-func changeCell(cost report.OwnerCost) string {
-	return optional(valueOrZero(cost.Growth).HourlyCost, func(hourly float64) string {
-		switch dollars := math.Round(hourly * report.HoursPerMonth); {
-		case dollars == 0:
-			return none
-		case dollars > 0:
-			return "+" + compose.Monthly(hourly)
-		}
-		return compose.Monthly(hourly)
-	})
 }
 
 func signedAmount(name string, amount int64) string {
@@ -65,8 +40,8 @@ func signedAmount(name string, amount int64) string {
 // addUnrequestedRow adds the row with which the costs add up to the price of the nodes.
 func addUnrequestedRow(t *table, cost report.NodesCost) {
 	cells := make([]string, len(t.columns))
-	cells[0] = unrequestedName
-	cells[slices.IndexFunc(t.columns, func(c column) bool { return c.head == costHead })] = marked(compose.Monthly(cost.Unrequested), cost.UnpricedNodes > 0)
+	cells[0] = compose.UnrequestedName
+	cells[slices.IndexFunc(t.columns, func(c column) bool { return c.head == costHead })] = compose.UnrequestedCell(cost)
 	t.add(cells...)
 }
 
@@ -85,7 +60,7 @@ func withUnrequested(rows []report.TopOwner, cost *report.NodesCost) []report.To
 	if cost == nil {
 		return rows
 	}
-	unrequested := report.TopOwner{Name: unrequestedName, OwnerCost: report.OwnerCost{HourlyCost: &cost.Unrequested}}
+	unrequested := report.TopOwner{Name: compose.UnrequestedName, OwnerCost: report.OwnerCost{HourlyCost: &cost.Unrequested}}
 	unrequested.AtLeast = cost.UnpricedNodes > 0
 	return append(slices.Clip(rows), unrequested)
 }

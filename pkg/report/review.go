@@ -22,11 +22,16 @@ type Review struct {
 	Rows []ReviewRow `json:"rows"`
 	// Fixes has the edits: one fix for each workload, or for all workloads of a release.
 	Fixes []ReviewFix `json:"fixes"`
+	// Saving is absent if the edits were not simulated.
+	Saving *ReviewSaving `json:"saving,omitempty"`
+	// Cost and GrowthSince are as in [Top].
+	Cost        *NodesCost  `json:"cost,omitempty"`
+	GrowthSince metav1.Time `json:"growthSince,omitzero"`
 	// Diff has the edits of all fixes, with --repo.
 	Diff *Diff `json:"diff,omitempty"`
 }
 
-// ReviewRow is one container of a workload.
+// ReviewRow is one container of a workload. A workload that is gone has one row, without a container.
 type ReviewRow struct {
 	Kind      string `json:"kind"`
 	Namespace string `json:"namespace"`
@@ -36,6 +41,8 @@ type ReviewRow struct {
 	// CPU is in millicores, and Memory in bytes.
 	CPU    ReviewSize `json:"cpu"`
 	Memory ReviewSize `json:"memory"`
+	// OwnerCost is that of the whole workload, in one of its rows.
+	OwnerCost
 	// IsBrief marks the rows of the default table, and HasSiblings those whose workload has other containers.
 	IsBrief     bool `json:"-"`
 	HasSiblings bool `json:"-"`

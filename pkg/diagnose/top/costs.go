@@ -164,7 +164,7 @@ func (l *ledger) readGrowth(top *report.Top, c *costs) {
 			fix   = "a Prometheus with kube-state-metrics"
 		)
 		l.gaps.AddError(prometheus.RequestsIndexFile, err, costs, fix)
-		l.gaps.AddFailure(prometheus.RequestsIndexFile, report.FailureNotFound, "", costs, fix)
+		l.gaps.AddFailure(prometheus.RequestsIndexFile, report.FailureNotFound, "no history of requests from kube-state-metrics", costs, fix)
 		return
 	}
 	top.GrowthSince = metav1.NewTime(requests.From)

@@ -12,7 +12,7 @@ import (
 
 // Columns are what a review can be sorted by, the default first.
 func Columns() []string {
-	return []string{"requests", "idle", "cpu-req", "cpu", "mem-req", "memory", "pods", "name"}
+	return []string{"requests", "idle", "cpu-req", "cpu", "mem-req", "memory", "pods", byCost, byChange, "name"}
 }
 
 // total returns the sum of an amount over all containers and pods of a workload.

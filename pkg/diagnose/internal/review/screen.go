@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"k8s.io/utils/ptr"
+
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/sizes"
@@ -32,7 +34,7 @@ func (r *Review) tally() (t tally) {
 			both := w.Containers[i].Sizes()
 			lowers := slices.ContainsFunc(both, (*sizes.Size).Lowers)
 			raises := slices.ContainsFunc(both, (*sizes.Size).Raises)
-			unsized := slices.IndexFunc(both, (*sizes.Size).LacksHistory)
+			unsized := slices.IndexFunc(both, func(size *sizes.Size) bool { return sizes.LacksHistory(size.Reason) })
 			t.all++
 			count(&t.tooHigh, lowers)
 			count(&t.tooLow, raises)
@@ -46,8 +48,9 @@ func (r *Review) tally() (t tally) {
 	return t
 }
 
-// Compose chooses the action and the screen. saving says in a sentence which nodes the fixes free, and is "" if that was not simulated.
-func (r *Review) Compose(saving string) {
+// Compose chooses the action and the screen.
+func (r *Review) Compose() {
+	saving := ptr.Deref(r.Saving, report.ReviewSaving{}).Summary
 	t := r.tally()
 	s := &screen.Screen{Title: r.title(t), Evidence: r.evidence(saving != ""), More: "reasons in -o wide"}
 	s.EvidenceInFull = s.Evidence
@@ -136,7 +139,8 @@ func (r *Review) warning() string {
 	return worst.Text + " -o wide has " + check.Plural(len(all)-1, "more warning") + "."
 }
 
-// nextRow returns the command that explains the first workload whose limit hid its demand, or whose memory still grows.
+// nextRow returns the command that explains the first workload whose limit hid its demand, or whose memory still grows. Without
+// one, it returns the command that plans for blocked nodes.
 func (r *Review) nextRow() (screen.Row, bool) {
 	for _, w := range r.workloads {
 		kind, isSelectable := workload.Selectable(strings.ToLower(w.Kind))
@@ -144,6 +148,9 @@ func (r *Review) nextRow() (screen.Row, bool) {
 			command := change.Plugin("explain", workload.Ref{Kind: kind, Name: w.Name}.Argument(), "-n", w.Namespace)
 			return screen.Row{Label: screen.Next, Command: command.Flags(r.options.HistoryFlags...).String()}, true
 		}
+	}
+	if r.Saving != nil && r.Saving.KeptBy != nil {
+		return screen.Row{Label: screen.Next, Text: "See what would free the blocked nodes:", Command: change.Plugin("plan").String()}, true
 	}
 	return screen.Row{}, false
 }

@@ -7,9 +7,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// LacksHistory reports whether more history could give a size to a request that stays for this reason.
+// LacksHistory reports whether a request stays for this reason because its history is too short or incomplete for a size.
 func LacksHistory(reason report.Reason) bool {
-	return slices.Contains([]report.Reason{NeedsHistory, ShortHistory, IncompleteHistory, NotMeasured}, reason)
+	return slices.Contains([]report.Reason{NeedsHistory, ShortHistory, IncompleteHistory, NotMeasured, AmbiguousPods}, reason)
 }
 
 // ReviewCommand returns the command that reviews the requests of workloads in these namespaces. There must be at least one.

@@ -41,7 +41,7 @@ func (s *sizing) decide() Size {
 	if s.Reason == "" {
 		s.To, s.Reason = s.newRequest()
 	}
-	if s.To == nil && s.LimitHit != "" && !s.LacksHistory() {
+	if s.To == nil && s.LimitHit != "" && !LacksHistory(s.Reason) {
 		s.Reason = s.LimitHit
 	}
 	return s.Size

@@ -9,7 +9,6 @@
 package sizes
 
 import (
-	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -69,11 +68,6 @@ func (s *Size) Lowers() bool { return s.To != nil && s.Request != nil && s.To.Cm
 
 // Raises reports whether the request rises, or is set for the first time.
 func (s *Size) Raises() bool { return s.To != nil && !s.Lowers() }
-
-// LacksHistory reports whether the history is too short or incomplete for a size.
-func (s *Size) LacksHistory() bool {
-	return slices.Contains([]report.Reason{NeedsHistory, ShortHistory, IncompleteHistory, NotMeasured, AmbiguousPods}, s.Reason)
-}
 
 // Keep withdraws the new request, if there is one.
 func (s *Size) Keep(reason report.Reason) {

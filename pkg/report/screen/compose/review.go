@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,17 +26,60 @@ func namesContainers(rows []report.ReviewRow, wide bool) bool {
 	return wide || slices.ContainsFunc(rows, func(row report.ReviewRow) bool { return row.HasSiblings })
 }
 
+func hasCost(rows []report.ReviewRow, _ bool) bool {
+	return slices.ContainsFunc(rows, func(row report.ReviewRow) bool { return row.HourlyCost != nil })
+}
+
+func hasGrowth(rows []report.ReviewRow, _ bool) bool {
+	return slices.ContainsFunc(rows, func(row report.ReviewRow) bool { return row.Growth != nil })
+}
+
+// ofWorkload returns a cell that only the row with the figures of its workload has.
+func ofWorkload(cell func(report.OwnerCost) string) func(*report.ReviewRow) string {
+	return func(row *report.ReviewRow) string {
+		if row.OwnerCost == (report.OwnerCost{}) {
+			return "-"
+		}
+		return cell(row.OwnerCost)
+	}
+}
+
+// changeOrCPU formats how the monthly cost changed or, without a price, the CPU request.
+func changeOrCPU(cost report.OwnerCost) string {
+	switch grown := cost.Growth; {
+	case grown == nil || grown.HourlyCost != nil:
+		return ChangeCell(cost)
+	case grown.CPU > 0:
+		return "+" + MilliCPU(grown.CPU) + " CPU"
+	case grown.CPU < 0:
+		return MilliCPU(grown.CPU) + " CPU"
+	}
+	return "-"
+}
+
+// ofContainer returns a cell that is "-" in the row of a workload that is gone.
+func ofContainer(cell func(*report.ReviewRow) string) func(*report.ReviewRow) string {
+	return func(row *report.ReviewRow) string {
+		if row.Container == "" {
+			return "-"
+		}
+		return cell(row)
+	}
+}
+
 var reviewColumns = []reviewColumn{
 	{screen.Column{Head: "WORKLOAD"}, nil, func(row *report.ReviewRow) string { return row.Namespace + "/" + row.Name }},
-	{screen.Column{Head: "KIND"}, onlyWide, func(row *report.ReviewRow) string { return row.Kind }},
-	{screen.Column{Head: "CONTAINER"}, namesContainers, func(row *report.ReviewRow) string { return row.Container }},
+	{screen.Column{Head: "KIND"}, onlyWide, func(row *report.ReviewRow) string { return cmp.Or(row.Kind, "?") }},
+	{screen.Column{Head: "CONTAINER"}, namesContainers, ofContainer(func(row *report.ReviewRow) string { return row.Container })},
 	{screen.Column{Head: "PODS", Right: true}, nil, func(row *report.ReviewRow) string { return strconv.Itoa(row.Pods) }},
 	{screen.Column{Head: "CPU-REQ"}, nil, func(row *report.ReviewRow) string { return requestCell(row.CPU, MilliCPU) }},
-	{screen.Column{Head: "P99", Right: true}, nil, func(row *report.ReviewRow) string { return amountOr(row.CPU.Used, MilliCPU, "?") }},
+	{screen.Column{Head: "P99", Right: true}, nil, ofContainer(func(row *report.ReviewRow) string { return amountOr(row.CPU.Used, MilliCPU, "?") })},
 	{screen.Column{Head: "CPU-LIM", Right: true}, onlyWide, func(row *report.ReviewRow) string { return amountOr(row.CPU.Limit, MilliCPU, "-") }},
 	{screen.Column{Head: "MEM-REQ"}, nil, func(row *report.ReviewRow) string { return requestCell(row.Memory, MemoryBytes) }},
-	{screen.Column{Head: "PEAK", Right: true}, nil, func(row *report.ReviewRow) string { return amountOr(row.Memory.Used, MemoryBytes, "?") }},
+	{screen.Column{Head: "PEAK", Right: true}, nil, ofContainer(func(row *report.ReviewRow) string { return amountOr(row.Memory.Used, MemoryBytes, "?") })},
 	{screen.Column{Head: "MEM-LIM", Right: true}, onlyWide, func(row *report.ReviewRow) string { return amountOr(row.Memory.Limit, MemoryBytes, "-") }},
+	{screen.Column{Head: "COST/MO", Right: true}, hasCost, ofWorkload(func(cost report.OwnerCost) string { return CostCell(cost, false) })},
+	{screen.Column{Head: "CHANGE", Right: true}, hasGrowth, ofWorkload(changeOrCPU)},
 	{screen.Column{Head: "STAYS BECAUSE"}, onlyWide, ReviewReasons},
 }
 
@@ -52,6 +96,12 @@ func ReviewTable(review *report.Review, wide bool) *screen.Table {
 		for k, column := range columns {
 			cells[k] = column.cell(&rows[i])
 		}
+		table.Add(cells...)
+	}
+	if cost := slices.IndexFunc(columns, func(column reviewColumn) bool { return column.Head == "COST/MO" }); cost >= 0 && review.Cost != nil {
+		cells := slices.Repeat([]string{"-"}, len(columns))
+		cells[0] = UnrequestedName
+		cells[cost] = UnrequestedCell(*review.Cost)
 		table.Add(cells...)
 	}
 	return table
@@ -128,6 +178,9 @@ func ShowReviewDiff(review *report.Review, apply report.Step, hasFurtherSteps bo
 		return
 	}
 	action := commitText + " It has all changes of the table."
+	if review.Saving != nil {
+		action += " " + review.Saving.Summary
+	}
 	if hasFurtherSteps {
 		action += " -o wide has the further steps."
 	}
