@@ -126,7 +126,7 @@ type readDependencies struct {
 	hasProblem, hasPendingPod bool
 	// hasRemovals is true if the report says who removed a pod or node, which the events of nodes and the NodePools decide.
 	hasRemovals bool
-	// settingsOptional is true for a scan, which needs no permission for ConfigMaps.
+	// settingsOptional is true for the reports that need no permission for ConfigMaps.
 	settingsOptional bool
 }
 
@@ -139,6 +139,7 @@ func readDependenciesOf(r report.Report) readDependencies {
 	})
 	d.hasProblem = d.needsFixData || (r.Answer != nil && r.Answer.Fix != nil) || slices.ContainsFunc(r.Findings, func(f report.Finding) bool { return f.Severity != report.Info })
 	d.pricesOptional = r.Plan != nil && r.Plan.Applied != nil
+	d.settingsOptional = r.Plan != nil && r.Plan.Applied == nil
 	switch r.Kind {
 	case report.PodReport:
 		d.nodes = []string{r.Metadata.Node}

@@ -24,7 +24,7 @@ func Review(w io.Writer, r report.Report, o TopOptions, s Style) error {
 	p := answerPage(s)
 	writeTitle(&p, *review.Screen)
 	p.blank()
-	dropped := writeTopTable(list, &t, o, "PODS", "CHANGE", costHead, "P99", "PEAK")
+	dropped := writeTopTable(list, &t, o, "PODS", "P99", "PEAK", "CHANGE", costHead)
 	p.out.WriteString(list.out.String())
 	if dropped {
 		p.prose(0, p.palette.faint, droppedColumnsText)

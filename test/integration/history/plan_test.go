@@ -100,7 +100,7 @@ func oversized(t *testing.T) {
 	}
 }
 
-// The new requests are a quarter above the peaks. The memory of nightly stays, and no memory is lowered by a history that misses the night.
+// plan reads the history by itself. The memory of nightly stays, and nothing is lowered by a history that misses the night.
 func TestPlanSizesByPeaks(t *testing.T) {
 	oversized(t)
 	kubeconfig := must[string](t)(live.Kubeconfig("admin", "system:masters"))
@@ -119,11 +119,11 @@ func TestPlanSizesByPeaks(t *testing.T) {
 		return out, lowered
 	}
 	bundle := filepath.Join(t.TempDir(), "plan.tar.gz")
-	out, lowered := plan("--since=7d", "--prometheus="+live.address, "--save-bundle="+bundle)
+	out, lowered := plan("--prometheus="+live.address, "--save-bundle="+bundle)
 	if want := []string{"Deployment sized/api cpu 750m", "Deployment sized/api memory 2560Mi", "Deployment sized/nightly cpu 500m"}; !slices.Equal(lowered, want) {
 		t.Errorf("got %q, want %q\n%s", lowered, want, out)
 	}
-	if again, _ := plan("--since=7d", "--from="+bundle); !bytes.Equal(out, again) {
+	if again, _ := plan("--from="+bundle); !bytes.Equal(out, again) {
 		t.Errorf("live\n%s\nfrom the bundle\n%s", out, again)
 	}
 	if out, lowered := plan("--since=12h", "--prometheus="+live.address); len(lowered) > 0 {

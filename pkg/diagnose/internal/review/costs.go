@@ -36,7 +36,11 @@ func (r *Review) AddCosts(table report.Top) {
 		if i, isReviewed := firstRows[subject]; isReviewed {
 			r.Rows[i].OwnerCost = owner.OwnerCost
 		} else if owner.HourlyCost != nil || owner.Growth != nil {
-			r.Rows = append(r.Rows, report.ReviewRow{Kind: owner.Kind, Namespace: owner.Namespace, Name: owner.Name, Pods: owner.Pods, IsBrief: true, OwnerCost: owner.OwnerCost})
+			row := report.ReviewRow{Kind: owner.Kind, Namespace: owner.Namespace, Name: owner.Name, Pods: owner.Pods, IsBrief: true, OwnerCost: owner.OwnerCost}
+			if owner.Pods == 0 {
+				row.CPU.Remark = "gone"
+			}
+			r.Rows = append(r.Rows, row)
 		}
 	}
 	if column := r.options.SortBy; column == byCost || column == byChange {

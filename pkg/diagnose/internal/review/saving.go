@@ -46,7 +46,7 @@ func describeSaving(saving *report.ReviewSaving) string {
 	if kept == nil {
 		return cmp.Or(effect, "That frees no node.")
 	}
-	return fmt.Sprintf("%s %s %s (%s: %s).", cmp.Or(effect, "That frees no node yet."), check.Plural(kept.Nodes, "node"),
+	return fmt.Sprintf("%s %s %s (%s: %s); see plan.", cmp.Or(effect, "That frees no node yet."), check.Plural(kept.Nodes, "node"),
 		check.Verb(kept.Nodes, "is blocked", "are blocked"), kept.Summary, cmp.Or(kept.Name, kept.Key))
 }
 

@@ -150,7 +150,7 @@ func (r *Review) nextRow() (screen.Row, bool) {
 		}
 	}
 	if r.Saving != nil && r.Saving.KeptBy != nil {
-		return screen.Row{Label: screen.Next, Text: "See what would free the blocked nodes:", Command: change.Plugin("plan").String()}, true
+		return screen.Row{Label: screen.Next, Command: change.Plugin("plan").String()}, true
 	}
 	return screen.Row{}, false
 }
