@@ -26,6 +26,9 @@ var pools = []struct{ name, disruption string }{
 // cluster is the items of each list of a bundle, as JSON.
 type cluster map[string][]string
 
+// history is the key of the workloads that have a week of usage.
+const history = "history/usage"
+
 func (c cluster) add(list, format string, args ...any) {
 	c[list] = append(c[list], fmt.Sprintf(format, args...))
 }
@@ -83,6 +86,7 @@ func (c cluster) deployment(app int, pool string, milliCPU int, nodes []int) {
 	used := milliCPU * 6 / 10
 	if app%20 == 2 {
 		used /= 6
+		c.add(history, `{"kind":"Deployment",%s","containers":[{"name":"app","milliCPUP99":%d,"milliCPU":[%[2]d],"memoryMiB":[%d]}]}`, name, used, milliCPU)
 	}
 	for i, node := range nodes {
 		c.add("pods", `{"apiVersion":"v1","kind":"Pod","metadata":{%s-5d4f8b7c9-%d","uid":"%d-%[2]d","creationTimestamp":%[4]s,"labels":{"app":"app-%[3]d","pod-template-hash":"5d4f8b7c9"},"annotations":{%[5]s},
@@ -117,7 +121,8 @@ func (c cluster) write(dir string) error {
 	for list, items := range c {
 		files["cluster/"+list+".json"] = listOf(items)
 	}
-	if err := os.MkdirAll(filepath.Join(dir, "cluster"), 0o700); err != nil {
+	files["cluster/"+history+".json"] = `{"from":"2026-07-07T09:00:00Z","until":"2026-07-14T09:00:00Z","stepSeconds":604800,"workloads":[` + strings.Join(c[history], ",") + `]}`
+	if err := os.MkdirAll(filepath.Join(dir, "cluster", "history"), 0o700); err != nil {
 		return err
 	}
 	for name, text := range files {

@@ -52,7 +52,7 @@ func TestDemoSaysWhichClusterItsCommandsAddress(t *testing.T) {
 
 func TestScreensSayWhatTheirFiguresAreOf(t *testing.T) {
 	for command, want := range map[string]string{
-		"plan data":               "data alone (8 nodes): 9.2 of 16.2",
+		"plan data":               "data alone (8 nodes): 13.9 of 16.2",
 		"explain node general-12": "frees 9 nodes and saves $3,749/month",
 		"top nodes -o wide":       "c6i.2xlarge $266",
 	} {

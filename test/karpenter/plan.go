@@ -9,9 +9,9 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	v1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 )
@@ -20,7 +20,7 @@ import (
 const (
 	leastKept  = 0.9 // of the plans save within a tenth of their promise
 	leastFound = 0.8 // of what a greedy search with the real code saves
-	// searched is on how many clusters that search runs. They have no usage metrics, since it lowers no requests.
+	// searched is on how many clusters that search runs. They have no history, since it lowers no requests.
 	searched = 30
 )
 
@@ -102,20 +102,25 @@ func (p *planned) String() string {
 	return strings.Join(steps, " | ")
 }
 
-// usage is what the Metrics API would serve. A fifth of the workloads use a small part of their requests.
-func (r random) usage(f *fleet) (items []any) {
-	percent := map[string]int64{}
+// usage is the history of each workload, as one step of a week. A fifth of the workloads use a small part of their requests.
+func (r random) usage(f *fleet) (workloads []any) {
+	seen := map[string]bool{}
 	for _, pod := range all[*corev1.Pod](f.store) {
 		app := pod.Labels["app"]
-		c := pod.Spec.Containers[0]
-		if percent[app] == 0 {
-			percent[app] = of[int64](r, 10, 50, 60, 70, 80)
+		if seen[app] {
+			continue
 		}
-		used := corev1.ResourceList{corev1.ResourceCPU: *resource.NewMilliQuantity(c.Resources.Requests.Cpu().MilliValue()*percent[app]/100, resource.DecimalSI),
-			corev1.ResourceMemory: *resource.NewQuantity(c.Resources.Requests.Memory().Value()*percent[app]/100, resource.BinarySI)}
-		items = append(items, map[string]any{"metadata": map[string]string{"namespace": pod.Namespace, "name": pod.Name}, "containers": []any{map[string]any{"name": c.Name, "usage": used}}})
+		seen[app] = true
+		kind := "Deployment"
+		if owner := metav1.GetControllerOf(pod); owner != nil && owner.Kind == "StatefulSet" {
+			kind = owner.Kind
+		}
+		c := pod.Spec.Containers[0]
+		used := c.Resources.Requests.Cpu().MilliValue() * of[int64](r, 20, 80, 85, 90, 95) / 100
+		workloads = append(workloads, map[string]any{"kind": kind, "namespace": pod.Namespace, "name": app, "containers": []any{
+			map[string]any{"name": c.Name, "milliCPUP99": used, "milliCPU": []int64{used}, "memoryMiB": []int64{c.Resources.Requests.Memory().Value() >> 20}}}})
 	}
-	return items
+	return workloads
 }
 
 // ask returns the plugin's plan for the fleet.
@@ -138,10 +143,14 @@ func (f *fleet) run(plugin string, usage []any, args ...string) ([]byte, error) 
 	if err := convert(in.Cluster, &lists); err != nil {
 		return nil, err
 	}
-	if usage != nil {
-		lists["pods.metrics.k8s.io"] = usage
-	}
 	files := map[string][]byte{"cluster/karpenter-metrics.txt": []byte(f.metrics)}
+	if usage != nil {
+		const week = 7 * 24 * time.Hour
+		files["cluster/history/usage.json"], err = json.Marshal(map[string]any{"from": f.now.Add(-week), "until": f.now, "stepSeconds": int(week.Seconds()), "workloads": usage})
+		if err != nil {
+			return nil, err
+		}
+	}
 	files["bundle.json"], err = json.Marshal(map[string]any{"formatVersion": 1, "capturedAt": f.now})
 	if err != nil {
 		return nil, err
@@ -160,7 +169,7 @@ func (f *fleet) run(plugin string, usage []any, args ...string) ([]byte, error) 
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
-	if err := os.Mkdir(filepath.Join(dir, "cluster"), 0o700); err != nil {
+	if err := os.MkdirAll(filepath.Join(dir, "cluster", "history"), 0o700); err != nil {
 		return nil, err
 	}
 	for name, data := range files {
