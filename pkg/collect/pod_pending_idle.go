@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cgroup/kubeletstats"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus/usage"
 	"github.com/noderes/kubectl-noderes/pkg/scheduling/podfit"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot/records/unread"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
@@ -20,12 +21,13 @@ import (
 var fullPoolMessages = []string{"exceed limits", "limits have been exhausted", "max node group size reached", "max cluster"}
 
 // readUsageOfFullPool reads what shows whether lower requests would make room for a Pending pod: one sample of all pods, and the history
-// of the largest workloads. It only adds an alternative, so a failure is no gap. The pods and their events must have been read.
+// of the largest workloads. The pods and their events must have been read.
 func (c *collector) readUsageOfFullPool(ctx context.Context, want Request) {
 	isFull := slices.ContainsFunc(fullPoolMessages, func(text string) bool { return c.store.anyContains("events", text) })
 	if !c.pending.unschedulable || !isFull || c.readsRemoval || c.objectsOnly || want.Census != nil {
 		return
 	}
+	ctx = c.readingFor(ctx, unread.ForCheck)
 	c.work.Go(func() {
 		ctx, cancel := withKubeletTimeout(ctx) // metrics-server may be down
 		defer cancel()

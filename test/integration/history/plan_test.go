@@ -100,7 +100,8 @@ func oversized(t *testing.T) {
 	}
 }
 
-// plan reads the history by itself. The memory of nightly stays, and nothing is lowered by a history that misses the night.
+// plan reads the history by itself. The memory of api follows the peak of its earlier pod, but a quarter of an hour is beyond the percentile of
+// CPU. That frees the node, so nightly stays. Nothing is lowered by a history that misses the night.
 func TestPlanSizesByPeaks(t *testing.T) {
 	oversized(t)
 	kubeconfig := must[string](t)(live.Kubeconfig("admin", "system:masters"))
@@ -120,7 +121,7 @@ func TestPlanSizesByPeaks(t *testing.T) {
 	}
 	bundle := filepath.Join(t.TempDir(), "plan.tar.gz")
 	out, lowered := plan("--prometheus="+live.address, "--save-bundle="+bundle)
-	if want := []string{"Deployment sized/api cpu 750m", "Deployment sized/api memory 2560Mi", "Deployment sized/nightly cpu 500m"}; !slices.Equal(lowered, want) {
+	if want := []string{"Deployment sized/api cpu 110m", "Deployment sized/api memory 2880Mi"}; !slices.Equal(lowered, want) {
 		t.Errorf("got %q, want %q\n%s", lowered, want, out)
 	}
 	if again, _ := plan("--from="+bundle); !bytes.Equal(out, again) {
