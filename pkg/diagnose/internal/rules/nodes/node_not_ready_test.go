@@ -55,9 +55,15 @@ func notReadyFamily() bundletest.Family {
 			}
 		}
 	}), notReady, "pleg was last seen active 3m7s ago", "PLEGNotHealthy")
-	add("it is new", bundletest.InOrder(down(), func(b *bundletest.Bundle) {
+	isNew := func(b *bundletest.Bundle) {
 		b.Object().CreationTimestamp = metav1.NewTime(b.Open().Manifest().CapturedAt.Add(-time.Minute))
+	}
+	add("it is new", bundletest.InOrder(down(), isNew, func(b *bundletest.Bundle) {
+		for i := range b.Pods {
+			b.Pods[i].Status.ContainerStatuses = nil
+		}
 	}), notReady, `"severity":"info"`, "it joined 1 min ago")
+	add("it is new, but has run pods", bundletest.InOrder(down(), isNew), notReady, `"severity":"critical"`)
 	add("the log of its last start", down(states), invalid, "memory_manager_state does not fit", "rm /var/lib/kubelet/memory_manager_state")
 	add("Bottlerocket", bundletest.InOrder(down(states), func(b *bundletest.Bundle) {
 		b.Object().Status.NodeInfo.OSImage = "Bottlerocket OS 1.20.0 (aws-k8s-1.30)"
