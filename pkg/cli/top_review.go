@@ -18,6 +18,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/render"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
 // reviewTimeout replaces the default of --timeout: Prometheus takes minutes for two weeks of a large cluster.
@@ -116,7 +117,8 @@ func (o *reviewOptions) readWorkloads(ctx context.Context) (*snapshot.Snapshot, 
 	want := collect.Request{Removal: collect.WholeCluster, Plan: true, Review: &collect.Review{Namespace: o.of.Namespace, Names: o.of.Names}}
 	if o.from == "" {
 		var err error
-		if want.History, err = o.history.request(); err != nil {
+		want.History, err = o.history.request()
+		if err != nil {
 			return nil, err
 		}
 		if want.History == nil {
@@ -135,9 +137,11 @@ func (o *reviewOptions) readWorkloads(ctx context.Context) (*snapshot.Snapshot, 
 
 func (o *reviewOptions) noHistoryError(r report.Report) error {
 	i := slices.IndexFunc(r.Gaps, func(gap report.Gap) bool { return gap.Wanted == usage.File })
-	if isUnsaved := i < 0 || r.Gaps[i].Failure == report.FailureNotCollected || r.Gaps[i].Failure == report.FailureNotFound; isUnsaved && o.from != "" {
+	isUnsaved := i < 0 || r.Gaps[i].Failure == report.FailureNotCollected || r.Gaps[i].Failure == report.FailureNotFound
+	switch {
+	case isUnsaved && o.from != "":
 		return errors.New("the input has no history: save one with top workloads --since=14d --save-bundle FILE")
-	} else if i < 0 {
+	case i < 0:
 		return errors.New("no history could be read")
 	}
 	return errors.New("no history could be read: " + r.Gaps[i].Reason)
@@ -164,6 +168,7 @@ func (o *reviewOptions) print(w io.Writer, s *snapshot.Snapshot, r report.Report
 	case o.isHTML():
 		o.data = s
 		o.live = o.from == ""
+		o.scanned = &workload.Selection{Namespace: o.of.Namespace}
 		o.asked = slices.Concat(o.asked, o.of.HistoryFlags)
 		return o.writeHTML(w, reports, nil)
 	case slices.Contains(reviewFormats, o.output):

@@ -25,6 +25,9 @@ func ReviewColumns() []string { return review.Columns() }
 func Review(s *snapshot.Snapshot, of ReviewOptions, o Options) (report.Report, error) {
 	gaps := &gap.Log{}
 	made, err := review.New(s, of, func(findings []check.Finding) { finalizeFixes(s, findings) })
+	for _, fix := range made.Delivered {
+		made.Fixes = append(made.Fixes, report.ReviewFix{Workloads: fix.Workloads, Remedy: fix.Output()})
+	}
 	if made.HistoryErr != nil {
 		const (
 			costs = "no request has a size"

@@ -19,6 +19,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -140,6 +141,18 @@ func TestReviewSizesByHistory(t *testing.T) {
 		}
 		if got := sizes(t, run(t, "-o=json", "--from="+page)); !reflect.DeepEqual(got, want) {
 			t.Errorf("got %v, want %v", got, want)
+		}
+	})
+	t.Run("the rights of one namespace suffice", func(t *testing.T) {
+		rbac := admin(t).RbacV1()
+		meta := metav1.ObjectMeta{Name: "reviewer"}
+		rule := rbacv1.PolicyRule{Verbs: []string{"get", "list"}, APIGroups: []string{"*"}, Resources: []string{"*"}}
+		must[*rbacv1.Role](t)(rbac.Roles(reviewedNamespace).Create(t.Context(), &rbacv1.Role{ObjectMeta: meta, Rules: []rbacv1.PolicyRule{rule}}, metav1.CreateOptions{}))
+		binding := &rbacv1.RoleBinding{ObjectMeta: meta, RoleRef: rbacv1.RoleRef{Kind: "Role", Name: meta.Name}, Subjects: []rbacv1.Subject{{Kind: "User", Name: meta.Name}}}
+		must[*rbacv1.RoleBinding](t)(rbac.RoleBindings(reviewedNamespace).Create(t.Context(), binding, metav1.CreateOptions{}))
+		out := run(t, "-o=json", "--prometheus="+live.address, "--as="+meta.Name)
+		if got := sizes(t, out); !reflect.DeepEqual(got, want) || bytes.Contains(out, []byte(`"incomplete"`)) {
+			t.Errorf("got %v, want %v\n%s", got, want, out)
 		}
 	})
 	t.Run("a query that is too large is split", func(t *testing.T) {

@@ -59,10 +59,12 @@ func (s setup) with(ctx context.Context, measure func(*cluster) error) error {
 	defer p.Stop()
 	defer p.StopWhenCut()()
 	c := &cluster{setup: s, Plane: p, now: time.Now().UTC().Truncate(traceStep)}
-	if c.plugin, err = p.Plugin(ctx, filepath.Join("..", "..")); err != nil {
+	c.plugin, err = p.Plugin(ctx, filepath.Join("..", ".."))
+	if err != nil {
 		return err
 	}
-	if c.kubeconfig, err = p.Kubeconfig("admin", "system:masters"); err != nil {
+	c.kubeconfig, err = p.Kubeconfig("admin", "system:masters")
+	if err != nil {
 		return err
 	}
 	config, err := clientcmd.BuildConfigFromFlags("", c.kubeconfig)
@@ -70,7 +72,8 @@ func (s setup) with(ctx context.Context, measure func(*cluster) error) error {
 		return err
 	}
 	config.QPS = -1
-	if c.client, err = kubernetes.NewForConfig(config); err != nil {
+	c.client, err = kubernetes.NewForConfig(config)
+	if err != nil {
 		return err
 	}
 	core := c.client.CoreV1()

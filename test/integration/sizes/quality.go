@@ -56,7 +56,8 @@ func judgeSizes(ctx context.Context, c *cluster, file string) error {
 	traces := generatedTraces()
 	if file != "" {
 		var err error
-		if traces, err = readTraces(file); err != nil {
+		traces, err = readTraces(file)
+		if err != nil {
 			return err
 		}
 	}

@@ -6,9 +6,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -75,20 +78,37 @@ func compareSpeed(ctx context.Context, c *cluster, containers int, scrape time.D
 	if err != nil {
 		return err
 	}
-	all, err := c.medianReview(ctx)
-	if err != nil {
-		return err
-	}
-	krr, err := c.timeKRR(ctx)
-	if err != nil {
+	atStart, errStart := c.serverCPU()
+	all, errReview := c.medianReview(ctx)
+	afterReviews, errBetween := c.serverCPU()
+	krr, errKRR := c.timeKRR(ctx)
+	atEnd, errEnd := c.serverCPU()
+	if err := errors.Join(errStart, errReview, errBetween, errKRR, errEnd); err != nil {
 		return err
 	}
 	fmt.Printf("%d containers, scraped every %s: the review takes %.1f s, with %.1f s of the plugin's CPU; KRR's queries take %.1f s\n",
 		containers, scrape, all.wall.Seconds(), all.cpu.Seconds(), krr.Seconds())
+	fmt.Printf("Prometheus spends %.1f s of CPU on the review, and %.1f s on KRR's queries\n", (afterReviews-atStart)/rounds, atEnd-afterReviews)
 	return errors.Join(
 		atMost("time, against KRR's queries", all.wall.Seconds()/krr.Seconds(), 0.5),
 		atMost("CPU, against a tenth of the containers", all.cpu.Seconds()/tenth.cpu.Seconds(), 12),
 		atMost("memory, against a tenth of the containers", float64(all.memory)/float64(tenth.memory), 12))
+}
+
+// serverCPU returns the seconds of CPU that Prometheus has used. Unlike the elapsed time, they hardly depend on other load.
+func (c *cluster) serverCPU() (seconds float64, err error) {
+	resp, err := http.Get(c.prometheus + "/metrics")
+	if err != nil {
+		return 0, err
+	}
+	defer resp.Body.Close()
+	metrics, err := io.ReadAll(resp.Body)
+	if err != nil {
+		return 0, err
+	}
+	_, value, _ := strings.Cut(string(metrics), "\nprocess_cpu_seconds_total ")
+	_, err = fmt.Sscan(value, &seconds)
+	return seconds, err
 }
 
 // krrQueries ask what KRR's default strategy does for one container: the 95th percentile of its CPU rate, the peak of its memory, and the

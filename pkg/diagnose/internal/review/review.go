@@ -43,6 +43,8 @@ type Review struct {
 	*report.Review
 	// HistoryErr is why there is no history, or nil.
 	HistoryErr error
+	// Delivered are the fixes, for the caller to put into the report.
+	Delivered []Fix
 
 	options   Options
 	snap      *snapshot.Snapshot
@@ -55,13 +57,13 @@ type Review struct {
 // workload, but the review still has the others.
 func New(s *snapshot.Snapshot, o Options, deliver func([]check.Finding)) (*Review, error) {
 	sizer := sizes.New(s, o.Since, o.Until)
-	r := &Review{Review: &report.Review{Rows: []report.ReviewRow{}}, HistoryErr: sizer.Err, options: o, snap: s, sizer: sizer, checks: newChecks(s, sizer)}
+	r := &Review{Review: &report.Review{Rows: []report.ReviewRow{}, Fixes: []report.ReviewFix{}}, HistoryErr: sizer.Err, options: o, snap: s, sizer: sizer, checks: newChecks(s, sizer)}
 	if sizer.History != nil {
 		r.From = metav1.NewTime(sizer.History.From)
 		r.Until = metav1.NewTime(sizer.History.Until)
 	}
 	err := r.selectWorkloads()
-	r.Fixes = r.fixes(deliver)
+	r.Delivered = r.deliveredFixes(deliver)
 	sortWorkloads(r.workloads, o.SortBy)
 	for _, w := range r.workloads {
 		r.Rows = append(r.Rows, r.rowsOf(w)...)

@@ -106,9 +106,7 @@ func (r *Review) fixSummary(t tally, saving string) string {
 		changes = fmt.Sprintf("the %d changes", t.changed)
 	}
 	inSource := ""
-	if slices.ContainsFunc(r.Fixes, func(fix report.ReviewFix) bool {
-		return slices.ContainsFunc(fix.Remedy.Steps, func(step change.Step) bool { return step.InSource }) || fix.Remedy.Routed
-	}) {
+	if slices.ContainsFunc(r.Delivered, func(fix Fix) bool { return fix.Routed }) {
 		inSource = "For Helm or GitOps, -o wide has the place in the source."
 	}
 	return check.Sentences("Apply "+changes+" with -o patch.", saving, "No limit changes.", inSource)
@@ -117,11 +115,11 @@ func (r *Review) fixSummary(t tally, saving string) string {
 // warning returns the most severe harm of the fixes, and counts the others. The summary already says what Helm or GitOps would revert.
 func (r *Review) warning() string {
 	var all report.Cautions
-	seen := map[string]bool{}
-	for _, fix := range r.Fixes {
-		for _, caution := range fix.Remedy.Cautions.Harmful() {
-			if caution.Kind != report.CautionReverted && !seen[caution.Text] {
-				seen[caution.Text] = true
+	seen := map[report.Caution]bool{}
+	for _, fix := range r.Delivered {
+		for _, caution := range fix.Cautions.Harmful() {
+			if caution.Kind != report.CautionReverted && !seen[caution] {
+				seen[caution] = true
 				all = append(all, caution)
 			}
 		}
@@ -161,7 +159,7 @@ func (r *Review) evidence(isSimulated bool) string {
 	}
 	parts := []string{"likely from Prometheus"}
 	switch {
-	case len(r.Fixes) == 0:
+	case len(r.Delivered) == 0:
 		return parts[0]
 	case r.checks.outcome.Outcome == report.Admissible:
 		parts = append(parts, "checked locally")

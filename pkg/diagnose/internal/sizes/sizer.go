@@ -39,37 +39,37 @@ type Sizer struct {
 
 // New returns the sizer for the history of a snapshot in the duration since before until. Zero values mean all that is stored.
 func New(s *snapshot.Snapshot, since time.Duration, until time.Time) *Sizer {
-	z := &Sizer{
+	sizer := &Sizer{
 		snap: s, records: map[workload.Subject]*usage.Workload{}, workloads: map[workload.Subject]*facts.Workload{}, pods: map[workload.Subject][]*corev1.Pod{},
 		sizedByVPA: map[workload.Subject]bool{}, limitRanges: map[string][]corev1.LimitRange{}, sized: map[workload.Subject]*Workload{},
 	}
 	for object, stored := range facts.ReadWorkloads(s) {
 		if isSizedKind(object.Kind) {
-			z.workloads[subjectOf(object)] = stored
+			sizer.workloads[subjectOf(object)] = stored
 		}
 	}
 	pods, _ := s.Pods() // the caller reports a list that was not read
 	for i := range pods {
 		subject := usage.SubjectOf(&pods[i].ObjectMeta)
-		z.pods[subject] = append(z.pods[subject], &pods[i])
+		sizer.pods[subject] = append(sizer.pods[subject], &pods[i])
 	}
-	z.hpas, _ = facts.ReadHPAs(s)
+	sizer.hpas, _ = facts.ReadHPAs(s)
 	for _, target := range fix.VPATargets(s) {
-		z.sizedByVPA[subjectOf(target)] = true
+		sizer.sizedByVPA[subjectOf(target)] = true
 	}
 	ranges, _ := s.LimitRanges()
 	for _, limitRange := range ranges {
-		z.limitRanges[limitRange.Namespace] = append(z.limitRanges[limitRange.Namespace], limitRange)
+		sizer.limitRanges[limitRange.Namespace] = append(sizer.limitRanges[limitRange.Namespace], limitRange)
 	}
-	z.History, z.Err = usage.Read(s.File, since, until, z.targets)
-	if z.History != nil {
-		z.period = cmp.Or(since, z.History.Until.Sub(z.History.From))
-		z.Needed = neededFor(z.period)
-		for i := range z.History.Workloads {
-			z.records[z.History.Workloads[i].Subject()] = &z.History.Workloads[i]
+	sizer.History, sizer.Err = usage.Read(s.File, since, until, sizer.targets)
+	if sizer.History != nil {
+		sizer.period = cmp.Or(since, sizer.History.Until.Sub(sizer.History.From))
+		sizer.Needed = neededFor(sizer.period)
+		for i := range sizer.History.Workloads {
+			sizer.records[sizer.History.Workloads[i].Subject()] = &sizer.History.Workloads[i]
 		}
 	}
-	return z
+	return sizer
 }
 
 // Shared is like [New], but returns the same sizer to all callers with these arguments.
@@ -82,11 +82,11 @@ func Shared(s *snapshot.Snapshot, since time.Duration, until time.Time) *Sizer {
 }
 
 // RecordOf returns the history of a pod's workload, or nil.
-func (z *Sizer) RecordOf(pod *corev1.Pod) *usage.Workload {
-	if len(z.records) == 0 {
+func (sizer *Sizer) RecordOf(pod *corev1.Pod) *usage.Workload {
+	if len(sizer.records) == 0 {
 		return nil
 	}
-	return z.records[usage.SubjectOf(&pod.ObjectMeta)]
+	return sizer.records[usage.SubjectOf(&pod.ObjectMeta)]
 }
 
 func subjectOf(o change.Object) workload.Subject {
@@ -94,12 +94,12 @@ func subjectOf(o change.Object) workload.Subject {
 }
 
 // targets returns the workloads of the snapshot, and the other owners of its pods.
-func (z *Sizer) targets() []usage.Target {
+func (sizer *Sizer) targets() []usage.Target {
 	targets := usage.Targets{}
-	for subject, stored := range z.workloads {
+	for subject, stored := range sizer.workloads {
 		targets.Add(subject, &stored.Template.Spec, "")
 	}
-	for subject, pods := range z.pods {
+	for subject, pods := range sizer.pods {
 		for _, pod := range pods {
 			targets.Add(subject, &pod.Spec, pod.Name)
 		}
@@ -108,27 +108,27 @@ func (z *Sizer) targets() []usage.Target {
 }
 
 // Objects returns the workloads of the snapshot and the other owners of its pods, by namespace and name.
-func (z *Sizer) Objects() (out []change.Object) {
-	for _, target := range z.targets() {
+func (sizer *Sizer) Objects() (out []change.Object) {
+	for _, target := range sizer.targets() {
 		out = append(out, change.Object{Kind: target.Kind, Namespace: target.Namespace, Name: target.Name})
 	}
 	return out
 }
 
 // Of returns the sizes of a workload. Callers share the result.
-func (z *Sizer) Of(o change.Object) *Workload {
-	z.mu.Lock()
-	defer z.mu.Unlock()
+func (sizer *Sizer) Of(o change.Object) *Workload {
+	sizer.mu.Lock()
+	defer sizer.mu.Unlock()
 	subject := subjectOf(o)
-	if w := z.sized[subject]; w != nil {
+	if w := sizer.sized[subject]; w != nil {
 		return w
 	}
-	w := &Workload{Object: o, Stored: z.workloads[subject], HPA: z.hpas.Of(o)}
+	w := &Workload{Object: o, Stored: sizer.workloads[subject], HPA: sizer.hpas.Of(o)}
 	if w.Stored != nil {
 		w.Object = w.Stored.Object
 	}
-	w.Pods = slices.DeleteFunc(slices.Clone(z.pods[subject]), func(pod *corev1.Pod) bool { return !facts.IsActivePod(pod) })
-	z.size(w)
-	z.sized[subject] = w
+	w.Pods = slices.DeleteFunc(slices.Clone(sizer.pods[subject]), func(pod *corev1.Pod) bool { return !facts.IsActivePod(pod) })
+	sizer.size(w)
+	sizer.sized[subject] = w
 	return w
 }

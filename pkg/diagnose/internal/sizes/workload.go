@@ -16,10 +16,10 @@ import (
 var resources = []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory}
 
 // size fills in the containers of a workload.
-func (z *Sizer) size(w *Workload) {
-	record := z.records[subjectOf(w.Object)]
-	frozen := z.whyFrozen(w)
-	all := facts.ContainersOf(z.NextPod(w))
+func (sizer *Sizer) size(w *Workload) {
+	record := sizer.records[subjectOf(w.Object)]
+	frozen := sizer.whyFrozen(w)
+	all := facts.ContainersOf(sizer.NextPod(w))
 	sidecars := slices.DeleteFunc(slices.Clone(all), func(c facts.Container) bool { return !c.Sidecar })
 	for _, container := range append(slices.DeleteFunc(all, func(c facts.Container) bool { return c.Init }), sidecars...) {
 		c := Container{Name: container.Name, Sidecar: container.Sidecar}
@@ -28,7 +28,7 @@ func (z *Sizer) size(w *Workload) {
 		}
 		for _, name := range resources {
 			size := c.sizeOf(name)
-			*size = (&sizing{Sizer: z, Size: Size{Resource: name}, workload: w, record: record, container: container, history: c.History}).decide()
+			*size = (&sizing{Sizer: sizer, Size: Size{Resource: name}, workload: w, record: record, container: container, history: c.History}).decide()
 			if frozen != "" {
 				size.To = nil
 				size.Reason = frozen
@@ -43,7 +43,7 @@ func (z *Sizer) size(w *Workload) {
 			keepAll(w.SizesOf(name), HPAWouldScale)
 		}
 	}
-	z.keepRejected(w)
+	sizer.keepRejected(w)
 }
 
 func keepAll(all []*Size, reason report.Reason) {
@@ -54,11 +54,11 @@ func keepAll(all []*Size, reason report.Reason) {
 
 // NextPod returns the pod that the workload would create today: its template with the defaults of LimitRanges, and with the containers
 // and amounts that admission added to a present pod.
-func (z *Sizer) NextPod(w *Workload) *corev1.Pod {
+func (sizer *Sizer) NextPod(w *Workload) *corev1.Pod {
 	next := &corev1.Pod{}
 	if w.Stored != nil && w.Stored.Spec != nil {
 		next.Spec = *w.Stored.Spec.DeepCopy()
-		policy.ApplyDefaults(next, z.limitRanges[w.Namespace])
+		policy.ApplyDefaults(next, sizer.limitRanges[w.Namespace])
 	}
 	if len(w.Pods) == 0 {
 		return next
@@ -79,24 +79,24 @@ func (z *Sizer) NextPod(w *Workload) *corev1.Pod {
 }
 
 // ResizedPod returns [Sizer.NextPod] with the new requests.
-func (z *Sizer) ResizedPod(w *Workload) *corev1.Pod {
-	pod := z.NextPod(w)
-	for _, c := range w.Changes() {
-		amounts := facts.ResourcesIn(&pod.Spec, c.Container)
-		amounts.Requests = facts.MergeResourceLists(amounts.Requests, c.Own.Requests)
+func (sizer *Sizer) ResizedPod(w *Workload) *corev1.Pod {
+	pod := sizer.NextPod(w)
+	for _, edit := range w.Changes() {
+		amounts := facts.ResourcesIn(&pod.Spec, edit.Container)
+		amounts.Requests = facts.MergeResourceLists(amounts.Requests, edit.Own.Requests)
 	}
 	return pod
 }
 
 // whyFrozen returns why no request of the workload may change, or "".
-func (z *Sizer) whyFrozen(w *Workload) report.Reason {
+func (sizer *Sizer) whyFrozen(w *Workload) report.Reason {
 	var pod *corev1.Pod
 	if len(w.Pods) > 0 {
 		pod = w.Pods[0]
 	}
 	wasUpdatedByVPA := func(pod *corev1.Pod) bool { return pod.Annotations["vpaUpdates"] != "" }
 	switch {
-	case z.sizedByVPA[subjectOf(w.Object)] || slices.ContainsFunc(w.Pods, wasUpdatedByVPA):
+	case sizer.sizedByVPA[subjectOf(w.Object)] || slices.ContainsFunc(w.Pods, wasUpdatedByVPA):
 		return SizedByVPA
 	case pod != nil && facts.CustomResourceOwner(&pod.ObjectMeta) != nil:
 		return OwnedByOperator
@@ -163,12 +163,12 @@ func hpaWouldScale(w *Workload, name corev1.ResourceName) bool {
 }
 
 // keepRejected keeps the requests with which a LimitRange would reject the pod. Each is tried in turn, with those that passed before it.
-func (z *Sizer) keepRejected(w *Workload) {
-	ranges := z.limitRanges[w.Namespace]
+func (sizer *Sizer) keepRejected(w *Workload) {
+	ranges := sizer.limitRanges[w.Namespace]
 	if len(ranges) == 0 {
 		return
 	}
-	pod := z.NextPod(w)
+	pod := sizer.NextPod(w)
 	for i := range w.Containers {
 		amounts := facts.ResourcesIn(&pod.Spec, w.Containers[i].Name)
 		for _, size := range w.Containers[i].Sizes() {
