@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/report"
-	"github.com/noderes/kubectl-noderes/pkg/report/screen"
 	"github.com/noderes/kubectl-noderes/pkg/report/screen/compose"
 )
 
@@ -68,14 +67,18 @@ func writeReviewFixes(p *page, fixes []report.ReviewFix) {
 func ReviewMarkdown(w io.Writer, r report.Report) error {
 	var b strings.Builder
 	review := r.Review
-	markdownScreen(&b, screen.Screen{Title: review.Screen.Title, Headline: review.Screen.Headline})
+	s := *review.Screen
+	s.More = ""
+	b.WriteString("**" + markdownText(s.Title) + "**\n")
 	writeMarkdownTable(&b, tableOf(*compose.ReviewTable(review, false)))
-	markdownAction(&b, *review.Screen)
+	markdownAction(&b, s)
 	markdownIncomplete(&b, r)
 	if len(review.Fixes) > 0 {
 		writeCollapsed(&b, "The commands, and their undo", func() {
 			for _, fix := range review.Fixes {
-				markdownAction(&b, screen.Screen{Action: compose.FixOf(fix.Remedy).Rows()})
+				for _, row := range compose.FixOf(fix.Remedy).Rows() {
+					markdownRow(&b, row)
+				}
 				markdownUndo(&b, "Undo", fix.Remedy.Undo)
 			}
 		})
