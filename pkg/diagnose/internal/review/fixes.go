@@ -123,14 +123,14 @@ func withdraw(w *sizes.Workload, name corev1.ResourceName, reason report.Reason)
 // release identifies the workloads that one upgrade or commit changes.
 type release struct{ namespace, name string }
 
-// Fix is the fix of one workload, or of all workloads of a release.
-type Fix struct {
+// Change is the fix of one workload, or of all workloads of a release.
+type Change struct {
 	Workloads []report.Subject
 	check.Remedy
 }
 
 // deliveredFixes returns the fixes of all workloads. Those of one release are joined, so that its values change once.
-func (r *Review) deliveredFixes(deliver func([]check.Finding)) (fixes []Fix) {
+func (r *Review) deliveredFixes(deliver func([]check.Finding)) (fixes []Change) {
 	var findings []check.Finding
 	indexOf := map[release]int{}
 	for _, w := range r.workloads {
@@ -154,7 +154,7 @@ func (r *Review) deliveredFixes(deliver func([]check.Finding)) (fixes []Fix) {
 			remedy.Warn(report.CautionSideEffect, "HPAs were not read; one with a utilization target would change the replicas.")
 		}
 		indexOf[of] = len(fixes)
-		fixes = append(fixes, Fix{Workloads: []report.Subject{subject}})
+		fixes = append(fixes, Change{Workloads: []report.Subject{subject}})
 		findings = append(findings, check.Finding{Finding: report.Finding{Subject: subject}, Remedies: []check.Remedy{remedy}})
 	}
 	deliver(findings)

@@ -44,7 +44,7 @@ type Review struct {
 	// HistoryErr is why there is no history, or nil.
 	HistoryErr error
 	// Delivered are the fixes, for the caller to put into the report.
-	Delivered []Fix
+	Delivered []Change
 
 	options   Options
 	snap      *snapshot.Snapshot

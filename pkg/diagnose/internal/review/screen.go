@@ -106,7 +106,7 @@ func (r *Review) fixSummary(t tally, saving string) string {
 		changes = fmt.Sprintf("the %d changes", t.changed)
 	}
 	inSource := ""
-	if slices.ContainsFunc(r.Delivered, func(fix Fix) bool { return fix.Routed }) {
+	if slices.ContainsFunc(r.Delivered, func(fix Change) bool { return fix.Routed }) {
 		inSource = "For Helm or GitOps, -o wide has the place in the source."
 	}
 	return check.Sentences("Apply "+changes+" with -o patch.", saving, "No limit changes.", inSource)
