@@ -55,7 +55,8 @@ func (c *collector) readForReview(ctx context.Context, want Request) {
 		c.failed.record(ReviewedPods, podsErr)
 		return
 	}
-	if h, now := want.History, want.Now; h != nil {
+	if h := want.History; h != nil {
+		now := want.Now
 		c.work.Go(func() { c.collectUsage(ctx, h, now, scope.includes) })
 		c.work.Go(func() { c.readRequestHistory(ctx, Request{History: h, Now: now}, scope.Namespace) })
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/sizes"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -18,7 +19,7 @@ import (
 func (r *Review) RequestEdits() (edits []change.Edit) {
 	for _, w := range r.workloads {
 		for _, resources := range w.Changes() {
-			edits = append(edits, change.SetResources(w.Object, resources).Edits()...)
+			edits = append(edits, fix.SetRequests(w.Stored, nil, []change.Resources{resources}).Steps.Edits()...)
 		}
 	}
 	return edits
