@@ -58,7 +58,6 @@ func (s *search) mainBlocker(after *forecast) *report.PlanKept {
 	narrowed.verdicts = func() ([]*placement.Verdict, []*placement.GroupVerdict) { return ofKarpenter, inGroups }
 	for _, cause := range s.keptNodesByCause(&narrowed) {
 		if isWorthExplaining(cause) {
-			cause.Name = scaledown.NameOfKey(s.cluster, cause.Key)
 			return &cause
 		}
 	}

@@ -48,7 +48,7 @@ func describeSaving(saving *report.ReviewSaving) string {
 		return cmp.Or(effect, "That frees no node.")
 	}
 	return fmt.Sprintf("%s %s %s (%s: %s); see plan.", cmp.Or(effect, "That frees no node yet."), check.Plural(kept.Nodes, "node"),
-		check.Verb(kept.Nodes, "is blocked", "are blocked"), kept.Summary, cmp.Or(kept.Name, kept.Key))
+		check.Verb(kept.Nodes, "is blocked", "are blocked"), kept.Summary, kept.Key)
 }
 
 // effectOf says how the nodes and their cost change, or returns "" if they do not.
