@@ -32,15 +32,20 @@ func findKernelLine(text []byte) [][]byte {
 // logSniffBytes is how much of a text is searched for a kubelet log line.
 const logSniffBytes = 64 << 10
 
+// findKubeletLine returns the submatches of kubeletLine for a line near the start of text, or nil if there is none.
+func findKubeletLine(text []byte) [][]byte {
+	return kubeletLine().FindSubmatch(unwrap.WithoutClientLog(text[:min(logSniffBytes, len(text))]))
+}
+
 // IsLog reports whether a text has lines of a kubelet's or a kernel's log.
 func IsLog(text []byte) bool {
-	return kubeletLine().Match(text[:min(logSniffBytes, len(text))]) || findKernelLine(text) != nil
+	return findKubeletLine(text) != nil || findKernelLine(text) != nil
 }
 
 // AddLog adds a kubelet log, a kernel log or a journal with both to the snapshot. It stores the log under [Builder.NodeOfLog], or
 // else under node, and returns that name. It returns "" if data is not such a log.
 func (b *Builder) AddLog(data []byte, node string) (string, error) {
-	byKubelet := kubeletLine().FindSubmatch(data[:min(logSniffBytes, len(data))])
+	byKubelet := findKubeletLine(data)
 	byKernel := findKernelLine(data)
 	if byKubelet == nil && byKernel == nil {
 		return "", nil
@@ -61,7 +66,7 @@ func (b *Builder) AddLog(data []byte, node string) (string, error) {
 // so an unknown host gives way to the node of an added pod whose UID or container ID is in the log.
 func (b *Builder) NodeOfLog(data []byte) string {
 	start := data[:min(logSniffBytes, len(data))]
-	host := firstHostName(kubeletLine().FindSubmatch(start), findKernelLine(data), nodeAttribute().FindSubmatch(start))
+	host := firstHostName(findKubeletLine(data), findKernelLine(data), nodeAttribute().FindSubmatch(start))
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	pods := b.objects.lists["Pod"]

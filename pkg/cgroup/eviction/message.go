@@ -62,7 +62,7 @@ var (
 	lowPattern       = lazyregexp.New(`^The node was low on resource: (?:([A-Za-z][A-Za-z0-9./-]*)\.|(memory|ephemeral-storage|inodes|pids)\b)`)
 	thresholdPattern = lazyregexp.New(`(?i:Threshold(?: quantity)?):?\s+(` + quantity + `)[,;]?\s+(?i:available):?\s+` + lastQuantity)
 	consumerPattern  = lazyregexp.New(`(Container|Pod) ([a-z0-9][a-z0-9.-]*) was using (` + quantity + `),?\s+(?:request is|which exceeds its request of) ` + lastQuantity)
-	conditionPattern = lazyregexp.New(`^(?:Pod (?:was rejected: )?)?The node (?:had condition|was low on resource): \[([A-Za-z ]+)\]\.`)
+	conditionPattern = lazyregexp.New(`^(?:Pod (?:was rejected: )?)?The node (?:had condition|was low on resource): \[([A-Za-z ]+)\]`)
 	emptyDirPattern  = lazyregexp.New(`^Usage of EmptyDir volume "([^"]+)" exceeds the limit "([^"]+)"\.`)
 	podPattern       = lazyregexp.New(`(?i)^pod ephemeral local storage usage exceeds the total limit of containers ([0-9A-Za-z+-]+(?:\.[0-9A-Za-z+-]+)?)\.?(?: |$)`)
 	// Kubelets 1.8 to 1.10 name neither volume nor container, and print a quantity as its parts.

@@ -40,6 +40,9 @@ func CompleteStatus(pod *corev1.Pod, events []corev1.Event) {
 			return
 		}
 	}
+	if i := slices.IndexFunc(events, func(e corev1.Event) bool { return e.Reason == noScaleUp }); i >= 0 { // only an unschedulable pod gets it
+		setStatusFromEvent(pod, corev1.Event{Reason: failedScheduling, Message: events[i].Message})
+	}
 }
 
 // endsPod reports whether the kubelet evicted or rejected the pod.
@@ -69,7 +72,7 @@ func setStatusFromEvent(pod *corev1.Pod, e corev1.Event) bool {
 		status.Phase = corev1.PodFailed
 		status.Reason = e.Reason
 		status.Message = "Pod was rejected: " + e.Message
-	case e.Reason == "FailedScheduling":
+	case e.Reason == failedScheduling:
 		status.Phase = corev1.PodPending
 		pod.Spec.NodeName = ""
 		status.Conditions = []corev1.PodCondition{{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: corev1.PodReasonUnschedulable, Message: e.Message}}

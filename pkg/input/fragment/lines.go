@@ -13,45 +13,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
-// figuresLine starts a further line of an eviction message that someone has broken at its sentences.
-const (
-	figuresLine    = `[ \t]*(?:Threshold|[Aa]vailable:|(?:Container|Pod) \S+ was using )`
-	furtherFigures = `(?:\n` + figuresLine + `.*){0,64}`
-)
-
-var startsWithFigures = lazyregexp.New(`\A` + figuresLine)
-
-// ContinuesMessage reports whether a text can be the rest of a message that [HasLines] found.
-func ContinuesMessage(text []byte) bool { return startsWithFigures().Match(text) }
-
-type message struct {
-	pattern lazyregexp.Regexp
-	reason  string
-	hints   []string
-}
-
-// findIn returns the first such message in a text as an event.
-func (m message) findIn(text string) (corev1.Event, bool) {
-	at := m.pattern().FindStringSubmatchIndex(text)
-	if at == nil {
-		return corev1.Event{}, false
-	}
-	words := strings.Join(strings.Fields(text[at[0]:at[1]]), " ")
-	return corev1.Event{Reason: string(m.pattern().ExpandString(nil, m.reason, text, at)), Message: strings.TrimRight(words, "*`\"' ")}, true
-}
-
-// messages are those of the kubelet and the scheduler that imply their reason. People quote them alone.
-var messages = []message{
-	{lazyregexp.New(`The node was low on resource: (?:[a-z-]+\.|memory|ephemeral-storage|inodes|pids).*` + furtherFigures + `|(?:Pod ephemeral local storage usage|Usage of EmptyDir volume "[^"]+") exceeds the .*`), "Evicted", []string{"low on resource", "exceeds the"}},
-	{lazyregexp.New(`SMT Alignment Error: .*`), "SMTAlignmentError", []string{"SMT"}},
-	{lazyregexp.New(`Resources cannot be allocated with Topology locality`), "TopologyAffinityError", []string{"Topology"}},
-	{lazyregexp.New(`Allocate failed due to .*|requested number of devices unavailable for .*|not enough cpus available to satisfy request.*`),
-		"UnexpectedAdmissionError", []string{"Allocate failed", "devices unavailable", "not enough cpus"}},
-	{lazyregexp.New(`Predicate NodeAffinity failed.*`), "NodeAffinity", []string{"NodeAffinity"}},
-	{lazyregexp.New(`Node didn't have enough resource: (\S+), requested: .*`), "OutOf$1", []string{"enough resource"}},
-	{lazyregexp.New(`\b0/[0-9]+ nodes are available: .*`), "FailedScheduling", []string{"nodes are available"}},
-}
-
 // killedRow is a row of kubectl get pods.
 var killedRow = lazyregexp.New(`(?m)^[ \t]*(?:([a-z0-9-]+)[ \t]+)?([a-z0-9][a-z0-9.-]*)[ \t]+[0-9]+/[0-9]+[ \t]+(OOMKilled|Evicted|OutOf\S+|` +
 	strings.Join(rejections, "|") + `)[ \t]+([0-9]{1,9})\b`)
@@ -59,7 +20,7 @@ var killedRow = lazyregexp.New(`(?m)^[ \t]*(?:([a-z0-9-]+)[ \t]+)?([a-z0-9][a-z0
 // HasLines reports whether [Set.AddLines] finds anything in a text.
 func HasLines(text string) bool {
 	data := []byte(text)
-	for _, m := range messages {
+	for _, m := range slices.Concat(messages, pendingMessages, nodeMessages) {
 		if unwrap.FindNear(m.pattern(), data, m.hints...) != nil {
 			return true
 		}
@@ -91,17 +52,6 @@ func (s *Set) AddLines(text string) {
 			s.AddPod(podOfEvents(metav1.ObjectMeta{Namespace: row[1], Name: row[2]}, []corev1.Event{{Reason: row[3]}}), nil)
 		}
 	}
-}
-
-// addMessages adds a pod for each known event message in a text, and reports whether there is one.
-func (s *Set) addMessages(text string) (found bool) {
-	for _, m := range messages {
-		if event, ok := m.findIn(text); ok {
-			s.AddPod(podOfEvents(metav1.ObjectMeta{}, []corev1.Event{event}), nil)
-			found = true
-		}
-	}
-	return found
 }
 
 // addKill records an OOMKilled row of kubectl get pods. The row does not name the container, so an unknown one gets the status. Repeated

@@ -16,8 +16,8 @@ const configKind = "KubeletConfiguration"
 var placementFields = []string{"cpuManagerPolicy", "memoryManagerPolicy", "topologyManagerPolicy", "reservedSystemCPUs"}
 
 var (
-	// boundary matches a document separator, a code fence, an HTML tag and a shell prompt.
-	boundary   = lazyregexp.New("^(?:---|--[^a-z\\s]\\S*$|--boundary|Content-Type:|\x00|```|~~~|</?\\w+>|\\{(?:code|noformat)|EOF$|cat .*<<|[$%❯] |\\[.*\\][$#] |[\\w.-]+@\\S*[$#] )")
+	// boundary matches what separates documents in YAML, MIME, XML and shell scripts.
+	boundary   = lazyregexp.New("^(?:---|--[^a-z\\s]\\S*$|--boundary|Content-Type:|\x00|</?\\w+>|EOF$|cat .*<<)")
 	notContent = lazyregexp.New(`^\s*(?:#|$)|^(?:[A-Z*]\S*|[a-z]+) \S|^[A-Z*]\S*[:.!]$`)
 	jsonConfig = lazyregexp.New(`"kubeletconfig"\s*:|"kind"\s*:\s*"` + configKind)
 )

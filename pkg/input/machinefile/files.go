@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc/cpuset"
+	"github.com/noderes/kubectl-noderes/pkg/input/safeyaml"
 	"github.com/noderes/kubectl-noderes/pkg/input/unwrap"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
@@ -73,15 +74,16 @@ func (f *Files) Extract(name string, data []byte) (rest []byte, found bool) {
 	}
 	original := splitLines(text)
 	lines := cleanLines(original)
+	parts := unwrapLines(lines)
 	var configs []located[source]
 	f.errs = slices.Concat(f.errs,
-		take(&f.lscpus, name, findLscpu(lines), parseLscpu),
-		take(&f.numactls, name, findNumactl(lines), parseNumactl),
-		take(&configs, name, findConfigs(lines), func(part section) (source, error) { return parseConfig(name, part) }))
+		take(&f.lscpus, name, findIn(parts, findLscpu), parseLscpu),
+		take(&f.numactls, name, findIn(parts, findNumactl), parseNumactl),
+		take(&configs, name, findIn(parts, findConfigs), func(part section) (source, error) { return parseConfig(name, part) }))
 	for _, config := range configs {
 		f.sources = append(f.sources, config.value)
 	}
-	others := searchFile(name, lines)
+	others := searchFile(name, lines, parts)
 	f.sources = append(f.sources, others.sources...)
 	f.addMention(others)
 	if !slices.Contains(lines, taken) {
@@ -95,9 +97,9 @@ func (f *Files) Extract(name string, data []byte) (rest []byte, found bool) {
 	return []byte(strings.Join(original, "\n")), true
 }
 
-func searchFile(name string, lines []string) *search {
+func searchFile(name string, lines []string, parts []section) *search {
 	found := &search{file: name, unused: map[string]bool{}}
-	found.searchLines(lines, position{})
+	found.searchLines(lines, findIn(parts, findDocuments), position{})
 	return found
 }
 
@@ -106,7 +108,8 @@ func (f *Files) Mention(name string, text []byte) {
 	if !mayHaveSettings(string(text)) {
 		return
 	}
-	found := searchFile(name, cleanLines(splitLines(text)))
+	lines := cleanLines(splitLines(text))
+	found := searchFile(name, lines, unwrapLines(lines))
 	for _, one := range found.sources {
 		found.mention(NamedSettings(fmt.Sprint(one.fields)))
 	}
@@ -165,7 +168,7 @@ func take[T any](into *[]located[T], name string, sections []section, parse func
 }
 
 func splitLines(text []byte) []string {
-	return strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(text)), "\n")
+	return strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n", "\u2028", "\n", "\u0085", "\n").Replace(string(text)), "\n")
 }
 
 var quoteOrColor = lazyregexp.New(`^(?:> ?)+|\x1b\[[0-9;]*[mK]`)
@@ -180,6 +183,30 @@ func cleanLines(lines []string) []string {
 		clean[i] = strings.TrimRight(strings.ReplaceAll(line, "\u00a0", " "), " \t"+taken)
 	}
 	return clean
+}
+
+// unwrapLines returns the parts of a text between its prompts and code fences. It removes, in place, the fences that touch their lines.
+func unwrapLines(lines []string) (parts []section) {
+	text := []byte(strings.Join(lines, "\n"))
+	if safeyaml.CheckSyntax(text) == nil && !unwrap.Misleading(text) { // a fence is then a part of a value
+		return []section{{lines, 0}}
+	}
+	for _, part := range unwrap.Parts(text) {
+		start := part.Line - 1
+		end := start + copy(lines[start:], part.Lines)
+		parts = append(parts, section{lines[start:end], start})
+	}
+	return parts
+}
+
+// findIn returns the sections that find returns for each of the parts.
+func findIn(parts []section, find func(lines []string) []section) (sections []section) {
+	for _, part := range parts {
+		for _, found := range find(part.lines) {
+			sections = append(sections, section{found.lines, part.start + found.start})
+		}
+	}
+	return sections
 }
 
 // Found reports whether any text described a machine, even if it could not be parsed.

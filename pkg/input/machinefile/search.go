@@ -90,10 +90,10 @@ func (s *search) mention(fields []string) {
 // keptKinds are objects that other readers need too.
 var keptKinds = []string{"ConfigMap", "EC2NodeClass", "AKSNodeClass", "NodePool", "List"}
 
-// searchLines searches each YAML or JSON document, and then the other lines. It takes the documents that only wrap settings.
-func (s *search) searchLines(lines []string, at position) {
+// searchLines searches the YAML or JSON documents among the lines, and then the other lines. It takes the documents that only wrap settings.
+func (s *search) searchLines(lines []string, documents []section, at position) {
 	others := slices.Clone(lines)
-	for _, part := range findDocuments(lines) {
+	for _, part := range documents {
 		text := strings.Join(part.lines, "\n")
 		document := parseCollection(text)
 		if document == nil {
@@ -201,7 +201,8 @@ func (s *search) searchString(text string, at position, flags flagValues) {
 		text = commentOrLabels().ReplaceAllString("--"+strings.TrimLeft(text, "-"), "")
 		s.addCommandLine(text, flags)
 	case strings.ContainsAny(text, " \n{") && mayHaveSettings(text):
-		s.searchLines(cleanLines(splitLines([]byte(text))), at.below(""))
+		lines := cleanLines(splitLines([]byte(text)))
+		s.searchLines(lines, findDocuments(lines), at.below(""))
 	default:
 		s.mention(NamedSettings(text))
 	}

@@ -12,6 +12,7 @@ import (
 	"io"
 	"strings"
 
+	"github.com/noderes/kubectl-noderes/pkg/input/unwrap"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
@@ -88,8 +89,8 @@ const (
 // jsonStart distinguishes JSON from YAML's flow style and from a kernel log's time stamp.
 var jsonStart = lazyregexp.New(`^(?:\{\s*["}]|\[\s*[{\]])`)
 
-// readAll reads the top-level JSON values and YAML documents until the input ends or an error occurs. It skips separators, comments and
-// container logs.
+// readAll reads the top-level JSON values and YAML documents until the input ends or an error occurs. It skips separators, comments, and
+// the logs of containers and of kubectl.
 func (s *stream) readAll(t *text) {
 	for s.err == nil {
 		indent, more := t.skipSpace()
@@ -104,7 +105,7 @@ func (s *stream) readAll(t *text) {
 		case !s.foundObject && bytes.IndexByte(start, 0) >= 0:
 			s.emit(Item{Line: t.line, Err: errors.New("not text: it holds a zero byte")})
 			return
-		case start[0] == '#', bytes.HasPrefix(start, []byte(dumpEnd)):
+		case start[0] == '#', bytes.HasPrefix(start, []byte(dumpEnd)), unwrap.IsClientLog(start):
 			t.readLine()
 		case bytes.HasPrefix(start, []byte(logsStart)):
 			s.skipLogs(t)

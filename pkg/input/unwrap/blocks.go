@@ -20,14 +20,28 @@ type Block struct {
 }
 
 // Blocks splits a decoded text into blocks of data and prose, without code fences, quote marks and shell prompts.
-func Blocks(text []byte) []Block {
+func Blocks(text []byte) (blocks []Block) {
+	for _, part := range Parts(text) {
+		blocks = appendBlocks(blocks, part.Lines, part.Line)
+	}
+	return blocks
+}
+
+// Part is what stands between two wrappers, whether data or prose. Line is the number of its first line in the whole text.
+type Part struct {
+	Lines []string
+	Line  int
+}
+
+// Parts is like [Blocks], for a reader that finds its data among prose by itself.
+func Parts(text []byte) []Part {
 	var s splitter
 	for i, line := range strings.Split(Normalize(string(text)), "\n") {
 		s.lineNumber = i + 1
 		s.read(line)
 	}
 	s.flush()
-	return s.blocks
+	return s.parts
 }
 
 const noBreakSpace = "\u00a0"
@@ -62,7 +76,7 @@ func Normalize(text string) string {
 
 // splitter collects the lines between two wrappers.
 type splitter struct {
-	blocks     []Block
+	parts      []Part
 	lineNumber int
 
 	lines     []string
@@ -194,18 +208,24 @@ func (s *splitter) add(line string) {
 	s.lines = append(s.lines, line)
 }
 
-// flush turns the collected lines into blocks, one or more for each command's output.
+// flush turns the collected lines into parts, one for each command's output.
 func (s *splitter) flush() {
 	lines := withoutMargin(s.lines)
 	from := 0
 	s.lines = nil
 	for i := range lines {
-		if isPrompt(lines[i:]) {
-			s.blocks = appendBlocks(s.blocks, lines[from:i], s.firstLine+from)
+		if isOfTerminal(lines, i) {
+			s.addPart(lines[from:i], s.firstLine+from)
 			from = i + 1
 		}
 	}
-	s.blocks = appendBlocks(s.blocks, lines[from:], s.firstLine+from)
+	s.addPart(lines[from:], s.firstLine+from)
+}
+
+func (s *splitter) addPart(lines []string, first int) {
+	if len(lines) > 0 {
+		s.parts = append(s.parts, Part{Lines: lines, Line: first})
+	}
 }
 
 func isBlank(line string) bool { return strings.TrimSpace(line) == "" }
@@ -246,27 +266,4 @@ func removeSharedIndent(lines []string) {
 	for i, line := range lines {
 		lines[i] = line[min(max(margin, 0), indentOf(line)):]
 	}
-}
-
-const commands = `(?:sudo |watch )?(?:kubectl|kubecolor|oc|k|kc|kd|kg|helm|kustomize|cat|journalctl|dmesg|talosctl|microk8s|k3s|minikube)(?:\.exe|\.kubectl)?(?: |$)`
-
-var (
-	// prompt matches "$ x", "me@host:~$ x", "[me@host dir]# x", "PS C:\> x", "host% kubectl" and a kubectl command alone.
-	prompt = lazyregexp.New(`^(?:[$%❯➜λ](?: |$)|(?:\(\S+\) )?(?:\[[\w.-]+@[^\]]*\]|[\w.-]+@[\w.-]+[: ][^$#%]{0,80})[$#%](?: |$)|(?:PS )?[A-Z]:\\[^>]*>|` +
-		`(?:[^#\s"{][^"]{0,80}?)?(?:[$%>❯»]|\S#) ?` + commands + `|(?:sudo )?(?:kubectl|oc|helm|kustomize|journalctl) [a-z-])`)
-	rootPrompt   = lazyregexp.New(`^# ?` + commands)
-	beginsObject = lazyregexp.New(`^(?:apiVersion:|kind:|Name:|---|\{)`)
-)
-
-// isPrompt reports whether the first line is a shell prompt or command. A root prompt ("#") also looks like a YAML comment, so it counts
-// only if an object follows.
-func isPrompt(lines []string) bool {
-	line := lines[0]
-	if isBlank(line) || indentOf(line) > 0 || dataKey().MatchString(line) {
-		return false
-	}
-	if line[0] == '#' {
-		return rootPrompt().MatchString(line) && len(lines) > 1 && beginsObject().MatchString(lines[1])
-	}
-	return prompt().MatchString(strings.Trim(line, "`"))
 }

@@ -1,5 +1,5 @@
 // Package unwrap finds the data in a text that was copied from a terminal, an issue or a chat. It removes Markdown fences, HTML tags
-// such as <details>, shell prompts, quote marks, colors and no-break spaces, and separates prose from data.
+// such as <details>, shell prompts, kubectl's own log lines, quote marks, colors and no-break spaces, and separates prose from data.
 package unwrap
 
 import (
@@ -65,10 +65,10 @@ func Clean(data []byte) ([]byte, error) {
 	return text, nil
 }
 
-// Misleading reports whether a parser could accept the text but misread it. That is so if it starts with a Jira fence, which is a valid
-// YAML mapping, if its lines end in CR alone, or if it is mostly indented with no-break spaces, which YAML reads as part of the key.
+// Misleading reports whether a parser could accept the text but misread it. That is so if it starts with a Jira fence or <pre>, which is
+// valid YAML, if its lines end in CR alone, or if it is mostly indented with no-break spaces, which YAML reads as part of the key.
 func Misleading(text []byte) bool {
-	if bytes.HasPrefix(text, []byte("{code")) || bytes.HasPrefix(text, []byte("{noformat}")) {
+	if bytes.HasPrefix(text, []byte("{code")) || bytes.HasPrefix(text, []byte("{noformat}")) || bytes.HasPrefix(text, []byte("<pre")) {
 		return true
 	}
 	if bytes.Count(text, []byte("\r")) > 2*bytes.Count(text, []byte("\n"))+1 {

@@ -93,3 +93,11 @@ func TestFindNearAgreesWithThePattern(t *testing.T) {
 		}
 	}
 }
+
+func TestLastLineOfAnOutputIsNoPrompt(t *testing.T) {
+	for _, text := range []string{"max 100000\n$ cat cpu.stat\n", "❯ cat cpu.max\nmax 100000\n❯\n", "The node had condition: [DiskPressure]\n❯\n"} {
+		if blocks := Blocks([]byte(text)); len(blocks) != 1 {
+			t.Errorf("%q: got %d blocks, want the output", text, len(blocks))
+		}
+	}
+}

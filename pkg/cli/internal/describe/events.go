@@ -22,10 +22,13 @@ type event struct {
 
 const eventAge = `([0-9][0-9smhdy]*|<\w+>)(?: \(x([0-9]{1,9}) over (\S+)\))?`
 
+// maskedName is a name of which someone may have replaced a part with words in brackets.
+const maskedName = `(?:<[^<>]{1,60}>|\[[^\[\]]{1,60}\]|\{[^{}]{1,60}\}|\([^()]{1,60}\)|\S)+`
+
 var (
 	// describedRow is an event of kubectl describe, and listedRow one of kubectl get events or kubectl events.
 	describedRow = lazyregexp.New(`^\s*(Normal|Warning)\s+(\S+)\s+` + eventAge + `(\s.*)?$`)
-	listedRow    = lazyregexp.New(`^\s*(?:([a-z0-9-]+)\s+)??` + eventAge + `\s+(Normal|Warning)\s+(\S+)\s+([A-Za-z]+)/(\S+)\s*(.*)$`)
+	listedRow    = lazyregexp.New(`^\s*(?:([a-z0-9-]+)\s+)??` + eventAge + `\s+(Normal|Warning)\s+(\S+)\s+([A-Za-z]+)/(` + maskedName + `)\s*(.*)$`)
 	eventHeader  = lazyregexp.New(`^\s*(?:Type\s+Reason\s+Age\s|----\s+------\s+----\s+----\s|(?:NAMESPACE\s+)?LAST SEEN\s+TYPE\s)`)
 	fieldPath    = lazyregexp.New(`^(spec\.\w+\{[^}]+\}): `)
 	columnGap    = lazyregexp.New(`\t+| {2,}`)

@@ -32,6 +32,11 @@ var Layers = [][]Wrapper{
 		around("prompt", "$ kubectl get pod api -o yaml\n", ""),
 		around("prompt with a host", "dev@laptop:~/shop$ kubectl describe pod api\n", "dev@laptop:~/shop$\n"),
 		around("prompt of root", "[root@cp-1 ~]# cat input\n", "[root@cp-1 ~]# \n"),
+		around("prompt of two lines", "~ on ☸ prod (shop)\n❯ cat input\n", "\n~ on ☸ prod (shop)\n❯ \n"),
+		around("prompt with a directory", "infra on main\n❯ cat input\n", "\ninfra took 3s\n❯\n"),
+		around("prompt in a frame", "╭─ ~/infra main\n╰─❯ cat input\n", "╭─ ~/infra main\n"),
+		around("Git Bash", "dev@laptop MINGW64 ~/infra (main)\n$ cat input\n", "\ndev@laptop MINGW64 ~/infra (main)\n$\n"),
+		around("log of kubectl", "E0104 10:00:01.123456    4242 memcache.go:287] couldn't get resource list for metrics.k8s.io/v1beta1\n", ""),
 		around("PowerShell", `PS C:\Users\dev> kubectl get pod api`+"\n", ""),
 	},
 	{

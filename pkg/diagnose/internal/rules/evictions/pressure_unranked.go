@@ -56,7 +56,7 @@ func pressureWithoutRanking(n *facts.Node) []check.Finding {
 	if len(out) > 0 {
 		return out
 	}
-	return slices.Concat(outOfDisk(n), recentPressureFromEvents(n), pressureFromLog(n), imageGCInsufficient(n), imageGCFailing(n))
+	return slices.Concat(outOfDisk(n), recentPressureFromEvents(n), pressureFromLog(n), pressureFromConditionEvents(n), imageGCInsufficient(n), imageGCFailing(n))
 }
 
 // describeUnrankedDiskPressure sets the headline, figures and fixes of a finding about DiskPressure.
@@ -246,6 +246,11 @@ func recentPressureFromEvents(n *facts.Node) []check.Finding {
 	f.State = "was short"
 	f.Headline = fmt.Sprintf("the node was low on %s; the pressure has cleared", nodepressure.ResourceDisplayName(evicted.Resource))
 	f.Figures = []report.Figure{{Name: "last", Label: screen.When, Prefix: "last: ", Text: n.Clocks([]time.Time{facts.LastSeen(last)})}}
+	if facts.LastSeen(last).IsZero() { // a pasted event shows neither when that was, nor whether it is over
+		f.Headline = "the node was low on " + nodepressure.ResourceDisplayName(evicted.Resource)
+		f.Summary = check.Capitalize(f.Headline) + ". The kubelet reclaimed unused resources or evicted pods."
+		f.Figures = nil
+	}
 	if e, ok := imageGCEvent(n); ok && evicted.IsForDisk() {
 		f.Because = append(f.Because, e)
 		f.Figures = append(f.Figures, imageGCFigure)
