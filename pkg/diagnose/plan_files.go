@@ -1,7 +1,9 @@
 package diagnose
 
 import (
+	"bytes"
 	"cmp"
+	"path/filepath"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -14,7 +16,9 @@ import (
 	karpenterrules "github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/proposed"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/scan"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/input/revision"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -30,10 +34,11 @@ func planFiles(s *snapshot.Snapshot, p PlanOptions, o Options) (report.Report, e
 	result, err := pullrequest.Check(pullrequest.Question{
 		Cluster: state.Cluster, Request: p.Files, Options: p, KarpenterVersion: o.Shrink.KarpenterVersion,
 		Rules: pullrequest.Rules{
-			Spec:     func(pod *corev1.Pod) []report.Finding { return specFindings(s, pod, o) },
-			Rollout:  func(rollout *pullrequest.Rollout) []check.Finding { return check.Apply(proposed.RolloutRules, rollout) },
-			Pool:     func(pool *pullrequest.PoolForecast) []check.Finding { return check.Apply(proposed.PoolRules, pool) },
-			Blockers: blockerFinder,
+			Spec:      func(pod *corev1.Pod) []report.Finding { return specFindings(s, pod, o) },
+			Manifests: func(files []revision.Manifest) []report.Finding { return manifestFindings(files, o) },
+			Rollout:   func(rollout *pullrequest.Rollout) []check.Finding { return check.Apply(proposed.RolloutRules, rollout) },
+			Pool:      func(pool *pullrequest.PoolForecast) []check.Finding { return check.Apply(proposed.PoolRules, pool) },
+			Blockers:  blockerFinder,
 			Settings: func(cluster *scaledown.Cluster, pools []karpenter.NodePool) (map[string][]report.Finding, error) {
 				return poolFindings(s, cluster, pools, o)
 			},
@@ -62,6 +67,34 @@ func specFindings(s *snapshot.Snapshot, pod *corev1.Pod, o Options) []report.Fin
 		problems[i].ShortFix = cmp.Or(newValuesText(problem), problem.ShortFix)
 	}
 	return problems
+}
+
+// manifestFindings returns the mistakes that get a row in a scan of the files.
+func manifestFindings(files []revision.Manifest, o Options) (mistakes []report.Finding) {
+	builder := snapshot.NewBuilder()
+	for i := range files {
+		file := &files[i]
+		if file.Role() == revision.Ignored && file.Kind != "ConfigMap" {
+			continue
+		}
+		builder.InFolder(cmp.Or(file.Overlay, filepath.Dir(file.File)))
+		// The comparison reports an object that is invalid, or has a variable.
+		_, _ = builder.AddObjects(bytes.NewReader(file.JSON), cmp.Or(file.Overlay, file.File), "")
+	}
+	builder.Gap(snapshot.Gap{Path: "cluster", Reason: snapshot.ReasonNotCollected}) // only then does a snapshot have templates
+	s, err := builder.Build(snapshot.Manifest{})
+	if err != nil {
+		return nil
+	}
+	pods, _ := manifestPods(s)
+	for _, pod := range pods {
+		r := judgeManifest(pod.snap, pod.Pod, o, false)
+		for _, row := range scan.Rank([]scan.Judged{{Report: r, Of: manifestSubject(pod.Pod)}}, o.At, &report.Scan{}) {
+			row.ShortFix = cmp.Or(newValuesText(row), row.ShortFix)
+			mistakes = append(mistakes, row)
+		}
+	}
+	return mistakes
 }
 
 // newValuesText returns the first fix of a finding as the values to write in the manifest, or "" if it has none.

@@ -7,7 +7,7 @@
 //
 // Package revision compares the files with those of --base, and knows no cluster. Package diff drops what is unchanged, and says what is
 // not known. Package podfit says whether a pod fits, and "unknown" never passes. rules/proposed has the rules about what does not exist
-// yet, such as the next pod of a changed workload.
+// yet, such as the next pod of a changed workload. The rules of scan also run on the files of both revisions, which covers ConfigMaps.
 //
 // The next pod stays on its predecessor's node if it fits, and otherwise the simulator schedules it. Cluster Autoscaler grows the group
 // with the smallest nodes that fit, up to its maximum. A DaemonSet's pod preempts pods of a lower priority. More replicas do not lower the

@@ -72,6 +72,26 @@ func (a *assessment) checkRollouts(rollouts []*Rollout) {
 	}
 }
 
+// checkManifests reports what a scan finds only in the files after the change, unless the simulation has found it too. That covers the
+// objects that configure a workload which is itself unchanged.
+func (a *assessment) checkManifests(before, after []revision.Manifest) {
+	found := a.Rules.Manifests(after)
+	if len(found) == 0 {
+		return
+	}
+	subject := func(finding report.Finding) []string { return []string{fmt.Sprint(finding.Subject)} }
+	simulated := slices.Clone(a.findings)
+	for _, finding := range addedFindings(a.Rules.Manifests(before), found, subject) {
+		isReported := slices.ContainsFunc(simulated, func(other report.Finding) bool {
+			sameNamespace := finding.Subject.Namespace == "" || finding.Subject.Namespace == other.Subject.Namespace
+			return other.Code == finding.Code && other.Subject.Name == finding.Subject.Name && sameNamespace
+		})
+		if !isReported {
+			a.addTitledFinding(finding.Subject, finding)
+		}
+	}
+}
+
 // checkUsageWasRead adds a gap for a lower memory limit that no rule could compare with usage.
 func (a *assessment) checkUsageWasRead(rollout *Rollout) {
 	if rollout.PeakUsage == nil {

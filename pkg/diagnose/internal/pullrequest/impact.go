@@ -23,6 +23,8 @@ import (
 type Rules struct {
 	// Spec judges a pod by its spec alone.
 	Spec func(*corev1.Pod) []report.Finding
+	// Manifests returns what a scan finds in some files, without a cluster.
+	Manifests func([]revision.Manifest) []report.Finding
 	// Rollout and Pool judge what only a change or its forecast shows.
 	Rollout func(*Rollout) []check.Finding
 	Pool    func(*PoolForecast) []check.Finding
@@ -94,6 +96,7 @@ func Check(question Question) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
+	a.checkManifests(difference.Before, difference.After)
 	a.result.Notes = append(a.result.Notes, question.Request.Notes...)
 	outlook.Plan.Applied = a.result
 	a.rankConsequences()

@@ -121,9 +121,9 @@ func (a *assessment) editedRollout(all *workloads, change edit[workloadSpec]) *R
 		rollout.replicas = max(rollout.replicas, 1) // the default for a new workload
 	}
 	rollout.setTemplates(a.editedTemplates(all, rollout, change))
-	// Admission sets the priority from the PriorityClass, so it is taken from another pod of that class.
+	// Admission sets the priority from the PriorityClass.
 	if rollout.After.Spec.Priority == nil || rollout.Before == nil || rollout.Before.Spec.PriorityClassName != rollout.After.Spec.PriorityClassName {
-		rollout.After.Spec.Priority = all.priorities[rollout.After.Spec.PriorityClassName]
+		rollout.After.Spec.Priority = all.priorities.values[rollout.After.Spec.PriorityClassName]
 	}
 	return rollout
 }

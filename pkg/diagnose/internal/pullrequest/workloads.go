@@ -1,6 +1,7 @@
 package pullrequest
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -22,8 +23,8 @@ type workloads struct {
 	stored      map[objectref.Object]*facts.Workload
 	podsOf      map[objectref.Object][]*corev1.Pod
 	limitRanges map[string][]corev1.LimitRange
-	// priorities are those of the PriorityClasses that some pod uses.
-	priorities map[string]*int32
+	// priorities include the classes that only a pod shows.
+	priorities priorityClasses
 	usage      *plan.Usage
 
 	rollouts []*Rollout
@@ -42,7 +43,7 @@ const maxAddedPods = 150_000
 func (a *assessment) readWorkloads() *workloads {
 	all := &workloads{
 		stored: map[objectref.Object]*facts.Workload{}, podsOf: map[objectref.Object][]*corev1.Pod{}, limitRanges: map[string][]corev1.LimitRange{},
-		priorities: map[string]*int32{"system-cluster-critical": new(int32(2_000_000_000)), "system-node-critical": new(int32(2_000_001_000))},
+		priorities: readPriorityClasses(a.Cluster.Snap, a.Request.Head.Manifests),
 		usage:      plan.ReadUsage(a.Cluster, a.Options), rejections: map[*Rollout][]podfit.Verdict{}, jobByProbe: map[*corev1.Pod]*Rollout{},
 	}
 	index := facts.ReadWorkloads(a.Cluster.Snap)
@@ -53,9 +54,8 @@ func (a *assessment) readWorkloads() *workloads {
 		if workload := index.Of(pod); workload != nil && pod.DeletionTimestamp == nil {
 			all.podsOf[keyOf(workload.Object)] = append(all.podsOf[keyOf(workload.Object)], pod)
 		}
-		if pod.Spec.Priority != nil {
-			all.priorities[pod.Spec.PriorityClassName] = pod.Spec.Priority
-		}
+		class := pod.Spec.PriorityClassName
+		all.priorities.values[class] = cmp.Or(pod.Spec.Priority, all.priorities.values[class])
 	}
 	ranges, _ := a.Cluster.Snap.LimitRanges()
 	for _, limitRange := range ranges {
@@ -77,6 +77,7 @@ func (a *assessment) applyWorkloads(objects *changes) (*workloads, error) {
 	a.checkQuotas(all.rollouts)
 	schedule := newSchedule(&a.after)
 	for _, rollout := range all.rollouts {
+		a.checkPriorityClass(all.priorities, rollout)
 		a.checkUnsimulated(schedule, rollout)
 	}
 	obstacles := a.newRolloutCheck(schedule.cluster, objects.pools)

@@ -23,6 +23,8 @@ type Diff struct {
 	Ignored   []string
 	Unchecked []report.PlanUnchecked
 	Notes     []string
+	// Before and After are the files without and with the change, for the rules that need no cluster. Both are nil if nothing changes.
+	Before, After []revision.Manifest
 }
 
 // Change is an object before and after the files are applied. Neither version has an unresolved value in a field that is compared.
@@ -46,6 +48,10 @@ type differ struct {
 	namespaces *namespaces
 	// newUnreadInput names an input that only the head has, and that was not read. A deleted object may have moved into it.
 	newUnreadInput string
+	// readers are the workloads that read each ConfigMap, by its name. It is nil until it is needed.
+	readers map[string][]configMapReader
+	// clusterReaders are the workloads that read a changed ConfigMap, and that only the cluster has.
+	clusterReaders []revision.Manifest
 }
 
 // Of compares the files of a request with its base revision, or else with the cluster.
@@ -71,6 +77,7 @@ func Of(request *revision.Request, snap *snapshot.Snapshot, crd PoolCRD) (*Diff,
 			return nil, err
 		}
 	}
+	d.setRevisions(pairs)
 	d.Notes = append(d.Notes, d.namespaces.notes()...)
 	return &d.Diff, nil
 }
@@ -163,7 +170,7 @@ func (d *differ) compareObject(object *definitions) error {
 	hasBase := d.request.Base != nil
 	switch object.role {
 	case revision.Ignored:
-		if hasBase {
+		if isRead := object.Kind == configMapKind && d.addConfigMap(object, edits[0]); hasBase && !isRead {
 			d.Ignored = append(d.Ignored, object.String())
 		}
 		return nil
