@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+	utilversion "k8s.io/apimachinery/pkg/util/version"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -74,7 +75,13 @@ func suggestSimulation(args []string) error {
 		}
 	}
 	if args[0] == "upgrade" {
+		names = slices.DeleteFunc(names, isVersion) // the simulation is the same for any
 		return suggest("to see what stands in the way of an upgrade", slices.Concat([]string{"plan"}, names, []string{"--upgrade"}, source)...)
 	}
 	return suggest("to simulate a drain", append([]string{"plan", "--drain", cmp.Or(strings.Join(names, ","), "NODE")}, source...)...)
+}
+
+func isVersion(word string) bool {
+	_, err := utilversion.ParseGeneric(word)
+	return err == nil
 }

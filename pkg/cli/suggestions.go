@@ -132,6 +132,13 @@ func suggestForTopic(args []string) error {
 	case "oom", "ooms", "throttled", "throttling":
 		return errors.Join(suggest("to find the affected workloads", append([]string{"scan"}, allFlags...)...),
 			suggest("to list the possible causes", "explain", "finding", args[0]))
+	case "auth", "can-i", "rbac", "permissions":
+		return errors.Join(errors.New("a report names each permission that it lacks; to list yours, run: kubectl auth can-i --list"),
+			suggest("to see what the debug pod needs", "explain", "POD", "--dry-run"))
+	case "status", "health", "events", "logs", "describe", "diagnose", "problems", "check":
+		if hasSubject := len(args) > len(allFlags)+1 || slices.Contains(args, "-f"); !hasSubject {
+			return suggest("to list the problems", append([]string{"scan"}, allFlags...)...)
+		}
 	case "drain", "upgrade":
 		return suggestSimulation(args)
 	case "capacity", "usage", "utilization", "requests", "overview", "summary":

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
@@ -86,6 +87,8 @@ var missingFlagHints = []struct{ command, flags, hint string }{
 	{"placement", "l selector", "placement takes node names: use top nodes -l SELECTOR to find them"},
 }
 
+var excludesNamespace = lazyregexp.New(`^(?:(?:exclude|excluded|ignore|skip|not)-(?:namespaces?|ns)|exclude)$`)
+
 // withFlagHint extends the error for an unknown flag with advice on what to use instead, or with the most similar flag.
 func withFlagHint(cmd *cobra.Command, err error) error {
 	var unknown *pflag.NotExistError
@@ -99,6 +102,10 @@ func withFlagHint(cmd *cobra.Command, err error) error {
 		if (path == entry.command || strings.HasPrefix(path, entry.command+" ")) && slices.Contains(strings.Fields(entry.flags), name) {
 			return errors.Join(err, errors.New(entry.hint), seeHelp(cmd.CommandPath()))
 		}
+	}
+	if excludesNamespace().MatchString(name) {
+		hint := "to leave out a namespace, use scan -A --field-selector metadata.namespace!=NAME"
+		return errors.Join(err, errors.New(hint), seeHelp(cmd.CommandPath()))
 	}
 	var names []string
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
