@@ -158,7 +158,7 @@ func (o *accessOptions) complete(timeout time.Duration) (collect.Access, collect
 
 // making says once what is about to be done to the cluster, and how to do without. A
 // program that reads standard error is told nothing that it did not ask for.
-func (o *clusterOptions) making(line *progressLine) func(*corev1.Pod) {
+func (o *clusterOptions) making(line *progressLine, scan *collect.Census) func(*corev1.Pod) {
 	var once sync.Once
 	return func(pod *corev1.Pod) {
 		if o.output.forPrograms() && !line.isTerminal {
@@ -166,7 +166,11 @@ func (o *clusterOptions) making(line *progressLine) func(*corev1.Pod) {
 		}
 		once.Do(func() {
 			where := "node " + pod.Spec.NodeName
-			if of := line.nodeCount(); of > 1 {
+			of := line.nodeCount()
+			if scan != nil && scan.MostDebugPods > 0 {
+				of = min(of, scan.MostDebugPods)
+			}
+			if of > 1 {
 				where = fmt.Sprintf("each of %d nodes", of)
 			}
 			line.above(render.Escape(fmt.Sprintf("Starting a short-lived debug pod on %s, in namespace %s. Use --access=api to avoid this.", where, pod.Namespace)))

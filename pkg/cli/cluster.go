@@ -83,7 +83,7 @@ func (o *clusterOptions) read(ctx context.Context, want collect.Request) (*snaps
 	}
 	line := newProgressLine(o.errOut())
 	defer line.clear()
-	want.Progress, want.NodePods.Phase, want.NodePods.Making = line.nodes, line.phase, o.making(line)
+	want.Progress, want.NodePods.Phase, want.NodePods.Making = line.nodes, line.phase, o.making(line, want.Census)
 	want.NodePods.Executing = o.executing(line)
 	want.NodePods.ResetsTimer = o.resetsTimer(line)
 	want.NodePods.Warn = func(text string) { line.above("warning: " + render.Escape(text)) }

@@ -174,7 +174,7 @@ func TestFilesThatAreNotReadAreListed(t *testing.T) {
 		t.Fatal(err)
 	}
 	var got []string
-	for _, unread := range simulated(t, "scan", "--fail-on=warning", "-f", root).Scan.NotRead {
+	for _, unread := range simulated(t, "scan", "-f", root).Scan.NotRead {
 		got = append(got, strings.TrimPrefix(unread.File, root))
 	}
 	want := []string{".k8s/app.yaml", "a/b/c/d/deep.yaml", "app.yaml.j2", "broken.yaml", "chart", "escapes/kustomization.yaml", "link", "linked/kustomization.yaml"}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"os"
@@ -141,6 +142,7 @@ func requestComparedKinds(want *collect.Request, request *revision.Request) {
 	for _, tree := range trees {
 		for i := range tree.Manifests {
 			object := &tree.Manifests[i]
+			want.PriorityClasses = want.PriorityClasses || bytes.Contains(object.JSON, []byte(`"priorityClassName"`))
 			if slices.Contains(want.Compared, object.Kind) {
 				continue
 			}

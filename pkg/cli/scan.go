@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"os"
 	"slices"
 	"strconv"
@@ -115,7 +116,7 @@ func NewCmdScan(streams genericiooptions.IOStreams) *cobra.Command {
 	flags.StringVarP(&o.selector, "selector", "l", "", "Label selector for pods, such as app=web")
 	flags.StringVar(&o.fieldSelector, "field-selector", "", "Selector for namespaces, such as metadata.namespace!=staging")
 	flags.BoolVar(&o.nodes, "nodes", false, "Scan only nodes and their scale-down blockers")
-	flags.IntVar(&o.maxNodes, "max-nodes", 50, "Most nodes to read usage from, worst first; 8 with --access=node")
+	flags.IntVar(&o.maxNodes, "max-nodes", workload.DefaultMaxNodes, "Most nodes to read usage from, worst first; 8 with --access=node, and all with --fail-on")
 	o.maxNodesFlag = flags.Lookup("max-nodes")
 	flags.StringVar(&o.resume, "resume", "", "Continue the scan in this bundle with other nodes, or create the bundle")
 	flags.StringVar(&o.ownerLabel, "owner-label", "", "Label that names the owner, such as team, instead of the namespace")
@@ -410,8 +411,13 @@ func (o *ScanOptions) censusRequest() (want collect.Request, err error) {
 	if o.scope.Nodes {
 		want.Removal = collect.WholeCluster
 	}
-	if o.cluster.access.access == string(collect.AccessNode) && !o.maxNodesFlag.Changed {
+	want.Census.LimitIsDefault = !o.maxNodesFlag.Changed
+	if o.cluster.access.access == string(collect.AccessNode) && want.Census.LimitIsDefault {
 		want.Census.MostNodes = defaultDebugPodNodes
+	}
+	if o.scope.AllNodes { // the default then limits only the debug pods
+		want.Census.MostDebugPods = want.Census.MostNodes
+		want.Census.MostNodes = math.MaxInt
 	}
 	want.Census.Earlier, err = o.openResumeBundle()
 	if err != nil {
@@ -443,6 +449,8 @@ func (o *ScanOptions) completeScope() (err error) {
 	}
 	o.scope.Nodes = o.includesNodes()
 	o.scope.Protected = !o.scope.Nodes || o.filter.Owner != "" || len(o.filter.Names) > 0 // otherwise the blockers have rows
+	o.scope.Gate = o.failOn != ""
+	o.scope.AllNodes = o.scope.Gate && !o.maxNodesFlag.Changed
 	o.aboutMachine = o.nodes
 	o.showsUnreadFiles = !o.nodes && !o.forPrograms()
 	return nil

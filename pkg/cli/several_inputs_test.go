@@ -79,7 +79,8 @@ func TestSeveralInputsWithABundleGiveTheLast(t *testing.T) {
 		for _, inputs := range [][2]string{{standalone, pod}, {pod, standalone}, {"missing.yaml", standalone}} {
 			want, _ := run(t, ExitReport, "scan", "--from", inputs[1])
 			got, errOut := run(t, ExitReport, "scan", "--from", inputs[0], "--from", inputs[1])
-			if got != want || strings.Count(errOut, "warning: ") != 1 {
+			got, dropped, _ := strings.Cut(got, "Incomplete: could not read")
+			if strings.TrimSpace(got) != strings.TrimSpace(want) || !strings.Contains(dropped, inputs[0]) || strings.Count(errOut, "warning: ") != 1 {
 				t.Errorf("%v: %s%s", inputs, errOut, firstDifference(want, got))
 			}
 		}

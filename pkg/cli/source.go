@@ -16,6 +16,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/collect"
 	"github.com/noderes/kubectl-noderes/pkg/demo"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot/records/inputs"
 )
 
 // sourceOptions say which snapshot is asked, a bundle's or a live cluster's, and
@@ -193,7 +194,9 @@ func (o *sourceOptions) load() (*snapshot.Snapshot, error) {
 		return o.opened, nil
 	}
 	s, summary, err := o.readInputs()
+	var dropped []string
 	if summary.Standalone != "" && o.sound {
+		dropped = o.earlierInputs
 		o.earlierInputs = nil
 		printMessage(o.errOut(), fmt.Sprintf("warning: only the last input, %s, is read: %s is a bundle, dump or demo, which cannot be combined", o.from, summary.Standalone))
 	}
@@ -205,6 +208,10 @@ func (o *sourceOptions) load() (*snapshot.Snapshot, error) {
 	}
 	if err != nil {
 		return nil, withNextCommand(err)
+	}
+	for _, path := range dropped {
+		gap := snapshot.Gap{Path: inputs.DroppedInput, Reason: snapshot.ReasonUnreadable, Detail: "a bundle, dump or demo is read only alone"}
+		s = s.WithDroppedInput(snapshot.FailedRead{Gap: gap, Request: "read " + path})
 	}
 	if o.cluster != nil {
 		o.cluster.recordedContext = s.Manifest().Context

@@ -151,8 +151,11 @@ func formatListCount[T any](list func() ([]T, error), noun string) string {
 	return formatCount(len(items), noun)
 }
 
-// withNextCommand says what to run instead if the input was not recognized.
+// withNextCommand says what to run instead if the input was not recognized, or exceeds a limit.
 func withNextCommand(err error) error {
+	if advice := dump.LimitAdvice(err); advice != "" {
+		return errors.Join(err, errors.New(advice))
+	}
 	if !errors.Is(err, dump.ErrUnknown) {
 		return err
 	}

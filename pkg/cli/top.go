@@ -246,7 +246,7 @@ func isRunning(t report.Top) bool {
 
 func hasUsage(t report.Top) bool {
 	return slices.ContainsFunc(t.Pods, func(r report.TopPod) bool {
-		return r.CPU.Used != nil || r.CPU.Throttled != nil || r.Memory.Current != nil
+		return r.CPU.Used != nil || (r.CPU.Throttled != nil && !r.CPU.Throttled.Unlimited) || r.Memory.Current != nil
 	}) ||
 		slices.ContainsFunc(t.Nodes, func(r report.TopNode) bool { return r.CPU.Used != nil || r.Memory.WorkingSet != nil })
 }

@@ -19,6 +19,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	resourcev1 "k8s.io/api/resource/v1"
+	schedulingv1 "k8s.io/api/scheduling/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
@@ -60,7 +61,8 @@ var collectedKinds = map[string]any{
 	"jobs": batchv1.Job{}, "cronjobs": batchv1.CronJob{}, rulesReviews: authorizationv1.SelfSubjectRulesReview{},
 	NodePools: karpenter.NodePool{}, "nodeclaims.karpenter.sh": karpenter.NodeClaim{}, provisioners: provisioner{}, ec2NodeClasses: provisioner{}, aksNodeClasses: provisioner{},
 	resourceClaims: resourcev1.ResourceClaim{}, resourceSlices: resourcev1.ResourceSlice{}, deviceClasses: resourcev1.DeviceClass{},
-	"configmaps": corev1.ConfigMap{}, vpas: provisioner{}, "scaledjobs.keda.sh": scaledJob{},
+	priorityClasses: schedulingv1.PriorityClass{},
+	"configmaps":    corev1.ConfigMap{}, vpas: provisioner{}, "scaledjobs.keda.sh": scaledJob{},
 	"horizontalpodautoscalers": autoscalingv2.HorizontalPodAutoscaler{}, "controllerrevisions": controllerRevision{}, "replicationcontrollers": corev1.ReplicationController{},
 }
 

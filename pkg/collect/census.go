@@ -33,6 +33,10 @@ type Census struct {
 	NodePool string
 	// MostNodes limits how many nodes have their kubelet or files read: first those with the least healthy pods, then a sample.
 	MostNodes int
+	// MostDebugPods, if not 0, limits how many of those nodes get a debug pod.
+	MostDebugPods int
+	// LimitIsDefault records that the user did not choose MostNodes.
+	LimitIsDefault bool
 	// Earlier is the snapshot of a previous scan. Its nodes are copied, and other nodes are read.
 	Earlier *snapshot.Snapshot
 }
@@ -43,6 +47,8 @@ type censusState struct {
 	census workload.Census
 	// nodesWithPods has the nodes that run selected pods.
 	nodesWithPods map[string]bool
+	// unread has those of them on which such a pod has not ended, and that no previous scan read.
+	unread map[string]bool
 	// sample has some of those nodes, with their pods.
 	sample sampledNodes
 	// scannedBefore has the nodes that a previous scan read.
@@ -62,7 +68,7 @@ type censusState struct {
 }
 
 func newCensusState(want Census) *censusState {
-	return &censusState{want: want, nodesWithPods: map[string]bool{}, scannedBefore: map[string]bool{}, keepAllKnown: make(chan struct{}), counted: make(chan struct{})}
+	return &censusState{want: want, nodesWithPods: map[string]bool{}, unread: map[string]bool{}, scannedBefore: map[string]bool{}, keepAllKnown: make(chan struct{}), counted: make(chan struct{})}
 }
 
 // setKeepAll sets whether a trimmed copy of every pod is stored, and unblocks keepsAll. Call it once. It does nothing on a nil receiver.
@@ -135,6 +141,10 @@ func (c *collector) countPods(ctx context.Context) {
 	}
 	if state.want.Pods != nil {
 		state.census.Of = state.want.Pods.String()
+	}
+	state.census.NodesBeyondDefault = new(0)
+	if state.want.LimitIsDefault {
+		state.census.NodesBeyondDefault = new(max(len(state.unread)-state.want.MostNodes, 0))
 	}
 	state.census.Close()
 	if err == nil && !query.Has("labelSelector") { // a label may select only some pods of a workload
@@ -236,7 +246,7 @@ func (c *censusState) decodeListedPod(l apiclient.ListItem, keepAll bool) (*core
 // needsSpec reports whether the scan may store a pod and so needs its spec: the pod is unhealthy or terminating, or its node was
 // scanned before or is sampled. It may add the pod's node to the sample.
 func (c *censusState) needsSpec(pod *corev1.Pod) bool {
-	if pod.DeletionTimestamp != nil || !workload.HealthOf(pod).Well() {
+	if pod.DeletionTimestamp != nil || !workload.HealthOf(pod).Well() || workload.StalledResize(pod) != "" {
 		return true
 	}
 	return c.scannedBefore[pod.Spec.NodeName] || (c.selectsPod(pod) && c.trySampleNode(pod))
@@ -245,7 +255,12 @@ func (c *censusState) needsSpec(pod *corev1.Pod) bool {
 // trySampleNode tries to add a pod's node to the sample of nodes to read, and reports whether the node is in the sample.
 // It returns false for a terminated pod, and for a node that a previous scan read.
 func (c *censusState) trySampleNode(pod *corev1.Pod) bool {
-	return !c.scannedBefore[pod.Spec.NodeName] && !isTerminalPhase(pod.Status.Phase) && c.sample.tryAdd(pod.Spec.NodeName, c.want.MostNodes)
+	node := pod.Spec.NodeName
+	if node == "" || c.scannedBefore[node] || isTerminalPhase(pod.Status.Phase) {
+		return false
+	}
+	c.unread[node] = true
+	return c.sample.tryAdd(node, c.want.MostNodes)
 }
 
 // listPodsIn calls visit for each pod of a namespace, or of all namespaces if it is "". If RBAC denies the cluster-wide list, it lists
@@ -475,6 +490,11 @@ func hash(text string) uint64 {
 // needsOnlyUsage reports whether a node has no unhealthy pod, so that only its CPU and memory usage is needed.
 func (c *censusState) needsOnlyUsage(node string) bool {
 	return c != nil && !slices.Contains(c.chosen[:min(c.unhealthyNodes, len(c.chosen))], node)
+}
+
+// withholdsDebugPod reports whether a scan reads only the kubelet of a node, because others have all of its debug pods.
+func (c *censusState) withholdsDebugPod(node string) bool {
+	return c != nil && c.want.MostDebugPods > 0 && !slices.Contains(c.chosen[:min(c.want.MostDebugPods, len(c.chosen))], node)
 }
 
 // listScannedNodes lists the nodes of the scan's NodePool, or all nodes, unless the scale-down rules need all of them anyway.

@@ -91,6 +91,8 @@ type Request struct {
 	// If Compared is not nil, the cluster is read even if it has no autoscaler.
 	NodeClasses bool
 	Compared    []string
+	// PriorityClasses adds those, for files that name one.
+	PriorityClasses bool
 	// Access bounds how; the zero value is AccessAPI. NodePods says how node pods
 	// are made.
 	Access   Access

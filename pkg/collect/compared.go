@@ -62,6 +62,15 @@ func (c *collector) readComparedKind(ctx context.Context, kind string) {
 	}
 }
 
+const priorityClasses = "priorityclasses"
+
+// readPriorityClasses lists the classes that the pods of plan -f may name. The check says so itself if it needs them and they are missing.
+func (c *collector) readPriorityClasses(ctx context.Context) {
+	err := c.list(c.readingFor(ctx, unread.ForCheck), priorityClasses, "/apis/scheduling.k8s.io/v1/"+priorityClasses, url.Values{}, ofNode)
+	c.store.setComplete(priorityClasses, err == nil)
+	c.recordListGap(priorityClasses, "", err, false)
+}
+
 // readAllQuotas lists the ResourceQuotas that the pods of plan -f must pass.
 func (c *collector) readAllQuotas(ctx context.Context) {
 	list := comparedPaths["ResourceQuota"]

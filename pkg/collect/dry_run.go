@@ -61,7 +61,7 @@ func DryRun(ctx context.Context, client *Client, want Request, server bool) (Pla
 	if len(there) == 0 {
 		return Plan{Notes: []string{"No pod would be created: nothing selected is on a node."}}, nil
 	}
-	nodes := slices.Sorted(maps.Keys(there))
+	nodes := slices.DeleteFunc(slices.Sorted(maps.Keys(there)), c.counting.withholdsDebugPod)
 	for _, node := range nodes {
 		if err := apiclient.ValidatePathSegments(node); err != nil {
 			return Plan{}, err

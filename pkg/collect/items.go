@@ -83,6 +83,7 @@ var kinds = map[string]metav1.TypeMeta{
 	"resourcequotas":         {APIVersion: "v1", Kind: "ResourceQuota"},
 	resourceClaims:           {APIVersion: "resource.k8s.io/v1", Kind: "ResourceClaim"},
 	resourceSlices:           {APIVersion: "resource.k8s.io/v1", Kind: "ResourceSlice"},
+	priorityClasses:          {APIVersion: "scheduling.k8s.io/v1", Kind: "PriorityClass"},
 	deviceClasses:            {APIVersion: "resource.k8s.io/v1", Kind: "DeviceClass"},
 	rulesReviews:             {APIVersion: "authorization.k8s.io/v1", Kind: "SelfSubjectRulesReview"},
 

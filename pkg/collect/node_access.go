@@ -63,6 +63,9 @@ func (c *collector) nodeFiles(ctx context.Context, node string, object, configz 
 	var err error
 	switch c.nodes.access {
 	case AccessNode:
+		if c.counting.withholdsDebugPod(node) {
+			return false
+		}
 		if c.shouldSkipDebugPod(node) {
 			c.missingNode(node, debugpods.RuledOut(skippedForTimerMessage))
 			return false

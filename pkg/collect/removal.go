@@ -142,6 +142,9 @@ func (c *collector) removal(ctx context.Context, want Request) {
 	if comparesFiles && !slices.Contains(want.Compared, "ResourceQuota") {
 		part.Go(func() { c.readAllQuotas(ctx) })
 	}
+	if want.PriorityClasses {
+		part.Go(func() { c.readPriorityClasses(ctx) })
+	}
 	for _, kind := range want.Compared {
 		part.Go(func() { c.readComparedKind(ctx, kind) })
 	}

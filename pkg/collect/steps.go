@@ -9,6 +9,8 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
 // This file has the steps of Collect, in their order. A function whose name begins with start only starts reads in the background.
@@ -200,8 +202,15 @@ func (c *collector) readNodes(ctx context.Context, nodes map[string]nodeObject, 
 	progress(0, len(nodes))
 	var done atomic.Int32
 	var reads sync.WaitGroup
+	// The time limit of a kubelet's request includes its wait for a connection, so a scan of all nodes must not start them at once.
+	slots := make(chan struct{}, len(nodes))
+	if c.counting != nil {
+		slots = make(chan struct{}, workload.DefaultMaxNodes)
+	}
 	for name, object := range nodes {
+		slots <- struct{}{}
 		reads.Go(func() {
+			defer func() { <-slots }()
 			c.node(ctx, name, object)
 			progress(int(done.Add(1)), len(nodes))
 		})

@@ -236,7 +236,7 @@ func (d readDependencies) requires(read snapshot.FailedRead) bool {
 	purpose := purposeOf(read)
 	switch {
 	case d.onlyManifests:
-		return read.Path == inputs.NamedManifests
+		return read.Path == inputs.DroppedInput
 	case d.onlyDrain && (purpose == forUsage || read.Path == scaledown.MetricsFile || read.Path == eventsFile):
 		return false
 	case d.onlyEvents:

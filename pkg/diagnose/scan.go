@@ -37,6 +37,8 @@ type Scope struct {
 	JoinJobs bool
 	// Protected adds the workloads that keep nodes.
 	Protected bool
+	// Gate makes the rules judge a pod of every workload. AllNodes makes a scan incomplete if a default has left nodes unread.
+	Gate, AllNodes bool
 }
 
 // scanner is one scan.
@@ -55,8 +57,10 @@ type scanner struct {
 	notReadySince map[string]time.Time
 	// podsOnNotReady has, by node, the pods on NotReady nodes that show no other problem.
 	podsOnNotReady map[string]*notReadyNodePods
-	// invalid has the pod templates that could not be checked.
+	// invalid has the pod templates and the nodes that could not be checked.
 	invalid []report.FailedRead
+	// usesMetricsAPI is set if the usage of a pod is not from its node.
+	usesMetricsAPI bool
 	// specNotes counts the notes of the manifests.
 	specNotes *screen.Spec
 	outages   *outage.Observer
@@ -113,6 +117,7 @@ func Scan(s *snapshot.Snapshot, scope Scope, o Options) (report.Report, error) {
 	}
 	r.Answer = scan.Answer(scanner.out.Rows)
 	dependencies := readDependenciesOf(r)
+	dependencies.usageMeasured = dependencies.usageMeasured && !scanner.usesMetricsAPI
 	dependencies.needsBudgets = scope.Nodes
 	dependencies.needsScaleDown = scope.Nodes
 	return dependencies.markIncomplete(s, withoutPlaceholderNames(r)), nil
@@ -252,6 +257,7 @@ func (s *scanner) scanPods() error {
 		}
 	}
 	s.takeCensusTotals(census)
+	s.requireAllNodes(census, pods)
 	for _, group := range census.Looks {
 		var examples []*corev1.Pod
 		for _, name := range group.Judged { // the pods that the census chose as examples

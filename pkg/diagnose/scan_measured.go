@@ -67,7 +67,7 @@ func (s *scanner) scanHealthyLookingPods(pods map[string]*corev1.Pod) {
 // countLimitsOfMeasurement corrects the scan's counts for a pod that has usage data, but too little for some rules.
 func (s *scanner) countLimitsOfMeasurement(pod *facts.Pod, found []check.Finding) {
 	switch {
-	case slices.ContainsFunc(found, coverage.Unchecked):
+	case slices.ContainsFunc(found, coverage.Unchecked) && !cputime.LacksLimit(pod.Object, ""):
 		s.out.Pods.Measured--
 	case !coverage.GrowthMeasured(pod):
 		s.out.Pods.SampledOnce++
@@ -82,6 +82,11 @@ func (s *scanner) podsWithEvidence(pods map[string]*corev1.Pod) ([]*corev1.Pod, 
 	s.addUsageFromMetricsAPI(usage, pods)
 	s.out.Pods.Measured = len(usage.measured)
 	s.out.Pods.UsageOnly = len(usage.usageOnly)
+	for name, pod := range pods {
+		if !usage.measured[name] && cputime.LacksLimit(pod, "") {
+			s.out.Pods.NoCPULimit++
+		}
+	}
 	nodeHasEvidence := maps.Clone(usage.readNodes)
 	nodes, _ := s.snap.Nodes()
 	for i := range nodes {
@@ -93,7 +98,7 @@ func (s *scanner) podsWithEvidence(pods map[string]*corev1.Pod) ([]*corev1.Pod, 
 	failedBefore := s.podsThatFailedBefore(pods)
 	var names []string
 	for name, pod := range pods {
-		hasEvidence := nodeHasEvidence[pod.Spec.NodeName] || usage.usageOnly[name] || failedBefore[name]
+		hasEvidence := nodeHasEvidence[pod.Spec.NodeName] || usage.measured[name] || usage.usageOnly[name] || failedBefore[name]
 		// A debug pod is left out, because its CPU limit throttles it by design.
 		if hasEvidence && !debugpod.Is(pod) && statusLooksHealthy(pod, s.options.At) {
 			names = append(names, name)
@@ -103,7 +108,13 @@ func (s *scanner) podsWithEvidence(pods map[string]*corev1.Pod) ([]*corev1.Pod, 
 	slices.SortFunc(names, func(a, b string) int {
 		return cmp.Or(cmp.Compare(pods[a].Spec.NodeName, pods[b].Spec.NodeName), cmp.Compare(a, b))
 	})
-	names = s.limitUnremarkablePods(names, func(name string) bool { return usage.unremarkable[name] && !failedBefore[name] })
+	judged := map[workload.Subject]bool{}
+	names = s.limitUnremarkablePods(names, func(name string) bool {
+		subject := workload.SubjectOf(&pods[name].ObjectMeta)
+		standsForWorkload := s.scope.Gate && !judged[subject]
+		judged[subject] = true
+		return usage.unremarkable[name] && !failedBefore[name] && !standsForWorkload
+	})
 	slices.Sort(names)
 	out := make([]*corev1.Pod, len(names))
 	for i, name := range names {
@@ -122,6 +133,15 @@ type scannedUsage struct {
 	unremarkable map[string]bool
 }
 
+// add classifies a pod by its data. One without a CPU limit needs no counters of throttling.
+func (u *scannedUsage) add(name string, pod *corev1.Pod, hasCounters, hasUsage bool) {
+	if hasCounters || (hasUsage && cputime.LacksLimit(pod, "")) {
+		u.measured[name] = true
+	} else if hasUsage {
+		u.usageOnly[name] = true
+	}
+}
+
 // readUsageFromNodes classifies the pods by the usage data of the nodes that were read.
 func (s *scanner) readUsageFromNodes(pods map[string]*corev1.Pod) *scannedUsage {
 	out := &scannedUsage{readNodes: map[string]bool{}, measured: map[string]bool{}, usageOnly: map[string]bool{}, unremarkable: map[string]bool{}}
@@ -131,11 +151,9 @@ func (s *scanner) readUsageFromNodes(pods map[string]*corev1.Pod) *scannedUsage 
 		table, _ := top.Pods(s.snap, top.Options{Node: node, Usage: usage, NoMetricsAPI: true}) // an error means that it has no pods
 		for _, row := range table.Pods {
 			name := row.Namespace + "/" + row.Name
-			switch {
-			case pods[name] != nil && throttlingMeasured(pods[name], row.CPU.Throttled, s.options.At):
-				out.measured[name] = true
-			case pods[name] != nil && row.Memory.Current != nil:
-				out.usageOnly[name] = true
+			if pod := pods[name]; pod != nil {
+				hasCounters := !cputime.LacksLimit(pod, "") && throttlingMeasured(pod, row.CPU.Throttled, s.options.At)
+				out.add(name, pod, hasCounters, row.Memory.Current != nil)
 			}
 			out.unremarkable[name] = !hasNotableUsage(&row)
 		}
@@ -164,7 +182,8 @@ func (s *scanner) addUsageFromMetricsAPI(usage *scannedUsage, pods map[string]*c
 			continue
 		}
 		if cpu, memory, known := kubeletstats.SharesOfLimits(metrics, pod); known {
-			usage.usageOnly[name] = true
+			s.usesMetricsAPI = true
+			usage.add(name, pod, false, true)
 			usage.unremarkable[name] = max(cpu, memory) < nearLimitShare
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/tables/topic"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
 // This file has what a scan shows of a partial input, and what keeps it from giving an all-clear.
@@ -84,6 +85,29 @@ func (s *scanner) unsavedReads(lists []string) []report.FailedRead {
 		return nil
 	}
 	return []report.FailedRead{{Request: "list all " + check.Join(lists), Reason: report.FailureNotCollected, Error: "not in the input"}}
+}
+
+// requireAllNodes keeps a saved scan from passing a gate if the default of --max-nodes has cut it short.
+func (s *scanner) requireAllNodes(census *workload.Census, pods []corev1.Pod) {
+	if !s.scope.AllNodes {
+		return
+	}
+	read := s.snap.ReadNodes()
+	request := ""
+	if left := census.NodesBeyondDefault; left != nil && *left > 0 {
+		request = "read " + check.Plural(*left, "more node")
+	} else if left == nil && census.Of != "" && len(read) == workload.DefaultMaxNodes {
+		isUnread := func(pod corev1.Pod) bool {
+			return pod.Status.Phase == corev1.PodRunning && s.inScope(&pod) && !slices.Contains(read, pod.Spec.NodeName)
+		}
+		if census.Pods > len(pods) || slices.ContainsFunc(pods, isUnread) {
+			request = "read the other nodes"
+		}
+	}
+	if request != "" {
+		why := "the saved scan stopped at " + check.Plural(len(read), "node") + "; save it with --fail-on, or pass --max-nodes to accept that"
+		s.invalid = append(s.invalid, report.FailedRead{Request: request, Reason: report.FailureNotCollected, Error: why})
+	}
 }
 
 // noteExcerpt says what to give instead of a log, or of parts of pods.

@@ -127,6 +127,12 @@ func Unmeasured(s report.Scan) string {
 		return ""
 	}
 	unmeasured := fmt.Sprintf("%d of %s", s.Pods.Total-s.Pods.Measured, countOf(s.Pods.Total, "pod"))
+	if limited := s.Pods.Total - s.Pods.Measured - s.Pods.NoCPULimit; limited <= 0 {
+		return fmt.Sprintf("Only the status was read for %s, not memory usage.", unmeasured)
+	} else if s.Pods.NoCPULimit > 0 {
+		withoutUsage := s.Pods.Total - s.Pods.Measured - s.Pods.UsageOnly
+		return fmt.Sprintf("CPU throttling was not checked for %d of %s, and memory usage for %d.", limited, countOf(s.Pods.Total, "pod"), withoutUsage)
+	}
 	if s.Pods.UsageOnly == s.Pods.Total-s.Pods.Measured {
 		return fmt.Sprintf("CPU throttling was not checked for %s.", unmeasured)
 	}
@@ -211,8 +217,10 @@ func emptyScanSummary(s report.Scan) string {
 		return fmt.Sprintf("No problem matches the filter, which hides %s", countOf(s.Filtered, "other"))
 	case s.Starting > 0:
 		return fmt.Sprintf("%s not ready yet, and no problem found so far", countOf(s.Starting, "pod"))
-	case s.Pods.UsageOnly > 0:
-		summary := fmt.Sprintf("Not checked: CPU throttling of %s", countOf(unmeasuredPods, "pod"))
+	case s.Pods.NoCPULimit >= unmeasuredPods && Unmeasured(s) != "":
+		return fmt.Sprintf("Not checked: memory of %s. No other problem found", countOf(unmeasuredPods, "pod"))
+	case s.Pods.UsageOnly > 0, s.Pods.NoCPULimit > 0 && Unmeasured(s) != "":
+		summary := fmt.Sprintf("Not checked: CPU throttling of %s", countOf(unmeasuredPods-s.Pods.NoCPULimit, "pod"))
 		if withoutUsage := unmeasuredPods - s.Pods.UsageOnly; withoutUsage > 0 {
 			summary += fmt.Sprintf(", and memory of %d", withoutUsage)
 		}

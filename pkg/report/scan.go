@@ -77,6 +77,8 @@ type ScanCount struct {
 	SampledOnce int `json:"sampledOnce,omitempty"`
 	// UsageOnly counts further pods whose usage is from the Metrics API, which does not report throttling.
 	UsageOnly int `json:"usageOnly,omitempty"`
+	// NoCPULimit counts the pods without usage data that cannot be throttled.
+	NoCPULimit int `json:"noCPULimit,omitempty"`
 	// NotChecked counts the nodes without a known blocker whose scale-down depends on objects that the input lacks.
 	NotChecked int `json:"notChecked,omitempty"`
 }

@@ -1,6 +1,6 @@
 package report
 
-// UnreadFile is a file, chart or kustomization of the input that may hold a workload, and was not read. It fails no check.
+// UnreadFile is a file, chart or kustomization of the input that may hold a workload, and was not read.
 type UnreadFile struct {
 	File   string `json:"file"`
 	Reason string `json:"reason"`

@@ -91,6 +91,8 @@ type builtList struct {
 	// incomplete is the reason why the cluster may have more objects than the list.
 	incomplete string
 	origin     listOrigin
+	// ages is used only for events.
+	ages eventAges
 }
 
 // savedObjects are the lists of a builder, by kind.
@@ -183,6 +185,9 @@ func (b *Builder) AddObjects(r io.Reader, source, kind string) (Added, error) {
 	for kind := range kindsInInput {
 		o.ensureList(kind).skipped.merge(&unknown)
 	}
+	if !found && unknown.oversized {
+		return added, fmt.Errorf("%w: %s: a document is %w", ErrNoObjects, printable(source), objectstream.ErrItemTooLarge)
+	}
 	if !found {
 		return added, fmt.Errorf("%w: %s", ErrNoObjects, unknown.examples[0])
 	}
@@ -227,6 +232,9 @@ func (o *savedObjects) ensureList(kind string) *builtList {
 // add decodes an item into a list, unless an earlier copy of it counts. An unreadable item is recorded as skipped.
 func (o *savedObjects) add(source, listKind string, item objectstream.Item, state objectCopy) error {
 	l := o.ensureList(listKind)
+	if listKind == "Event" && !l.makeRoomForEvent(item, &state) {
+		return nil
+	}
 	name := objectName{item.Kind, item.Namespace, item.Name}
 	earlier := l.current[name]
 	choice := keepBoth
@@ -247,6 +255,9 @@ func (o *savedObjects) add(source, listKind string, item objectstream.Item, stat
 	l.origin.add(state.call, item.Namespace)
 	state.index = l.count
 	l.appendJSON(raw)
+	if listKind == "Event" {
+		l.ages.times = append(l.ages.times, state.latest)
+	}
 	if choice == keepEarlier {
 		l.replaced[state.index] = true
 		return nil
@@ -388,6 +399,9 @@ func (b *Builder) addListGaps(l *builtList, path string, isPodList bool) {
 	var nodes []string
 	if isPodList {
 		nodes = b.NodeNames()
+	}
+	if l.ages.dropped > 0 {
+		b.FailedRead(l.ages.failedRead(path))
 	}
 	if l.skipped.count > 0 {
 		b.Gap(l.skipped.toGap(path))

@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"bytes"
+	"cmp"
 	"path"
 	"slices"
 	"strings"
@@ -45,6 +46,15 @@ func (s *Snapshot) WithFailedReads(reads []FailedRead) (*Snapshot, error) {
 		b.FailedRead(read)
 	}
 	return b.Build(s.manifest)
+}
+
+// WithDroppedInput returns the snapshot with a failed read that is none of its own. Unlike [Snapshot.WithFailedReads], it copies no file,
+// and the bundle writers do not store the read.
+func (s *Snapshot) WithDroppedInput(read FailedRead) *Snapshot {
+	view := *s
+	view.gaps = new(*cmp.Or(s.gaps, indexGaps(nil)))
+	view.gaps.failed = append(s.FailedReads(), read)
+	return &view
 }
 
 // indexFailedReads records which of the gaps are failed requests. data is the gaps.json that they were parsed from.

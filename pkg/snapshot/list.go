@@ -133,6 +133,7 @@ func decodeList[T any, P object[T]](r io.Reader, want schema.GroupVersionKind, l
 // listDecoder is implemented by every [decoder], whatever the type of its items.
 type listDecoder interface {
 	add(item []byte) ([]byte, error)
+	drop(indexes map[int]bool)
 	result(without map[int]bool) any
 }
 
@@ -228,6 +229,14 @@ func (d *decoder[T, P]) takeItems() []T {
 		chunks[i] = nil
 	}
 	return items
+}
+
+// drop removes some items, and takes the rest to need as much memory as the average one.
+func (d *decoder[T, P]) drop(indexes map[int]bool) {
+	want := d.want
+	perItem := d.memory / int64(d.count)
+	kept := withoutIndexes(d.takeItems(), indexes)
+	*d = decoder[T, P]{want: want, chunks: [][]T{kept}, count: len(kept), memory: perItem * int64(len(kept)), last: new(T)}
 }
 
 func (d *decoder[T, P]) result(without map[int]bool) any {

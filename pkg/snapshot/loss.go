@@ -18,6 +18,8 @@ type skippedItems struct {
 	examples []string
 	// nodes has the nodes of the skipped pods. The empty name means any node.
 	nodes map[string]bool
+	// oversized is set if one of them exceeds the size of an object.
+	oversized bool
 }
 
 const maxNamedLosses = 3
@@ -31,6 +33,7 @@ func (s *skippedItems) add(source string, item objectstream.Item, err error) err
 		return ErrTooManyEntries
 	}
 	s.count++
+	s.oversized = s.oversized || errors.Is(err, objectstream.ErrItemTooLarge)
 	if s.nodes == nil {
 		s.nodes = map[string]bool{}
 	}

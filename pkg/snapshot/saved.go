@@ -154,7 +154,7 @@ func readNonObjectText(r io.Reader, name string, tooLarge bool, noObjects error)
 	case err != nil:
 		return nil, err
 	case tooLarge || len(data) > MaxFileBytes:
-		return nil, fmt.Errorf("%w, and as a log it is a %w", noObjects, ErrFileTooLarge)
+		return nil, fmt.Errorf("it has no Kubernetes objects, and as a log it is a %w", ErrFileTooLarge)
 	}
 	if log, err := readLog(data); log != nil || err != nil {
 		return log, err

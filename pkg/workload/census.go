@@ -17,6 +17,8 @@ const CensusFile = "cluster/census.json"
 const (
 	// MostJudged is how many example pods of each Look are kept and analyzed.
 	MostJudged = 2
+	// DefaultMaxNodes is the number of nodes that a scan reads by default.
+	DefaultMaxNodes = 50
 	// maxLooks bounds a census. Beyond it, the Looks with the most pods are kept.
 	maxLooks = 2000
 )
@@ -32,6 +34,8 @@ type Census struct {
 	Partial bool `json:"partial,omitempty"`
 	// Left counts the unhealthy pods whose Looks exceeded the limit.
 	Left int `json:"left,omitempty"`
+	// NodesBeyondDefault counts the nodes that were not read because of the default of --max-nodes. Older bundles lack it.
+	NodesBeyondDefault *int `json:"nodesBeyondDefault,omitempty"`
 
 	// Namespaces counts the pods of each namespace.
 	Namespaces map[string]int `json:"namespaces,omitempty"`
@@ -103,7 +107,7 @@ func (c *Census) Count(pod *corev1.Pod) (held bool) {
 	health := HealthOf(pod)
 	subject := SubjectOf(&pod.ObjectMeta)
 	overdue := pod.DeletionTimestamp != nil && c.At.Sub(pod.DeletionTimestamp.Time) > terminationSlack
-	if health.Well() && !overdue {
+	if health.Well() && !overdue && StalledResize(pod) == "" {
 		if pod.Status.Phase == corev1.PodSucceeded && subject.Kind == Job.Kind { // Close drops this Job's earlier failures
 			if c.succeededJobs == nil {
 				c.succeededJobs = map[Subject]bool{}
@@ -235,7 +239,7 @@ func (c *Census) Kept() []*corev1.Pod {
 // symptomKey returns a key that is equal for pods with the same problem. It is built from the pod's status, without times, counts and
 // addresses.
 func symptomKey(pod *corev1.Pod) string {
-	parts := []string{string(pod.Status.Phase), pod.Status.Reason}
+	parts := []string{string(pod.Status.Phase), pod.Status.Reason, StalledResize(pod)}
 	for _, c := range pod.Status.Conditions {
 		unmet := isProgressCondition(c) && c.Status != corev1.ConditionTrue
 		if unmet || c.Type == corev1.DisruptionTarget {
@@ -333,7 +337,7 @@ func problemTimes(pod *corev1.Pod) (since, last time.Time) {
 	}
 	for _, c := range pod.Status.Conditions {
 		failed := isProgressCondition(c) && c.Status == corev1.ConditionFalse
-		if failed || c.Type == corev1.DisruptionTarget {
+		if failed || c.Type == corev1.DisruptionTarget || stallsResize(c) {
 			observe(c.LastTransitionTime.Time)
 		}
 	}

@@ -82,8 +82,9 @@ func (j *Judged) rows(at time.Time) []*row {
 		keepsNode := i == lead && j.Report.Kind == report.NodeReport && scaledown.BlocksRemoval(checkFindings[i])
 		// A manifest has no symptom by which a minor mistake could show later.
 		ofManifest := j.Report.Kind == report.PodReport && j.Pods == 0 && f.Code.Has(report.Minor) && f.Confidence != report.Possible
+		blocksDrain := j.Report.Kind == report.PodReport && j.Pods == 0 && f.Code.Has(report.BlocksEviction)
 		leftPodsBehind := i == lead && f.Past && f.Code.Group() == report.GroupAdmission
-		notable := f.Matters() || keepsNode || leftPodsBehind || (i == lead && ofManifest) || (i == lead && wastesMuch(j.Report.Pool, checkFindings[i]))
+		notable := f.Matters() || keepsNode || blocksDrain || leftPodsBehind || (i == lead && ofManifest) || (i == lead && wastesMuch(j.Report.Pool, checkFindings[i]))
 		setAside := isSetAside(f, findings[lead])
 		if !notable || len(f.Folded) > 0 || (i != lead && !setAside && redundant(findings, i, lead)) {
 			continue

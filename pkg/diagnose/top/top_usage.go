@@ -97,6 +97,9 @@ func (u kubeletUse) fill(r *report.TopPod, c *tablePod, container string) {
 	r.CPU.Used, r.CPU.Over = used(own, recent)
 	r.CPU.Waiting = waited(own, func(c kubeletstats.Counters) float64 { return c.CPUWaiting }, recent.CPU)
 	r.CPU.Throttled = u.throttled(c, names)
+	if r.CPU.Throttled == nil && c.Object.Status.Phase == corev1.PodRunning && len(names) > 0 && cputime.LacksLimit(c.Object, container) {
+		r.CPU.Throttled = &report.TopThrottled{Unlimited: true}
+	}
 	if !ok {
 		if recent.WorkingSet != nil && c.Object.Status.Phase == corev1.PodRunning {
 			setMemory(r, c.Object, *recent.WorkingSet)

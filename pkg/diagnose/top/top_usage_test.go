@@ -162,7 +162,7 @@ func TestTopRates(t *testing.T) {
 	// A kubelet that does not answer once: its last counters wait for the next time,
 	// and are not shown as this one's.
 	silent, err := snapshot.FromFS(fstest.MapFS{"bundle.json": {Data: []byte(`{"formatVersion":1,"capturedAt":"2026-11-30T07:07:47Z"}`)},
-		"cluster/pods.json": {Data: []byte(`{"kind":"List","items":[{"metadata":{"name":"throttled","namespace":"shop","uid":"2f792ede-09a3-4cdf-9c2b-6e5bdeb7b023"},"spec":{"nodeName":"smt2","containers":[{"name":"app"}]},"status":{"phase":"Running"}}]}`)}})
+		"cluster/pods.json": {Data: []byte(`{"kind":"List","items":[{"metadata":{"name":"throttled","namespace":"shop","uid":"2f792ede-09a3-4cdf-9c2b-6e5bdeb7b023"},"spec":{"nodeName":"smt2","containers":[{"name":"app","resources":{"limits":{"cpu":"50m"}}}]},"status":{"phase":"Running"}}]}`)}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
+	"io/fs"
 	"path"
 	"slices"
 	"strings"
@@ -16,7 +17,7 @@ import (
 )
 
 // Below the depth of a dump, a repository also has fixtures, examples and templates. Only valid manifests are read there. Any other file
-// counts as not read, and so fails no gate.
+// counts as not read, and only a broken manifest fails a gate.
 
 func isDeep(name string) bool { return strings.Count(name, "/") > maxPrefix }
 
@@ -34,8 +35,15 @@ func (r *reading) addDeepFile(e entry) error {
 	switch {
 	case err != nil:
 		r.unread = append(r.unread, r.repo.LeftOut(e.path, nil, err)...)
+		if errors.Is(err, fs.ErrPermission) && !isTemplate {
+			r.addDropped(name, fs.ErrPermission.Error())
+		}
 	case len(text) > maxDeepBytes:
-		r.leaveToUser(name, text, "too large for a file this deep")
+		const tooLarge = "too large for a file this deep"
+		r.leaveToUser(name, text, tooLarge)
+		if fileset.MayHoldWorkload(text) && !isTemplate {
+			r.addDropped(name, tooLarge)
+		}
 	case !isTemplate && mayHaveKind(text):
 		return r.addIfValid(name, text)
 	case !r.repo.IsInChart(e.path) && path.Ext(base) != ".json": // a chart is listed as a whole
@@ -73,13 +81,16 @@ func (r *reading) addDeepOutput(output fileset.Output) error {
 	_, err := objectstream.Read(bytes.NewReader(output.Objects), objectstream.Type{}, func(item objectstream.Item) error {
 		if item.Err != nil || hasInvalidObject(item.JSON) {
 			r.addUnread(output.Name, "its "+cmp.Or(item.Kind, "object")+" is not valid")
+			if !fileset.HasPlaceholder(item.JSON) {
+				r.addDropped(output.Name, notValid)
+			}
 		} else {
 			valid = append(valid, bytes.Clone(item.JSON))
 		}
 		return nil
 	})
 	if err != nil {
-		r.addUnread(output.Name, fileset.WhyUnread(output.Name, output.Objects))
+		r.addUnparsed(output.Name, output.Objects)
 	}
 	return r.addIfValid(output.Name, bytes.Join(valid, []byte("\n")))
 }
@@ -100,7 +111,7 @@ func (r *reading) addIfValid(name string, text []byte) error {
 		r.leaveToUser(name, text, "objects of a cluster, deeper than a dump's")
 		return nil
 	case !isValid, err == nil && len(added.Kept) > 0 && !decodesWholly(trial):
-		r.addUnread(name, fileset.WhyUnread(name, text))
+		r.addUnparsed(name, text)
 		return nil
 	case err != nil: // it has no object
 		return nil

@@ -211,7 +211,7 @@ func readArchive(format format, r *io.SectionReader) (*snapshot.Snapshot, Summar
 func readAllLimited(r io.Reader, maxBytes int64) ([]byte, error) {
 	data, err := io.ReadAll(io.LimitReader(r, maxBytes+1))
 	if err == nil && int64(len(data)) > maxBytes {
-		return nil, fmt.Errorf("larger than %d MiB", maxBytes>>20)
+		return nil, sizeError(maxBytes)
 	}
 	return data, err
 }

@@ -1,6 +1,13 @@
 package dump
 
-import "fmt"
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/noderes/kubectl-noderes/pkg/input/objectstream"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+)
 
 const (
 	// sniffBytes are read to detect a file's format.
@@ -38,3 +45,30 @@ var (
 	errTooManyBytes   = fmt.Errorf("more than %d GiB when unpacked", maxUnpackedBytes>>30)
 	errNodeBudget     = fmt.Errorf("more than %d node files or %d MiB of them", maxNodeFiles, maxNodeBytes>>20)
 )
+
+// sizeError is the error of a text or a piped archive that exceeds its limit in bytes.
+type sizeError int64
+
+func (e sizeError) Error() string { return fmt.Sprintf("larger than %d MiB", e>>20) }
+
+// LimitAdvice says how to stay within the limit that an input exceeds. It returns "" for any other error.
+func LimitAdvice(err error) string {
+	isAnyOf := func(limits ...error) bool {
+		return slices.ContainsFunc(limits, func(limit error) bool { return errors.Is(err, limit) })
+	}
+	switch {
+	case errors.Is(err, ErrUnknown):
+		return ""
+	case errors.Is(err, objectstream.ErrItemTooLarge):
+		return "leave that object out, or separate the documents with ---"
+	case isAnyOf(snapshot.ErrFileTooLarge, sizeError(snapshot.MaxFileBytes)):
+		return "pass a part of it, such as the end of a log: tail -c 60M FILE | kubectl noderes explain -f -"
+	case errors.Is(err, sizeError(maxDescribeBytes)):
+		return "describe fewer objects, or pass the output of kubectl get -o json"
+	case isAnyOf(snapshot.ErrTooManyEntries, objectstream.ErrTooManyItems, objectstream.ErrTooLarge):
+		return "save fewer objects, for example those of one namespace, or ask the cluster itself"
+	case isAnyOf(errTooManyEntries, errTooManyBytes):
+		return "pass only the folder that has the cluster's objects"
+	}
+	return ""
+}

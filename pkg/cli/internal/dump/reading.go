@@ -35,6 +35,8 @@ type reading struct {
 	// repo is the folder of saved files that is being read.
 	repo   *repository
 	unread []report.UnreadFile
+	// dropped are those of them without which no gate may pass.
+	dropped []snapshot.FailedRead
 	// unreadReleases counts the first of those, which have a HelmRelease.
 	unreadReleases int
 	// next is the command for the first text that was not understood.

@@ -70,6 +70,9 @@ func (r *reading) addRepository(repo *repository) error {
 	}
 	defer r.builder.InFolder("")
 	r.unread = append(r.unread, contents.Unread...)
+	for _, name := range contents.Broken {
+		r.addDropped(name, notValid)
+	}
 	for _, output := range contents.Outputs {
 		if err := r.addOutput(output); err != nil {
 			return fmt.Errorf("%s: %w", output.Name, err)
@@ -136,7 +139,7 @@ func (r *reading) addManifests(in io.Reader, name string, start []byte) (snapsho
 func (r *reading) noteUnreadParts(name string, start []byte, added snapshot.Added) {
 	// Beside an object that is kept, the snapshot itself reports an unreadable part.
 	if len(added.Kept) == 0 && added.Unreadable > 0 {
-		r.addUnread(name, fileset.WhyUnread(name, start))
+		r.addUnparsed(name, start)
 		return
 	}
 	found := slices.Concat(slices.Sorted(maps.Keys(added.Kept)), slices.Sorted(maps.Keys(added.Other)))
@@ -165,10 +168,30 @@ func (r *reading) addUnread(name, reason string) {
 	}
 }
 
+// addUnparsed lists a file that gave no object as not read, and as dropped if it is a broken manifest.
+func (r *reading) addUnparsed(name string, text []byte) {
+	reason := fileset.WhyUnread(name, text)
+	r.addUnread(name, reason)
+	if reason != "" && fileset.IsBroken(name, text) {
+		r.addDropped(name, notValid)
+	}
+}
+
+const notValid = "not a valid manifest"
+
+// addDropped makes the reports incomplete for lack of a file.
+func (r *reading) addDropped(name, why string) {
+	gap := snapshot.Gap{Path: inputs.DroppedInput, Reason: snapshot.ReasonUnreadable, Detail: why}
+	r.dropped = append(r.dropped, snapshot.FailedRead{Gap: gap, Request: "read " + name})
+}
+
 // storeUnread records the files that were not read in the snapshot, so that its bundle gives the same answer.
 func (r *reading) storeUnread() error {
 	if len(r.unread) == 0 || r.isClusterInfoDump() {
 		return nil
+	}
+	for _, read := range r.dropped {
+		r.builder.FailedRead(read)
 	}
 	data, _ := json.Marshal(r.unread) // cannot fail
 	return r.builder.Add(inputs.UnreadFile, data)

@@ -108,6 +108,7 @@ func readSavedObjects(r *reading, f file) error {
 	}
 	if skipped, _ := errors.AsType[skipError](err); errors.Is(skipped.error, fs.ErrPermission) {
 		r.addUnread(r.repo.Shown(f.path), fs.ErrPermission.Error())
+		r.addDropped(r.repo.Shown(f.path), fs.ErrPermission.Error())
 	}
 	r.perNamespace = r.perNamespace || added.IsClusterInfoDump()
 	if kind != "" && slices.Contains(added.Lists, kind) {

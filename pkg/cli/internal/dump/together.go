@@ -13,7 +13,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/input/textfile"
 	"github.com/noderes/kubectl-noderes/pkg/input/unwrap"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
-	"github.com/noderes/kubectl-noderes/pkg/snapshot/records/inputs"
 )
 
 const togetherLayout = "set of files"
@@ -68,10 +67,11 @@ func (s *fileSet) skipUnknown(name string, err error) {
 	}
 	s.warnSkipped(name, err)
 	s.addUnread(name, ErrUnknown.Error())
-	// The user named this manifest, so no gate may pass without it.
-	if unknown, _ := errors.AsType[unknownError](err); unknown.mayHoldWorkload {
-		gap := snapshot.Gap{Path: inputs.NamedManifests, Reason: snapshot.ReasonUnreadable, Detail: "not a valid manifest"}
-		s.builder.FailedRead(snapshot.FailedRead{Gap: gap, Request: "read " + name})
+	// The user named this file, so even a template counts.
+	if unknown, _ := errors.AsType[unknownError](err); unknown.mayHoldWorkload || unknown.isBroken {
+		s.addDropped(name, notValid)
+	} else if errors.Is(err, snapshot.ErrNotTar) {
+		s.addDropped(name, "decompress it first")
 	}
 	s.machine.Fail(fmt.Errorf("%q: %w", name, err)) // an assumed default would take its place
 }
@@ -188,7 +188,7 @@ func (s *fileSet) addFile(content *io.SectionReader, name string) error {
 	case isPage(text):
 		return errStandalone
 	case len(start) > maxPasteBytes:
-		return s.endInput(s.addUnedited(fromStart, text[:min(len(text), sniffBytes)], name))
+		return s.endInput(withTopic(s.addUnedited(fromStart, text[:min(len(text), sniffBytes)], name), start))
 	}
 	rest, pasted := s.options.extractNodeFiles(&s.pasted, name, start)
 	rest, hasMachine := s.machine.Extract(name, rest)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/cli/internal/fileset"
 	"github.com/noderes/kubectl-noderes/pkg/input/nodefile"
+	"github.com/noderes/kubectl-noderes/pkg/input/objectstream"
 	"github.com/noderes/kubectl-noderes/pkg/input/unwrap"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/tables/topic"
@@ -19,6 +20,8 @@ type unknownError struct {
 	next string
 	// mayHoldWorkload is set if the text has the keys of a manifest.
 	mayHoldWorkload bool
+	// isBroken is set if it is a manifest of any kind that does not parse.
+	isBroken bool
 	// needsNoCommand is set if the message itself says what to do.
 	needsNoCommand bool
 }
@@ -44,13 +47,16 @@ func withTopic(err error, data []byte) error {
 	}
 	text, decodeErr := unwrap.Clean(data)
 	isObject := unwrap.FindNear(objectStart(), text, "apiVersion", "kind", "items") != nil
+	if isObject && errors.Is(err, objectstream.ErrItemTooLarge) {
+		return fmt.Errorf("an object is %w", objectstream.ErrItemTooLarge)
+	}
 	if errors.Is(err, snapshot.ErrDamaged) && !isObject && decodeErr == nil {
 		err = fmt.Errorf("%w: %w, and no known message", ErrUnknown, snapshot.ErrNoObjects)
 	}
 	if nodefile.IsBareValue(text) {
 		err = fmt.Errorf("%w: nothing shows which file this value is from; for explain, save it under that file's name, or include the command above it", ErrUnknown)
 	}
-	return unknownError{error: err, next: topic.Of(text).Steps.String(), mayHoldWorkload: isObject && fileset.MayHoldWorkload(data)}
+	return unknownError{error: err, next: topic.Of(text).Steps.String(), mayHoldWorkload: isObject && fileset.MayHoldWorkload(data), isBroken: fileset.IsBroken("", text)}
 }
 
 // errNothingRead says why a folder or several files gave nothing to answer from.

@@ -27,6 +27,8 @@ type builds struct {
 	outputs []Output
 	// unread has the kustomizations that failed, and the parts that the others lack.
 	unread []report.UnreadFile
+	// broken has those of them that do not parse.
+	broken []string
 	// consumed has the files that the outputs stand for, and secret those that must not be opened. Both are relative to the folder.
 	consumed, secret map[string]bool
 }
@@ -127,6 +129,11 @@ func (r *reader) buildOne(overlay *kustomization, timeLimit time.Duration, into 
 		unread.File = r.specName(overlay)
 		unread.Reason = notBuilt + strings.TrimPrefix(err.Error(), unread.File+": ")
 		into.unread = append(into.unread, unread)
+		for _, k := range b.graph {
+			if k.isBroken {
+				into.broken = append(into.broken, r.specName(k))
+			}
+		}
 		return unapplied
 	}
 	for _, part := range b.missingParts() {

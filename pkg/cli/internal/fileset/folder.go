@@ -37,6 +37,8 @@ type Contents struct {
 	Outputs []Output
 	// Unread has failed builds, charts, links, and the manifests of excluded directories.
 	Unread []report.UnreadFile
+	// Broken has the kustomizations that do not parse.
+	Broken []string
 }
 
 // ErrUnlisted is the error of an entry that is a directory whose files are unknown.
@@ -112,7 +114,7 @@ func (f *Folder) Build() (Contents, error) {
 	for _, entry := range found.failed {
 		unread = append(unread, f.LeftOut(entry.name, nil, entry.err)...)
 	}
-	return Contents{Files: found.files, Outputs: built.outputs, Unread: unread}, nil
+	return Contents{Files: found.files, Outputs: built.outputs, Unread: unread, Broken: built.broken}, nil
 }
 
 // buildOverlays builds the noted kustomizations. Those among leftOut are built only as bases.

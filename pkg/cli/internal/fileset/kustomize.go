@@ -61,6 +61,8 @@ type kustomization struct {
 	// err is the first reason why it cannot be built.
 	err     error
 	scanned bool
+	// isBroken is set if its own file does not parse.
+	isBroken bool
 }
 
 type namedText struct {

@@ -56,6 +56,7 @@ func (s *scan) readSpec() bool {
 	}
 	if err := s.spec.Unmarshal(data); err != nil {
 		s.fail(fmt.Errorf("%s: %w", s.shown, specError(data, err)))
+		s.isBroken = hasSyntaxError(data)
 		s.definition["."] = s.reader.directoryContent(s.dir) // it is not known which files it names
 		s.files = map[string][]byte{}
 		return false

@@ -48,3 +48,34 @@ func WhyUnread(path string, data []byte) string {
 	}
 	return "not a valid manifest"
 }
+
+var (
+	// objectKeys are at the top of a manifest, in YAML or JSON. Helm values and other configurations have them further down, if at all.
+	objectKeys = lazyregexp.New(`(?m)^["']?apiVersion["']?\s*:|\A\s*\{\s*"(?:apiVersion|kind)"`)
+	// placeholder is what a tool replaces in a value.
+	placeholder = lazyregexp.New(`:\s*"?(?:\$[({A-Z]|<|__|%|#[@{]|@[A-Za-z_.]+@)|<%|\b[A-Z]+_ME\b`)
+)
+
+// HasPlaceholder reports whether a text has a value that a tool is meant to fill in.
+func HasPlaceholder(data []byte) bool { return placeholder().Match(data) }
+
+// IsBroken reports whether a file that could not be read as objects is a manifest, as opposed to a template or some other text.
+func IsBroken(path string, data []byte) bool {
+	isManifest := objectKeys().Match(data) || (topLevelKind().Match(data) && MayHoldWorkload(data))
+	if !isManifest || NeedsRendering(path) {
+		return false
+	}
+	if safeyaml.CheckSyntax(data) == nil {
+		return !HasPlaceholder(data) && !bytes.Contains(data, []byte("{{")) && MayHoldWorkload(data)
+	}
+	return hasSyntaxError(data)
+}
+
+// hasSyntaxError reports whether a text is neither YAML nor a template of it.
+func hasSyntaxError(data []byte) bool {
+	isTemplate := templateAction().Match(quotedText().ReplaceAll(data, nil)) || bytes.Contains(data, []byte("<%"))
+	return !isTemplate && safeyaml.CheckSyntax(data) != nil
+}
+
+// quotedText matches comments, and the strings of one line. What looks like an action in those cannot be why a file does not parse.
+var quotedText = lazyregexp.New(`(?m)^\s*#.*|"[^"{\n]*(?:\{+[^"{}\n]*\}+[^"{\n]*)*"|'[^'\n]*'`)

@@ -4,8 +4,8 @@ package inputs
 const (
 	// UnreadFile lists the files that may hold a workload, and were not read.
 	UnreadFile = "cluster/unread-files.json"
-	// NamedManifests is the path of the gap for a manifest that the user named, and that is not valid.
-	NamedManifests = "manifests"
+	// DroppedInput is the path of the gap for a manifest that is not valid, and for an input that cannot be read beside another.
+	DroppedInput = "manifests"
 	// AssumedWholeFile exists if only the pods themselves suggest that they are all those of the cluster.
 	AssumedWholeFile = "cluster/pods-assumed-whole"
 	// VariantsFolder has a numbered folder for each entry of VariantsFile.

@@ -14,7 +14,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
@@ -44,18 +43,10 @@ func specNotes(pod *facts.Pod, qos corev1.PodQOSClass, defaulted bool) []screen.
 	return notes
 }
 
-// evictionNotes returns what would keep the pod's node from being drained or scaled down.
+// evictionNotes returns the annotations that would keep the pod's node from being scaled down.
 func evictionNotes(pod *facts.Pod) (notes []screen.SpecNote) {
 	add := func(short, long string) {
 		notes = append(notes, screen.SpecNote{Kind: screen.NoteBlocksEviction, Short: short, Long: long})
-	}
-	switch names, replicas := scaledown.BlockingPDBsOfManifest(pod); {
-	case len(names) > 1:
-		add("several PDBs block", "PDBs "+screen.FirstNames(names)+" select the same pod, which blocks its eviction")
-	case replicas > 0:
-		add("PDB "+names[0]+" blocks", "PDB "+names[0]+" allows no eviction at "+check.Plural(replicas, "replica")+", which blocks drains")
-	case len(names) == 1:
-		add("PDB "+names[0]+" blocks", "PDB "+names[0]+" allows no eviction, which blocks drains")
 	}
 	if protection := disruption.DoNotDisruptOf(pod.Object, karpenter.DefaultRules()); protection.Forever {
 		add("do-not-disrupt", karpenter.DoNotDisruptAnnotation+": "+protection.Value+" blocks consolidation of its node")
