@@ -195,7 +195,8 @@ func (s *fileSet) addFile(content *io.SectionReader, name string) error {
 	err = withTopic(s.addText(rest, name), start)
 	unknown, isUnknown := errors.AsType[unknownError](err)
 	isUsed := hasMachine || (pasted.Any() && !unknown.mayHoldWorkload)
-	if isUsed && (isUnknown || len(bytes.TrimSpace(rest)) == 0) {
+	onlyTagsRemain := errors.Is(err, snapshot.ErrNoBundleInPage)
+	if isUsed && (isUnknown || onlyTagsRemain || len(bytes.TrimSpace(rest)) == 0) {
 		err = nil
 	}
 	if hasMachine || pasted.Any() {
