@@ -86,10 +86,11 @@ func manifestFindings(files []revision.Manifest, o Options) (mistakes []report.F
 	if err != nil {
 		return nil
 	}
+	everything := scan.Context{At: o.At, OwnerOf: func(report.Subject) string { return "" }, Allows: func(string) bool { return true }}
 	pods, _ := manifestPods(s)
 	for _, pod := range pods {
 		r := judgeManifest(pod.snap, pod.Pod, o, false)
-		for _, row := range scan.Rank([]scan.Judged{{Report: r, Of: manifestSubject(pod.Pod)}}, o.At, &report.Scan{}) {
+		for _, row := range scan.Rank([]scan.Judged{{Report: r, Of: manifestSubject(pod.Pod)}}, everything, &report.Scan{}) {
 			row.ShortFix = cmp.Or(newValuesText(row), row.ShortFix)
 			mistakes = append(mistakes, row)
 		}
