@@ -3,7 +3,6 @@ package report
 import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/report/screen"
 )
 
@@ -75,12 +74,4 @@ type ReviewSize struct {
 type ReviewFix struct {
 	Workloads []Subject `json:"workloads"`
 	Remedy    Remedy    `json:"remedy"`
-}
-
-// Edits returns the edits of all fixes.
-func (r *Review) Edits() (edits []change.Edit) {
-	for i := range r.Fixes {
-		edits = append(edits, r.Fixes[i].Remedy.Edits...)
-	}
-	return edits
 }
