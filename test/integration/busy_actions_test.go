@@ -14,7 +14,7 @@ import (
 )
 
 // play runs random actions with random pauses of up to twice the mean. An action does not wait for the end of the previous one, unless
-// both change one workload.
+// both change one workload, or one is a rollout of [largeWorkload].
 func (h *busyHour) play(count int, meanPause time.Duration) {
 	actions := []func() string{h.rollOut, h.rollOut, h.rollOut, h.scale, h.scale, h.scale, h.deletePod, h.deletePod, h.deleteOnCordonedNode, h.drain, h.drain,
 		h.uncordon, h.deleteNode, h.taint, h.recreateWorkload}
@@ -27,7 +27,7 @@ func (h *busyHour) play(count int, meanPause time.Duration) {
 			done++
 		}
 	}
-	h.settle()
+	h.settle(h.workloads...)
 }
 
 // idleWorkload returns a random workload that fits and whose last action is over, or nil.
@@ -107,6 +107,10 @@ func (h *busyHour) rollOut() string {
 	if w == nil {
 		return ""
 	}
+	if w.name == largeWorkload {
+		h.awaitQuiet(w)
+		defer h.awaitQuiet(w)
+	}
 	h.update(func() {
 		w.blame = blame{w.kind, "Rollout"}
 		if w.release > 0 && h.random.IntN(4) == 0 {
@@ -118,6 +122,17 @@ func (h *busyHour) rollOut() string {
 	})
 	h.patchWorkload(w, fmt.Sprintf(`{"spec":{"template":{"spec":{"containers":[{"name":"app","image":%q}]}}}}`, imageOfRelease(w.release)))
 	return fmt.Sprint("roll out ", w.name, " to release ", w.release)
+}
+
+// largeWorkload has so many pods that the events of its rollouts are dropped. If another action removed one of them meanwhile, no trace
+// would tell which, and the right answer for all would be Unknown. So nothing overlaps its rollouts.
+const largeWorkload = "web"
+
+// awaitQuiet waits until a workload's actions are over, and its pods' traces are too old to be mistaken for those of the next action.
+func (h *busyHour) awaitQuiet(w *busyWorkload) {
+	const separation = 7 * time.Second
+	h.settle(w)
+	time.Sleep(separation)
 }
 
 func (h *busyHour) scale() string {

@@ -80,7 +80,7 @@ func newBusyHour(scene removalScene, seed uint64) *busyHour {
 		h.addNode()
 	}
 	h.workloads = []*busyWorkload{
-		{kind: "Deployment", resource: "deployments", name: "web", replicas: 26 + h.random.Int32N(10)},
+		{kind: "Deployment", resource: "deployments", name: largeWorkload, replicas: 26 + h.random.Int32N(10)},
 		{kind: "Deployment", resource: "deployments", name: "web-api", replicas: 3},
 		{kind: "Deployment", resource: "deployments", name: "recreated", replicas: 2},
 		{kind: "Deployment", resource: "deployments", name: "scaled", replicas: 6, hasHPA: true},
@@ -95,7 +95,7 @@ func newBusyHour(scene removalScene, seed uint64) *busyHour {
 	for _, w := range h.workloads {
 		h.create(w)
 	}
-	h.settle()
+	h.settle(h.workloads...)
 	return h
 }
 
@@ -237,15 +237,16 @@ func (h *busyHour) isSettled(w *busyWorkload) bool {
 	return hasNoCount || count == w.replicas
 }
 
-// settle waits until every action is over, and the pods of deleted nodes are collected.
-func (h *busyHour) settle() {
+// settle waits until every action on the workloads is over, and their pods on deleted nodes are collected.
+func (h *busyHour) settle(workloads ...*busyWorkload) {
 	h.until("the end of all actions", func() bool {
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		orphaned := slices.ContainsFunc(slices.Collect(maps.Values(h.pods)), func(pod *corev1.Pod) bool {
 			node := h.nodes[pod.Spec.NodeName]
-			return node != nil && node.end != ""
+			owns := func(w *busyWorkload) bool { return w.name == pod.Labels["app"] }
+			return node != nil && node.end != "" && slices.ContainsFunc(workloads, owns)
 		})
-		return !orphaned && !slices.ContainsFunc(h.workloads, func(w *busyWorkload) bool { return !h.isSettled(w) })
+		return !orphaned && !slices.ContainsFunc(workloads, func(w *busyWorkload) bool { return !h.isSettled(w) })
 	})
 }
