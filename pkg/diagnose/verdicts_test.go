@@ -86,7 +86,7 @@ func TestNotExplained(t *testing.T) {
 	pod := func(phase corev1.PodPhase) corev1.Pod { return corev1.Pod{Status: corev1.PodStatus{Phase: phase}} }
 	of := Selected{Pods: []corev1.Pod{pod(corev1.PodRunning), pod(corev1.PodFailed), pod(corev1.PodPending), pod(corev1.PodPending)}}
 	got := of.NotExplained(1)
-	if fmt.Sprint(got) != "[{Failed 1} {Pending 2}]" || of.NotExplained(4) != nil {
+	if fmt.Sprint(got) != "[{Failed 1 true} {Pending 2 false}]" || of.NotExplained(4) != nil {
 		t.Error(got)
 	}
 }

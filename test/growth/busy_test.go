@@ -20,7 +20,8 @@ func TestGrowthOfBusyClusters(t *testing.T) {
 	amd := corev1.NodeSelectorTerm{MatchExpressions: []corev1.NodeSelectorRequirement{{Key: corev1.LabelArchStable, Operator: corev1.NodeSelectorOpIn, Values: []string{"amd64"}}}}
 	prefers := busyCluster{affinity: &corev1.NodeAffinity{PreferredDuringSchedulingIgnoredDuringExecution: []corev1.PreferredSchedulingTerm{{Weight: 50, Preference: arm}}}}
 	twoTerms := busyCluster{spreads: true, affinity: &corev1.NodeAffinity{RequiredDuringSchedulingIgnoredDuringExecution: &corev1.NodeSelector{NodeSelectorTerms: []corev1.NodeSelectorTerm{arm, amd}}}}
-	scan, plan := []string{"scan", "-A"}, []string{"plan"}
+	scan := []string{"scan", "-A"}
+	plan := []string{"plan"}
 	for _, c := range []struct {
 		name    string
 		cluster busyCluster
@@ -111,7 +112,8 @@ func (c busyCluster) write(t *testing.T, nodeCount int) string {
 	}
 	for i := range nodeCount {
 		node, claim := busyNode(i, fmt.Sprint("pool-", i%len(pools)))
-		nodes, claims = append(nodes, node), append(claims, claim)
+		nodes = append(nodes, node)
+		claims = append(claims, claim)
 	}
 	var pods []corev1.Pod
 	events := []corev1.Event{}
@@ -158,7 +160,8 @@ func busyPrices() string {
 }
 
 func busyNode(i int, pool string) (node corev1.Node, claim fields) {
-	name, providerID := fmt.Sprint("node-", i), fmt.Sprint("aws:///i-", i)
+	name := fmt.Sprint("node-", i)
+	providerID := fmt.Sprint("aws:///i-", i)
 	labels := map[string]string{
 		corev1.LabelHostname: name, corev1.LabelOSStable: "linux", corev1.LabelArchStable: "amd64", corev1.LabelInstanceTypeStable: busyType,
 		corev1.LabelTopologyZone: fmt.Sprintf("us-west-2%c", 'a'+i%3), "team": pool,
