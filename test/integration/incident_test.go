@@ -55,7 +55,8 @@ func TestScanOfAnIncident(t *testing.T) {
 		}
 	}
 	for _, row := range narrowed.Rows {
-		if got, want := actionsOf(t, *row.Answer.Fix), actionsOf(t, reader.explainedFix(t, row.Subject)); got != want {
+		want := actionsOf(t, reader.explainedFix(t, row.Subject))
+		if got := actionsOf(t, *row.Answer.Fix); got != want {
 			t.Errorf("%s: the row has the fix %s, want %s", row.Subject.Name, got, want)
 		}
 	}
