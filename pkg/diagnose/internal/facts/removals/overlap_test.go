@@ -80,6 +80,17 @@ func TestAStatefulSetRollsOutFromItsHighestOrdinal(t *testing.T) {
 	}
 }
 
+// A StatefulSet also deletes the pod of a deleted node, while the higher pods keep running as in a rollout.
+func TestNoRolloutWithoutANewRevision(t *testing.T) {
+	scene := []string{dbStops, dbDelete, startsAt(101, "db-1/u2"), running("db-2", "StatefulSet/db"), revisionOfDB(1, -9999)}
+	if got := causeIn(t, scene, nil); got != trace.DeletedByOwner {
+		t.Errorf("with one revision: got %q, want %q", got, trace.DeletedByOwner)
+	}
+	if got := causeIn(t, scene, []string{revisionOfDB(2, 50)}); got != trace.Rollout {
+		t.Errorf("after a change: got %q, want %q", got, trace.Rollout)
+	}
+}
+
 // The StatefulSet's event has only the name, which the deleted pod and its replacement share.
 func TestARolloutSoonAfterADeletion(t *testing.T) {
 	const replacement = "db-1/u2"
