@@ -55,27 +55,27 @@ type editableList interface {
 func (s *Snapshot) editableListFor(o change.Object) editableList {
 	switch o.Resource() {
 	case "pods":
-		return newTypedList(&s.pods)
+		return newTypedList(s, &s.pods)
 	case "nodes":
-		return newTypedList(&s.nodeObjects)
+		return newTypedList(s, &s.nodeObjects)
 	case "replicasets":
-		return newTypedList(&s.replicaSets)
+		return newTypedList(s, &s.replicaSets)
 	case "deployments":
-		return newTypedList(&s.deployments)
+		return newTypedList(s, &s.deployments)
 	case "daemonsets":
-		return newTypedList(&s.daemonSets)
+		return newTypedList(s, &s.daemonSets)
 	case "statefulsets":
-		return newTypedList(&s.statefulSets)
+		return newTypedList(s, &s.statefulSets)
 	case "jobs":
-		return newTypedList(&s.jobs)
+		return newTypedList(s, &s.jobs)
 	case "cronjobs":
-		return newTypedList(&s.cronJobs)
+		return newTypedList(s, &s.cronJobs)
 	case "poddisruptionbudgets":
-		return newTypedList(&s.pdbs)
+		return newTypedList(s, &s.pdbs)
 	case "persistentvolumes":
-		return newTypedList(&s.volumes)
+		return newTypedList(s, &s.volumes)
 	case "persistentvolumeclaims":
-		return newTypedList(&s.claims)
+		return newTypedList(s, &s.claims)
 	case "replicationcontrollers":
 		return rawList{s, o.Resource(), corev1.ReplicationController{}}
 	}
@@ -88,13 +88,16 @@ type namedObject[T any] interface {
 }
 
 // typedList is one of the lists that the snapshot decodes.
-type typedList[T any, P namedObject[T]] struct{ read *func() ([]T, error) }
-
-func newTypedList[T any, P namedObject[T]](read *func() ([]T, error)) editableList {
-	return typedList[T, P]{read}
+type typedList[T any, P namedObject[T]] struct {
+	s    *Snapshot
+	read *func() ([]T, error)
 }
 
-// find returns all items and the index of the object, which is -1 if it is missing.
+func newTypedList[T any, P namedObject[T]](s *Snapshot, read *func() ([]T, error)) editableList {
+	return typedList[T, P]{s, read}
+}
+
+// find returns all items and the index of the object, which is -1 if it is missing. It caches nothing, because an edit replaces the list.
 func (l typedList[T, P]) find(o change.Object) ([]T, int, error) {
 	items, err := (*l.read)()
 	for i := range items {
@@ -105,12 +108,24 @@ func (l typedList[T, P]) find(o change.Object) ([]T, int, error) {
 	return items, -1, err
 }
 
+// byNameKey is the key of the index of a typedList in [Snapshot.Derived].
+type byNameKey[T any] struct{}
+
 func (l typedList[T, P]) get(o change.Object) ([]byte, error) {
-	items, i, err := l.find(o)
-	if err != nil || i < 0 {
+	items, err := (*l.read)()
+	byName := l.s.Derived(byNameKey[T]{}, func() any {
+		byName := make(map[types.NamespacedName]*T, len(items))
+		for i := len(items) - 1; i >= 0; i-- { // the first of two with one name wins
+			item := P(&items[i])
+			byName[types.NamespacedName{Namespace: item.GetNamespace(), Name: item.GetName()}] = &items[i]
+		}
+		return byName
+	}).(map[types.NamespacedName]*T)
+	item := byName[types.NamespacedName{Namespace: o.Namespace, Name: o.Name}]
+	if err != nil || item == nil {
 		return nil, errors.Join(ErrNoTarget, err)
 	}
-	return json.Marshal(&items[i])
+	return json.Marshal(item)
 }
 
 // apply replaces the snapshot's reader of this list with one that returns an edited copy.

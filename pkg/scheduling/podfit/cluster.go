@@ -20,6 +20,8 @@ type Cluster struct {
 	Partial bool
 
 	indexByName map[string]int
+	// shared is set by [Cluster.ShareIndex].
+	shared *sharedIndex
 }
 
 // NewCluster returns the cluster of these hosts.

@@ -19,6 +19,9 @@ type Filter struct {
 // FilterFor returns the filter for a pod that is not on any host. If the pod has a nodeName, it replaces a pod with the same volumes and
 // devices on that node, so these are known to be available there.
 func (c *Cluster) FilterFor(pod *corev1.Pod) *Filter {
+	if c.shared != nil && c.hasPodsOf(c.shared.cluster) {
+		return c.shared.filterOn(c, pod)
+	}
 	filter := Filter{cluster: c, affinity: newPodAffinity(c, pod), Spreads: spreadsOf(c, pod)}
 	return filter.ForReplica(pod)
 }

@@ -22,7 +22,9 @@ type Fork struct {
 
 // Fork returns a clone of the cluster, without filters.
 func (index *Index) Fork() *Fork {
-	return &Fork{Cluster: index.cluster.Clone(), index: index, byAnchor: positions{}, byLabel: positions{}, spreads: map[*domains][]*Spread{}}
+	cluster := index.cluster.Clone()
+	cluster.shared = nil // a filter that starts later must not join the domains of earlier ones
+	return &Fork{Cluster: cluster, index: index, byAnchor: positions{}, byLabel: positions{}, spreads: map[*domains][]*Spread{}}
 }
 
 // Copy returns a filter of the index with counts of its own. It must precede every change.

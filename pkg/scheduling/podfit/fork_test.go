@@ -3,6 +3,7 @@ package podfit_test
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -10,13 +11,14 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/scheduling/podfit"
 )
 
-// The filters of a fork that is told of each change answer as new ones do, and leave their originals alone.
-func TestForkFollowsItsCluster(t *testing.T) {
+// constrainedPods returns two pods for each of some specs with affinities and spread constraints.
+func constrainedPods(t *testing.T) (pods []*corev1.Pod, specs []string) {
+	t.Helper()
 	const (
 		spread = `topologySpreadConstraints: [{maxSkew: 1, whenUnsatisfiable: DoNotSchedule, labelSelector: {matchLabels: {app: web}}, `
 		term   = `{requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: zone, labelSelector: {matchExpressions: [{key: app, `
 	)
-	specs := []string{
+	specs = []string{
 		``, antiAffinity, spread + `topologyKey: zone}]`, spread + `topologyKey: zone, minDomains: 3}]`,
 		spread + `topologyKey: zone}], nodeSelector: {zone: a}`,
 		spread + `topologyKey: zone, nodeTaintsPolicy: Honor}]`,
@@ -25,12 +27,42 @@ func TestForkFollowsItsCluster(t *testing.T) {
 		`affinity: {podAffinity: ` + term + `operator: In, values: [cache, db]}]}}]}}`,
 		`affinity: {podAntiAffinity: ` + term + `operator: NotIn, values: [web]}]}}]}}`,
 	}
-	var pods []*corev1.Pod
 	for _, spec := range specs {
 		for _, app := range []string{"web", "db"} {
 			pods = append(pods, decoded[corev1.Pod](t, `{metadata: {name: next, labels: {app: `+app+`}}, spec: {`+spec+`}}`))
 		}
 	}
+	return pods, specs
+}
+
+// A clone answers as one without a shared index does, before and after it changes.
+func TestSharedIndexChangesNoVerdict(t *testing.T) {
+	pods, specs := constrainedPods(t)
+	for seed := range uint64(100) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		original := twoZones(t)
+		original.Hosts[0].Add(pods[random.IntN(len(pods))])
+		original.ShareIndex()
+		changed := podfit.NewIndex(original).Fork()
+		for step := range 4 {
+			indexed := original.Clone()
+			indexed.Hosts = slices.Clone(changed.Cluster.Hosts)
+			for i, pod := range pods {
+				want := verdictsOf(changed.Cluster, changed.Cluster.FilterFor(pod))
+				if got := verdictsOf(indexed, indexed.FilterFor(pod)); got != want {
+					t.Fatalf("seed %d, after %d changes, %s: got %s, want %s", seed, step, specs[i/2], got, want)
+				}
+			}
+			added := *pods[random.IntN(len(pods))]
+			added.Name = fmt.Sprint("new-", step)
+			changeAtRandom(t, random, &added, changed)
+		}
+	}
+}
+
+// The filters of a fork that is told of each change answer as new ones do, and leave their originals alone.
+func TestForkFollowsItsCluster(t *testing.T) {
+	pods, specs := constrainedPods(t)
 	for seed := range uint64(100) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		anyPod := func(name string) *corev1.Pod {

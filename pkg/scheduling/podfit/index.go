@@ -132,8 +132,11 @@ func (index *Index) anchorsOfFilter(filter *Filter) []label {
 }
 
 // FilterFor is [Cluster.FilterFor].
-func (index *Index) FilterFor(pod *corev1.Pod) *Filter {
-	filter := &Filter{cluster: index.cluster, affinity: uncountedAffinity(pod), Spreads: uncountedSpreads(pod)}
+func (index *Index) FilterFor(pod *corev1.Pod) *Filter { return index.filterOn(index.cluster, pod) }
+
+// filterOn returns a filter for a cluster that has the nodes and pods of the indexed one.
+func (index *Index) filterOn(cluster *Cluster, pod *corev1.Pod) *Filter {
+	filter := &Filter{cluster: cluster, affinity: uncountedAffinity(pod), Spreads: uncountedSpreads(pod)}
 	for _, spread := range filter.Spreads {
 		spread.setDomains(index.domainsOf(spread))
 	}

@@ -137,6 +137,7 @@ func readSchedulerView(s *snapshot.Snapshot) *podfit.Cluster {
 	volumes, _ := s.PersistentVolumes()
 	cluster := podfit.NewCluster(hosts, podfit.NewStorage(claims, volumes))
 	cluster.Partial = cmp.Or(podsErr, nodesErr, s.Partial("cluster/nodes.json")) != nil
+	cluster.ShareIndex()
 	return cluster
 }
 

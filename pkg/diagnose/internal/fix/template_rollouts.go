@@ -87,8 +87,11 @@ func obstacleAfter(pod *facts.Pod, o change.Object, edits []change.Edit) *rollou
 	strategy := rollout.StrategyFor(pod)
 	obstacles := []*rollout.Obstacle{strategy.QuotaObstacle(pod.Object, next, quotas)}
 	question := rollout.Rollout{
-		Cluster: facts.TrialCluster(pod), Strategy: strategy, Old: facts.ReplicasOf(pod), New: next, NewRevision: true,
+		Strategy: strategy, Old: facts.ReplicasOf(pod), New: next, NewRevision: true,
 		Pinned: podfit.IsDaemon(next), Growth: supply.GrowthFor(pod),
+	}
+	if needsPlacement || isManaged { // a quota alone needs no copy of the nodes
+		question.Cluster = facts.TrialCluster(pod)
 	}
 	if needsPlacement {
 		obstacles = append(obstacles, question.Check().Obstacle())

@@ -39,13 +39,14 @@ func SavingOf(c *scaledown.Cluster, edits []change.Edit) *report.ReviewSaving {
 
 // mainBlocker returns the blocker that keeps the most of the nodes on which the edited workloads run, or nil.
 func (s *search) mainBlocker(after *forecast) *report.PlanKept {
+	isRolled := map[workload.Subject]bool{}
+	for _, o := range after.cluster.Rolled {
+		isRolled[workload.Subject{Kind: o.Kind, Namespace: o.Namespace, Name: o.Name}] = true
+	}
 	runsEdited := func(n *disruption.Node) bool {
 		for _, pod := range n.Pods {
 			ref, owned := workload.Of(&pod.ObjectMeta)
-			isOwner := func(o change.Object) bool {
-				return o.Kind == ref.Kind.Kind && o.Namespace == ref.Namespace && o.Name == ref.Name
-			}
-			if owned && slices.ContainsFunc(after.cluster.Rolled, isOwner) {
+			if owned && isRolled[workload.Subject{Kind: ref.Kind.Kind, Namespace: ref.Namespace, Name: ref.Name}] {
 				return true
 			}
 		}

@@ -16,14 +16,22 @@ import (
 
 // KarpenterDeployment returns the Deployment of Karpenter's controller and its container, or nil if the snapshot has none.
 func (c *Cluster) KarpenterDeployment() (*appsv1.Deployment, corev1.Container) {
-	deployments, _ := c.Snap.Deployments()
-	for i := range deployments {
-		d := &deployments[i]
-		if container, ok := controllerContainer(d.Spec.Template.Labels, d.Spec.Template.Spec.Containers); ok {
-			return d, container
-		}
+	type key struct{}
+	type controller struct {
+		deployment *appsv1.Deployment
+		container  corev1.Container
 	}
-	return nil, corev1.Container{}
+	found := c.Snap.Derived(key{}, func() any { // an overlay asks for each of its edits
+		deployments, _ := c.Snap.Deployments()
+		for i := range deployments {
+			d := &deployments[i]
+			if container, ok := controllerContainer(d.Spec.Template.Labels, d.Spec.Template.Spec.Containers); ok {
+				return controller{d, container}
+			}
+		}
+		return controller{}
+	}).(controller)
+	return found.deployment, found.container
 }
 
 // setKarpenterVariable adds steps to r that set an environment variable of Karpenter's controller. It returns r unchanged if the Deployment

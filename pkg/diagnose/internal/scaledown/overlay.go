@@ -71,6 +71,9 @@ func OverlayOf(c *Cluster) Overlay {
 // reaches them, and PodDisruptionBudgets are recomputed. Pods stay on their nodes, and new replicas are assumed to become ready.
 func (o Overlay) With(edits []change.Edit) (Overlay, error) {
 	podEdits := map[change.Object][]change.Edit{} // by pod, or by the workload of the pods
+	// Other overlays share these lists, so the first append must copy them.
+	o.Rolled = slices.Clip(o.Rolled)
+	o.otherEdits = slices.Clip(o.otherEdits)
 	for _, e := range edits {
 		var err error
 		template, editsTemplate := podEditFromTemplate(e)
@@ -89,7 +92,7 @@ func (o Overlay) With(edits []change.Edit) (Overlay, error) {
 		case editsTemplate: // only its pods matter, so the workload need not have been read
 			podEdits[e.Object] = append(podEdits[e.Object], template)
 			if patchesSpec(template) {
-				o.Rolled = append(slices.Clip(o.Rolled), e.Object)
+				o.Rolled = append(o.Rolled, e.Object)
 			}
 			err = o.editKarpenterDeployment(e)
 		case e.Kind == "NodePool":
@@ -99,7 +102,7 @@ func (o Overlay) With(edits []change.Edit) (Overlay, error) {
 		case e.Kind == "PodDisruptionBudget":
 			err = o.editPDB(e)
 		default:
-			o.otherEdits = append(slices.Clip(o.otherEdits), e)
+			o.otherEdits = append(o.otherEdits, e)
 		}
 		if err != nil {
 			return o, fmt.Errorf("%s: %w", e.Object, err)
