@@ -9,7 +9,10 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"runtime"
 	"slices"
+	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -34,9 +37,18 @@ const mostPoolsOfNamedNodes = 500
 // asPlugin has the test's program be the plugin, whose CPU time can then be told.
 const asPlugin = "NODERES_TEST_AS_PLUGIN"
 
+// printsMemory has the plugin end with the most memory that Go has held. On Linux, the peak in a child's rusage includes its parent's.
+const printsMemory = "NODERES_TEST_PRINTS_MEMORY"
+
 func TestMain(m *testing.M) {
 	if os.Getenv(asPlugin) != "" {
-		os.Exit(cli.Main(context.Background(), os.Args[1:], genericiooptions.IOStreams{In: os.Stdin, Out: os.Stdout, ErrOut: os.Stderr}))
+		status := cli.Main(context.Background(), os.Args[1:], genericiooptions.IOStreams{In: os.Stdin, Out: os.Stdout, ErrOut: os.Stderr})
+		if os.Getenv(printsMemory) != "" {
+			var stats runtime.MemStats
+			runtime.ReadMemStats(&stats)
+			fmt.Fprintf(os.Stderr, "%s=%d", printsMemory, stats.Sys)
+		}
+		os.Exit(status)
 	}
 	flag.Parse()
 	os.Exit(isolated.Tests{Suite: m}.Run())
@@ -81,49 +93,75 @@ type command struct {
 	bundle string
 }
 
-// sideBySide returns the mean CPU time of both commands. CPU time depends on what else the machine runs, by a factor of up to two
-// where CPUs share a core, so the small command is repeated for as long as the large one runs.
+// usage is what one run of the plugin takes.
+type usage struct {
+	cpu time.Duration
+	// peakMemory is in bytes.
+	peakMemory int64
+}
+
+// sideBySide returns the mean CPU time of both commands.
 func sideBySide(t *testing.T, small, large command) (ofSmall, ofLarge time.Duration) {
 	t.Helper()
-	const largeRuns = 2
+	few, many := usageSideBySide(t, small, large, 2)
+	return few.cpu, many.cpu
+}
+
+// usageSideBySide returns the mean usage of both commands. CPU time depends on what else the machine runs, by a factor of up to two
+// where CPUs share a core, so the small command is repeated for as long as the large one runs.
+func usageSideBySide(t *testing.T, small, large command, largeRuns int) (ofSmall, ofLarge usage) {
+	t.Helper()
 	var largeErr error
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		for range largeRuns {
-			took, err := large.cpuTime(t.Context())
-			ofLarge += took
-			largeErr = errors.Join(largeErr, err)
+			largeErr = errors.Join(largeErr, large.run(t.Context(), &ofLarge))
 		}
 	}()
-	for runs := time.Duration(1); ; runs++ {
-		took, err := small.cpuTime(t.Context())
-		if err != nil {
+	for runs := 1; ; runs++ {
+		if err := small.run(t.Context(), &ofSmall); err != nil {
 			t.Fatal(err)
 		}
-		ofSmall += took
 		select {
 		case <-done:
 			if largeErr != nil {
 				t.Fatal(largeErr)
 			}
-			return ofSmall / runs, ofLarge / largeRuns
+			return ofSmall.meanOf(runs), ofLarge.meanOf(largeRuns)
 		default:
 		}
 	}
 }
 
-func (c command) cpuTime(ctx context.Context) (time.Duration, error) {
-	cmd := exec.CommandContext(ctx, os.Args[0], slices.Concat(c.args, []string{"--from", c.bundle, "-o", "json"})...)
-	// With more than one thread, the garbage collector uses as much CPU as happens to be idle.
-	cmd.Env = append(os.Environ(), asPlugin+"=1", "GOMAXPROCS=1")
+func (u usage) meanOf(runs int) usage {
+	return usage{u.cpu / time.Duration(runs), u.peakMemory / int64(runs)}
+}
+
+// run adds the usage of one run to total.
+func (c command) run(ctx context.Context, total *usage) error {
+	cmd := c.process(ctx)
+	cmd.Env = append(cmd.Env, printsMemory+"=1")
+	var stderr strings.Builder
+	cmd.Stderr = &stderr
 	name := c.args[:min(len(c.args), 3)]
 	out, err := cmd.Output()
 	if err != nil {
-		return 0, fmt.Errorf("%v: %w", name, err)
+		return fmt.Errorf("%v: %w\n%s", name, err, &stderr)
 	}
 	if len(out) < 1000 {
-		return 0, fmt.Errorf("%v: only %d bytes of output", name, len(out))
+		return fmt.Errorf("%v: only %d bytes of output", name, len(out))
 	}
-	return cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(), nil
+	_, printed, _ := strings.Cut(stderr.String(), printsMemory+"=")
+	memory, err := strconv.ParseInt(printed, 10, 64)
+	total.cpu += cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
+	total.peakMemory += memory
+	return err
+}
+
+func (c command) process(ctx context.Context) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, os.Args[0], slices.Concat(c.args, []string{"--from", c.bundle, "-o", "json"})...)
+	// With more than one thread, the garbage collector uses as much CPU as happens to be idle.
+	cmd.Env = append(os.Environ(), asPlugin+"=1", "GOMAXPROCS=1")
+	return cmd
 }
