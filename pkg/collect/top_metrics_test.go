@@ -55,7 +55,8 @@ func is[T comparable](p *T, want T) bool { return p != nil && *p == want }
 
 func TestTopFallsBackToMetricsAPI(t *testing.T) {
 	s := namespaceUser(t, http.StatusOK)
-	if row, _ := webRow(t, s, AccessAPI); !is(row.CPU.Used, 0.5) || !is(row.Memory.Current, 384<<20) || !is(row.Memory.Share, 0.75) || row.CPU.Throttled != nil {
+	// The pod has no CPU limit, so it is not throttled.
+	if row, _ := webRow(t, s, AccessAPI); !is(row.CPU.Used, 0.5) || !is(row.Memory.Current, 384<<20) || !is(row.Memory.Share, 0.75) || row.CPU.Throttled == nil || !row.CPU.Throttled.Unlimited {
 		t.Errorf("%+v", row)
 	}
 	reading, err := NewTop(s.client, TopRequest{OfNodes: true, MostNodes: 5}).Read(t.Context(), noon)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
@@ -81,7 +82,10 @@ func TestScanBoundsQuietPods(t *testing.T) {
 
 // A support bundle has the kubelet's summary, which says nothing about throttling.
 func TestUsageFromTheSummary(t *testing.T) {
-	b := &bundletest.Bundle{T: t, Pods: []corev1.Pod{podOf("web", 0, "n1", func(*corev1.Pod) {})}, Files: map[string]string{
+	limitCPU := func(pod *corev1.Pod) {
+		pod.Spec.Containers[0].Resources.Limits = corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("1")}
+	}
+	b := &bundletest.Bundle{T: t, Pods: []corev1.Pod{podOf("web", 0, "n1", limitCPU)}, Files: map[string]string{
 		"bundle.json": `{"formatVersion":1,"capturedAt":"2026-07-14T09:00:00Z"}`,
 		"nodes/n1/stats-summary.json": `{"node":{"nodeName":"n1"},"pods":[{"podRef":{"namespace":"shop","name":"web-0"},` +
 			`"cpu":{"usageNanoCores":1000000},"memory":{"workingSetBytes":1048576}}]}`,

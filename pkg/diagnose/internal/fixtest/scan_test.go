@@ -26,8 +26,8 @@ func scanOf(t *testing.T, s *snapshot.Snapshot) report.Report {
 
 func TestScanOfAnUntidyCluster(t *testing.T) {
 	pods := []exitedPod{
-		{name: "loops-with-a-rather-long-name", reason: "Error", code: 1, restarts: 1800, since: 4 * time.Minute},
 		{name: "flaps", reason: "Error", code: 137, restarts: 3, since: 2 * time.Minute},
+		{name: "loops-with-a-rather-long-name", reason: "Error", code: 1, restarts: 1800, since: 4 * time.Minute},
 		{name: "yesterday", reason: "OOMKilled", code: 137, restarts: 1, since: 23 * time.Hour},
 		{name: "resolved-a", reason: "OOMKilled", code: 137, since: 30 * time.Hour},
 		{name: "resolved-b", reason: "OOMKilled", code: 137, since: 40 * time.Hour},
@@ -54,12 +54,14 @@ func TestScanOfAnUntidyCluster(t *testing.T) {
 			}
 			table, _, _ := strings.Cut(out.String(), "\n\n")
 			lines := strings.Split(table, "\n")
-			if len(lines) != wantLines || slices.ContainsFunc(lines, func(line string) bool { return width > 0 && len(line) > width }) {
+			// The columns of a long name can continue on an indented line.
+			rows := slices.DeleteFunc(slices.Clone(lines), func(line string) bool { return width > 0 && strings.HasPrefix(line, " ") })
+			if len(rows) != wantLines || slices.ContainsFunc(lines, func(line string) bool { return width > 0 && len(line) > width }) {
 				t.Errorf("width %d, unfolded %t:\n%s", width, unfolded, table)
 			}
-			wantText(t, lines[1], []string{pods[0].name, "4m"}, []string{"x1800"})
+			wantText(t, table, []string{"FIX", pods[1].name}, []string{"x1800"})
 			if width == 0 {
-				wantText(t, table, []string{"RESTARTS", "1800"}, nil)
+				wantText(t, table, []string{"RESTARTS", "1800", "4m"}, nil)
 			}
 		}
 	}
