@@ -54,7 +54,7 @@ func (s *stored) requests() (all []past.Series) {
 	return all
 }
 
-func TestGrowthOfRequests(t *testing.T) {
+func TestChangeOfRequests(t *testing.T) {
 	must[*corev1.Namespace](t)(admin(t).CoreV1().Namespaces().Create(t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: grownNamespace}}, metav1.CreateOptions{}))
 	kubeconfig := must[string](t)(live.Kubeconfig("admin", "system:masters"))
 	for _, setup := range []string{"labels", "exported_labels"} {
