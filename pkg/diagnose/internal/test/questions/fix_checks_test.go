@@ -88,8 +88,10 @@ func TestFixChecksTellNeverFromNotNow(t *testing.T) {
 	}
 }
 
+// Unprotecting chat/sessions only saves something once shop/search requests less, which needs a history.
 func TestFixChecksWarnOfHelmInAPlan(t *testing.T) {
-	r, err := diagnose.Plan(bundletest.OpenCase(t, "fixes/do-not-disrupt-in-a-helm-deployment/bundle"), diagnose.PlanOptions{}, diagnose.Options{})
+	s := openWithHistory(t, "fixes/do-not-disrupt-in-a-helm-deployment/bundle", "search", 970, 7000)
+	r, err := diagnose.Plan(s, diagnose.PlanOptions{}, diagnose.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,13 +1,20 @@
 package questions
 
 import (
+	"encoding/json"
 	"os"
+	"slices"
 	"testing"
+	"testing/fstest"
+	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/sizes"
 	"github.com/noderes/kubectl-noderes/pkg/input/manifest"
 	"github.com/noderes/kubectl-noderes/pkg/input/revision"
+	"github.com/noderes/kubectl-noderes/pkg/prometheus/usage"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/test/cases"
 )
 
@@ -24,7 +31,37 @@ func deploymentFile(t *testing.T, path string) *revision.Request {
 	return &revision.Request{Head: revision.Tree{Manifests: []revision.Manifest{{Object: objects[0]}}}}
 }
 
-// 12 replicas use 200m each, and their HPA targets 70%. It keeps them at a request of 600m, and wants 35 at 100m.
+// openWithHistory opens a bundle of test/cases, and adds a week of constant usage for the container main of a Deployment in shop.
+func openWithHistory(t *testing.T, bundle, deployment string, milliCPU, mebibytes int32) *snapshot.Snapshot {
+	t.Helper()
+	const (
+		days = 7
+		day  = 24 * time.Hour
+	)
+	now := bundletest.OpenCase(t, bundle).Manifest().CapturedAt
+	container := usage.Container{Name: "main", MilliCPUP99: &milliCPU,
+		MilliCPU: slices.Repeat(usage.Steps{milliCPU}, days), MemoryMiB: slices.Repeat(usage.Steps{mebibytes}, days)}
+	history, err := json.Marshal(usage.History{Server: "constructed", From: now.Add(-days * day), Until: now, StepSeconds: int(day.Seconds()),
+		Workloads: []usage.Workload{{Kind: "Deployment", Namespace: "shop", Name: deployment, Containers: []usage.Container{container}}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	files, err := cases.Files(bundle)
+	if err != nil {
+		t.Fatal(err)
+	}
+	tree := fstest.MapFS{usage.File: {Data: history}}
+	for name, data := range files {
+		tree[name] = &fstest.MapFile{Data: data}
+	}
+	s, err := snapshot.FromFS(tree)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+// 12 replicas use 200m each, and their HPA targets 70%. It keeps them at a request of 290m, and wants 35 at 100m.
 func TestPlanWithAnHPA(t *testing.T) {
 	const dir = "scale-down/the-largest-waste-has-an-hpa"
 	s := bundletest.OpenCase(t, dir+"/bundle")
@@ -32,7 +69,14 @@ func TestPlanWithAnHPA(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if steps := r.Plan.Steps; len(steps) != 1 || len(steps[0].Requests) != 1 || steps[0].Requests[0].To != "600m" || steps[0].After.Nodes != 2 {
+	if idlest := r.Plan.Requests.Workloads[0]; len(r.Plan.Steps) > 0 || idlest.Reason != sizes.NeedsHistory {
+		t.Errorf("from one sample: steps %+v, workload %+v", r.Plan.Steps, idlest)
+	}
+	r, err = diagnose.Plan(openWithHistory(t, dir+"/bundle", "api", 200, 2457), diagnose.PlanOptions{}, diagnose.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if steps := r.Plan.Steps; len(steps) != 1 || len(steps[0].Requests) != 1 || steps[0].Requests[0].To != "290m" || steps[0].After.Nodes != 2 {
 		t.Errorf("%+v", steps)
 	}
 	r, err = diagnose.Plan(s, diagnose.PlanOptions{Files: deploymentFile(t, cases.Path(t, dir+"/api-100m.json"))}, diagnose.Options{})
