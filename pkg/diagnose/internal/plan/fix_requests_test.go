@@ -126,22 +126,42 @@ func TestLowerRequests(t *testing.T) {
 	}
 }
 
+// requestCPU returns the edits that set the CPU request of StatefulSet a.
+func requestCPU(cpu string) []change.Edit {
+	return change.SetResources(change.Object{APIVersion: "apps/v1", Kind: "StatefulSet", Namespace: "ns", Name: "a"},
+		change.Resources{Container: "c", Own: corev1.ResourceRequirements{Requests: corev1.ResourceList{"cpu": resource.MustParse(cpu)}}}).Edits()
+}
+
 func TestSavingIsWhatTheForecastFrees(t *testing.T) {
+	const whenEmpty = `"consolidationPolicy":"WhenEmpty"`
 	for name, test := range map[string]struct {
 		disruption, cpu string
+		unpriced        bool
 		frees           int
 		isKept          bool
 	}{
-		"nodes go":        {open, "750m", 2, false},
-		"too little":      {open, "2400m", 0, false},
-		"a blocker stays": {`"consolidationPolicy":"WhenEmpty"`, "750m", 0, true},
+		"nodes go":        {open, "750m", false, 2, false},
+		"too little":      {open, "2400m", false, 0, false},
+		"a blocker stays": {whenEmpty, "750m", false, 0, true},
+		// Without prices, the replacement of a node is not simulated.
+		"the last node is not blocked": {open, "750m", true, 2, false},
+		"too little, without prices":   {open, "2400m", true, 0, false},
+		"a blocker, without prices":    {whenEmpty, "750m", true, 0, true},
 	} {
-		lower := change.SetResources(change.Object{APIVersion: "apps/v1", Kind: "StatefulSet", Namespace: "ns", Name: "a"},
-			change.Resources{Container: "c", Own: corev1.ResourceRequirements{Requests: corev1.ResourceList{"cpu": resource.MustParse(test.cpu)}}})
-		got := SavingOf(idle(test.disruption).read(t), lower.Edits())
+		c := idle(test.disruption)
+		c.unpriced = test.unpriced
+		got := SavingOf(c.read(t), requestCPU(test.cpu))
 		if got == nil || got.Now.Nodes != 3 || got.Saves.Nodes != test.frees || (got.KeptBy != nil) != test.isKept {
 			t.Errorf("%s: got %+v", name, got)
 		}
+	}
+}
+
+func TestNoSavingIsClaimedForPodsThatWereNotSimulated(t *testing.T) {
+	const claims = `"resourceClaims":[{"name":"gpu","resourceClaimName":"gpu"}],"containers"`
+	c := idle(open).edit("pods", `"containers"`, claims).edit("statefulsets", `"containers"`, claims)
+	if got := SavingOf(c.read(t), requestCPU("750m")); got != nil {
+		t.Errorf("got %+v", got)
 	}
 }
 

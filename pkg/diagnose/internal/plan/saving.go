@@ -12,7 +12,7 @@ import (
 )
 
 // SavingOf forecasts the cluster with and without edits of requests, once the running timers have elapsed. It returns nil if there is no
-// autoscaler, or nothing could be simulated.
+// autoscaler, or if the simulation cannot say whether a node goes.
 func SavingOf(c *scaledown.Cluster, edits []change.Edit) *report.ReviewSaving {
 	if len(edits) == 0 || len(c.NodePools())+len(c.NodeGroups()) == 0 {
 		return nil
@@ -33,12 +33,33 @@ func SavingOf(c *scaledown.Cluster, edits []change.Edit) *report.ReviewSaving {
 	if max(effect.Saving, -effect.Saving) >= s.minDifference { // less is an accident of packing
 		saving.Saves = effect.Saves
 	}
-	saving.KeptBy = s.mainBlocker(after)
+	causes := s.causesOnEditedNodes(after)
+	saving.KeptBy = mainBlocker(causes)
+	changesNothing := saving.Saves == report.PlanSize{} && !saving.AddsPending
+	if changesNothing && saving.KeptBy == nil && hasUnsimulatedPods(after, causes) {
+		return nil
+	}
 	return saving
 }
 
-// mainBlocker returns the blocker that keeps the most of the nodes on which the edited workloads run, or nil.
-func (s *search) mainBlocker(after *forecast) *report.PlanKept {
+// mainBlocker returns the first cause that is a blocker, or nil. A node that is needed, or that was not simulated, is not blocked.
+func mainBlocker(causes []report.PlanKept) *report.PlanKept {
+	for _, cause := range causes {
+		if code := scaledown.BlockerOf(cause.Reason).Code; code.Has(report.Blocker) && !isNeed(code) {
+			return &cause
+		}
+	}
+	return nil
+}
+
+// hasUnsimulatedPods reports whether one of the causes is a node that f only keeps because it could not place a pod with certainty.
+func hasUnsimulatedPods(f *forecast, causes []report.PlanKept) bool {
+	return slices.ContainsFunc(causes, func(cause report.PlanKept) bool { return cause.Reason == notSimulated }) &&
+		slices.ContainsFunc(f.realDoubts(), func(doubt placement.Doubt) bool { return doubt.Pod != nil })
+}
+
+// causesOnEditedNodes returns why the nodes of the edited workloads stay, the cause with the most nodes first.
+func (s *search) causesOnEditedNodes(after *forecast) []report.PlanKept {
 	isRolled := map[workload.Subject]bool{}
 	for _, o := range after.cluster.Rolled {
 		isRolled[workload.Subject{Kind: o.Kind, Namespace: o.Namespace, Name: o.Name}] = true
@@ -57,10 +78,5 @@ func (s *search) mainBlocker(after *forecast) *report.PlanKept {
 	inGroups = slices.DeleteFunc(slices.Clone(inGroups), func(v *placement.GroupVerdict) bool { return !runsEdited(v.Node) })
 	narrowed := *after
 	narrowed.verdicts = func() ([]*placement.Verdict, []*placement.GroupVerdict) { return ofKarpenter, inGroups }
-	for _, cause := range s.keptNodesByCause(&narrowed) {
-		if isWorthExplaining(cause) {
-			return &cause
-		}
-	}
-	return nil
+	return s.keptNodesByCause(&narrowed)
 }
