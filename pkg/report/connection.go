@@ -88,6 +88,8 @@ func (r *Report) eachCommand(visit func(command *string)) {
 	}
 	if r.Review != nil {
 		diff(r.Review.Diff)
+	}
+	if r.Review != nil && r.Review.Screen != nil {
 		for i := range r.Review.Screen.Action {
 			visit(&r.Review.Screen.Action[i].Command)
 		}
