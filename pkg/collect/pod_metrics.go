@@ -171,10 +171,10 @@ func storedPodMetrics(store *objectStore) map[kubeletstats.Cgroup]corev1.Resourc
 	return usage
 }
 
-// readKubeletUsage asks up to limit kubelets of the stored nodes for the usage of their pods. A denial makes no report
-// incomplete: the Metrics API has its gap already, and the report counts the pods that were not measured.
+// readKubeletUsage asks up to limit kubelets of the stored nodes for the usage of their pods. A failure makes no report
+// incomplete: one sample yields no step, the Metrics API has its gap already, and the report counts the pods that were not measured.
 func (c *collector) readKubeletUsage(ctx context.Context, limit int) {
-	ctx = c.readingFor(ctx, unread.ForCheck)
+	ctx = apiclient.WithoutObserver(ctx)
 	names := slices.Sorted(maps.Keys(maps.Collect(c.store.all("nodes"))))
 	var reads sync.WaitGroup
 	for _, key := range names[:min(len(names), limit)] {
