@@ -154,9 +154,8 @@ func needsMachine(steps change.Steps) bool {
 }
 
 // unloadable are the cases whose objects this API server rejects: a v1beta1 NodePool, a pod that already has an ephemeral container, a
-// volume that was recorded without its ConfigMap's name, a pod whose PriorityClass was not recorded, owners without a UID, and
-// constructed objects that lack required fields.
-var unloadable = []string{"pods/machine-that-does-not-join", "fixes/recreating-a-pod-with-ephemeral-containers", "memory/cronjob-oomkilled-during-collection",
+// pod whose PriorityClass was not recorded, owners without a UID, and constructed objects that lack required fields.
+var unloadable = []string{"pods/machine-that-does-not-join", "fixes/recreating-a-pod-with-ephemeral-containers",
 	"scale-down/node-is-smaller-than-karpenter-thinks", "pull-requests/enclave-options-drift-every-node", "pull-requests/kubelet-hashed-as-text",
 	"unschedulable/pool-taint-and-anti-affinity-by-hostname", "unschedulable/pool-type-has-an-unknown-size"}
 
@@ -176,6 +175,12 @@ func cannotRunHere(steps change.Steps) bool {
 			return word == "--watch" || word == "-w" || word == "verify" || needsOtherClient || readsAbsent
 		})
 	})
+}
+
+// lacksOnlyPrometheus reports whether a review of requests read its workloads, and failed because this cluster has no Prometheus. A
+// recording that never looked for one cannot know that.
+func lacksOnlyPrometheus(command, out string) bool {
+	return strings.Contains(command, " top workloads ") && strings.Contains(out, "(no data)") && strings.Contains(out, "no Prometheus Service was found")
 }
 
 // TestRemediesRun: a real shell, kubectl and API server take the commands that the plugin prints about all recorded situations.
@@ -214,7 +219,7 @@ func TestRemediesRun(t *testing.T) {
 			var running sync.WaitGroup
 			for _, command := range commands {
 				running.Go(func() {
-					if out, err := shell.run(t.Context(), command); err != nil {
+					if out, err := shell.run(t.Context(), command); err != nil && !lacksOnlyPrometheus(command, out) {
 						t.Errorf("%v\n%s\n%s", err, command, out)
 					}
 				})

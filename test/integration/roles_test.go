@@ -129,7 +129,7 @@ var roleCases = []roleCase{
 	{"scan --nodes", denied("list (nodes|pods of all namespaces)"), nil},
 	{"verify pod/oom", []string{"^Failing ", "OOMKilled"}, nil},
 	{"verify pod/excl-b --for 1s --sample 0", []string{"^(Too early|Failing) "}, nil},
-	{"top pods", []string{`excl-a \S+ 2000m 253Mi 256Mi 256Mi 98\.9%`, "nodes/proxy"}, nil},
+	{"top pods", []string{`excl-a \S+ 2000m \? 253Mi 256Mi 256Mi 98\.9%`, `besteffort \? 0m - `, "nodes/proxy"}, nil},
 	{"top pods --access=exec", []string{"needs create pods/exec in namespace shop"}, []string{`throttled \S+ \S+ >=99\.7%`}},
 	{"top workloads", []string{`shop/excl-a 1 2 \S+ 256Mi 253Mi`}, nil},
 	{"top nodepools", denied("list nodes"), nil},

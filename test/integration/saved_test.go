@@ -92,15 +92,17 @@ func (s *still) loadWorkers(t *testing.T) {
 	noError(t, err)
 }
 
-// save pastes the command from the screen about an input that has only nodes, and returns the file that it writes.
+// save pastes the command from -o wide about an input that has only nodes, and returns the file that it writes.
 func (s *still) save(t *testing.T, shell terminal) string {
 	t.Helper()
-	screen, _ := shell.run(t.Context(), "kubectl get nodes -o json | kubectl noderes scan --nodes -f -")
+	screen, _ := shell.run(t.Context(), "kubectl get nodes -o json | kubectl noderes scan --nodes -f - -o wide")
 	var command string
-	for line := range strings.Lines(screen) {
-		if strings.HasPrefix(line, "    ") && line[4] != ' ' {
-			command += line
+	start := max(0, strings.Index(screen, "    kubectl get ")) // the fixes of problems come before it
+	for line := range strings.Lines(screen[start:]) {
+		if !strings.HasPrefix(line, "    ") || line[4] == ' ' {
+			break
 		}
+		command += line
 	}
 	shell.must(t, command)
 	file := filepath.Join(shell.dir, "cluster.json")

@@ -74,8 +74,16 @@ func Load(ctx context.Context, client kubernetes.Interface, recorded *snapshot.S
 	return present, uids, nil
 }
 
-// Complete fills in the commands of probes and hooks, which no recording keeps and the API server wants.
+// Complete fills in what recordings leave out and the API server wants, such as the commands of probes and the sources of volumes.
 func Complete(spec *corev1.PodSpec) {
+	for _, volume := range spec.Volumes {
+		if volume.ConfigMap != nil && volume.ConfigMap.Name == "" {
+			volume.ConfigMap.Name = "left-out"
+		}
+		if volume.Secret != nil && volume.Secret.SecretName == "" {
+			volume.Secret.SecretName = "left-out"
+		}
+	}
 	for _, c := range slices.Concat(spec.InitContainers, spec.Containers) {
 		for i, mount := range c.VolumeMounts {
 			if mount.MountPath == "" {

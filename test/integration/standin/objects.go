@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -107,11 +108,12 @@ func completeConditions(object *unstructured.Unstructured) {
 	}
 }
 
-// completeClaim does so for the specification of a NodeClaim.
-func completeClaim(object *unstructured.Unstructured) {
+// completeClaim does so for the specification of a NodeClaim at a path of an object.
+func completeClaim(object *unstructured.Unstructured, spec ...string) {
 	for field, value := range map[string]any{"requirements": []any{}, "nodeClassRef": map[string]any{"group": "example.com", "kind": "NodeClass", "name": "default"}} {
-		if _, has, _ := unstructured.NestedFieldNoCopy(object.Object, "spec", field); !has {
-			_ = unstructured.SetNestedField(object.Object, value, "spec", field)
+		path := slices.Concat(spec, []string{field})
+		if _, has, _ := unstructured.NestedFieldNoCopy(object.Object, path...); !has {
+			_ = unstructured.SetNestedField(object.Object, value, path...)
 		}
 	}
 }
@@ -142,7 +144,10 @@ func create(ctx context.Context, all dynamic.NamespaceableResourceInterface, rec
 	}
 	completeConditions(want)
 	if want.GetKind() == "NodeClaim" {
-		completeClaim(want)
+		completeClaim(want, "spec")
+	}
+	if want.GetKind() == "NodePool" {
+		completeClaim(want, "spec", "template", "spec")
 	}
 	if want.GetKind() == "Deployment" {
 		completeTemplate(want)
