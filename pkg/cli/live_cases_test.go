@@ -15,11 +15,13 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
+	"github.com/noderes/kubectl-noderes/test/cases"
 	"github.com/noderes/kubectl-noderes/test/tlstest"
 )
 
 var dependsOnScope = regexp.MustCompile(`was not replayed: [^"]*|Its field is not known, because [^"]*|at least \d+ more pods?|The HelmRelease was not read: [^.]*\. |` +
 	`,\{"name":"limits","text":"of all pods: [^"]*"\}|` + // a bundle can lack some pods of a node
+	`Get the sizes from [^"]*|Sizes need history [^"]*|` + // only the live run looks for a Prometheus
 	`\{"command":"kubectl [^"]*get nodes,pods,[^}]*\}`) // a list that a bundle lacks is forbidden in the live run
 
 // What a live run collects has to do for every answer that the API server's objects and the kubelet's endpoints can give.
@@ -102,6 +104,22 @@ func TestLiveRunsFindWhatBundlesTell(t *testing.T) {
 				t.Errorf("from: %s\nlive: %s%s", from, live, errOut)
 			}
 		})
+	}
+}
+
+func TestLiveRunWithoutPrometheusSuggestsNoReview(t *testing.T) {
+	files, err := cases.Files("unschedulable/full-pool-is-idle-in-one-sample/bundle")
+	if err != nil {
+		t.Fatal(err)
+	}
+	files = maps.Clone(files)
+	files["cluster/events.json"] = []byte(`{"items": [{"metadata": {"name": "full", "namespace": "shop"}, "type": "Warning", "reason": "FailedScheduling",
+		"involvedObject": {"kind": "Pod", "namespace": "shop", "name": "api-5d4f8b7c9-bbbbb"}, "source": {"component": "karpenter"}, "lastTimestamp": "2027-01-04T09:59:00Z",
+		"message": "Failed to schedule pod, all available instance types exceed limits for nodepool \"main\""}]}`)
+	server := tlstest.NewServer(t, clusterOfFiles(t, files))
+	out, errOut := answered(t, "explain", "pod", "api-5d4f8b7c9-bbbbb", "-n", "shop", "--access=api", "-o", "json", "--kubeconfig", configOf(t, server.URL, server.Certificate()))
+	if !strings.Contains(out, "shop/search leaves") || strings.Contains(out, "top workloads") || strings.Contains(errOut, "Prometheus") {
+		t.Errorf("want the idle workload, without a review or a warning:\n%s%s", out, errOut)
 	}
 }
 

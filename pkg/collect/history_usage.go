@@ -31,7 +31,7 @@ const (
 var sizedKinds = []workload.Kind{workload.Deployment, workload.StatefulSet, workload.DaemonSet, workload.CronJob}
 
 // collectUsage stores the usage history of the stored workloads for which wanted is true, or of all if it is nil. A failure is recorded in
-// the snapshot, unless the user set neither --since nor a server.
+// the snapshot, so that no answer suggests a review that would fail in the same way.
 func (c *collector) collectUsage(ctx context.Context, h *History, now time.Time, wanted func(workload.Subject) bool) (stored bool) {
 	ask := history.UsageAsk{Match: h.Match, Progress: h.Progress, Window: usage.NewWindow(cmp.Or(h.Until, c.client.api.ServerTime(), now), cmp.Or(h.Since, usagePeriod))}
 	ask.Targets, ask.UIDs = usageTargets(c.store, wanted)
@@ -54,15 +54,20 @@ func (c *collector) collectUsage(ctx context.Context, h *History, now time.Time,
 	if err == nil {
 		err = c.storeUsage(h, record)
 	}
-	switch {
-	case err == nil && h.Used != nil:
-		h.Used(server)
-	case err != nil && (h.Since > 0 || h.Server != nil):
-		reason, detail := apiclient.ReasonOf(err, "")
+	if err == nil {
+		if h.Used != nil {
+			h.Used(server)
+		}
+		return true
+	}
+	reason, detail := apiclient.ReasonOf(err, "")
+	if isAskedFor := h.Since > 0 || h.Server != nil; isAskedFor {
 		c.builder.FailedRead(snapshot.FailedRead{Gap: snapshot.Gap{Path: usage.File, Reason: reason, Detail: detail}, Request: h.requestName()})
 		h.notifyLost("History is unavailable: " + cmp.Or(detail, string(reason)))
+	} else if reason != snapshot.ReasonTimeout { // a cluster may have no Prometheus, so this is no failed read
+		c.builder.Gap(snapshot.Gap{Path: usage.File, Reason: snapshot.ReasonNotCollected, Detail: detail})
 	}
-	return err == nil
+	return false
 }
 
 // storeUsage adds the record to the snapshot, with a failed read if the history of a workload is incomplete.

@@ -119,7 +119,7 @@ func TestLowerRequests(t *testing.T) {
 			if w := plan.Requests.Workloads[0]; w.Reason != c.stays || (w.Step == 1) != (c.want != kept) || (w.Summary == "") != (c.stays == "") {
 				t.Errorf("%+v, want the reason %q", w, c.stays)
 			}
-			if _, unsized := unsizedAdvice(plan.Requests); unsized != c.unsized {
+			if _, unsized := unsizedAdvice(plan.Requests, read.Snap); unsized != c.unsized {
 				t.Errorf("named as idle: %t", unsized)
 			}
 		})

@@ -175,7 +175,7 @@ func (s *search) summarizeRequests(steps []planStep) *report.PlanRequests {
 	if out.Peaks {
 		out.Source = s.usage.describeHistory()
 	}
-	advice, _ := unsizedAdvice(out)
+	advice, _ := unsizedAdvice(out, s.cluster.Snap)
 	out.Unsized = advice.Summary
 	return out
 }

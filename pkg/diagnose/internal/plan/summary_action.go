@@ -57,7 +57,7 @@ func (s summary) needsAllNodes() bool {
 
 // neededAction returns the action of a plan whose nodes all stay for their pods, or for a minimum size.
 func (s summary) neededAction() (report.Action, []screen.Row) {
-	if advice, found := unsizedAdvice(s.plan.Requests); found {
+	if advice, found := unsizedAdvice(s.plan.Requests, s.cluster.Snap); found {
 		return report.ActionNext, []screen.Row{{Label: screen.Next, Text: advice.Summary, Command: advice.Steps.String()}}
 	}
 	for _, cause := range s.plan.Kept {
@@ -190,7 +190,7 @@ func (s summary) notes() []screen.Row {
 		remarks = append(remarks, screen.Note.Row("Removing the protection of "+firstAndCount(s.plan.NoSaving)+" would not free another node."))
 	}
 	notes := append(remarks, missing...)
-	if advice, found := unsizedAdvice(s.plan.Requests); found && !s.needsAllNodes() {
+	if advice, found := unsizedAdvice(s.plan.Requests, s.cluster.Snap); found && !s.needsAllNodes() {
 		notes = slices.Insert(notes, min(len(notes), 1), screen.Note.Row(advice.Summary))
 	}
 	if onlyReplaces := len(s.plan.Steps) > 0 && s.plan.Saves.Nodes == 0; onlyReplaces && len(s.plan.Kept) > 0 {

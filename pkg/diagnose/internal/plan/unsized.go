@@ -7,6 +7,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/sizes"
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
 // looksIdle reports whether a workload leaves at least half of a request unused, and that would fill half a node.
@@ -14,16 +15,17 @@ func (d *demand) looksIdle() bool {
 	return d.idleNodes >= 0.5 && 2*d.used[d.mostIdle] <= d.requested[d.mostIdle]
 }
 
-// UnsizedAdvice returns the next command for the workloads in the pools that look idle but lack the history for a size.
+// UnsizedAdvice returns the next step for the workloads in the pools that look idle but lack the history for a size.
 func (p *Planner) UnsizedAdvice(pools []string) (_ check.Remedy, found bool) {
 	searched := p.results[question{pools: strings.Join(pools, "\n"), brief: p.limits.brief}]
 	if searched == nil {
 		return check.Remedy{}, false
 	}
-	return unsizedAdvice(searched.summarizeRequests(searched.steps))
+	return unsizedAdvice(searched.summarizeRequests(searched.steps), searched.cluster.Snap)
 }
 
-func unsizedAdvice(requests *report.PlanRequests) (_ check.Remedy, found bool) {
+// unsizedAdvice suggests the review, unless the snapshot shows that it would fail.
+func unsizedAdvice(requests *report.PlanRequests, s *snapshot.Snapshot) (_ check.Remedy, found bool) {
 	if requests == nil {
 		return check.Remedy{}, false
 	}
@@ -41,5 +43,8 @@ func unsizedAdvice(requests *report.PlanRequests) (_ check.Remedy, found bool) {
 		namespaces = append(namespaces, row.Namespace)
 	}
 	text := firstAndCount(names) + check.Verb(len(names), " looks idle, but its", " look idle, but their") + " requests can only be sized from history in Prometheus."
+	if why := sizes.Unavailable(s); why != "" {
+		return check.Next(text+" None could be read: "+why+".", nil), true
+	}
 	return check.Next(text, sizes.ReviewCommand(namespaces)), true
 }

@@ -61,6 +61,9 @@ func (r *Review) Compose() {
 		s.Action = []screen.Row{screen.Fix.Row(r.fixSummary(t, saving)), screen.Warning.Row(r.warning())}
 	case hasNext:
 		r.Action = report.ActionNext
+	case r.sizer.History == nil && sizes.Unavailable(r.snap) != "":
+		r.Action = report.ActionNext
+		s.Action = []screen.Row{screen.Next.Row("Ask again with --prometheus URL, for a Prometheus that scrapes the kubelets and that you can read. Without one, top workloads without --since shows the present usage.")}
 	case t.unsized == t.all:
 		r.Action = report.ActionNext
 		s.Action = []screen.Row{screen.Next.Row("Ask again with a history that covers 7 days, or the whole of a --since of at least 24h.")}
@@ -94,6 +97,8 @@ func (r *Review) title(t tally) string {
 		return share(t.tooHigh) + " too much" + period
 	case t.tooLow > 0:
 		return share(t.tooLow) + " too little" + period
+	case r.sizer.History == nil:
+		return "No history to size " + check.Plural(t.all, "container")
 	case t.unsized == t.all:
 		return "The history gives no size for " + check.Plural(t.all, "container")
 	}

@@ -1,15 +1,29 @@
 package sizes
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/prometheus/usage"
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
 // LacksHistory reports whether a request stays for this reason because its history is too short or incomplete for a size.
 func LacksHistory(reason report.Reason) bool {
 	return slices.Contains([]report.Reason{NeedsHistory, ShortHistory, IncompleteHistory, NotMeasured, AmbiguousPods}, reason)
+}
+
+// Unavailable says why the history could not be read, if a review would fail in the same way. It returns "" if nobody tried to read it,
+// and after a timeout, because a review allows more time.
+func Unavailable(s *snapshot.Snapshot) string {
+	_, err := s.File(usage.File)
+	var gap *snapshot.GapError
+	if !errors.As(err, &gap) || gap.Path != usage.File || gap.Reason == snapshot.ReasonTimeout {
+		return ""
+	}
+	return gap.Detail
 }
 
 // ReviewCommand returns the command that reviews the requests of workloads in these namespaces. There must be at least one.

@@ -106,8 +106,12 @@ func (p idlePool) alternative(pods []capacity.Pod) (_ check.Remedy, found bool) 
 }
 
 func (p idlePool) offer(largest idleWorkload, format, amount string) check.Remedy {
+	summary := fmt.Sprintf(format, largest.Namespace, largest.Name, amount)
+	if why := sizes.Unavailable(p.pod.Snap); why != "" {
+		return check.Instead(summary + " Sizes need history (" + why + ").")
+	}
 	review := sizes.ReviewCommand([]string{largest.Namespace})
-	return check.Remedy{Alternative: true, Steps: review, Summary: fmt.Sprintf(format, largest.Namespace, largest.Name, amount) + " Get the sizes from " + review.String() + "."}
+	return check.Remedy{Alternative: true, Steps: review, Summary: summary + " Get the sizes from " + review.String() + "."}
 }
 
 func (p idlePool) measure(subject workload.Subject, sum *capacity.Sum) idleWorkload {

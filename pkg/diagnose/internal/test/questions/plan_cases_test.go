@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 	"testing/fstest"
 	"time"
@@ -85,5 +86,25 @@ func TestPlanWithAnHPA(t *testing.T) {
 	}
 	if replicas := r.Plan.Applied.Replicas; len(replicas) != 1 || *replicas[0].After != 35 || *r.Plan.SavesShare >= 0 {
 		t.Errorf("%+v, saves %+v", replicas, r.Plan.Saves)
+	}
+}
+
+// The review would fail like the plan's own read, so the plan names the cause instead.
+func TestPlanWithoutPrometheus(t *testing.T) {
+	const why = "no Prometheus Service was found"
+	unknown := bundletest.OpenCase(t, "scale-down/the-largest-waste-has-an-hpa/bundle")
+	absent, err := unknown.WithFailedReads([]snapshot.FailedRead{{Gap: snapshot.Gap{Path: usage.File, Reason: snapshot.ReasonNotCollected, Detail: why}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for s, suggestsReview := range map[*snapshot.Snapshot]bool{unknown: true, absent: false} {
+		r, err := diagnose.Plan(s, diagnose.PlanOptions{}, diagnose.Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		next := r.Plan.Screen.Action[0]
+		if strings.Contains(next.Command, "top workloads") != suggestsReview || strings.Contains(next.Text, why) == suggestsReview || len(r.Incomplete) > 0 {
+			t.Errorf("want a review: %t, got %+v, incomplete %+v", suggestsReview, next, r.Incomplete)
+		}
 	}
 }
