@@ -89,8 +89,11 @@ func randomRepository(random *rand.Rand, name, limit string) repoFiles {
 		{"sandbox/limits.yaml": limitRangeWith("max: {memory: 64Mi}")},
 		{"charts/db/Chart.yaml": "name: db", "charts/db/templates/db.yaml": javaDeployment("db", "4Gi") + "---\n{{ include \"db\" . }}: ["},
 		repoFiles{
-			"broken.yaml": subject + "---\n\t}", "variable.yaml": javaDeployment("other", "'${LIMIT}'"), "failing/kustomization.yaml": "resources: [missing.yaml]",
-			"node.yaml": "{apiVersion: v1, kind: Node, metadata: {name: one}}", "job.yaml": strings.Replace(javaDeployment("job", "much"), "apps/v1\nkind: Deployment", "batch/v1\nkind: Job", 1),
+			"variable.yaml": javaDeployment("other", "'${LIMIT}'"), "failing/kustomization.yaml": "resources: [missing.yaml]",
+			"node.yaml": "{apiVersion: v1, kind: Node, metadata: {name: one}}",
+		}.below("test/e2e/data/odd/"),
+		repoFiles{
+			"broken.yaml": subject + "---\n\t}", "job.yaml": strings.Replace(javaDeployment("job", "much"), "apps/v1\nkind: Deployment", "batch/v1\nkind: Job", 1),
 		}.below("test/e2e/data/bad/"),
 		{"vendor/example.com/a/b/app.yaml": javaDeployment("theirs", "64Mi"), "node_modules/a/app.yaml": javaDeployment("theirs", "64Mi")},
 		{"pools/a.yaml": kubelet + "maxPods: 58", "pools/b.yaml": kubelet + "maxPods: {{ pods }"},
@@ -113,6 +116,9 @@ func TestSweepLayoutChangesNoVerdict(t *testing.T) {
 			name := []string{"ledger", "token-service"}[random.IntN(2)]
 			files := randomRepository(random, name, limit)
 			root := files.write(t)
+			if _, isBroken := files["test/e2e/data/bad/broken.yaml"]; isBroken && want == ExitReport {
+				want = ExitError // a manifest that does not parse may have the problem
+			}
 			for _, command := range []string{"scan", "explain"} {
 				out, errOut, status := runWithInput(t, "", command, "--fail-on=warning", "-f", root)
 				if status != want || (want == ExitFinding && !strings.Contains(out, name)) {

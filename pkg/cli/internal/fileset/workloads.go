@@ -53,7 +53,7 @@ var (
 	// objectKeys are at the top of a manifest, in YAML or JSON. Helm values and other configurations have them further down, if at all.
 	objectKeys = lazyregexp.New(`(?m)^["']?apiVersion["']?\s*:|\A\s*\{\s*"(?:apiVersion|kind)"`)
 	// placeholder is what a tool replaces in a value.
-	placeholder = lazyregexp.New(`:\s*"?(?:\$[({A-Z]|<|__|%|#[@{]|@[A-Za-z_.]+@)|<%|\b[A-Z]+_ME\b`)
+	placeholder = lazyregexp.New(`:\s*["']?(?:\$[({A-Z]|<|__|%|#[@{]|@[A-Za-z_.]+@)|<%|\b[A-Z]+_ME\b`)
 )
 
 // HasPlaceholder reports whether a text has a value that a tool is meant to fill in.
