@@ -383,6 +383,8 @@ func (c *collector) storeExamplePods(ctx context.Context) (listsNodes bool, err 
 		}
 		if hasKilledContainer(&pod.Status) { // the rollout before a kill decides the fix, however many workloads there are
 			c.readRevisionsOfFailedPod(ctx, &pod.ObjectMeta, &pod.Status, true)
+		} else if isUnschedulable(&pod.Status) && owners[workload.SubjectOf(&pod.ObjectMeta)] {
+			c.readSuccessors(ctx, &pod.ObjectMeta, true)
 		}
 		if pod.Spec.NodeName == "" && !listsNodes {
 			listsNodes = true

@@ -17,6 +17,8 @@ type pendingPods struct {
 	mu sync.Mutex
 	// unschedulable is set if the scheduler found no node for a pod.
 	unschedulable bool
+	// lacksRoom is set if a node had too little CPU or memory for such a pod.
+	lacksRoom bool
 	// volumeNamespaces has the namespaces of the pods with claims. A value is true if a pod there may wait for a volume.
 	volumeNamespaces map[string]bool
 }
@@ -39,6 +41,7 @@ func (p *pendingPods) record(namespace string, spec *corev1.PodSpec, status *cor
 			continue
 		}
 		p.unschedulable = true
+		p.lacksRoom = p.lacksRoom || strings.Contains(condition.Message, "Insufficient cpu") || strings.Contains(condition.Message, "Insufficient memory")
 		if strings.Contains(strings.ToLower(condition.Message), "volume") {
 			p.volumeNamespaces[namespace] = true
 		}

@@ -11,29 +11,28 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup/kubeletstats"
+	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus/usage"
 	"github.com/noderes/kubectl-noderes/pkg/scheduling/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot/records/unread"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// fullPoolMessages are in the events by which an autoscaler says that a pool cannot grow.
-var fullPoolMessages = []string{"exceed limits", "limits have been exhausted", "max node group size reached", "max cluster"}
-
 // readUsageOfFullPool reads what shows whether lower requests would make room for a Pending pod: one sample of all pods, and the history
 // of the largest workloads. The pods and their events must have been read.
 func (c *collector) readUsageOfFullPool(ctx context.Context, want Request) {
-	isFull := slices.ContainsFunc(fullPoolMessages, func(text string) bool { return c.store.anyContains("events", text) })
-	if !c.pending.unschedulable || !isFull || c.readsRemoval || c.objectsOnly || want.Census != nil {
+	if !c.pending.lacksRoom || c.readsRemoval || c.objectsOnly || want.Census != nil {
 		return
 	}
 	ctx = c.readingFor(ctx, unread.ForCheck)
 	c.work.Go(func() {
-		ctx, cancel := withKubeletTimeout(ctx) // metrics-server may be down
+		// metrics-server may be down. The sample only adds an alternative, so that is no gap.
+		ctx, cancel := withKubeletTimeout(apiclient.WithoutObserver(ctx))
 		defer cancel()
 		_ = c.list(ctx, kubeletstats.PodMetrics, metricsAPI+"/pods", nil, own)
 	})
-	if want.History == nil {
+	getsNode := c.store.anyContains("events", `"Nominated"`) || c.store.anyContains("events", `"TriggeredScaleUp"`)
+	if want.History == nil || getsNode {
 		return
 	}
 	c.work.Go(func() {

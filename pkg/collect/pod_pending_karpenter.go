@@ -50,9 +50,7 @@ func (c *collector) startKarpenterReads(ctx context.Context) {
 
 // scansUnschedulablePod reports whether a scan keeps such a pod as an example. It may be one whose Nominated event Karpenter has dropped.
 func (c *collector) scansUnschedulablePod() bool {
-	return c.counting != nil && slices.ContainsFunc(c.counting.census.Kept(), func(pod *corev1.Pod) bool {
-		return slices.ContainsFunc(pod.Status.Conditions, func(condition corev1.PodCondition) bool { return condition.Reason == corev1.PodReasonUnschedulable })
-	})
+	return c.counting != nil && slices.ContainsFunc(c.counting.census.Kept(), func(pod *corev1.Pod) bool { return isUnschedulable(&pod.Status) })
 }
 
 func (c *collector) readNodeClaimsForPods(ctx context.Context, isReported bool) {

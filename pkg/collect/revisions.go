@@ -102,8 +102,11 @@ func (c *collector) listReplicas(ctx context.Context, w revisedWorkload) error {
 }
 
 // readRevisionsOfFailedPod reads, in the background, what shows the change before a kill or a failed image pull. withReplicas adds how the
-// older pods fare after a kill.
+// older pods fare after a kill. For an unschedulable pod, it reads what replaces it.
 func (c *collector) readRevisionsOfFailedPod(ctx context.Context, pod *metav1.ObjectMeta, status *corev1.PodStatus, withReplicas bool) {
+	if isUnschedulable(status) {
+		c.readSuccessors(ctx, pod, withReplicas)
+	}
 	isKilled := hasKilledContainer(status)
 	if !isKilled && !lacksImage(status) {
 		return
@@ -111,6 +114,26 @@ func (c *collector) readRevisionsOfFailedPod(ctx context.Context, pod *metav1.Ob
 	c.work.Go(func() {
 		if w, isChanged := changedWorkloadOf(pod, func(ref workload.Ref) []byte { return c.owner(ctx, ref) }); isChanged {
 			c.startRevisionReads(ctx, w, withReplicas && isKilled)
+		}
+	})
+}
+
+func isUnschedulable(status *corev1.PodStatus) bool {
+	return slices.ContainsFunc(status.Conditions, func(c corev1.PodCondition) bool { return c.Reason == corev1.PodReasonUnschedulable })
+}
+
+// readSuccessors reads, in the background, whether a Deployment has a newer template than its pod, and pods of it. The template may have
+// the fix already.
+func (c *collector) readSuccessors(ctx context.Context, pod *metav1.ObjectMeta, withReplicas bool) {
+	ctx = c.readingFor(ctx, unread.ForScheduling)
+	c.work.Go(func() {
+		w, isChanged := changedWorkloadOf(pod, func(ref workload.Ref) []byte { return c.owner(ctx, ref) })
+		if !isChanged || w.Kind.Kind != workload.Deployment.Kind || !c.firstTime("successors "+w.String()) {
+			return
+		}
+		// The context records the failures.
+		if c.listRevisions(ctx, w) == nil && withReplicas {
+			_ = c.listReplicas(ctx, w)
 		}
 	})
 }
