@@ -121,6 +121,9 @@ func (p idlePool) measure(subject workload.Subject, sum *capacity.Sum) idleWorkl
 	}
 	var perPod int64
 	for _, size := range p.sizer.Of(change.Object{Kind: subject.Kind, Namespace: subject.Namespace, Name: subject.Name}).SizesOf(p.resource) {
+		if size.Request != nil && size.Limit != nil && size.Request.Cmp(*size.Limit) >= 0 {
+			continue // no history would lower it
+		}
 		own.lacksHistory = own.lacksHistory || sizes.LacksHistory(size.Reason) || size.Reason == sizes.WorkloadNotRead
 		if size.Lowers() {
 			perPod += podfit.Amount(p.resource, *size.Request) - podfit.Amount(p.resource, *size.To)
