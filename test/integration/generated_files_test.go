@@ -151,7 +151,7 @@ func (a appFiles) edits() (all []fileChange) {
 		add("a limit below usage", a.workload(), "memory-near-limit", func(app *appFiles) { app.mib = appUsageMiB / 2 })
 	}
 	if a.sizing != "none" && !a.isPending {
-		add("more CPUs than a node has", a.workload(), "pending", func(app *appFiles) { app.milliCPU = 100_000 })
+		add("more CPUs than a node has", a.workload(), "pending", func(app *appFiles) { app.milliCPU = 97_000 }) // 100 would also be a unit mistake
 	}
 	if a.sizing != "none" && a.hasLimitRange {
 		add("a limit above the LimitRange", a.workload(), "pod-not-created", func(app *appFiles) { app.mib = 2100 })
