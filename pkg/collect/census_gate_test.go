@@ -17,7 +17,8 @@ func TestCensusRecordsTheNodesThatADefaultLeftOut(t *testing.T) {
 		want := all(test.most)
 		want.Census.LimitIsDefault = test.isDefault
 		snap := troubled(t).collect(t, want)
-		if read, left := len(snap.ReadNodes()), *censusOf(t, snap).NodesBeyondDefault; read != test.read || left != test.left {
+		left := *censusOf(t, snap).NodesBeyondDefault
+		if read := len(snap.ReadNodes()); read != test.read || left != test.left {
 			t.Errorf("%+v: %d nodes were read, and %d left", test, read, left)
 		}
 	}

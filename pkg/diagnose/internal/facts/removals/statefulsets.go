@@ -40,15 +40,14 @@ func (l *Log) attributeStatefulSetDeletion(pod *podInstance, at time.Time, remov
 	mayBeCleanup := pod.successor != nil && (pod.successor.createdAt.Sub(at) <= sameActionWindow || l.unreadByNode[pod.node] != "")
 	change := l.outdatedBy(pod, at)
 	wasCurrent := change == nil && knowsAllRevisions(l.revisions[pod.controller])
+	mayBeLostWithNode := wasCurrent && mayBeCleanup // no rollout replaces a current pod
 	switch {
 	case change != nil && l.isRecreatedAtOnce(pod, at):
 		removal = change.attributeToRollout(removal.capConfidence(report.Likely))
-	case wasCurrent && mayBeCleanup:
-		// No rollout replaces a current pod, and the events of its node may not have been read.
-	case wasRunning && l.isRollingUpdate(pod, at):
+	case wasRunning && !mayBeLostWithNode && l.isRollingUpdate(pod, at):
 		removal = removal.capConfidence(report.Likely)
 		removal.cause = trace.Rollout
-	case wasRunning && wasCurrent:
+	case wasRunning && wasCurrent && !mayBeCleanup:
 		// The pod was neither outdated nor terminated, which leaves only a scale-in.
 		removal = removal.capConfidence(report.Likely)
 		removal.cause = trace.ScaledIn
