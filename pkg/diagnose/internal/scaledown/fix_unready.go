@@ -10,6 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/drains"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -46,7 +47,8 @@ func (c *Cluster) recreateUnready(pod *corev1.Pod) []FixOption {
 		other := metav1.GetControllerOfNoCopy(sibling)
 		isSibling := other != nil && other.Kind == owner.Kind && other.Name == owner.Name && sibling.Namespace == pod.Namespace
 		if isSibling && sibling.DeletionTimestamp == nil && HasReadyStatus(sibling, corev1.ConditionTrue) {
-			return []FixOption{{Remedy: check.Instead("Delete pod " + PodName(pod) + ", which loses its logs. Another replica with the same template is Ready, so a new one may be too.")}}
+			summary := "Delete pod " + PodName(pod) + ", which loses its logs. Another replica with the same template is Ready, so a new one may be too."
+			return []FixOption{{Remedy: check.Instead(summary).With(nodefix.RemovePod(pod))}}
 		}
 	}
 	return nil

@@ -148,7 +148,13 @@ func (s *poolSteps) cooldownAdvice(forecast poolForecast) []check.Remedy {
 	}
 	for _, f := range s.DiagnoseNode(forecast.steps[0].Nodes[0].Name) {
 		if f.Code == report.CACooldown && len(f.Remedies) > 0 {
-			return f.Remedies
+			advice := slices.Clone(f.Remedies)
+			for i, remedy := range advice {
+				if len(remedy.Steps.Edits()) > 0 { // a conclusion comes after the route of fixes, so the node's answer has the command
+					advice[i] = check.Instead(remedy.Summary).With(change.ExplainNode(f.Subject.Name))
+				}
+			}
+			return advice
 		}
 	}
 	return nil
