@@ -55,9 +55,10 @@ type busyCluster struct {
 type fields = map[string]any
 
 const (
-	busyType     = "m6i.4xlarge"
-	busyPods     = 30
-	busyReplicas = 10
+	busyType       = "m6i.4xlarge"
+	busyPods       = 30
+	busyReplicas   = 10
+	busyNamespaces = 10
 )
 
 var (
@@ -119,7 +120,7 @@ func (c busyCluster) write(t *testing.T, nodeCount int) string {
 	events := []corev1.Event{}
 	for i := range nodeCount * busyPods {
 		pod := c.pod(fmt.Sprint("app-", i/busyReplicas), i, nodes[i%nodeCount].Name)
-		if i == 0 { // so that scan and plan have a blocker to report
+		if i == 0 && !c.spreads { // so that scan has a blocker to report
 			pod.Annotations = map[string]string{"karpenter.sh/do-not-disrupt": "true"}
 		}
 		pods = append(pods, pod)
@@ -183,7 +184,7 @@ func (c busyCluster) pod(app string, i int, node string) corev1.Pod {
 	labels := map[string]string{"app": app}
 	requests := corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("300m"), corev1.ResourceMemory: resource.MustParse("512Mi")}
 	pod := corev1.Pod{
-		ObjectMeta: busyMeta("shop", fmt.Sprint(app, "-", i), labels),
+		ObjectMeta: busyMeta(fmt.Sprint("team-", i/busyReplicas%busyNamespaces), fmt.Sprint(app, "-", i), labels),
 		Spec: corev1.PodSpec{NodeName: node, Affinity: &corev1.Affinity{NodeAffinity: c.affinity},
 			Containers: []corev1.Container{{Name: "app", Image: "example.com/app:1", Resources: corev1.ResourceRequirements{Requests: requests}}}},
 		Status: corev1.PodStatus{
