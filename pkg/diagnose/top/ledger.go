@@ -58,7 +58,7 @@ func (l *ledger) addPods(selects func(*corev1.Pod) bool, add func(capacity.Pod))
 		objects, _ := part.Pods() // readLedger has reported the error
 		pods := capacity.Weigh(capacity.Pointers(objects), sample.Usage)
 		hasUsage = measureOnNodes(part, pods) || hasUsage
-		l.bill.Book(pods)
+		l.bill.AddRequests(pods)
 		for _, pod := range pods {
 			switch {
 			case !selects(pod.Pod):

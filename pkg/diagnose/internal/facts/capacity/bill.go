@@ -86,8 +86,8 @@ func (b *Bill) AddNode(node *corev1.Node, hourly float64, isPriced bool) {
 	b.Total.Add(charge)
 }
 
-// Book records what pods request. A node's pods must all be booked before one of them is charged.
-func (b *Bill) Book(pods []Pod) {
+// AddRequests records what pods request. Add all pods of a node before one of them is charged.
+func (b *Bill) AddRequests(pods []Pod) {
 	for _, pod := range pods {
 		if node := b.nodes[pod.Spec.NodeName]; node != nil {
 			node.requested.Add(BilledOf(pod.demand.Request))
