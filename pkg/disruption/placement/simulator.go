@@ -73,6 +73,7 @@ type resident struct {
 	on            *host // nil: pending, or gone
 	reschedulable bool
 	waiting       bool // it is one of simulator.waiting
+	isIgnored     bool // it was pending from the start, and Karpenter launches no node for it
 	rank          int  // in the queue
 	index         int  // in simulator.residents
 	storage       storage
@@ -206,6 +207,9 @@ func (h *host) isUnschedulable() bool {
 // addPod registers a pod in the simulation. on is its node, or nil if it is pending.
 func (s *simulator) addPod(pod *corev1.Pod, on *host) *resident {
 	r := &resident{pod: pod, facts: s.factsOf(pod), on: on, index: len(s.residents), reschedulable: disruption.IsReschedulable(pod), storage: s.volumes.storageOf(pod)}
+	if on == nil {
+		_, r.isIgnored = IgnoredRequirement(pod)
+	}
 	s.residents = append(s.residents, r)
 	return r
 }

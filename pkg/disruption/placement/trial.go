@@ -215,7 +215,7 @@ func (t *trial) schedule(r *resident) bool {
 			t.placeOnHost(h, r, attempt)
 			return true
 		}
-		if t.scheduler { // kube-scheduler launches no nodes
+		if t.scheduler || r.isIgnored { // kube-scheduler launches no nodes
 			continue
 		}
 		if c := t.placeOnNewNode(r, attempt, rules); c != nil {

@@ -1,6 +1,8 @@
 package diagnosis
 
 import (
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/supply"
 	"github.com/noderes/kubectl-noderes/pkg/scheduling/podfit"
@@ -14,7 +16,10 @@ func (c *poolCause) ignored() {
 	c.addCause("the pod requires %s, and Karpenter ignores such a pod", required)
 	c.citePod("spec.nodeSelector or spec.affinity.nodeAffinity", required.String(), "Karpenter allows no requirement on this key")
 	c.ShortFix = "remove that requirement"
-	c.Remedy = check.Remedy{Summary: "Remove the requirement on " + c.Key + " from the pod template. To keep pods off a node, taint or cordon it."}
+	c.Remedy = check.Remedy{Summary: "Remove the requirement on " + c.Key + " from the pod template."}
+	if c.Key == corev1.LabelHostname {
+		c.Remedy.Summary += " To keep pods off a node, taint or cordon it."
+	}
 }
 
 // crowdedOut words instances that would hold the pod without the DaemonSets.

@@ -123,7 +123,6 @@ func TestCommandsAgreeOnSelectors(t *testing.T) {
 	}{
 		"its NodePool":             {"", selecting("karpenter.sh/nodepool: general"), yes},
 		"its NodeClass":            {"", selecting("karpenter.k8s.aws/ec2nodeclass: default"), yes},
-		"an initialized node":      {"", selecting(`karpenter.sh/initialized: "true"`), yes},
 		"a label of the instance":  {"", selecting("karpenter.k8s.aws/instance-category: m"), yes},
 		"a disk driver's zone":     {"", anyOf("{key: topology.ebs.csi.aws.com/zone, operator: NotIn, values: [other]}"), yes},
 		"a deprecated label":       {"", selecting("beta.kubernetes.io/arch: amd64"), yes},
@@ -154,6 +153,31 @@ func TestCommandsAgreeOnSelectors(t *testing.T) {
 				"drain": s.drainFindsNode(t), "plan -f": s.changeFindsNode(t, test.podSpec), "scale-down": s.forecastReplacesNodes(t),
 				"upgrade": s.upgradeFinishes(t), "Pending pod": s.pendingPodFindsPool(t),
 			})
+		})
+	}
+}
+
+// Karpenter validates the requirements of a Pending pod, but not those of the pods on a drifted node.
+func TestCommandsAgreeOnIgnoredPods(t *testing.T) {
+	requiring := func(expression string) string {
+		return "affinity: {nodeAffinity: {requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: [{matchExpressions: [" + expression + "]}]}}}"
+	}
+	for name, podSpec := range map[string]string{
+		"an initialized node": `nodeSelector: {karpenter.sh/initialized: "true"}`,
+		"no Provisioner":      requiring("{key: karpenter.sh/provisioner-name, operator: DoesNotExist}"),
+		"another host":        requiring("{key: kubernetes.io/hostname, operator: NotIn, values: [old]}"),
+	} {
+		t.Run(name, func(t *testing.T) {
+			selects := []string{`"restartPolicy"`, jsonFields(t, podSpec) + `,"restartPolicy"`}
+			s := scene{pods: selects, edits: map[string][]string{"deployments.json": selects, "replicasets.json": selects}}
+			want := map[string]reply{"drain": no, "plan -f": no, "Pending pod": no, "upgrade": unknown, "scale-down": yes}
+			got := map[string]reply{
+				"drain": s.drainFindsNode(t), "plan -f": s.changeFindsNode(t, podSpec), "Pending pod": s.pendingPodFindsPool(t),
+				"upgrade": s.upgradeFinishes(t), "scale-down": s.forecastReplacesNodes(t),
+			}
+			if !maps.Equal(got, want) {
+				t.Errorf("got %v, want %v", got, want)
+			}
 		})
 	}
 }

@@ -7,29 +7,20 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/scheduling/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
 // This file has the Pending pods for which an autoscaler adds no node, whatever its pools allow.
 
-// IgnoredRequirement returns the requirement for which Karpenter ignores a Pending pod. It validates every term, even if another one
-// would do (Karpenter 1.16, Validate in pkg/controllers/provisioning/provisioner.go).
+// IgnoredRequirement returns the requirement for which Karpenter ignores a Pending pod. A DaemonSet's pod needs no new node.
 func IgnoredRequirement(pod *corev1.Pod) (_ podfit.RequiredLabel, found bool) {
 	if podfit.IsDaemon(pod) {
 		return podfit.RequiredLabel{}, false
 	}
-	for _, term := range nodeSelectorTerms(pod) {
-		if len(term.MatchFields) > 0 {
-			return podfit.RequiredLabel{Requirement: term.MatchFields[0]}, true
-		}
-	}
-	for _, expression := range slices.Concat(requiredTerms(pod)...) {
-		if expression.Key == corev1.LabelHostname {
-			return podfit.RequiredLabel{Requirement: expression}, true
-		}
-	}
-	return podfit.RequiredLabel{}, false
+	required, found := placement.IgnoredRequirement(pod)
+	return podfit.RequiredLabel{Requirement: required}, found
 }
 
 func nodeSelectorTerms(pod *corev1.Pod) []corev1.NodeSelectorTerm {
