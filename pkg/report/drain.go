@@ -10,7 +10,7 @@ type DrainOutcome string
 const (
 	DrainBlocked     DrainOutcome = "blocked"     // its eviction is refused for good, or never finishes
 	DrainPending     DrainOutcome = "pending"     // its replacement fits nowhere, or is refused
-	DrainLost        DrainOutcome = "lost"        // nothing recreates it
+	DrainLost        DrainOutcome = "lost"        // nothing recreates it, or its data is deleted
 	DrainUnknown     DrainOutcome = "unknown"     // the data do not decide it
 	DrainInterrupted DrainOutcome = "interrupted" // it moves, with an outage or a loss of work
 	DrainMoves       DrainOutcome = "moves"

@@ -64,6 +64,15 @@ func DataDirOf(pod *corev1.Pod) (hostPath *corev1.Volume) {
 	return hostPath
 }
 
+// whyEvictionLosesData names the data directory that any eviction of a pod deletes, if it has one.
+func whyEvictionLosesData(pod *corev1.Pod) (why string, isLost bool) {
+	dir := DataDirOf(pod)
+	if dir == nil || dir.EmptyDir == nil {
+		return "", false
+	}
+	return "emptyDir " + dir.Name + " is deleted", true
+}
+
 // isStore reports whether a volume is the data directory of a StatefulSet or a known database.
 func isStore(pod *corev1.Pod, volume string) bool {
 	mounts := mountsOf(pod, volume)

@@ -9,6 +9,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/drains"
+	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 func TestDataDirOf(t *testing.T) {
@@ -80,6 +81,16 @@ func TestUpgradeDeletesData(t *testing.T) {
 	} {
 		if got := effectsText(upgradeOf(t, sceneOf(t, slices.Concat(test.base, test.added)), false)); got != test.want {
 			t.Errorf("%s:\ngot  %s\nwant %s", name, got, test.want)
+		}
+	}
+}
+
+func TestAcceptedLossHidesNoDoubt(t *testing.T) {
+	store := pod("StatefulSet", "db-0", "a", "1").withVolume("emptyDir: {}")
+	cluster := drains.Of(sceneOf(t, []object{node("a", ""), node("b", ""), store, unreadPDBs}))
+	for acceptsLoss, want := range map[bool]report.DrainOutcome{false: report.DrainLost, true: report.DrainUnknown} {
+		if got := cluster.Simulate(drains.Request{Nodes: []string{"a"}, AcceptsLoss: acceptsLoss}).Outcome(); got != want {
+			t.Errorf("loss accepted: %t: got %s, want %s", acceptsLoss, got, want)
 		}
 	}
 }

@@ -30,6 +30,8 @@ type Request struct {
 	Edited *Edited
 	// Autoscaler has the flags of Cluster Autoscaler. If it is nil, those of its pod apply.
 	Autoscaler *autoscaler.Settings
+	// AcceptsLoss keeps the loss of a pod's data from hiding that the rest of its outcome is unknown.
+	AcceptsLoss bool
 }
 
 // Edited is what a fix has changed.
@@ -164,6 +166,9 @@ func (p Pod) Root() Pod {
 
 // IsHarmed reports whether the pod is blocked, pending or lost.
 func (p Pod) IsHarmed() bool { return p.Outcome.Severity() == report.Warning }
+
+// LosesOnlyData reports whether the pod is lost although it gets a replacement.
+func (p Pod) LosesOnlyData() bool { return p.Reason == DataDirLost }
 
 // Result is a simulated drain. If it depends on the scheduler's order, it is the worst one.
 type Result struct {

@@ -65,6 +65,8 @@ func TestOutcomes(t *testing.T) {
 		{"the PDBs were not read", twoNodes, []object{web, otherWeb, unreadPDBs}, "web-0 unknown NotRead"},
 		{"an only replica", twoNodes, []object{web}, "web-0 interrupted NoReadyPod"},
 		{"an emptyDir", twoNodes, []object{web.withVolume("emptyDir: {}"), otherWeb}, "web-0 interrupted EmptyDirLost"},
+		{"a data directory in an emptyDir", twoNodes, []object{pod("StatefulSet", "db-0", "a", "1").withVolume("emptyDir: {}")}, "db-0 lost DataDirLost"},
+		{"a data directory in a hostPath", twoNodes, []object{pod("StatefulSet", "db-0", "a", "1").withVolume("hostPath: {path: /srv/orders}")}, "db-0 interrupted NoReadyPod"},
 		{"a bare pod", twoNodes, []object{web.bare()}, "web-0 lost NoController"},
 		{"a DaemonSet", twoNodes, []object{web.with("ReplicaSet", "DaemonSet")}, "web-0 stays"},
 		{"a pod tolerates the cordon", twoNodes, []object{web.tolerant(), otherWeb}, "web-0 moves Returns"},

@@ -101,7 +101,7 @@ func (t *trial) run() Result {
 	result.Pods = make([]Pod, 0, len(t.affected))
 	for _, r := range t.affected {
 		if !r.isBystander {
-			result.Pods = append(result.Pods, t.conclude(r))
+			result.Pods = append(result.Pods, t.withDataLoss(t.conclude(r)))
 		}
 	}
 	return result
@@ -248,6 +248,15 @@ func (t *trial) conclude(r *replica) Pod {
 		r.worsen(report.DrainInterrupted, EmptyDirLost, whyEmptied)
 	}
 	return r.Pod
+}
+
+// withDataLoss marks a pod as lost if its eviction deletes a data directory, unless something worse happens to it.
+func (t *trial) withDataLoss(pod Pod) Pod {
+	keepsDoubt := t.request.AcceptsLoss && pod.Outcome == report.DrainUnknown
+	if why, isLost := whyEvictionLosesData(pod.Pod); isLost && pod.Outcome != report.DrainStays && !keepsDoubt {
+		pod.worsen(report.DrainLost, DataDirLost, why)
+	}
+	return pod
 }
 
 const whyEmptied = "its emptyDir is lost"

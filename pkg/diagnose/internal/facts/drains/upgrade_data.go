@@ -43,12 +43,11 @@ func (u *upgrade) loseHostPaths() {
 
 // loseEmptyDir notes a data directory that any eviction deletes, and reports whether the replica has one.
 func (u *upgrade) loseEmptyDir(r *replica) bool {
-	dir := DataDirOf(r.Pod.Pod)
-	if dir == nil || dir.EmptyDir == nil {
-		return false
+	why, isLost := whyEvictionLosesData(r.Pod.Pod)
+	if isLost {
+		u.record(report.UpgradeLost, r.with(report.DrainLost, DataDirLost, why))
 	}
-	u.record(report.UpgradeLost, r.with(report.DrainLost, DataDirLost, "emptyDir "+dir.Name+" is deleted"))
-	return true
+	return isLost
 }
 
 // doubtLocalData notes the data on a machine that its provider usually deletes.

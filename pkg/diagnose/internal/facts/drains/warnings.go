@@ -72,7 +72,8 @@ func (r Result) UpgradeLosses() report.Cautions {
 // leavesWith returns a condition for the pods that go to another node, and have such a volume.
 func leavesWith(is func(corev1.Volume) bool) func(Pod) bool {
 	return func(pod Pod) bool {
-		return !supply.BelongsToNode(pod.Pod) && pod.Outcome != report.DrainLost && slices.ContainsFunc(pod.Pod.Spec.Volumes, is)
+		isReplaced := pod.Outcome != report.DrainLost || pod.LosesOnlyData()
+		return !supply.BelongsToNode(pod.Pod) && isReplaced && slices.ContainsFunc(pod.Pod.Spec.Volumes, is)
 	}
 }
 

@@ -76,7 +76,9 @@ func (s Simulation) Together() Simulated {
 }
 
 func (s Simulation) simulate(nodes []string, edited *drains.Edited) drains.Result {
-	return drains.Of(s.Snap).Simulate(drains.Request{Nodes: nodes, At: s.At, Edited: edited, Autoscaler: &s.Autoscaler().Settings})
+	return drains.Of(s.Snap).Simulate(drains.Request{
+		Nodes: nodes, At: s.At, Edited: edited, Autoscaler: &s.Autoscaler().Settings, AcceptsLoss: slices.Contains(s.Accept, report.DrainLost),
+	})
 }
 
 // isObstacle reports whether an outcome withholds the command. A drain that hangs has none, even if that is accepted.
@@ -208,6 +210,9 @@ func (s Simulation) obstacleFinding(group workloadPods) check.Finding {
 	pod := group[0]
 	f := s.newFinding(s.subject(), pod.Outcome, pod.Possible, causeOf(pod))
 	f.Summary = fmt.Sprintf("%s %s: %s.", pod.Workload.Kind, pod.Name(), outcomeText(group))
+	if pod.LosesOnlyData() {
+		f.Title = "Data would be lost"
+	}
 	f.Reason = pod.Reason
 	f.Key = pod.Name()
 	f.Because = evidenceOf(pod)
@@ -238,6 +243,11 @@ func (s Simulation) finishingFinding(result drains.Result) check.Finding {
 		return f
 	}
 	moving := len(result.With(report.DrainMoves, report.DrainInterrupted))
+	for _, pod := range result.Pods {
+		if pod.LosesOnlyData() {
+			moving++
+		}
+	}
 	headline := fmt.Sprintf("%s %s", check.Plural(moving, "pod"), check.Verb(moving, "moves", "move"))
 	if moving == 0 {
 		headline = "no pod moves"
