@@ -87,6 +87,7 @@ func explainPod(s *snapshot.Snapshot, pod *corev1.Pod, o Options) (report.Report
 		Workload:   workloadSubject(c),
 		Protected:  protectionOf(s, pod, n.At),
 	}
+	r.IsTerminating = pod.DeletionTimestamp != nil
 	r.Run = reportedRun(c, findings[r.LeadIndex()])
 	if c.IsFragment() {
 		addMissingFieldsGap(c, &r)

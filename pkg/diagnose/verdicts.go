@@ -78,7 +78,9 @@ func weigh(r report.Report) []int {
 	}
 	first := r.Findings[r.LeadIndex()]
 	wasRejectedEarlier := first.Past && first.Severity == report.Info && first.Code.Group() == report.GroupAdmission
-	if wasRejectedEarlier || first.Reason == lifecycle.ReasonOlderTemplate { // the current pods lead
+	leavesWithoutProblem := r.IsTerminating && first.Severity == report.Info && r.Answer != nil &&
+		(r.Answer.Role == report.RoleHealthy || r.Answer.Role == report.RoleUnknown)
+	if wasRejectedEarlier || leavesWithoutProblem || first.Reason == lifecycle.ReasonOlderTemplate { // the current pods lead
 		return []int{len(report.Severities())}
 	}
 	backsOff := first.Code == report.CrashLoopBackOff && first.Severity == report.Info

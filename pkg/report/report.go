@@ -83,6 +83,8 @@ type Report struct {
 	Verification *Verification `json:"verification,omitempty"`
 	// Workload is the top-level workload of the pod that a [PodReport] is about, or else that pod.
 	Workload Subject `json:"-"`
+	// IsTerminating is set in a [PodReport] about a pod that has been deleted, and still exists.
+	IsTerminating bool `json:"-"`
 	// Spec is set in a [PodReport] about a manifest. In a [ScanReport], it has one note that counts those of all manifests.
 	Spec *screen.Spec `json:"-"`
 	// Connection is for the commands that a renderer adds, see [Report.Connect].
