@@ -19,7 +19,8 @@ type GroupScreen struct {
 }
 
 // Selection returns a screen for each group of pods with the same verdict. A finding about a whole workload is shown once. If any group has
-// a problem, the groups without one get only a headline.
+// a problem, the groups without one get only a headline. A group that only repeats the fix for its workload's evicted pods is a row of
+// their screen.
 func Selection(list report.List) (screens []GroupScreen) {
 	groups := slices.DeleteFunc(groupsOf(list), func(group podGroup) bool { return group.first.Answer == nil || isFolded(group.first) })
 	anyGroupHasProblem := slices.ContainsFunc(groups, func(group podGroup) bool { return !hasNoProblem(group.first) && !isPastRejection(group.first) })
@@ -31,7 +32,12 @@ func Selection(list report.List) (screens []GroupScreen) {
 		shownNotes = append(shownNotes, s.Notes...)
 		hasFurtherProblem := slices.ContainsFunc(s.Notes, isAlsoRow)
 		workload, isAboutWorkload := removalsWorkload(group.first)
+		evicted := slices.IndexFunc(screens, func(shown GroupScreen) bool { return shown.canMention(group.first) })
 		switch {
+		case evicted >= 0 && !isAboutWorkload && !hasFurtherProblem:
+			screens[evicted].Notes = append(screens[evicted].Notes, screen.Also.Row(s.Title+", "+group.names()+": "+s.Headline))
+			screens[evicted].More = cmp.Or(screens[evicted].More, "more in -o wide")
+			continue
 		case isAboutWorkload:
 			isShown := slices.Contains(shownWorkloads, workload) || slices.ContainsFunc(screens, func(shown GroupScreen) bool { return haveSameChanges(shown.Report, group.first) })
 			if !hasFurtherProblem && (isShown || removedPodsHaveAnswers(group.first, list)) {
@@ -49,6 +55,17 @@ func Selection(list report.List) (screens []GroupScreen) {
 		screens[0].Notes = withUnreadFiles(screens[0].Notes, list.Selection.NotRead)
 	}
 	return screens
+}
+
+// canMention reports whether a screen about evicted pods has the fix of another report of their workload, and room for its row.
+func (g GroupScreen) canMention(other report.Report) bool {
+	shown := g.Report.Answer.Fix
+	if shown == nil || other.Answer.Fix == nil || len(g.Report.Findings) == 0 || g.Report.Workload != other.Workload {
+		return false
+	}
+	isEvicted := g.Report.Findings[g.Report.LeadIndex()].Category() == report.CategoryEvicted
+	hasSameFix := shown.Command != "" && shown.Command == other.Answer.Fix.Command && shown.Summary == other.Answer.Fix.Summary
+	return isEvicted && hasSameFix && !slices.ContainsFunc(g.Notes, isAlsoRow)
 }
 
 // WideSelection returns the groups of [Selection], and then those that the default screen leaves out.
