@@ -9,6 +9,8 @@ import (
 type Connection struct {
 	// Flags are kubectl's connection flags that hold no secret, and the plugin's flags that limit what it does in the cluster.
 	Flags []Flag
+	// History are the flags that select a Prometheus. Only commands that query it repeat them.
+	History []Flag
 	// Secrets names the flags that were given but are never printed, such as "token".
 	Secrets []string
 }
@@ -31,24 +33,60 @@ var pluginFlags = map[string][]string{
 
 // needsPluginFlag reports whether words are a command of this plugin that accepts the named flag and does not already set it.
 func needsPluginFlag(words []string, name string) bool {
-	isPlugin := len(words) > 2 && words[0] == "kubectl" && words[1] == "noderes"
-	setsFlag := func(word string) bool { return word == "--"+name || strings.HasPrefix(word, "--"+name+"=") }
-	return isPlugin && slices.Contains(pluginFlags[name], words[2]) && !slices.ContainsFunc(words, setsFlag)
+	return isPluginCommand(words) && slices.Contains(pluginFlags[name], words[2]) && !setsFlag(words, name)
+}
+
+func isPluginCommand(words []string) bool {
+	return len(words) > 2 && words[0] == "kubectl" && words[1] == "noderes"
+}
+
+// setsFlag reports whether words have one of the named flags.
+func setsFlag(words []string, names ...string) bool {
+	return slices.ContainsFunc(words, func(word string) bool {
+		flag, _, _ := strings.Cut(strings.TrimPrefix(word, "'"), "=")
+		name, isFlag := strings.CutPrefix(flag, "--")
+		return isFlag && slices.Contains(names, name)
+	})
+}
+
+// otherThanPods are the subjects of explain and verify whose history is read only with --since, if at all.
+var otherThanPods = []string{"node", "nodeclaim", "nodepool", "nodegroup", "finding"}
+
+// queriesPrometheus reports whether words are a command of this plugin that may read history from a server.
+func queriesPrometheus(words []string) bool {
+	if !isPluginCommand(words) || setsFlag(words, "from") {
+		return false
+	}
+	if setsFlag(words, "since") {
+		return true
+	}
+	switch words[2] {
+	case "plan":
+		return !setsFlag(words, "drain", "drain-each", "upgrade")
+	case "explain", "verify":
+		return len(words) > 3 && !slices.Contains(otherThanPods, strings.Split(words[3], "/")[0])
+	}
+	return false
 }
 
 // addPluginFlags adds the plugin's own flags at the end of a command.
 func (c Connection) addPluginFlags(words []string) []string {
+	var added []string
 	for _, f := range c.Flags {
-		if !needsPluginFlag(words, f.Name) {
-			continue
+		if needsPluginFlag(words, f.Name) {
+			added = append(added, Quote("--"+f.Name+"="+f.Value))
 		}
-		at := slices.IndexFunc(words, func(word string) bool { return slices.Contains([]string{"|", ">", "&&"}, word) })
-		if at < 0 {
-			at = len(words)
-		}
-		words = slices.Insert(words, at, Quote("--"+f.Name+"="+f.Value))
 	}
-	return words
+	for _, f := range c.History {
+		if queriesPrometheus(words) && !setsFlag(words, f.Name) {
+			added = append(added, Quote("--"+f.Name+"="+f.Value))
+		}
+	}
+	at := slices.IndexFunc(words, func(word string) bool { return slices.Contains([]string{"|", ">", "&&"}, word) })
+	if at < 0 {
+		at = len(words)
+	}
+	return slices.Insert(words, at, added...)
 }
 
 // flagName returns the name that a program uses for a kubectl flag, or "" if it has no such flag.
@@ -65,7 +103,7 @@ func usesKubeconfig(program string) bool {
 
 // Apply adds the flags to each command of a script from [Steps.String] that talks to the API server. Applying it twice changes nothing.
 func (c Connection) Apply(script string) string {
-	if len(c.Flags) == 0 || script == "" {
+	if len(c.Flags)+len(c.History) == 0 || script == "" {
 		return script
 	}
 	var lines []string

@@ -48,3 +48,30 @@ func TestConnectionCaveats(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyCommandsThatReadHistoryRepeatThePrometheus(t *testing.T) {
+	c := Connection{History: []Flag{{"prometheus", "https://metrics.example"}, {"prometheus-match", "cluster=prod eu"}, {"prometheus-match", "team=a"}}}
+	for question, wantFlags := range map[string]int{
+		"explain deploy/web -n shop":        3,
+		"verify pod/web-0 --for 3m":         3,
+		"plan general":                      3,
+		"top workloads -A --since 14d":      3,
+		"explain nodepool main --since 24h": 3,
+		"explain nodepool main":             0,
+		"explain node/a":                    0,
+		"explain finding pdb-blocks":        0,
+		"explain pod web-0 --from b.tar.gz": 0,
+		"plan --drain a":                    0,
+		"plan --upgrade=surge":              0,
+		"top nodes":                         0,
+		"scan -A":                           0,
+	} {
+		got := c.Apply("kubectl noderes " + question)
+		if strings.Count(got, "--prometheus") != wantFlags || c.Apply(got) != got {
+			t.Errorf("got %q, then %q, want %d flags", got, c.Apply(got), wantFlags)
+		}
+	}
+	if logs := "kubectl logs web-0 --since=1h"; c.Apply(logs) != logs {
+		t.Error(c.Apply(logs))
+	}
+}

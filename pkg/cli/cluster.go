@@ -16,6 +16,7 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/collect"
 	"github.com/noderes/kubectl-noderes/pkg/render"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -36,6 +37,8 @@ type clusterOptions struct {
 	// recordedContext is the context from which the bundle of --from was collected.
 	recordedContext string
 	contextFlag     *pflag.Flag
+	// prometheusFlags are repeated by the suggested commands that read history.
+	prometheusFlags []change.Flag
 	// interrupted says that a signal ended the last read, which has only what was known by then.
 	interrupted bool
 }

@@ -98,7 +98,7 @@ func (o *CollectOptions) completeSubjects(cmd *cobra.Command, args []string, toC
 
 // Complete takes the subjects.
 func (o *CollectOptions) Complete(args []string) error {
-	if err := o.history.complete(); err != nil {
+	if err := o.history.complete(&o.clusterOptions); err != nil {
 		return err
 	}
 	var err error

@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"net/url"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -52,7 +53,37 @@ func (o *clusterOptions) flagsToRepeat() (c change.Connection) {
 	if valueOf(f.BearerToken) != "" {
 		c.Secrets = append(c.Secrets, "token")
 	}
+	c.History = o.prometheusFlags
 	return c
+}
+
+// flagsToRepeat returns the flags that select this run's Prometheus. It returns none if one of them may hold a credential, because the
+// others alone could select another tenant's data.
+func (o *historyOptions) flagsToRepeat() (flags []change.Flag) {
+	if o.url == noPrometheus {
+		return nil
+	}
+	flags = []change.Flag{
+		{Name: "prometheus", Value: o.url},
+		{Name: "prometheus-token-file", Value: o.credentials.TokenFile},
+		{Name: "prometheus-basic-auth-file", Value: o.credentials.BasicFile},
+		{Name: "prometheus-ca-file", Value: o.credentials.CAFile},
+	}
+	for _, pair := range o.match {
+		flags = append(flags, change.Flag{Name: "prometheus-match", Value: pair})
+	}
+	for _, pair := range o.headers {
+		flags = append(flags, change.Flag{Name: "prometheus-header", Value: pair})
+	}
+	if slices.ContainsFunc(flags, mayHoldCredential) {
+		return nil
+	}
+	return slices.DeleteFunc(flags, func(flag change.Flag) bool { return flag.Value == "" })
+}
+
+// mayHoldCredential reports whether a flag is a header for Prometheus, or its URL with a user, a query or a fragment.
+func mayHoldCredential(flag change.Flag) bool {
+	return flag.Name == "prometheus-header" || (flag.Name == "prometheus" && strings.ContainsAny(flag.Value, "@?#"))
 }
 
 // restrictedAccessLevel returns the access level if the user explicitly chose one that creates no debug pod, and otherwise "". Suggested

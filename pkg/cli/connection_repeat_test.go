@@ -29,6 +29,22 @@ func TestCommandsRepeatTheConnection(t *testing.T) {
 	}
 }
 
+func TestCommandsRepeatThePrometheus(t *testing.T) {
+	for flags, want := range map[string]string{
+		"--prometheus=https://metrics.example --prometheus-match=cluster=prod":         " --prometheus=https://metrics.example --prometheus-match=cluster=prod",
+		"--prometheus=https://metrics.example --prometheus-token-file=token":           " --prometheus=https://metrics.example --prometheus-token-file=token",
+		"--prometheus=https://jane:hunter2@metrics.example":                            "",
+		"--prometheus=https://metrics.example?key=hunter2":                             "",
+		"--prometheus=https://metrics.example --prometheus-header=X-Api-Token=hunter2": "",
+		"--prometheus=none": "",
+	} {
+		out, _ := run(t, ExitReport, strings.Fields("explain deploy/checkout --from demo/shop -o json "+flags)...)
+		if !strings.Contains(out, "--for 3m"+want+`"`) || strings.Contains(out, "hunter2") {
+			t.Errorf("%s: the verify command does not end in %q, or a secret is printed:\n%s", flags, want, out)
+		}
+	}
+}
+
 func TestBundleNamesItsContext(t *testing.T) {
 	config := liveCluster(t, nil)
 	bundle := filepath.Join(t.TempDir(), "b.tar.gz")

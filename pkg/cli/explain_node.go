@@ -89,7 +89,7 @@ func (o *ExplainNodeOptions) execute(cmd *cobra.Command, args []string) error {
 // Complete fills what arguments and flags imply.
 func (o *ExplainNodeOptions) Complete(_ *cobra.Command, args []string) error {
 	o.aboutMachine = true
-	if err := errors.Join(o.explainOptions.complete(), o.history.complete()); err != nil {
+	if err := errors.Join(o.explainOptions.complete(), o.history.complete(o.cluster)); err != nil {
 		return err
 	}
 	var err error

@@ -66,7 +66,7 @@ func (o *ExplainNodePoolOptions) execute(cmd *cobra.Command, args []string) erro
 
 // Complete fills what arguments and flags imply.
 func (o *ExplainNodePoolOptions) Complete(_ *cobra.Command, args []string) error {
-	if err := errors.Join(o.explainOptions.complete(), o.history.complete()); err != nil {
+	if err := errors.Join(o.explainOptions.complete(), o.history.complete(o.cluster)); err != nil {
 		return err
 	}
 	var err error

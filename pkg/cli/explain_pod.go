@@ -127,7 +127,7 @@ func (o *ExplainPodOptions) Complete(args []string) error {
 	if err := o.explainOptions.complete(); err != nil {
 		return err
 	}
-	if err := errors.Join(o.history.complete(), o.wait.complete()); err != nil {
+	if err := errors.Join(o.history.complete(o.cluster), o.wait.complete()); err != nil {
 		return err
 	}
 	owners, args, err := o.cutCustomControllers(args, o.namespaceFlag)

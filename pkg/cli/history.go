@@ -54,8 +54,9 @@ func (o *historyOptions) addFlags(cmd *cobra.Command) {
 	}
 }
 
-// complete parses and validates --since and --until.
-func (o *historyOptions) complete() error {
+// complete parses and validates --since and --until. It makes the cluster's suggested commands ask the same Prometheus.
+func (o *historyOptions) complete(cluster *clusterOptions) error {
+	cluster.prometheusFlags = o.flagsToRepeat()
 	if o.sinceFlag == "" {
 		if o.untilFlag != "" {
 			return fmt.Errorf("--until=%s requires --since, such as --since=12h", o.untilFlag)

@@ -97,7 +97,7 @@ func NewCmdPlan(streams genericiooptions.IOStreams) *cobra.Command {
 }
 
 func (o *planOptions) completeAndValidate(args []string) (err error) {
-	if err := errors.Join(o.explainOptions.complete(), o.history.complete()); err != nil {
+	if err := errors.Join(o.explainOptions.complete(), o.history.complete(o.cluster)); err != nil {
 		return err
 	}
 	if len(o.manifests.files) > 0 && (o.repo.dir != "" || o.output == formatDiff) {

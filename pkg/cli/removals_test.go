@@ -180,8 +180,8 @@ func TestRemovalsInHistory(t *testing.T) {
 	ask := func(args ...string) string {
 		t.Helper()
 		bundle := filepath.Join(t.TempDir(), "b.tar.gz")
-		args = append([]string{"explain", "-o", "json"}, args...)
-		live, errOut := answered(t, append(args, "--access=api", "--kubeconfig", config, "--prometheus", servePast(t, series), "--save-bundle", bundle)...)
+		args = append([]string{"explain", "-o", "json", "--prometheus", servePast(t, series)}, args...)
+		live, errOut := answered(t, append(args, "--access=api", "--kubeconfig", config, "--save-bundle", bundle)...)
 		if from, _ := answered(t, append(args, asLive(bundle, config)...)...); from != live || live == "" {
 			t.Errorf("%v, live:\n%s%s\nfrom its bundle:\n%s", args, live, errOut, from)
 		}

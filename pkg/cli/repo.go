@@ -146,8 +146,7 @@ func (o *explainOptions) rerunCommand(args []string) change.Steps {
 				return
 			}
 			for _, value := range valuesOfFlag(flag) {
-				mayHoldCredential := flag.Name == "prometheus-header" || (flag.Name == "prometheus" && strings.ContainsAny(value, "@?"))
-				isRepeatable = isRepeatable && !mayHoldCredential
+				isRepeatable = isRepeatable && !mayHoldCredential(change.Flag{Name: flag.Name, Value: value})
 				args = append(args, "--"+flag.Name+"="+value)
 			}
 		})

@@ -88,7 +88,7 @@ func newCmdTopWorkloads(shared *topOptions) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if err := o.history.complete(); err != nil {
+			if err := o.history.complete(o.cluster); err != nil {
 				return err
 			}
 			if o.history.since > 0 {
@@ -182,7 +182,7 @@ func newCmdTopNamespaces(shared *topOptions) *cobra.Command {
 
 // addGrowth makes the query ask how requests grew in the period of --since, if that is set.
 func (o *topAccountOptions) addGrowth(q *topQuery) (err error) {
-	switch err := o.history.complete(); {
+	switch err := o.history.complete(o.cluster); {
 	case err != nil:
 		return err
 	case o.history.since == 0 && o.sortBy == "change":

@@ -91,7 +91,7 @@ func (o *TopPodsOptions) Complete(_ *cobra.Command, args []string) error {
 	}
 	names, err := resourceNames(kindPod, args)
 	o.names = names
-	return errors.Join(err, o.history.complete())
+	return errors.Join(err, o.history.complete(o.cluster))
 }
 
 // Validate refuses options that cannot be answered.

@@ -143,7 +143,7 @@ func (o *verifyOptions) Complete(cmd *cobra.Command, args []string) error {
 			return err
 		}
 	}
-	return errors.Join(o.history.complete(), o.explainOptions.complete())
+	return errors.Join(o.history.complete(o.cluster), o.explainOptions.complete())
 }
 
 // parseSubject returns the pod or workload that the arguments name.

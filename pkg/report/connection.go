@@ -7,7 +7,7 @@ import (
 // Connect adds the connection flags, such as --context, to every command in the report, so that they address the cluster that was read. It
 // adds a warning wherever a command still lacks a flag.
 func (r *Report) Connect(c change.Connection) {
-	if len(c.Flags)+len(c.Secrets) == 0 {
+	if len(c.Flags)+len(c.History)+len(c.Secrets) == 0 {
 		return
 	}
 	r.Connection = c

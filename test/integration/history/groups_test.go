@@ -79,7 +79,7 @@ func TestTurnoverOfANodeGroup(t *testing.T) {
 		if got := r.Pool.Turnover; got.Nodes["ScaleDown"] != want || got.Launched != want || r.Answer.Code != report.HighTurnover {
 			t.Errorf("%s: %s, %+v", since, r.Answer.Code, got)
 		}
-		if _, again := explain("--from=" + bundle); !bytes.Equal(out, again) {
+		if _, again := explain("--prometheus="+live.address, "--from="+bundle); !bytes.Equal(out, again) {
 			t.Errorf("%s: the bundle gives another report:\n%s\n%s", since, out, again)
 		}
 	}

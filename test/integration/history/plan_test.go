@@ -124,7 +124,7 @@ func TestPlanSizesByPeaks(t *testing.T) {
 	if want := []string{"Deployment sized/api cpu 110m", "Deployment sized/api memory 2880Mi"}; !slices.Equal(lowered, want) {
 		t.Errorf("got %q, want %q\n%s", lowered, want, out)
 	}
-	if again, _ := plan("--from=" + bundle); !bytes.Equal(out, again) {
+	if again, _ := plan("--prometheus="+live.address, "--from="+bundle); !bytes.Equal(out, again) {
 		t.Errorf("live\n%s\nfrom the bundle\n%s", out, again)
 	}
 	if out, lowered := plan("--since=12h", "--prometheus="+live.address); len(lowered) > 0 {

@@ -132,7 +132,7 @@ func TestReviewSizesByHistory(t *testing.T) {
 	}
 
 	t.Run("a bundle and a page give the same answer", func(t *testing.T) {
-		if again := run(t, "-o=json", "--from="+bundle); !bytes.Equal(out, again) {
+		if again := run(t, "-o=json", "--prometheus="+live.address, "--from="+bundle); !bytes.Equal(out, again) {
 			t.Errorf("live\n%s\nfrom the bundle\n%s", out, again)
 		}
 		page := filepath.Join(t.TempDir(), "review.html")

@@ -119,7 +119,7 @@ func TestTurnover(t *testing.T) {
 	}
 	bundle := filepath.Join(t.TempDir(), "busy.tar.gz")
 	_, first := run(kubeconfig, append(source, "busy", "--since=24h", "--save-bundle="+bundle)...)
-	if _, again := run("", "busy", "--from="+bundle); !bytes.Equal(first, again) {
+	if _, again := run("", "busy", "--prometheus="+live.address, "--from="+bundle); !bytes.Equal(first, again) {
 		t.Errorf("the bundle gives another report:\n%s\n%s", first, again)
 	}
 	if r, _ := run("", "busy", "--from="+bundle, "--since=12h"); r.Pool.Turnover.Nodes["Underutilized"] != 12 {
