@@ -38,6 +38,9 @@ func StatedCost(pod *corev1.Pod, rules karpenter.Rules) (annotation, value strin
 
 // costOf is 0 for what is no number.
 func costOf(text string, rules karpenter.Rules) float64 {
+	if text == "" { // as for most pods, for each of which the parser would allocate an error
+		return 0
+	}
 	if rules.WholeCosts {
 		whole, err := strconv.ParseInt(text, 10, 32)
 		if err != nil {

@@ -56,12 +56,14 @@ type Fix struct {
 }
 
 func (f Fix) objects() (objects []change.Object) {
+	seen := map[change.Object]bool{}
 	for _, edit := range f.Edits {
-		if !slices.Contains(objects, edit.Object) {
+		if !seen[edit.Object] {
+			seen[edit.Object] = true
 			objects = append(objects, edit.Object)
 		}
 	}
-	if len(f.Settings) > 0 && !slices.Contains(objects, f.Workload) {
+	if len(f.Settings) > 0 && !seen[f.Workload] {
 		objects = append(objects, f.Workload)
 	}
 	return objects

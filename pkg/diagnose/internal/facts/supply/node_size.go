@@ -111,15 +111,14 @@ func (g Growth) allowsOnlySmallerNodes(r corev1.NodeSelectorRequirement, need no
 	if r.Operator != corev1.NodeSelectorOpIn || (!isSizeLabel && !slices.Contains(typeLabels, r.Key)) {
 		return false
 	}
-	nodes, _ := g.Snap.Nodes()
 	family, size, _ := strings.Cut(node.Labels[corev1.LabelInstanceTypeStable], ".")
 	isLargeEnough := func(value string) bool {
 		if value == node.Labels[r.Key] { // the size of the current node
 			return need.largest() <= 1
 		}
 		// Another node of this type or size shows its allocatable.
-		if i := slices.IndexFunc(nodes, func(n corev1.Node) bool { return n.Labels[r.Key] == value }); i >= 0 {
-			available := shareOf(nodes[i].Status.Allocatable, node)
+		if example := g.nodeWith(r.Key, value); example != nil {
+			available := shareOf(example.Status.Allocatable, node)
 			return available.cpu >= need.cpu && available.memory >= need.memory
 		}
 		// Otherwise, compare the EC2 size names. That works only within one instance family.
@@ -204,13 +203,12 @@ func largestNumber(values []string) (largest int64) {
 
 // maxMemoryOfInstanceTypes returns the largest allocatable memory among the instance types, or 0 unless a node of each type was read.
 func (g Growth) maxMemoryOfInstanceTypes(types []string) (largest int64) {
-	nodes, _ := g.Snap.Nodes()
 	for _, name := range types {
-		i := slices.IndexFunc(nodes, func(n corev1.Node) bool { return n.Labels[corev1.LabelInstanceTypeStable] == name })
-		if i < 0 {
+		node := g.nodeWith(corev1.LabelInstanceTypeStable, name)
+		if node == nil {
 			return 0
 		}
-		largest = max(largest, nodes[i].Status.Allocatable.Memory().Value())
+		largest = max(largest, node.Status.Allocatable.Memory().Value())
 	}
 	return largest
 }
