@@ -39,8 +39,8 @@ PROGRAMS_FLAGS ?=
 PROGRAMS_DIR ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/kubectl-noderes/programs
 SWEEP_NAMES := Test(Growth.*|KubeletsReadingStandsIn|LessEvidenceNeverFlipsTheVerdict|LiveRunsFindWhatBundlesTell|ScanOfKills|Sweep.*|WhatIfOnEveryNode)
 SWEEPS := ^$(SWEEP_NAMES)$$
-# Found by name, so that `make sweeps` runs every test that `make test` skips.
-SWEEP_PACKAGES = $(sort $(dir $(shell grep -rlE --include='*_test.go' '^func $(SWEEP_NAMES)' ./cmd ./hack ./pkg ./test)))
+# Found by name, so that `make sweeps growth` runs every test that `make test` skips.
+SWEEP_PACKAGES = $(filter-out ./test/growth/,$(sort $(dir $(shell grep -rlE --include='*_test.go' '^func $(SWEEP_NAMES)' ./cmd ./hack ./pkg ./test))))
 RACE_PACKAGES := ./pkg/collect/... ./pkg/cli/internal/dump ./pkg/snapshot
 # These only compute, which takes minutes with the race detector. `make test` runs them.
 RACE_SKIPS := ^Test(ReadIsEnough|ReadPageGivesUp|CheckQuantitiesAgainstDecoding)$$
@@ -90,10 +90,10 @@ install-krew: build
 	@hack/install-krew $(BIN) '$(VERSION)'
 
 # Tests, compilers and linters make much garbage, which is collected late while memory is plenty.
-build dist test cases sweeps race race-build lint integration integration-build: export GOGC ?= 400
+build dist test cases sweeps growth race race-build lint integration integration-build: export GOGC ?= 400
 build dist test cases race race-build: export GOMEMLIMIT ?= 2GiB
 integration integration-build: export GOMEMLIMIT ?= 3GiB
-sweeps lint: export GOMEMLIMIT ?= 6GiB
+sweeps growth lint: export GOMEMLIMIT ?= 6GiB
 
 # go test would run a part of go vet, and `make lint` runs all of it.
 ## test: run the unit tests and recorded cases of PACKAGES
@@ -143,7 +143,7 @@ help:
 	@printf '\ndocs/development/testing.md describes the slower targets, their variables and what they need.\n'
 
 ##@ Slower checks
-.PHONY: sweeps race race-build fuzz check-workflows readme-test krew-install-test page-test page-test-build scheduled weekly
+.PHONY: sweeps growth race race-build fuzz check-workflows readme-test krew-install-test page-test page-test-build scheduled weekly
 
 ## test-isolation: run make test, and fail if it uses the user's cluster or settings
 .PHONY: test-isolation laptop-test vet-platforms check-compatibility
@@ -167,6 +167,10 @@ check-compatibility:
 ## sweeps: check properties on every recorded case
 sweeps:
 	$(GO) test $(TESTFLAGS) -vet=off -timeout 75m -run '$(SWEEPS)' $(SWEEP_PACKAGES)
+
+## growth: compare the CPU time for ten times the input; needs an idle machine
+growth:
+	$(GO) test $(TESTFLAGS) -vet=off -count=1 -timeout 15m -run '$(SWEEPS)' ./test/growth
 
 ## recordings: run the debug pod's script on every recorded node, and compare the answers
 .PHONY: recordings

@@ -103,14 +103,15 @@ type usage struct {
 // sideBySide returns the mean CPU time of both commands.
 func sideBySide(t *testing.T, small, large command) (ofSmall, ofLarge time.Duration) {
 	t.Helper()
-	few, many := usageSideBySide(t, small, large, 2)
+	few, many := usageSideBySide(t, small, large)
 	return few.cpu, many.cpu
 }
 
 // usageSideBySide returns the mean usage of both commands. CPU time depends on what else the machine runs, by a factor of up to two
 // where CPUs share a core, so the small command is repeated for as long as the large one runs.
-func usageSideBySide(t *testing.T, small, large command, largeRuns int) (ofSmall, ofLarge usage) {
+func usageSideBySide(t *testing.T, small, large command) (ofSmall, ofLarge usage) {
 	t.Helper()
+	const largeRuns = 2
 	var largeErr error
 	done := make(chan struct{})
 	go func() {

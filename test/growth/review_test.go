@@ -24,7 +24,7 @@ func TestGrowthOfReview(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			small := command{review, oversizedCluster(t, containers, hasKarpenter)}
 			checkReview(t, small, containers, hasKarpenter)
-			few, many := usageSideBySide(t, small, command{review, oversizedCluster(t, 10*containers, hasKarpenter)}, 1)
+			few, many := usageSideBySide(t, small, command{review, oversizedCluster(t, 10*containers, hasKarpenter)})
 			cpu := float64(many.cpu) / float64(few.cpu)
 			memory := float64(many.peakMemory) / float64(few.peakMemory)
 			t.Logf("%d and %d containers: %s and %s of CPU time, %d and %d MiB", containers, 10*containers,

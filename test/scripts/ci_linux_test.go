@@ -85,7 +85,7 @@ func (m ciMachine) expectRow(out, cells string) {
 	}
 }
 
-var changeTargets = strings.Fields("test-isolation check-workflows integration-build sweeps lint race-build integration readme-test krew-install-test race")
+var changeTargets = strings.Fields("test-isolation check-workflows growth integration-build sweeps lint race-build integration readme-test krew-install-test race")
 
 func TestCISelectsChecks(t *testing.T) {
 	m := newCIMachine(t)
