@@ -19,8 +19,6 @@ const (
 	resolution = 5 * time.Minute
 	// maxSteps is enough to see gaps, growth and the days of a week, and keeps the response for a whole cluster small.
 	maxSteps = 168
-	// maxNamedPrefixes bounds the length of a selector that only saves work.
-	maxNamedPrefixes = 50
 	// DensityRange is the time in which [Source.DensityQuery] counts samples.
 	DensityRange = 15 * time.Minute
 )
@@ -59,12 +57,10 @@ type Query struct {
 	window  prometheus.Window
 	// isTail asks only for the window's last step. Query frontends round times down to a multiple of the step, and so omit its end.
 	isTail bool
-	// isPart is set after a split, when the selector must exclude the other parts.
-	isPart bool
 }
 
-// Queries returns the queries for the targets, the slowest first. Their number does not depend on the number of targets.
-func Queries(targets []Target, window prometheus.Window) (out []Query) {
+// Queries returns the queries for the targets, the slowest first. Their number does not grow with the targets.
+func Queries(targets []Target, window prometheus.Window) []Query {
 	var lasting, scheduled []Target
 	for _, target := range targets {
 		if target.Kind == workload.CronJob.Kind {
@@ -73,36 +69,37 @@ func Queries(targets []Target, window prometheus.Window) (out []Query) {
 			lasting = append(lasting, target)
 		}
 	}
-	add := func(m measure, targets []Target) {
-		if len(targets) > 0 {
-			out = append(out, Query{measure: m, targets: targets, window: window})
+	var whole, tails []Query
+	add := func(m measure, parts ...[]Target) {
+		for _, part := range parts {
+			if len(part) > 0 {
+				whole = append(whole, Query{measure: m, targets: part, window: window})
+			}
+		}
+		if all := slices.Concat(parts...); len(all) > 0 && m != cpuPercentile {
+			tails = append(tails, Query{measure: m, targets: all, window: window, isTail: true})
 		}
 	}
-	for _, part := range [][]Target{lasting, scheduled} {
-		add(cpuPercentile, part)
-		add(cpuPeak, part)
-	}
-	for _, m := range []measure{memoryPeak, throttling, oomEvents, oomTerminations} {
-		add(m, targets)
-	}
-	for _, q := range slices.Clone(out) {
-		if q.measure != cpuPercentile {
-			q.isTail = true
-			out = append(out, q)
-		}
-	}
-	return out
+	// Prometheus uses one CPU for each query, so those that read the most samples are sent in two parts.
+	add(cpuPercentile, divide(lasting)...)
+	add(cpuPeak, divide(lasting)...)
+	add(memoryPeak, divide(targets)...)
+	add(throttling, divide(targets)...)
+	add(cpuPercentile, scheduled)
+	add(cpuPeak, scheduled)
+	add(oomEvents, targets)
+	add(oomTerminations, targets)
+	return append(whole, tails...)
 }
 
-// Split returns two queries that together give the same result, each with half of the workloads or else half of the time. It returns nil if
+// Split returns two queries that together give the same result, each with some of the workloads or else half of the time. It returns nil if
 // the query is of one workload and one day. The higher percentile of two halves is at least that of the whole.
 func (q Query) Split() []Query {
-	q.isPart = true
 	first := q
 	second := q
-	if middle := len(q.targets) / 2; middle > 0 {
-		first.targets = q.targets[:middle]
-		second.targets = q.targets[middle:]
+	if parts := divide(q.targets); len(parts) == 2 {
+		first.targets = parts[0]
+		second.targets = parts[1]
 		return []Query{first, second}
 	}
 	length := q.window.Until.Sub(q.window.From)
@@ -177,31 +174,6 @@ func (q Query) cpuRate(s Source, matchers string) string {
 		function = "rate"
 	}
 	return fmt.Sprintf("%s(%s{%s}[%s])", function, prometheus.CPUSeconds, matchers, seconds(length))
-}
-
-// matchers select at least the containers of the targets.
-func (q Query) matchers(labels prometheus.Labels) []string {
-	var namespaces, prefixes []string
-	for _, target := range q.targets {
-		namespaces = append(namespaces, target.Namespace)
-		for _, stem := range target.stems {
-			prefixes = append(prefixes, prefixOf(stem))
-		}
-	}
-	namespaces = slices.Compact(namespaces)
-	slices.Sort(prefixes)
-	prefixes = slices.Compact(prefixes)
-	out := []string{labels.Container + `!=""`, labels.Container + `!="POD"`}
-	if q.isPart || len(namespaces) <= maxNamedPrefixes {
-		out = append(out, labels.Namespace+"=~"+strconv.Quote(prometheus.Named(namespaces...)))
-	}
-	const maxSharedNamespaces = 2 // the first and the last, which other parts may have too
-	if needsNames := q.isPart && len(namespaces) <= maxSharedNamespaces; needsNames || len(prefixes) <= maxNamedPrefixes {
-		out = append(out, labels.Pod+"=~"+strconv.Quote("("+prometheus.Named(prefixes...)+").*"))
-	} else if q.targets[0].Kind == workload.CronJob.Kind && q.measure <= cpuPeak {
-		out = append(out, labels.Pod+`=~".+-[0-9]{8,10}-.+|.{63}"`)
-	}
-	return out
 }
 
 // Probes returns the pods of a few targets in each of a few namespaces. Their series show how a server stores the metrics.
