@@ -22,7 +22,7 @@ jobs:
           for label in $(grep -xE 'noderes-(accepted|unrendered)' <<< "$labels"); do
             gh api --method DELETE "repos/$GH_REPO/issues/$PR/labels/$label" --silent
           done
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with:
           fetch-depth: 2 # the merge commit, whose first parent is the base
           persist-credentials: false
