@@ -72,6 +72,8 @@ func (r RequiredLabel) String() string {
 		return r.Requirement.Key + "=" + r.Requirement.Values[0]
 	case r.Requirement.Operator == corev1.NodeSelectorOpExists:
 		return r.Requirement.Key
+	case r.Requirement.Operator == corev1.NodeSelectorOpDoesNotExist:
+		return r.Requirement.Key + " DoesNotExist"
 	}
 	return fmt.Sprintf("%s %s (%s)", r.Requirement.Key, r.Requirement.Operator, strings.Join(r.Requirement.Values, ", "))
 }
