@@ -89,14 +89,6 @@ func hash(parts ...string) string {
 	return fmt.Sprintf("%x", h.Sum(nil)[:12])
 }
 
-// output runs the binary, unless the result is cached.
-func (b binary) output(r run, inputHash, format string) (output, error) {
-	if out, err := load(b.cacheFile(r, inputHash, format)); err == nil {
-		return out, nil
-	}
-	return b.freshOutput(r, inputHash, format)
-}
-
 func (b binary) cacheFile(r run, inputHash, format string) string {
 	return filepath.Join(b.outputs, hash(append([]string{inputHash}, r.argsFor(format)...)...))
 }

@@ -149,12 +149,16 @@ func (o options) differingOutputs(r run, before, after binary) (pairs []pair, er
 		if !r.supports(format) {
 			continue
 		}
-		was, errBefore := before.output(r, input, format)
-		now, errAfter := after.output(r, input, format)
+		was, errBefore := load(before.cacheFile(r, input, format))
+		now, errAfter := load(after.cacheFile(r, input, format))
+		isCachedAsEqual := errBefore == nil && errAfter == nil && was == now
+		if isCachedAsEqual {
+			continue
+		}
 		// The budgets of a manifest depend on the clock, so a difference counts only between outputs of the same moment.
-		if was != now && errBefore == nil && errAfter == nil {
+		now, errAfter = after.freshOutput(r, input, format)
+		if errBefore != nil || was != now {
 			was, errBefore = before.freshOutput(r, input, format)
-			now, errAfter = after.freshOutput(r, input, format)
 		}
 		if err := errors.Join(errBefore, errAfter); err != nil {
 			return nil, fmt.Errorf("%s: %w", r.name, err)
