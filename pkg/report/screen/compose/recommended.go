@@ -49,7 +49,7 @@ func recommendationsOf(reports []report.Report) (all Recommendations) {
 
 func recommendationsOfScan(r report.Report) (all Recommendations) {
 	for i, row := range r.Scan.Rows {
-		if !needsOwnFix(r.Findings[i], r) {
+		if !needsOwnFix(r.Findings[i], false) {
 			continue
 		}
 		own := recommendationOfAnswer(row.Answer, r.Findings[i], row.Subject, r.Findings[i:i+1])
@@ -74,7 +74,7 @@ func recommendationsOfFindings(r report.Report) (all Recommendations) {
 			subject = cmp.Or(r.Workload, subject)
 		}
 		switch isLead := i == r.LeadIndex(); {
-		case !needsOwnFix(f, r):
+		case !needsOwnFix(f, isLead && r.Verification != nil):
 			continue
 		case isLead && hasOwnScreen:
 			all = slices.Insert(all, 0, recommendationOfAnswer(r.Answer, f, subject, r.Findings))
@@ -90,9 +90,9 @@ func recommendationsOfFindings(r report.Report) (all Recommendations) {
 }
 
 // needsOwnFix is false for the consequence of another finding, for the option to lower a healthy limit, and for a manifest whose name
-// other manifests have too.
-func needsOwnFix(f report.Finding, r report.Report) bool {
-	isOptional := f.Plays() == report.RoleHealthy && r.Verification == nil
+// other manifests have too. The verdict of verify is no mere option, because the user asked for its target.
+func needsOwnFix(f report.Finding, isVerdict bool) bool {
+	isOptional := f.Plays() == report.RoleHealthy && !isVerdict
 	return !f.Consequence && !isOptional && f.Subject.File == ""
 }
 
