@@ -18,7 +18,7 @@ func (r timeRange) position(t time.Time) float64 {
 }
 
 var ticks = []time.Duration{time.Minute, 5 * time.Minute, 10 * time.Minute, 15 * time.Minute, 30 * time.Minute, time.Hour, 2 * time.Hour, 3 * time.Hour, 6 * time.Hour, 12 * time.Hour,
-	24 * time.Hour, 2 * 24 * time.Hour, 7 * 24 * time.Hour, 28 * 24 * time.Hour}
+	24 * time.Hour, 2 * 24 * time.Hour, 3 * 24 * time.Hour, 7 * 24 * time.Hour, 28 * 24 * time.Hour}
 
 // writeTimeAxis draws a time axis for the range. Its labels are in the zone that is offset seconds ahead of UTC.
 func (w *writer) writeTimeAxis(r timeRange, offset int) {
