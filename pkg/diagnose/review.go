@@ -24,7 +24,7 @@ func ReviewColumns() []string { return review.Columns() }
 // report still has the others.
 func Review(s *snapshot.Snapshot, of ReviewOptions, o Options) (report.Report, error) {
 	gaps := &gap.Log{}
-	made, err := review.New(s, of, func(findings []check.Finding) { finalizeFixes(s, findings) })
+	made := review.New(s, of, func(findings []check.Finding) { finalizeFixes(s, findings) })
 	for _, fix := range made.Delivered {
 		made.Fixes = append(made.Fixes, report.ReviewFix{Workloads: fix.Workloads, Remedy: fix.Output()})
 	}
@@ -55,5 +55,5 @@ func Review(s *snapshot.Snapshot, of ReviewOptions, o Options) (report.Report, e
 	return withFailedReads(s, report.Report{
 		APIVersion: report.APIVersion, Kind: report.ReviewReport, Metadata: report.Metadata{Namespace: of.Namespace}, ObservedAt: metav1.NewTime(at),
 		Findings: []report.Finding{}, Review: made.Review, Gaps: gaps.List(),
-	}), err
+	}), made.MissingNames()
 }

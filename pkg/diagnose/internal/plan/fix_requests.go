@@ -223,10 +223,7 @@ func (s *search) addRequestChanges(all []*rightsizing, step *report.PlanStep) (u
 		subject = check.Plural(len(all), "workload")
 	}
 	cautions := report.Cautions{{Kind: report.CautionRestart, Text: "Restarts " + subject + ".", Routine: "This restarts the pods."}}
-	if shortestHistory < 6*24*time.Hour {
-		cautions = cautions.Warn(report.CautionPrecondition, "Less than a week of history can miss weekly peaks.")
-	}
 	step.Changes = append(step.Changes, subject+": lower requests")
-	step.Warnings = cautions
+	step.Warnings = cautions.And(sizes.WarnOfShortHistory(shortestHistory))
 	return s.usage.describeHistory()
 }

@@ -77,6 +77,9 @@ func TestLowerRequests(t *testing.T) {
 	hpa := func(metrics string) *cluster {
 		return low().hpa(`"minReplicas":3,"maxReplicas":9,"metrics":[` + metrics + `]`)
 	}
+	atLeast := func(cpu string) *cluster {
+		return low().add("limitranges", `{"apiVersion":"v1","kind":"LimitRange","metadata":{"namespace":"ns","name":"r"},"spec":{"limits":[{"type":"Container","min":{"cpu":%q}}]}}`, cpu)
+	}
 	const (
 		lowered = "3; LowerRequests [a] 1"
 		kept    = "3"
@@ -105,7 +108,8 @@ func TestLowerRequests(t *testing.T) {
 		{"an HPA keeps its replicas", hpa(target("cpu", 45)), "3; LowerRequests [a] 2", "", false},
 		{"an HPA with a low target", hpa(target("cpu", 20)), kept, sizes.HPAWouldScale, false},
 		{"an HPA on a value", hpa(`{"type":"Resource","resource":{"name":"cpu","target":{"averageValue":"2"}}}`), lowered, "", false},
-		{"a LimitRange", low().add("limitranges", `{"apiVersion":"v1","kind":"LimitRange","metadata":{"namespace":"ns","name":"r"},"spec":{"limits":[{"type":"Container","min":{"cpu":"2"}}]}}`), kept, sizes.LimitRange, false},
+		{"down to a LimitRange", atLeast("2"), "3; LowerRequests [a] 2", "", false},
+		{"a LimitRange", atLeast("2600m"), kept, sizes.LimitRange, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			read := c.cluster.read(t)

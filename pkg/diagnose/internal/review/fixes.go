@@ -12,6 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/sizes"
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/scheduling/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
@@ -21,6 +22,8 @@ type checks struct {
 	sizer *sizes.Sizer
 	// quotas has the usage after the raises so far, by namespace. A lower request frees no quota here, because its edit may not be applied.
 	quotas map[string][]corev1.ResourceQuota
+	// nodes has the pods after the raises so far. It is nil until a raise needs it.
+	nodes *podfit.Cluster
 	// outcome is that of each edit that passes.
 	outcome    report.Check
 	hpasUnread bool
@@ -61,13 +64,16 @@ func (c *checks) fixOf(w *sizes.Workload) (check.Remedy, bool) {
 		unchecked := len(remedy.Cautions)
 		remedy = fix.CheckRollouts(c.snap, remedy)
 		// A rollout that only needs its old pods to go first has a step for that.
-		if wouldHang := len(remedy.Cautions) > unchecked && len(remedy.Steps) == 1; wouldHang {
+		oldPodsGoFirst := len(remedy.Steps) > 1
+		wouldHang := len(remedy.Cautions) > unchecked && !oldPodsGoFirst
+		if wouldHang || (raisesAny(w) && !c.takeRoom(w, oldPodsGoFirst)) {
 			withdraw(w, "", sizes.NoRoom)
 			continue
 		}
 		if raisesAny(w) {
 			c.quotas[w.Namespace] = replacement.Settled(c.quotas[w.Namespace])
 		}
+		remedy.Cautions = remedy.Cautions.And(c.warningsOf(w))
 		return remedy, true
 	}
 	return check.Remedy{}, false
@@ -99,15 +105,11 @@ func anyPod(w *sizes.Workload) *corev1.Pod {
 	return w.Pods[0]
 }
 
-func allSizes(w *sizes.Workload) []*sizes.Size {
-	return slices.Concat(w.SizesOf(corev1.ResourceCPU), w.SizesOf(corev1.ResourceMemory))
-}
-
-func raisesAny(w *sizes.Workload) bool { return slices.ContainsFunc(allSizes(w), (*sizes.Size).Raises) }
+func raisesAny(w *sizes.Workload) bool { return slices.ContainsFunc(w.Sizes(), (*sizes.Size).Raises) }
 
 // withdraw keeps at least one more request of a workload: those that raise the given resource, or else all raises, or else all.
 func withdraw(w *sizes.Workload, name corev1.ResourceName, reason report.Reason) {
-	all := allSizes(w)
+	all := w.Sizes()
 	isCause := func(size *sizes.Size) bool { return size.Raises() && size.Resource == name }
 	if !slices.ContainsFunc(all, isCause) {
 		isCause = (*sizes.Size).Raises
@@ -150,9 +152,6 @@ func (r *Review) deliveredFixes(deliver func([]check.Finding)) (fixes []Change) 
 		}
 		remedy.Summary = "Change the requests of " + w.Object.String() + "."
 		remedy.Check = new(r.checks.outcome)
-		if r.checks.hpasUnread {
-			remedy.Warn(report.CautionSideEffect, "HPAs were not read; one with a utilization target would change the replicas.")
-		}
 		indexOf[of] = len(fixes)
 		fixes = append(fixes, Change{Workloads: []report.Subject{subject}})
 		findings = append(findings, check.Finding{Finding: report.Finding{Subject: subject}, Remedies: []check.Remedy{remedy}})

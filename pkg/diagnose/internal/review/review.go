@@ -53,28 +53,26 @@ type Review struct {
 	checks    *checks
 }
 
-// New sizes the selected workloads. deliver gives the fixes of findings their final form, in place. It is an error if a name matches no
-// workload, but the review still has the others.
-func New(s *snapshot.Snapshot, o Options, deliver func([]check.Finding)) (*Review, error) {
+// New sizes the selected workloads. deliver gives the fixes of findings their final form, in place.
+func New(s *snapshot.Snapshot, o Options, deliver func([]check.Finding)) *Review {
 	sizer := sizes.New(s, o.Since, o.Until)
 	r := &Review{Review: &report.Review{Rows: []report.ReviewRow{}, Fixes: []report.ReviewFix{}}, HistoryErr: sizer.Err, options: o, snap: s, sizer: sizer, checks: newChecks(s, sizer)}
 	if sizer.History != nil {
 		r.From = metav1.NewTime(sizer.History.From)
 		r.Until = metav1.NewTime(sizer.History.Until)
 	}
-	err := r.selectWorkloads()
+	r.selectWorkloads()
 	r.Delivered = r.deliveredFixes(deliver)
 	sortWorkloads(r.workloads, o.SortBy)
 	for _, w := range r.workloads {
 		r.Rows = append(r.Rows, r.rowsOf(w)...)
 	}
-	return r, err
+	return r
 }
 
-// selectWorkloads sizes the workloads that the options select, and returns an error for each name without one.
-func (r *Review) selectWorkloads() error {
+// selectWorkloads sizes the workloads that the options select.
+func (r *Review) selectWorkloads() {
 	o := r.options
-	found := map[string]bool{}
 	for _, object := range r.sizer.Objects() {
 		if !o.selects(object) {
 			continue
@@ -85,22 +83,25 @@ func (r *Review) selectWorkloads() error {
 			continue
 		}
 		r.workloads = append(r.workloads, w)
-		found[object.Name] = true
-		found[typedName(object)] = true
 	}
+}
+
+// MissingNames returns an error for each name that has no row. A workload that is gone gets its row from [Review.AddCosts].
+func (r *Review) MissingNames() error {
 	var errs []error
-	for _, name := range o.Names {
-		if !found[name] {
+	for _, name := range r.options.Names {
+		hasName := func(row report.ReviewRow) bool { return name == row.Name || name == typedName(row.Kind, row.Name) }
+		if !slices.ContainsFunc(r.Rows, hasName) {
 			errs = append(errs, fmt.Errorf("workloads %q not found", name))
 		}
 	}
 	return errors.Join(errs...)
 }
 
-func typedName(object change.Object) string { return strings.ToLower(object.Kind) + "/" + object.Name }
+func typedName(kind, name string) string { return strings.ToLower(kind) + "/" + name }
 
 func (o Options) selects(object change.Object) bool {
-	isNamed := len(o.Names) == 0 || slices.Contains(o.Names, object.Name) || slices.Contains(o.Names, typedName(object))
+	isNamed := len(o.Names) == 0 || slices.Contains(o.Names, object.Name) || slices.Contains(o.Names, typedName(object.Kind, object.Name))
 	isOfKind := o.Kind == "" || o.Kind == object.Kind || (o.Kind == workload.Job.Kind && object.Kind == workload.CronJob.Kind)
 	return isNamed && isOfKind && cmp.Or(o.Namespace, object.Namespace) == object.Namespace
 }

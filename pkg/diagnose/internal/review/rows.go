@@ -21,10 +21,10 @@ var remarks = map[report.Reason]string{
 	sizes.ThrottlingUnknown: "throttled?", sizes.MemorySetting: "heap/cache", sizes.SettingUnread: "heap?", sizes.NotInTemplate: "not in template",
 	sizes.NotReady: "not Ready", sizes.HPAWouldScale: "HPA", sizes.LimitRange: "LimitRange", sizes.ResourceQuota: "quota", sizes.NoRoom: "no room",
 	sizes.UnsupportedKind: "no template", sizes.WorkloadNotRead: "not read", sizes.OwnedByOperator: "operator", sizes.ProviderAddon: "add-on",
-	sizes.NoRollout: "no rollout", sizes.PodLevelResources: "pod-level", sizes.SizedByVPA: "VPA", sizes.Placeholder: "placeholder",
+	sizes.NoRollout: "no rollout", sizes.PodLevelResources: "pod-level", sizes.SizedByVPA: "VPA", sizes.Placeholder: "placeholder", sizes.LocalData: "local data",
 }
 
-// rowsOf returns a row for each container. The default table has those that change or hit a limit, or else the first.
+// rowsOf returns a row for each container. The default table has those that change, hit a limit or lack memory, or else the first.
 func (r *Review) rowsOf(w *sizes.Workload) []report.ReviewRow {
 	rows := make([]report.ReviewRow, len(w.Containers))
 	hasBriefRow := false
@@ -38,15 +38,23 @@ func (r *Review) rowsOf(w *sizes.Workload) []report.ReviewRow {
 		if c.Memory.To != nil {
 			rows[i].Memory.Peaks = scaled(c.History.MemoryMiB, 1<<20)
 		}
-		rows[i].IsBrief = slices.ContainsFunc(c.Sizes(), func(size *sizes.Size) bool {
-			return size.To != nil || size.LimitHit != "" || size.Reason == sizes.Growing
-		})
+		rows[i].IsBrief = c.CPU.To != nil || c.Memory.To != nil || slices.ContainsFunc(c.Sizes(), needsExplaining) || staysTooLow(&c.Memory)
 		hasBriefRow = hasBriefRow || rows[i].IsBrief
 	}
 	if !hasBriefRow {
 		rows[0].IsBrief = true
 	}
 	return rows
+}
+
+// needsExplaining reports whether the limit hid the demand, or the usage still grows.
+func needsExplaining(size *sizes.Size) bool {
+	return size.LimitHit != "" || size.Reason == sizes.Growing
+}
+
+// staysTooLow reports whether a request should rise, and something prevents that.
+func staysTooLow(size *sizes.Size) bool {
+	return size.IsExceeded() && size.To == nil && size.Reason != sizes.InUse && !sizes.LacksHistory(size.Reason)
 }
 
 func scaled(steps []int32, unit int64) []int64 {
@@ -76,13 +84,21 @@ func (r *Review) reported(size *sizes.Size) report.ReviewSize {
 	case sizes.ShortHistory:
 		out.Summary += ", " + check.Duration(size.Covered) + " of " + check.Duration(r.sizer.Needed)
 		out.Remark = check.Duration(size.Covered.Truncate(wholeUnit(size.Covered))) + " of data"
+	case sizes.InUse:
+		if size.IsExceeded() {
+			out.Summary = "a raise would be too small"
+		}
 	case sizes.RequestEqualsLimit:
+		out.Remark = "=limit"
+		if out.Supported == nil {
+			break
+		}
 		supported := compose.MemoryBytes(*out.Supported)
 		if name == corev1.ResourceCPU {
 			supported = compose.MilliCPU(*out.Supported)
 		}
 		out.Summary += "; history supports " + supported
-		out.Remark = "=limit; needs " + supported
+		out.Remark += "; needs " + supported
 	}
 	return out
 }

@@ -30,7 +30,7 @@ func (r *Review) SetSaving(saving *report.ReviewSaving) {
 	if saving == nil {
 		return
 	}
-	lowers := func(w *sizes.Workload) bool { return slices.ContainsFunc(allSizes(w), (*sizes.Size).Lowers) }
+	lowers := func(w *sizes.Workload) bool { return slices.ContainsFunc(w.Sizes(), (*sizes.Size).Lowers) }
 	if !slices.ContainsFunc(r.workloads, lowers) {
 		saving.KeptBy = nil
 	}

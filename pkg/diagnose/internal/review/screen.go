@@ -21,6 +21,9 @@ type tally struct {
 	// unsized have a resource for which the history gives no size, and firstUnsized names the first with its reason.
 	unsized      int
 	firstUnsized string
+	// short use more memory than they request and get no edit, and firstShort names the first with its reason.
+	short      int
+	firstShort string
 }
 
 func (r *Review) tally() (t tally) {
@@ -43,6 +46,11 @@ func (r *Review) tally() (t tally) {
 			if unsized >= 0 && t.firstUnsized == "" {
 				t.firstUnsized = fmt.Sprintf("%s of %s/%s: %s", both[unsized].Resource, w.Namespace, w.Name, r.reported(both[unsized]).Summary)
 			}
+			memory := &w.Containers[i].Memory
+			count(&t.short, staysTooLow(memory))
+			if t.short > 0 && t.firstShort == "" {
+				t.firstShort = fmt.Sprintf("%s/%s: %s", w.Namespace, w.Name, sizes.Describe(memory.Reason))
+			}
 		}
 	}
 	return t
@@ -64,7 +72,7 @@ func (r *Review) Compose() {
 	case r.sizer.History == nil && sizes.Unavailable(r.snap) != "":
 		r.Action = report.ActionNext
 		s.Action = []screen.Row{screen.Next.Row("Ask again with --prometheus URL, for a Prometheus that scrapes the kubelets and that you can read. Without one, top workloads without --since shows the present usage.")}
-	case t.unsized == t.all:
+	case t.all > 0 && t.unsized == t.all:
 		r.Action = report.ActionNext
 		s.Action = []screen.Row{screen.Next.Row("Ask again with a history that covers 7 days, or the whole of a --since of at least 24h.")}
 	default:
@@ -74,6 +82,9 @@ func (r *Review) Compose() {
 	s.Action = slices.DeleteFunc(append(s.Action, next), screen.Row.IsEmpty)
 	if t.unsized > 0 {
 		s.Notes = append(s.Notes, screen.Missing.Row(fmt.Sprintf("No size for %s (%s).", check.Plural(t.unsized, "container"), t.firstUnsized)))
+	}
+	if t.short > 0 {
+		s.Notes = append(s.Notes, screen.Note.Row(fmt.Sprintf("Memory exceeds the request of %s without an edit (%s).", check.Plural(t.short, "container"), t.firstShort)))
 	}
 	r.Screen = s
 }
@@ -99,6 +110,8 @@ func (r *Review) title(t tally) string {
 		return share(t.tooLow) + " too little" + period
 	case r.sizer.History == nil:
 		return "No history to size " + check.Plural(t.all, "container")
+	case t.all == 0:
+		return "No container to size" + period
 	case t.unsized == t.all:
 		return "The history gives no size for " + check.Plural(t.all, "container")
 	}
@@ -132,10 +145,13 @@ func (r *Review) warning() string {
 	if len(all) == 0 {
 		return ""
 	}
-	kinds := report.CautionKinds()
-	worst := slices.MinFunc(all, func(left, right report.Caution) int {
-		return slices.Index(kinds, left.Kind) - slices.Index(kinds, right.Kind)
-	})
+	rank := func(caution report.Caution) int {
+		if caution.Kind == report.CautionRollout { // unless it is routine, it takes a workload down
+			return report.CautionAvailability.Rank()
+		}
+		return caution.Kind.Rank()
+	}
+	worst := slices.MinFunc(all, func(left, right report.Caution) int { return rank(left) - rank(right) })
 	if len(all) == 1 {
 		return worst.Text
 	}
@@ -147,7 +163,7 @@ func (r *Review) warning() string {
 func (r *Review) nextRow() (screen.Row, bool) {
 	for _, w := range r.workloads {
 		kind, isSelectable := workload.Selectable(strings.ToLower(w.Kind))
-		if isSelectable && slices.ContainsFunc(allSizes(w), func(size *sizes.Size) bool { return size.LimitHit != "" || size.Reason == sizes.Growing }) {
+		if isSelectable && slices.ContainsFunc(w.Sizes(), needsExplaining) {
 			command := change.Plugin("explain", workload.Ref{Kind: kind, Name: w.Name}.Argument(), "-n", w.Namespace)
 			return screen.Row{Label: screen.Next, Command: command.Flags(r.options.HistoryFlags...).String()}, true
 		}

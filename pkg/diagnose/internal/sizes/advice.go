@@ -3,6 +3,7 @@ package sizes
 import (
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus/usage"
@@ -13,6 +14,14 @@ import (
 // LacksHistory reports whether a request stays for this reason because its history is too short or incomplete for a size.
 func LacksHistory(reason report.Reason) bool {
 	return slices.Contains([]report.Reason{NeedsHistory, ShortHistory, IncompleteHistory, NotMeasured, AmbiguousPods}, reason)
+}
+
+// WarnOfShortHistory returns the warning for requests that are lowered by a history of this length, or nil.
+func WarnOfShortHistory(covered time.Duration) report.Cautions {
+	if covered >= week-day {
+		return nil
+	}
+	return report.Warn(report.CautionPrecondition, "Less than a week of history can miss weekly peaks.")
 }
 
 // Unavailable says why the history could not be read, if a review would fail in the same way. It returns "" if nobody tried to read it,

@@ -10,6 +10,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/policy"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus/usage"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -109,34 +110,60 @@ func (s *sizing) newRequest() (*resource.Quantity, report.Reason) {
 	request := amountOf(s.Resource, s.Request)
 	size := amountOf(s.Resource, s.Supported)
 	if s.Limit != nil && request >= amountOf(s.Resource, s.Limit) {
+		// The owner may copy this size into the limit too, so it needs the checks of an edit.
+		if lower, reason := s.lowerTo(size); reason != InUse {
+			s.Supported = lower
+		}
 		return nil, RequestEqualsLimit
 	}
-	isTooLow := s.Request == nil || amountOf(s.Resource, s.Used) > request
-	if !isTooLow && !s.isWorthLowering(size) {
-		return nil, InUse
+	if isTooLow := s.Request == nil || amountOf(s.Resource, s.Used) > request; !isTooLow {
+		return s.lowerTo(size)
 	}
-	target, isScaled := s.utilizationTarget()
-	if isTooLow && isScaled {
+	if _, isScaled := s.utilizationTarget(); isScaled {
 		return nil, HPAWouldScale
 	}
-	floor, unknown := s.settingFloor()
-	size = roundUp(s.Resource, max(size, floor))
-	if isTooLow {
-		return s.raiseTo(size)
+	floor, _ := s.settingFloor()
+	return s.raiseTo(roundUp(s.Resource, max(size, floor)))
+}
+
+// lowerTo returns a lower request, down to what the program's settings, the HPA and the LimitRanges allow.
+func (s *sizing) lowerTo(size float64) (*resource.Quantity, report.Reason) {
+	if !s.isWorthLowering(size) {
+		return nil, InUse
 	}
+	ofSettings, unknown := s.settingFloor()
 	if reason := s.whyNotLower(unknown); reason != "" {
 		return nil, reason
 	}
-	if !s.isWorthLowering(size) {
-		return nil, MemorySetting
-	}
-	if peak, _ := peakOf(s.history, s.Resource); isScaled { // below its target, an HPA adds no replica
-		size = roundUp(s.Resource, max(size, peak/target))
-	}
-	if !s.isWorthLowering(size) {
-		return nil, HPAWouldScale
+	floors := []struct {
+		amount float64
+		reason report.Reason
+	}{{ofSettings, MemorySetting}, {s.hpaFloor(), HPAWouldScale}, {s.limitRangeFloor(), LimitRange}}
+	for _, floor := range floors {
+		size = roundUp(s.Resource, max(size, floor.amount))
+		if !s.isWorthLowering(size) {
+			return nil, floor.reason
+		}
 	}
 	return quantityOf(s.Resource, size), ""
+}
+
+// hpaFloor returns the request with which the peak stays below the target of the workload's HPA, so that it adds no replica.
+func (s *sizing) hpaFloor() float64 {
+	target, isScaled := s.utilizationTarget()
+	if !isScaled {
+		return 0
+	}
+	peak, _ := peakOf(s.history, s.Resource)
+	return peak / target
+}
+
+func (s *sizing) limitRangeFloor() float64 {
+	least := policy.MinRequest(s.Resource, s.Limit, s.limitRanges[s.workload.Namespace])
+	if s.Resource == corev1.ResourceCPU {
+		return 1000 * least
+	}
+	return least / (1 << 20)
 }
 
 // raiseTo returns a higher request, up to the limit.

@@ -39,6 +39,7 @@ const (
 	PodLevelResources report.Reason = "PodLevelResources"
 	SizedByVPA        report.Reason = "SizedByVPA"
 	Placeholder       report.Reason = "Placeholder"
+	LocalData         report.Reason = "LocalData"
 )
 
 var descriptions = map[report.Reason]string{
@@ -69,6 +70,7 @@ var descriptions = map[report.Reason]string{
 	PodLevelResources:  "it has pod-level resources",
 	SizedByVPA:         "a VPA sets its requests",
 	Placeholder:        "it reserves headroom",
+	LocalData:          "a restart could lose its data",
 }
 
 // Describe returns the words for the reason of a [Size], or "" for any other reason.

@@ -49,7 +49,8 @@ type Size struct {
 	Request, Limit *resource.Quantity
 	// Used is the 99th percentile of CPU, or the peak of memory. It is nil if that was not measured.
 	Used *resource.Quantity
-	// Supported is the request that the history supports, even if the request stays. It is nil if the history gives no size.
+	// Supported is the request that the history supports, even if the request stays. It is nil if the history gives no size, or no
+	// safe one for a request that equals its limit.
 	Supported *resource.Quantity
 	// To is the new request. If it is nil, Reason says why the request stays.
 	To     *resource.Quantity
@@ -68,6 +69,11 @@ func (s *Size) Lowers() bool { return s.To != nil && s.Request != nil && s.To.Cm
 
 // Raises reports whether the request rises, or is set for the first time.
 func (s *Size) Raises() bool { return s.To != nil && !s.Lowers() }
+
+// IsExceeded reports whether the usage was above the request. A missing request is not exceeded.
+func (s *Size) IsExceeded() bool {
+	return s.Used != nil && s.Request != nil && s.Used.Cmp(*s.Request) > 0
+}
 
 // Keep withdraws the new request, if there is one.
 func (s *Size) Keep(reason report.Reason) {
@@ -92,6 +98,11 @@ func (w *Workload) Changes() (out []change.Resources) {
 		}
 	}
 	return out
+}
+
+// Sizes returns the CPU and then the memory sizes of all containers.
+func (w *Workload) Sizes() []*Size {
+	return append(w.SizesOf(corev1.ResourceCPU), w.SizesOf(corev1.ResourceMemory)...)
 }
 
 // SizesOf returns the sizes of one resource in all containers.

@@ -7,9 +7,11 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/drains"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/policy"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/scheduling/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
@@ -88,6 +90,15 @@ func (sizer *Sizer) ResizedPod(w *Workload) *corev1.Pod {
 	return pod
 }
 
+// FreedInPod returns how much less a pod takes of its node with the new requests, in millicores or bytes. The request of an init container
+// can make that less than what its containers give up.
+func (sizer *Sizer) FreedInPod(w *Workload, name corev1.ResourceName) int64 {
+	if !slices.ContainsFunc(w.SizesOf(name), (*Size).Lowers) {
+		return 0
+	}
+	return max(podfit.Amount(name, podfit.Requests(sizer.NextPod(w))[name])-podfit.Amount(name, podfit.Requests(sizer.ResizedPod(w))[name]), 0)
+}
+
 // whyFrozen returns why no request of the workload may change, or "".
 func (sizer *Sizer) whyFrozen(w *Workload) report.Reason {
 	var pod *corev1.Pod
@@ -116,6 +127,8 @@ func (sizer *Sizer) whyFrozen(w *Workload) report.Reason {
 		return PodLevelResources
 	case slices.ContainsFunc(w.Pods, scaledown.IsPlaceholder):
 		return Placeholder
+	case w.Kind != workload.CronJob.Kind && drains.HarmOfRemoving(w.Pods...) == report.HarmDeletesData:
+		return LocalData
 	}
 	return ""
 }

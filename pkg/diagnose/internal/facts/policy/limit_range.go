@@ -120,6 +120,21 @@ func exceedsRatio(limit, request, ratio resource.Quantity) bool {
 
 func inMilli(q resource.Quantity) float64 { return math.Round(q.AsApproximateFloat64() * 1000) }
 
+// MinRequest returns the smallest container request, in cores or bytes, that the LimitRanges allow. limit is nil if there is none.
+func MinRequest(name corev1.ResourceName, limit *resource.Quantity, ranges []corev1.LimitRange) (minRequest float64) {
+	if limit != nil {
+		minRequest, _ = MinRequestForLimit(name, *limit, ranges)
+	}
+	for i := range ranges {
+		for _, item := range ranges[i].Spec.Limits {
+			if minimum := item.Min[name]; item.Type == corev1.LimitTypeContainer {
+				minRequest = max(minRequest, minimum.AsApproximateFloat64())
+			}
+		}
+	}
+	return minRequest
+}
+
 // MinRequestForLimit returns the smallest container request, in cores or bytes, that every maxLimitRequestRatio allows with this limit,
 // and the name of the strictest LimitRange. It returns 0 if no ratio applies.
 func MinRequestForLimit(name corev1.ResourceName, limit resource.Quantity, ranges []corev1.LimitRange) (minRequest float64, rangeName string) {

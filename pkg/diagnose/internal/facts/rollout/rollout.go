@@ -98,6 +98,16 @@ func (r Rollout) Check() Outcome {
 	return outcome
 }
 
+// After returns a copy of the cluster with the new pods in place of the old ones. If one finds no node, it returns the cluster as it is.
+func (r Rollout) After() *podfit.Cluster {
+	end := r.newTrial()
+	end.removeOld()
+	if end.placeAll() != nil {
+		return r.Cluster
+	}
+	return end.Cluster
+}
+
 // Obstacle returns the obstacle to deal with first, or nil. A change of the strategy is pointless while a known obstacle outlasts it.
 func (o Outcome) Obstacle() *Obstacle {
 	roomLeads := o.Room != nil && o.Room.Known && !o.Room.OfSurge

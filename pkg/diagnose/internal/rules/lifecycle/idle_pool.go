@@ -119,16 +119,13 @@ func (p idlePool) measure(subject workload.Subject, sum *capacity.Sum) idleWorkl
 	if own.idle == 0 && p.sizer.History == nil {
 		return own
 	}
-	var perPod int64
-	for _, size := range p.sizer.Of(change.Object{Kind: subject.Kind, Namespace: subject.Namespace, Name: subject.Name}).SizesOf(p.resource) {
+	sized := p.sizer.Of(change.Object{Kind: subject.Kind, Namespace: subject.Namespace, Name: subject.Name})
+	for _, size := range sized.SizesOf(p.resource) {
 		if size.Request != nil && size.Limit != nil && size.Request.Cmp(*size.Limit) >= 0 {
 			continue // no history would lower it
 		}
 		own.lacksHistory = own.lacksHistory || sizes.LacksHistory(size.Reason) || size.Reason == sizes.WorkloadNotRead
-		if size.Lowers() {
-			perPod += podfit.Amount(p.resource, *size.Request) - podfit.Amount(p.resource, *size.To)
-		}
 	}
-	own.freed = min(perPod, math.MaxInt64/int64(sum.Pods)) * int64(sum.Pods)
+	own.freed = min(p.sizer.FreedInPod(sized, p.resource), math.MaxInt64/int64(sum.Pods)) * int64(sum.Pods)
 	return own
 }
