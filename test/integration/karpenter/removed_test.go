@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
 	noderes "github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -28,11 +30,18 @@ func TestRemovals(t *testing.T) {
 		}
 	}
 	var before map[string]string
+	var claims map[string]unstructured.Unstructured
 	c.until(ctx, t, "the pods run", 3*time.Minute, func() bool {
 		before = c.places(ctx, t)
-		return before["swing-web"] != "" && before["swing-web"] == before["swing-load"] && before["drift-web"] != "" && before["expiry-web"] != ""
+		claims = c.claims(ctx, t)
+		for pool := range churned {
+			// A pod can be bound before the NodeClaim names its node, and an expired NodeClaim can be gone before its pod.
+			if _, hasClaim := claims[before[pool+"-web"]]; !hasClaim {
+				return false
+			}
+		}
+		return before["swing-web"] == before["swing-load"]
 	})
-	claims := c.claims(ctx, t)
 	c.scale(ctx, t, "swing-load", 0)
 	c.patch(ctx, t, nodePools, "drift", `{"spec":{"template":{"metadata":{"annotations":{"release":"2"}}}}}`)
 	c.until(ctx, t, "the nodes are gone", 4*time.Minute, func() bool {
