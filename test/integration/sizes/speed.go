@@ -3,12 +3,14 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"net/url"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -35,34 +37,65 @@ func noisyUsage(workload, scrape int) (milliCPU, memoryMiB *float64) {
 	return new(200 + 100*noise), new(512 + float64(int(noise*4096))/256)
 }
 
-// cost is what one review took.
+// cost is what one review took, or KRR's queries in its place.
 type cost struct {
 	wall, cpu time.Duration
-	// memory is the peak, in the unit of the system.
+	// memory is the plugin's peak, in the unit of the system.
 	memory int64
+	// serverCPU is in seconds.
+	serverCPU float64
 }
 
-// medianReview runs the review several times, and returns the median of each figure.
-func (c *cluster) medianReview(ctx context.Context) (cost, error) {
-	var walls, cpus []time.Duration
-	var memories []int64
-	for range rounds {
-		start := time.Now()
-		review, process, err := c.review(ctx)
-		if err != nil {
-			return cost{}, err
-		}
-		walls = append(walls, time.Since(start))
-		if len(review.Fixes) != c.workloads {
-			return cost{}, fmt.Errorf("%d of %d oversized workloads have a fix", len(review.Fixes), c.workloads)
-		}
-		cpus = append(cpus, process.UserTime()+process.SystemTime())
-		memories = append(memories, process.SysUsage().(*syscall.Rusage).Maxrss)
+// costOf measures one run, which returns the process of the plugin, if it had one.
+func (c *cluster) costOf(ctx context.Context, run func(context.Context) (*os.ProcessState, error)) (cost, error) {
+	before, errBefore := c.serverCPU()
+	start := time.Now()
+	process, errRun := run(ctx)
+	taken := cost{wall: time.Since(start)}
+	after, errAfter := c.serverCPU()
+	taken.serverCPU = after - before
+	if process != nil {
+		taken.cpu = process.UserTime() + process.SystemTime()
+		taken.memory = process.SysUsage().(*syscall.Rusage).Maxrss
 	}
-	slices.Sort(walls)
-	slices.Sort(cpus)
-	slices.Sort(memories)
-	return cost{walls[rounds/2], cpus[rounds/2], memories[rounds/2]}, nil
+	return taken, errors.Join(errBefore, errRun, errAfter)
+}
+
+// medianCosts measures the runs in turns, so that a change in the machine's speed affects all of them. It returns the medians of each.
+func (c *cluster) medianCosts(ctx context.Context, runs ...func(context.Context) (*os.ProcessState, error)) (medians []cost, err error) {
+	costs := make([][]cost, len(runs))
+	for range rounds {
+		for i, run := range runs {
+			taken, err := c.costOf(ctx, run)
+			if err != nil {
+				return nil, err
+			}
+			costs[i] = append(costs[i], taken)
+		}
+	}
+	for _, all := range costs {
+		medians = append(medians, cost{
+			wall:      median(all, func(c cost) time.Duration { return c.wall }),
+			cpu:       median(all, func(c cost) time.Duration { return c.cpu }),
+			memory:    median(all, func(c cost) int64 { return c.memory }),
+			serverCPU: median(all, func(c cost) float64 { return c.serverCPU }),
+		})
+	}
+	return medians, nil
+}
+
+func median[T cmp.Ordered](all []cost, figure func(cost) T) T {
+	sorted := slices.SortedFunc(slices.Values(all), func(left, right cost) int { return cmp.Compare(figure(left), figure(right)) })
+	return figure(sorted[len(sorted)/2])
+}
+
+// reviewOversized runs the review, and fails unless it has a fix for every workload.
+func (c *cluster) reviewOversized(ctx context.Context) (*os.ProcessState, error) {
+	review, process, err := c.review(ctx)
+	if err == nil && len(review.Fixes) != c.workloads {
+		err = fmt.Errorf("%d of %d oversized workloads have a fix", len(review.Fixes), c.workloads)
+	}
+	return process, err
 }
 
 // compareSpeed times the review of a tenth of the containers, the review of all, and KRR's queries for all.
@@ -71,26 +104,25 @@ func compareSpeed(ctx context.Context, c *cluster, containers int, scrape time.D
 	if err := errors.Join(c.startPrometheus(ctx, containers, scrape, noisyUsage), c.growTo(ctx, max(containers/10, 1), requests)); err != nil {
 		return err
 	}
-	tenth, err := c.medianReview(ctx)
+	few, err := c.medianCosts(ctx, c.reviewOversized)
 	if err == nil {
 		err = c.growTo(ctx, containers, requests)
 	}
 	if err != nil {
 		return err
 	}
-	atStart, errStart := c.serverCPU()
-	all, errReview := c.medianReview(ctx)
-	afterReviews, errBetween := c.serverCPU()
-	krr, errKRR := c.timeKRR(ctx)
-	atEnd, errEnd := c.serverCPU()
-	if err := errors.Join(errStart, errReview, errBetween, errKRR, errEnd); err != nil {
+	many, err := c.medianCosts(ctx, c.reviewOversized, func(ctx context.Context) (*os.ProcessState, error) { return nil, c.queryAsKRR(ctx) })
+	if err != nil {
 		return err
 	}
+	tenth := few[0]
+	all := many[0]
+	krr := many[1]
 	fmt.Printf("%d containers, scraped every %s: the review takes %.1f s, with %.1f s of the plugin's CPU; KRR's queries take %.1f s\n",
-		containers, scrape, all.wall.Seconds(), all.cpu.Seconds(), krr.Seconds())
-	fmt.Printf("Prometheus spends %.1f s of CPU on the review, and %.1f s on KRR's queries\n", (afterReviews-atStart)/rounds, atEnd-afterReviews)
+		containers, scrape, all.wall.Seconds(), all.cpu.Seconds(), krr.wall.Seconds())
+	fmt.Printf("Prometheus spends %.1f s of CPU on the review, and %.1f s on KRR's queries\n", all.serverCPU, krr.serverCPU)
 	return errors.Join(
-		atMost("time, against KRR's queries", all.wall.Seconds()/krr.Seconds(), 0.5),
+		atMost("time, against KRR's queries", all.wall.Seconds()/krr.wall.Seconds(), 0.5),
 		atMost("CPU, against a tenth of the containers", all.cpu.Seconds()/tenth.cpu.Seconds(), 12),
 		atMost("memory, against a tenth of the containers", float64(all.memory)/float64(tenth.memory), 12))
 }
@@ -126,15 +158,14 @@ func krrQueries(workload int) []string {
 	}
 }
 
-// timeKRR returns how long the server takes for KRR's queries of all containers.
-func (c *cluster) timeKRR(ctx context.Context) (time.Duration, error) {
+// queryAsKRR sends KRR's queries for all containers.
+func (c *cluster) queryAsKRR(ctx context.Context) error {
 	server, err := history.AtURL(c.prometheus, history.Credentials{})
 	if err != nil {
-		return 0, err
+		return err
 	}
 	var workers sync.WaitGroup
 	errs := make([]error, krrWorkers)
-	start := time.Now()
 	for worker := range krrWorkers {
 		workers.Go(func() {
 			for i := worker; i < c.workloads && errs[worker] == nil; i += krrWorkers {
@@ -146,5 +177,5 @@ func (c *cluster) timeKRR(ctx context.Context) (time.Duration, error) {
 		})
 	}
 	workers.Wait()
-	return time.Since(start), errors.Join(errs...)
+	return errors.Join(errs...)
 }
