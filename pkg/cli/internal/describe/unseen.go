@@ -72,7 +72,9 @@ func (o *object) markUnseenContainerFields(name string, fields section, textCont
 func (o *object) markUnseenPodFields() {
 	top := o.top
 	meta := &o.pod.ObjectMeta
-	if !top.has("Controlled By") && !(top.has("Name") && top.isKnown("Controlled By", podKeys)) {
+	// kubectl prints IP for every pod, just before the owner. Without that line, the text was shortened there.
+	hasNoOwner := top.has("Name") && top.has("IP") && top.isKnown("Controlled By", podKeys)
+	if !top.has("Controlled By") && !hasNoOwner {
 		fragment.MarkUnseen(meta, fragment.Owner)
 	}
 	if !top.has("Tolerations") {
