@@ -14,13 +14,19 @@ import (
 // that one is harder or less safe to read: <, > and & stand as themselves, and
 // no unsafe character does.
 func JSON(w io.Writer, v any) error {
-	data, err := marshal(v)
+	data, err := marshal(v, "")
 	if err != nil {
 		return err
 	}
-	// Outside its strings JSON is ASCII, and its line breaks are the only
-	// control characters.
-	_, err = io.WriteString(w, escapeJSON(string(data), "\n"))
+	// Outside its strings JSON is ASCII, and its final line break is the only
+	// control character.
+	compact := []byte(escapeJSON(string(data), "\n"))
+	// Indenting triples the size of a report. A buffer that grew to that size would be copied many times.
+	indented := bytes.NewBuffer(make([]byte, 0, 4*len(compact)))
+	if err := json.Indent(indented, compact, "", "    "); err != nil {
+		return fmt.Errorf("indenting %T: %w", v, err)
+	}
+	_, err = indented.WriteTo(w)
 	return err
 }
 
@@ -40,13 +46,13 @@ func escapeJSON(s, keep string) string {
 	})
 }
 
-// marshal gives v as indented JSON with a final newline; unsafe characters
-// above ASCII, and DEL, are still themselves.
-func marshal(v any) ([]byte, error) {
+// marshal gives v as JSON with a final newline, in one line if indent is empty;
+// unsafe characters above ASCII, and DEL, are still themselves.
+func marshal(v any, indent string) ([]byte, error) {
 	var buf bytes.Buffer
 	e := json.NewEncoder(&buf)
 	e.SetEscapeHTML(false)
-	e.SetIndent("", "    ")
+	e.SetIndent("", indent)
 	if err := e.Encode(v); err != nil {
 		return nil, fmt.Errorf("encoding %T: %w", v, err)
 	}

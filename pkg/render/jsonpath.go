@@ -45,7 +45,7 @@ func JSONPath(w io.Writer, v any, template string) error {
 // generic gives v as maps, slices, strings, bools and numbers, with integers as
 // int64, which templates can compare with theirs.
 func generic(v any) (any, error) {
-	data, err := marshal(v)
+	data, err := marshal(v, "")
 	if err != nil {
 		return nil, err
 	}

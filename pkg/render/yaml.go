@@ -20,7 +20,7 @@ import (
 // So the document is decoded in order, and strings with such characters pass
 // the library as placeholders and come out double-quoted and escaped.
 func YAML(w io.Writer, v any) error {
-	data, err := marshal(v)
+	data, err := marshal(v, " ")
 	if err != nil {
 		return err
 	}
