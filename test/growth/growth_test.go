@@ -107,8 +107,8 @@ func sideBySide(t *testing.T, small, large command) (ofSmall, ofLarge time.Durat
 	return few.cpu, many.cpu
 }
 
-// usageSideBySide returns the mean usage of both commands. CPU time depends on what else the machine runs, by a factor of up to two
-// where CPUs share a core, so the small command is repeated for as long as the large one runs.
+// usageSideBySide returns the mean usage of both commands. CPU time depends on what else runs on the same core, by a factor of up to two.
+// So both commands share one CPU, and the small one is repeated for as long as the large one runs.
 func usageSideBySide(t *testing.T, small, large command) (ofSmall, ofLarge usage) {
 	t.Helper()
 	const largeRuns = 2
@@ -146,7 +146,7 @@ func (c command) run(ctx context.Context, total *usage) error {
 	var stderr strings.Builder
 	cmd.Stderr = &stderr
 	name := c.args[:min(len(c.args), 3)]
-	out, err := cmd.Output()
+	out, err := outputOnOneCPU(cmd)
 	if err != nil {
 		return fmt.Errorf("%v: %w\n%s", name, err, &stderr)
 	}
@@ -164,5 +164,7 @@ func (c command) process(ctx context.Context) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, os.Args[0], slices.Concat(c.args, []string{"--from", c.bundle, "-o", "json"})...)
 	// With more than one thread, the garbage collector uses as much CPU as happens to be idle.
 	cmd.Env = append(os.Environ(), asPlugin+"=1", "GOMAXPROCS=1")
+	// The collector runs as it does for users, and not as the Makefile sets it for compilers.
+	cmd.Env = append(cmd.Env, "GOGC=100", "GOMEMLIMIT=off")
 	return cmd
 }
