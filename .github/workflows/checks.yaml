@@ -39,7 +39,7 @@ jobs:
     timeout-minutes: 355
     # The checks install Debian packages as root, create namespaces, and mount file systems while they build a node's disk.
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --cap-add SYS_ADMIN --security-opt apparmor=unconfined
     env:
       XDG_CACHE_HOME: /cache
@@ -95,7 +95,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           cache: false
       - uses: actions/download-artifact@v8
         with:
@@ -115,7 +115,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
           cache: false
       # A later version may need a newer Go than the one whose library it is to check.

@@ -1,6 +1,6 @@
 module github.com/noderes/kubectl-noderes/test/nodeclass
 
-go 1.26.12
+go 1.27.0
 
 require (
 	github.com/awslabs/operatorpkg v0.0.0-20261002163259-5e8ed3699dea // indirect

@@ -1,3 +1,3 @@
 module github.com/noderes/kubectl-noderes/test/page
 
-go 1.26
+go 1.27.0

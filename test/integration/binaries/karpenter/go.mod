@@ -1,6 +1,6 @@
 module github.com/noderes/kubectl-noderes/test/integration/binaries/karpenter
 
-go 1.26.12
+go 1.27.0
 
 require (
 	github.com/go-logr/zapr v1.3.0

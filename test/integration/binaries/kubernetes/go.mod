@@ -1,6 +1,6 @@
 module github.com/noderes/kubectl-noderes/test/integration/binaries/kubernetes
 
-go 1.26.0
+go 1.27.0
 
 // Keep client-go and its dependencies at the plugin's versions, so that Go compiles them once for the plugin, Kubernetes, etcd and kwok.
 require (
