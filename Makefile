@@ -44,9 +44,8 @@ SWEEP_PACKAGES = $(filter-out ./test/growth/,$(sort $(dir $(shell grep -rlE --in
 RACE_PACKAGES := ./pkg/collect/... ./pkg/cli/internal/dump ./pkg/snapshot
 # These only compute, which takes minutes with the race detector. `make test` runs them.
 RACE_SKIPS := ^Test(ReadIsEnough|ReadPageGivesUp|CheckQuantitiesAgainstDecoding)$$
-STATICCHECK ?= honnef.co/go/tools/cmd/staticcheck@v0.8.1
-# .ci/tools.sh takes this version from conda-forge.
-GOLANGCI_LINT ?= $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.12.2
+STATICCHECK ?= honnef.co/go/tools/cmd/staticcheck@v0.8.2
+GOLANGCI_LINT ?= $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.16.0
 # golangci-lint looks at what has changed since.
 LINTED_SINCE ?= c5af32a
 # The last commit whose answers are promised.
@@ -250,7 +249,6 @@ conformance: build conformance-build
 conformance-build:
 	cd test/kubelet/1.37 && $(GO) build -o ../../../bin/conformance .
 
-# A kubelet that asks for another Go than the plugin gets a newer one; the go command fetches it.
 ## conformance-all: compare it with the other supported KUBELETS
 conformance-all:
 	@for version in $$(echo '$(KUBELETS)' | tr , ' '); do \
@@ -260,8 +258,7 @@ conformance-all:
 		1.33) module=older flags= ;; \
 		*) module=$$version flags= ;; \
 		esac; \
-		toolchain=; grep -qxF "$$(grep '^go ' go.mod)" test/kubelet/$$module/go.mod || toolchain=GOTOOLCHAIN=go1.27.5; \
-		(cd test/kubelet/$$module && env $$toolchain $(GO) run $$flags . -n $(SCENARIOS) -seed $(SEED)) || exit 1; \
+		(cd test/kubelet/$$module && $(GO) run $$flags . -n $(SCENARIOS) -seed $(SEED)) || exit 1; \
 	done
 
 ## conformance-karpenter: compare the replay with the code of Karpenter 1.16, and the budgets of 2,000 wishes and fixes
@@ -272,14 +269,13 @@ conformance-karpenter: build conformance-karpenter-build
 	bin/conformance-karpenter -consolidation -n $(SCENARIOS) -seed $(SEED)
 	bin/conformance-karpenter -forecast $(BIN) -n 1200 -seed $(SEED)
 
-# Karpenter 1.16 asks for a newer Go than the plugin; the go command fetches it.
 conformance-karpenter-build:
-	cd test/karpenter && GOTOOLCHAIN=go1.27.5 $(GO) build -o ../../bin/conformance-karpenter .
+	cd test/karpenter && $(GO) build -o ../../bin/conformance-karpenter .
 
 ## conformance-nodeclass: compare the drift that plan -f reports with the hashes of Karpenter and its providers
 .PHONY: conformance-nodeclass
 conformance-nodeclass: build
-	cd test/nodeclass && GOTOOLCHAIN=go1.27.5 $(GO) test -count=1 -v . -plugin $(abspath $(BIN)) -seed $(SEED)
+	cd test/nodeclass && $(GO) test -count=1 -v . -plugin $(abspath $(BIN)) -seed $(SEED)
 
 ## conformance-plan: compare plans with what Karpenter's code then saves
 conformance-plan: build conformance-karpenter-build

@@ -44,15 +44,15 @@ provide() {
 		clients) provide kubectl helm jq patch ;;
 		shells) provide zsh pwsh busybox ;;
 		runtimes) provide java node ;;
-		busybox | chromium | jq | npm | patch | zsh) debian "$tool" ;;
+		busybox | chromium | jq | patch | zsh) debian "$tool" ;;
 		actionlint) conda actionlint actionlint=1.7.12 ;;
 		goreleaser) conda goreleaser goreleaser=2.11.2 ;;
 		syft) conda syft syft=1.44.0 ;;
-		golangci-lint) conda golangci-lint golangci-lint=2.12.2 ;;
 		helm) conda helm kubernetes-helm=4.2.0 ;;
 		helm3) conda helm3 kubernetes-helm=3.19.0 helm ;;
 		java) debian java default-jre-headless ;;
-		node) debian node nodejs ;;
+		node) conda node nodejs=26.10.0 ;;
+		npm) provide node && conda npm nodejs=26.10.0 ;;
 		pwsh) conda pwsh powershell=7.6.6 ;;
 		qemu-aarch64) debian qemu-aarch64 qemu-user ;;
 		victoria-metrics) unpack victoria-metrics ;;

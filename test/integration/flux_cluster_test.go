@@ -52,7 +52,7 @@ func startFlux(t *testing.T) *withFlux {
 	f := &withFlux{hungry: startHungry(t, plane.Flux)}
 	admin := f.terminalOf(t, "admin", "system:masters")
 	for _, crd := range fluxCRDs {
-		admin.installCRD(t, crd.file(t, "GOTOOLCHAIN=go1.27.5")) // Flux needs a newer Go, even for a download
+		admin.installCRD(t, crd.file(t))
 	}
 	for kind, plural := range sourceKinds {
 		admin.write(t, "crd.yaml", fmt.Sprintf(`---

@@ -25,11 +25,10 @@ var (
 )
 
 // file downloads the module. env is added to the environment of the go command.
-func (c upstreamCRD) file(t *testing.T, env ...string) string {
+func (c upstreamCRD) file(t *testing.T) string {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), "go", "mod", "download", "-json", c.module)
 	cmd.Dir = t.TempDir()
-	cmd.Env = append(cmd.Environ(), env...)
 	out, err := cmd.Output()
 	if err != nil {
 		prerequisite.Missing(t, "%s cannot be downloaded: %s", c.module, out)

@@ -117,7 +117,6 @@ func karpenterModule(t *testing.T) string {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), "go", "mod", "download", "-json", "sigs.k8s.io/karpenter")
 	cmd.Dir = filepath.Join("..", "karpenter")
-	cmd.Env = append(os.Environ(), "GOTOOLCHAIN=go1.27.5") // that module needs a newer Go than this one
 	out, err := cmd.Output()
 	if err != nil {
 		prerequisite.Missing(t, "cannot download Karpenter's module: %v\n%s", err, out)

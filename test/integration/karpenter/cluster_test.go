@@ -121,7 +121,7 @@ func (c *cluster) define(ctx context.Context, t *testing.T, binaries string) {
 	t.Helper()
 	cmd := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Dir}}", "sigs.k8s.io/karpenter")
 	cmd.Dir = filepath.Join(binaries, plane.Karpenter)
-	cmd.Env = append(cmd.Environ(), "GOWORK=off", "GOTOOLCHAIN=go1.27.5")
+	cmd.Env = append(cmd.Environ(), "GOWORK=off")
 	out, err := cmd.Output()
 	if err != nil {
 		t.Fatal(err)

@@ -48,8 +48,6 @@ type source struct {
 	cgo      bool
 	// uninlined are the patterns of packages to compile without inlining, which saves a quarter of their compile time.
 	uninlined []string
-	// toolchain builds what needs a newer Go than the project; "" is the one that is there.
-	toolchain string
 }
 
 // kubernetesFlags are the linker's for programs of Kubernetes.
@@ -76,7 +74,7 @@ var sources = []source{
 	},
 	{
 		module: "karpenter", part: Karpenter, packages: []string{"."}, programs: []string{"karpenter"},
-		ldflags: "-s -w -X sigs.k8s.io/karpenter/pkg/operator.Version=" + karpenterVersion, toolchain: "go1.27.5",
+		ldflags: "-s -w -X sigs.k8s.io/karpenter/pkg/operator.Version=" + karpenterVersion,
 	},
 	{
 		module: "kubernetes", part: Node, packages: []string{"k8s.io/kubernetes/cmd/kubelet"}, programs: []string{"kubelet"},
@@ -94,12 +92,12 @@ var sources = []source{
 	{
 		module: "prometheus", part: Prometheus,
 		packages: []string{"github.com/prometheus/prometheus/cmd/prometheus", "github.com/prometheus/prometheus/cmd/promtool"},
-		programs: []string{"prometheus", "promtool"}, ldflags: "-s -w", tags: "remove_all_sd", toolchain: "go1.27.5",
+		programs: []string{"prometheus", "promtool"}, ldflags: "-s -w", tags: "remove_all_sd",
 	},
 	{
 		module: "flux", part: Flux,
 		packages: []string{"github.com/fluxcd/helm-controller", "github.com/fluxcd/kustomize-controller"},
-		programs: []string{"helm-controller", "kustomize-controller"}, ldflags: "-s -w", toolchain: "go1.27.5",
+		programs: []string{"helm-controller", "kustomize-controller"}, ldflags: "-s -w",
 	},
 	// runc enters namespaces in C. Static, for the C library of the node is another.
 	{
@@ -176,9 +174,6 @@ func (s source) build(ctx context.Context, binaries, dir string) error {
 	cmd := exec.CommandContext(ctx, "go", s.buildArgs(made)...)
 	cmd.Dir = filepath.Join(binaries, s.module)
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOWORK=off")
-	if s.toolchain != "" {
-		cmd.Env = append(cmd.Env, "GOTOOLCHAIN="+s.toolchain)
-	}
 	if s.cgo {
 		cmd.Env = append(cmd.Env, "CGO_ENABLED=1")
 	}
@@ -224,7 +219,7 @@ func (s source) cached(binaries string) (string, error) {
 		return "", err
 	}
 	sum := sha256.New()
-	fmt.Fprintln(sum, runtime.Version(), runtime.GOOS, runtime.GOARCH, s.packages, s.ldflags, s.tags+s.toolchain+strings.Join(s.uninlined, " "))
+	fmt.Fprintln(sum, runtime.Version(), runtime.GOOS, runtime.GOARCH, s.packages, s.ldflags, s.tags+strings.Join(s.uninlined, " "))
 	module := os.DirFS(filepath.Join(binaries, s.module))
 	err = fs.WalkDir(module, ".", func(file string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
