@@ -18,7 +18,7 @@ func podRequests(pod *corev1.Pod, podLevel bool) corev1.ResourceList {
 }
 
 func podLimits(pod *corev1.Pod, podLevel bool) corev1.ResourceList {
-	return helper.PodLimits(pod, helper.PodResourcesOptions{SkipPodLevelResources: !podLevel})
+	return SumOfLimits(pod, helper.PodResourcesOptions{SkipPodLevelResources: !podLevel})
 }
 
 // everyContainerLimits says whether the pod's slice gets a limit of that

@@ -9,6 +9,7 @@ import (
 	podresource "k8s.io/component-helpers/resource"
 	"k8s.io/utils/ptr"
 
+	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/input/fragment"
 	"github.com/noderes/kubectl-noderes/pkg/scheduling/podfit"
 )
@@ -72,11 +73,11 @@ func demandOf(pod *corev1.Pod) *Demand {
 	requests := podfit.Requests(pod)
 	started := withoutInitContainers(pod)
 	afterStart := requests
-	setLimits := podresource.PodLimits(pod, podresource.PodResourcesOptions{UseStatusResources: true})
+	setLimits := cgroup.SumOfLimits(pod, podresource.PodResourcesOptions{UseStatusResources: true})
 	limits := setLimits
 	if started != pod {
 		afterStart = podfit.Requests(started)
-		limits = podresource.PodLimits(started, podresource.PodResourcesOptions{UseStatusResources: true})
+		limits = cgroup.SumOfLimits(started, podresource.PodResourcesOptions{UseStatusResources: true})
 	}
 	running := slices.Concat(started.Spec.InitContainers, started.Spec.Containers)
 
@@ -110,14 +111,23 @@ func withoutInitContainers(pod *corev1.Pod) *corev1.Pod {
 	}
 	started := *pod
 	started.Spec.InitContainers = slices.DeleteFunc(slices.Clone(pod.Spec.InitContainers), exits)
+	started.Status.InitContainerStatuses = statusesOf(started.Spec.InitContainers, pod)
 	return &started
 }
 
 // OfContainer returns the demand that a pod would have with only one of its containers.
 func OfContainer(pod *corev1.Pod, name string) *Demand {
-	alone := corev1.Pod{Status: pod.Status}
+	alone := corev1.Pod{Status: corev1.PodStatus{Conditions: pod.Status.Conditions}}
 	alone.Spec.Containers = slices.DeleteFunc(slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers), func(c corev1.Container) bool { return c.Name != name })
+	alone.Status.ContainerStatuses = statusesOf(alone.Spec.Containers, pod)
 	return demandOf(&alone)
+}
+
+// statusesOf returns the statuses of only these containers, because the scheduler also counts a running one that the spec lacks.
+func statusesOf(containers []corev1.Container, pod *corev1.Pod) []corev1.ContainerStatus {
+	return slices.DeleteFunc(slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses), func(status corev1.ContainerStatus) bool {
+		return !slices.ContainsFunc(containers, func(c corev1.Container) bool { return c.Name == status.Name })
+	})
 }
 
 // HasUnseenRequests reports whether the input shows only a part of what a pod requests.

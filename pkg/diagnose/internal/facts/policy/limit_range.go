@@ -9,6 +9,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	resourcehelper "k8s.io/component-helpers/resource"
+
+	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 )
 
 // CheckLimitRanges returns a pod's first violation of the LimitRanges, or nil. The pod's defaults must already be applied.
@@ -64,7 +66,7 @@ func resourcesForLimitType(pod *corev1.Pod, limitType corev1.LimitType) (resourc
 		}
 	case corev1.LimitTypePod:
 		options := resourcehelper.PodResourcesOptions{ExcludeOverhead: true}
-		resources = []corev1.ResourceRequirements{{Requests: resourcehelper.PodRequests(pod, options), Limits: resourcehelper.PodLimits(pod, options)}}
+		resources = []corev1.ResourceRequirements{{Requests: resourcehelper.PodRequests(pod, options), Limits: cgroup.SumOfLimits(pod, options)}}
 	}
 	return resources
 }

@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	resourcehelper "k8s.io/component-helpers/resource"
 
+	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
@@ -201,7 +202,7 @@ func quotaUsage(pod *corev1.Pod) corev1.ResourceList {
 			out[name] = q
 		}
 	}
-	for name, q := range resourcehelper.PodLimits(pod, resourcehelper.PodResourcesOptions{}) {
+	for name, q := range cgroup.SumOfLimits(pod, resourcehelper.PodResourcesOptions{}) {
 		if name == corev1.ResourceCPU || name == corev1.ResourceMemory || name == corev1.ResourceEphemeralStorage {
 			out["limits."+name] = q
 		}

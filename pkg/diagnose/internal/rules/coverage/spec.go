@@ -11,6 +11,7 @@ import (
 	helper "k8s.io/component-helpers/resource"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc"
+	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
@@ -156,7 +157,7 @@ func requestAndLimit(pod *facts.Pod, name corev1.ResourceName) string {
 	request := helper.PodRequests(pod.Object, helper.PodResourcesOptions{})[name]
 	var limit resource.Quantity
 	if isLimited(pod, name) {
-		limit = helper.PodLimits(pod.Object, helper.PodResourcesOptions{})[name]
+		limit = cgroup.SumOfLimits(pod.Object, helper.PodResourcesOptions{})[name]
 	}
 	return cmp.Or(formatAmount(name, request), "-") + "/" + cmp.Or(formatAmount(name, limit), "-")
 }

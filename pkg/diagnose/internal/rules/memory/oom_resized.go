@@ -85,7 +85,7 @@ func podKeptOldLimit(pod *facts.Pod, v oomVerdict) bool {
 	if resize.Resize == facts.NotResized || facts.RolloutOfPod(pod.Object).Updated == 0 || facts.HasFixFor(pod.Node, facts.MissesResize) {
 		return false
 	}
-	wanted := memsize.Bytes(resourcehelper.PodLimits(pod.Object, resourcehelper.PodResourcesOptions{}))
+	wanted := memsize.Bytes(cgroup.SumOfLimits(pod.Object, resourcehelper.PodResourcesOptions{}))
 	limit, limited := pod.MemoryLimit()
 	if !limited || pod.GroupsErr == nil {
 		return limited && isBelow(limit, wanted)
