@@ -53,13 +53,33 @@ func printUsage(cmd *cobra.Command) error {
 	return nil
 }
 
+// flagUsages lists flags without the "[=true|false]" that pflag adds to each boolean, which narrows every description.
+func flagUsages(flags *pflag.FlagSet, width int) string {
+	listed := pflag.NewFlagSet("", pflag.ContinueOnError)
+	listed.SortFlags = flags.SortFlags
+	flags.VisitAll(func(flag *pflag.Flag) {
+		shown := *flag
+		if flag.Value.Type() == "bool" {
+			shown.Value = plainSwitch{flag.Value}
+		}
+		listed.AddFlag(&shown)
+	})
+	return listed.FlagUsagesWrapped(width)
+}
+
+// plainSwitch is a boolean value of the type that pflag lists by its name alone.
+type plainSwitch struct{ pflag.Value }
+
+func (plainSwitch) Type() string     { return "boolfunc" }
+func (plainSwitch) IsBoolFlag() bool { return true }
+
 // writeUsage prints the usage part of a command's help: subcommands, flags, syntax, and a pointer to the shared flags.
 func writeUsage(w io.Writer, cmd *cobra.Command) {
 	width := helpWidth(w)
 	writeSubcommands(w, cmd)
 	own, sharedFlags, hasConnectionFlags := classifyHelpFlags(cmd)
 	if own.HasFlags() {
-		fmt.Fprintf(w, "Flags:\n%s\n", own.FlagUsagesWrapped(width))
+		fmt.Fprintf(w, "Flags:\n%s\n", flagUsages(own, width))
 	}
 	fmt.Fprintln(w, "Usage:")
 	if cmd.Runnable() {
@@ -108,7 +128,7 @@ func newCmdOptions(out io.Writer) *cobra.Command {
 			for _, group := range flagGroups {
 				flags := pflag.NewFlagSet("", pflag.ContinueOnError)
 				addFlagsOfGroup(flags, cmd.Root(), group)
-				sections = append(sections, group+":\n"+flags.FlagUsagesWrapped(helpWidth(out)))
+				sections = append(sections, group+":\n"+flagUsages(flags, helpWidth(out)))
 			}
 			_, err := fmt.Fprintf(out, "Flags that several commands share. A command's help names those it takes.\n\n%s", strings.Join(sections, "\n"))
 			return err
