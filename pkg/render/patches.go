@@ -29,7 +29,7 @@ func Patches(w io.Writer, reports []report.Report) error {
 	for _, p := range patchesOf(reports).ordered {
 		document := p.fields
 		if document == nil && p.inPlan {
-			p.comments = append(p.comments, strings.TrimSpace(fmt.Sprintf("Not a partial object: %s %s %s", p.edit.Type, p.edit.Object, p.edit.Patch)))
+			p.comments = append(p.comments, strings.TrimSpace(fmt.Sprintf("Not a partial object: %s %s %s", p.edit.Type, p.edit.Object, string(p.edit.Patch))))
 		} else if document == nil && p.edit.Type == change.TypeJSON {
 			document = p.edit.Kustomization()
 			p.comments = append(p.comments, "This is an item for the patches of a kustomization, because a partial object would replace the whole list.")

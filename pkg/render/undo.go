@@ -20,7 +20,7 @@ func UndoText(u *report.Undo) (sentences, script string) {
 	if u.Command == "" && len(u.Edits) > 0 {
 		var comments []string
 		for _, e := range u.Edits {
-			comments = append(comments, strings.TrimSpace(fmt.Sprintf("# %s: %s %s", e.Object, e.Type, e.Patch)))
+			comments = append(comments, strings.TrimSpace(fmt.Sprintf("# %s: %s %s", e.Object, e.Type, string(e.Patch))))
 		}
 		sentences = "Restore the old values where you made the change."
 		script = strings.Join(comments, "\n")

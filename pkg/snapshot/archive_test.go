@@ -177,6 +177,7 @@ func newEndless(head, block []byte) *endless {
 func (e *endless) Read(p []byte) (int, error) {
 	for e.buf.Len() == 0 {
 		e.zw.Write(e.block)
+		e.zw.Flush()
 		e.taken += int64(len(e.block))
 	}
 	return e.buf.Read(p)
@@ -208,8 +209,8 @@ func TestReadArchiveStopsAtTheLimit(t *testing.T) {
 			if !errors.Is(err, test.err) {
 				t.Fatalf("err = %v, want %v", err, test.err)
 			}
-			// The compressor holds some input back, and a reader reads ahead.
-			if most := test.most + 4<<20; r.taken > most {
+			// A reader reads ahead.
+			if most := test.most + 1<<20; r.taken > most {
 				t.Errorf("%d bytes of the stream were taken, want at most %d", r.taken, most)
 			}
 		})

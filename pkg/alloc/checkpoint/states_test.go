@@ -253,7 +253,7 @@ func TestReadCPUWrong(t *testing.T) {
 		{"pod no object", `{"entries":{"pod":7}}`, `entries["pod"]: not a JSON object`, false, 2},
 		{"forms mixed", `{"entries":{"pod":{"a":"1"},"cid":"2"}}`, "some entries are by container id (form 1) and some by pod", false, 1},
 		{"pod entry", `{"podEntries":{"pod":{"cpuSet":"0-99999"}}}`, `podEntries["pod"].cpuSet: cpu list "0-99999": cpu id is not between 0 and 2047`, false, 2},
-		{"data", `{` + good + `0,"data":"{","dataChecksum":1}`, "data: JSON object: EOF", true, 4},
+		{"data", `{` + good + `0,"data":"{","dataChecksum":1}`, "data: JSON object: unexpected end of JSON input", true, 4},
 		{"data without sum", `{` + good + `0,"data":"{}"}`, "checkpoint is corrupted: dataChecksum is 0, the content gives 694314937", true, 4},
 		{"sum without data", `{` + good + `0,"dataChecksum":7}`, "data: not a JSON object: EOF", true, 4},
 		{"entry in data", `{"data":"{\"entries\":{\"p\":{\"c\":\"x\"}}}","dataChecksum":1}`, `data.entries["p"]["c"]: cpu list "x": not a number`, true, 4},

@@ -149,11 +149,11 @@ func TestScript(t *testing.T) {
 		"sys/fs/cgroup/cpu.stat":                              "usage_usec 9\n",
 		"sys/fs/cgroup/system.slice/cpu.stat":                 "usage_usec 2\n",
 		"sys/fs/cgroup/system.slice/kubelet.service/cpu.stat": "usage_usec 3\n",
-		"proc/uptime":             uptime,
-		"proc/stat":               "cpu 1\n",
-		"proc/pressure/cpu":       "some\n",
-		group + "cpu.max":         "max 100000\n", // what a rate of throttling is compared with
-		group + "dir/memory.stat": "anon 1\n",
+		"proc/uptime":                                         uptime,
+		"proc/stat":                                           "cpu 1\n",
+		"proc/pressure/cpu":                                   "some\n",
+		group + "cpu.max":                                     "max 100000\n", // what a rate of throttling is compared with
+		group + "dir/memory.stat":                             "anon 1\n",
 	}
 	states := map[string]string{
 		"sys/fs/cgroup/cgroup.controllers": "cpu memory\n",

@@ -185,7 +185,7 @@ func runScenes(t *testing.T, scenes map[string]scene) {
 			var edits []string
 			for _, e := range r.Steps.Edits() {
 				target := strings.TrimSuffix(e.Kind+"/"+e.Name+"/"+e.Subresource, "/")
-				edits = append(edits, strings.TrimSpace(fmt.Sprintf("%s %s %s", e.Type, target, e.Patch)))
+				edits = append(edits, strings.TrimSpace(fmt.Sprintf("%s %s %s", e.Type, target, string(e.Patch))))
 			}
 			got := strings.Join(edits, "\n")
 			want := strings.Join(s.edits, "\n")
