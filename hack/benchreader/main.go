@@ -223,7 +223,7 @@ func makeNode(root string, pods int) (files int, err error) {
 		}
 		return err
 	})
-	for _, file := range strings.Fields(others) {
+	for file := range strings.FieldsSeq(others) {
 		if group[file] == nil {
 			group[file] = []byte("0\n")
 		}

@@ -73,7 +73,7 @@ func newestRelease(module string) (newest *version.Version, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %s", err, bytes.TrimSpace(stderr.Bytes()))
 	}
-	for _, tag := range strings.Fields(string(listed)) {
+	for tag := range strings.FieldsSeq(string(listed)) {
 		// Cluster Autoscaler tags its release 1.37.0 as v0.0.0-k8s.v1.37.0.
 		release, err := version.ParseSemantic(strings.TrimPrefix(tag, "v0.0.0-k8s."))
 		if err == nil && release.PreRelease() == "" && (newest == nil || release.GreaterThan(newest)) {

@@ -95,7 +95,7 @@ func unpackNode(t *testing.T, c *bundledCluster, dir string) {
 func toolDirectory(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
-	for _, tool := range strings.Fields("kubectl-noderes bash cat find grep gzip jq mkdir rm sed tar") {
+	for tool := range strings.FieldsSeq("kubectl-noderes bash cat find grep gzip jq mkdir rm sed tar") {
 		if err := os.Symlink(prerequisite.Program(t, tool), filepath.Join(dir, tool)); err != nil {
 			t.Fatal(err)
 		}

@@ -16,7 +16,7 @@ import (
 func clusterOf(t *testing.T, lists map[string]string) string {
 	t.Helper()
 	c := &bundledCluster{files: map[string][]byte{}, at: time.Date(2026, 7, 14, 9, 0, 0, 0, time.UTC), version: "v1.37.2"}
-	for _, resource := range strings.Fields("pods nodes events deployments replicasets statefulsets daemonsets jobs limitranges resourcequotas horizontalpodautoscalers poddisruptionbudgets") {
+	for resource := range strings.FieldsSeq("pods nodes events deployments replicasets statefulsets daemonsets jobs limitranges resourcequotas horizontalpodautoscalers poddisruptionbudgets") {
 		c.files["cluster/"+resource+".json"] = []byte(`{"kind":"List","apiVersion":"v1","items":[` + lists[resource] + `]}`)
 	}
 	c.files["cluster/namespaces.json"] = []byte(`{"items":[{"metadata":{"name":"shop"}}]}`)

@@ -92,16 +92,14 @@ func EndedJobs(s *snapshot.Snapshot, err error, o Options) ([]report.Report, err
 // explainSelectionError returns the finding on how a Job ended or why a workload lost its last pods, if err says that the workload has no
 // pods or does not exist. It returns false for any other error, or if nothing shows the cause.
 func explainSelectionError(n *facts.Node, err error, o Options) (check.Finding, bool) {
-	var noPods *workload.NoPodsError
-	if errors.As(err, &noPods) {
+	if noPods, ok := errors.AsType[*workload.NoPodsError](err); ok {
 		ref := noPods.Workload
 		if f, explained := explainEndedJob(n, ref); explained || ref.Name == "" {
 			return f, explained
 		}
 		return removed.EmptyWorkload(n, report.Subject{Kind: ref.Kind.Kind, Namespace: ref.Namespace, Name: ref.Name}, o.removalHistory(n))
 	}
-	var notFound *workload.NotFoundError
-	if errors.As(err, &notFound) {
+	if notFound, ok := errors.AsType[*workload.NotFoundError](err); ok {
 		return explainEndedJob(n, notFound.Ref)
 	}
 	return check.Finding{}, false

@@ -54,8 +54,7 @@ func readPage(r io.Reader) (*Snapshot, error) {
 		return nil, ErrNoBundleInPage
 	}
 	s, err := ReadArchive(base64.NewDecoder(base64.StdEncoding, strings.NewReader(link)))
-	var corrupt base64.CorruptInputError
-	if errors.As(err, &corrupt) {
+	if _, ok := errors.AsType[base64.CorruptInputError](err); ok {
 		err = fmt.Errorf("%w (%w)", ErrDamaged, err)
 	}
 	if err != nil {

@@ -10,7 +10,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/utils/ptr"
 
 	"github.com/noderes/kubectl-noderes/pkg/input/fragment"
 	"github.com/noderes/kubectl-noderes/pkg/input/intake"
@@ -127,7 +126,7 @@ func podFromTemplate(item []byte) (*corev1.Pod, error) {
 	name := cmp.Or(o.Metadata.Name, o.Metadata.GenerateName, fragment.Unknown)
 	pod := &corev1.Pod{Spec: template.Spec, ObjectMeta: metav1.ObjectMeta{
 		Name: name, Namespace: o.Metadata.Namespace, Labels: template.Labels, Annotations: template.Annotations,
-		OwnerReferences: []metav1.OwnerReference{{APIVersion: o.APIVersion, Kind: o.Kind, Name: name, Controller: ptr.To(true)}},
+		OwnerReferences: []metav1.OwnerReference{{APIVersion: o.APIVersion, Kind: o.Kind, Name: name, Controller: new(true)}},
 	}}
 	setDefaultRequests(pod)
 	return pod, nil

@@ -295,7 +295,7 @@ func normalizedMessage(message string, pod *corev1.Pod) string {
 	const maxBytes = 200
 	message = strings.ReplaceAll(message[:min(len(message), 4*maxBytes)], pod.Name, "")
 	var words []string
-	for _, word := range strings.Fields(message) {
+	for word := range strings.FieldsSeq(message) {
 		if !strings.ContainsAny(word, "0123456789") {
 			words = append(words, word)
 		}

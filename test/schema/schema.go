@@ -4,6 +4,7 @@ package schema
 import (
 	"bytes"
 	"encoding/json"
+	"maps"
 	"reflect"
 	"testing"
 
@@ -30,9 +31,7 @@ func generate(t *testing.T, allowUnknown bool) []byte {
 	for _, document := range []any{report.Report{}, report.List{}, report.Top{}} {
 		s := r.Reflect(document)
 		root.AnyOf = append(root.AnyOf, &generator.Schema{Ref: s.Ref})
-		for name, definition := range s.Definitions {
-			root.Definitions[name] = definition
-		}
+		maps.Copy(root.Definitions, s.Definitions)
 	}
 	// encoding/json writes a nil slice as null, unless it may omit the field.
 	for _, definition := range root.Definitions {

@@ -166,7 +166,7 @@ func (o options) ruleRuns(work string) (runs []run, err error) {
 		return nil, fmt.Errorf("finding the tests of rules: %w", err)
 	}
 	helpers, _ := filepath.Glob(filepath.Join(o.root, "pkg", "diagnose", "internal", "bundletest", "*.go"))
-	for _, test := range strings.Fields(string(found)) {
+	for test := range strings.FieldsSeq(string(found)) {
 		pkg := filepath.Dir(test)
 		tests, _ := filepath.Glob(filepath.Join(o.root, pkg, "*_test.go"))
 		var sources []string

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"os"
@@ -66,9 +67,7 @@ func AtURL(address string, credentials Credentials) (Server, error) {
 	root := base.String()
 	return Through(client, root, root, func(req *http.Request) {
 		req.URL.RawQuery = strings.Trim(parameters+"&"+req.URL.RawQuery, "&")
-		for name, values := range header {
-			req.Header[name] = values
-		}
+		maps.Copy(req.Header, header)
 		if user != nil {
 			password, _ := user.Password()
 			req.SetBasicAuth(user.Username(), password)
@@ -143,8 +142,7 @@ func readCredentialFile(file string) (string, error) {
 func doRequest(client *http.Client, req *http.Request) ([]byte, error) {
 	resp, err := client.Do(req)
 	if err != nil {
-		var wrapped *url.Error
-		if errors.As(err, &wrapped) {
+		if wrapped, ok := errors.AsType[*url.Error](err); ok {
 			err = wrapped.Err // without the query
 		}
 		return nil, err

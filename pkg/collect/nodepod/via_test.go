@@ -5,7 +5,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/utils/ptr"
 )
 
 func TestParseVia(t *testing.T) {
@@ -73,7 +72,7 @@ func TestViews(t *testing.T) {
 // Named are those that can be read through, DaemonSets first, then those that see more.
 func TestAgents(t *testing.T) {
 	of := func(pod *corev1.Pod, name string) *corev1.Pod {
-		pod.OwnerReferences = []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "DaemonSet", Name: name, Controller: ptr.To(true)}}
+		pod.OwnerReferences = []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "DaemonSet", Name: name, Controller: new(true)}}
 		return pod
 	}
 	ended := of(mounting("/", "/host"), "ended")

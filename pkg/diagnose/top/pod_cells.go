@@ -1,8 +1,6 @@
 package top
 
 import (
-	"k8s.io/utils/ptr"
-
 	"github.com/noderes/kubectl-noderes/pkg/alloc/cpuset"
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
@@ -130,7 +128,7 @@ func throttledCell(m cputime.Measurement, level cgroup.Level, container, path st
 func memoryUsageOf(g memcg.Group) report.TopMemory {
 	out := report.TopMemory{Current: facts.ValueOrNil(g.Current, g.CurrentErr), Max: facts.LimitOrNil(g.Limit, g.LimitErr)}
 	if g.CurrentErr == nil && g.HasLimit() {
-		out.Share = ptr.To(float64(g.Current) / float64(g.Limit.Bytes))
+		out.Share = new(float64(g.Current) / float64(g.Limit.Bytes))
 	}
 	return out
 }

@@ -164,7 +164,7 @@ func (p *tablePod) topRow(container string) report.TopPod {
 	}
 	for _, containerFacts := range p.Containers() {
 		if containerFacts.Status != nil && (container == "" || containerFacts.Name == container) {
-			row.Restarts = ptr.To(ptr.Deref(row.Restarts, 0) + uint64(max(containerFacts.Status.RestartCount, 0)))
+			row.Restarts = new(ptr.Deref(row.Restarts, 0) + uint64(max(containerFacts.Status.RestartCount, 0)))
 		}
 	}
 	return row

@@ -9,7 +9,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/utils/ptr"
 
 	"github.com/noderes/kubectl-noderes/pkg/input/intake"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
@@ -226,7 +225,7 @@ func (s *Set) addParts(p *parts, elided bool) {
 		MarkUnseen(&pod.ObjectMeta, OtherContainers, Scheduling)
 	}
 	if p.kind != "" && p.kind != "Pod" && pod.Name != "" { // a workload's template
-		pod.OwnerReferences = []metav1.OwnerReference{{Kind: p.kind, Name: pod.Name, Controller: ptr.To(true)}}
+		pod.OwnerReferences = []metav1.OwnerReference{{Kind: p.kind, Name: pod.Name, Controller: new(true)}}
 	}
 	if len(pod.OwnerReferences) == 0 {
 		MarkUnseen(&pod.ObjectMeta, Owner)

@@ -130,8 +130,7 @@ func nestedPathOf(fields map[string]reflect.Type, key string) string {
 // jsonFieldsOf returns the types of a struct's fields by their JSON names, including those of inlined structs.
 func jsonFieldsOf(t reflect.Type) map[string]reflect.Type {
 	out := map[string]reflect.Type{}
-	for i := range t.NumField() {
-		f := t.Field(i)
+	for f := range t.Fields() {
 		name, options, _ := strings.Cut(f.Tag.Get("json"), ",")
 		switch {
 		case name == "-" || !f.IsExported():

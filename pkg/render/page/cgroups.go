@@ -1,6 +1,8 @@
 package page
 
 import (
+	"slices"
+
 	"github.com/noderes/kubectl-noderes/pkg/render"
 	"github.com/noderes/kubectl-noderes/pkg/render/page/markup"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -10,8 +12,7 @@ import (
 // order.
 func (w *writer) writeCgroupTree(levels []report.ResourceLevel) {
 	depth := 0
-	for i := len(levels) - 1; i >= 0; i-- {
-		l := levels[i]
+	for i, l := range slices.Backward(levels) {
 		if isSibling := i+1 < len(levels) && levels[i+1].Level == l.Level; isSibling {
 			w.Shut() // the <li> of the previous cgroup
 		} else {

@@ -11,10 +11,8 @@ import (
 func PortConflict(pod *corev1.Pod, others []*corev1.Pod) (string, *corev1.Pod) {
 	for _, want := range hostPorts(pod) {
 		for _, p := range others {
-			for _, has := range hostPorts(p) {
-				if want.conflictsWith(has) {
-					return fmt.Sprintf("%s %s:%d", want.protocol, want.ip, want.port), p
-				}
+			if slices.ContainsFunc(hostPorts(p), want.conflictsWith) {
+				return fmt.Sprintf("%s %s:%d", want.protocol, want.ip, want.port), p
 			}
 		}
 	}

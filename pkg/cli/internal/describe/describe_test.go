@@ -124,7 +124,7 @@ func TestPod(t *testing.T) {
 		TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Pod"},
 		ObjectMeta: metav1.ObjectMeta{
 			Name: "web-5d4-x", Namespace: "shop", Labels: map[string]string{"app": "web", "pod-template-hash": "5d4"}, Annotations: map[string]string{"short": "a: b"},
-			OwnerReferences: []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: "web-5d4", Controller: ptr.To(true)}},
+			OwnerReferences: []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: "web-5d4", Controller: new(true)}},
 		},
 		Spec: corev1.PodSpec{
 			NodeName: "w1", Priority: ptr.To[int32](10),
@@ -149,7 +149,7 @@ func TestPod(t *testing.T) {
 				VolumeMounts: []corev1.VolumeMount{{Name: "scratch", MountPath: "/scratch"}},
 			}},
 			Volumes: []corev1.Volume{{Name: "scratch", VolumeSource: corev1.VolumeSource{
-				EmptyDir: &corev1.EmptyDirVolumeSource{Medium: "Memory", SizeLimit: ptr.To(resource.MustParse("64Mi"))},
+				EmptyDir: &corev1.EmptyDirVolumeSource{Medium: "Memory", SizeLimit: new(resource.MustParse("64Mi"))},
 			}}},
 			Tolerations: []corev1.Toleration{
 				{Operator: "Exists"}, {Key: "dedicated", Value: "web", Effect: "NoSchedule"},
@@ -157,7 +157,7 @@ func TestPod(t *testing.T) {
 			},
 		},
 		Status: corev1.PodStatus{
-			Phase: "Running", QOSClass: "Burstable", HostIP: "192.0.2.11", StartTime: ptr.To(at(0, 0)),
+			Phase: "Running", QOSClass: "Burstable", HostIP: "192.0.2.11", StartTime: new(at(0, 0)),
 			Conditions: []corev1.PodCondition{{Type: "Initialized", Status: "True"}, {Type: "Ready", Status: "False"}},
 			InitContainerStatuses: []corev1.ContainerStatus{{
 				Name: "proxy", Image: "proxy:1", Ready: true, State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: at(0, 1)}},
@@ -235,7 +235,7 @@ func TestPendingAndTerminating(t *testing.T) {
 		t.Errorf("%v", c)
 	}
 	pod := parse(strings.Replace(podText, "Status:           Running", "Status: Terminating (lasts 30s)", 1), time.Time{}).Pods[0]
-	if pod.Status.Phase != "Running" || !pod.DeletionTimestamp.Equal(ptr.To(at(4, 30))) {
+	if pod.Status.Phase != "Running" || !pod.DeletionTimestamp.Equal(new(at(4, 30))) {
 		t.Errorf("%s, deleted %v", pod.Status.Phase, pod.DeletionTimestamp)
 	}
 }

@@ -40,16 +40,16 @@ func (o *object) parsePod() {
 		pod.Status.StartTime = &start
 	}
 	if priority := top.value("Priority"); priority != "" {
-		pod.Spec.Priority = ptr.To(o.parseInt32(priority))
+		pod.Spec.Priority = new(o.parseInt32(priority))
 	}
 	if class := top.value("Runtime Class Name"); class != "" {
 		pod.Spec.RuntimeClassName = &class
 	}
 	if kind, name, ok := strings.Cut(top.value("Controlled By"), "/"); ok {
-		pod.OwnerReferences = []metav1.OwnerReference{{APIVersion: ownerVersions[kind], Kind: kind, Name: name, Controller: ptr.To(true)}}
+		pod.OwnerReferences = []metav1.OwnerReference{{APIVersion: ownerVersions[kind], Kind: kind, Name: name, Controller: new(true)}}
 	}
 	if podResources := top.subsection("Resources"); len(podResources) > 0 {
-		pod.Spec.Resources = ptr.To(o.parseRequirements(podResources))
+		pod.Spec.Resources = new(o.parseRequirements(podResources))
 	}
 	pod.Spec.InitContainers, pod.Status.InitContainerStatuses = o.parseContainers("Init Containers")
 	pod.Spec.Containers, pod.Status.ContainerStatuses = o.parseContainers("Containers")
@@ -76,7 +76,7 @@ func (o *object) parseTerminatingStatus() {
 		if slices.ContainsFunc(pod.Status.ContainerStatuses, func(s corev1.ContainerStatus) bool { return s.State.Waiting == nil || s.RestartCount > 0 }) {
 			pod.Status.Phase = corev1.PodRunning
 		}
-		pod.DeletionGracePeriodSeconds = ptr.To(int64(o.parseInt32(strings.TrimSuffix(o.top.value("Termination Grace Period"), "s"))))
+		pod.DeletionGracePeriodSeconds = new(int64(o.parseInt32(strings.TrimSuffix(o.top.value("Termination Grace Period"), "s"))))
 	}
 }
 
@@ -89,7 +89,7 @@ func (o *object) inferPodFields(now time.Time) {
 		if now.IsZero() { // it is terminating in any case; the latest time in the text is the best estimate
 			at = o.latestTime
 		}
-		pod.DeletionTimestamp = ptr.To(metav1.NewTime(at))
+		pod.DeletionTimestamp = new(metav1.NewTime(at))
 	}
 	var latest *event
 	for i, e := range o.events {
@@ -161,7 +161,7 @@ func (o *object) parseVolumes(s section) []corev1.Volume {
 		case "EmptyDir":
 			v.EmptyDir = &corev1.EmptyDirVolumeSource{Medium: corev1.StorageMedium(source.value("Medium"))}
 			if limit := source.value("SizeLimit"); limit != "" {
-				v.EmptyDir.SizeLimit = ptr.To(o.parseQuantityOrFail(limit))
+				v.EmptyDir.SizeLimit = new(o.parseQuantityOrFail(limit))
 			}
 		case "HostPath":
 			v.HostPath = &corev1.HostPathVolumeSource{Path: source.value("Path")}

@@ -61,7 +61,7 @@ func TestDiffAppliesAtItsOwnLine(t *testing.T) {
 	for i := range *scenes {
 		random := rand.New(rand.NewPCG(*seed, uint64(i)))
 		var lines []string
-		for _, key := range strings.Split("abcdefgh"[:1+random.IntN(8)], "") {
+		for key := range strings.SplitSeq("abcdefgh"[:1+random.IntN(8)], "") {
 			lines = append(lines, key+pick(random, ": true\n", ": true\n", ": 30s\n"))
 		}
 		block := strings.Join(slices.Insert(lines, random.IntN(len(lines)+1), limit), "")

@@ -1,6 +1,7 @@
 package repo
 
 import (
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -55,9 +56,7 @@ func withValue(tree any, path []string, value any) any {
 	name, isItem := yamledit.ItemName(path[0])
 	if !isItem {
 		fields := document{}
-		for key, below := range revision.MapAt(tree) {
-			fields[key] = below
-		}
+		maps.Copy(fields, revision.MapAt(tree))
 		fields[path[0]] = withValue(fields[path[0]], path[1:], value)
 		return fields
 	}

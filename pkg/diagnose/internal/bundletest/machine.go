@@ -3,6 +3,7 @@ package bundletest
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 	"time"
@@ -55,9 +56,7 @@ func OnMachine(rows []CPURow, config map[string]any, sharedPool string, entries 
 		}
 		b.Files["nodes/n1/lscpu.txt"] = table
 		settings := map[string]any{"cpuManagerPolicy": "static", "reservedSystemCPUs": "0", "memoryManagerPolicy": "None", "topologyManagerPolicy": "none", "topologyManagerScope": "container"}
-		for k, v := range config {
-			settings[k] = v
-		}
+		maps.Copy(settings, config)
 		configz, _ := json.Marshal(map[string]any{"kubeletconfig": settings})
 		b.Files["nodes/n1/configz.json"] = string(configz)
 		state, _ := json.Marshal(map[string]any{"policyName": "static", "defaultCpuSet": sharedPool, "entries": entries})

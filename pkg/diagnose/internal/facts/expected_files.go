@@ -23,8 +23,7 @@ func (n *Node) ScaledPeriod(cpuMax cgroup.CPUMax) (report.Evidence, bool) {
 	if err != nil {
 		return report.Evidence{}, false
 	}
-	for i := len(log.Notes) - 1; i >= 0; i-- {
-		note := log.Notes[i]
+	for _, note := range slices.Backward(log.Notes) {
 		if period, quota, ok := note.ScaledPeriod(); ok && period == cpuMax.Period && quota == cpuMax.Quota {
 			e := report.Evidence{Source: "kernel:log", Field: fmt.Sprintf("line %d", note.Line), Value: check.Clip(note.Text),
 				Means: "the kernel doubled the period and the quota, so cpu.max differs from what the kubelet set; the limit in CPUs is unchanged"}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -117,9 +118,7 @@ func (s scene) snapshot(t *testing.T) *snapshot.Snapshot {
 		s.metadata, s.spec, s.ports, cmp.Or(s.resources, burstable), s.status, map[bool]string{true: "True", false: "False"}[s.ready])
 	node := fmt.Sprintf(`{metadata: {name: "n", labels: {%s}}, status: {allocatable: {cpu: 8, memory: %s}, nodeInfo: {kubeletVersion: v1.37.0}}}`, s.nodeLabels, cmp.Or(s.nodeMemory, "8Gi"))
 	lists := map[string]string{"limitranges": "", "resourcequotas": ""}
-	for name, items := range s.lists {
-		lists[name] = items
-	}
+	maps.Copy(lists, s.lists)
 	lists["pods"] = pod + "," + lists["pods"]
 	lists["nodes"] = node + "," + lists["nodes"]
 	if s.noNodes {

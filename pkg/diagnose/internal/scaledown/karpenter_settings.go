@@ -45,7 +45,7 @@ func (c *Cluster) FeatureGate(name string) (on bool, proof report.Evidence, know
 
 // isGateEnabled reports whether a gate is on in a list such as a=true,b=false.
 func isGateEnabled(list, name string) bool {
-	for _, part := range strings.Split(list, ",") {
+	for part := range strings.SplitSeq(list, ",") {
 		if key, value, _ := strings.Cut(strings.TrimSpace(part), "="); key == name {
 			return strings.EqualFold(value, "true")
 		}

@@ -63,7 +63,7 @@ func TestRepairQueued(t *testing.T) {
 	}
 	static := func(limit string) func(*karpenter.NodePool) {
 		return func(p *karpenter.NodePool) {
-			p.Spec.Replicas = ptr(int64(1))
+			p.Spec.Replicas = new(int64(1))
 			p.Spec.Limits = corev1.ResourceList{"nodes": resource.MustParse(limit)}
 		}
 	}
@@ -164,7 +164,7 @@ func TestNotInitializedSince115(t *testing.T) {
 func TestStaticDriftAtLimit(t *testing.T) {
 	pool := func(limit string) *world {
 		return edited(with(karpenter.ConditionDrifted, "True", "NodePoolDrifted", "", time.Hour)).edit(func(p *karpenter.NodePool) {
-			p.Spec.Replicas = ptr(int64(1))
+			p.Spec.Replicas = new(int64(1))
 			p.Spec.Limits = corev1.ResourceList{"nodes": resource.MustParse(limit)}
 		})
 	}

@@ -49,8 +49,7 @@ func (n *Node) findStartFaults() []StartFault {
 	if n.Name == "" {
 		return nil
 	}
-	var fields *kubeletconfig.FieldsError
-	if errors.As(n.ConfigErr, &fields) {
+	if fields, ok := errors.AsType[*kubeletconfig.FieldsError](n.ConfigErr); ok {
 		return fieldFaults(fields)
 	}
 	if n.ConfigErr != nil || len(n.SettingsNotes().Unknown) > 0 {

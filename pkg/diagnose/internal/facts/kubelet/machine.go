@@ -50,7 +50,7 @@ func (n *Node) IsolatedCPUs() (cpuset.Set, report.Evidence, bool) {
 // parseIsolcpus parses the last isolcpus=[flag,…]list of a kernel command line. Flags other than domain do not affect load balancing
 // (kernel-parameters.txt).
 func parseIsolcpus(cmdline string) (set cpuset.Set, text string, ok bool) {
-	for _, word := range strings.Fields(cmdline) {
+	for word := range strings.FieldsSeq(cmdline) {
 		list, found := strings.CutPrefix(word, "isolcpus=")
 		if !found {
 			continue

@@ -8,7 +8,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/utils/ptr"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
@@ -114,7 +113,7 @@ func TestContainerThatIsDown(t *testing.T) {
 	withReplica := func(owner string) *bundletest.Bundle {
 		b := running(t)
 		b.Processes("app", process{Name: "java", Command: "java -Xmx512m", AnonMiB: 50})
-		b.Pod().OwnerReferences = []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: "web-1", Controller: ptr.To(true)}}
+		b.Pod().OwnerReferences = []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: "web-1", Controller: new(true)}}
 		b.Pods = append(b.Pods, *b.Pod().DeepCopy())
 		b.Pods[1].OwnerReferences[0].Name = owner
 		b.Pod().Name = "down"

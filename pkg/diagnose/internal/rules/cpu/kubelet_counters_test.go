@@ -2,6 +2,7 @@ package cpu
 
 import (
 	"fmt"
+	"maps"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -90,13 +91,9 @@ func countersFamily() bundletest.Family {
 		}, Want: nil},
 		{Name: "cgroups were read as well", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
 			files := map[string]string{}
-			for name, text := range b.Files {
-				files[name] = text
-			}
+			maps.Copy(files, b.Files)
 			metrics([4]float64{1000, 9, 2, 5000}, none)(b)
-			for name, text := range files {
-				b.Files[name] = text
-			}
+			maps.Copy(b.Files, files)
 		}, Want: []string{"cpu-quota-throttled@app proven"}},
 	}}
 }

@@ -2,6 +2,7 @@ package memory
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
@@ -32,8 +33,8 @@ func oomGroupKill(pod *facts.Pod) []check.Finding {
 		fmt.Sprintf("memory.oom.group killed all processes of a container together: %s in %s, counted as %s.", check.Plural(groups, "group kill"), check.Plural(ooms, "OOM"), check.Plural(kills, "kill")),
 		eventsEvidence(pod.Node, e.Slice, false, "the pod's cgroup", "oom_group_kill", "oom_kill", "oom")...)
 	f.Arithmetic = killArithmetic(e)
-	for i := len(e.kills) - 1; i >= 0; i-- {
-		if k := e.kills[i]; k.GroupKill != "" {
+	for _, k := range slices.Backward(e.kills) {
+		if k.GroupKill != "" {
 			f.Because = append(f.Because, killEvidence(k, fmt.Sprintf("the latest group kill in the kernel log: %s killed", check.Plural(len(k.Victims), "process"))))
 			break
 		}

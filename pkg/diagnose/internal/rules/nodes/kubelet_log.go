@@ -237,11 +237,11 @@ func (r *logReader) readHealth(text, line string) {
 // not also blame the container runtime.
 func (r *logReader) readNotReadyCause(text, line string) {
 	for _, phrase := range notReadyPhrases {
-		i := strings.Index(text, phrase)
-		if i < 0 {
+		_, after, ok := strings.Cut(text, phrase)
+		if !ok {
 			continue
 		}
-		message := extractConditionMessage(text[i+len(phrase):])
+		message := extractConditionMessage(after)
 		if message == "" {
 			return
 		}

@@ -235,8 +235,7 @@ func nodeGone(pod *facts.Pod) bool {
 		return false
 	}
 	nodes, err := pod.Snap.Nodes()
-	var gap *snapshot.GapError
-	if errors.As(cmp.Or(err, pod.Snap.Partial("cluster/nodes.json")), &gap) {
+	if gap, ok := errors.AsType[*snapshot.GapError](cmp.Or(err, pod.Snap.Partial("cluster/nodes.json"))); ok {
 		return gap.Reason == snapshot.ReasonNotFound
 	}
 	return err == nil && len(nodes) > 0
