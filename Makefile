@@ -118,8 +118,11 @@ vet:
 plaingo:
 	$(GO) run ./hack/plaingo
 
+# Clusters still return deprecated fields, and the replay is also compiled with the libraries of old kubelets.
+staticcheck: STILL_NEEDED := (k8s.io/api/core/v1\.[A-Za-z.)]+|Quantity\)\.DeepCopy|validation\.IsQualifiedName)
 staticcheck:
-	$(GO) run $(STATICCHECK) -checks inherit,SA9003 ./...
+	out=$$($(GO) run $(STATICCHECK) -checks inherit,SA9003 -fail all,-SA1019 ./...); status=$$?; \
+		! printf '%s' "$$out" | grep -vE '$(STILL_NEEDED) is deprecated' && exit $$status
 
 # Git stops looking for renames when many files have changed, and a moved file would then count as new.
 golangci-lint:

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"k8s.io/apimachinery/pkg/util/validation"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 
 	"github.com/noderes/kubectl-noderes/pkg/tables/support"
 )
@@ -229,7 +229,7 @@ func minimum(text string) (int64, error) {
 func (s *Settings) addGPULimit(text string) error {
 	kind, limits, _ := strings.Cut(text, ":")
 	least, err := minimum(limits)
-	if err != nil || len(validation.IsValidLabelValue(kind)) > 0 {
+	if err != nil || len(content.IsLabelValue(kind)) > 0 {
 		return strconv.ErrSyntax
 	}
 	if s.MinGPUs == nil {

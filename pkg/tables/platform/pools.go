@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/util/validation"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 )
 
 // PoolLabels are those in which providers name the pool of a node.
@@ -32,7 +32,7 @@ func PoolSelector(node *corev1.Node) string {
 		return AllLinuxNodes
 	}
 	for _, key := range poolSelectorKeys {
-		if name := node.Labels[key]; name != "" && len(validation.IsValidLabelValue(name)) == 0 {
+		if name := node.Labels[key]; name != "" && len(content.IsLabelValue(name)) == 0 {
 			return key + "=" + name
 		}
 	}

@@ -122,7 +122,7 @@ func StopOldLoop(pod *facts.Pod) (check.Remedy, bool) {
 	}
 	r := check.Remedy{
 		Summary: "Stop the old ReplicaSet. With this strategy, the Deployment scales down its replicas that are not Ready.",
-		Short:   "stop the old ReplicaSet", Steps: rollingUpdatePatch(owner.Object, intstr.FromInt32(0), intstr.FromInt(down)), RolloutChecked: true,
+		Short:   "stop the old ReplicaSet", Steps: rollingUpdatePatch(owner.Object, intstr.FromInt32(0), intstr.FromInt32(int32(down))), RolloutChecked: true,
 		Check: notChecked(report.NotSimulated, "The kubelets were not asked about the pods of the present template."),
 	}
 	rest := unfinishedReplicas(pod)

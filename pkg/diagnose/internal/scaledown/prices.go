@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/util/validation"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
@@ -239,7 +239,7 @@ func pricesByZone(cluster *disruption.Cluster, nodes []*disruption.Node) map[str
 
 // isLabelValue reports whether text is a valid, non-empty label value. That keeps separators, quotes and formulas out of the price file.
 func isLabelValue(text string) bool {
-	return text != "" && len(validation.IsValidLabelValue(text)) == 0
+	return text != "" && len(content.IsLabelValue(text)) == 0
 }
 
 // PriceFileIfNeeded returns the [PriceFile] if size includes a node without a price, and "" otherwise.
