@@ -252,6 +252,7 @@ conformance: build conformance-build
 conformance-build:
 	cd test/kubelet/1.37 && $(GO) build -o ../../../bin/conformance .
 
+# Kubelet 1.36 was released with Go 1.26, and one of its errors quotes that version's JSON decoder.
 ## conformance-all: compare it with the other supported KUBELETS
 conformance-all:
 	@for version in $$(echo '$(KUBELETS)' | tr , ' '); do \
@@ -261,7 +262,8 @@ conformance-all:
 		1.33) module=older flags= ;; \
 		*) module=$$version flags= ;; \
 		esac; \
-		(cd test/kubelet/$$module && $(GO) run $$flags . -n $(SCENARIOS) -seed $(SEED)) || exit 1; \
+		experiment=; [ $$version != 1.36 ] || experiment=GOEXPERIMENT=nojsonv2; \
+		(cd test/kubelet/$$module && env $$experiment $(GO) run $$flags . -n $(SCENARIOS) -seed $(SEED)) || exit 1; \
 	done
 
 ## conformance-karpenter: compare the replay with the code of Karpenter 1.16, and the budgets of 2,000 wishes and fixes
