@@ -99,14 +99,17 @@ func (p plugin) expect(arguments, want string) error {
 // example matches a console block with its output, or an indented command.
 var example = regexp.MustCompile("(?ms)^```console\n\\$ kubectl noderes ([^\n]*)\n(.*?)^```$|^    kubectl noderes ([^\n]*)$")
 
+// command matches the start of each command, so that an example in another layout is not silently left out.
+var command = regexp.MustCompile(`(?m)^[$ ]* kubectl noderes `)
+
 func (p plugin) checkReadme() error {
 	readme, err := os.ReadFile("README.md")
 	if err != nil {
 		return err
 	}
 	examples := example.FindAllStringSubmatch(string(readme), -1)
-	if len(examples) < 12 {
-		return fmt.Errorf("only %d examples were found in the README", len(examples))
+	if commands := len(command.FindAll(readme, -1)); commands == 0 || len(examples) != commands {
+		return fmt.Errorf("%d of the README's %d commands were found as examples", len(examples), commands)
 	}
 	for _, match := range examples {
 		err = errors.Join(err, p.expect(match[1]+match[3], match[2]))
