@@ -43,7 +43,7 @@ func EmptyDirNamedAsData(pod *corev1.Pod) string {
 	return ""
 }
 
-// DataDirOf returns a volume in which a pod keeps data on its node's disk, or nil. That is an emptyDir of a StatefulSet or a known
+// DataDirOf returns a volume in which a pod keeps data on its node, or nil. That is an emptyDir of a StatefulSet or a known
 // database, or else a writable hostPath. Sockets, logs and caches are no data, and neither are the files of daemons and Jobs.
 func DataDirOf(pod *corev1.Pod) (hostPath *corev1.Volume) {
 	hasFiles := pod.Status.Phase != corev1.PodPending && pod.DeletionTimestamp == nil
@@ -54,7 +54,7 @@ func DataDirOf(pod *corev1.Pod) (hostPath *corev1.Volume) {
 	}
 	for i := range pod.Spec.Volumes {
 		volume := &pod.Spec.Volumes[i]
-		if isOnDisk := volume.EmptyDir != nil && volume.EmptyDir.Medium == corev1.StorageMediumDefault; isOnDisk && isStore(pod, volume.Name) {
+		if mayHoldData(pod, volume.EmptyDir) && isStore(pod, volume.Name) {
 			return volume
 		}
 		if hostPath == nil && isHostDirectory(*volume) && holdsHostData(pod, volume) {
@@ -62,6 +62,11 @@ func DataDirOf(pod *corev1.Pod) (hostPath *corev1.Volume) {
 		}
 	}
 	return hostPath
+}
+
+// mayHoldData counts an emptyDir in memory only for a known database. Other pods keep secrets and shared buffers there.
+func mayHoldData(pod *corev1.Pod, dir *corev1.EmptyDirVolumeSource) bool {
+	return dir != nil && (dir.Medium == corev1.StorageMediumDefault || runsOneOf(databases, pod.Spec.Containers...))
 }
 
 // whyEvictionLosesData names the data directory that any eviction of a pod deletes, if it has one.
@@ -76,6 +81,9 @@ func whyEvictionLosesData(pod *corev1.Pod) (why string, isLost bool) {
 // isStore reports whether a volume is the data directory of a StatefulSet or a known database.
 func isStore(pod *corev1.Pod, volume string) bool {
 	mounts := mountsOf(pod, volume)
+	if slices.ContainsFunc(mounts, mount.isDataOfDatabase) && !mounts.includeTmp() { // whatever the volume is called
+		return true
+	}
 	if mounts.areReadOnly() || mounts.areScratch() || isScratch(volume) {
 		return false
 	}
@@ -87,7 +95,8 @@ func isStore(pod *corev1.Pod, volume string) bool {
 	return isStateful || runsOneOf(databases, pod.Spec.Containers...)
 }
 
-// holdsHostData needs a name that suggests data if the input lacks the mounts, or if the hostPath is in /opt, where software is installed.
+// holdsHostData needs a name that suggests data if the input lacks the mounts. Software is installed in /opt, so a hostPath there needs such
+// a name too, or a StatefulSet.
 func holdsHostData(pod *corev1.Pod, volume *corev1.Volume) bool {
 	mounts := mountsOf(pod, volume.Name)
 	if slices.ContainsFunc(mounts, mount.isHomeOfDatabase) && isStore(pod, volume.Name) { // wherever it is on the node
@@ -101,7 +110,8 @@ func holdsHostData(pod *corev1.Pod, volume *corev1.Volume) bool {
 		return true
 	}
 	isMounted := slices.ContainsFunc(mounts, func(m mount) bool { return m.MountPath != "" })
-	return isMounted && !strings.HasPrefix(directory, "/opt/")
+	mayBeSoftware := strings.HasPrefix(directory, "/opt/") && controllerKind(pod) != workload.StatefulSet.Kind
+	return isMounted && !mayBeSoftware
 }
 
 var (
@@ -109,7 +119,9 @@ var (
 		"PostgreSQL", "MySQL", "MariaDB", "MongoDB", "SQL Server", "ClickHouse", "CockroachDB", "etcd", "Cassandra", "Elasticsearch",
 		"OpenSearch", "Solr", "Neo4j", "MinIO", "Kafka", "ZooKeeper", "RabbitMQ", "Prometheus",
 	}
-	caches = []program.Name{"Memcached", "Varnish", "Squid"}
+	// logStores call their data logs.
+	logStores = []program.Name{"Kafka", "ZooKeeper"}
+	caches    = []program.Name{"Memcached", "Varnish", "Squid"}
 )
 
 func runsOneOf(names []program.Name, containers ...corev1.Container) bool {
@@ -170,6 +182,17 @@ func (m mount) isHomeOfDatabase() bool {
 	return isHome && !m.ReadOnly && runsOneOf(databases, *m.container)
 }
 
+// isDataOfDatabase reports whether the path alone shows that a known database keeps its data there.
+func (m mount) isDataOfDatabase() bool {
+	if !m.isHomeOfDatabase() {
+		return false
+	}
+	if runsOneOf(logStores, *m.container) {
+		return !isScratch(strings.ReplaceAll(m.MountPath, "log", "data")) && !strings.HasPrefix(m.MountPath, "/var/log/")
+	}
+	return m.suggestsData() && !isScratch(m.MountPath)
+}
+
 type mounts []mount
 
 func mountsOf(pod *corev1.Pod, volume string) (found mounts) {
@@ -189,9 +212,13 @@ func (m mounts) areReadOnly() bool {
 	return len(m) > 0 && !slices.ContainsFunc(m, func(one mount) bool { return !one.ReadOnly })
 }
 
-// areScratch holds if every mount is at such a path, or if one is /tmp. Some charts put all their scratch directories into one volume.
+// includeTmp finds the one volume into which some charts put all their scratch directories.
+func (m mounts) includeTmp() bool {
+	return slices.ContainsFunc(m, func(one mount) bool { return one.MountPath == "/tmp" })
+}
+
+// areScratch holds if every mount is at such a path, or if one is /tmp.
 func (m mounts) areScratch() bool {
-	isTemporary := func(one mount) bool { return one.MountPath == "/tmp" }
 	mayBeData := func(one mount) bool { return !isScratch(one.MountPath) }
-	return slices.ContainsFunc(m, isTemporary) || (len(m) > 0 && !slices.ContainsFunc(m, mayBeData))
+	return m.includeTmp() || (len(m) > 0 && !slices.ContainsFunc(m, mayBeData))
 }
