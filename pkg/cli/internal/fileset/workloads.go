@@ -40,7 +40,7 @@ func WhyUnread(path string, data []byte) string {
 			return "Helm values, which need their chart"
 		}
 		return ""
-	case NeedsRendering(path) || templateAction().Match(data):
+	case NeedsRendering(path) || (templateAction().Match(data) && !hasSyntaxError(data)):
 		return "a template, which must be rendered first"
 	}
 	if err := safeyaml.CheckSyntax(data); err != nil {
@@ -73,9 +73,29 @@ func IsBroken(path string, data []byte) bool {
 
 // hasSyntaxError reports whether a text is neither YAML nor a template of it.
 func hasSyntaxError(data []byte) bool {
-	isTemplate := templateAction().Match(quotedText().ReplaceAll(data, nil)) || bytes.Contains(data, []byte("<%"))
+	isTemplate := templateAction().Match(quotedText().ReplaceAll(withoutBlockScalars(data), nil)) || bytes.Contains(data, []byte("<%"))
 	return !isTemplate && safeyaml.CheckSyntax(data) != nil
 }
 
 // quotedText matches comments, and the strings of one line. What looks like an action in those cannot be why a file does not parse.
 var quotedText = lazyregexp.New(`(?m)^\s*#.*|"[^"{\n]*(?:\{+[^"{}\n]*\}+[^"{\n]*)*"|'[^'\n]*'`)
+
+// blockScalarStart matches the line that begins a block scalar, and captures what stands before its key.
+var blockScalarStart = lazyregexp.New(`^( *(?:- +)*)[^\s#].*: +[|>][-+1-9]{0,2}\s*$`)
+
+// withoutBlockScalars removes the strings of several lines, in which manifests hold the templates of Vault or Prometheus.
+func withoutBlockScalars(data []byte) (rest []byte) {
+	keyIndent := -1
+	for line := range bytes.Lines(data) {
+		indent := len(line) - len(bytes.TrimLeft(line, " "))
+		if keyIndent >= 0 && (indent > keyIndent || len(bytes.TrimSpace(line)) == 0) {
+			continue
+		}
+		keyIndent = -1
+		if start := blockScalarStart().FindSubmatch(line); start != nil {
+			keyIndent = len(start[1])
+		}
+		rest = append(rest, line...)
+	}
+	return rest
+}
