@@ -107,7 +107,11 @@ func (s *splitter) read(line string) {
 		s.flush()
 		s.quotes = quotes
 	}
-	content = s.splitAtHTMLTags(content)
+	s.readUnfenced(s.splitAtHTMLTags(content))
+}
+
+// readUnfenced adds a line outside a code fence, and opens the fence that it begins.
+func (s *splitter) readUnfenced(content string) {
 	var at []int
 	if strings.ContainsAny(content, "`~{<") {
 		at = fenceMark().FindStringIndex(content)
@@ -169,8 +173,8 @@ func (s *splitter) addFenced(line string, opening bool) {
 	const maxFenceIndent = 3             // CommonMark
 	if strings.TrimSpace(before) == "" { // a mark that starts the line closes the fence, unless it is indented as content
 		closes = closes && len(before) <= maxFenceIndent
-	} else if !opening && s.fence != endOfPre { // a mark after other text closes the fence only at the end of the line
-		closes = closes && strings.Trim(after, "` ") == ""
+	} else if !opening && s.fence != endOfPre { // a mark after other text closes the fence only at the end of the line or of a word
+		closes = closes && (strings.Trim(after, "` ") == "" || endsWord(before, after))
 	}
 	if closes {
 		line = before
@@ -179,10 +183,20 @@ func (s *splitter) addFenced(line string, opening bool) {
 		line = html.UnescapeString(strings.TrimSuffix(line, "</code>"))
 	}
 	s.add(line)
-	if closes {
-		s.flush()
-		s.fence = ""
+	if !closes {
+		return
 	}
+	s.flush()
+	s.fence = ""
+	if !opening && endsWord(before, after) && fenceMark().MatchString(after) { // a chat's message goes on with another block
+		s.readUnfenced(after)
+	}
+}
+
+// endsWord reports whether a mark between two texts touches the first, and is followed by a sentence.
+func endsWord(before, after string) bool {
+	touches := before != "" && !strings.HasSuffix(before, " ")
+	return touches && after != "" && strings.ContainsAny(after[:1], " .,?!")
 }
 
 // cutQuotes removes up to limit leading ">" quote marks from a line, and returns how many it removed. The space after the last one stays,

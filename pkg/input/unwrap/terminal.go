@@ -62,8 +62,11 @@ func startsPrompt(lines []string, i int) bool {
 	return promptStatus().MatchString(line) || (beginsParagraph && !isPlainShell && directoryFirst().MatchString(line))
 }
 
+// clientFiles are the source files of client-go that log for discovery, requests, credentials, warnings and the streams of kubectl exec.
+const clientFiles = `memcache|cached_discovery|request|round_trippers|loader|client_config|gcp|azure|cert_rotation|warnings|websocket|v[1-5]|portforward`
+
 // clientLog matches what kubectl's libraries log to standard error, in the format of a kubelet's log.
-var clientLog = lazyregexp.New(`^[IWE][0-9]{4} [0-9:.]{8,20} +[0-9]+ (?:memcache|cached_discovery|request|loader|gcp)\.go:[0-9]+\] `)
+var clientLog = lazyregexp.New(`^[IWE][0-9]{4} [0-9:.]{8,20} +[0-9]+ (?:` + clientFiles + `)\.go:[0-9]+\] `)
 
 // IsClientLog reports whether a text starts with a line that kubectl has logged beside its output.
 func IsClientLog(text []byte) bool {

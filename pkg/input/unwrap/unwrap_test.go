@@ -57,6 +57,13 @@ func TestSeveralBlocks(t *testing.T) {
 	}
 }
 
+func TestTwoBlocksOfAChatShareALine(t *testing.T) {
+	got, err := Parse([]byte("it was ```resources:\n  a: 1``` and is now ```resources:\n  a: 2```, why?\n"), parseValues)
+	if diff := cmp.Diff([]values{{"resources": values{"a": 1.0}}, {"resources": values{"a": 2.0}}}, got); err != nil || diff != "" {
+		t.Error(err, diff)
+	}
+}
+
 // The lines before a wrapped value are valid YAML, but not the whole.
 func TestWrappedLineDoesNotSplitABlock(t *testing.T) {
 	if got, err := Parse([]byte("```\nresources:\n  note: a long\nText that was wrapped\n  limits: {}\n```\n"), parseValues); err == nil {

@@ -37,6 +37,7 @@ var Layers = [][]Wrapper{
 		around("prompt in a frame", "╭─ ~/infra main\n╰─❯ cat input\n", "╭─ ~/infra main\n"),
 		around("Git Bash", "dev@laptop MINGW64 ~/infra (main)\n$ cat input\n", "\ndev@laptop MINGW64 ~/infra (main)\n$\n"),
 		around("log of kubectl", "E0104 10:00:01.123456    4242 memcache.go:287] couldn't get resource list for metrics.k8s.io/v1beta1\n", ""),
+		around("warning of kubectl", "W0104 10:00:01.123456    4242 warnings.go:70] Use tokens from the TokenRequest API instead\n", ""),
 		around("PowerShell", `PS C:\Users\dev> kubectl get pod api`+"\n", ""),
 	},
 	{
@@ -46,6 +47,7 @@ var Layers = [][]Wrapper{
 		around("fence with a blank line", "```console\n", "\n```\n"),
 		around("Jira", "{code:yaml}\n", "{code}\n"),
 		{"Slack", func(text string) string { return "```" + strings.TrimSuffix(text, "\n") + "```\n" }},
+		{"Slack with a question", func(text string) string { return "```" + strings.TrimSuffix(text, "\n") + "``` any idea?\n" }},
 		{"pre", func(text string) string { return "<pre><code>" + html.EscapeString(text) + "</code></pre>\n" }},
 	},
 	{around("details", "<details>\n<summary>Output</summary>\n\n", "\n</details>\n")},
