@@ -42,7 +42,10 @@ func limitKeepsPodsPending(p *Pool) []check.Finding {
 	f.Headline = headline
 	f.Reason = scaledown.ReasonPodsPending
 	f.Key = strings.Join(hold.Resources(), ",")
-	f.Figures = []report.Figure{report.FigureCause.Row(usage + ", which leaves no room for another node"), {Name: "pending", Label: screen.Pods, Text: "of " + workloads(hold.Pods)}}
+	f.Figures = []report.Figure{
+		report.FigureCause.Row(usage + ", which leaves no room for another node"),
+		{Name: "pending", Label: screen.Pods, Text: "the limit affects " + workloads(hold.Pods)},
+	}
 	f.Remedies = []check.Remedy{hold.Fix()}
 	return []check.Finding{f}
 }

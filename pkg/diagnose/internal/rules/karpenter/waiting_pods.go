@@ -8,6 +8,8 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/rollout"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/supply"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -15,14 +17,17 @@ import (
 )
 
 // WaitingRows returns the rows about the Pending pods that wait for the named NodePool, whatever their obstacle, and one of those pods that
-// has a known obstacle, or nil. It leaves out the pods that lead names already.
+// has a known obstacle, or nil. It leaves out the pods that lead names already, and those whose template has been replaced.
 func (c *Cluster) WaitingRows(name string, lead check.Finding) (rows []report.Figure, held *corev1.Pod) {
 	p := c.poolOf(c.Karpenter.Pools[name])
 	named := map[*corev1.Pod]bool{}
 	for _, pod := range p.podsNamedBy(lead) {
 		named[pod] = true
 	}
-	waiting := slices.DeleteFunc(slices.Clone(p.waitingPods()), func(pod *corev1.Pod) bool { return named[pod] })
+	noNode := &facts.Node{Snap: p.Snap, At: p.Cluster.At}
+	waiting := slices.DeleteFunc(slices.Clone(p.waitingPods()), func(pod *corev1.Pod) bool {
+		return named[pod] || rollout.SuccessionOf(facts.NewPodWithoutCgroups(noNode, pod)) != nil
+	})
 	if i := slices.IndexFunc(waiting, func(pod *corev1.Pod) bool { return !p.fitOf(pod).OK() }); i >= 0 {
 		held = waiting[i]
 	}

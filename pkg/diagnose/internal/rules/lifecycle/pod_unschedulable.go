@@ -9,6 +9,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/rollout"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
@@ -95,7 +96,7 @@ func podUnschedulable(pod *facts.Pod, w Wait) check.Finding {
 	if w.cause == notScheduled {
 		return noSchedulerFinding(pod, w)
 	}
-	if next := successionOf(pod); next != nil {
+	if next := rollout.SuccessionOf(pod); next != nil {
 		return w.supersededFinding(pod, w.Code, next)
 	}
 	return withIdleRequests(pod, w, podUnschedulableAs(pod, w, w.Code))

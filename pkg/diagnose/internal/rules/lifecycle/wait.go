@@ -15,6 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/rollout"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/supply"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
@@ -266,8 +267,8 @@ func (w Wait) Finding(pod *facts.Pod, code report.Code) check.Finding {
 	switch {
 	case w.Code == report.ContainerNotCreated && w.message != "":
 		f = containerNotCreatedAs(pod, w, code)
-	case w.Code == report.PodUnschedulable && w.cause == "" && successionOf(pod) != nil:
-		return w.supersededFinding(pod, code, successionOf(pod))
+	case w.Code == report.PodUnschedulable && w.cause == "" && rollout.SuccessionOf(pod) != nil:
+		return w.supersededFinding(pod, code, rollout.SuccessionOf(pod))
 	case w.scaleUpMessage != "":
 		return w.waitingForNewNodeFinding(pod, code)
 	case w.Code == report.PodUnschedulable && len(parseFailures(w.message).list) > 0:
