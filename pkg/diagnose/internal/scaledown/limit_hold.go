@@ -43,12 +43,12 @@ func LimitHoldOf(s *snapshot.Snapshot, pool *karpenter.NodePool, at time.Time) *
 	hold := &LimitHold{Pool: pool}
 	var added []*corev1.Node
 	var newest podfit.Host
-	_, claimsErr := s.CustomList("nodeclaims.karpenter.sh")
+	lacksClaims := areClaimsUnread(s)
 	for _, pod := range supply.PodsWaitingFor(s, pool.Name, at) {
 		wait := supply.WaitOf(s, pod, at)
 		fit, _ := wait.FitOf(pool.Name)
 		// The events of other pods may not have been read, so the NodeClaims decide whether a node is on its way.
-		mayGetNode := claimsErr != nil && wait.Event == nil && passing.Within(passing.Join, pod.CreationTimestamp.Time, at)
+		mayGetNode := lacksClaims && wait.Event == nil && passing.Within(passing.Join, pod.CreationTimestamp.Time, at)
 		if mayGetNode || fit.OK() || fit.Obstacles[0].Kind != supply.PoolLimit {
 			continue
 		}
@@ -70,6 +70,15 @@ func LimitHoldOf(s *snapshot.Snapshot, pool *karpenter.NodePool, at time.Time) *
 		return nil
 	}
 	return hold
+}
+
+// areClaimsUnread reads the list of NodeClaims once, and not for each NodePool.
+func areClaimsUnread(s *snapshot.Snapshot) bool {
+	type key struct{}
+	return s.Derived(key{}, func() any {
+		_, err := s.CustomList("nodeclaims.karpenter.sh")
+		return err != nil
+	}).(bool)
 }
 
 type limitHoldsKey struct{ at time.Time }
