@@ -35,6 +35,8 @@ func TestDataDirOf(t *testing.T) {
 		"data in a volume named tmp":      {"ReplicaSet", "postgres:17", "tmp", emptyDir, "mountPath: /var/lib/postgresql/data", true},
 		"Kafka's own messages":            {"StatefulSet", "bitnami/kafka", "logs", emptyDir, "mountPath: /opt/bitnami/kafka/logs", false},
 		"Kafka's configuration":           {"StatefulSet", "apache/kafka", "files", emptyDir, "mountPath: /var/lib/kafka/config", false},
+		"Kafka below /var/log":            {"StatefulSet", "apache/kafka", "files", emptyDir, "mountPath: /var/log/kafka/data", false},
+		"a database's scratch files":      {"StatefulSet", "postgres:17", "files", emptyDir, "mountPath: /opt/data}, {name: files, mountPath: /tmp", false},
 		"a Deployment":                    {"ReplicaSet", "redis:8", "data", emptyDir, "mountPath: /data", false},
 
 		"a writable hostPath":        {"ReplicaSet", "shop", "uploads", "hostPath: {path: /srv/uploads}", "mountPath: /uploads", true},
