@@ -185,6 +185,7 @@
 # Databases and search
 
 - name: PostgreSQL
+  keeps: Data
   verified: Run
   images: ["*postgres", "*postgresql", "*timescaledb", "*postgis", spilo]
   programs: [postgres, postmaster]
@@ -207,6 +208,7 @@
   cpu: {name: max_parallel_workers_per_gather, follows: Fixed, default: "2"}
 
 - name: MySQL
+  keeps: Data
   verified: Run
   source: docker-library/mysql issue 579
   images: ["*mysql", percona]
@@ -222,6 +224,7 @@
   atStart: {name: nofile, role: Connections, verified: Checked, form: Key, atCap: Waits, follows: OpenFiles, until: "8", count: 65536, how: "run 'ulimit -n VALUE' before the entrypoint"}
 
 - name: MariaDB
+  keeps: Data
   verified: Run
   runsOn: MySQL
   programs: [mariadbd]
@@ -229,6 +232,7 @@
   docs: https://mariadb.com/kb/en/innodb-system-variables/#innodb_buffer_pool_size
 
 - name: MongoDB
+  keeps: Data
   verified: Run
   images: ["*mongo", "*mongodb"]
   programs: [mongod]
@@ -240,6 +244,7 @@
   memory: {name: --wiredTigerCacheSizeGB, follows: Limit, default: half of the memory above 1Gi, share: 25}
 
 - name: SQL Server
+  keeps: Data
   programs: [sqlservr]
   images: [mssql/server, mssql]
   bounded: true
@@ -250,6 +255,7 @@
   memory: {name: MSSQL_MEMORY_LIMIT_MB, follows: Limit, default: 80%, since: "2022", share: 75}
 
 - name: ClickHouse
+  keeps: Data
   verified: Checked
   source: ServerSettings.cpp
   programs: [clickhouse-server, clickhouse]
@@ -261,6 +267,7 @@
   memory: {name: max_server_memory_usage, role: MemoryMax, atCap: Refuses, form: Key, unit: 1, follows: Limit, default: 90%, share: 75, risk: Queries that need more memory then fail.}
 
 - name: CockroachDB
+  keeps: Data
   verified: Checked
   source: cliflags/flags.go
   runsOn: Go
@@ -271,6 +278,7 @@
   memory: {name: --cache, role: CacheMax, programs: [cockroach], atCap: Evicts, unit: 1, suffix: MiB, share: 25}
 
 - name: etcd
+  keeps: Data
   verified: Run
   runsOn: Go
   programs: [etcd]
@@ -278,6 +286,7 @@
   docs: https://etcd.io/docs/latest/op-guide/hardware/
 
 - name: Cassandra
+  keeps: Data
   verified: Checked
   source: cassandra-env.sh and the official image's entrypoint
   runsOn: JVM
@@ -288,6 +297,7 @@
     risk: "With the CMS collector, also set HEAP_NEWSIZE, or Cassandra does not start."}
 
 - name: Elasticsearch
+  keeps: Data
   verified: Checked
   source: elasticsearch-env and Bitnami's libelasticsearch.sh
   runsOn: JVM
@@ -305,6 +315,7 @@
   memory: {name: -Xmx, follows: Limit, default: 50%, share: 50, maximum: 26Gi}
 
 - name: OpenSearch
+  keeps: Data
   verified: Checked
   source: opensearch-env, JvmOptionsParser.java and Bitnami's opensearch-env.sh
   runsOn: JVM
@@ -320,6 +331,7 @@
   memory: {name: -Xmx, follows: Fixed, default: 1g, share: 50, maximum: 26Gi}
 
 - name: Solr
+  keeps: Data
   verified: Checked
   source: solr.in.sh and Bitnami's solr-env.sh
   runsOn: JVM
@@ -330,6 +342,7 @@
   memory: {name: SOLR_HEAP, role: HeapMax, form: Variable, unit: 1, suffix: m, script: true, follows: Fixed, default: 512m}
 
 - name: Neo4j
+  keeps: Data
   runsOn: JVM
   images: [neo4j]
   docs: https://neo4j.com/docs/operations-manual/current/docker/configuration/
@@ -341,6 +354,7 @@
   memory: {name: NEO4J_server_memory_heap_max__size}
 
 - name: MinIO
+  keeps: Data
   verified: Run
   runsOn: Go
   programs: [minio]
@@ -383,6 +397,7 @@
   cpu: {name: --proactor_threads, role: Threads, follows: Limit}
 
 - name: Memcached
+  keeps: Cache
   verified: Run
   source: Bitnami's run.sh
   programs: [memcached]
@@ -397,6 +412,7 @@
   cpu: {name: --threads, follows: Fixed, default: "4"}
 
 - name: Varnish
+  keeps: Cache
   verified: Run
   source: docker-varnish-entrypoint
   programs: [varnishd, cache-main]
@@ -410,6 +426,7 @@
   memory: {name: "malloc,", label: -s malloc, aliases: ["-smalloc,"], role: CacheMax, atCap: Evicts, form: Joined, unit: 1, suffix: m, follows: Fixed, default: 100m, share: 50}
 
 - name: Squid
+  keeps: Cache
   verified: Run
   programs: [squid]
   images: [squid]
@@ -527,6 +544,7 @@
 # Brokers
 
 - name: Kafka
+  keeps: DataLogs
   verified: Checked
   source: kafka-server-start.sh
   runsOn: JVM
@@ -539,6 +557,7 @@
   memory: {name: -Xmx, follows: Fixed, default: 1G}
 
 - name: ZooKeeper
+  keeps: DataLogs
   verified: Checked
   source: zkEnv.sh, zkServer.sh and Bitnami's libzookeeper.sh
   runsOn: JVM
@@ -553,6 +572,7 @@
   memory: {name: ZK_SERVER_HEAP, role: HeapMax, form: Variable, unit: 1Mi, script: true, images: [zookeeper], follows: Fixed, default: "1000"}
 
 - name: RabbitMQ
+  keeps: Data
   verified: Run
   runsOn: Erlang VM
   programs: [rabbitmq-server, rabbit]
@@ -586,6 +606,7 @@
 # Logs and metrics
 
 - name: Prometheus
+  keeps: Data
   verified: Run
   runsOn: Go
   programs: [prometheus]

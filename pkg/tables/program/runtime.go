@@ -105,6 +105,8 @@ type Runtime struct {
 	Images []string `json:"images"`
 	// Language is set for a runtime that the name of an image is enough to assume.
 	Language bool `json:"language"`
+	// Keeps is empty if the program's files say nothing certain about data.
+	Keeps Files `json:"keeps"`
 	// Memory and CPU have no name if no setting sizes them, or for an application, if its runtime's does.
 	Memory Sizer `json:"memory"`
 	CPU    Sizer `json:"cpu"`

@@ -66,7 +66,7 @@ func DataDirOf(pod *corev1.Pod) (hostPath *corev1.Volume) {
 
 // mayHoldData counts an emptyDir in memory only for a known database. Other pods keep secrets and shared buffers there.
 func mayHoldData(pod *corev1.Pod, dir *corev1.EmptyDirVolumeSource) bool {
-	return dir != nil && (dir.Medium == corev1.StorageMediumDefault || runsOneOf(databases, pod.Spec.Containers...))
+	return dir != nil && (dir.Medium == corev1.StorageMediumDefault || runsDatabase(pod))
 }
 
 // whyEvictionLosesData names the data directory that any eviction of a pod deletes, if it has one.
@@ -91,8 +91,8 @@ func isStore(pod *corev1.Pod, volume string) bool {
 	if !isData {
 		return slices.ContainsFunc(mounts, mount.isHomeOfDatabase)
 	}
-	isStateful := controllerKind(pod) == workload.StatefulSet.Kind && !runsOneOf(caches, pod.Spec.Containers...)
-	return isStateful || runsOneOf(databases, pod.Spec.Containers...)
+	isStateful := controllerKind(pod) == workload.StatefulSet.Kind && !runsCache(pod)
+	return isStateful || runsDatabase(pod)
 }
 
 // holdsHostData needs a name that suggests data if the input lacks the mounts. Software is installed in /opt, so a hostPath there needs such
@@ -114,21 +114,12 @@ func holdsHostData(pod *corev1.Pod, volume *corev1.Volume) bool {
 	return isMounted && !mayBeSoftware
 }
 
-var (
-	databases = []program.Name{
-		"PostgreSQL", "MySQL", "MariaDB", "MongoDB", "SQL Server", "ClickHouse", "CockroachDB", "etcd", "Cassandra", "Elasticsearch",
-		"OpenSearch", "Solr", "Neo4j", "MinIO", "Kafka", "ZooKeeper", "RabbitMQ", "Prometheus",
-	}
-	// logStores call their data logs.
-	logStores = []program.Name{"Kafka", "ZooKeeper"}
-	caches    = []program.Name{"Memcached", "Varnish", "Squid"}
-)
+func runsDatabase(pod *corev1.Pod) bool {
+	return slices.ContainsFunc(pod.Spec.Containers, func(c corev1.Container) bool { return program.FilesOf(c.Image).AreData() })
+}
 
-func runsOneOf(names []program.Name, containers ...corev1.Container) bool {
-	return slices.ContainsFunc(containers, func(container corev1.Container) bool {
-		row, _ := program.OfImage(container.Image)
-		return slices.Contains(names, row.Name)
-	})
+func runsCache(pod *corev1.Pod) bool {
+	return slices.ContainsFunc(pod.Spec.Containers, func(c corev1.Container) bool { return program.FilesOf(c.Image) == program.Cache })
 }
 
 func suggestsData(volume string) bool {
@@ -179,7 +170,7 @@ func (m mount) suggestsData() bool { return !m.ReadOnly && suggestsData(path.Bas
 func (m mount) isHomeOfDatabase() bool {
 	isBelow := func(parent string) bool { return strings.HasPrefix(m.MountPath+"/", parent+"/") }
 	isHome := m.suggestsData() || slices.ContainsFunc([]string{"/var/lib", "/var/opt", "/bitnami", "/prometheus"}, isBelow)
-	return isHome && !m.ReadOnly && runsOneOf(databases, *m.container)
+	return isHome && !m.ReadOnly && program.FilesOf(m.container.Image).AreData()
 }
 
 // isDataOfDatabase reports whether the path alone shows that a known database keeps its data there.
@@ -187,7 +178,7 @@ func (m mount) isDataOfDatabase() bool {
 	if !m.isHomeOfDatabase() {
 		return false
 	}
-	if runsOneOf(logStores, *m.container) {
+	if program.FilesOf(m.container.Image) == program.DataLogs {
 		return !isScratch(strings.ReplaceAll(m.MountPath, "log", "data")) && !strings.HasPrefix(m.MountPath, "/var/log/")
 	}
 	return m.suggestsData() && !isScratch(m.MountPath)
