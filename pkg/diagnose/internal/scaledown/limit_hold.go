@@ -155,10 +155,7 @@ func (h *LimitHold) Usage() (text string, because []report.Evidence) {
 // Fix returns the fix that raises the limits enough for all of the pods. It has no command for a pool that is turned off.
 func (h *LimitHold) Fix() check.Remedy {
 	if supply.HasZeroLimit(h.Pool, slices.Collect(maps.Keys(h.Limits))) {
-		return check.Remedy{
-			Summary: fmt.Sprintf("A limit of 0 turns NodePool %s off. Move the pods to another pool, or raise spec.limits if that is not intended.", h.Pool.Name),
-			Short:   "use another NodePool",
-		}
+		return TurnedOffPoolFix(h.Pool.Name)
 	}
 	remedy := check.Remedy{
 		Summary:  fmt.Sprintf("Unless the cap is intended, raise spec.limits of %s to allow %s for %s.", h.Pool.Name, check.Plural(h.Nodes, "more node"), check.Plural(len(h.Pods), "Pending pod")),
@@ -170,4 +167,12 @@ func (h *LimitHold) Fix() check.Remedy {
 		remedy.Cautions = report.Warn(report.CautionPrecondition, "That may not be enough: "+h.doubt+".").And(remedy.Cautions)
 	}
 	return remedy
+}
+
+// TurnedOffPoolFix is the advice for a NodePool with a limit of 0. It has no command, because such a limit is usually intended.
+func TurnedOffPoolFix(pool string) check.Remedy {
+	return check.Remedy{
+		Summary: fmt.Sprintf("A limit of 0 turns NodePool %s off. Move the pods to another pool, or raise spec.limits if that is not intended.", pool),
+		Short:   "use another NodePool",
+	}
 }

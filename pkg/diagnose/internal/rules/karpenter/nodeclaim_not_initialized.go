@@ -220,12 +220,8 @@ func initializationFixes(node *disruption.Node, progress initialization) []check
 	if progress.wait != nil {
 		out = append(out, check.Remedy{Summary: progress.wait.Fix, Steps: listPodsOn(node)})
 	}
-	if len(out) == 0 {
-		out = append(out, check.Remedy{
-			Summary:  "If the node cannot recover, delete its NodeClaim.",
-			Steps:    change.Delete(change.NodeClaim(node.NodeClaim.Name)),
-			Cautions: report.Warn(report.CautionRestart, "The instance is terminated and the pods on it are evicted."),
-		})
+	if len(out) == 0 { // only the fix for a dead node deletes it, because that one checks its pods and its annotations
+		out = append(out, check.Next("Find out from the node's conditions and events why it does not initialize.", change.Describe(change.Node(node.Name()))))
 	}
 	return out
 }
