@@ -78,7 +78,7 @@ rules:
   resources: [resourceclaims]
   verbs: [list]
 - apiGroups: [metrics.k8s.io]
-  resources: [pods]
+  resources: [pods, nodes]
   verbs: [list]
 - apiGroups: [""]
   resources: [persistentvolumes, persistentvolumeclaims]

@@ -16,14 +16,30 @@ import (
 // granted is what a ClusterRole of the documentation grants, "verb resource".
 func granted(t *testing.T, file string) map[string]bool {
 	t.Helper()
+	return grantedBy(t, shippedRole(t, file))
+}
+
+func shippedRole(t *testing.T, file string) []byte {
+	t.Helper()
 	data, err := os.ReadFile("../../docs/rbac/" + file)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return grantedBy(t, data)
+	return data
 }
 
 func grantedBy(t *testing.T, data []byte) map[string]bool {
+	t.Helper()
+	rights := map[string]bool{}
+	for p := range permissionsIn(t, data) {
+		rights[p.verb+" "+p.resource] = true
+	}
+	return rights
+}
+
+type rolePermission struct{ verb, groups, resource string }
+
+func permissionsIn(t *testing.T, data []byte) map[rolePermission]bool {
 	t.Helper()
 	var role struct {
 		Rules []struct {
@@ -33,15 +49,15 @@ func grantedBy(t *testing.T, data []byte) map[string]bool {
 	if err := yaml.Unmarshal(data, &role); err != nil {
 		t.Fatal(err)
 	}
-	rights := map[string]bool{}
+	permissions := map[rolePermission]bool{}
 	for _, rule := range role.Rules {
 		for _, resource := range rule.Resources {
 			for _, verb := range rule.Verbs {
-				rights[verb+" "+resource] = true
+				permissions[rolePermission{verb, strings.Join(rule.APIGroups, ","), resource}] = true
 			}
 		}
 	}
-	return rights
+	return permissions
 }
 
 // The ClusterRole grants what a run uses, and nothing else.
@@ -99,9 +115,9 @@ func TestNodeClusterRoles(t *testing.T) {
 }
 
 func TestReadOnlyRoleLacksOnlyTheProxies(t *testing.T) {
-	want := granted(t, "api-only.yaml")
-	maps.DeleteFunc(want, func(right string, _ bool) bool { return strings.HasSuffix(right, "/proxy") })
-	if got := granted(t, "read-only.yaml"); !maps.Equal(got, want) {
-		t.Errorf("granted %v, want %v", slices.Sorted(maps.Keys(got)), slices.Sorted(maps.Keys(want)))
+	want := permissionsIn(t, shippedRole(t, "api-only.yaml"))
+	maps.DeleteFunc(want, func(p rolePermission, _ bool) bool { return strings.HasSuffix(p.resource, "/proxy") })
+	if got := permissionsIn(t, shippedRole(t, "read-only.yaml")); !maps.Equal(got, want) {
+		t.Errorf("granted %v, want %v", got, want)
 	}
 }

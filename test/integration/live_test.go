@@ -31,8 +31,13 @@ func (r right) rule() rbacv1.PolicyRule {
 	return rule
 }
 
-// plain is the right as the documentation names it.
-func (r right) plain() right { return right{verb: r.verb, resource: r.resource} }
+// plain is the right as the documentation names it. Only the Metrics API has resources with the names of another group's.
+func (r right) plain() right {
+	if r.group != "metrics.k8s.io" {
+		r.group = ""
+	}
+	return right{verb: r.verb, resource: r.resource, group: r.group}
+}
 
 // documented is what docs/reference/permissions.md says that each right is for: the gaps of a bundle that is collected without it, none if there is no
 // report then. Those of why a node stays have a table of their own.
@@ -61,8 +66,8 @@ func rows(table []byte) map[right][]string {
 			}
 			paths = append(paths, strings.ReplaceAll(name, "NODE", recording))
 		}
-		resource, _, _ := strings.Cut(string(row[2]), ".")
-		rights[right{verb: string(row[1]), resource: resource}] = paths
+		resource, group, _ := strings.Cut(string(row[2]), ".")
+		rights[right{verb: string(row[1]), resource: resource, group: group}.plain()] = paths
 	}
 	return rights
 }
