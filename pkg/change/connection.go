@@ -167,15 +167,23 @@ func (c Connection) Caveats(script string) (caveats []string) {
 		}
 		program := words[0]
 		for _, secret := range c.Secrets {
-			caveats = appendUnique(caveats, "Add --"+flagName(program, secret)+" to each "+program+" command: this run used it, and secrets are not printed.")
+			if name := flagName(program, secret); name == "" {
+				caveats = appendUnique(caveats, helmLacks(secret))
+			} else {
+				caveats = appendUnique(caveats, "Add --"+name+" to each "+program+" command: this run used it, and secrets are not printed.")
+			}
 		}
 		for _, f := range c.Flags {
 			if flagName(program, f.Name) == "" && pluginFlags[f.Name] == nil {
-				caveats = appendUnique(caveats, "Helm has no --"+f.Name+". Run it only with a context that has the same cluster and user.")
+				caveats = appendUnique(caveats, helmLacks(f.Name))
 			}
 		}
 	}
 	return caveats
+}
+
+func helmLacks(flag string) string {
+	return "Helm has no --" + flag + ". Run it only with a context that has the same cluster and user."
 }
 
 // Words splits a script into the words of each line, as a shell does, and keeps their quotes. A line break inside quotes ends no line.

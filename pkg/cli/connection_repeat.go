@@ -14,7 +14,7 @@ import (
 )
 
 // flagsToRepeat returns this run's connection flags, to be added to the commands that the plugin suggests. If no flag selects a
-// cluster, the result has the context that the bundle recorded. The value of --token is never included.
+// cluster, the result has the context that the bundle recorded. A token or a proxy's password is never included.
 func (o *clusterOptions) flagsToRepeat() (c change.Connection) {
 	f := o.configFlags()
 	add := func(name string, values ...string) {
@@ -34,6 +34,11 @@ func (o *clusterOptions) flagsToRepeat() (c change.Connection) {
 	add("context", context)
 	add("cluster", valueOf(f.ClusterName))
 	add("server", withoutUserinfo(valueOf(f.APIServer)))
+	if proxy := valueOf(f.ProxyURL); strings.Contains(proxy, "@") {
+		c.Secrets = append(c.Secrets, "proxy-url")
+	} else {
+		add("proxy-url", proxy)
+	}
 	add("user", valueOf(f.AuthInfoName))
 	add("as", valueOf(f.Impersonate))
 	add("as-uid", valueOf(f.ImpersonateUID))

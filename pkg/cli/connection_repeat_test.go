@@ -29,6 +29,15 @@ func TestCommandsRepeatTheConnection(t *testing.T) {
 	}
 }
 
+func TestCommandsRepeatTheProxy(t *testing.T) {
+	for proxy, isRepeated := range map[string]bool{"socks5://bastion:1080": true, "http://jane:hunter2@bastion:3128": false} {
+		out, _ := run(t, ExitReport, "explain", "deploy/checkout", "--from", "demo/shop", "-o", "json", "--proxy-url", proxy)
+		if strings.Contains(out, "kubectl --proxy-url "+proxy) != isRepeated || !strings.Contains(out, "--proxy-url") || strings.Contains(out, "hunter2") {
+			t.Errorf("%s: the proxy is dropped, or its password is printed:\n%s", proxy, out)
+		}
+	}
+}
+
 func TestCommandsRepeatThePrometheus(t *testing.T) {
 	for flags, want := range map[string]string{
 		"--prometheus=https://metrics.example --prometheus-match=cluster=prod":         " --prometheus=https://metrics.example --prometheus-match=cluster=prod",
