@@ -81,7 +81,7 @@ func (o *accessOptions) add(cmd *cobra.Command, agents cobra.CompletionFunc, val
 	o.namespaceFlag = flags.Lookup("node-pod-namespace")
 	flags.StringSliceVar(&o.labels, "node-pod-labels", nil, "Labels to add to the debug pod, such as team=sre,env=prod. Default: $"+labelsVariable)
 	flags.StringSliceVar(&o.annotations, "node-pod-annotations", nil, "Annotations to add to the debug pod, as KEY=VALUE pairs. Default: $"+annotationsVariable)
-	flags.StringVar(&o.pods.Image, "node-pod-image", "", "Image of the debug pod. It needs sh, cat, date and sleep, and uses head, xargs, grep, tail, tr, awk and dmesg if present. Default: $"+imageVariable+", then "+nodepod.DefaultImage)
+	flags.StringVar(&o.pods.Image, "node-pod-image", "", "Image of the debug pod. It needs sh, cat, date and sleep, and uses head, xargs, grep, tail, tr, sed, awk and dmesg if present. Default: $"+imageVariable+", then "+nodepod.DefaultImage)
 	flags.StringVar(&o.pods.PullSecret, "node-pod-pull-secret", "", "Image pull secret of the debug pod")
 	flags.StringVar(&o.pullPolicy, "node-pod-pull-policy", "", "Image pull policy of the debug pod: Always, IfNotPresent or Never")
 	flags.StringVar(&o.pods.PriorityClass, "node-pod-priority-class", "", "PriorityClass of the debug pod. With system-node-critical or system-cluster-critical, the pod requests no resources and skips nodes at their pod limit, so that the kubelet evicts nothing for it")

@@ -70,6 +70,7 @@ func NewCmdTop(streams genericiooptions.IOStreams) *cobra.Command {
 	o.addFromFlag(cmd)
 	o.addFilenameFlag(cmd)
 	o.cluster.addConnectionFlags(cmd)
+	cmd.Flag("timeout").Usage += ". If not set, top workloads --since gets 10m"
 	o.cluster.access.addTableFlags(cmd, completeAgents(o.cluster))
 	o.watch.addFlags(cmd)
 	o.outputOptions.addTableFlags(cmd)

@@ -9,6 +9,5 @@ const (
 	HarmDeletesPod          FixHarm = "DeletesPod"          // a running pod that nothing recreates
 	HarmReplacesWorkingPods FixHarm = "ReplacesWorkingPods" // with pods that may fail or not fit
 	HarmRemovesProtection   FixHarm = "RemovesProtection"   // one that is doing its job
-	HarmOverwritesUnread    FixHarm = "OverwritesUnread"    // a value that was not read
 	HarmLowersOnShortData   FixHarm = "LowersOnShortData"   // lowers a size from minutes of data
 )

@@ -19,8 +19,7 @@ type Plan struct {
 	Now     PlanSize   `json:"now"`
 	Settled *PlanSize  `json:"settled,omitempty"`
 	Pools   []PlanPool `json:"pools"`
-	// Baseline is the size without a change from which the savings count: once the running consolidateAfter timers have elapsed. It equals
-	// Settled if the step only shortens that wait.
+	// Baseline is the size without a change from which the savings count: once the running consolidateAfter timers have elapsed.
 	Baseline *PlanSize `json:"baseline,omitempty"`
 	// Later is what budget windows and timers add to Settled.
 	Later []PlanLater `json:"later,omitempty"`

@@ -85,7 +85,6 @@ var decisions = map[report.FixHarm]string{
 	report.HarmDeletesPod:          "Save or move each pod that nothing recreates, or decide that it may be lost.",
 	report.HarmReplacesWorkingPods: "Decide whether the working pods may be replaced by pods that may not run.",
 	report.HarmRemovesProtection:   "Find out whether the protection is still needed.",
-	report.HarmOverwritesUnread:    "Read the present value, which the change would replace.",
 	report.HarmLowersOnShortData:   "Measure the usage at the highest load before you lower the size.",
 }
 

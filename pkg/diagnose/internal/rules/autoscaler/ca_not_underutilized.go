@@ -37,7 +37,7 @@ func caNotUnderutilized(node *Node) []check.Finding {
 	if u.GoesAtThreshold {
 		limit = "at most " + formatPercent(u.Threshold)
 	} else if u.Ratio == u.Threshold {
-		versionNote = "; releases from 1.33.4, 1.34.3 and 1.35 scale down a node at exactly the threshold"
+		versionNote = "; releases from 1.32.6, 1.33.4, 1.34.3 and 1.35 scale down a node at exactly the threshold"
 	}
 	f := check.NewFinding(report.CANotUnderutilized, check.MinConfidence(report.Likely, node.Belongs), node.Subject(),
 		fmt.Sprintf("%s is not underutilized: its pods request %s of its %s, and scale-down requires %s%s.", node.qualifiedTitle(), formatPercent(u.Ratio), u.Resource, limit, versionNote))

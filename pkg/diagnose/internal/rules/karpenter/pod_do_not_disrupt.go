@@ -95,7 +95,7 @@ func (n *nodeCase) driftsAnyway() string {
 
 const doNotDisruptField = "metadata.annotations[" + karpenter.DoNotDisruptAnnotation + "]"
 
-// doNotDisruptIgnored: a value that is neither "true" nor, from 1.13 on, a
+// doNotDisruptIgnored: a value that is neither "true" nor, from 1.12 on, a
 // positive duration protects nothing.
 func doNotDisruptIgnored(n *nodeCase) []check.Finding {
 	if !n.State.Managed() {
