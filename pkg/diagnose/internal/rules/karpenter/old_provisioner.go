@@ -86,13 +86,10 @@ func provisionerPolicyFinding(node *scaledown.Node, p *provisioner) (check.Findi
 
 // doNotEvictFinding reports pods whose do-not-evict annotation blocks the node's removal.
 func (n *nodeCase) doNotEvictFinding() (check.Finding, bool) {
-	var marked []*corev1.Pod
+	marked := n.doNotEvictPods()
 	var names []string
-	for _, p := range n.State.Pods {
-		if p.Annotations[scaledown.DoNotEvictAnnotation] == "true" && facts.IsActivePod(p) {
-			marked = append(marked, p)
-			names = append(names, p.Namespace+"/"+p.Name)
-		}
+	for _, p := range marked {
+		names = append(names, p.Namespace+"/"+p.Name)
 	}
 	if len(marked) == 0 {
 		return check.Finding{}, false
@@ -108,6 +105,15 @@ func (n *nodeCase) doNotEvictFinding() (check.Finding, bool) {
 	f.Key = scaledown.WorkloadKey(marked[0])
 	f.Remedies = []check.Remedy{n.AnnotatePods(scaledown.Annotations(marked, scaledown.DoNotEvictAnnotation, ""), check.Remedy{Summary: "Once the pod is safe to move, remove the annotation from the pod and its template."})}
 	return f, true
+}
+
+func (n *nodeCase) doNotEvictPods() (marked []*corev1.Pod) {
+	for _, p := range n.State.Pods {
+		if p.Annotations[scaledown.DoNotEvictAnnotation] == "true" && facts.IsActivePod(p) {
+			marked = append(marked, p)
+		}
+	}
+	return marked
 }
 
 // provisionerNodeFindings explains a node of a Karpenter before 0.32 from its pods, its Provisioner and Karpenter's events.

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
@@ -74,12 +76,16 @@ func hasShortTimer(pool *karpenter.NodePool) bool {
 	return pool.Disruption().ConsolidateAfter.Duration <= passing.Timer
 }
 
-// onlyNewJobs reports whether every pod with do-not-disrupt belongs to a new Job.
+// onlyNewJobs reports whether annotated pods block the node, and all of them belong to new Jobs.
 func (n *nodeCase) onlyNewJobs() bool {
-	return !slices.ContainsFunc(n.blockersOf(disruption.CheckPodDoNotDisrupt), func(b disruption.Blocker) bool {
-		pod := n.PodNamed(b.Pod.Namespace, b.Pod.Name)
-		return pod == nil || !n.IsNewJob(pod)
-	})
+	var pods []*corev1.Pod
+	for _, b := range n.blockersOf(disruption.CheckPodDoNotDisrupt) {
+		pods = append(pods, n.PodNamed(b.Pod.Namespace, b.Pod.Name))
+	}
+	if n.Unmanaged() { // the node of a Provisioner has no replayed blockers
+		pods = n.doNotEvictPods()
+	}
+	return len(pods) > 0 && !slices.ContainsFunc(pods, func(pod *corev1.Pod) bool { return pod == nil || !n.IsNewJob(pod) })
 }
 
 // failedForStartingNode reports whether Karpenter's message is about a simulation that failed only because a destination node was still
