@@ -63,7 +63,7 @@ func (o *accessOptions) addInspectFlag(cmd *cobra.Command) {
 // addTableFlags are for tables, which make no pod unless they are told to.
 func (o *accessOptions) addTableFlags(cmd *cobra.Command, agents cobra.CompletionFunc) {
 	o.add(cmd, agents, accessValues, collect.AccessAPI,
-		"api (read-only), exec (also runs a command in up to 100 pods) or node (starts a short-lived debug pod on each node)")
+		"api (read-only), exec (also runs a command in up to 100 pods) or node (starts a short-lived debug pod on each node that is read; see --max-nodes)")
 }
 
 // add adds them; agents completes what may be read through.

@@ -83,7 +83,7 @@ func NewCmdBudgets(streams genericiooptions.IOStreams) *cobra.Command {
 	flags := cmd.Flags()
 	o.manifests.addFlags(cmd, "string", "NodePools, or bare budgets or disruption blocks, to check before you apply them; each replaces the NodePool of the same name")
 	o.wish.addFlags(cmd)
-	flags.StringVar(&o.ahead, "for", "24h", "Add a calendar of this length, such as 24h or 7d, up to 31d")
+	flags.StringVar(&o.ahead, "for", "24h", "Length of the calendar, such as 7d, up to 31d. The text has a calendar only if you set this flag")
 	flags.BoolVar(&o.suggest, "suggest", false, "Print the smallest patch that keeps the schedules and allows the removal of empty nodes")
 	flags.BoolVar(&o.local, "local", false, "Check the files alone, without contacting a cluster")
 	mustRegisterCompletion(cmd, "for", cobra.FixedCompletions([]string{"24h", "7d"}, cobra.ShellCompDirectiveNoFileComp))

@@ -44,7 +44,7 @@ func (o *karpenterOptions) addFlags(cmd *cobra.Command) {
 
 // addZoneFlag is for commands that print times.
 func (o *karpenterOptions) addZoneFlag(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&o.timezone, "timezone", "", "Also show times in this time zone, such as Asia/Seoul")
+	cmd.Flags().StringVar(&o.timezone, "timezone", "", "Also show times in this time zone, such as Asia/Seoul. Without it, times are in UTC")
 	setFlagGroup(cmd.Flags(), outputFlags, "timezone")
 	mustRegisterCompletion(cmd, "timezone", cobra.NoFileCompletions)
 }
