@@ -32,7 +32,7 @@ func containerStartFailed(pod *facts.Pod) []check.Finding {
 				Remedy: check.Remedy{Summary: "Fix the error that the runtime reports. The container has no log because its program never ran."}}
 		}
 		cause.ApplyTo(&f)
-		if initDiedWithoutMessage(pod, container) {
+		if initDiedWithoutMessage(pod, container) || initDiedAfterOOM(pod, container) {
 			f.Cap(report.Likely)
 		}
 		if message != "" {
@@ -43,6 +43,13 @@ func containerStartFailed(pod *facts.Pod) []check.Finding {
 		out = append(out, f)
 	}
 	return markPastIfRunning(pod, out)
+}
+
+// initDiedAfterOOM reports whether the runtime's first process died without an error message, in a pod that ran out of memory at some time.
+func initDiedAfterOOM(pod *facts.Pod, container facts.Container) bool {
+	ooms, _ := oomOf(pod).Slice.SubtreeCount("oom")
+	_, died := facts.StartKills.Match(container.End().Message)
+	return died && ooms > 0
 }
 
 // markPastIfRunning marks a failed start as past if the container is running now.
@@ -63,6 +70,21 @@ func markPastIfRunning(pod *facts.Pod, failed []check.Finding) []check.Finding {
 
 // startFailedByOOM reports whether a start failed for lack of memory, which container-start-oom covers.
 func startFailedByOOM(pod *facts.Pod, container facts.Container) bool {
-	ooms, _ := oomOf(pod).Slice.SubtreeCount("oom")
-	return ooms > 0 || startErrorIndicatesOOM(container)
+	if startErrorIndicatesOOM(container) {
+		return true
+	}
+	slice := oomOf(pod).Slice
+	// The counter covers the pod's whole life, so it explains this start only if the pod is still full and the runtime names no other cause.
+	if ooms, _ := slice.SubtreeCount("oom"); ooms == 0 || namesOtherCause(container.End().Message) {
+		return false
+	}
+	usage, isRead := readPodMemoryUsage(pod, slice.Group)
+	return isRead && usage.isFull()
+}
+
+// namesOtherCause reports whether the runtime's message is a known error that a lack of memory does not produce.
+func namesOtherCause(message string) bool {
+	_, isKnown := diagnosis.RuntimeErrors.Match(message)
+	_, died := facts.StartKills.Match(message)
+	return isKnown && !died && !strings.Contains(message, "cannot allocate memory")
 }

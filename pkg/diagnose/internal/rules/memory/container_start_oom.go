@@ -38,9 +38,7 @@ func containerStartOOM(podFacts *facts.Pod) []check.Finding {
 			out = append(out, runtimeOOMKilledAtStart(podFacts, container)...)
 			continue
 		}
-		errorIndicatesOOM := startErrorIndicatesOOM(container)
-		ooms, known := e.Slice.SubtreeCount("oom")
-		if (!known || ooms == 0) && !errorIndicatesOOM {
+		if !startFailedByOOM(podFacts, container) {
 			if volume, ok := volumeThatMayFillLimit(podFacts, container); ok && initDiedWithoutMessage(podFacts, container) {
 				out = append(out, suspectedFullVolumeFinding(podFacts, container, volume))
 			}
@@ -48,7 +46,7 @@ func containerStartOOM(podFacts *facts.Pod) []check.Finding {
 		}
 		if usage, ok := readPodMemoryUsage(podFacts, e.Slice.Group); ok && usage.isFull() {
 			out = append(out, podFullAtStartFinding(podFacts, e, container, usage))
-		} else if errorIndicatesOOM { // the pod is not known to be full, so the start itself needed too much
+		} else { // the pod is not known to be full, so the start itself needed too much
 			out = append(out, startLimitTooLow(podFacts, container))
 		}
 	}
