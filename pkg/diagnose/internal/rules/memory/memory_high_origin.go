@@ -61,7 +61,7 @@ func highOriginOf(c *facts.Pod, m memcg.Group, high cgroup.Limit, highErr error)
 	}
 	raise.Effect = effect + " Demand is unknown because memory.high caps current usage."
 	unset := check.Remedy{
-		Summary: "Raise or remove memoryThrottlingFactor (in 1.37, unset means no memory.high), then recreate the pods.",
+		Summary: "Raise memoryThrottlingFactor, or remove it on kubelet 1.37 or later, then recreate the pods.",
 		Steps:   nodefix.SetKubelet(c.Node.Name, "memoryThrottlingFactor"),
 		Effect:  "The container can then use its whole limit, and is OOM-killed above it.",
 	}

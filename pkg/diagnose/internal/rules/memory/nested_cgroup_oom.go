@@ -46,16 +46,23 @@ func nestedCgroupOOM(c *facts.Pod) []check.Finding {
 			because = append(because, eventsEvidence(c.Node, scope, true, "container "+name, "oom_kill")...)
 		}
 		confidence := report.Proven
-		if own, ok := e.Scopes[name].LocalCount("oom"); !ok || own > 0 || oom == 0 {
+		own, isCounted := e.Scopes[name].LocalCount("oom")
+		if !isCounted || own > 0 || oom == 0 {
 			confidence = report.Likely
 		}
+		ownLimit := "The container's limit was not reached."
+		effect := "Raising limits.memory has no effect, because the container's limit was not reached."
+		if own > 0 {
+			ownLimit = "The container has also reached its own limit."
+			effect = "The container has also reached its own limit, so limits.memory may have to rise too."
+		}
 		f := check.NewFinding(report.NestedCgroupOOM, confidence, c.Subject(name),
-			fmt.Sprintf("%s in nested cgroup %q of container %s hit that cgroup's memory limit %s. The container's limit was not reached.", killsText(kills), path, name, size), because...)
+			fmt.Sprintf("%s in nested cgroup %q of container %s hit that cgroup's memory limit %s. %s", killsText(kills), path, name, size, ownLimit), because...)
 		f.Headline, f.Harm = nestedHeadline(kills, limit.Bytes), float64(kills)
 		f.Figures = []report.Figure{{Name: "cgroup", Label: screen.Detail, Prefix: "cgroup: ", Text: path}}
 		f.Remedies = []check.Remedy{{
 			Summary: fmt.Sprintf("Raise the memory limit that the application sets on %q.", path),
-			Effect:  "Raising limits.memory has no effect, because the container's limit was not reached.",
+			Effect:  effect,
 		}, check.Instead("Reduce memory usage in that cgroup.")}
 		out = append(out, f)
 	}

@@ -184,6 +184,10 @@ func oomLimitsFamily() bundletest.Family {
 
 		{Name: "a group that the application made", On: childPod, Edit: bundletest.InOrder(withoutLog, withNestedJob(counted{"oom": 3, "oom_kill": 2}, counted{"oom": 3, "oom_kill": 2}, "67108864")),
 			Want: []string{"nested-cgroup-oom@app proven"}, Has: details{Values: []string{"64Mi 67108864"}}, Wording: bundletest.InSummary},
+		{Name: "such a group in a container that also hit its limit", On: childPod, Edit: bundletest.InOrder(withoutLog, func(b *bundletest.Bundle) {
+			withNestedJob(counted{"oom": 3, "oom_kill": 2}, counted{"oom": 3, "oom_kill": 2}, "67108864")(b)
+			b.MemEvents("app", counted{"oom": 4, "oom_kill": 2}, counted{"oom": 1})
+		}), Want: []string{"nested-cgroup-oom@app likely"}, Wording: bundletest.InSummary},
 		{Name: "a group that the application made, killed at the container's limit", On: childPod, Edit: bundletest.InOrder(withoutLog, withPodEvents(counted{"oom": 3, "oom_kill": 2}, nil), func(b *bundletest.Bundle) {
 			withNestedJob(counted{"oom_kill": 2}, counted{"oom_kill": 2}, "max")(b)
 			b.MemEvents("app", counted{"oom": 3, "oom_kill": 2}, counted{"oom": 3})
