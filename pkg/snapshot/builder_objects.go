@@ -124,6 +124,9 @@ type Added struct {
 	Unchecked string
 }
 
+// WhyUnchecked says why the manifest of the kind Unchecked was left out.
+func (a Added) WhyUnchecked() string { return "its " + a.Unchecked + " is checked only alone" }
+
 // IsClusterInfoDump reports whether the input looks like the output of kubectl cluster-info dump, which starts with a NodeList and an
 // EventList.
 func (a Added) IsClusterInfoDump() bool {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/input/manifest"
 	"github.com/noderes/kubectl-noderes/pkg/input/objectstream"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot/records/inputs"
 )
 
 // Objects saved by hand come as YAML, as a single object, or as one object per line. CustomList always
@@ -115,6 +116,12 @@ func readObjects(r io.Reader, name string) (*Snapshot, error) {
 			return nil, &textError{"no pods, nodes or other supported objects, only " + cmp.Or(formatKindCounts(added.Other), "empty lists of other kinds"), ErrNoObjects}
 		}
 		b.objects.ensureList("Pod")
+	}
+	if added.Unchecked != "" {
+		unread, _ := json.Marshal([]map[string]string{{"file": name, "reason": added.WhyUnchecked()}}) // cannot fail
+		if err := b.Add(inputs.UnreadFile, unread); err != nil {
+			return nil, err
+		}
 	}
 	var m Manifest
 	if added.IsClusterInfoDump() {

@@ -147,7 +147,7 @@ func (r *reading) noteUnreadParts(name string, start []byte, added snapshot.Adde
 	if i := slices.IndexFunc(found, fileset.IsUnrenderedKind); i >= 0 && !bytes.Contains(start, []byte("resourceVersion")) {
 		r.addUnrendered(name, found[i])
 	} else if i < 0 && added.Unchecked != "" {
-		r.unread = append(r.unread, fileset.UnreadPath(name, "its "+added.Unchecked+" is checked only alone"))
+		r.unread = append(r.unread, fileset.UnreadPath(name, added.WhyUnchecked()))
 	}
 }
 
