@@ -152,7 +152,7 @@ func TestNotInitializedSince115(t *testing.T) {
 	}
 	checkRules(t, []ruleCase{
 		{name: "not registered", version: "1.15.0", node: "x-claim", world: said(edited(fresh, unregistered).controlled("FEATURE_GATES", "NodeRepair=true"), "Node isn't initialized nor registered"),
-			want: []string{"nodeclaim-not-initialized@x proven"}, has: details{Evidence: []string{"message"}, Edits: []string{"NodeClaim x-claim delete"}}, wording: bundletest.InEvidence | bundletest.InSummary},
+			want: []string{"nodeclaim-not-initialized@x proven"}, has: details{Evidence: []string{"message"}, Commands: []string{"kubectl describe nodes x"}}, wording: bundletest.InEvidence | bundletest.InSummary},
 		{name: "registered", version: "1.15.0", world: said(edited(fresh, tainted).controlled("FEATURE_GATES", "NodeRepair=true"), "Node isn't initialized"), want: []string{proven},
 			has: details{Reasons: []report.Reason{"StartupTaintsExist"}, Values: []string{"api:events/default/x.0", "agent:NoSchedule"}}, wording: bundletest.InSummary},
 		{name: "without repair", version: "1.15.0", world: edited(fresh, tainted).controlled("FEATURE_GATES", "NodeRepair=false"), want: []string{proven},
