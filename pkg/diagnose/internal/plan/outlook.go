@@ -3,6 +3,7 @@ package plan
 import (
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -32,7 +33,8 @@ func OutlookOf(cluster *scaledown.Cluster, options Options, before, after *scale
 		last = new(*s.baseline) // another pointer, so that the plan has sizes after its step
 	}
 	if s.baseline.Simulated {
-		plan.Steps = []report.PlanStep{withSimulatedResult(report.PlanStep{}, s.baseline, last)}
+		lostData := scaledown.WithLostData(check.Remedy{}, newlyEvictedPods(s.baseline, last)).Cautions
+		plan.Steps = []report.PlanStep{withSimulatedResult(report.PlanStep{Warnings: lostData}, s.baseline, last)}
 	}
 	s.finishPlan(plan, last)
 	effect := s.effect(s.baseline, last)

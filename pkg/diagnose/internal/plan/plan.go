@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
@@ -122,7 +124,9 @@ func (r *result) fillPlan(out *report.Plan) *forecast {
 	for i, st := range r.steps {
 		described, usage := r.describeFixes(st.fixes)
 		out.Usage = cmp.Or(usage, out.Usage)
-		checked := fix.CheckRollouts(r.cluster.Snap, check.Remedy{Steps: r.safeSteps(current, st), Cautions: described.Warnings})
+		judged := scaledown.WithLostData(check.Remedy{Harm: described.Harm, Cautions: described.Warnings}, newlyEvictedPods(current, st.forecast))
+		described.Harm = judged.AnyHarm()
+		checked := fix.CheckRollouts(r.cluster.Snap, check.Remedy{Steps: r.safeSteps(current, st, described.Harm), Cautions: judged.Cautions})
 		st.steps = checked.Steps
 		if checked.Risk != "" {
 			described.Risk = scaledown.HigherRisk(described.Risk, checked.Risk)
@@ -172,8 +176,8 @@ func (r *result) splitSaving(out *report.Plan, settingSteps int, last *forecast)
 
 // safeSteps returns the commands of a plan step. If the step can lose a pod or its data permanently, it returns manual instructions
 // instead, because scripts run a plan's commands unattended. A step with a harm has no edits either.
-func (r *result) safeSteps(from *forecast, st planStep) change.Steps {
-	isHarmful := harmOf(st.fixes) != ""
+func (r *result) safeSteps(from *forecast, st planStep, harm report.FixHarm) change.Steps {
+	isHarmful := harm != ""
 	if !isHarmful && !slices.ContainsFunc(st.fixes, func(candidate *candidateFix) bool { return candidate.irreplaceable }) {
 		return st.steps
 	}
@@ -246,20 +250,14 @@ func withSimulatedResult(described report.PlanStep, before, after *forecast) rep
 // evictionWarnings warns of Job pods, pods without a controller and single replicas with a volume, on the nodes that are removed in after
 // but not in before.
 func evictionWarnings(before, after *forecast) (cautions report.Cautions) {
-	earlier := before.removedNodes()
 	var bare, jobs, stores []string
-	for name, n := range after.removedNodes() {
-		for _, pod := range n.Pods {
-			if earlier[name] != nil || !facts.IsActivePod(pod) {
-				continue
-			}
-			if ref, _ := workload.Of(&pod.ObjectMeta); len(pod.OwnerReferences) == 0 {
-				bare = append(bare, pod.Namespace+"/"+pod.Name)
-			} else if ref.Kind.Kind == workload.Job.Kind {
-				jobs = append(jobs, pod.Namespace+"/"+pod.Name)
-			} else if store, isDown := after.cluster.InterruptedStore(pod); isDown {
-				stores = append(stores, store)
-			}
+	for _, pod := range newlyEvictedPods(before, after) {
+		if ref, _ := workload.Of(&pod.ObjectMeta); len(pod.OwnerReferences) == 0 {
+			bare = append(bare, pod.Namespace+"/"+pod.Name)
+		} else if ref.Kind.Kind == workload.Job.Kind {
+			jobs = append(jobs, pod.Namespace+"/"+pod.Name)
+		} else if store, isDown := after.cluster.InterruptedStore(pod); isDown {
+			stores = append(stores, store)
 		}
 	}
 	slices.Sort(bare)
@@ -275,6 +273,19 @@ func evictionWarnings(before, after *forecast) (cautions report.Cautions) {
 		cautions = cautions.Warn(report.CautionRestart, fmt.Sprintf("Evicts %s, whose work starts over: %s.", check.Plural(len(jobs), "running Job pod"), scaledown.JoinFirstFew(jobs)))
 	}
 	return cautions
+}
+
+// newlyEvictedPods returns the active pods of the nodes that are removed in after but not in before, in no order.
+func newlyEvictedPods(before, after *forecast) (pods []*corev1.Pod) {
+	earlier := before.removedNodes()
+	for name, n := range after.removedNodes() {
+		for _, pod := range n.Pods {
+			if earlier[name] == nil && facts.IsActivePod(pod) {
+				pods = append(pods, pod)
+			}
+		}
+	}
+	return pods
 }
 
 // removedNodes returns the nodes that the forecast removes, by name.

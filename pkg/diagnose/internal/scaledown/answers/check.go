@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
@@ -59,7 +60,7 @@ func (c *Cluster) checkFix(about report.Subject, f *check.Finding, isDisplayed b
 			case optional && !c.planner().AllowsOptionalTrials():
 				remedy.Check = skippedForEffort(about)
 			default:
-				remedy.Check = c.tryFix(about, *f, remedy.Steps.Edits(), goal)
+				*remedy = c.triedFix(about, *f, *remedy, goal)
 				remedy.Verify = c.verifyTriedFix(about, *f, *remedy, goal)
 			}
 		}
@@ -74,6 +75,32 @@ func skippedForEffort(about report.Subject) *report.Check {
 	command := change.Plugin("explain", strings.ToLower(about.Kind), about.Name)
 	return &report.Check{Outcome: report.NotChecked, Reason: scaledown.ReasonTooManyFixes,
 		Detail: "One command checks only a limited number of fixes. To check this one, run: " + command.String()}
+}
+
+// triedFix returns a fix with the outcome of its trial, and with the harm of removing the nodes that it frees.
+func (c *Cluster) triedFix(about report.Subject, f check.Finding, fix check.Remedy, goal fixGoal) check.Remedy {
+	edits := fix.Steps.Edits()
+	fix.Check = c.tryFix(about, f, edits, goal)
+	if len(fix.Check.Frees) == 0 {
+		return fix
+	}
+	pods := c.podsWithDataOn(fix.Check.Frees)
+	if trial, err := c.planner().Try(edits); err == nil { // the fix of one node can free others too
+		if _, isKnown := c.dataLostIn[trial]; !isKnown {
+			c.dataLostIn[trial] = c.podsWithDataOn(trial.Effect().Frees)
+		}
+		pods = append(pods, c.dataLostIn[trial]...)
+	}
+	return scaledown.WithLostData(fix, pods)
+}
+
+func (c *Cluster) podsWithDataOn(nodes []string) (pods []*corev1.Pod) {
+	for _, name := range nodes {
+		if node := c.NodeNamed(name); node != nil {
+			pods = append(pods, node.State.Pods...)
+		}
+	}
+	return slices.DeleteFunc(pods, func(pod *corev1.Pod) bool { return !scaledown.KeepsLocalData(pod) })
 }
 
 // tryFix has the planner try the edits, and runs the rules on the result. The check says whether the edits resolve f and free nodes.

@@ -43,7 +43,7 @@ func (c *Cluster) joinFixes(f check.Finding, fix check.Remedy) (_ check.Remedy, 
 		fix.Steps = slices.Concat(fix.Steps, next.Steps)
 		fix.Risk = scaledown.HigherRisk(fix.Risk, next.Risk)
 		fix.Cautions = fix.Cautions.And(next.Cautions)
-		fix.Check = c.tryFix(f.Subject, f, fix.Steps.Edits(), forSubject)
+		fix = c.triedFix(f.Subject, f, fix, forSubject)
 		if fix.Check.Outcome == report.Clears && !slices.Contains(fix.Check.Remaining, f.Code) {
 			fix.Summary = check.Sentences(fix.Summary, check.Join(others)+check.Verb(len(others), " needs", " need")+" a change too.")
 			return fix, true
