@@ -44,8 +44,8 @@ func limitsExceededBy(pool *karpenter.NodePool, added corev1.ResourceList) []cor
 }
 
 // HasZeroLimit reports whether one of some limits is 0, which is how a NodePool is turned off.
-func HasZeroLimit(pool *karpenter.NodePool, names []corev1.ResourceName) bool {
-	return slices.ContainsFunc(names, func(name corev1.ResourceName) bool { return amountOf(pool.Spec.Limits, name) == 0 })
+func HasZeroLimit[Name ~string](pool *karpenter.NodePool, names []Name) bool {
+	return slices.ContainsFunc(names, func(name Name) bool { return amountOf(pool.Spec.Limits, corev1.ResourceName(name)) == 0 })
 }
 
 // CapacityOf returns what a node counts against the limits of a NodePool.

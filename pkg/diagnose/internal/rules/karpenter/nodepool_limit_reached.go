@@ -54,7 +54,6 @@ func limitKeepsPodsPending(p *Pool) []check.Finding {
 // pkg/controllers/provisioning/scheduling and pkg/apis/v1/nodepool.go: ExceededBy). A limit never removes a node.
 func nodePoolLimitReached(p *Pool) []check.Finding {
 	var resources, reached, calculations []string
-	var names []corev1.ResourceName
 	var because []report.Evidence
 	exceeded := false
 	for _, name := range sortedResources(p.Object.Spec.Limits) {
@@ -68,7 +67,6 @@ func nodePoolLimitReached(p *Pool) []check.Finding {
 			continue
 		}
 		exceeded = exceeded || used.Cmp(limit) > 0
-		names = append(names, name)
 		resources = append(resources, string(name))
 		remaining := limit.DeepCopy()
 		remaining.Sub(used)
@@ -102,7 +100,7 @@ func nodePoolLimitReached(p *Pool) []check.Finding {
 	}
 	if hold := p.limitHold(); hold != nil {
 		f.Remedies[0] = hold.Fix()
-	} else if supply.HasZeroLimit(p.Object, names) {
+	} else if supply.HasZeroLimit(p.Object, resources) {
 		f.Remedies[0] = scaledown.TurnedOffPoolFix(p.Object.Name)
 	} else if r, ok := p.raiseLimitsFix(); ok {
 		f.Remedies[0] = r

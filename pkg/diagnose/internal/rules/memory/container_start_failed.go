@@ -32,7 +32,7 @@ func containerStartFailed(pod *facts.Pod) []check.Finding {
 				Remedy: check.Remedy{Summary: "Fix the error that the runtime reports. The container has no log because its program never ran."}}
 		}
 		cause.ApplyTo(&f)
-		if initDiedWithoutMessage(pod, container) || initDiedAfterOOM(pod, container) {
+		if initMayBeOOMKilled(pod, container) {
 			f.Cap(report.Likely)
 		}
 		if message != "" {
@@ -45,11 +45,12 @@ func containerStartFailed(pod *facts.Pod) []check.Finding {
 	return markPastIfRunning(pod, out)
 }
 
-// initDiedAfterOOM reports whether the runtime's first process died without an error message, in a pod that ran out of memory at some time.
-func initDiedAfterOOM(pod *facts.Pod, container facts.Container) bool {
-	ooms, _ := oomOf(pod).Slice.SubtreeCount("oom")
+// initMayBeOOMKilled reports whether the runtime's first process died without an error message, as it does at a memory limit, and the
+// pod's counters do not rule that out.
+func initMayBeOOMKilled(pod *facts.Pod, container facts.Container) bool {
+	ooms, isCounted := oomOf(pod).Slice.SubtreeCount("oom")
 	_, died := facts.StartKills.Match(container.End().Message)
-	return died && ooms > 0
+	return died && (!isCounted || ooms > 0)
 }
 
 // markPastIfRunning marks a failed start as past if the container is running now.

@@ -39,7 +39,8 @@ func containerStartOOM(podFacts *facts.Pod) []check.Finding {
 			continue
 		}
 		if !startFailedByOOM(podFacts, container) {
-			if volume, ok := volumeThatMayFillLimit(podFacts, container); ok && initDiedWithoutMessage(podFacts, container) {
+			_, isCounted := e.Slice.SubtreeCount("oom")
+			if volume, ok := volumeThatMayFillLimit(podFacts, container); ok && !isCounted && initMayBeOOMKilled(podFacts, container) {
 				out = append(out, suspectedFullVolumeFinding(podFacts, container, volume))
 			}
 			continue
@@ -230,14 +231,6 @@ func startLimitTooLow(pod *facts.Pod, container facts.Container) check.Finding {
 	raise.Effect = "The limit also applies to the runtime's init process, before the program runs."
 	f.Remedies = []check.Remedy{raise}
 	return f
-}
-
-// initDiedWithoutMessage reports whether the runtime's first process died without an error message, as it does at a
-// memory limit, and the counters that would tell were not read.
-func initDiedWithoutMessage(pod *facts.Pod, container facts.Container) bool {
-	_, counted := oomOf(pod).Slice.SubtreeCount("oom")
-	_, died := facts.StartKills.Match(container.End().Message)
-	return died && !counted
 }
 
 // suspectedFullVolumeFinding offers a memory-backed volume as the cause of a start that the runtime does not explain.

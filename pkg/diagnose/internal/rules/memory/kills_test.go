@@ -176,6 +176,10 @@ func exitsFamily() bundletest.Family {
 		{Name: "a start that the runtime could not finish", On: sigkillPod, Edit: bundletest.InOrder(bundletest.WithEnd("app", "StartError", 128), func(b *bundletest.Bundle) {
 			b.LastExit("app").Message = `failed to create containerd task: failed to create shim task: OCI runtime create failed: runc create failed: unable to start container process: exec: "serve": executable file not found in $PATH: unknown`
 		}), Want: []string{"container-start-failed@app proven"}, Reason: "ExecutableNotFound"},
+		{Name: "a first process that died in a pod without an OOM", On: sigkillPod, Edit: initDied(0), Want: []string{"container-start-failed@app proven"}},
+		{Name: "a first process that died in a pod with an earlier OOM", On: sigkillPod, Edit: initDied(1), Want: []string{"container-start-failed@app likely"}},
+		{Name: "a first process that died in a pod without counters", On: sigkillPod, Edit: bundletest.InOrder(initDied(0), bundletest.OnlyAPI),
+			Want: []string{"container-start-failed@app likely"}},
 		{Name: "a preStop hook that was cut off", On: sigkillPod, Edit: func(b *bundletest.Bundle) {
 			b.Events = nil
 			b.Event("Killing", "app", "Stopping container app", b.LastExit("app").FinishedAt.Add(-3*time.Second))
@@ -212,4 +216,11 @@ func oldKill(name string) func(*bundletest.Bundle) {
 		b.KernelLog(b.OOMReport("pod-6.12", b.EndedID(name)))
 		withPodEvents(counted{"oom": 1, "oom_kill": 1}, counted{"oom": 1})(b)
 	}
+}
+
+// initDied makes the last start fail without an error from the runtime's first process, in a pod that has counted so many OOMs.
+func initDied(ooms int64) func(*bundletest.Bundle) {
+	return bundletest.InOrder(bundletest.WithEnd("app", "StartError", 128), withPodEvents(counted{"oom": ooms}, nil), func(b *bundletest.Bundle) {
+		b.LastExit("app").Message = "runc create failed: exit status 137"
+	})
 }

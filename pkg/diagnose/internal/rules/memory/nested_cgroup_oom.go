@@ -52,7 +52,11 @@ func nestedCgroupOOM(c *facts.Pod) []check.Finding {
 		}
 		ownLimit := "The container's limit was not reached."
 		effect := "Raising limits.memory has no effect, because the container's limit was not reached."
-		if own > 0 {
+		switch {
+		case !isCounted:
+			ownLimit = "Whether the container has also reached its own limit is not known."
+			effect = "Raising limits.memory does not raise the limit of that cgroup."
+		case own > 0:
 			ownLimit = "The container has also reached its own limit."
 			effect = "The container has also reached its own limit, so limits.memory may have to rise too."
 		}

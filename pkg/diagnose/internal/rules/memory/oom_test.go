@@ -188,6 +188,10 @@ func oomLimitsFamily() bundletest.Family {
 			withNestedJob(counted{"oom": 3, "oom_kill": 2}, counted{"oom": 3, "oom_kill": 2}, "67108864")(b)
 			b.MemEvents("app", counted{"oom": 4, "oom_kill": 2}, counted{"oom": 1})
 		}), Want: []string{"nested-cgroup-oom@app likely"}, Wording: bundletest.InSummary},
+		{Name: "such a group in a container whose own counters cannot be read", On: childPod, Edit: bundletest.InOrder(withoutLog, func(b *bundletest.Bundle) {
+			withNestedJob(counted{"oom": 3, "oom_kill": 2}, counted{"oom": 3, "oom_kill": 2}, "67108864")(b)
+			b.Put("app", "memory.events.local", "garbage")
+		}), Want: []string{"nested-cgroup-oom@app likely"}, Wording: bundletest.InSummary},
 		{Name: "a group that the application made, killed at the container's limit", On: childPod, Edit: bundletest.InOrder(withoutLog, withPodEvents(counted{"oom": 3, "oom_kill": 2}, nil), func(b *bundletest.Bundle) {
 			withNestedJob(counted{"oom_kill": 2}, counted{"oom_kill": 2}, "max")(b)
 			b.MemEvents("app", counted{"oom": 3, "oom_kill": 2}, counted{"oom": 3})
