@@ -2,8 +2,6 @@ package program
 
 import (
 	"path"
-	"slices"
-	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
@@ -23,28 +21,29 @@ const (
 // AreData reports whether deleting the files loses data.
 func (f Files) AreData() bool { return f == Data || f == DataLogs }
 
+// otherDatabases have no row, because none of their settings is known. A name that only ends in "db", such as imdb or gdb, proves nothing.
+var otherDatabases = []string{
+	"arangodb", "chroma", "couchbase", "couchbase/server", "couchdb", "cratedb", "foundationdb", "graphdb", "greptimedb", "immudb",
+	"influxdb", "influxdb3-core", "influxdb3-enterprise", "iotdb", "meilisearch", "milvus", "orientdb", "paradedb", "pgvector", "qdrant", "questdb",
+	"ravendb", "rethinkdb", "scylla", "surrealdb", "typedb", "typesense", "weaviate", "yugabyte",
+}
+
 var (
-	// databaseWord matches a word that ends in "db", as in influxdb3-core, couchdb and orders-db.
-	databaseWord = lazyregexp.New(`db[0-9]*$`)
-	// taskWord matches the names of images that only work on a database.
-	taskWord = lazyregexp.New(`^(?:init|migrat|seed|dump|restore|sync|wait|api$|cli$|web$)`)
-	// otherDatabases have no row, because none of their settings is known.
-	otherDatabases = []string{
-		"chroma", "couchbase", "couchbase/server", "meilisearch", "milvus", "pgvector", "qdrant", "scylla", "typesense", "weaviate", "yugabyte",
-	}
+	// ownDatabase matches the name of a team's own image, such as orders-db.
+	ownDatabase = lazyregexp.New(`(?:^|[-_])db$`)
+	// databaseTask matches the name of an image that only works on a database, such as migrate-db.
+	databaseTask = lazyregexp.New(`(?:^|[-_])(?:init|migrat|seed|dump|backup|restore|sync|wait)`)
 )
 
-// FilesOf returns what the program of an image keeps on disk. Without a row, it judges by the image's name.
+// FilesOf returns what the program of an image keeps on disk, or "" if that is not known.
 func FilesOf(image string) Files {
-	row, _ := OfImage(image)
-	if row.Name != "" && !row.Language {
+	if row, _ := OfImage(image); row.Name != "" && !row.Language {
 		return row.Keeps
 	}
 	repository, _ := SplitImage(image)
-	name := strings.ToLower(path.Base(repository))
-	words := strings.FieldsFunc(name, func(r rune) bool { return r == '-' || r == '_' })
-	isAccessory := accessory().MatchString(name) || slices.ContainsFunc(words, taskWord().MatchString)
-	if hasEnd(repository, otherDatabases) || (slices.ContainsFunc(words, databaseWord().MatchString) && !isAccessory) {
+	name := path.Base(repository)
+	isOwnDatabase := ownDatabase().MatchString(name) && !databaseTask().MatchString(name)
+	if isOwnDatabase || hasEnd(repository, otherDatabases) {
 		return Data
 	}
 	return ""
