@@ -43,6 +43,7 @@ func Manifests(s *snapshot.Snapshot, sel workload.Selection, o Options) []report
 			out = append(out, barePodReports(s, pod.Pod, o)[1:]...)
 		}
 	}
+	out = withoutSoundTemplates(out)
 	if len(sel.Workloads) == 0 {
 		for i := range out {
 			out[i] = withUnreadWorkloads(s, out[i])
@@ -50,6 +51,21 @@ func Manifests(s *snapshot.Snapshot, sel workload.Selection, o Options) []report
 	}
 	slices.SortStableFunc(out, mostSevereFirst)
 	return out
+}
+
+// withoutSoundTemplates drops the reports that say "no mistake" of a workload that has one in another of its templates.
+func withoutSoundTemplates(reports []report.Report) []report.Report {
+	subjectOf := func(r report.Report) report.Subject {
+		return report.Subject{Kind: r.Findings[0].Subject.Kind, Namespace: r.Metadata.Namespace, Name: r.Metadata.Name, File: r.Metadata.File}
+	}
+	isSound := func(r report.Report) bool { return r.Spec != nil && r.Spec.Sound }
+	hasMistake := map[report.Subject]bool{}
+	for _, r := range reports {
+		if !isSound(r) && len(r.Findings) > 0 {
+			hasMistake[subjectOf(r)] = true
+		}
+	}
+	return slices.DeleteFunc(reports, func(r report.Report) bool { return isSound(r) && hasMistake[subjectOf(r)] })
 }
 
 // withUnreadWorkloads makes the report of a selected manifest incomplete if a workload or NodePool of the input could not be decoded,

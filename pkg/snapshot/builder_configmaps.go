@@ -49,8 +49,8 @@ func (b *Builder) addConfigMaps() error {
 	used := map[types.NamespacedName]*corev1.ConfigMap{}
 	for _, kind := range append([]string{"Pod"}, templateKinds...) {
 		for _, item := range b.objects.lists[kind].itemsWith(`"configMap`) {
-			if pod := podOrTemplate(kind, item); pod != nil {
-				saved.reduceFor(pod, used)
+			for _, pod := range podOrTemplates(kind, item) {
+				saved.reduceFor(&pod, used)
 			}
 		}
 	}
@@ -75,17 +75,17 @@ func (l *builtList) itemsWith(text string) [][]byte {
 	return slices.DeleteFunc(slices.Clone(l.items), func(item []byte) bool { return !bytes.Contains(item, []byte(text)) })
 }
 
-// podOrTemplate returns nil for an invalid item, which the reader of its list reports.
-func podOrTemplate(kind string, item []byte) *corev1.Pod {
+// podOrTemplates returns nil for an invalid item, which the reader of its list reports.
+func podOrTemplates(kind string, item []byte) []corev1.Pod {
 	if kind != "Pod" {
-		pod, _ := podFromTemplate(item)
-		return pod
+		pods, _ := podsOfWorkload(item)
+		return pods
 	}
 	var pod corev1.Pod
 	if json.Unmarshal(item, &pod) != nil {
 		return nil
 	}
-	return &pod
+	return []corev1.Pod{pod}
 }
 
 // reduceFor adds to used the settings that the containers of a pod read.

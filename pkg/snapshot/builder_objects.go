@@ -207,7 +207,7 @@ func (o *savedObjects) classifyItem(item objectstream.Item, added *Added) (listK
 	o.configMaps.add(item)
 	isManager := o.addManagingResource(item)
 	switch {
-	case isWorkloadManifest(item):
+	case isWorkloadManifest(item) || hasNestedTemplates(item):
 		added.Kept[otherWorkloads]++
 		return otherWorkloads, true
 	case isManager || o.addAutoscalerStatus(item):

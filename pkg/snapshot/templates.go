@@ -89,20 +89,20 @@ func (s *Snapshot) Templates() (templates []corev1.Pod, errs []error) {
 			continue // Snapshot.Unreadable reports lists that exist but cannot be parsed
 		}
 		for _, item := range list.Items {
-			switch pod, err := podFromTemplate(item); {
+			switch pods, err := podsOfWorkload(item); {
 			case err != nil:
 				err = intake.NameInvalidQuantity(item, err)
 				errs = append(errs, fmt.Errorf("%s %s: %w", printable(cut(objectstream.String(item, "kind"), 63)), printable(cut(objectstream.String(item, "metadata", "name"), 253)), harmless(err)))
-			case pod != nil:
-				templates = append(templates, *pod)
+			default:
+				templates = append(templates, pods...)
 			}
 		}
 	}
 	return templates, errs
 }
 
-// podFromTemplate builds a pod from a workload's template. It returns nil for a workload that has a controller.
-func podFromTemplate(item []byte) (*corev1.Pod, error) {
+// podsOfWorkload builds a pod from each template of a workload. It returns none for a workload that has a controller.
+func podsOfWorkload(item []byte) (pods []corev1.Pod, err error) {
 	type templated struct{ Template *corev1.PodTemplateSpec }
 	var o struct {
 		metav1.TypeMeta
@@ -116,18 +116,24 @@ func podFromTemplate(item []byte) (*corev1.Pod, error) {
 	if err := json.Unmarshal(item, &o); err != nil {
 		return nil, err
 	}
-	template := cmp.Or(o.Spec.Template, o.Spec.JobTemplate.Spec.Template, o.Template)
-	switch {
-	case metav1.GetControllerOfNoCopy(&o.Metadata) != nil:
+	if metav1.GetControllerOfNoCopy(&o.Metadata) != nil {
 		return nil, nil
-	case template == nil || len(template.Spec.Containers) == 0:
+	}
+	templates := []*corev1.PodTemplateSpec{cmp.Or(o.Spec.Template, o.Spec.JobTemplate.Spec.Template, o.Template)}
+	if templates[0] == nil || len(templates[0].Spec.Containers) == 0 {
+		templates = nestedTemplates(item)
+	}
+	if len(templates) == 0 {
 		return nil, errors.New("no containers in spec.template")
 	}
 	name := cmp.Or(o.Metadata.Name, o.Metadata.GenerateName, fragment.Unknown)
-	pod := &corev1.Pod{Spec: template.Spec, ObjectMeta: metav1.ObjectMeta{
-		Name: name, Namespace: o.Metadata.Namespace, Labels: template.Labels, Annotations: template.Annotations,
-		OwnerReferences: []metav1.OwnerReference{{APIVersion: o.APIVersion, Kind: o.Kind, Name: name, Controller: new(true)}},
-	}}
-	setDefaultRequests(pod)
-	return pod, nil
+	for _, template := range templates {
+		pod := corev1.Pod{Spec: template.Spec, ObjectMeta: metav1.ObjectMeta{
+			Name: name, Namespace: o.Metadata.Namespace, Labels: template.Labels, Annotations: template.Annotations,
+			OwnerReferences: []metav1.OwnerReference{{APIVersion: o.APIVersion, Kind: o.Kind, Name: name, Controller: new(true)}},
+		}}
+		setDefaultRequests(&pod)
+		pods = append(pods, pod)
+	}
+	return pods, nil
 }
