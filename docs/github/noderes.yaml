@@ -42,7 +42,7 @@ jobs:
             flags+=(--accept unrendered)
           fi
           if grep -qx noderes-accepted <<< "$labels"; then
-            flags+=(--accept 'deletion,drift,cost,spot,replicas,unknown')
+            flags+=(--accept 'data,deletion,drift,cost,spot,replicas,unknown')
           fi
           kubectl noderes plan "${flags[@]}" > "$RUNNER_TEMP/report.md"
       - name: Comment

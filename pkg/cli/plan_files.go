@@ -26,7 +26,7 @@ func (o *changeOptions) addFlags(cmd *cobra.Command) {
 	cmd.Flags().StringArrayVar(&o.bases, "base", nil,
 		"The input of --filename or --kustomize at the base revision: a directory or a rendered file. Only what differs from it is checked, deletions included. Can be repeated")
 	cmd.Flags().StringSliceVar(&o.accept, "accept", nil,
-		"Consequences of the files that are reported but do not count for --fail-on: "+strings.Join(consequenceNames(), ", ")+", or a finding's code. For a drain: an outcome. For an upgrade, also OUTCOME@NAMESPACE/NAME")
+		"Consequences of the files that do not count for --fail-on: "+strings.Join(consequenceNames(), ", ")+", or a finding's code. For a drain: an outcome. For an upgrade, also OUTCOME@NAMESPACE/NAME")
 	mustRegisterCompletion(cmd, "accept", cobra.FixedCompletions(consequenceNames(), cobra.ShellCompDirectiveNoFileComp))
 }
 

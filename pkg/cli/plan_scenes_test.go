@@ -282,6 +282,20 @@ func TestChangesOfNodePools(t *testing.T) {
 	})
 }
 
+func TestChangesThatDeleteLocalData(t *testing.T) {
+	t.Parallel()
+	const pods = "cluster/pods.json"
+	database := edits(fileEdit{pods, "registry.example/web:1.0", "postgres:17"},
+		fileEdit{pods, `"restartPolicy":"Always"`, `"restartPolicy":"Always","volumes":[{"name":"data","emptyDir":{}}]`})
+	runScenes(t, map[string]pullScene{
+		"drift":                  {stored: database, head: edits(newAMI), want: "data drift"},
+		"only drift is accepted": {stored: database, head: edits(newAMI), flags: []string{"--accept", "drift"}, want: "data (drift)"},
+		"both are accepted":      {stored: database, head: edits(newAMI), flags: []string{"--accept", "data,drift"}, want: "(data) (drift)"},
+		"a renamed NodePool":     {stored: database, head: edits(inKarpenter("name: general", "name: apps")), want: "data deletion", withoutBase: "passes"},
+		"no node is removed":     {stored: database, head: edits(workloadFile("CronJob", "report", requesting("100m"))), want: "passes"},
+	})
+}
+
 func TestUnknownValues(t *testing.T) {
 	t.Parallel()
 	variables := edits(inKarpenter("node-shop", "node-${cluster}"), inKarpenter("discovery: shop", "discovery: ${cluster}"), inKarpenter("discovery: shop", "discovery: ${cluster}"),

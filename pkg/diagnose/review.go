@@ -3,6 +3,7 @@ package diagnose
 import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/plan"
@@ -24,7 +25,10 @@ func ReviewColumns() []string { return review.Columns() }
 // report still has the others.
 func Review(s *snapshot.Snapshot, of ReviewOptions, o Options) (report.Report, error) {
 	gaps := &gap.Log{}
-	made := review.New(s, of, func(findings []check.Finding) { finalizeFixes(s, findings) })
+	deliver := func(findings []check.Finding) { finalizeFixes(s, findings) }
+	made := review.New(s, of, deliver, func(edits []change.Edit) (*report.ReviewSaving, []string) {
+		return plan.SavingOf(o.scaleDownState(s, &gap.Log{}).Cluster, edits)
+	})
 	for _, fix := range made.Delivered {
 		made.Fixes = append(made.Fixes, report.ReviewFix{Workloads: fix.Workloads, Remedy: fix.Output()})
 	}
@@ -43,9 +47,6 @@ func Review(s *snapshot.Snapshot, of ReviewOptions, o Options) (report.Report, e
 		if missing.Wanted == prometheus.RequestsIndexFile {
 			gaps.Add(missing)
 		}
-	}
-	if edits := made.RequestEdits(); len(edits) > 0 {
-		made.SetSaving(plan.SavingOf(o.scaleDownState(s, &gap.Log{}).Cluster, edits))
 	}
 	made.Compose()
 	at := o.At

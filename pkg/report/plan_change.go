@@ -34,6 +34,7 @@ type ConsequenceKind string
 
 // The kinds, in the order in which they lead a report. The last two are those of [PlanUnchecked].
 const (
+	ConsequenceData       ConsequenceKind = "data"       // a node with local data is removed
 	ConsequenceDeletion   ConsequenceKind = "deletion"   // nodes go with their NodePool, or a NodePool loses its class
 	ConsequenceDrift      ConsequenceKind = "drift"      // nodes drift, or may
 	ConsequencePending    ConsequenceKind = "pending"    // pods find no node
@@ -47,8 +48,8 @@ const (
 
 // ConsequenceKinds lists the kinds in that order.
 func ConsequenceKinds() []ConsequenceKind {
-	return []ConsequenceKind{ConsequenceDeletion, ConsequenceDrift, ConsequencePending, ConsequenceFinding, ConsequenceSpot, ConsequenceReplicas,
-		ConsequenceCost, ConsequenceUnrendered, ConsequenceUnknown}
+	return []ConsequenceKind{ConsequenceData, ConsequenceDeletion, ConsequenceDrift, ConsequencePending, ConsequenceFinding, ConsequenceSpot,
+		ConsequenceReplicas, ConsequenceCost, ConsequenceUnrendered, ConsequenceUnknown}
 }
 
 // PlanConsequence is something that follows from the files, and that the cluster does not have without them.

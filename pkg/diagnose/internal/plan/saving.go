@@ -11,25 +11,26 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// SavingOf forecasts the cluster with and without edits of requests, once the running timers have elapsed. It returns nil if there is no
-// autoscaler, or if the simulation cannot say whether a node goes.
-func SavingOf(c *scaledown.Cluster, edits []change.Edit) *report.ReviewSaving {
+// SavingOf forecasts the cluster with and without edits of requests, once the running timers have elapsed. The saving is nil if there is no
+// autoscaler, or if the simulation cannot say whether a node goes. losesData names the workloads with data on a node that the edits free.
+func SavingOf(c *scaledown.Cluster, edits []change.Edit) (saving *report.ReviewSaving, losesData []string) {
 	if len(edits) == 0 || len(c.NodePools())+len(c.NodeGroups()) == 0 {
-		return nil
+		return nil, nil
 	}
 	planner := newPlanPlanner(c, Options{})
 	present := scaledown.RecordedForecast(scaledown.OverlayOf(c), planner.effort)
 	s := planner.newPlanSearch(present, scaledown.ForecastAfterTimers(scaledown.OverlayOf(c), present, planner.effort))
 	edited, err := s.baseline.cluster.withEdits(edits)
 	if err != nil || !s.baseline.complete() {
-		return nil
+		return nil, nil
 	}
 	after := s.forecastAfter(s.baseline, edited)
+	losesData = scaledown.LocalDataOwners(newlyEvictedPods(s.baseline, after))
 	effect := s.effect(s.baseline, after)
 	if !effect.Known {
-		return nil
+		return nil, losesData
 	}
-	saving := &report.ReviewSaving{Now: scaledown.ToPlanSize(s.baseline.initialSize()), AddsPending: effect.AddsPending}
+	saving = &report.ReviewSaving{Now: scaledown.ToPlanSize(s.baseline.initialSize()), AddsPending: effect.AddsPending}
 	if max(effect.Saving, -effect.Saving) >= s.minDifference { // less is an accident of packing
 		saving.Saves = effect.Saves
 	}
@@ -37,9 +38,9 @@ func SavingOf(c *scaledown.Cluster, edits []change.Edit) *report.ReviewSaving {
 	saving.KeptBy = mainBlocker(causes)
 	changesNothing := saving.Saves == report.PlanSize{} && !saving.AddsPending
 	if changesNothing && saving.KeptBy == nil && hasUnsimulatedPods(after, causes) {
-		return nil
+		return nil, losesData
 	}
-	return saving
+	return saving, losesData
 }
 
 // mainBlocker returns the first cause that is a blocker, or nil. A node that is needed, or that was not simulated, is not blocked.

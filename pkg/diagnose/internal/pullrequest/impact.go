@@ -69,6 +69,8 @@ type assessment struct {
 	unscheduled map[string]int
 	// undecided has the workloads for which addUndecided has given a reason.
 	undecided map[string]bool
+	// deletedPods are on the nodes of the deleted NodePools. No forecast shows their eviction.
+	deletedPods []*corev1.Pod
 	// paces has that of each NodePool with drifted nodes.
 	paces map[string]scaledown.Pace
 }
@@ -130,6 +132,7 @@ func (a *assessment) simulate(objects *changes) (*plan.Outlook, error) {
 	if !outlook.After.Complete() {
 		a.addUnchecked("the nodes", "the forecast could not be completed; -o wide says what it lacks")
 	}
+	a.reportLostData(outlook)
 	a.reportDrift(outlook)
 	allScheduled := a.reportPending(outlook, workloads)
 	if allScheduled { // otherwise the missing pods would look like a saving
@@ -219,11 +222,14 @@ func consequenceWarnings(consequences []report.PlanConsequence) (warnings report
 		if slices.Contains(kindsWithFields, consequence.Kind) {
 			continue
 		}
-		kind := report.CautionSideEffect
-		if consequence.Severity == report.Warning {
-			kind = report.CautionAvailability
+		switch text := check.Capitalize(consequence.Headline) + "."; {
+		case consequence.Kind == report.ConsequenceData:
+			warnings = append(warnings, report.WarnOfHarm(report.HarmDeletesData, report.CautionDataLoss, text)...)
+		case consequence.Severity == report.Warning:
+			warnings = append(warnings, report.Warn(report.CautionAvailability, text)...)
+		default:
+			warnings = append(warnings, report.Warn(report.CautionSideEffect, text)...)
 		}
-		warnings = append(warnings, report.Caution{Kind: kind, Text: check.Capitalize(consequence.Headline) + "."})
 	}
 	return warnings
 }

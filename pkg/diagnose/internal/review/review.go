@@ -51,18 +51,20 @@ type Review struct {
 	sizer     *sizes.Sizer
 	workloads []*sizes.Workload
 	checks    *checks
+	// dataAtRisk names the workloads that would have lost data with the withdrawn edits.
+	dataAtRisk []string
 }
 
 // New sizes the selected workloads. deliver gives the fixes of findings their final form, in place.
-func New(s *snapshot.Snapshot, o Options, deliver func([]check.Finding)) *Review {
+func New(s *snapshot.Snapshot, o Options, deliver func([]check.Finding), forecast Forecast) *Review {
 	sizer := sizes.New(s, o.Since, o.Until)
-	r := &Review{Review: &report.Review{Rows: []report.ReviewRow{}, Fixes: []report.ReviewFix{}}, HistoryErr: sizer.Err, options: o, snap: s, sizer: sizer, checks: newChecks(s, sizer)}
+	r := &Review{Review: &report.Review{Rows: []report.ReviewRow{}, Fixes: []report.ReviewFix{}}, HistoryErr: sizer.Err, options: o, snap: s, sizer: sizer}
 	if sizer.History != nil {
 		r.From = metav1.NewTime(sizer.History.From)
 		r.Until = metav1.NewTime(sizer.History.Until)
 	}
 	r.selectWorkloads()
-	r.Delivered = r.deliveredFixes(deliver)
+	r.chooseFixes(deliver, forecast)
 	sortWorkloads(r.workloads, o.SortBy)
 	for _, w := range r.workloads {
 		r.Rows = append(r.Rows, r.rowsOf(w)...)

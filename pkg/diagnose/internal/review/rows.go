@@ -22,6 +22,7 @@ var remarks = map[report.Reason]string{
 	sizes.NotReady: "not Ready", sizes.HPAWouldScale: "HPA", sizes.LimitRange: "LimitRange", sizes.ResourceQuota: "quota", sizes.NoRoom: "no room",
 	sizes.UnsupportedKind: "no template", sizes.WorkloadNotRead: "not read", sizes.OwnedByOperator: "operator", sizes.ProviderAddon: "add-on",
 	sizes.NoRollout: "no rollout", sizes.PodLevelResources: "pod-level", sizes.SizedByVPA: "VPA", sizes.Placeholder: "placeholder", sizes.LocalData: "local data",
+	sizes.FreesLocalData: "node has data",
 }
 
 // rowsOf returns a row for each container. The default table has those that change, hit a limit or lack memory, or else the first.

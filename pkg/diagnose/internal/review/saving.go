@@ -15,8 +15,42 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// RequestEdits returns the new requests as edits of the workloads, wherever their fixes are made.
-func (r *Review) RequestEdits() (edits []change.Edit) {
+// Forecast returns what edits of requests save, or nil, and the workloads with data on a node that they free.
+type Forecast func([]change.Edit) (saving *report.ReviewSaving, losesData []string)
+
+// chooseFixes sets the fixes and their saving. While they would free a node with local data, it withdraws sizes: first the lower ones, and
+// then the rest, because a node that a raise adds can take the pods of others too.
+func (r *Review) chooseFixes(deliver func([]check.Finding), forecast Forecast) {
+	for {
+		r.checks = newChecks(r.snap, r.sizer)
+		r.Delivered = r.deliveredFixes(deliver)
+		edits := r.requestEdits()
+		if len(edits) == 0 {
+			return
+		}
+		saving, losesData := forecast(edits)
+		if len(losesData) == 0 {
+			r.setSaving(saving)
+			return
+		}
+		r.dataAtRisk = losesData
+		keepsRaises := r.lowersAny()
+		for _, w := range r.workloads {
+			for _, size := range w.Sizes() {
+				if size.Lowers() || !keepsRaises {
+					size.Keep(sizes.FreesLocalData)
+				}
+			}
+		}
+	}
+}
+
+func (r *Review) lowersAny() bool {
+	return slices.ContainsFunc(r.workloads, func(w *sizes.Workload) bool { return slices.ContainsFunc(w.Sizes(), (*sizes.Size).Lowers) })
+}
+
+// requestEdits returns the new requests as edits of the workloads, wherever their fixes are made.
+func (r *Review) requestEdits() (edits []change.Edit) {
 	for _, w := range r.workloads {
 		for _, resources := range w.Changes() {
 			edits = append(edits, fix.SetRequests(w.Stored, nil, []change.Resources{resources}).Steps.Edits()...)
@@ -25,13 +59,12 @@ func (r *Review) RequestEdits() (edits []change.Edit) {
 	return edits
 }
 
-// SetSaving adds the forecast of the edits, which may be nil. A blocker only matters if a request falls.
-func (r *Review) SetSaving(saving *report.ReviewSaving) {
+// setSaving adds the forecast of the edits, which may be nil. A blocker only matters if a request falls.
+func (r *Review) setSaving(saving *report.ReviewSaving) {
 	if saving == nil {
 		return
 	}
-	lowers := func(w *sizes.Workload) bool { return slices.ContainsFunc(w.Sizes(), (*sizes.Size).Lowers) }
-	if !slices.ContainsFunc(r.workloads, lowers) {
+	if !r.lowersAny() {
 		saving.KeptBy = nil
 	}
 	saving.Summary = describeSaving(saving)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/sizes"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/report/screen"
@@ -158,9 +159,13 @@ func (r *Review) warning() string {
 	return worst.Text + " -o wide has " + check.Plural(len(all)-1, "more warning") + "."
 }
 
-// nextRow returns the command that explains the first workload whose limit hid its demand, or whose memory still grows. Without
-// one, it returns the command that plans for blocked nodes.
+// nextRow says how to save the local data for which edits were withdrawn. Otherwise it returns the command that explains the first workload
+// whose limit hid its demand, or whose memory still grows. Without one, it returns the command that plans for blocked nodes.
 func (r *Review) nextRow() (screen.Row, bool) {
+	if len(r.dataAtRisk) > 0 {
+		const advice = "Move the local data of %s to a PersistentVolume, or protect the pods from eviction, and ask again. The sizes that are left out would free a node with that data."
+		return screen.Next.Row(fmt.Sprintf(advice, scaledown.JoinFirstFew(r.dataAtRisk))), true
+	}
 	for _, w := range r.workloads {
 		kind, isSelectable := workload.Selectable(strings.ToLower(w.Kind))
 		if isSelectable && slices.ContainsFunc(w.Sizes(), needsExplaining) {

@@ -40,6 +40,7 @@ const (
 	SizedByVPA        report.Reason = "SizedByVPA"
 	Placeholder       report.Reason = "Placeholder"
 	LocalData         report.Reason = "LocalData"
+	FreesLocalData    report.Reason = "FreesLocalData"
 )
 
 var descriptions = map[report.Reason]string{
@@ -71,6 +72,7 @@ var descriptions = map[report.Reason]string{
 	SizedByVPA:         "a VPA sets its requests",
 	Placeholder:        "it reserves headroom",
 	LocalData:          "a restart could lose its data",
+	FreesLocalData:     "the changes would free a node with local data",
 }
 
 // Describe returns the words for the reason of a [Size], or "" for any other reason.
