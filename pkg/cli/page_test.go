@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -118,5 +119,30 @@ func TestPageIsRedacted(t *testing.T) {
 	bare := outputOf(t, append(question, "--no-bundle")...)
 	if _, err := snapshot.Read(strings.NewReader(bare), "report.html"); err == nil || strings.Contains(bare, "hush") || !strings.Contains(bare, "web") {
 		t.Errorf("--no-bundle: %v", err)
+	}
+}
+
+// TestPageKeepsCustomWorkloads checks that a page has the templates of a custom resource, and none of its other fields.
+func TestPageKeepsCustomWorkloads(t *testing.T) {
+	const template = "{metadata: {annotations: {note: hush}}, spec: {containers: [{name: %s, image: app, args: [--token=hush], env: [{name: KEY, value: hush}], resources: {limits: {memory: 2Mi}}}]}}"
+	directory := t.TempDir()
+	manifests, page := filepath.Join(directory, "app.yaml"), filepath.Join(directory, "report.html")
+	write(t, manifests, fmt.Sprintf("{apiVersion: example.com/v1, kind: Plain, metadata: {name: one}, spec: {password: hush, template: "+template+"}}\n---\n"+
+		"{apiVersion: example.com/v1, kind: Nested, metadata: {name: two}, spec: {password: hush, groups: [{template: "+template+"}, {template: "+template+"}]}}\n", "a", "b", "c"))
+	text := outputOf(t, "scan", "-A", "--from", manifests, "-o", "html")
+	write(t, page, text)
+	want := outputOf(t, "scan", "-A", "--from", manifests, "-o", "csv")
+	if got := outputOf(t, "scan", "-A", "--from", page, "-o", "csv"); got != want || !strings.Contains(got, "Plain") || !strings.Contains(got, "Nested") {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+	if got := outputOf(t, "scan", "-A", "--from", page, "-o", "html"); got != text {
+		t.Errorf("another page; first difference:\n%.300s", firstDifference(text, got))
+	}
+	s, err := snapshot.Read(strings.NewReader(text), "report.html")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if kept, err := s.CustomList(snapshot.OtherWorkloadsResource); err != nil || strings.Contains(text+string(kept), "hush") {
+		t.Errorf("%v: %s", err, kept)
 	}
 }

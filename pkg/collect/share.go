@@ -90,6 +90,9 @@ func redactClusterFile(name string, data []byte, inScope func(string) bool) []by
 		return mask.Log(data)
 	}
 	resource := strings.TrimSuffix(path.Base(name), path.Ext(name))
+	if resource == snapshot.OtherWorkloadsResource {
+		return redactOtherWorkloads(data)
+	}
 	if !isSharedResource(resource) {
 		return nil
 	}

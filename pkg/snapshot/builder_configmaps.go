@@ -78,7 +78,7 @@ func (l *builtList) itemsWith(text string) [][]byte {
 // podOrTemplates returns nil for an invalid item, which the reader of its list reports.
 func podOrTemplates(kind string, item []byte) []corev1.Pod {
 	if kind != "Pod" {
-		pods, _ := podsOfWorkload(item)
+		pods, _ := PodsOfWorkload(item)
 		return pods
 	}
 	var pod corev1.Pod

@@ -46,7 +46,7 @@ var savedKinds = map[string]savedKind{
 	"ReplicationController":   {"replicationcontrollers", "v1", nil},
 	"Job":                     {"jobs", "batch/v1", nil},
 	"CronJob":                 {"cronjobs", "batch/v1", nil},
-	otherWorkloads:            {"podtemplates", "v1", nil},
+	otherWorkloads:            {OtherWorkloadsResource, "v1", nil},
 	"LimitRange":              {"limitranges", "v1", nil},
 	"ResourceQuota":           {"resourcequotas", "v1", nil},
 	"HorizontalPodAutoscaler": {"horizontalpodautoscalers", "autoscaling/v2", nil},

@@ -22,6 +22,9 @@ const PastedText = "pasted text"
 // otherWorkloads is the kind under which the manifests of all other kinds with a pod template are kept, such as an Argo Rollout.
 const otherWorkloads = "PodTemplate"
 
+// OtherWorkloadsResource is the name of their list.
+const OtherWorkloadsResource = "podtemplates"
+
 // templateKinds are the lists whose objects have a pod template.
 var templateKinds = []string{"Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "ReplicationController", "Job", "CronJob", otherWorkloads}
 
@@ -89,7 +92,7 @@ func (s *Snapshot) Templates() (templates []corev1.Pod, errs []error) {
 			continue // Snapshot.Unreadable reports lists that exist but cannot be parsed
 		}
 		for _, item := range list.Items {
-			switch pods, err := podsOfWorkload(item); {
+			switch pods, err := PodsOfWorkload(item); {
 			case err != nil:
 				err = intake.NameInvalidQuantity(item, err)
 				errs = append(errs, fmt.Errorf("%s %s: %w", printable(cut(objectstream.String(item, "kind"), 63)), printable(cut(objectstream.String(item, "metadata", "name"), 253)), harmless(err)))
@@ -101,8 +104,8 @@ func (s *Snapshot) Templates() (templates []corev1.Pod, errs []error) {
 	return templates, errs
 }
 
-// podsOfWorkload builds a pod from each template of a workload. It returns none for a workload that has a controller.
-func podsOfWorkload(item []byte) (pods []corev1.Pod, err error) {
+// PodsOfWorkload builds a pod from each template of a workload. It returns none for a workload that has a controller.
+func PodsOfWorkload(item []byte) (pods []corev1.Pod, err error) {
 	type templated struct{ Template *corev1.PodTemplateSpec }
 	var o struct {
 		metav1.TypeMeta
