@@ -1,9 +1,11 @@
 package karpenter
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -119,6 +121,9 @@ func (p *Pool) zeroBudgetFigure(group []ReasonState) report.Figure {
 	i := group[0].Allowance.DecidedBy[0]
 	b := &p.Spec.Budgets[i]
 	text := fmt.Sprintf("spec.disruption.budgets[%d] allows %s nodes", i, strings.Replace(b.Nodes, "%", "% of", 1))
+	if _, err := strconv.ParseInt(b.Nodes, 10, 32); errors.Is(err, strconv.ErrRange) {
+		text = fmt.Sprintf("%s overflows Karpenter's 32-bit count, so spec.disruption.budgets[%d] allows 0 nodes", b.Nodes, i)
+	}
 	text += zeroBudgetTimesText(p, i, group[0])
 	if b.OmitsReasons() && len(group) < len(p.Week().ImpliedReasons()) {
 		text += "; it lists no reasons, so it covers " + joinStateReasons(group)
