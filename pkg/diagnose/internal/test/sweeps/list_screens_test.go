@@ -91,7 +91,8 @@ func TestSweepPlanScreens(t *testing.T) {
 		}
 		shown := r.Plan.Screen
 		text := planText(t, r, false)
-		if shown.Action[0].Name() != string(r.Plan.Action) || (r.Plan.Action == report.ActionFix) != (len(r.Plan.Steps) > 0) {
+		startsWithSafeStep := len(r.Plan.Steps) > 0 && r.Plan.Steps[0].Harm == ""
+		if shown.Action[0].Name() != string(r.Plan.Action) || (r.Plan.Action == report.ActionFix) != startsWithSafeStep {
 			t.Errorf("%s: the action of %d steps is %s:\n%s", at, len(r.Plan.Steps), r.Plan.Action, text)
 		}
 		if strings.Contains(text, "STEP") != (len(r.Plan.Steps) > 0) || !shows(text, shown.Evidence) {
