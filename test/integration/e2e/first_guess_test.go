@@ -26,8 +26,8 @@ func TestFirstGuesses(t *testing.T) {
 	lab.defaultFlags = true
 	for document := range bytes.SplitSeq(testdata(t, "first-guesses.yaml"), []byte("\n---\n")) {
 		deployment := deploymentOf(t, document)
+		// The scenes run in turn. Two of them can fill the emulated CPUs, and then the debug pod does not start within the default timeout.
 		t.Run(deployment.Name, func(t *testing.T) {
-			t.Parallel()
 			subject := "deploy/" + deployment.Name
 			deploy(t, deployment)
 			defer lab.sh(t, "kubectl delete "+subject)
