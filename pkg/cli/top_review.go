@@ -25,7 +25,10 @@ import (
 const reviewTimeout = 10 * time.Minute
 
 // reviewFormats are those that top workloads has only with --since.
-var reviewFormats = []string{formatMarkdown, formatHTML, formatPatch, formatKustomize, formatValues, formatDiff}
+var reviewFormats = append([]string{formatMarkdown, formatHTML}, editFormats...)
+
+// editFormats print nothing if no request changes.
+var editFormats = []string{formatPatch, formatKustomize, formatValues, formatDiff}
 
 // reviewOptions are those of top workloads --since, which reviews requests.
 type reviewOptions struct {
@@ -105,6 +108,9 @@ func (o *reviewOptions) run(ctx context.Context) (err error) {
 	o.addressCommands(&r, o.output)
 	if err := o.document(o.Out, r, func(w io.Writer) error { return o.print(w, s, r) }); err != nil {
 		return err
+	}
+	if len(r.Review.Fixes) == 0 && !r.Review.From.IsZero() && slices.Contains(editFormats, o.output) {
+		printMessage(o.warnTo(), "note: no edit is offered; -o wide has the reason for each request")
 	}
 	if isEmpty || !r.Review.From.IsZero() {
 		return errMissing

@@ -28,7 +28,7 @@ func (s summary) action() (report.Action, []screen.Row) {
 		}
 		return next("The simulation needs these permissions, or a bundle with their data: "+check.Join(neededReads(s.gaps))+".", nil)
 	case len(plan.Steps) > 0 && plan.Steps[0].Harm != "":
-		return next("Ask the owner whether the pod and its local data can be lost. -o wide says where to find the command.", nil)
+		return next("Ask the owner whether the pod and its local data can be lost. -o wide says how to continue.", nil)
 	case len(plan.Steps) == 1:
 		return report.ActionFix, []screen.Row{screen.Fix.Row("Apply the step. -o wide has its command and all warnings.")}
 	case len(plan.Steps) > 1:
