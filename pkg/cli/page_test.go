@@ -126,7 +126,8 @@ func TestPageIsRedacted(t *testing.T) {
 func TestPageKeepsCustomWorkloads(t *testing.T) {
 	const template = "{metadata: {annotations: {note: hush}}, spec: {containers: [{name: %s, image: app, args: [--token=hush], env: [{name: KEY, value: hush}], resources: {limits: {memory: 2Mi}}}]}}"
 	directory := t.TempDir()
-	manifests, page := filepath.Join(directory, "app.yaml"), filepath.Join(directory, "report.html")
+	manifests := filepath.Join(directory, "app.yaml")
+	page := filepath.Join(directory, "report.html")
 	write(t, manifests, fmt.Sprintf("{apiVersion: example.com/v1, kind: Plain, metadata: {name: one}, spec: {password: hush, template: "+template+"}}\n---\n"+
 		"{apiVersion: example.com/v1, kind: Nested, metadata: {name: two}, spec: {password: hush, groups: [{template: "+template+"}, {template: "+template+"}]}}\n", "a", "b", "c"))
 	text := outputOf(t, "scan", "-A", "--from", manifests, "-o", "html")

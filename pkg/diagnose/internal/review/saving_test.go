@@ -27,7 +27,8 @@ func TestSizesThatLoseDataAreWithdrawn(t *testing.T) {
 	} {
 		forecasts := 0
 		forecast := func([]change.Edit) (*report.ReviewSaving, []string) {
-			if forecasts++; forecasts <= test.harmfulForecasts {
+			forecasts++
+			if forecasts <= test.harmfulForecasts {
 				return nil, []string{"StatefulSet shop/db"}
 			}
 			return nil, nil
