@@ -49,13 +49,13 @@ func Redacted(s *snapshot.Snapshot) (*snapshot.Snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
-	redacted.Derived(redactedKey{}, func() any { return true })
+	redacted.Derived(redactedKey{}, func() bool { return true })
 	return redacted, nil
 }
 
 // isRedactedFor reports whether a file is one of the two largest lists, and another redaction would not change it.
 func isRedactedFor(s *snapshot.Snapshot, name string, inScope func(namespace string) bool) bool {
-	if redacted, _ := s.Derived(redactedKey{}, func() any { return false }).(bool); !redacted {
+	if isRedacted := s.Derived(redactedKey{}, func() bool { return false }); !isRedacted {
 		return false
 	}
 	if len(s.Unreadable()) > 0 { // the typed lists lack those objects

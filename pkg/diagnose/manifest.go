@@ -72,7 +72,7 @@ func withoutSoundTemplates(reports []report.Report) []report.Report {
 // because the selection may include that one too.
 func withUnreadWorkloads(s *snapshot.Snapshot, r report.Report) report.Report {
 	type key struct{}
-	r.Incomplete = slices.Concat(r.Incomplete, s.Derived(key{}, func() any { return unreadWorkloads(s) }).([]report.FailedRead))
+	r.Incomplete = slices.Concat(r.Incomplete, s.Derived(key{}, func() []report.FailedRead { return unreadWorkloads(s) }))
 	return r
 }
 

@@ -50,7 +50,7 @@ func ReadHistory(s *snapshot.Snapshot, since time.Duration, until time.Time) *Hi
 // wholeHistory returns all of the snapshot's Prometheus history. The result is cached in the snapshot.
 func wholeHistory(s *snapshot.Snapshot) *History {
 	type key struct{}
-	return s.Derived(key{}, func() any { return ReadHistory(s, 0, time.Time{}) }).(*History)
+	return s.Derived(key{}, func() *History { return ReadHistory(s, 0, time.Time{}) })
 }
 
 // podHistory returns the pods' Prometheus data from o.History, or else from the snapshot, or nil if there is none.

@@ -15,7 +15,7 @@ import (
 // variantsOf returns the differing manifests that have the subject's name. If there is only one, that is the snapshot, without a file.
 func variantsOf(s *snapshot.Snapshot, subject report.Subject) []snapshot.Variant {
 	type cacheKey struct{}
-	byName, _ := s.Derived(cacheKey{}, func() any {
+	byName := s.Derived(cacheKey{}, func() map[report.Subject][]snapshot.Variant {
 		index := map[report.Subject][]snapshot.Variant{}
 		variants, _ := s.Variants() // a scan reports the error
 		for _, variant := range variants {
@@ -23,7 +23,7 @@ func variantsOf(s *snapshot.Snapshot, subject report.Subject) []snapshot.Variant
 			index[name] = append(index[name], variant)
 		}
 		return index
-	}).(map[report.Subject][]snapshot.Variant)
+	})
 	if variants := byName[subject]; len(variants) > 0 {
 		return variants
 	}

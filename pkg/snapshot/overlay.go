@@ -113,14 +113,14 @@ type byNameKey[T any] struct{}
 
 func (l typedList[T, P]) get(o change.Object) ([]byte, error) {
 	items, err := (*l.read)()
-	byName := l.s.Derived(byNameKey[T]{}, func() any {
+	byName := l.s.Derived(byNameKey[T]{}, func() map[types.NamespacedName]*T {
 		byName := make(map[types.NamespacedName]*T, len(items))
 		for i := len(items) - 1; i >= 0; i-- { // the first of two with one name wins
 			item := P(&items[i])
 			byName[types.NamespacedName{Namespace: item.GetNamespace(), Name: item.GetName()}] = &items[i]
 		}
 		return byName
-	}).(map[types.NamespacedName]*T)
+	})
 	item := byName[types.NamespacedName{Namespace: o.Namespace, Name: o.Name}]
 	if err != nil || item == nil {
 		return nil, errors.Join(ErrNoTarget, err)

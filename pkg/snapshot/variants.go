@@ -31,24 +31,24 @@ func (s *Snapshot) Variants() ([]Variant, error) {
 		variants []Variant
 		err      error
 	}
-	read, _ := s.Derived(inputs.VariantsFile, func() any {
+	read := s.Derived(inputs.VariantsFile, func() result {
 		variants, err := s.readVariants()
 		return result{variants, err}
-	}).(result)
+	})
 	return read.variants, read.err
 }
 
 // hasPodVariant reports whether a pod of that name was given as a manifest.
 func (s *Snapshot) hasPodVariant(namespace, name string) bool {
 	type cacheKey struct{}
-	names, _ := s.Derived(cacheKey{}, func() any {
+	names := s.Derived(cacheKey{}, func() map[objectName]bool {
 		names := map[objectName]bool{}
 		variants, _ := s.Variants() // a scan reports the error
 		for _, variant := range variants {
 			names[objectName{variant.Kind, variant.Namespace, variant.Name}] = true
 		}
 		return names
-	}).(map[objectName]bool)
+	})
 	return names[objectName{"Pod", namespace, name}]
 }
 

@@ -37,8 +37,7 @@ func MemoizePerPod[T any](compute func(*Pod) T) func(*Pod) T {
 func MemoizePerSnapshot[T any](compute func(*snapshot.Snapshot) T) func(*snapshot.Snapshot) T {
 	key := new(int)
 	return func(s *snapshot.Snapshot) T {
-		value, _ := s.Derived(key, func() any { return compute(s) }).(T)
-		return value
+		return s.Derived(key, func() T { return compute(s) })
 	}
 }
 
@@ -50,9 +49,9 @@ func parseOnce[T any](n *Node, name string, parse func() (T, error)) (T, error) 
 		value T
 		err   error
 	}
-	parsed, _ := n.Snap.Derived(key{n.Name, name}, func() any {
+	parsed := n.Snap.Derived(key{n.Name, name}, func() result {
 		value, err := parse()
 		return result{value, err}
-	}).(result)
+	})
 	return parsed.value, parsed.err
 }

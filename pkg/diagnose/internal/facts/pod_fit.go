@@ -110,7 +110,7 @@ type schedulerViewKey struct{}
 
 // SchedulerView returns a snapshot's nodes, active pods and volumes. The caller must not change them.
 func SchedulerView(s *snapshot.Snapshot) *podfit.Cluster {
-	return s.Derived(schedulerViewKey{}, func() any { return readSchedulerView(s) }).(*podfit.Cluster)
+	return s.Derived(schedulerViewKey{}, func() *podfit.Cluster { return readSchedulerView(s) })
 }
 
 func readSchedulerView(s *snapshot.Snapshot) *podfit.Cluster {

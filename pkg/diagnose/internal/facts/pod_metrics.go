@@ -22,7 +22,7 @@ func ReadPodMetrics(s *snapshot.Snapshot) PodMetrics { return readMetrics(s, kub
 // NodeMetricsOf returns a node's usage from the Metrics API, or nil.
 func NodeMetricsOf(s *snapshot.Snapshot, node string) (corev1.ResourceList, error) {
 	type key struct{}
-	usage, err := s.Derived(key{}, func() any { return readMetrics(s, kubeletstats.NodeMetrics) }).(PodMetrics)()
+	usage, err := s.Derived(key{}, func() PodMetrics { return readMetrics(s, kubeletstats.NodeMetrics) })()
 	return usage[kubeletstats.Cgroup{Pod: node}], err
 }
 

@@ -24,7 +24,7 @@ func (w *Workload) OnlyReplicates() bool {
 // does to run one controller for both.
 func replicationControllersAsReplicaSets(s *snapshot.Snapshot) []appsv1.ReplicaSet {
 	type key struct{}
-	sets, _ := s.Derived(key{}, func() any {
+	sets := s.Derived(key{}, func() []appsv1.ReplicaSet {
 		var list corev1.ReplicationControllerList
 		if data, err := s.CustomList("replicationcontrollers"); err != nil || json.Unmarshal(data, &list) != nil {
 			return nil
@@ -39,7 +39,7 @@ func replicationControllersAsReplicaSets(s *snapshot.Snapshot) []appsv1.ReplicaS
 			})
 		}
 		return sets
-	}).([]appsv1.ReplicaSet)
+	})
 	return sets
 }
 

@@ -143,13 +143,13 @@ func FindWorkload(s *snapshot.Snapshot, ref workload.Ref) *Workload {
 		return nil
 	}
 	type indexKey struct{ kind string }
-	byName := s.Derived(indexKey{ref.Kind.Kind}, func() any {
+	byName := s.Derived(indexKey{ref.Kind.Kind}, func() map[types.NamespacedName]Workload {
 		byName := map[types.NamespacedName]Workload{}
 		for _, w := range slices.Backward(slices.Collect(WorkloadsOfKind(s, ref.Kind))) { // the first of a name counts
 			byName[types.NamespacedName{Namespace: w.Namespace, Name: w.Name}] = w
 		}
 		return byName
-	}).(map[types.NamespacedName]Workload)
+	})
 	if w, isRead := byName[types.NamespacedName{Namespace: ref.Namespace, Name: ref.Name}]; isRead {
 		return &w
 	}

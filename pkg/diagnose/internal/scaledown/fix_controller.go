@@ -21,7 +21,7 @@ func (c *Cluster) KarpenterDeployment() (*appsv1.Deployment, corev1.Container) {
 		deployment *appsv1.Deployment
 		container  corev1.Container
 	}
-	found := c.Snap.Derived(key{}, func() any { // an overlay asks for each of its edits
+	found := c.Snap.Derived(key{}, func() controller { // an overlay asks for each of its edits
 		deployments, _ := c.Snap.Deployments()
 		for i := range deployments {
 			d := &deployments[i]
@@ -30,7 +30,7 @@ func (c *Cluster) KarpenterDeployment() (*appsv1.Deployment, corev1.Container) {
 			}
 		}
 		return controller{}
-	}).(controller)
+	})
 	return found.deployment, found.container
 }
 

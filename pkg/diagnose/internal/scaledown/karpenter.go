@@ -123,7 +123,7 @@ func (c *Cluster) KarpenterStopped() bool {
 		return false
 	}
 	type key struct{}
-	return c.Snap.Derived(key{}, func() any { return lacksController(c.Snap) }).(bool)
+	return c.Snap.Derived(key{}, func() bool { return lacksController(c.Snap) })
 }
 
 // lacksController reports whether a snapshot shows that no pod of Karpenter is ready or wanted.

@@ -75,17 +75,17 @@ func LimitHoldOf(s *snapshot.Snapshot, pool *karpenter.NodePool, at time.Time) *
 // areClaimsUnread reads the list of NodeClaims once, and not for each NodePool.
 func areClaimsUnread(s *snapshot.Snapshot) bool {
 	type key struct{}
-	return s.Derived(key{}, func() any {
+	return s.Derived(key{}, func() bool {
 		_, err := s.CustomList("nodeclaims.karpenter.sh")
 		return err != nil
-	}).(bool)
+	})
 }
 
 type limitHoldsKey struct{ at time.Time }
 
 // LimitHoldOn returns the hold that a pod is part of, or nil.
 func LimitHoldOn(s *snapshot.Snapshot, pod *corev1.Pod, at time.Time) *LimitHold {
-	byPod := s.Derived(limitHoldsKey{at}, func() any {
+	byPod := s.Derived(limitHoldsKey{at}, func() map[string]*LimitHold {
 		holds := map[string]*LimitHold{}
 		pools, _ := DecodeCustomList(s, "nodepools.karpenter.sh", karpenter.DecodeNodePools) // without them, Karpenter's event is quoted
 		for i := range slices.Backward(pools) {
@@ -96,7 +96,7 @@ func LimitHoldOn(s *snapshot.Snapshot, pod *corev1.Pod, at time.Time) *LimitHold
 			}
 		}
 		return holds
-	}).(map[string]*LimitHold)
+	})
 	return byPod[PodName(pod)]
 }
 

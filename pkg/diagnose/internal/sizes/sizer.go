@@ -78,7 +78,7 @@ func Shared(s *snapshot.Snapshot, since time.Duration, until time.Time) *Sizer {
 		since time.Duration
 		until time.Time
 	}
-	return s.Derived(key{since, until}, func() any { return New(s, since, until) }).(*Sizer)
+	return s.Derived(key{since, until}, func() *Sizer { return New(s, since, until) })
 }
 
 // RecordOf returns the history of a pod's workload, or nil.

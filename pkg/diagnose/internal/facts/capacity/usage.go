@@ -34,13 +34,13 @@ type Sample struct {
 // SampleOf returns the usage in a snapshot, which is parsed once.
 func SampleOf(s *snapshot.Snapshot) *Sample {
 	type key struct{}
-	return s.Derived(key{}, func() any {
+	return s.Derived(key{}, func() *Sample {
 		usage, err := ReadMetricsAPI(s)
 		if len(usage) > 0 {
 			return &Sample{Usage: usage}
 		}
 		return &Sample{Usage: readSummaries(s), FromKubelets: true, Err: err}
-	}).(*Sample)
+	})
 }
 
 // ReadMetricsAPI returns the usage that metrics.k8s.io served.

@@ -32,7 +32,7 @@ type historyKey struct{ objectref.Object }
 func HistoryOf(s *snapshot.Snapshot, w *facts.Workload) History {
 	h := History{Workload: w, snap: s}
 	if s != nil && w != nil && w.Meta != nil {
-		h.Revisions, _ = s.Derived(historyKey{w.Object}, func() any { return w.Revisions(s) }).([]facts.Revision)
+		h.Revisions = s.Derived(historyKey{w.Object}, func() []facts.Revision { return w.Revisions(s) })
 	}
 	return h
 }

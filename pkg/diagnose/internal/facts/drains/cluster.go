@@ -52,7 +52,7 @@ type clusterKey struct{}
 
 // Of returns the model of a snapshot's drains.
 func Of(s *snapshot.Snapshot) *Cluster {
-	return s.Derived(clusterKey{}, func() any { return read(s) }).(*Cluster)
+	return s.Derived(clusterKey{}, func() *Cluster { return read(s) })
 }
 
 func read(s *snapshot.Snapshot) *Cluster {

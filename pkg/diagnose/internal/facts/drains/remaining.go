@@ -58,7 +58,7 @@ func RemainingOn(s *snapshot.Snapshot, node *corev1.Node, at time.Time) Remainin
 	} else if !node.Spec.Unschedulable {
 		return Remaining{}
 	}
-	return s.Derived(remainingKey{node, at}, func() any { return Of(s).sortRemaining(node, left) }).(Remaining)
+	return s.Derived(remainingKey{node, at}, func() Remaining { return Of(s).sortRemaining(node, left) })
 }
 
 // sortRemaining adds the pods of a node to what is known of its taint.

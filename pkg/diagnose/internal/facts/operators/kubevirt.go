@@ -30,7 +30,7 @@ func VirtualMachineOf(s *snapshot.Snapshot, pod *corev1.Pod, hasPDB bool) (machi
 	if owner == nil || owner.Kind != "VirtualMachineInstance" {
 		return machine, false
 	}
-	machines := s.Derived(machinesKey{}, func() any { return readMachines(s) }).(map[types.NamespacedName]VirtualMachine)
+	machines := s.Derived(machinesKey{}, func() map[types.NamespacedName]VirtualMachine { return readMachines(s) })
 	machine, wasRead := machines[types.NamespacedName{Namespace: pod.Namespace, Name: owner.Name}]
 	if hasPDB && !wasRead {
 		machine.MustMigrate = facts.Yes

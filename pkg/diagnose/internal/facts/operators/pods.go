@@ -22,7 +22,7 @@ type programs struct {
 type programsKey struct{}
 
 func programsOf(s *snapshot.Snapshot) programs {
-	return s.Derived(programsKey{}, func() any { return readPrograms(s) }).(programs)
+	return s.Derived(programsKey{}, func() programs { return readPrograms(s) })
 }
 
 func readPrograms(s *snapshot.Snapshot) programs {

@@ -66,7 +66,7 @@ type Log struct {
 // Read returns the pod and node removals that a snapshot shows up to a time. The result is cached for each time.
 func Read(s *snapshot.Snapshot, at time.Time) *Log {
 	type key struct{ at int64 }
-	return s.Derived(key{at.UnixNano()}, func() any { return buildLog(s, at) }).(*Log)
+	return s.Derived(key{at.UnixNano()}, func() *Log { return buildLog(s, at) })
 }
 
 // buildLog derives the pod and node removals from a snapshot's events and pods up to a time.

@@ -24,7 +24,7 @@ func SuccessionOf(pod *facts.Pod) *Succession {
 	}
 	type key struct{ namespace, replicaSet string }
 	ownSet := metav1.GetControllerOfNoCopy(pod.Object).Name
-	return pod.Snap.Derived(key{pod.Object.Namespace, ownSet}, func() any {
+	return pod.Snap.Derived(key{pod.Object.Namespace, ownSet}, func() *Succession {
 		var next Succession
 		if pod.Revision(owner) == facts.OutdatedRevision {
 			next.Fields = schedulingChanges(&facts.FindNamed(pod.Snap.ReplicaSets, pod.Object.Namespace, ownSet).Spec.Template.Spec, owner.Spec)
@@ -42,7 +42,7 @@ func SuccessionOf(pod *facts.Pod) *Succession {
 			return (*Succession)(nil)
 		}
 		return &next
-	}).(*Succession)
+	})
 }
 
 // schedulingChanges returns the fields that the scheduler reads, and in which two templates differ.

@@ -55,7 +55,7 @@ func DaemonsWaitingFor(s *snapshot.Snapshot, node string) (waiting []*corev1.Pod
 type daemonSetsKey struct{}
 
 func daemonSetsOf(s *snapshot.Snapshot) daemonSets {
-	return s.Derived(daemonSetsKey{}, func() any { return readDaemonSets(s) }).(daemonSets)
+	return s.Derived(daemonSetsKey{}, func() daemonSets { return readDaemonSets(s) })
 }
 
 func readDaemonSets(s *snapshot.Snapshot) (sets daemonSets) {

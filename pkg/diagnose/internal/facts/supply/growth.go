@@ -36,7 +36,7 @@ type Growth struct {
 type growthKey struct{}
 
 func growthOf(s *snapshot.Snapshot) Growth {
-	return s.Derived(growthKey{}, func() any { return readGrowth(s) }).(Growth)
+	return s.Derived(growthKey{}, func() Growth { return readGrowth(s) })
 }
 
 // GrowthFor returns the autoscalers that the snapshot of a pod shows or suggests.

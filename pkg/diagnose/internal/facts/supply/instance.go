@@ -214,7 +214,7 @@ func (g Growth) nodeWith(key, value string) *corev1.Node {
 	if g.Snap == nil {
 		return nil
 	}
-	node, _ := g.Snap.Derived(nodeWithKey{key, value}, func() any {
+	node := g.Snap.Derived(nodeWithKey{key, value}, func() *corev1.Node {
 		nodes, _ := g.Snap.Nodes()
 		for i := range nodes {
 			if nodes[i].Labels[key] == value {
@@ -222,6 +222,6 @@ func (g Growth) nodeWith(key, value string) *corev1.Node {
 			}
 		}
 		return nil
-	}).(*corev1.Node)
+	})
 	return node
 }

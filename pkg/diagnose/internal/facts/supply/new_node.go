@@ -160,7 +160,7 @@ func poolIDOf(s *snapshot.Snapshot, node *corev1.Node) poolID {
 type sharedByPoolKey struct{}
 
 func sharedByPoolOf(s *snapshot.Snapshot, node *corev1.Node) *sharedByPool {
-	byPool := s.Derived(sharedByPoolKey{}, func() any { return readSharedByPool(s) }).(map[poolID]*sharedByPool)
+	byPool := s.Derived(sharedByPoolKey{}, func() map[poolID]*sharedByPool { return readSharedByPool(s) })
 	return byPool[poolIDOf(s, node)]
 }
 

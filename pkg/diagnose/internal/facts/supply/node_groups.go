@@ -67,7 +67,7 @@ func (g Growth) groupsByNode() map[string]string {
 	if len(all)*len(g.Groups) > MaxNodeGroupPairs {
 		return nil
 	}
-	return g.Snap.Derived(groupsByNodeKey{&g.Groups[0]}, func() any {
+	return g.Snap.Derived(groupsByNodeKey{&g.Groups[0]}, func() map[string]string {
 		var nodes []*corev1.Node
 		for i := range all {
 			if all[i].Labels[karpenter.NodePoolLabel] == "" {
@@ -81,7 +81,7 @@ func (g Growth) groupsByNode() map[string]string {
 			}
 		}
 		return groups
-	}).(map[string]string)
+	})
 }
 
 type modelsByGroupKey struct{ groups *autoscaler.Group }
@@ -92,7 +92,7 @@ func (g Growth) modelsByGroup() map[string][]podfit.Host {
 	if len(groups) == 0 {
 		return nil
 	}
-	return g.Snap.Derived(modelsByGroupKey{&g.Groups[0]}, func() any {
+	return g.Snap.Derived(modelsByGroupKey{&g.Groups[0]}, func() map[string][]podfit.Host {
 		models := map[string][]podfit.Host{}
 		seen := map[string]bool{}
 		for _, host := range facts.SchedulerView(g.Snap).Hosts {
@@ -106,5 +106,5 @@ func (g Growth) modelsByGroup() map[string][]podfit.Host {
 			}
 		}
 		return models
-	}).(map[string][]podfit.Host)
+	})
 }

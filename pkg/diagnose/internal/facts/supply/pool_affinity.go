@@ -43,12 +43,12 @@ func affinityVerdictOf(s *snapshot.Snapshot, pool *karpenter.NodePool, pod *core
 	if owner := metav1.GetControllerOfNoCopy(pod); owner != nil && owner.Kind == "ReplicaSet" {
 		key = affinityKey{pool: pool.Name, namespace: pod.Namespace, replicaSet: owner.Name}
 	}
-	return s.Derived(key, func() any {
+	return s.Derived(key, func() affinityVerdict {
 		withoutVolumes := *pod // they only narrow the labels here
 		withoutVolumes.Spec.Volumes = nil
 		cluster := facts.SchedulerView(s)
 		return affinityTrial{snap: s, cluster: cluster, filter: cluster.FilterFor(&withoutVolumes), pool: pool, pod: pod}.verdict()
-	}).(affinityVerdict)
+	})
 }
 
 // affinityTrial tries a pod in each topology domain that a new node of a NodePool can be in.

@@ -90,7 +90,7 @@ type overhead struct {
 type overheadKey struct{ pool *karpenter.NodePool }
 
 func overheadOf(s *snapshot.Snapshot, pool *karpenter.NodePool) overhead {
-	return s.Derived(overheadKey{pool}, func() any {
+	return s.Derived(overheadKey{pool}, func() overhead {
 		models := emptyNodesOf(s, pool.Name)
 		if len(models) == 0 {
 			models = []podfit.Host{newHostOfEmptyPool(s, pool, usualMachineOf(s, pool))}
@@ -101,7 +101,7 @@ func overheadOf(s *snapshot.Snapshot, pool *karpenter.NodePool) overhead {
 		})
 		total := totalRequests(pods)
 		return overhead{pods, corev1.ResourceList{corev1.ResourceCPU: total[corev1.ResourceCPU], corev1.ResourceMemory: total[corev1.ResourceMemory]}}
-	}).(overhead)
+	})
 }
 
 // usualMachineOf returns a node with the operating system and an architecture of a NodePool, by which most DaemonSets select.

@@ -113,7 +113,7 @@ type poolSizes struct {
 // sizesOf goes by the pool's NodeClaims, or by its Nodes if those were not read. Other pools of its node class show the disk too.
 func (l *launches) sizesOf(pool *karpenter.NodePool) poolSizes {
 	type key struct{ pool string }
-	return l.snap.Derived(key{pool.Name}, func() any {
+	return l.snap.Derived(key{pool.Name}, func() poolSizes {
 		sizes := poolSizes{largest: corev1.ResourceList{}}
 		disks := map[int64]bool{}
 		count := func(allocatable corev1.ResourceList, isOfPool bool) {
@@ -140,7 +140,7 @@ func (l *launches) sizesOf(pool *karpenter.NodePool) poolSizes {
 		}
 		sizes.diskVaries = len(disks) > 1
 		return sizes
-	}).(poolSizes)
+	})
 }
 
 // lacksDiskFor reports whether the node class gives every node the same disk, and that is too small.

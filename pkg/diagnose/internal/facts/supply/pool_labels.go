@@ -144,13 +144,13 @@ func operatingSystemOf(s *snapshot.Snapshot, pool string) string {
 	if s == nil {
 		return string(corev1.Linux)
 	}
-	byPool := s.Derived(operatingSystemsKey{}, func() any {
+	byPool := s.Derived(operatingSystemsKey{}, func() map[string]string {
 		systems := map[string]string{}
 		nodes, _ := s.Nodes()
 		for i := range nodes {
 			systems[nodes[i].Labels[karpenter.NodePoolLabel]] = nodes[i].Labels[corev1.LabelOSStable]
 		}
 		return systems
-	}).(map[string]string)
+	})
 	return cmp.Or(byPool[pool], string(corev1.Linux))
 }

@@ -41,12 +41,12 @@ const (
 type launchesKey struct{ at time.Time }
 
 func launchesOf(s *snapshot.Snapshot, at time.Time) *launches {
-	return s.Derived(launchesKey{at}, func() any {
+	return s.Derived(launchesKey{at}, func() *launches {
 		l := &launches{snap: s, at: at, events: map[eventObject][]*corev1.Event{}, soldOut: map[string]*corev1.Event{}}
 		l.readClaims(s)
 		l.readEvents(s)
 		return l
-	}).(*launches)
+	})
 }
 
 func (l *launches) readClaims(s *snapshot.Snapshot) {

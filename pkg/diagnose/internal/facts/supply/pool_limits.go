@@ -69,7 +69,7 @@ type emptyNodesKey struct{ pool string }
 
 // emptyNodesOf returns a new node of the pool for each instance type, capacity type and zone, the smallest first.
 func emptyNodesOf(s *snapshot.Snapshot, pool string) []podfit.Host {
-	return s.Derived(emptyNodesKey{pool}, func() any {
+	return s.Derived(emptyNodesKey{pool}, func() []podfit.Host {
 		var models []podfit.Host
 		seen := map[string]bool{}
 		for _, host := range facts.SchedulerView(s).Hosts {
@@ -87,5 +87,5 @@ func emptyNodesOf(s *snapshot.Snapshot, pool string) []podfit.Host {
 			return left.Node.Status.Capacity.Cpu().Cmp(*right.Node.Status.Capacity.Cpu())
 		})
 		return models
-	}).([]podfit.Host)
+	})
 }

@@ -36,7 +36,7 @@ type objectName struct{ namespace, name string }
 // nominatedControllers returns the controllers of the unschedulable pods for which Karpenter expects a node.
 func (l *launches) nominatedControllers() map[objectName]bool {
 	type key struct{ at time.Time }
-	return l.snap.Derived(key{l.at}, func() any {
+	return l.snap.Derived(key{l.at}, func() map[objectName]bool {
 		controllers := map[objectName]bool{}
 		for _, applicant := range l.applicants() {
 			owner := metav1.GetControllerOfNoCopy(applicant.pod)
@@ -48,13 +48,13 @@ func (l *launches) nominatedControllers() map[objectName]bool {
 			}
 		}
 		return controllers
-	}).(map[objectName]bool)
+	})
 }
 
 // claimsByPod places the unschedulable pods on the starting NodeClaims. A pod for which none has room is left out.
 func (l *launches) claimsByPod() map[objectName]*karpenter.NodeClaim {
 	type key struct{ at time.Time }
-	return l.snap.Derived(key{l.at}, func() any {
+	return l.snap.Derived(key{l.at}, func() map[objectName]*karpenter.NodeClaim {
 		placed := map[objectName]*karpenter.NodeClaim{}
 		nodes := l.startingNodes()
 		if len(nodes) == 0 {
@@ -67,7 +67,7 @@ func (l *launches) claimsByPod() map[objectName]*karpenter.NodeClaim {
 			}
 		}
 		return placed
-	}).(map[objectName]*karpenter.NodeClaim)
+	})
 }
 
 // startingNode is the node that a NodeClaim is about to give the scheduler.
@@ -252,7 +252,7 @@ func ReplicasOf(pod *facts.Pod) Replicas {
 	if owner == nil || len(launchesOf(pod.Snap, pod.At).unfinished) == 0 {
 		return Replicas{}
 	}
-	return pod.Snap.Derived(key{objectName{pod.Object.Namespace, owner.Name}, pod.At}, func() any {
+	return pod.Snap.Derived(key{objectName{pod.Object.Namespace, owner.Name}, pod.At}, func() Replicas {
 		var replicas Replicas
 		for _, replica := range pod.Snap.Replicas(workload.SubjectOf(&pod.Object.ObjectMeta)) {
 			if controller := metav1.GetControllerOfNoCopy(replica); !waitsForNewNode(replica) || controller == nil || controller.Name != owner.Name {
@@ -265,5 +265,5 @@ func ReplicasOf(pod *facts.Pod) Replicas {
 			}
 		}
 		return replicas
-	}).(Replicas)
+	})
 }

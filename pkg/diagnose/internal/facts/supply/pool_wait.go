@@ -37,9 +37,9 @@ type poolWaitKey struct {
 
 // WaitOf returns what Karpenter does for a pod of the snapshot that has no node. The caller must not change it.
 func WaitOf(s *snapshot.Snapshot, pod *corev1.Pod, at time.Time) PoolWait {
-	return s.Derived(poolWaitKey{pod.Namespace, pod.Name, at}, func() any {
+	return s.Derived(poolWaitKey{pod.Namespace, pod.Name, at}, func() PoolWait {
 		return pendingPod{launches: launchesOf(s, at), pod: pod}.wait()
-	}).(PoolWait)
+	})
 }
 
 // PodsWaitingFor returns the unschedulable pods that have chosen a NodePool, alone or among others, and for which no node is on its way.

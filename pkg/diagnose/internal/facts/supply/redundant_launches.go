@@ -29,7 +29,7 @@ const minRedundantLaunches = 2
 // recur, and leaves out those from before the pool declared another startup taint.
 func RedundantLaunchesOf(s *snapshot.Snapshot, pool *karpenter.NodePool, at time.Time) []RedundantLaunch {
 	type key struct{ at time.Time }
-	return s.Derived(key{at}, func() any { return launchesOf(s, at).redundantByPool() }).(map[string][]RedundantLaunch)[pool.Name]
+	return s.Derived(key{at}, func() map[string][]RedundantLaunch { return launchesOf(s, at).redundantByPool() })[pool.Name]
 }
 
 func (l *launches) redundantByPool() map[string][]RedundantLaunch {
@@ -163,7 +163,7 @@ func (h claimHistory) timeOf(name, condition string) time.Time {
 // eventOf returns an event of a NodeClaim with a reason, and with a text in its message, or nil.
 func (h claimHistory) eventOf(claim, reason, text string) *corev1.Event {
 	type key struct{ reason, text string }
-	return h.snap.Derived(key{reason, text}, func() any {
+	return h.snap.Derived(key{reason, text}, func() map[string]*corev1.Event {
 		byClaim := map[string]*corev1.Event{}
 		for _, event := range h.snap.EventsFor(reason) {
 			if event.InvolvedObject.Kind == "NodeClaim" && strings.Contains(event.Message, text) {
@@ -171,5 +171,5 @@ func (h claimHistory) eventOf(claim, reason, text string) *corev1.Event {
 			}
 		}
 		return byClaim
-	}).(map[string]*corev1.Event)[claim]
+	})[claim]
 }

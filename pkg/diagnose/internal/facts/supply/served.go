@@ -38,13 +38,13 @@ func AutoscalerSettings(s *snapshot.Snapshot) autoscaler.Settings {
 	if s == nil {
 		return autoscaler.Defaults(autoscaler.Version{})
 	}
-	return s.Derived(autoscalerSettingsKey{}, func() any {
+	return s.Derived(autoscalerSettingsKey{}, func() autoscaler.Settings {
 		var args []string
 		if container := autoscalerContainer(s); container != nil {
 			args = slices.Concat(container.Command, container.Args)
 		}
 		return autoscaler.ParseArgs(args, autoscaler.Version{})
-	}).(autoscaler.Settings)
+	})
 }
 
 // HasClusterAutoscalerPod reports whether Cluster Autoscaler is among the active pods that were read.

@@ -55,7 +55,7 @@ type Offer struct {
 func NewSupply(s *snapshot.Snapshot, settings *autoscaler.Settings) *Supply {
 	growth := growthOf(s)
 	growth.settings = settings
-	models := s.Derived(nodeModelsKey{}, func() any { return readNodeModels(growth) }).(*nodeModels)
+	models := s.Derived(nodeModelsKey{}, func() *nodeModels { return readNodeModels(growth) })
 	return &Supply{growth: growth, models: models, added: map[string]int64{}}
 }
 

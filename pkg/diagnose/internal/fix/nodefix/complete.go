@@ -50,7 +50,7 @@ type procedureKey struct{ node, work string }
 func procedureFor(s *snapshot.Snapshot, steps change.Steps, i int) check.Remedy {
 	step := steps[i : i+1]
 	cached := func(node, work string, plan func(*kubelet.Node) check.Remedy) check.Remedy {
-		procedure, _ := s.Derived(procedureKey{node, work}, func() any { return plan(kubelet.Of(facts.NewNode(s, node, time.Time{}))) }).(check.Remedy)
+		procedure := s.Derived(procedureKey{node, work}, func() check.Remedy { return plan(kubelet.Of(facts.NewNode(s, node, time.Time{}))) })
 		return procedure
 	}
 	if edit, isEdit := ConfigEdit(step); isEdit {

@@ -59,7 +59,7 @@ type claimNodesKey struct{}
 
 // nodesOfClaims returns the name of each NodeClaim's node. It is empty if the NodeClaims were not read.
 func nodesOfClaims(s *snapshot.Snapshot) map[string]string {
-	nodes, _ := s.Derived(claimNodesKey{}, func() any {
+	nodes := s.Derived(claimNodesKey{}, func() map[string]string {
 		data, _ := s.CustomList("nodeclaims.karpenter.sh")
 		claims, _ := karpenter.DecodeNodeClaims(data)
 		nodes := map[string]string{}
@@ -67,6 +67,6 @@ func nodesOfClaims(s *snapshot.Snapshot) map[string]string {
 			nodes[claim.Name] = claim.Status.NodeName
 		}
 		return nodes
-	}).(map[string]string)
+	})
 	return nodes
 }

@@ -20,7 +20,7 @@ type drainKey struct{ node string }
 
 // simulatedDrain returns what kubectl drain would do to the pods of a node.
 func simulatedDrain(s *snapshot.Snapshot, node string) drains.Result {
-	result, _ := s.Derived(drainKey{node}, func() any { return drains.Of(s).Simulate(drains.Request{Nodes: []string{node}}) }).(drains.Result)
+	result := s.Derived(drainKey{node}, func() drains.Result { return drains.Of(s).Simulate(drains.Request{Nodes: []string{node}}) })
 	return result
 }
 

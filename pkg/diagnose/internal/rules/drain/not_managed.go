@@ -140,7 +140,7 @@ var otherAutoscalers = lazyregexp.New(`(?i)(?:^|/)(?:escalator|spotinst-kubernet
 // Cluster Autoscaler.
 func (n *Node) otherAutoscaler() (string, bool) {
 	type key struct{}
-	name := n.Snap.Derived(key{}, func() any { return findOtherAutoscaler(n.Snap) }).(string)
+	name := n.Snap.Derived(key{}, func() string { return findOtherAutoscaler(n.Snap) })
 	return name, name != ""
 }
 

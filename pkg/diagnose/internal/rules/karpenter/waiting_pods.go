@@ -65,7 +65,7 @@ func (p *Pool) waitingPods() []*corev1.Pod {
 	}
 	name := p.Object.Name
 	at := p.Cluster.At
-	return p.Snap.Derived(key{name, at}, func() any {
+	return p.Snap.Derived(key{name, at}, func() []*corev1.Pod {
 		return slices.DeleteFunc(supply.PodsWaitingFor(p.Snap, name, at), func(pod *corev1.Pod) bool {
 			wait := supply.WaitOf(p.Snap, pod, at)
 			fit, _ := wait.FitOf(name)
@@ -75,7 +75,7 @@ func (p *Pool) waitingPods() []*corev1.Pod {
 			}
 			return !fit.Suits() || (closest.OK() && !fit.OK())
 		})
-	}).([]*corev1.Pod)
+	})
 }
 
 // waitingRows returns a row that names the workloads of some waiting pods. withObstacles adds what stops the pool for them: in that row if
