@@ -14,7 +14,7 @@ import (
 	"testing/fstest"
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/test/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )

@@ -165,7 +165,7 @@ func (o options) ruleRuns(work string) (runs []run, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("finding the tests of rules: %w", err)
 	}
-	helpers, _ := filepath.Glob(filepath.Join(o.root, "pkg", "diagnose", "internal", "bundletest", "*.go"))
+	helpers, _ := filepath.Glob(filepath.Join(o.root, "pkg", "diagnose", "internal", "test", "bundletest", "*.go"))
 	for test := range strings.FieldsSeq(string(found)) {
 		pkg := filepath.Dir(test)
 		tests, _ := filepath.Glob(filepath.Join(o.root, pkg, "*_test.go"))

@@ -6,9 +6,9 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/kubelet"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/test/bundletest"
 )
 
 // The node has six CPUs to give, and the old pod holds four of them.

@@ -8,9 +8,9 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/rollout"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/test/bundletest"
 )
 
 // However many replicas run, the rollout ends only if the node has the CPUs for all that are wanted.

@@ -3,7 +3,7 @@ package kubelet
 import (
 	"k8s.io/apimachinery/pkg/api/resource"
 
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/test/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 

@@ -6,12 +6,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/memory"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/removed"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/termination"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/test/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/test/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	truth "github.com/noderes/kubectl-noderes/test/past"
 )

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/bundletest"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/test/bundletest"
 )
 
 // The JVM is in back-off, and only its command line says whether its heap is a size or a percentage.
