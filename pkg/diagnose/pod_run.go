@@ -17,7 +17,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/lastrun"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/termination"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot/records/runs"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -229,7 +228,7 @@ func suggestWait(pod *facts.Pod, draft *check.Draft) {
 	// Allow for the longest restart back-off, and for twice the duration of the last run.
 	flag := "--wait"
 	if needed := (maxBackOff + 2*lastRunDuration).Round(time.Minute); needed > DefaultWait {
-		flag += "=" + scaledown.FormatDuration(needed)
+		flag += "=" + check.FormatDuration(needed)
 	}
 	draft.Record = &report.RunOffer{Shows: draft.RunShows, Command: command.Flags(flag).String(), Decides: draft.RunDecides}
 }

@@ -11,10 +11,10 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/termination"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/verify"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot/records/runs"
@@ -286,7 +286,7 @@ func (w *Wait) describeProgress(p *WaitProgress, n *facts.Node, live []corev1.Po
 			p.Running = append(p.Running, live[i].Name)
 			id := cgroup.ContainerID(container.Status.ContainerID)
 			p.Phase = fmt.Sprintf("recording container %s of pod %s", container.Name, live[i].Name)
-			p.Text = fmt.Sprintf("recording container %s: running for %s", container.Name, scaledown.FormatDuration(max(n.At.Sub(container.Status.State.Running.StartedAt.Time), 0)))
+			p.Text = fmt.Sprintf("recording container %s: running for %s", container.Name, check.FormatDuration(max(n.At.Sub(container.Status.State.Running.StartedAt.Time), 0)))
 			if runIndex := slices.IndexFunc(recorded, func(r runs.Run) bool { return r.ContainerID == id }); runIndex >= 0 {
 				p.Text += ", " + memsize.FormatSize(recorded[runIndex].Last().Held)
 			}
@@ -309,7 +309,7 @@ func (w *Wait) describeIdleWait(p *WaitProgress, n *facts.Node, hasActivePods bo
 	p.Text = p.Phase
 	switch {
 	case startKnown && untilStart > 0:
-		p.Text += ", due in " + scaledown.FormatDuration(untilStart)
+		p.Text += ", due in " + check.FormatDuration(untilStart)
 	case startKnown:
 		p.Text += ", due now"
 	}

@@ -8,7 +8,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/verify/nodes"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -49,7 +48,7 @@ func (w *NodeWatch) Observe(s *snapshot.Snapshot) (WatchProgress, error) {
 	verdict := w.watch.Judge()
 	p := WatchProgress{Done: w.watch.IsFinal(verdict), RolledOut: true, Bound: w.watch.For}
 	p.Text, p.Phase, p.Elapsed = verdict.Progress()
-	p.Plan = fmt.Sprintf("Watching %s for at most %s (--for).", w.watch.Subject, scaledown.FormatDuration(p.Bound))
+	p.Plan = fmt.Sprintf("Watching %s for at most %s (--for).", w.watch.Subject, check.FormatDuration(p.Bound))
 	return p, nil
 }
 

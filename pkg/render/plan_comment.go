@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/report/screen"
 	"github.com/noderes/kubectl-noderes/pkg/report/screen/compose"
 )
 
@@ -16,6 +17,9 @@ const (
 	maxCommentList  = 9_000
 	maxCommentEntry = 3_000
 )
+
+// maxCommentNames is the number of names up to which a list is whole.
+const maxCommentNames = 5
 
 // unfoldedChanges is the number of changed objects up to which their list is open.
 const unfoldedChanges = 10
@@ -112,17 +116,9 @@ func changeItems(applied *report.PlanApplied) (items []string) {
 		items = append(items, strings.Join(commentTexts(lines), "\n  - "))
 	}
 	if len(applied.Ignored) > 0 {
-		items = append(items, commentText("Of kinds that are not checked: "+firstNames(applied.Ignored)))
+		items = append(items, commentText("Of kinds that are not checked: "+screen.JoinFirst(applied.Ignored, maxCommentNames)))
 	}
 	return items
-}
-
-func firstNames(names []string) string {
-	const most = 5
-	if len(names) <= most {
-		return strings.Join(names, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
 }
 
 // uncheckedTexts returns a sentence for each failed read.

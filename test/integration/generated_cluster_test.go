@@ -101,7 +101,7 @@ func (g *guarded) addWebhook(t *testing.T) {
 	_, err := g.admin.AdmissionregistrationV1().MutatingWebhookConfigurations().Create(t.Context(), &registrationv1.MutatingWebhookConfiguration{
 		ObjectMeta: metav1.ObjectMeta{Name: "sizer"},
 		Webhooks: []registrationv1.MutatingWebhook{{
-			Name: "sizer.example.com", AdmissionReviewVersions: []string{"v1"}, SideEffects: ptr.To(registrationv1.SideEffectClassNone), TimeoutSeconds: ptr.To[int32](30),
+			Name: "sizer.example.com", AdmissionReviewVersions: []string{"v1"}, SideEffects: new(registrationv1.SideEffectClassNone), TimeoutSeconds: ptr.To[int32](30),
 			ClientConfig: registrationv1.WebhookClientConfig{URL: &server.URL, CABundle: pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})},
 			Rules: []registrationv1.RuleWithOperations{{Operations: []registrationv1.OperationType{registrationv1.Create},
 				Rule: registrationv1.Rule{APIGroups: []string{""}, APIVersions: []string{"v1"}, Resources: []string{"pods"}}}},
@@ -139,7 +139,7 @@ func (g *guarded) mutate(w http.ResponseWriter, r *http.Request) {
 		pod.Spec.Containers = append(pod.Spec.Containers, corev1.Container{Name: "mesh", Image: "app.invalid/mesh", Resources: corev1.ResourceRequirements{Requests: small, Limits: small}})
 	}
 	patch, _ := json.Marshal([]any{map[string]any{"op": "replace", "path": "/spec/containers", "value": pod.Spec.Containers}})
-	review.Response = &admissionv1.AdmissionResponse{UID: review.Request.UID, Allowed: true, Patch: patch, PatchType: ptr.To(admissionv1.PatchTypeJSONPatch)}
+	review.Response = &admissionv1.AdmissionResponse{UID: review.Request.UID, Allowed: true, Patch: patch, PatchType: new(admissionv1.PatchTypeJSONPatch)}
 	review.Request = nil
 	_ = json.NewEncoder(w).Encode(review)
 }

@@ -250,7 +250,7 @@ func (g *guarded) createOwners(t *testing.T, generated *generated, old corev1.Po
 	ownedBy := func(owner metav1.Object, err error) func(group, kind string) []metav1.OwnerReference {
 		noError(t, err)
 		return func(group, kind string) []metav1.OwnerReference {
-			return []metav1.OwnerReference{{APIVersion: group + "/v1", Kind: kind, Name: owner.GetName(), UID: owner.GetUID(), Controller: ptr.To(true)}}
+			return []metav1.OwnerReference{{APIVersion: group + "/v1", Kind: kind, Name: owner.GetName(), UID: owner.GetUID(), Controller: new(true)}}
 		}
 	}
 	switch generated.kind {
@@ -279,7 +279,7 @@ func (g *guarded) createOwners(t *testing.T, generated *generated, old corev1.Po
 		job, err := batch.Jobs(ns).Create(ctx, &batchv1.Job{ObjectMeta: name, Spec: batchv1.JobSpec{Template: old}}, options)
 		pod.OwnerReferences = ownedBy(job, err)("batch", "Job")
 		if generated.problem != "cpu" {
-			job.Status = batchv1.JobStatus{StartTime: ptr.To(metav1.Now()), Failed: 1, Conditions: []batchv1.JobCondition{
+			job.Status = batchv1.JobStatus{StartTime: new(metav1.Now()), Failed: 1, Conditions: []batchv1.JobCondition{
 				{Type: batchv1.JobFailureTarget, Status: corev1.ConditionTrue}, {Type: batchv1.JobFailed, Status: corev1.ConditionTrue}}}
 			_, err = batch.Jobs(ns).UpdateStatus(ctx, job, metav1.UpdateOptions{})
 			noError(t, err)

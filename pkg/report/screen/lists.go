@@ -2,7 +2,6 @@ package screen
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -16,7 +15,7 @@ type Lists map[string][]string
 
 // Join returns all names, such as "a, b and c", and records them if they are too many for the default screen.
 func (l *Lists) Join(names []string) string {
-	text := joinNames(names)
+	text := JoinFirst(names, len(names))
 	if len(names) > maxNames {
 		if *l == nil {
 			*l = Lists{}
@@ -45,15 +44,7 @@ func (l Lists) Shorten(screen *Screen) {
 // Abbreviate joins a few names, or the first ones and a count, such as "a, b and 5 more".
 func Abbreviate(names []string) string {
 	if len(names) <= maxNames {
-		return joinNames(names)
+		return FirstNames(names)
 	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNames-1], ", "), len(names)-maxNames+1)
-}
-
-func joinNames(names []string) string {
-	last := len(names) - 1
-	if last < 1 {
-		return strings.Join(names, "")
-	}
-	return strings.Join(names[:last], ", ") + " and " + names[last]
+	return JoinFirst(names, maxNames-1)
 }

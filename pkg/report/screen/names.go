@@ -5,14 +5,17 @@ import (
 	"strings"
 )
 
-// FirstNames lists the first few names and counts the rest, as in "a, b, c and 2 more".
-func FirstNames(names []string) string {
-	const maxNamed = 3
-	switch last := len(names) - 1; {
-	case last <= 0:
+// JoinFirst lists up to maxNamed names and counts the rest, as in "a, b and c" or "a, b and 5 more".
+func JoinFirst(names []string, maxNamed int) string {
+	last := len(names) - 1
+	switch {
+	case len(names) > maxNamed:
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNamed], ", "), len(names)-maxNamed)
+	case last < 1:
 		return strings.Join(names, "")
-	case len(names) <= maxNamed:
-		return strings.Join(names[:last], ", ") + " and " + names[last]
 	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNamed], ", "), len(names)-maxNamed)
+	return strings.Join(names[:last], ", ") + " and " + names[last]
 }
+
+// FirstNames lists the first few names and counts the rest, as in "a, b, c and 2 more".
+func FirstNames(names []string) string { return JoinFirst(names, maxNames) }

@@ -128,7 +128,7 @@ func TestPod(t *testing.T) {
 		},
 		Spec: corev1.PodSpec{
 			NodeName: "w1", Priority: ptr.To[int32](10),
-			InitContainers: []corev1.Container{{Name: "proxy", Image: "proxy:1", RestartPolicy: ptr.To(corev1.ContainerRestartPolicyAlways)}},
+			InitContainers: []corev1.Container{{Name: "proxy", Image: "proxy:1", RestartPolicy: new(corev1.ContainerRestartPolicyAlways)}},
 			Containers: []corev1.Container{{
 				Name: "app", Image: "web:1", Args: []string{"-Xmx1g"},
 				Resources: corev1.ResourceRequirements{

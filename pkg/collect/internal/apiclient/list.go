@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"slices"
 
 	"google.golang.org/protobuf/encoding/protowire"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -59,7 +58,10 @@ func (c *Client) Each(ctx context.Context, path string, query url.Values, accept
 }
 
 func (c *Client) each(ctx context.Context, path string, query url.Values, accept string, take func(ListItem) error) error {
-	query = clone(query)
+	query = query.Clone()
+	if query == nil {
+		query = url.Values{}
+	}
 	if !query.Has("limit") {
 		query.Set("limit", "500")
 	}
@@ -230,12 +232,3 @@ func EachField(message []byte, take func(number protowire.Number, field []byte) 
 // smaller than JSON, and read in a fraction of the time. It drops fields that
 // are newer than our types, so the subjects themselves are read as JSON.
 const Protobuf = "application/vnd.kubernetes.protobuf,application/json;q=0.9"
-
-// clone is for a query that paging changes.
-func clone(query url.Values) url.Values {
-	out := url.Values{}
-	for k, v := range query {
-		out[k] = slices.Clone(v)
-	}
-	return out
-}

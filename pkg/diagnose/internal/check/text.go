@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc/cpuset"
+	"github.com/noderes/kubectl-noderes/pkg/report/screen"
 	"github.com/noderes/kubectl-noderes/pkg/scheduling/podfit"
 )
 
@@ -151,16 +152,7 @@ func Plural[N int | int64 | uint64](n N, noun string) string {
 }
 
 // Join formats items as an English list: "a, b and c".
-func Join(items []string) string {
-	switch len(items) {
-	case 0:
-		return ""
-	case 1:
-		return items[0]
-	default:
-		return strings.Join(items[:len(items)-1], ", ") + " and " + items[len(items)-1]
-	}
-}
+func Join(items []string) string { return screen.JoinFirst(items, len(items)) }
 
 // CPUSetText returns a pointer to the set in list format, such as "0-3,8".
 func CPUSetText(s cpuset.Set) *string {
@@ -191,9 +183,6 @@ func QuantityOrNone(list corev1.ResourceList, name corev1.ResourceName) string {
 	}
 	return "none"
 }
-
-// AbsDuration returns the absolute value of d.
-func AbsDuration(d time.Duration) time.Duration { return max(d, -d) }
 
 // Noun returns word, with an "s" appended unless n is 1.
 func Noun(n int, word string) string {

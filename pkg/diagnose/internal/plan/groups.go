@@ -42,6 +42,6 @@ func recordUngroupedNodes(c *scaledown.Cluster) {
 	c.NoteIn(gaps)
 	if len(names) > 0 {
 		c.Gaps.AddText("nodes outside the node groups", "other nodes account for the whole size of each group",
-			fmt.Sprintf("the plan leaves out %s that no autoscaler manages: %s", check.Plural(len(names), "node"), scaledown.JoinFirstFew(names)), "")
+			fmt.Sprintf("the plan leaves out %s that no autoscaler manages: %s", check.Plural(len(names), "node"), check.JoinFirstFew(names)), "")
 	}
 }

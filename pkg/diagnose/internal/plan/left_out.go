@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 )
 
@@ -36,11 +37,11 @@ func (r *result) recordOmittedFixes(last *forecast) {
 	}
 	if nodes := r.nodesFreedBy(last, slices.Concat(groupByLevel(sets.fixSets, lastResort)...)); len(nodes) > 0 {
 		gaps.AddText("fixes of last resort", leftOut,
-			"the plan leaves out fixes that lift a protection which may have a good reason; explain node shows them for "+scaledown.JoinFirstFew(nodes), "")
+			"the plan leaves out fixes that lift a protection which may have a good reason; explain node shows them for "+check.JoinFirstFew(nodes), "")
 	}
 	if nodes := slices.Sorted(slices.Values(sets.postponed)); len(nodes) > 0 {
 		gaps.AddText("fixes of nodes that wait for a time", leftOut,
-			"the plan leaves out fixes for nodes that a budget window or a timed annotation protects now; explain node shows them for "+scaledown.JoinFirstFew(nodes), "")
+			"the plan leaves out fixes for nodes that a budget window or a timed annotation protects now; explain node shows them for "+check.JoinFirstFew(nodes), "")
 	}
 }
 

@@ -266,15 +266,15 @@ func evictionWarnings(before, after *forecast) (cautions report.Cautions) {
 	}
 	slices.Sort(bare)
 	if len(bare) > 0 {
-		cautions = cautions.Warn(report.CautionDataLoss, fmt.Sprintf("Evicts %s without a controller, which nothing recreates: %s.", check.Plural(len(bare), "pod"), scaledown.JoinFirstFew(bare)))
+		cautions = cautions.Warn(report.CautionDataLoss, fmt.Sprintf("Evicts %s without a controller, which nothing recreates: %s.", check.Plural(len(bare), "pod"), check.JoinFirstFew(bare)))
 	}
 	if len(stores) > 0 {
 		slices.Sort(stores)
-		cautions = cautions.Warn(report.CautionAvailability, "Stops the only replica of "+scaledown.JoinFirstFew(slices.Compact(stores))+" until its volume has moved.")
+		cautions = cautions.Warn(report.CautionAvailability, "Stops the only replica of "+check.JoinFirstFew(slices.Compact(stores))+" until its volume has moved.")
 	}
 	slices.Sort(jobs)
 	if len(jobs) > 0 {
-		cautions = cautions.Warn(report.CautionRestart, fmt.Sprintf("Evicts %s, whose work starts over: %s.", check.Plural(len(jobs), "running Job pod"), scaledown.JoinFirstFew(jobs)))
+		cautions = cautions.Warn(report.CautionRestart, fmt.Sprintf("Evicts %s, whose work starts over: %s.", check.Plural(len(jobs), "running Job pod"), check.JoinFirstFew(jobs)))
 	}
 	return cautions
 }

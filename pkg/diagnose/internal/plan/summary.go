@@ -75,7 +75,7 @@ func (s summary) verdict() (title, headline string) {
 		return "The autoscaler " + scaledown.RemovalsText(plan.Forecast, plan.Now.Nodes) + " by itself", scaledown.StartText(plan.Forecast[0])
 	}
 	if s.onlyOthersShrink {
-		return "No change was found that frees a node of " + scaledown.JoinFirstFew(s.pools) + " now", ""
+		return "No change was found that frees a node of " + check.JoinFirstFew(s.pools) + " now", ""
 	}
 	return "No change was found that frees a node now", ""
 }
@@ -303,7 +303,7 @@ func (s summary) evidence() string {
 		parts = append(parts, "new node sizes are estimated")
 	}
 	if len(s.pools) > 0 && len(s.plan.Pools) > 1 {
-		parts = append(parts, "only changes for "+scaledown.JoinFirstFew(s.pools)+" were tried")
+		parts = append(parts, "only changes for "+check.JoinFirstFew(s.pools)+" were tried")
 	}
 	return strings.Join(parts, "; ")
 }

@@ -123,9 +123,9 @@ func turnoverPools(all []report.Turnover) string {
 		names = append(names, fmt.Sprintf("%s (%s)", turnover.NodePool, turnover.Reason))
 	}
 	if all[0].NodeGroup {
-		return "node group " + scaledown.JoinFirstFew(names)
+		return "node group " + check.JoinFirstFew(names)
 	}
-	return "NodePool " + scaledown.JoinFirstFew(names)
+	return "NodePool " + check.JoinFirstFew(names)
 }
 
 // stepWarning returns a row with the first two serious warnings of the steps, each after the number of its step. -o wide shows all warnings

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -40,11 +40,11 @@ func joinTargets(targets []string) string {
 	for _, target := range targets {
 		name, sameKind := strings.CutPrefix(target, kind+" ")
 		if !sameKind {
-			return scaledown.JoinFirstFew(targets)
+			return check.JoinFirstFew(targets)
 		}
 		names = append(names, name)
 	}
-	return kind + "s " + scaledown.JoinFirstFew(names)
+	return kind + "s " + check.JoinFirstFew(names)
 }
 
 // similarWarnings holds the corresponding warnings of several fixes, and the object that each fix edits.

@@ -39,7 +39,7 @@ func (a *assessment) reportCost(outlook *plan.Outlook, all *workloads) {
 func describeAmount(forecast *report.Plan) string {
 	amount := check.Cores(math.Abs(forecast.Saves.CPUs))
 	if cost := cmp.Or(forecast.Saves.HourlyCost, forecast.Saves.PricedCost); cost != nil {
-		amount = scaledown.FormatMonthlyCost(math.Abs(*cost))
+		amount = check.FormatMonthlyCost(math.Abs(*cost))
 	}
 	if share := forecast.SavesShare; share != nil {
 		amount += fmt.Sprintf(" (%.0f%%)", math.Abs(*share)*100)

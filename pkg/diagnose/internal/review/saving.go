@@ -10,7 +10,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/sizes"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -88,7 +87,7 @@ func describeSaving(saving *report.ReviewSaving) string {
 func effectOf(saving *report.ReviewSaving) string {
 	nodes := saving.Saves.Nodes
 	hourly := ptr.Deref(saving.Saves.HourlyCost, 0)
-	amount := scaledown.FormatMonthlyCost(hourly)
+	amount := check.FormatMonthlyCost(hourly)
 	switch {
 	case hourly < 0 && nodes < 0:
 		return fmt.Sprintf("That adds %s, %s.", check.Plural(-nodes, "node"), amount)

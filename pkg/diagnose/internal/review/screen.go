@@ -9,7 +9,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/sizes"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/report/screen"
@@ -164,7 +163,7 @@ func (r *Review) warning() string {
 func (r *Review) nextRow() (screen.Row, bool) {
 	if len(r.dataAtRisk) > 0 {
 		const advice = "Move the local data of %s to a PersistentVolume, or protect the pods from eviction, and ask again. The sizes that are left out would free a node with that data."
-		return screen.Next.Row(fmt.Sprintf(advice, scaledown.JoinFirstFew(r.dataAtRisk))), true
+		return screen.Next.Row(fmt.Sprintf(advice, check.JoinFirstFew(r.dataAtRisk))), true
 	}
 	for _, w := range r.workloads {
 		kind, isSelectable := workload.Selectable(strings.ToLower(w.Kind))

@@ -214,7 +214,7 @@ func (c *Cluster) NoteAutoscaler() {
 		c.NoteStatus("node group membership, minimum size and state are unknown")
 	}
 	if scaler.Stale(c.At) {
-		c.Gaps.AddText("current Cluster Autoscaler status", "last updated at "+check.UTC(scaler.Status.Time)+", "+FormatDuration(c.At.Sub(scaler.Status.Time))+" ago; Cluster Autoscaler may not be running", "node group sizes and states may be out of date", "check that the Cluster Autoscaler pod is running")
+		c.Gaps.AddText("current Cluster Autoscaler status", "last updated at "+check.UTC(scaler.Status.Time)+", "+check.FormatDuration(c.At.Sub(scaler.Status.Time))+" ago; Cluster Autoscaler may not be running", "node group sizes and states may be out of date", "check that the Cluster Autoscaler pod is running")
 	}
 	if !scaler.FlagsKnown {
 		c.noteUnknownAutoscalerFlags(scaler)
@@ -225,7 +225,7 @@ func (c *Cluster) NoteAutoscaler() {
 		invalid = append(invalid, flag)
 	}
 	if len(invalid) > 0 {
-		c.Gaps.AddText("invalid Cluster Autoscaler flags", "cannot parse the value of "+JoinFirstFew(sortedUnique(invalid)), "their defaults were assumed", "")
+		c.Gaps.AddText("invalid Cluster Autoscaler flags", "cannot parse the value of "+check.JoinFirstFew(sortedUnique(invalid)), "their defaults were assumed", "")
 	}
 }
 

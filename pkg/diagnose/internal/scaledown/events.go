@@ -14,7 +14,7 @@ import (
 // EventEvidence converts an event to evidence for a report, with the event's age and count. meaning explains what the event shows.
 func (c *Cluster) EventEvidence(e corev1.Event, meaning string) report.Evidence {
 	seen := facts.LastSeen(e)
-	age := "last seen " + FormatDuration(c.At.Sub(seen)) + " ago"
+	age := "last seen " + check.FormatDuration(c.At.Sub(seen)) + " ago"
 	if e.Count > 1 {
 		age += fmt.Sprintf(" (count %d, not a rate)", e.Count)
 	}
@@ -29,5 +29,5 @@ func (c *Cluster) Since(t metav1.Time) string {
 	if t.After(c.At) {
 		return "since " + check.UTC(t.Time)
 	}
-	return fmt.Sprintf("since %s (for %s)", check.UTC(t.Time), FormatDuration(c.At.Sub(t.Time)))
+	return fmt.Sprintf("since %s (for %s)", check.UTC(t.Time), check.FormatDuration(c.At.Sub(t.Time)))
 }

@@ -105,16 +105,16 @@ func (e *annotationSourceEdits) addTemplatePatch(w *facts.Workload, a PodAnnotat
 // addWarnings warns in r about the workloads that restart, and about the new pods that may not get the changed annotations.
 func (e *annotationSourceEdits) addWarnings(r *check.Remedy) {
 	if len(e.restarted) > 0 {
-		r.Cautions = r.Cautions.And(restartWarning(JoinFirstFew(sortedUnique(e.restarted))))
+		r.Cautions = r.Cautions.And(restartWarning(check.JoinFirstFew(sortedUnique(e.restarted))))
 	}
 	if len(e.paused) > 0 {
-		r.Warn(report.CautionPrecondition, "The rollout of "+JoinFirstFew(sortedUnique(e.paused))+" is paused or manual, so a replacement pod may not get this change.")
+		r.Warn(report.CautionPrecondition, "The rollout of "+check.JoinFirstFew(sortedUnique(e.paused))+" is paused or manual, so a replacement pod may not get this change.")
 	}
 	if e.injected {
 		r.Warn(report.CautionPrecondition, "A webhook most likely adds this annotation, because the pods of several workloads have it and their templates do not. New pods get it again until you change that webhook.")
 	}
 	if len(e.uneditedControllers) > 0 {
-		r.Warn(report.CautionPrecondition, "New pods of "+JoinFirstFew(sortedUnique(e.uneditedControllers))+" do not get this change unless you also edit its pod template.")
+		r.Warn(report.CautionPrecondition, "New pods of "+check.JoinFirstFew(sortedUnique(e.uneditedControllers))+" do not get this change unless you also edit its pod template.")
 	}
 }
 

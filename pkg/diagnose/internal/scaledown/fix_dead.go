@@ -47,7 +47,7 @@ func (o *Overlay) deadNodeReason(n *disruption.Node) string {
 	for _, c := range n.Node.Status.Conditions {
 		unreachable := c.Type == corev1.NodeReady && c.Status == corev1.ConditionUnknown && !c.LastTransitionTime.IsZero()
 		if age := o.origin.At.Sub(c.LastTransitionTime.Time); unreachable && age >= deadAfter {
-			return "has been unreachable for " + FormatDuration(age.Truncate(time.Minute))
+			return "has been unreachable for " + check.FormatDuration(age.Truncate(time.Minute))
 		}
 	}
 	since := n.Node.CreationTimestamp
@@ -58,7 +58,7 @@ func (o *Overlay) deadNodeReason(n *disruption.Node) string {
 	age := o.origin.Snap.Manifest().CapturedAt.Sub(since.Time)
 	abandoned := !n.Initialized() && !since.IsZero() && age >= abandonedAfter
 	if abandoned && o.origin.PodsErr == nil && !slices.ContainsFunc(n.Pods, disruption.IsReschedulable) {
-		return "is empty, and has not initialized in " + FormatDuration(age.Truncate(time.Minute))
+		return "is empty, and has not initialized in " + check.FormatDuration(age.Truncate(time.Minute))
 	}
 	return ""
 }

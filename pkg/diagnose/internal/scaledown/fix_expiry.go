@@ -22,7 +22,7 @@ func RaiseExpireAfter(pool *karpenter.NodePool, provider support.Provider) check
 	if after <= disruption.ShortExpiry {
 		return check.Remedy{Summary: "Lower terminationGracePeriod and raise expireAfter: the provider limits their sum.", Short: "raise expireAfter"}
 	}
-	text := FormatDuration(after)
+	text := check.FormatDuration(after)
 	return check.Remedy{
 		Summary: fmt.Sprintf("Raise expireAfter to %s. If some pods need short-lived nodes, give the services a NodePool of their own instead.", text), Short: "raise expireAfter",
 		Steps:    change.MergePatch(change.NodePool(pool.Name), change.Field(text, "spec", "template", "spec", "expireAfter")),
@@ -34,7 +34,7 @@ func RaiseExpireAfter(pool *karpenter.NodePool, provider support.Provider) check
 // ExpireAfterOf returns a NodePool's expireAfter as text, and whether its nodes expire.
 func ExpireAfterOf(pool *karpenter.NodePool) (age string, expires bool) {
 	after := pool.Spec.Template.Spec.ExpireAfter
-	return FormatDuration(after.Duration), after.Set && after.Duration > 0
+	return check.FormatDuration(after.Duration), after.Set && after.Duration > 0
 }
 
 // ExpiryIgnoresFreeze returns the clause that goes with a disruption budget of 0, for nodes that expire at the given age.

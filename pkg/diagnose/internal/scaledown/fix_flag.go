@@ -105,7 +105,7 @@ func (f *Fixer) allowLocalStorageEviction(b Block) []FixOption {
 	}
 	r := SetAutoscalerFlag(f.origin, autoscaler.FlagSkipLocalStorage, true, false, check.Remedy{Risk: report.Protection,
 		Summary:  "Set --" + autoscaler.FlagSkipLocalStorage + "=false in Cluster Autoscaler.",
-		Cautions: report.Warn(report.CautionDataLoss, "Every pod can then lose its emptyDir and hostPath data in a scale-down. Now that affects "+JoinFirstFew(names)+".")})
+		Cautions: report.Warn(report.CautionDataLoss, "Every pod can then lose its emptyDir and hostPath data in a scale-down. Now that affects "+check.JoinFirstFew(names)+".")})
 	if len(r.Steps) == 0 || EditsAddon(f.origin, r.Steps) {
 		return f.allowPodEviction(b)
 	}

@@ -178,7 +178,7 @@ func dataLossWarning(h placement.Hold) report.Cautions {
 	for _, v := range h.Volumes {
 		names = append(names, check.Truncate(v.Name, 70))
 	}
-	return report.WarnOfHarm(harmOfLosingVolumes(h), report.CautionDataLoss, fmt.Sprintf("%s loses the data in %s at each eviction.", WorkloadName(h.Pod), JoinFirstFew(names)))
+	return report.WarnOfHarm(harmOfLosingVolumes(h), report.CautionDataLoss, fmt.Sprintf("%s loses the data in %s at each eviction.", WorkloadName(h.Pod), check.JoinFirstFew(names)))
 }
 
 // evictionWarning warns that the pod is evicted with its node, and that it is not recreated if it has no controller.

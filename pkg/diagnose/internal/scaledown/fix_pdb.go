@@ -211,10 +211,10 @@ func (o *Overlay) allowUnreadyEviction(pdb *policyv1.PodDisruptionBudget, blocke
 	case len(names) == 0 || AlwaysAllowsUnhealthyEviction(pdb):
 		return nil
 	case minor > 0 && minor < minorWithPolicy:
-		return []FixOption{{Remedy: check.Remedy{Summary: fmt.Sprintf("Delete %s (not ready). A PodDisruptionBudget blocks eviction, not deletion.", JoinFirstFew(names)),
+		return []FixOption{{Remedy: check.Remedy{Summary: fmt.Sprintf("Delete %s (not ready). A PodDisruptionBudget blocks eviction, not deletion.", check.JoinFirstFew(names)),
 			Steps: deletions, Risk: report.WeakerPDB, Cautions: report.Warn(report.CautionDataLoss, "A pod without a controller is not recreated.")}}}
 	}
-	return []FixOption{{Target: "PDB " + pdb.Namespace + "/" + pdb.Name, Action: "evict unready pods", Remedy: check.Remedy{Summary: "Set unhealthyPodEvictionPolicy: AlwaysAllow to allow eviction of unready pods: " + JoinFirstFew(names) + ".",
+	return []FixOption{{Target: "PDB " + pdb.Namespace + "/" + pdb.Name, Action: "evict unready pods", Remedy: check.Remedy{Summary: "Set unhealthyPodEvictionPolicy: AlwaysAllow to allow eviction of unready pods: " + check.JoinFirstFew(names) + ".",
 		Steps: change.MergePatch(PDBObject(pdb), change.Field(policyv1.AlwaysAllow, "spec", "unhealthyPodEvictionPolicy")),
 		Risk:  report.WeakerPDB, Effect: "these pods no longer block the node"}}}
 }
@@ -245,7 +245,7 @@ func (o *Overlay) DropDuplicates(pdbsPerPod ...[]*policyv1.PodDisruptionBudget) 
 		}
 	}
 	fix.Target = "PDB " + strings.Join(dropped, ",")
-	fix.Summary = fmt.Sprintf("Delete the duplicate %s %s.", check.Noun(len(dropped), "PodDisruptionBudget"), JoinFirstFew(dropped))
-	fix.Warn(report.CautionSideEffect, fmt.Sprintf("Only %s then protects the pods, with the same selector and at least as strictly.", JoinFirstFew(kept)))
+	fix.Summary = fmt.Sprintf("Delete the duplicate %s %s.", check.Noun(len(dropped), "PodDisruptionBudget"), check.JoinFirstFew(dropped))
+	fix.Warn(report.CautionSideEffect, fmt.Sprintf("Only %s then protects the pods, with the same selector and at least as strictly.", check.JoinFirstFew(kept)))
 	return []FixOption{fix}
 }

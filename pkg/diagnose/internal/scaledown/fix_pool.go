@@ -46,7 +46,7 @@ func (*Fixer) consolidateUnderutilized(b Block) []FixOption {
 
 // enableConsolidation returns the fix that changes consolidateAfter from Never to a duration.
 func (f *Fixer) enableConsolidation(b Block) []FixOption {
-	timer := FormatDuration(cmp.Or(f.timerBetweenPods(b.Pool), usualTimer))
+	timer := check.FormatDuration(cmp.Or(f.timerBetweenPods(b.Pool), usualTimer))
 	return []FixOption{newPoolFix(b.Pool.Name, "consolidateAfter "+timer+", not Never", check.Remedy{
 		Summary:  "Set consolidateAfter to a duration, such as " + timer + ".",
 		Steps:    patchPoolSpec(b.Pool.Name, timer, "disruption", "consolidateAfter"),

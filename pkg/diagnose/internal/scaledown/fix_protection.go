@@ -43,7 +43,7 @@ func (o *Overlay) UnprotectPods(pods []*corev1.Pod) []FixOption {
 		return manual
 	}
 	r := o.origin.AnnotatePods(Annotations(controlled, karpenter.DoNotDisruptAnnotation, ""), check.Remedy{
-		Summary:  fmt.Sprintf("Remove do-not-disrupt from %s %s once %s safe to move.", check.Noun(len(names), "pod"), JoinFirstFew(names), check.Verb(len(names), "it is", "they are")),
+		Summary:  fmt.Sprintf("Remove do-not-disrupt from %s %s once %s safe to move.", check.Noun(len(names), "pod"), check.JoinFirstFew(names), check.Verb(len(names), "it is", "they are")),
 		Effect:   check.Verb(len(names), "this pod no longer blocks its node", "these pods no longer block their node"),
 		Risk:     report.Protection,
 		Cautions: report.Warn(report.CautionPrecondition, askOwner)})

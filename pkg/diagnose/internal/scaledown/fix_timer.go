@@ -78,7 +78,7 @@ func (f *Fixer) shortenRestartingTimer(b Block) []FixOption {
 	case churn.advisedTimer() == 0:
 		return []FixOption{{Remedy: check.Remedy{Summary: "Move " + churn.Workload + " to another NodePool. Its pods come and go too often for any consolidateAfter.", Short: "move short-lived pods"}}}
 	}
-	shorter := FormatDuration(f.timerBetweenPods(b.Pool))
+	shorter := check.FormatDuration(f.timerBetweenPods(b.Pool))
 	lower := newPoolFix(b.Pool.Name, "consolidateAfter "+shorter+", as "+churn.Workload+" restarts it", check.Remedy{
 		Summary:  "Lower consolidateAfter to " + shorter + ", so that Karpenter can act between those pods.",
 		Short:    "shorten consolidateAfter",

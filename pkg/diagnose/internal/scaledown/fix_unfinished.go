@@ -39,7 +39,7 @@ func (o *Overlay) deadlineAdvice(pod *corev1.Pod) (advice check.Remedy, ok bool)
 	}
 	when := ""
 	if period := node.State.NodeClaim.Spec.TerminationGracePeriod; period != nil && HasDrifted(o.origin, pod.Spec.NodeName) {
-		when = "within " + FormatDuration(period.Duration) + " once it drains the drifted node"
+		when = "within " + check.FormatDuration(period.Duration) + " once it drains the drifted node"
 	}
 	drain, _ := o.Cluster.DrainOf(node.State, o.origin.At)
 	for _, waiting := range drain.Waiting {

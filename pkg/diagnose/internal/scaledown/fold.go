@@ -81,7 +81,7 @@ func summaryFinding(owner report.Subject, listed, rest []check.Finding) check.Fi
 	}))
 	entry, _ := report.Lookup(rest[0].Code)
 	f := check.NewFinding(rest[0].Code, confidence, owner,
-		fmt.Sprintf("The same finding applies to %s of %s %s besides the %d listed individually (%s): %s.", check.Plural(unlistedNodes, "other object"), owner.Kind, owner.Name, len(listed), entry.Title, JoinFirstFew(names)))
+		fmt.Sprintf("The same finding applies to %s of %s %s besides the %d listed individually (%s): %s.", check.Plural(unlistedNodes, "other object"), owner.Kind, owner.Name, len(listed), entry.Title, check.JoinFirstFew(names)))
 	f.Severity = severity
 	f.Folded = names
 	for _, folded := range rest {
@@ -89,7 +89,7 @@ func summaryFinding(owner report.Subject, listed, rest []check.Finding) check.Fi
 	}
 	f.Headline = check.Plural(unlistedNodes, "more node") + " like " + listed[0].Subject.Name
 	if unlistedNodes == 0 {
-		f.Summary = fmt.Sprintf("There are %s of this kind (%s) on %s.", check.Plural(len(rest), "more finding"), entry.Title, JoinFirstFew(names))
+		f.Summary = fmt.Sprintf("There are %s of this kind (%s) on %s.", check.Plural(len(rest), "more finding"), entry.Title, check.JoinFirstFew(names))
 		f.Headline = check.Plural(len(rest), "more finding") + " like that of " + listed[0].Subject.Name
 	}
 	f.Because = SampleEvidence(rest)

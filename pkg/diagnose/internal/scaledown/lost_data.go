@@ -19,7 +19,7 @@ func WithLostData(fix check.Remedy, pods []*corev1.Pod) check.Remedy {
 	if len(stores) == 0 || fix.AnyHarm() == report.HarmDeletesData {
 		return fix
 	}
-	names := JoinFirstFew(stores)
+	names := check.JoinFirstFew(stores)
 	fix.Cautions = fix.Cautions.And(report.WarnOfHarm(report.HarmDeletesData, report.CautionDataLoss, "That deletes the local data of "+names+"."))
 	fix.Decision = fmt.Sprintf("First move the local data of %s to a PersistentVolume, protect the pods from eviction, or decide that it may be lost.", names)
 	return fix

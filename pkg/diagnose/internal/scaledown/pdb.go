@@ -26,7 +26,7 @@ func (n *Node) PDBFinding(pdb *policyv1.PodDisruptionBudget, pods []string, suff
 	outlook, confidence := pdbOutlook(pdb)
 	f := check.NewFinding(report.PDBBlocks, confidence, n.Subject(),
 		fmt.Sprintf("%s is blocked by PodDisruptionBudget %s/%s, which allows 0 disruptions (%d of %d expected pods healthy, %d desired) and selects %s; %s%s.",
-			n.Title(), pdb.Namespace, pdb.Name, s.CurrentHealthy, s.ExpectedPods, s.DesiredHealthy, JoinFirstFew(pods), outlook, suffix))
+			n.Title(), pdb.Namespace, pdb.Name, s.CurrentHealthy, s.ExpectedPods, s.DesiredHealthy, check.JoinFirstFew(pods), outlook, suffix))
 	f.Because = PDBEvidence(pdb)
 	f.Key = pdb.Namespace + "/" + pdb.Name
 	switch {

@@ -47,7 +47,7 @@ func ReasonText(r placement.Reason) string {
 		}
 		return "required node affinity does not match"
 	case placement.VolumeZone:
-		return fmt.Sprintf("volume %s can be attached in %s only", check.Truncate(r.Volume, 100), JoinFirstFew(r.Zones))
+		return fmt.Sprintf("volume %s can be attached in %s only", check.Truncate(r.Volume, 100), check.JoinFirstFew(r.Zones))
 	}
 	return r.Check.String()
 }

@@ -8,6 +8,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
@@ -32,7 +33,7 @@ type PodChurn struct {
 
 // Text describes the churn as a cause.
 func (p *PodChurn) Text() string {
-	return fmt.Sprintf("%s restarts the timer: a pod starts or ends at least every %s", p.Workload, FormatDuration(p.Quiet))
+	return fmt.Sprintf("%s restarts the timer: a pod starts or ends at least every %s", p.Workload, check.FormatDuration(p.Quiet))
 }
 
 // longestTimer returns the longest consolidateAfter that leaves room for Karpenter's pass.

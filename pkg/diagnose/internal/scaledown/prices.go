@@ -298,21 +298,12 @@ func CostText(s report.PlanSize) string {
 	case s.Nodes == 0:
 		return ""
 	case s.HourlyCost != nil:
-		return FormatMonthlyCost(*s.HourlyCost)
+		return check.FormatMonthlyCost(*s.HourlyCost)
 	case s.PricedCost != nil:
-		return FormatMonthlyCost(*s.PricedCost) + " plus " + check.Plural(s.Unpriced, "unpriced node")
+		return check.FormatMonthlyCost(*s.PricedCost) + " plus " + check.Plural(s.Unpriced, "unpriced node")
 	}
 	return ""
 }
 
 // Rounded rounds to six decimals, which removes the floating-point noise of summed prices.
 func Rounded(v float64) float64 { return math.Round(v*1e6)/1e6 + 0 }
-
-// FormatMonthlyCost converts an hourly cost to whole dollars a month, such as "$1,234/month". It drops the sign.
-func FormatMonthlyCost(hourly float64) string {
-	digits := strconv.FormatFloat(math.Abs(hourly)*report.HoursPerMonth, 'f', 0, 64)
-	for i := len(digits) - 3; i > 0; i -= 3 {
-		digits = digits[:i] + "," + digits[i:]
-	}
-	return "$" + digits + "/month"
-}

@@ -33,7 +33,7 @@ func NodePoolSlowDown(pool *karpenter.NodePool, reason report.Reason, at time.Ti
 	if slices.Contains(allowed.Values, week.Zero) {
 		return ""
 	}
-	longerTimer := "raise consolidateAfter from " + FormatDuration(settings.ConsolidateAfter.Duration)
+	longerTimer := "raise consolidateAfter from " + check.FormatDuration(settings.ConsolidateAfter.Duration)
 	switch reason {
 	case turnover.Empty:
 		if settings.ConsolidateAfter.Set {
@@ -118,7 +118,7 @@ func groupSlowDown(c *Cluster, group string) string {
 	case !settable:
 		return RaiseMinimumSize
 	case isSet || scaler.FlagsKnown:
-		return "raise --" + autoscaler.FlagUnneededTime + " from " + FormatDuration(scaler.Settings.UnneededTime)
+		return "raise --" + autoscaler.FlagUnneededTime + " from " + check.FormatDuration(scaler.Settings.UnneededTime)
 	}
 	return trace.CauseOf(trace.ScaleDown, trace.ClusterAutoscaler, "").SlowDown
 }

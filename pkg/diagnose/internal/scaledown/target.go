@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
@@ -76,7 +77,7 @@ func (t Target) String() string {
 	case t.Measure == "", t.Measure == Gone:
 		return string(t.Measure)
 	case t.Measure == ByQuiet:
-		return string(ByQuiet) + "=" + FormatDuration(t.Quiet())
+		return string(ByQuiet) + "=" + check.FormatDuration(t.Quiet())
 	case t.Accepted > t.Expected:
 		return fmt.Sprintf("%s=%d-%d", t.Measure, t.Expected, t.Accepted)
 	}

@@ -41,30 +41,6 @@ func (c *Cluster) Clock(t time.Time) string { return c.LocalClock(t) + " " + c.Z
 // LocalClock is [Cluster.Clock] without the name of the zone.
 func (c *Cluster) LocalClock(t time.Time) string { return check.Clock(t, c.At, c.ClockZone()) }
 
-// JoinFirstFew lists the first few names and counts the rest.
-func JoinFirstFew(names []string) string {
-	const maxNames = 6
-	if len(names) == 0 {
-		return "none"
-	}
-	if len(names) <= maxNames {
-		return check.Join(names)
-	}
-	return strings.Join(names[:maxNames], ", ") + " and " + check.Plural(len(names)-maxNames, "other")
-}
-
-// FormatDuration formats a duration to the second, without trailing zero units.
-func FormatDuration(d time.Duration) string {
-	text := d.Round(time.Second).String()
-	if rest, ok := strings.CutSuffix(text, "m0s"); ok {
-		text = rest + "m"
-	}
-	if rest, ok := strings.CutSuffix(text, "h0m"); ok {
-		text = rest + "h"
-	}
-	return text
-}
-
 // MaxQuotedPods is how many pods a finding about a node quotes.
 const MaxQuotedPods = 8
 

@@ -11,7 +11,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/report/screen"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -158,7 +157,7 @@ func (v *Verdict) nextStep() check.Remedy {
 		return check.Remedy{Summary: "Verify again: only completion shows that it works.", Steps: v.verifyCommand(2 * v.Watched)}
 	}
 	total := v.Watched + v.timeBeforeWatch() + v.Remaining
-	r := check.Remedy{Summary: fmt.Sprintf("Watch for %s in total.", scaledown.FormatDuration(roundUp(max(total, minSuggestedWatch)))), Steps: v.verifyCommand(total)}
+	r := check.Remedy{Summary: fmt.Sprintf("Watch for %s in total.", check.FormatDuration(roundUp(max(total, minSuggestedWatch)))), Steps: v.verifyCommand(total)}
 	if total > LongestWatchTime && v.Remaining > minSuggestedWatch {
 		r.Summary = fmt.Sprintf("Run this in %s. The time since the rollout counts, so it then takes a few minutes.", check.Duration(roundUp(v.Remaining-minSuggestedWatch)))
 	}
@@ -345,12 +344,12 @@ func (v *Verdict) timeFigure() []report.Figure {
 	if v.log.RolledOut.IsZero() || v.log.Rollout.Batch || v.Reason == Completed {
 		return nil
 	}
-	text := scaledown.FormatDuration(v.Watched)
+	text := check.FormatDuration(v.Watched)
 	if v.HistorySpan > 0 {
 		text += " and " + check.Duration(v.HistorySpan) + " of history"
 	}
 	if v.uptime > v.HistorySpan {
-		text = scaledown.FormatDuration(v.Watched) + ", and " + check.Duration(v.uptime) + " without a restart before that"
+		text = check.FormatDuration(v.Watched) + ", and " + check.Duration(v.uptime) + " without a restart before that"
 	}
 	if v.log.Interrupted {
 		text += ", then interrupted"

@@ -12,7 +12,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -27,7 +26,7 @@ func Command(ref workload.Ref, d time.Duration) change.Steps {
 	if ref.Kind.Group == workload.Job.Group {
 		d = max(d, LongestWatchTime)
 	}
-	return change.Plugin("verify", ref.Argument(), "-n", ref.Namespace).Flags("--for", scaledown.FormatDuration(roundUp(max(d, minSuggestedWatch))))
+	return change.Plugin("verify", ref.Argument(), "-n", ref.Namespace).Flags("--for", check.FormatDuration(roundUp(max(d, minSuggestedWatch))))
 }
 
 // verifyCommand returns the command that repeats this watch for at least d, and at least as long as a verdict needs.

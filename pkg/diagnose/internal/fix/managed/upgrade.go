@@ -2,7 +2,6 @@ package managed
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/report/screen"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot/records/values"
 )
 
@@ -131,11 +131,8 @@ func (r *routing) largeIntegerAssignments(c *releaseChange) []string {
 		}
 		assignments = nil
 	}
-	if more := len(manualKeys) - maxNamed; more > 0 {
-		manualKeys = append(manualKeys[:maxNamed], fmt.Sprintf("%d more", more))
-	}
 	if len(manualKeys) > 0 {
-		r.remedy.Warn(report.CautionPrecondition, "If you set "+check.Join(manualKeys)+" with --set, add that flag again. Otherwise Helm renders a long number as a float.")
+		r.remedy.Warn(report.CautionPrecondition, "If you set "+screen.JoinFirst(manualKeys, maxNamed)+" with --set, add that flag again. Otherwise Helm renders a long number as a float.")
 	}
 	return assignments
 }

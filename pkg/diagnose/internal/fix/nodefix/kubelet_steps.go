@@ -1,7 +1,6 @@
 package nodefix
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/kubelet"
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/report/screen"
 )
 
 // editProcedure returns the steps and warnings for one edit, from the simulated restart, or a failed check if the edit stops the kubelet.
@@ -108,13 +108,9 @@ func manualRestart(n *facts.Node, staleFiles []string) change.Steps {
 
 // podNames names the first pods, as in "pods shop/a, shop/b, shop/c and 2 more".
 func podNames(pods []*corev1.Pod) string {
-	const maxNamed = 3
 	var names []string
-	for _, pod := range pods[:min(maxNamed, len(pods))] {
+	for _, pod := range pods {
 		names = append(names, pod.Namespace+"/"+pod.Name)
 	}
-	if more := len(pods) - maxNamed; more > 0 {
-		names = append(names, fmt.Sprintf("%d more", more))
-	}
-	return check.Noun(len(pods), "pod") + " " + check.Join(names)
+	return check.Noun(len(pods), "pod") + " " + screen.FirstNames(names)
 }

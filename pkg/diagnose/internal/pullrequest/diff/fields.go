@@ -10,7 +10,6 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/input/manifest"
 	"github.com/noderes/kubectl-noderes/pkg/input/mask"
@@ -45,7 +44,7 @@ func (d *differ) checkFields(object *definitions, edit revision.Pair) error {
 	if len(unknown) == 0 {
 		return nil
 	}
-	fields := "unknown " + check.Noun(len(unknown), "field") + " " + scaledown.JoinFirstFew(unknown)
+	fields := "unknown " + check.Noun(len(unknown), "field") + " " + check.JoinFirstFew(unknown)
 	if object.Kind == "NodePool" || object.role == revision.NodeClass {
 		d.addUnchecked(object.String(), report.ConsequenceUnknown, "it has the "+fields+", which the API server drops or rejects unless a newer Karpenter defines it")
 	} else {

@@ -12,7 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/input/revision"
 	"github.com/noderes/kubectl-noderes/pkg/workload/objectref"
 )
@@ -76,7 +76,7 @@ func (n *namespaces) resolve(pair revision.Pair) placement {
 	case isVariable:
 		return placement{unknown: "a variable or expression sets its namespace; pass the rendered files"}
 	case len(candidates) > 1:
-		return placement{unknown: "its file has no namespace, and it could be in " + scaledown.JoinFirstFew(candidates) + "; pass -n"}
+		return placement{unknown: "its file has no namespace, and it could be in " + check.JoinFirstFew(candidates) + "; pass -n"}
 	}
 	return placement{namespace: cmp.Or(n.request.DefaultNamespace, metav1.NamespaceDefault), assumed: true}
 }
@@ -196,7 +196,7 @@ func (n *namespaces) recordAssumption(object objectref.Object, place placement) 
 // notes returns a note for each assumed namespace, with the objects that it was assumed for.
 func (n *namespaces) notes() (notes []string) {
 	for _, namespace := range slices.Sorted(maps.Keys(n.assumed)) {
-		notes = append(notes, fmt.Sprintf("Namespace %s is assumed for %s; -n sets another.", namespace, scaledown.JoinFirstFew(n.assumed[namespace])))
+		notes = append(notes, fmt.Sprintf("Namespace %s is assumed for %s; -n sets another.", namespace, check.JoinFirstFew(n.assumed[namespace])))
 	}
 	return notes
 }

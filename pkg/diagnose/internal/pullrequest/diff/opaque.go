@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/input/allowlist"
 	"github.com/noderes/kubectl-noderes/pkg/input/mask"
 	"github.com/noderes/kubectl-noderes/pkg/input/revision"
@@ -120,7 +120,7 @@ func (g opaqueGap) reason(action report.ObjectAction, keys []revision.Key) strin
 		return ""
 	}
 	slices.Sort(paths)
-	return "it changes " + scaledown.JoinFirstFew(slices.Compact(paths))
+	return "it changes " + check.JoinFirstFew(slices.Compact(paths))
 }
 
 // compareOpaqueWithCluster compares the spec of an object that is not simulated, and not in the base revision, with the cluster's. It

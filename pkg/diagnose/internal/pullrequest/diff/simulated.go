@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/input/revision"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -198,7 +198,7 @@ func (d *differ) checkResolved(object *definitions, stored, after map[string]any
 	if d.request.Base == nil {
 		advice = "pass --base, or the rendered files"
 	}
-	why := fmt.Sprintf("a variable or expression sets %s", scaledown.JoinFirstFew(unknown))
+	why := fmt.Sprintf("a variable or expression sets %s", check.JoinFirstFew(unknown))
 	d.addUnchecked(object.String(), report.ConsequenceUnknown, why+riskByRole[object.role]+"; "+advice)
 	return false
 }

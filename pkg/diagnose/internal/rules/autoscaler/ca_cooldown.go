@@ -59,13 +59,13 @@ func (n *Node) unneededTimeFinding() (check.Finding, bool) {
 		return check.Finding{}, false
 	}
 	f := check.NewFinding(report.CACooldown, report.Likely, n.Subject(),
-		fmt.Sprintf("%s has been unneeded since %s and is scaled down after %s, at %s (in %s), unless something else blocks it.", n.Title(), check.UTC(since), scaledown.FormatDuration(length), n.Instant(until), scaledown.FormatDuration(until.Sub(n.At))),
+		fmt.Sprintf("%s has been unneeded since %s and is scaled down after %s, at %s (in %s), unless something else blocks it.", n.Title(), check.UTC(since), check.FormatDuration(length), n.Instant(until), check.FormatDuration(until.Sub(n.At))),
 		n.Field("spec.taints", taint.ToString(), "when the Cluster Autoscaler found it unneeded, in seconds since 1970: "+check.UTC(since)),
-		n.Setting(flag, scaledown.FormatDuration(length), "how long a node must be unneeded; a node group can override this"))
+		n.Setting(flag, check.FormatDuration(length), "how long a node must be unneeded; a node group can override this"))
 	f.Headline = "scale-down is due at " + n.Clock(until) + " if the node remains unneeded"
 	f.Reason = "NotUnneededLongEnough"
 	f.Figures = n.taintOverrulesSettingsNote()
-	f.Arithmetic = fmt.Sprintf("%s + %s = %s", check.UTC(since), scaledown.FormatDuration(length), check.UTC(until))
+	f.Arithmetic = fmt.Sprintf("%s + %s = %s", check.UTC(since), check.FormatDuration(length), check.UTC(until))
 	return f, true
 }
 
@@ -116,8 +116,8 @@ func (c Cluster) cooldownFinding() (check.Finding, bool) {
 		confidence = report.Possible // only the group that was changed pauses
 	}
 	f := check.NewFinding(report.CACooldown, confidence, report.Subject{Kind: "ClusterAutoscaler", Name: "cluster-autoscaler"},
-		fmt.Sprintf("Scale-down is in cooldown until %s (%s more): %s at %s, and Cluster Autoscaler waits %s after that.", c.Instant(last.end()), scaledown.FormatDuration(last.end().Sub(c.At)), last.cause, check.UTC(last.start), scaledown.FormatDuration(last.length)),
-		last.evidence, scaler.Setting(last.flag, scaledown.FormatDuration(last.length), "length of the cooldown"))
+		fmt.Sprintf("Scale-down is in cooldown until %s (%s more): %s at %s, and Cluster Autoscaler waits %s after that.", c.Instant(last.end()), check.FormatDuration(last.end().Sub(c.At)), last.cause, check.UTC(last.start), check.FormatDuration(last.length)),
+		last.evidence, scaler.Setting(last.flag, check.FormatDuration(last.length), "length of the cooldown"))
 	f.Headline = "scale-down is in cooldown until " + c.Clock(last.end()) + ", because " + last.cause
 	f.Reason = "ScaleDownInCooldown"
 	f.Key = last.flag
@@ -125,7 +125,7 @@ func (c Cluster) cooldownFinding() (check.Finding, bool) {
 		f.Figures = []report.Figure{report.FigureNote.Row("Each further scale-up restarts the cooldown.")}
 		c.describeEndlessCooldown(&f)
 	}
-	f.Arithmetic = fmt.Sprintf("%s + %s = %s", check.UTC(last.start), scaledown.FormatDuration(last.length), check.UTC(last.end()))
+	f.Arithmetic = fmt.Sprintf("%s + %s = %s", check.UTC(last.start), check.FormatDuration(last.length), check.UTC(last.end()))
 	return f, true
 }
 
@@ -168,5 +168,5 @@ func (c Cluster) cooldowns() []cooldown {
 // UnneededTime returns how long the node must be unneeded before it is removed, and the evidence for that setting.
 func (n *Node) UnneededTime() (time.Duration, report.Evidence) {
 	length := n.Settings.UnneededTime
-	return length, n.Setting(autoscaler.FlagUnneededTime, scaledown.FormatDuration(length), "how long a node must be unneeded; a node group can override this")
+	return length, n.Setting(autoscaler.FlagUnneededTime, check.FormatDuration(length), "how long a node must be unneeded; a node group can override this")
 }

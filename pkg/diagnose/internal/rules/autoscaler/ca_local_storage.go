@@ -23,13 +23,13 @@ func caLocalStorage(node *Node) []check.Finding {
 	}
 	var texts []string
 	for _, pod := range pods {
-		texts = append(texts, fmt.Sprintf("%s/%s (%s)", pod.pod.Namespace, pod.pod.Name, scaledown.JoinFirstFew(volumeTexts(pod.blockers[0].Volumes))))
+		texts = append(texts, fmt.Sprintf("%s/%s (%s)", pod.pod.Namespace, pod.pod.Name, check.JoinFirstFew(volumeTexts(pod.blockers[0].Volumes))))
 	}
 	f := node.blockingPodsFinding(report.CALocalStorage, node.FlagConfidence(autoscaler.FlagSkipLocalStorage),
 		scaledown.PodsClause(podNames(pods), "uses local storage (emptyDir or hostPath)", "use local storage (emptyDir or hostPath)"),
-		fmt.Sprintf("%s is blocked by %s with local storage: %s.", node.qualifiedTitle(), check.Plural(len(pods), "pod"), scaledown.JoinFirstFew(texts)), pods,
+		fmt.Sprintf("%s is blocked by %s with local storage: %s.", node.qualifiedTitle(), check.Plural(len(pods), "pod"), check.JoinFirstFew(texts)), pods,
 		func(pod blockingPod) report.Evidence {
-			return scaledown.PodFieldEvidence(pod.pod, "spec.volumes", scaledown.JoinFirstFew(volumeTexts(pod.blockers[0].Volumes)), "the data would be lost with the node, so Cluster Autoscaler does not evict the pod")
+			return scaledown.PodFieldEvidence(pod.pod, "spec.volumes", check.JoinFirstFew(volumeTexts(pod.blockers[0].Volumes)), "the data would be lost with the node, so Cluster Autoscaler does not evict the pod")
 		})
 	f.Because = append(f.Because, node.Setting(autoscaler.FlagSkipLocalStorage, "true", "whether local storage blocks scale-down"))
 	injector := scaledown.InjectorOf(node.Cluster.Cluster, placement.Hold{Pod: pods[0].pod, Blocker: pods[0].blockers[0]})

@@ -121,7 +121,7 @@ func caMinReplicas(node *Node) []check.Finding {
 	minReplicas := node.Settings.MinReplicaCount
 	workload := scaledown.WorkloadName(pods[0].pod)
 	f := check.NewFinding(report.CAMinSize, node.Belongs, node.Subject(),
-		fmt.Sprintf("%s is not scaled down: with --%s=%d, Cluster Autoscaler evicts no pod of a ReplicaSet with fewer replicas: %s.", node.qualifiedTitle(), flag, minReplicas, scaledown.JoinFirstFew(podNames(pods))),
+		fmt.Sprintf("%s is not scaled down: with --%s=%d, Cluster Autoscaler evicts no pod of a ReplicaSet with fewer replicas: %s.", node.qualifiedTitle(), flag, minReplicas, check.JoinFirstFew(podNames(pods))),
 		node.Setting(flag, fmt.Sprint(minReplicas), "the least replicas of a ReplicaSet whose pods are evicted"), node.Tie)
 	f.Headline = check.Headline(fmt.Sprintf("%s has fewer replicas than --%s=%d", workload, flag, minReplicas))
 	f.Reason = report.Reason(autoscaler.MinReplicasReached)

@@ -23,7 +23,7 @@ func caPodNotSafeToEvict(a *Node) []check.Finding {
 	}
 	return []check.Finding{a.blockingPodsFinding(report.CAPodNotSafeToEvict, report.Proven,
 		scaledown.PodsClause(podNames(pods), "is annotated as not safe to evict", "are annotated as not safe to evict"),
-		fmt.Sprintf("%s is blocked by %s with the annotation %s: %s.", a.qualifiedTitle(), check.Plural(len(pods), "pod"), autoscaler.SafeToEvict, scaledown.JoinFirstFew(podNames(pods))), pods,
+		fmt.Sprintf("%s is blocked by %s with the annotation %s: %s.", a.qualifiedTitle(), check.Plural(len(pods), "pod"), autoscaler.SafeToEvict, check.JoinFirstFew(podNames(pods))), pods,
 		func(h blockingPod) report.Evidence {
 			means := "blocks scale-down until the annotation or the pod is removed"
 			if h.blockers[0].Reason == autoscaler.OnCompletion {

@@ -38,7 +38,7 @@ func caPodWithoutController(a *Node) []check.Finding {
 	}
 	f := a.blockingPodsFinding(report.CAPodWithoutController, confidence,
 		remadeByNobody(pods),
-		fmt.Sprintf("%s is blocked by %s: %s.", a.qualifiedTitle(), what, scaledown.JoinFirstFew(podNames(pods))), pods,
+		fmt.Sprintf("%s is blocked by %s: %s.", a.qualifiedTitle(), what, check.JoinFirstFew(podNames(pods))), pods,
 		func(h blockingPod) report.Evidence {
 			b := h.blockers[0]
 			controller := metav1.GetControllerOf(h.pod)

@@ -31,7 +31,7 @@ func caRemovalFailed(node *Node) []check.Finding {
 	if !ok || node.At.Sub(facts.LastSeen(event)) > maxFailureAge {
 		return nil
 	}
-	age := scaledown.FormatDuration(node.At.Sub(facts.LastSeen(event)))
+	age := check.FormatDuration(node.At.Sub(facts.LastSeen(event)))
 	cause := node.failureCause(event.Message)
 	failure, recognized := removalErrors.Match(cause)
 	// The step "readLog" marks an error that does not name the blocking pod, so that only the log shows it.

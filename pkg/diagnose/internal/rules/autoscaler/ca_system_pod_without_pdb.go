@@ -33,7 +33,7 @@ func caSystemPodWithoutPDB(node *Node) []check.Finding {
 	confidence, verb, durationText := systemPodBlockWording(node, allExpired)
 	f := node.blockingPodsFinding(report.CASystemPodWithoutPDB, confidence,
 		scaledown.PodsClause(podNames(pods), "has no PodDisruptionBudget", "in kube-system have no PodDisruptionBudget"),
-		fmt.Sprintf("%s %s %s in kube-system without a PodDisruptionBudget: %s; %s.", node.qualifiedTitle(), verb, check.Plural(len(pods), "pod"), scaledown.JoinFirstFew(podNames(pods)), durationText), pods,
+		fmt.Sprintf("%s %s %s in kube-system without a PodDisruptionBudget: %s; %s.", node.qualifiedTitle(), verb, check.Plural(len(pods), "pod"), check.JoinFirstFew(podNames(pods)), durationText), pods,
 		func(pod blockingPod) report.Evidence {
 			b := pod.blockers[0]
 			means := "no PodDisruptionBudget selects the pod, and it is not a DaemonSet or static pod"
@@ -47,7 +47,7 @@ func caSystemPodWithoutPDB(node *Node) []check.Finding {
 	}
 	f.Because = append(f.Because, node.Setting(autoscaler.FlagSkipSystemPods, "true", "whether kube-system pods block scale-down"))
 	if node.Settings.SystemPodTimeout > 0 {
-		f.Because = append(f.Because, node.Setting(autoscaler.FlagSystemPodTimeout, scaledown.FormatDuration(node.Settings.SystemPodTimeout), "how long, since 1.33"))
+		f.Because = append(f.Because, node.Setting(autoscaler.FlagSystemPodTimeout, check.FormatDuration(node.Settings.SystemPodTimeout), "how long, since 1.33"))
 	}
 	return []check.Finding{f}
 }
@@ -59,7 +59,7 @@ func systemPodBlockWording(node *Node, allExpired bool) (confidence report.Confi
 	verb = "is blocked by"
 	durationText = "each blocks scale-down until a PodDisruptionBudget selects it or the pod is removed"
 	if timeout := node.Settings.SystemPodTimeout; timeout > 0 {
-		durationText = fmt.Sprintf("each blocks scale-down for %s after the pod's creation", scaledown.FormatDuration(timeout))
+		durationText = fmt.Sprintf("each blocks scale-down for %s after the pod's creation", check.FormatDuration(timeout))
 		if node.Tag == "" { // the autoscaler's version is unknown
 			confidence = check.MinConfidence(confidence, report.Likely)
 			durationText += " since 1.33, and indefinitely in older versions"
@@ -67,7 +67,7 @@ func systemPodBlockWording(node *Node, allExpired bool) (confidence report.Confi
 		if allExpired {
 			confidence = report.Possible
 			verb = "may be blocked by"
-			durationText = fmt.Sprintf("since 1.33 each blocks scale-down for only %s after the pod's creation, which has elapsed; an older version, or a longer --%s, still blocks", scaledown.FormatDuration(timeout), autoscaler.FlagSystemPodTimeout)
+			durationText = fmt.Sprintf("since 1.33 each blocks scale-down for only %s after the pod's creation, which has elapsed; an older version, or a longer --%s, still blocks", check.FormatDuration(timeout), autoscaler.FlagSystemPodTimeout)
 		}
 	}
 	return confidence, verb, durationText

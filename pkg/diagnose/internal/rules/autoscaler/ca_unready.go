@@ -7,7 +7,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/input/fragment"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -36,8 +35,8 @@ func (n *Node) nodeUnreadyFinding() (check.Finding, bool) {
 	if why == "" || fragment.HasOnlyEvents(n.State.Node) {
 		return check.Finding{}, false
 	}
-	flag := n.Setting(autoscaler.FlagUnreadyTime, scaledown.FormatDuration(n.Settings.UnreadyTime), "how long an unready node must be unneeded; a node group can override this")
-	text := fmt.Sprintf("is not ready (%s), and is scaled down only after being unneeded for %s, instead of %s", why, scaledown.FormatDuration(n.Settings.UnreadyTime), scaledown.FormatDuration(n.Settings.UnneededTime))
+	flag := n.Setting(autoscaler.FlagUnreadyTime, check.FormatDuration(n.Settings.UnreadyTime), "how long an unready node must be unneeded; a node group can override this")
+	text := fmt.Sprintf("is not ready (%s), and is scaled down only after being unneeded for %s, instead of %s", why, check.FormatDuration(n.Settings.UnreadyTime), check.FormatDuration(n.Settings.UnneededTime))
 	confidence := n.FlagConfidence(autoscaler.FlagUnreadyTime)
 	if !n.Settings.UnreadyEnabled {
 		flag = n.Setting(autoscaler.FlagUnreadyEnabled, "true", "whether nodes that are not ready are removed")
@@ -45,7 +44,7 @@ func (n *Node) nodeUnreadyFinding() (check.Finding, bool) {
 	}
 	evidence := n.unreadyEvidence(why)
 	f := check.NewFinding(report.CAUnready, check.MinConfidence(confidence, n.Belongs), n.Subject(), n.qualifiedTitle()+" "+text+".", evidence, flag, n.Tie)
-	f.Headline = fmt.Sprintf("the node is not ready, so scale-down waits %s instead of %s", scaledown.FormatDuration(n.Settings.UnreadyTime), scaledown.FormatDuration(n.Settings.UnneededTime))
+	f.Headline = fmt.Sprintf("the node is not ready, so scale-down waits %s instead of %s", check.FormatDuration(n.Settings.UnreadyTime), check.FormatDuration(n.Settings.UnneededTime))
 	f.Reason = "NodeUnready"
 	if !n.Settings.UnreadyEnabled {
 		f.Headline = "the node is not ready, and scale-down of unready nodes is disabled"

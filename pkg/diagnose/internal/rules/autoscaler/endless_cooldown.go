@@ -113,8 +113,8 @@ func (c Cluster) describeEndlessCooldown(f *check.Finding) {
 	f.Severity = report.Warning
 	f.Reason = scaledown.ReasonEndlessCooldown
 	f.ShortFix = "shorten the cooldown"
-	f.Headline = "scale-ups have kept scale-down in cooldown for " + scaledown.FormatDuration(lasted)
-	cause := fmt.Sprintf("Scale-ups are at most %s apart, and each stops scale-down for %s.", scaledown.FormatDuration(series.longestGap), scaledown.FormatDuration(settings.DelayAfterAdd))
+	f.Headline = "scale-ups have kept scale-down in cooldown for " + check.FormatDuration(lasted)
+	cause := fmt.Sprintf("Scale-ups are at most %s apart, and each stops scale-down for %s.", check.FormatDuration(series.longestGap), check.FormatDuration(settings.DelayAfterAdd))
 	f.Summary += " " + cause
 	f.Figures = []report.Figure{report.FigureCause.Row(cause)}
 	f.Because = append(f.Because, first.evidence)
@@ -127,7 +127,7 @@ func (c Cluster) addEndlessCooldownFixes(f *check.Finding, series scaleUpSeries,
 	if !ownGroupGrew {
 		f.Remedies = c.localCooldownFixes()
 	}
-	shorter := c.setFlagFixes(autoscaler.FlagDelayAfterAdd, scaledown.FormatDuration(currentDelay), scaledown.FormatDuration((series.longestGap / 2).Truncate(10*time.Second)), "so that the cooldown ends between scale-ups")
+	shorter := c.setFlagFixes(autoscaler.FlagDelayAfterAdd, check.FormatDuration(currentDelay), check.FormatDuration((series.longestGap / 2).Truncate(10*time.Second)), "so that the cooldown ends between scale-ups")
 	for _, r := range shorter {
 		r.Alternative = len(f.Remedies) > 0
 		f.Remedies = append(f.Remedies, r)

@@ -148,7 +148,7 @@ func (c Cluster) unidentifiedNodesFinding(g *autoscaler.Group, matched int) (che
 	f.Headline = headline
 	f.Figures = []report.Figure{report.FigureCause.Row(why)}
 	if len(candidates) > 0 {
-		f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Explain the %s that can be in the group: %s.", check.Noun(len(candidates), "node"), scaledown.JoinFirstFew(candidates)),
+		f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Explain the %s that can be in the group: %s.", check.Noun(len(candidates), "node"), check.JoinFirstFew(candidates)),
 			Steps: change.Plugin(append([]string{"explain", "node"}, candidates[:min(len(candidates), scaledown.MaxNamed)]...)...)}}
 	}
 	return f, true
@@ -221,7 +221,7 @@ func (c Cluster) addForecast(result *scaledown.PoolFindings, subject report.Subj
 	first := members[slices.IndexFunc(summary.Nodes, func(v report.NodeVerdict) bool { return v.Name == removable[0] })]
 	_, setting := first.UnneededTime()
 	f := check.NewFinding(report.ProbablyRemovable, report.Likely, subject,
-		fmt.Sprintf("No known blocker applies to %s of node group %s, each taken alone: %s.", check.Plural(len(removable), "node"), subject.Name, scaledown.JoinFirstFew(removable)),
+		fmt.Sprintf("No known blocker applies to %s of node group %s, each taken alone: %s.", check.Plural(len(removable), "node"), subject.Name, check.JoinFirstFew(removable)),
 		c.groupStatusEvidence(*first.Group, "scaleDown.candidates", fmt.Sprint(first.Group.ScaleDown.Candidates), "nodes that it found unneeded"), setting)
 	f.Headline = "no known blocker on " + check.Plural(len(removable), "node")
 	result.Findings = append(result.Findings, f)

@@ -12,7 +12,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/drains"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -42,7 +41,7 @@ func (n *Node) stuckRemovalFindings() []check.Finding {
 	f := check.NewFinding(report.DrainStuck, report.Likely, n.Subject(),
 		fmt.Sprintf("Cluster Autoscaler has been removing %s %s, which normally takes minutes; remaining: %s.", "node "+n.State.Name(), n.Since(metav1.NewTime(since)), remaining),
 		n.Field("spec.taints", check.Truncate(taint.ToString(), 200), "set when scale-down began, and removed if it fails"))
-	f.Headline = "scale-down began " + scaledown.FormatDuration(age) + " ago, but the node still exists"
+	f.Headline = "scale-down began " + check.FormatDuration(age) + " ago, but the node still exists"
 	f.Reason = "RemovalOverdue"
 	f.ShortFix = "read the autoscaler's log"
 	f.Figures = []report.Figure{{Name: "remaining", Label: screen.Detail, Prefix: "remaining: ", Text: remaining}}
@@ -123,7 +122,7 @@ func beingRemovedFinding(node *Node) check.Finding {
 	f.Headline = "Cluster Autoscaler is scaling down the node"
 	f.Passing = passing.Within(placement.LateRemoval, since, node.At)
 	if !since.IsZero() && !since.After(node.At) {
-		f.Headline += ", started " + scaledown.FormatDuration(node.At.Sub(since)) + " ago"
+		f.Headline += ", started " + check.FormatDuration(node.At.Sub(since)) + " ago"
 	}
 	return f
 }

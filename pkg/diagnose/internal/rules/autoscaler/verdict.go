@@ -92,12 +92,12 @@ func (n *Node) probablyRemovableFinding() check.Finding {
 		groupClause = fmt.Sprintf("and node group %s can scale down by %s, so", check.Truncate(n.Group.Name, 200), check.Plural(n.Group.Room(), "node"))
 	}
 	f := check.NewFinding(report.ProbablyRemovable, confidence, n.Subject(),
-		fmt.Sprintf("No known blocker applies to %s: %s, %s Cluster Autoscaler will probably remove it once it has been unneeded for %s.", "node "+n.State.Name(), podsText, groupClause, scaledown.FormatDuration(unneededTime)), append(because, setting, n.Tie)...)
+		fmt.Sprintf("No known blocker applies to %s: %s, %s Cluster Autoscaler will probably remove it once it has been unneeded for %s.", "node "+n.State.Name(), podsText, groupClause, check.FormatDuration(unneededTime)), append(because, setting, n.Tie)...)
 	f.Headline = headline
 	f.Arithmetic = arithmetic
 	f.Figures = n.taintOverrulesSettingsNote()
 	if cost, known := n.Cluster.Karpenter.Price(n.State); known {
-		saving := report.FigureNote.Row("Removing the node saves " + scaledown.FormatMonthlyCost(cost) + ".")
+		saving := report.FigureNote.Row("Removing the node saves " + check.FormatMonthlyCost(cost) + ".")
 		saving.Wide = true // the screen has the saving of the node's step in the forecast
 		f.Figures = append(f.Figures, saving)
 		f.Because = append(f.Because, scaledown.PriceEvidence(n.Node))
@@ -106,7 +106,7 @@ func (n *Node) probablyRemovableFinding() check.Finding {
 		f.Headline += ", unless its group is at minimum size"
 	}
 	if _, _, marked := autoscaler.TaintOf(n.State.Node, autoscaler.DeletionCandidateTaint); !marked && n.Writes() && n.Status.ScaleDown.Status != "" {
-		f.Figures = append(f.Figures, report.FigureNote.Row("Cluster Autoscaler has not marked the node as a candidate. If it stays for another "+scaledown.FormatDuration(unneededTime)+", read the autoscaler's log: other candidates or a hidden setting may keep it."))
+		f.Figures = append(f.Figures, report.FigureNote.Row("Cluster Autoscaler has not marked the node as a candidate. If it stays for another "+check.FormatDuration(unneededTime)+", read the autoscaler's log: other candidates or a hidden setting may keep it."))
 	}
 	return f
 }
@@ -147,13 +147,13 @@ func (n *Node) overdueFinding() check.Finding {
 		length = max(length, n.Settings.UnreadyTime)
 	}
 	f := check.NewFinding(report.ShrinkBlockerUnknown, report.Likely, n.Subject(),
-		fmt.Sprintf("%s has been unneeded since %s, for %s instead of %s. No known blocker applies, but Cluster Autoscaler does not remove it.", n.Title(), check.UTC(since), scaledown.FormatDuration(age), scaledown.FormatDuration(length)),
+		fmt.Sprintf("%s has been unneeded since %s, for %s instead of %s. No known blocker applies, but Cluster Autoscaler does not remove it.", n.Title(), check.UTC(since), check.FormatDuration(age), check.FormatDuration(length)),
 		n.Field("spec.taints", check.Truncate(taint.ToString(), 200), "when Cluster Autoscaler found it unneeded: "+check.UTC(since)), setting, n.Tie)
 	f.Reason = "RemovalOverdue"
 	f.State = "stays"
 	f.Role = report.RoleCause
 	f.ShortFix = "read the autoscaler's log"
-	f.Headline = fmt.Sprintf("unneeded for %s, but scale-down was due after %s", scaledown.FormatDuration(age.Truncate(time.Minute)), scaledown.FormatDuration(length))
+	f.Headline = fmt.Sprintf("unneeded for %s, but scale-down was due after %s", check.FormatDuration(age.Truncate(time.Minute)), check.FormatDuration(length))
 	f.Figures = []report.Figure{report.FigureCause.Row("No blocker was found, but Cluster Autoscaler has not removed the node.")}
 	f.Remedies = []check.Remedy{{Action: report.ActionNext, Summary: "Search " + n.logName() + " for the node.", Steps: n.Logs()}}
 	if !n.Hosted {
@@ -165,7 +165,7 @@ func (n *Node) overdueFinding() check.Finding {
 // notACandidateFinding reports a node that the simulation removes, although the autoscaler has long reported that it has no candidates.
 func (n *Node) notACandidateFinding() check.Finding {
 	scaleDown := n.Status.ScaleDown
-	age := scaledown.FormatDuration(n.Snap.Manifest().CapturedAt.Sub(scaleDown.Since).Truncate(time.Minute))
+	age := check.FormatDuration(n.Snap.Manifest().CapturedAt.Sub(scaleDown.Since).Truncate(time.Minute))
 	f := check.NewFinding(report.ShrinkBlockerUnknown, report.Likely, n.Subject(),
 		fmt.Sprintf("No known blocker applies to node %s, but Cluster Autoscaler has reported no candidates since %s.", n.State.Name(), check.UTC(scaleDown.Since)),
 		report.Evidence{Source: n.StatusSource(), Field: "status.clusterWide.scaleDown.status", Value: scaleDown.Status, Means: "since " + check.UTC(scaleDown.Since)}, n.Tie)

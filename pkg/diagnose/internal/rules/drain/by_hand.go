@@ -43,12 +43,12 @@ func Evidence(p drain.Plan) []report.Evidence {
 	}
 	for i, pod := range p.Emptied {
 		if i < scaledown.MaxNamed {
-			out = append(out, scaledown.PodFieldEvidence(pod, "spec.volumes", "emptyDir "+scaledown.JoinFirstFew(truncateAll(drain.EmptyDirs(pod))), "lost with the pod: a drain needs "+p.EmptyDirFlag))
+			out = append(out, scaledown.PodFieldEvidence(pod, "spec.volumes", "emptyDir "+check.JoinFirstFew(truncateAll(drain.EmptyDirs(pod))), "lost with the pod: a drain needs "+p.EmptyDirFlag))
 		}
 	}
 	for i, h := range p.Held {
 		if i < scaledown.MaxNamed {
-			out = append(out, scaledown.PodFieldEvidence(h.Pod, "metadata.labels", check.Truncate(labelText(h.Pod.Labels), 200), "selected by "+scaledown.JoinFirstFew(pdbNames(h.PDBs))+", so the eviction API rejects it"))
+			out = append(out, scaledown.PodFieldEvidence(h.Pod, "metadata.labels", check.Truncate(labelText(h.Pod.Labels), 200), "selected by "+check.JoinFirstFew(pdbNames(h.PDBs))+", so the eviction API rejects it"))
 		}
 	}
 	for i, pod := range p.KeptDaemonSet {
@@ -118,10 +118,10 @@ func drainAdvice(n *Node) check.Remedy {
 func effectOf(p drain.Plan) string {
 	text := "evicts " + check.Plural(len(p.Evicted), "pod")
 	if len(p.Evicted) > 0 {
-		text += ": " + scaledown.JoinFirstFew(namesOf(p.Evicted))
+		text += ": " + check.JoinFirstFew(namesOf(p.Evicted))
 	}
 	if kept := slices.Concat(p.KeptDaemonSet, p.KeptStatic); len(kept) > 0 {
-		text += fmt.Sprintf("; leaves %d DaemonSet and %d static pods on the node: %s", len(p.KeptDaemonSet), len(p.KeptStatic), scaledown.JoinFirstFew(namesOf(kept)))
+		text += fmt.Sprintf("; leaves %d DaemonSet and %d static pods on the node: %s", len(p.KeptDaemonSet), len(p.KeptStatic), check.JoinFirstFew(namesOf(kept)))
 	}
 	return text
 }

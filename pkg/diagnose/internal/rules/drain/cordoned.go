@@ -88,7 +88,7 @@ func (b BlockedDrain) joinedFix(causes []drains.Pod) (joined check.Remedy, ok bo
 		edited.Recount = append(edited.Recount, staleAfterFix(cause)...)
 	}
 	result := b.simulation.simulate(b.simulation.Nodes, edited)
-	joined.Summary = check.Sentences(joined.Summary, scaledown.JoinFirstFew(others)+check.Verb(len(others), " needs", " need")+" a change too.")
+	joined.Summary = check.Sentences(joined.Summary, check.JoinFirstFew(others)+check.Verb(len(others), " needs", " need")+" a change too.")
 	joined.Check = b.simulation.checkAfterFix(causes[0], result)
 	return joined, !check.Failed(joined) && len(result.Stranded) == 0
 }

@@ -51,7 +51,7 @@ func (n *Node) notEmpty() (findings []check.Finding) {
 
 func (n *Node) stuckFinding(stuck []*corev1.Pod) check.Finding {
 	oldest := stuck[0]
-	age := scaledown.FormatDuration(n.At.Sub(oldest.DeletionTimestamp.Time))
+	age := check.FormatDuration(n.At.Sub(oldest.DeletionTimestamp.Time))
 	f := check.NewFinding(report.DrainStuck, report.Likely, n.Subject(),
 		fmt.Sprintf("%s accepts no pods, and a drain waits for %s stuck in Terminating. The oldest is %s, deleted %s ago.", n.Title(), check.Plural(len(stuck), "pod"), scaledown.PodName(oldest), age))
 	for _, p := range stuck[:min(len(stuck), scaledown.MaxQuotedPods)] {
@@ -104,7 +104,7 @@ func (n *Node) returnedFinding(pod *corev1.Pod, left drains.Remaining) check.Fin
 	f.Key = scaledown.WorkloadKey(pod)
 	f.ShortFix = "narrow the toleration"
 	f.Headline = check.Headline("evicted pods of " + scaledown.WorkloadName(pod) + " return to the node")
-	age := scaledown.FormatDuration(n.At.Sub(left.Since))
+	age := check.FormatDuration(n.At.Sub(left.Since))
 	f.Figures = []report.Figure{report.FigureCause.Row(fmt.Sprintf("Pod %s tolerates the taint %s. The drain began %s ago.", name, left.Taint.Key, age))}
 	f.Remedies = []check.Remedy{narrowTolerations(n.Cluster, pod)}
 	return f

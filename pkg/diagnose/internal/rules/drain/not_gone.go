@@ -8,7 +8,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -22,7 +21,7 @@ func (n *Node) StuckOnFinalizers(karpenterDown bool) []check.Finding {
 	if !n.DeletionOverdue() {
 		return nil
 	}
-	age := scaledown.FormatDuration(n.At.Sub(node.DeletionTimestamp.Time))
+	age := check.FormatDuration(n.At.Sub(node.DeletionTimestamp.Time))
 	i := max(0, slices.Index(node.Finalizers, karpenterFinalizer)) // Karpenter's finalizer, or else the first
 	finalizer := check.Truncate(node.Finalizers[i], 80)
 	if f, gone := n.FinalizerFinding(finalizer); gone {
@@ -32,7 +31,7 @@ func (n *Node) StuckOnFinalizers(karpenterDown bool) []check.Finding {
 	deleted := n.Field("metadata.deletionTimestamp", check.UTC(node.DeletionTimestamp.Time), "when deletion of the Node was requested")
 	deleted.At = *node.DeletionTimestamp
 	f := check.NewFinding(report.DrainStuck, report.Likely, n.Subject(),
-		fmt.Sprintf("%s was deleted %s ago but still exists: the API server keeps it until its finalizers are removed: %s.", n.Title(), age, scaledown.JoinFirstFew(node.Finalizers)),
+		fmt.Sprintf("%s was deleted %s ago but still exists: the API server keeps it until its finalizers are removed: %s.", n.Title(), age, check.JoinFirstFew(node.Finalizers)),
 		n.Field("metadata.finalizers", check.Truncate(strings.Join(node.Finalizers, ", "), 300), "the API server keeps the node until they are removed"), deleted)
 	f.Headline = "deleted " + age + " ago, but finalizer " + finalizer + " remains"
 	f.Reason = "Finalizer"
@@ -41,7 +40,7 @@ func (n *Node) StuckOnFinalizers(karpenterDown bool) []check.Finding {
 	remove := check.Remedy{Summary: "If it is uninstalled, remove the finalizer yourself.", Steps: change.RemoveFinalizers(change.Node(node.Name)), Harm: report.HarmRemovesProtection,
 		Cautions: report.Warn(report.CautionPrecondition, "Removing the finalizer skips its cleanup. Confirm that the instance is terminated at the cloud provider.")}
 	if others := slices.Delete(slices.Clone(node.Finalizers), i, i+1); len(others) > 0 {
-		remove.Warn(report.CautionSideEffect, "The command also removes "+check.Clip(scaledown.JoinFirstFew(others))+".")
+		remove.Warn(report.CautionSideEffect, "The command also removes "+check.Clip(check.JoinFirstFew(others))+".")
 	}
 	switch {
 	case owner == "":

@@ -73,7 +73,7 @@ func severalPDBsFinding(n *Node, pod *corev1.Pod, pdbs []*policyv1.PodDisruption
 		}
 	}
 	f := check.NewFinding(report.SeveralPDBs, report.Proven, report.Subject{Kind: "Pod", Namespace: pod.Namespace, Name: pod.Name},
-		fmt.Sprintf("%s cannot be drained of pod %s: %d PodDisruptionBudgets select it, %s, and the eviction API always rejects such a pod.", n.Title(), name, len(pdbs), scaledown.JoinFirstFew(names)), because...)
+		fmt.Sprintf("%s cannot be drained of pod %s: %d PodDisruptionBudgets select it, %s, and the eviction API always rejects such a pod.", n.Title(), name, len(pdbs), check.JoinFirstFew(names)), because...)
 	f.Headline = fmt.Sprintf("%d PodDisruptionBudgets select the pod, so it cannot be evicted", len(pdbs))
 	f.Key = strings.Join(names, ",")
 	f.Remedies = []check.Remedy{narrowSelectors(pod, pdbs), check.Instead("If they are duplicates, delete all but one.")}
@@ -87,7 +87,7 @@ func severalPDBsFinding(n *Node, pod *corev1.Pod, pdbs []*policyv1.PodDisruption
 
 func narrowSelectors(pod *corev1.Pod, pdbs []*policyv1.PodDisruptionBudget) check.Remedy {
 	return check.Remedy{
-		Action: report.ActionFix, Summary: "Make only one PodDisruptionBudget select the pod: narrow the selectors of " + scaledown.JoinFirstFew(pdbNames(pdbs)) + ".",
+		Action: report.ActionFix, Summary: "Make only one PodDisruptionBudget select the pod: narrow the selectors of " + check.JoinFirstFew(pdbNames(pdbs)) + ".",
 		Steps: change.Inspect(pod.Namespace, "get", "poddisruptionbudgets"), Effect: "the remaining PodDisruptionBudget then decides",
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/drains"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/report/screen"
 	"github.com/noderes/kubectl-noderes/pkg/tables/platform"
@@ -116,7 +115,7 @@ func (s *survey) findings() (findings []check.Finding) {
 			return
 		}
 		f := s.newFinding(report.Subject{Kind: "Node", Name: nodes[0]}, outcome, !isCertain, text)
-		f.Summary = fmt.Sprintf("%s %s: %s.", check.Noun(len(nodes), "Node"), scaledown.JoinFirstFew(nodes), text)
+		f.Summary = fmt.Sprintf("%s %s: %s.", check.Noun(len(nodes), "Node"), check.JoinFirstFew(nodes), text)
 		f.Reason = reason
 		f.Key = text
 		f.Harm = float64(maxFindings - len(findings))

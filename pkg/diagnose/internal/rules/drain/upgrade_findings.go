@@ -74,7 +74,7 @@ func (r *repairs) obstacleFinding(o *obstacle) check.Finding {
 	f := newUpgradeFinding(subjectOf(subject), o.effects, cmp.Or(o.missingText(), o.cause.Why))
 	f.Summary = fmt.Sprintf("%s %s is %s: %s.", subject.Kind, strings.TrimPrefix(subject.Namespace+"/"+subject.Name, "/"), o.outcomes(), o.cause.Why)
 	if len(first.Nodes) > 0 {
-		f.Summary += " In the simulated orders, that happens on " + scaledown.JoinFirstFew(first.Nodes) + "."
+		f.Summary += " In the simulated orders, that happens on " + check.JoinFirstFew(first.Nodes) + "."
 	}
 	f.Reason = first.Cause.Reason
 	f.Key = nameOf(subject)

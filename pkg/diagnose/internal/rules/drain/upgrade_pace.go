@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
@@ -103,7 +104,7 @@ func (r *repairs) paceFigures() (figures []report.Figure) {
 		}
 		text := scaledown.PaceText(r.Cluster, paces[name])
 		if deadlines[name] > 0 {
-			text += "; each waits up to " + scaledown.FormatDuration(deadlines[name]) + " for its pods (terminationGracePeriod)"
+			text += "; each waits up to " + check.FormatDuration(deadlines[name]) + " for its pods (terminationGracePeriod)"
 		}
 		texts = appendNew(texts, text)
 		pools[text] = append(pools[text], name)

@@ -7,7 +7,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/drains"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/tables/platform"
 )
@@ -95,7 +94,7 @@ func (r *repairs) happensOn(nodes []*corev1.Node, keep func(drains.Effect) bool)
 
 // deadlineRemark returns "" unless a drain is blocked, or a pod may outlast the deadline. Most pods stop before their grace period ends.
 func (r *repairs) deadlineRemark(provider platform.Provider, nodes []*corev1.Node) string {
-	deadline := scaledown.FormatDuration(provider.Deadline)
+	deadline := check.FormatDuration(provider.Deadline)
 	text := "By default, " + provider.Name + " fails the upgrade if a drain takes over " + deadline + "."
 	if provider.ForcesDrain {
 		text = "By default, " + provider.Name + " deletes a node's pods after " + deadline + ", despite any PDB."

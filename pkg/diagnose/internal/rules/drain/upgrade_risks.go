@@ -8,7 +8,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/drains"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -68,7 +67,7 @@ func (r *repairs) riskFindings(confidence report.Confidence) (findings []check.F
 	for _, o := range r.forced {
 		cause := o.effects[0].Cause
 		f := newUpgradeFinding(subjectOf(o.subject()), nil, cause.Why)
-		f.Summary = fmt.Sprintf("%s %s keeps its node for %s: %s.", o.subject().Kind, cause.Name(), scaledown.FormatDuration(cause.Deadline), cause.Why)
+		f.Summary = fmt.Sprintf("%s %s keeps its node for %s: %s.", o.subject().Kind, cause.Name(), check.FormatDuration(cause.Deadline), cause.Why)
 		f.Cap(confidence)
 		f.Reason = drains.Forced
 		f.Key = cause.Name()

@@ -8,7 +8,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/drains"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/report/screen"
 	"github.com/noderes/kubectl-noderes/pkg/scheduling/podfit"
@@ -248,7 +247,7 @@ func (r *repairs) clausesOf(subject workload.Subject) (clauses []row) {
 }
 
 func (r *repairs) forcedClause(cause drains.Pod) row {
-	clause := row{outcome: shortCause(cause.Blocker.Root()) + ", deleted after " + scaledown.FormatDuration(cause.Deadline), rank: waitsForDeadline}
+	clause := row{outcome: shortCause(cause.Blocker.Root()) + ", deleted after " + check.FormatDuration(cause.Deadline), rank: waitsForDeadline}
 	if o := r.forcedOf[cause.Workload]; o != nil {
 		clause.fix = o.fixes[0].Action
 		clause.key = cause.Name()

@@ -35,11 +35,11 @@ func (n *Node) volumeZoneFinding(answer *placement.Answer, pod placement.Pod, r 
 	inZoneText := otherNodesInZoneText(inZone)
 	f := check.NewFinding(report.VolumeZone, report.Proven, n.Subject(),
 		fmt.Sprintf("Volume %s of pod %s can be attached in %s only: %s elsewhere would fit the pod without it, and %s, so node %s cannot be deleted without a replacement in that zone.",
-			r.Volume, scaledown.PodName(pod.Pod), scaledown.JoinFirstFew(r.Zones), check.Plural(elsewhere, "node"), inZoneText, n.State.Name()),
-		report.Evidence{Source: "api:persistentvolumes/" + r.Volume, Field: "spec.nodeAffinity", Value: scaledown.JoinFirstFew(r.Zones), Means: "where the volume is"},
+			r.Volume, scaledown.PodName(pod.Pod), check.JoinFirstFew(r.Zones), check.Plural(elsewhere, "node"), inZoneText, n.State.Name()),
+		report.Evidence{Source: "api:persistentvolumes/" + r.Volume, Field: "spec.nodeAffinity", Value: check.JoinFirstFew(r.Zones), Means: "where the volume is"},
 		report.Evidence{Source: "api:persistentvolumeclaims/" + r.Claim, Field: "spec.volumeName", Value: r.Volume, Means: "the claim is bound to it"},
 		scaledown.PodFieldEvidence(pod.Pod, "spec.volumes[].persistentVolumeClaim", r.Claim, "the pod uses it"))
-	f.Headline = fmt.Sprintf("a volume confines pod %s to %s, where no other node fits", scaledown.PodName(pod.Pod), scaledown.JoinFirstFew(r.Zones))
+	f.Headline = fmt.Sprintf("a volume confines pod %s to %s, where no other node fits", scaledown.PodName(pod.Pod), check.JoinFirstFew(r.Zones))
 	reasonsText := scaledown.ReasonsText(pod.Reasons)
 	for _, other := range pod.Reasons {
 		if other.Check == placement.Resources {
@@ -49,7 +49,7 @@ func (n *Node) volumeZoneFinding(answer *placement.Answer, pod placement.Pod, r 
 	}
 	f.Arithmetic = reasonsText
 	f.Key = r.Volume
-	f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Free capacity on a node in %s.", scaledown.JoinFirstFew(r.Zones)),
+	f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Free capacity on a node in %s.", check.JoinFirstFew(r.Zones)),
 		Cautions: report.Warn(report.CautionPrecondition, "Moving to another zone needs a new volume and a copy of the data.")}, check.Instead("Add a node in the volume's zone.")}
 	for _, other := range pod.Reasons {
 		if other.Check == placement.Resources && other.Enough {

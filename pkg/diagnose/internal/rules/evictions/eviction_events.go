@@ -25,7 +25,7 @@ func evictionEvidence(pod *facts.Pod, evicted nodepressure.Eviction) []report.Ev
 		}
 	}
 	for _, e := range pod.EventsOf(pod.Node.IsNodeEvent, "EvictionThresholdMet") {
-		if evicted.At.IsZero() || check.AbsDuration(facts.LastSeen(e).Sub(evicted.At)) <= time.Minute {
+		if evicted.At.IsZero() || facts.LastSeen(e).Sub(evicted.At).Abs() <= time.Minute {
 			out = append(out, facts.EventEvidence(e, "the kubelet started evicting"))
 		}
 	}

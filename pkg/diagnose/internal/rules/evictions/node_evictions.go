@@ -29,16 +29,12 @@ func nodeEvictions(n *facts.Node) []check.Finding {
 		return nil
 	}
 	slices.Sort(names)
-	more := ""
-	if len(names) > maxNamed {
-		more = fmt.Sprintf(" and %d more", len(names)-maxNamed)
-	}
 	when := ""
 	if !newest.At.IsZero() {
 		when = ", most recently at " + check.UTC(newest.At)
 	}
 	f := check.NewFinding(report.EvictedNodePressure, report.Proven, n.Subject(), fmt.Sprintf(
-		"The kubelet evicted %s%s: %s; %s%s.", check.Plural(len(names), "pod"), when, newest.CauseText(), check.Join(names[:min(maxNamed, len(names))]), more), evicted.evidence...)
+		"The kubelet evicted %s%s: %s; %s.", check.Plural(len(names), "pod"), when, newest.CauseText(), screen.JoinFirst(names, maxNamed)), evicted.evidence...)
 	shortage, _ := describeShortage(n, newest)
 	f.Headline = fmt.Sprintf("%s evicted because %s", check.Plural(len(names), "pod"), shortage)
 	addSignal(n, &f, newest)

@@ -42,7 +42,7 @@ func alreadyDisrupting(n *nodeCase) []check.Finding {
 		text = fmt.Sprintf("is being deleted %s: %s", n.Since(*claim.DeletionTimestamp), n.drainStage(drain))
 	}
 	if deleting {
-		headline = "deletion in progress for " + scaledown.FormatDuration(n.At.Sub(drain.Started))
+		headline = "deletion in progress for " + check.FormatDuration(n.At.Sub(drain.Started))
 	}
 	if text == "" && claim.IsTrue(karpenter.ConditionInstanceTerminating) {
 		because = append(because, n.claimField("status.conditions["+karpenter.ConditionInstanceTerminating+"]", "True", "the cloud provider is terminating the instance"))
@@ -71,7 +71,7 @@ func (n *nodeCase) drainStage(d disruption.Drain) string {
 		return "the state of the drain is unknown because the pods were not read"
 	case d.Stage == disruption.DrainVolumes:
 		if left := n.overdue(); len(left) > 0 {
-			return fmt.Sprintf("the drain skips %s terminating for over 1m, %s, and volumes are being detached", check.Plural(len(left), "pod"), scaledown.JoinFirstFew(left))
+			return fmt.Sprintf("the drain skips %s terminating for over 1m, %s, and volumes are being detached", check.Plural(len(left), "pod"), check.JoinFirstFew(left))
 		}
 		return "its pods are gone, its volumes are being detached"
 	}
@@ -79,7 +79,7 @@ func (n *nodeCase) drainStage(d disruption.Drain) string {
 	for _, w := range d.Waiting {
 		names = append(names, w.Pod.Namespace+"/"+w.Pod.Name)
 	}
-	text := fmt.Sprintf("the drain waits for %s, %s", check.Plural(len(names), "pod"), scaledown.JoinFirstFew(names))
+	text := fmt.Sprintf("the drain waits for %s, %s", check.Plural(len(names), "pod"), check.JoinFirstFew(names))
 	switch {
 	case d.Ends.IsZero():
 	case d.Ends.After(n.At):

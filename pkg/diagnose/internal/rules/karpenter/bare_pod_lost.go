@@ -56,7 +56,7 @@ func (n *nodeCase) barePodsFinding(pods []*corev1.Pod) check.Finding {
 		}
 	}
 	f := check.NewFinding(report.BarePodLost, report.Proven, n.Subject(),
-		fmt.Sprintf("%s on %s without a controller would be lost with the node: %s; Karpenter disrupts nodes with such pods.", check.Plural(len(names), "pod"), n.Title(), scaledown.JoinFirstFew(names)), because...)
+		fmt.Sprintf("%s on %s without a controller would be lost with the node: %s; Karpenter disrupts nodes with such pods.", check.Plural(len(names), "pod"), n.Title(), check.JoinFirstFew(names)), because...)
 	f.Remedies = remedies
 	if len(remedies) == 0 {
 		f.Remedies = []check.Remedy{{Summary: "Run " + check.Verb(len(names), "the pod", "the pods") + " under a controller: do-not-disrupt does not stop expireAfter."}}

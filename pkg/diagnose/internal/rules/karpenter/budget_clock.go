@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/budget"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/week"
@@ -74,7 +73,7 @@ func (c viewerClock) nextDates(e *week.Entry) (dates []string) {
 	const maxDates = 3
 	for at, more := c.at, true; more && len(dates) < maxDates; at, more = e.NextChange(at) {
 		if window, open := e.Current(at); open && !window.From.IsZero() && !window.To.IsZero() {
-			dates = append(dates, window.From.In(c.zone).Format("Mon 2 Jan 2006 15:04")+" for "+scaledown.FormatDuration(window.To.Sub(window.From)))
+			dates = append(dates, window.From.In(c.zone).Format("Mon 2 Jan 2006 15:04")+" for "+check.FormatDuration(window.To.Sub(window.From)))
 		}
 	}
 	return dates

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/budget"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/floor"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
@@ -200,7 +199,7 @@ func otherZeroWindowsText(p *Pool, i int, reason karpenter.Reason) string {
 	if len(names) == 0 {
 		return "its further windows cover"
 	}
-	return scaledown.JoinFirstFew(names) + check.Verb(len(names), " covers", " cover")
+	return check.JoinFirstFew(names) + check.Verb(len(names), " covers", " cover")
 }
 
 // zeroBudgetsFor returns the indexes of the budgets that allow 0 nodes for a reason while they are active.

@@ -5,7 +5,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/budget"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -55,7 +55,7 @@ func budgetFact(budgets *evaluatedBudgets, clock viewerClock, i int) report.Budg
 		fact.Schedule = *b.Schedule
 	}
 	if b.Duration != nil {
-		fact.Duration = scaledown.FormatDuration(b.Duration.Duration)
+		fact.Duration = check.FormatDuration(b.Duration.Duration)
 	}
 	if b.Reasons != nil {
 		reasons := []string{}

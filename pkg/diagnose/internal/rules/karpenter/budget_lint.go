@@ -113,9 +113,9 @@ func budgetLocalTime(p *Pool) []check.Finding {
 	}
 	f := check.NewFinding(report.BudgetLocalTime, report.Proven, p.Subject(),
 		fmt.Sprintf("The budget schedules of NodePool %s are in UTC and shift by %s in %s local time when the clocks change, within a day before %s: %s.", p.Object.Name,
-			scaledown.FormatDuration(shift), p.Zone, check.UTC(clockChange), budgetTexts(p.Spec, shifting)),
+			check.FormatDuration(shift), p.Zone, check.UTC(clockChange), budgetTexts(p.Spec, shifting)),
 		p.BudgetEvidence(shifting, "")...)
-	f.Headline = fmt.Sprintf("disruption budget windows shift by %s when the clocks change in %s", scaledown.FormatDuration(shift), p.ZoneName())
+	f.Headline = fmt.Sprintf("disruption budget windows shift by %s when the clocks change in %s", check.FormatDuration(shift), p.ZoneName())
 	f.Remedies = []check.Remedy{{Summary: "To keep local hours all year, write the budgets with --block or --allow-only, which cover both seasons."}}
 	return []check.Finding{f}
 }

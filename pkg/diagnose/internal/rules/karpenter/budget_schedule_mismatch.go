@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/week"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -83,7 +82,7 @@ func hourRangeScheduleOf(e *week.Entry) (s hourRangeSchedule, ok bool) {
 
 // hourRangeFinding reports that a range of hours in the schedule of budget i stretches its window, because each hour starts a new one.
 func (p *Pool) hourRangeFinding(i int, e *week.Entry, s hourRangeSchedule) check.Finding {
-	length := scaledown.FormatDuration(e.Duration.Duration)
+	length := check.FormatDuration(e.Duration.Duration)
 	headline := fmt.Sprintf("a range of hours stretches the window of budgets[%d]", i)
 	if !e.Dated {
 		headline += " to " + p.clock.timesText(e.Times)
@@ -117,7 +116,7 @@ func (p *Pool) hourRangeFinding(i int, e *week.Entry, s hourRangeSchedule) check
 }
 
 func oneWindowText(s hourRangeSchedule) string {
-	return fmt.Sprintf("For one window of %s, set schedule: %q.", scaledown.FormatDuration(s.firstStartOnly.Duration.Duration), *s.firstStartOnly.Schedule)
+	return fmt.Sprintf("For one window of %s, set schedule: %q.", check.FormatDuration(s.firstStartOnly.Duration.Duration), *s.firstStartOnly.Schedule)
 }
 
 // keepFirstStartOnly reduces each schedule with a range of hours to its first start.
@@ -153,7 +152,7 @@ func (p *Pool) isReportedAsAlwaysZero(e *week.Entry) bool {
 }
 
 func (p *Pool) neverClosesFinding(i int, e *week.Entry) check.Finding {
-	length := scaledown.FormatDuration(e.Duration.Duration)
+	length := check.FormatDuration(e.Duration.Duration)
 	f := p.scheduleMismatchFinding(i, "NeverCloses", fmt.Sprintf("the window of budgets[%d] never closes, so %s always applies", i, e.Value),
 		fmt.Sprintf("%q starts it again before its %s are over", check.Truncate(*e.Schedule, 60), length),
 		p.Field(budgetPath(i, "duration"), e.DurationText, "lasts until the next start"))

@@ -8,7 +8,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/budget"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -79,7 +78,7 @@ func budgetText(spec budget.Pool, i int) string {
 	if b.Schedule != nil {
 		text += fmt.Sprintf(" at %q", *b.Schedule)
 		if b.Duration != nil {
-			text += " for " + scaledown.FormatDuration(b.Duration.Duration)
+			text += " for " + check.FormatDuration(b.Duration.Duration)
 		}
 	}
 	if !b.OmitsReasons() {
@@ -111,7 +110,7 @@ func (p *Pool) BudgetEvidence(indexes []int, means string) []report.Evidence {
 			}
 			schedule := *b.Schedule
 			if b.Duration != nil {
-				schedule += " + " + scaledown.FormatDuration(b.Duration.Duration)
+				schedule += " + " + check.FormatDuration(b.Duration.Duration)
 			}
 			out = append(out, p.Field(budgetPath(i, ""), b.Nodes+" at "+schedule, says))
 			continue
@@ -135,7 +134,7 @@ func (p *Pool) blockingEvents(states []ReasonState) []report.Evidence {
 			seen := facts.LastSeen(e)
 			says := "last seen at " + check.UTC(seen)
 			if age := p.At.Sub(seen); age >= 0 {
-				says += ", " + scaledown.FormatDuration(age) + " ago"
+				says += ", " + check.FormatDuration(age) + " ago"
 			}
 			if e.Count > 1 {
 				says += fmt.Sprintf("; x%d is neither a rate nor a node count", e.Count)

@@ -33,7 +33,7 @@ func (p *Pool) UsedUpFindings(states []ReasonState) []check.Finding {
 		}
 		f := check.NewFinding(report.BudgetUsedUp, report.Proven, p.Subject(),
 			fmt.Sprintf("NodePool %s allows %d for %s, and %s %s the whole disruption budget: %s.", p.Object.Name, first.Allowance.Allowed, joinStateReasons(group),
-				check.Plural(len(names), "node"), usesVerb(len(names)), scaledown.JoinFirstFew(names)),
+				check.Plural(len(names), "node"), usesVerb(len(names)), check.JoinFirstFew(names)),
 			p.BudgetEvidence(first.Allowance.DecidedBy, fmt.Sprintf("allows %d of %s", first.Allowance.Allowed, check.Plural(first.Usage.Total, "node")))...)
 		for i, c := range first.Usage.Consumers {
 			if i == maxEvidence {

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/week"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -69,7 +68,7 @@ func unmetWishHeadline(p *Pool, blocked week.Times, current, fixed week.Week) st
 		newlyAllowed = newlyAllowed.Or(current.Blocked(reason).Without(fixed.Blocked(reason)))
 	}
 	if len(reasons) > 0 {
-		return fmt.Sprintf("for %s a week that you want blocked, budgets allow %s", scaledown.FormatDuration(notBlocked.Length()), joinReasons(reasons))
+		return fmt.Sprintf("for %s a week that you want blocked, budgets allow %s", check.FormatDuration(notBlocked.Length()), joinReasons(reasons))
 	}
 	if !newlyAllowed.IsEmpty() {
 		return fmt.Sprintf("the budgets block %s, which you want allowed", p.clock.timesText(newlyAllowed))

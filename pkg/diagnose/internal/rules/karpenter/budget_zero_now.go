@@ -103,7 +103,7 @@ func budgetTexts(spec budget.Pool, indexes []int) string {
 	for _, i := range indexes {
 		out = append(out, budgetText(spec, i))
 	}
-	return scaledown.JoinFirstFew(out)
+	return check.JoinFirstFew(out)
 }
 
 // groupStates groups the wanted states that have the same deciding budgets, the same end and, if they allow any disruption, the same number

@@ -160,5 +160,5 @@ func workloads(pods []*corev1.Pod) string {
 		}
 	}
 	slices.Sort(names)
-	return scaledown.JoinFirstFew(names)
+	return check.JoinFirstFew(names)
 }

@@ -58,9 +58,9 @@ func consolidateAfterRunning(n *nodeCase) []check.Finding {
 	}
 	f := check.NewFinding(report.ConsolidateAfterRunning, confidence, n.Subject(),
 		fmt.Sprintf("%s becomes consolidatable at %s, in %s, unless a pod is added or removed first: consolidateAfter is %s, and %s at %s%s.",
-			n.Title(), check.UTC(timer.Ends), scaledown.FormatDuration(timer.Remaining(n.At)), after.Text, start, check.UTC(timer.Start), contradicts),
+			n.Title(), check.UTC(timer.Ends), check.FormatDuration(timer.Remaining(n.At)), after.Text, start, check.UTC(timer.Start), contradicts),
 		append([]report.Evidence{n.pool.Field("spec.disruption.consolidateAfter", after.Text, "how long a node must go without a pod being added or removed")}, because...)...)
-	f.Arithmetic = fmt.Sprintf("%s + %s = %s; %s - %s = %s of %s passed", check.UTC(timer.Start), after.Text, check.UTC(timer.Ends), check.UTC(n.At), check.UTC(timer.Start), scaledown.FormatDuration(n.At.Sub(timer.Start)), after.Text)
+	f.Arithmetic = fmt.Sprintf("%s + %s = %s; %s - %s = %s of %s passed", check.UTC(timer.Start), after.Text, check.UTC(timer.Ends), check.UTC(n.At), check.UTC(timer.Start), check.FormatDuration(n.At.Sub(timer.Start)), after.Text)
 	if e, ok := n.resetByDebugPod(); ok {
 		f.Reason, f.Because = "DebugPod", append(f.Because, n.EventEvidence(e, "a debug pod of this plugin was on the node at lastPodEventTime"))
 		f.Figures = []report.Figure{report.FigureCause.Row("The debug pod of an earlier kubectl noderes run restarted the timer.")}
@@ -73,11 +73,11 @@ func consolidateAfterRunning(n *nodeCase) []check.Finding {
 		}
 		f.Figures = append(f.Figures, restarts)
 	}
-	longer := "at least " + scaledown.FormatDuration(timer.Remaining(n.At)) + " left"
+	longer := "at least " + check.FormatDuration(timer.Remaining(n.At)) + " left"
 	if timer.Remaining(n.At) >= time.Hour {
 		longer = "not before " + n.Clock(timer.Ends)
 	}
-	f.Headline = fmt.Sprintf("only %s of consolidateAfter (%s) has elapsed; %s", scaledown.FormatDuration(n.At.Sub(timer.Start)), scaledown.FormatDuration(after.Duration), longer)
+	f.Headline = fmt.Sprintf("only %s of consolidateAfter (%s) has elapsed; %s", check.FormatDuration(n.At.Sub(timer.Start)), check.FormatDuration(after.Duration), longer)
 	return []check.Finding{f}
 }
 

@@ -52,7 +52,7 @@ func (n *nodeCase) consolidationRecheckDue() (f check.Finding, due bool) {
 	f.Because = append(f.Because, e)
 	proof, room := scaledown.MovesEvidence(moves)
 	f.Because = append(append(f.Because, proof...), n.pool.BudgetEvidence(s.Allowance.DecidedBy, fmt.Sprintf("decides for Underutilized: %s left", FormatAmount(RemainingOf(s))))...)
-	f.Arithmetic = fmt.Sprintf("%s + %s = %s, and up to %s until the next pass", check.UTC(last.At), scaledown.FormatDuration(recheck), check.UTC(next), scaledown.FormatDuration(polling))
+	f.Arithmetic = fmt.Sprintf("%s + %s = %s, and up to %s until the next pass", check.UTC(last.At), check.FormatDuration(recheck), check.UTC(next), check.FormatDuration(polling))
 	if room != "" {
 		f.Arithmetic += "; " + room
 	}

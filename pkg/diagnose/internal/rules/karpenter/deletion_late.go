@@ -62,7 +62,7 @@ func (n *nodeCase) deletionLate(d disruption.Drain) []check.Finding {
 // karpenterNotRunning reports a deletion that cannot finish, because only Karpenter removes its finalizers.
 func (n *nodeCase) karpenterNotRunning(d disruption.Drain) *check.Finding {
 	claim := n.State.NodeClaim
-	elapsed := scaledown.FormatDuration(n.At.Sub(d.Started))
+	elapsed := check.FormatDuration(n.At.Sub(d.Started))
 	f := check.NewFinding(report.DrainStuck, report.Likely, n.Subject(),
 		fmt.Sprintf("%s was deleted %s ago, but Karpenter is not running to drain it and terminate its instance.", n.Title(), elapsed),
 		n.claimField("metadata.finalizers", check.Truncate(strings.Join(claim.Finalizers, ", "), 200), "Karpenter removes the finalizer once the instance is terminated"))
@@ -102,12 +102,12 @@ func (n *nodeCase) podsNotEvictedFinding(d disruption.Drain) *check.Finding {
 		return nil
 	}
 	f := check.NewFinding(report.DrainStuck, report.Likely, n.Subject(),
-		fmt.Sprintf("%s has been draining %s, but its pods are not evicted although no PodDisruptionBudget or annotation protects them: %s.", n.Title(), n.Since(metav1.NewTime(d.Started)), scaledown.JoinFirstFew(names)),
+		fmt.Sprintf("%s has been draining %s, but its pods are not evicted although no PodDisruptionBudget or annotation protects them: %s.", n.Title(), n.Since(metav1.NewTime(d.Started)), check.JoinFirstFew(names)),
 		because[:min(len(because), scaledown.MaxQuotedPods)]...)
 	if event, ok := n.LastEvent(func(e corev1.Event) bool { return e.Reason == "FailedDraining" }); ok {
 		f.Because = append(f.Because, n.EventEvidence(event, "the event counts the pods but does not name their blockers"))
 	}
-	f.Headline = "draining for " + scaledown.FormatDuration(n.At.Sub(d.Started)) + ", but Karpenter has not evicted " + scaledown.PodsClause(names, "", "")
+	f.Headline = "draining for " + check.FormatDuration(n.At.Sub(d.Started)) + ", but Karpenter has not evicted " + scaledown.PodsClause(names, "", "")
 	f.Reason = "PodsNotEvicted"
 	f.ShortFix = "restart Karpenter"
 	f.Headline = strings.TrimSpace(f.Headline)
@@ -134,7 +134,7 @@ func (n *nodeCase) volumesNotDetachedFinding(d disruption.Drain) *check.Finding 
 	if condition.Status == metav1.ConditionTrue || condition.Reason != "AwaitingVolumeDetachment" || n.At.Sub(condition.LastTransitionTime.Time) < lateDetach {
 		return nil
 	}
-	waited := scaledown.FormatDuration(n.At.Sub(condition.LastTransitionTime.Time))
+	waited := check.FormatDuration(n.At.Sub(condition.LastTransitionTime.Time))
 	evidence := n.claimField("status.conditions["+karpenter.ConditionVolumesDetached+"]", string(condition.Status)+" "+condition.Reason, "Karpenter keeps the instance until its VolumeAttachments are deleted")
 	evidence.At = condition.LastTransitionTime
 	because := []report.Evidence{evidence}
@@ -182,7 +182,7 @@ func (n *nodeCase) drainedNotDeleted(d disruption.Drain) *check.Finding {
 	if n.PodsErr != nil || n.State.Node == nil || n.At.Sub(since) < lateInstance {
 		return nil
 	}
-	elapsed := scaledown.FormatDuration(n.At.Sub(since))
+	elapsed := check.FormatDuration(n.At.Sub(since))
 	f := check.NewFinding(report.DrainStuck, report.Likely, n.Subject(),
 		fmt.Sprintf("%s is being deleted and has had no pods to evict %s, but still exists: a volume may be attached, or its instance may be failing to terminate.", n.Title(), n.Since(metav1.NewTime(since))))
 	f.Headline = "drained for " + elapsed + ", but the node still exists"
@@ -217,7 +217,7 @@ func (n *nodeCase) instanceNotTerminatedFinding() *check.Finding {
 	evidence.At = requestedAt
 	f := check.NewFinding(report.DrainStuck, report.Proven, n.Subject(),
 		fmt.Sprintf("%s is drained, and its instance %s has been terminating %s; Karpenter keeps the node until the cloud provider confirms termination.", n.Title(), check.Truncate(claim.Status.ProviderID, 100), n.Since(requestedAt)), evidence)
-	f.Headline = "drained, but the instance has been terminating for " + scaledown.FormatDuration(n.At.Sub(requestedAt.Time))
+	f.Headline = "drained, but the instance has been terminating for " + check.FormatDuration(n.At.Sub(requestedAt.Time))
 	f.Reason = "InstanceTerminating"
 	f.ShortFix = "check the instance"
 	f.Remedies = []check.Remedy{{

@@ -25,7 +25,7 @@ func departureFigures(departure scaledown.Departure) (rows []report.Figure) {
 		clauses = append(clauses, "replaced by "+screen.FirstNames(names))
 	}
 	if saving := departure.HourlySaving; saving != nil && *saving > 0 && departure.Reason != turnover.Drifted {
-		clauses = append(clauses, "saves "+scaledown.FormatMonthlyCost(*saving))
+		clauses = append(clauses, "saves "+check.FormatMonthlyCost(*saving))
 	}
 	if len(clauses) > 0 {
 		rows = append(rows, report.Figure{Name: "replacement", Label: screen.Node, Text: strings.Join(clauses, "; ")})

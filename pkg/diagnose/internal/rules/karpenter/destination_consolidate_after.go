@@ -39,9 +39,9 @@ func (n *nodeCase) destinationConsolidateAfter(need *placement.Need, destination
 	}
 	f := check.NewFinding(report.DestinationConsolidateAfter, report.Likely, n.Subject(),
 		fmt.Sprintf("The pods on node %s fit only by using %s that %s within consolidateAfter and so %s no pods from consolidation: %s.", n.State.Name(), check.Plural(len(destinations), "node"),
-			check.Verb(len(destinations), "is still", "are still"), check.Verb(len(destinations), "accepts", "accept"), scaledown.JoinFirstFew(texts)), because...)
+			check.Verb(len(destinations), "is still", "are still"), check.Verb(len(destinations), "accepts", "accept"), check.JoinFirstFew(texts)), because...)
 	f.Arithmetic = fmt.Sprintf("the simulation places all pods only with %s; the first timer elapses at %s, in %s, the last in %s, unless a pod is added or removed first",
-		check.Verb(len(destinations), "this node", "these nodes"), check.UTC(first), scaledown.FormatDuration(first.Sub(n.At)), scaledown.FormatDuration(last.Sub(n.At)))
+		check.Verb(len(destinations), "this node", "these nodes"), check.UTC(first), check.FormatDuration(first.Sub(n.At)), check.FormatDuration(last.Sub(n.At)))
 	f.Headline = "the pods fit only on nodes whose consolidateAfter has not elapsed"
 	// Several pods may need all destinations, but a single pod needs only the first one that fits it.
 	until := last
@@ -72,7 +72,7 @@ func (n *nodeCase) waitForDestinations(f *check.Finding) {
 	}
 	pool := n.nodeOf(destinations[long]).pool.Object
 	f.Remedies = append(f.Remedies, check.Instead(fmt.Sprintf("If new pods keep restarting those timers, lower consolidateAfter (%s) in NodePool %s.",
-		scaledown.FormatDuration(pool.Disruption().ConsolidateAfter.Duration), pool.Name)))
+		check.FormatDuration(pool.Disruption().ConsolidateAfter.Duration), pool.Name)))
 }
 
 // waitsForDestination reports whether a destination's consolidateAfter is still running when this node's own has elapsed.

@@ -80,7 +80,7 @@ func drainStuck(n *nodeCase) []check.Finding {
 		ends = fmt.Sprintf("the drain is forced at %s, when terminationGracePeriod elapses", check.UTC(drain.Ends))
 	}
 	f := check.NewFinding(report.DrainStuck, report.Proven, n.Subject(),
-		fmt.Sprintf("%s has been draining %s, and eviction is blocked for %s; %s. Meanwhile the node counts against every disruption budget of its NodePool.", n.Title(), n.Since(*n.State.NodeClaim.DeletionTimestamp), scaledown.JoinFirstFew(texts), ends))
+		fmt.Sprintf("%s has been draining %s, and eviction is blocked for %s; %s. Meanwhile the node counts against every disruption budget of its NodePool.", n.Title(), n.Since(*n.State.NodeClaim.DeletionTimestamp), check.JoinFirstFew(texts), ends))
 	e := n.claimField("metadata.deletionTimestamp", check.UTC(drain.Started), "the drain began")
 	e.At = *n.State.NodeClaim.DeletionTimestamp
 	f.Because = append([]report.Evidence{e}, because...)
@@ -97,7 +97,7 @@ func drainStuck(n *nodeCase) []check.Finding {
 		f.Reason, f.Key = "PDBPreventsEviction", pdbs[0].String()
 	}
 	f.Remedies = append(f.Remedies, n.unblockDrain(budgeted)...)
-	f.Headline = "draining for " + scaledown.FormatDuration(age) + "; " + scaledown.PodsClause(held, "cannot be evicted", "cannot be evicted")
+	f.Headline = "draining for " + check.FormatDuration(age) + "; " + scaledown.PodsClause(held, "cannot be evicted", "cannot be evicted")
 	if drain.Err == nil && drain.Ends.IsZero() {
 		f.Figures = []report.Figure{report.FigureNote.Row(endless)}
 	}
@@ -137,7 +137,7 @@ func (n *nodeCase) hold(pod *corev1.Pod, b disruption.Blocker) (by string, proof
 func (n *nodeCase) endless() (clause, figure string) {
 	name, _ := n.State.NodePool()
 	if pool := n.Karpenter.Pools[name]; pool != nil && pool.Spec.Template.Spec.TerminationGracePeriod != nil {
-		lasts := scaledown.FormatDuration(pool.Spec.Template.Spec.TerminationGracePeriod.Duration)
+		lasts := check.FormatDuration(pool.Spec.Template.Spec.TerminationGracePeriod.Duration)
 		return fmt.Sprintf("the drain has no deadline: the NodeClaim has no terminationGracePeriod, and the %s in NodePool %s applies only to newer NodeClaims", lasts, name),
 			fmt.Sprintf("The drain never times out: terminationGracePeriod in NodePool %s (%s) applies only to newer NodeClaims.", name, lasts)
 	}
@@ -149,5 +149,5 @@ func (n *nodeCase) terminationEvidence() report.Evidence {
 	if text, ok := claim.Annotations[karpenter.TerminationTimestampAnnotation]; ok {
 		return n.claimField("metadata.annotations["+karpenter.TerminationTimestampAnnotation+"]", check.Truncate(text, 60), "when all pods are deleted regardless of blockers")
 	}
-	return n.claimField("spec.terminationGracePeriod", scaledown.FormatDuration(claim.Spec.TerminationGracePeriod.Duration), "time from deletion until all pods are deleted regardless of blockers")
+	return n.claimField("spec.terminationGracePeriod", check.FormatDuration(claim.Spec.TerminationGracePeriod.Duration), "time from deletion until all pods are deleted regardless of blockers")
 }

@@ -100,7 +100,7 @@ func summaryOfEach(holds []drainHold) (summary string) {
 		return check.Sentences(fmt.Sprintf("%d PodDisruptionBudgets hold the drain.", len(holds)), texts[0])
 	}
 	for _, text := range texts {
-		summary = check.Sentences(summary, scaledown.JoinFirstFew(names[text])+": "+text)
+		summary = check.Sentences(summary, check.JoinFirstFew(names[text])+": "+text)
 	}
 	return summary
 }
@@ -113,7 +113,7 @@ func deletePodsFix(pods []*corev1.Pod) check.Remedy {
 		deletions = deletions.Then(change.Delete(change.Pod(pod.Namespace, pod.Name)))
 	}
 	return check.Remedy{
-		Summary:  fmt.Sprintf("Delete %s %s to bypass the PodDisruptionBudget.", check.Noun(len(pods), "pod"), scaledown.JoinFirstFew(names)),
+		Summary:  fmt.Sprintf("Delete %s %s to bypass the PodDisruptionBudget.", check.Noun(len(pods), "pod"), check.JoinFirstFew(names)),
 		Steps:    deletions,
 		Effect:   "the drain no longer waits for " + check.Verb(len(pods), "this pod", "these pods"),
 		Cautions: report.Warn(report.CautionAvailability, "This causes the downtime that the PodDisruptionBudget is meant to prevent."),

@@ -10,7 +10,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -73,8 +72,8 @@ func driftLoop(p *Pool) []check.Finding {
 		}
 		f := check.NewFinding(report.DriftLoop, report.Likely, p.Subject(),
 			fmt.Sprintf("New nodes of NodePool %s drift again quickly: NodeClaim %s drifted %s after creation (%s), and %s. Replacing the nodes does not stop the drift.",
-				p.Object.Name, recent.claim.Name, scaledown.FormatDuration(recent.ageAtDrift()), check.Truncate(recent.reason, 60), how), because...)
-		f.Headline = fmt.Sprintf("new nodes drift %s after creation (%s)", scaledown.FormatDuration(recent.ageAtDrift()), check.Truncate(recent.reason, 40))
+				p.Object.Name, recent.claim.Name, check.FormatDuration(recent.ageAtDrift()), check.Truncate(recent.reason, 60), how), because...)
+		f.Headline = fmt.Sprintf("new nodes drift %s after creation (%s)", check.FormatDuration(recent.ageAtDrift()), check.Truncate(recent.reason, 40))
 		f.Key = check.Truncate(recent.reason, 60)
 		f.Remedies = []check.Remedy{{
 			Summary: "Compare the NodeClass with the new NodeClaim and fix the mismatch. Until then, a disruption budget of 0 for Drifted stops the replacements.",
@@ -87,7 +86,7 @@ func driftLoop(p *Pool) []check.Finding {
 
 func driftConditionEvidence(d driftedNode) report.Evidence {
 	return report.Evidence{Source: "api:nodeclaims.karpenter.sh/" + d.claim.Name, Field: "status.conditions[" + karpenter.ConditionDrifted + "]", Value: cmp.Or(d.reason, "True"),
-		Means: fmt.Sprintf("created at %s, drifted %s later", check.UTC(d.claim.CreationTimestamp.Time), scaledown.FormatDuration(d.ageAtDrift())), At: d.at}
+		Means: fmt.Sprintf("created at %s, drifted %s later", check.UTC(d.claim.CreationTimestamp.Time), check.FormatDuration(d.ageAtDrift())), At: d.at}
 }
 
 // isProviderDrift reports whether a drift reason comes from the cloud provider and not from a change of the NodePool.

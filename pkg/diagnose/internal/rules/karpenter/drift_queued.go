@@ -90,7 +90,7 @@ func driftEvidence(pool *Pool, claim *karpenter.NodeClaim, reason string) []repo
 			}
 			for _, r := range requirements {
 				if r.Key == key && len(out) < scaledown.MaxQuotedPods {
-					out = append(out, pool.Field("spec.template.spec.requirements["+check.Truncate(key, 80)+"]", fmt.Sprintf("%s %s", r.Operator, scaledown.JoinFirstFew(r.Values)), "the NodeClaim's label is "+check.Truncate(value, 80)))
+					out = append(out, pool.Field("spec.template.spec.requirements["+check.Truncate(key, 80)+"]", fmt.Sprintf("%s %s", r.Operator, check.JoinFirstFew(r.Values)), "the NodeClaim's label is "+check.Truncate(value, 80)))
 				}
 			}
 		}

@@ -42,7 +42,7 @@ func expiryIgnoresBudget(n *nodeCase) []check.Finding {
 	expireAfter := claim.Spec.ExpireAfter
 	drainText := "PodDisruptionBudgets can block its drain indefinitely, because there is no terminationGracePeriod"
 	if tgp := claim.Spec.TerminationGracePeriod; tgp != nil {
-		drainText = fmt.Sprintf("PodDisruptionBudgets can block its drain for %s at most (terminationGracePeriod)", scaledown.FormatDuration(tgp.Duration))
+		drainText = fmt.Sprintf("PodDisruptionBudgets can block its drain for %s at most (terminationGracePeriod)", check.FormatDuration(tgp.Duration))
 	}
 	when, confidence := expiryStatusText(n, expiresAt)
 	f := check.NewFinding(report.ExpiryIgnoresBudget, confidence, n.Subject(),
@@ -73,9 +73,9 @@ func expiryStatusText(n *nodeCase, expiresAt time.Time) (string, report.Confiden
 		return fmt.Sprintf("expired at %s, and has been terminating since %s", check.UTC(expiresAt), check.UTC(deleted.Time)), report.Likely
 	}
 	if expiresAt.After(n.At) {
-		return fmt.Sprintf("expires at %s, in %s", check.UTC(expiresAt), scaledown.FormatDuration(expiresAt.Sub(n.At))), report.Proven
+		return fmt.Sprintf("expires at %s, in %s", check.UTC(expiresAt), check.FormatDuration(expiresAt.Sub(n.At))), report.Proven
 	}
-	text := fmt.Sprintf("expired at %s, %s ago, and is deleted when Karpenter next reconciles it", check.UTC(expiresAt), scaledown.FormatDuration(n.At.Sub(expiresAt)))
+	text := fmt.Sprintf("expired at %s, %s ago, and is deleted when Karpenter next reconciles it", check.UTC(expiresAt), check.FormatDuration(n.At.Sub(expiresAt)))
 	// Only the time of the snapshot shows that Karpenter has not reacted.
 	if n.At.Sub(expiresAt) > maxReactionTime && n.At.Equal(n.Snap.Manifest().CapturedAt) {
 		text += ", which is overdue: Karpenter may not be running"
@@ -101,7 +101,7 @@ func (n *nodeCase) promoteExpiry(expiry *check.Finding, found []check.Finding) {
 	}
 	expiry.Role = report.RoleCause
 	expiry.Reason = "ExpiresBeforeBlockerEnds"
-	expiry.Headline = fmt.Sprintf("expires at %s (expireAfter %s), regardless of disruption budgets", n.Clock(at), scaledown.FormatDuration(claim.Spec.ExpireAfter.Duration))
+	expiry.Headline = fmt.Sprintf("expires at %s (expireAfter %s), regardless of disruption budgets", n.Clock(at), check.FormatDuration(claim.Spec.ExpireAfter.Duration))
 	expiry.Remedies = []check.Remedy{check.NoChange("Karpenter launches no replacement first, so the pods are Pending until a new node is ready.")}
 	if i := slices.IndexFunc(found, stopsDrain); i >= 0 && claim.Spec.TerminationGracePeriod == nil {
 		blocker := found[i]

@@ -120,7 +120,7 @@ func (p *Pool) mergeFindings(code report.Code, findings []check.Finding) check.F
 		headline = "the data does not show whether %d of %d nodes can be consolidated"
 		text = "For %d of the %s of NodePool %s, the data does not show whether Karpenter can remove them: %s."
 	}
-	f := check.NewFinding(code, confidence, p.Subject(), fmt.Sprintf(text, len(findings), check.Plural(len(p.Members), "node"), p.Object.Name, scaledown.JoinFirstFew(names)))
+	f := check.NewFinding(code, confidence, p.Subject(), fmt.Sprintf(text, len(findings), check.Plural(len(p.Members), "node"), p.Object.Name, check.JoinFirstFew(names)))
 	f.Headline = fmt.Sprintf(headline, len(findings), len(p.Members))
 	if code == report.ShrinkBlockerUnknown {
 		f.Figures = causeOfNode(findings, names[0])

@@ -11,7 +11,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -38,7 +37,7 @@ func (n *nodeCase) blockerFromEvents() (check.Finding, bool) {
 	when := "" // a text may not show when it was printed, and its events then have no time
 	if seen := facts.LastSeen(event); !seen.IsZero() {
 		age = n.At.Sub(seen)
-		when = " " + scaledown.FormatDuration(age) + " ago"
+		when = " " + check.FormatDuration(age) + " ago"
 	}
 	if !ok || age > blockerEventValidity {
 		return check.Finding{}, false

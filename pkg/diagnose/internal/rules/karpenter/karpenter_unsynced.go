@@ -48,11 +48,11 @@ func karpenterUnsynced(c *Cluster) []check.Finding {
 		}
 	}
 	f := check.NewFinding(report.KarpenterUnsynced, report.Proven, report.Subject{Kind: "NodeClaim", Name: oldest.Name},
-		fmt.Sprintf("Karpenter pauses disruption in all NodePools until %s has an instance or is deleted: %s without providerID, the oldest %s.", check.Verb(len(hanging), "NodeClaim "+oldest.Name, "every NodeClaim"), scaledown.JoinFirstFew(names), c.Since(oldest.CreationTimestamp)), because...)
+		fmt.Sprintf("Karpenter pauses disruption in all NodePools until %s has an instance or is deleted: %s without providerID, the oldest %s.", check.Verb(len(hanging), "NodeClaim "+oldest.Name, "every NodeClaim"), check.JoinFirstFew(names), c.Since(oldest.CreationTimestamp)), because...)
 	if c.Metrics.Synced != nil {
 		f.Because = append(f.Because, report.Evidence{Source: scaledown.MetricsSource, Field: price.StateSynced, Value: c.Metrics.SyncedText, Means: "0 means that the cluster state was not synced"})
 	}
-	f.Headline = "the NodeClaim has had no instance for " + scaledown.FormatDuration(c.At.Sub(oldest.CreationTimestamp.Time))
+	f.Headline = "the NodeClaim has had no instance for " + check.FormatDuration(c.At.Sub(oldest.CreationTimestamp.Time))
 	f.Remedies = []check.Remedy{{Summary: "Find out why the launch is stuck.", Steps: change.Describe(change.NodeClaim(oldest.Name))}, {Summary: "If the NodeClaim cannot launch, delete it.", Steps: change.Delete(change.NodeClaim(oldest.Name)),
 		Effect: "the cluster state syncs once every NodeClaim has a providerID", Cautions: report.Warn(report.CautionNote, "Karpenter provisions again for the pods that were waiting for it.")}}
 	c.explainLaunchFailure(&f, oldest)

@@ -126,7 +126,7 @@ func (n *nodeCase) blockedSince(verdict time.Time) bool {
 func (events nodeEvents) verdictEvidence(e corev1.Event) report.Evidence {
 	seen := facts.LastSeen(e)
 	return report.Evidence{Source: "api:events/" + e.Namespace + "/" + e.Name, Field: "message", Value: check.Clip(e.Message), At: metav1.NewTime(seen),
-		Means: fmt.Sprintf("last seen %s ago; Karpenter deduplicates this event for up to 15m", scaledown.FormatDuration(events.at.Sub(seen)))}
+		Means: fmt.Sprintf("last seen %s ago; Karpenter deduplicates this event for up to 15m", check.FormatDuration(events.at.Sub(seen)))}
 }
 
 // Objection returns what the real Karpenter shows against a step of the forecast that removes the node, or "".

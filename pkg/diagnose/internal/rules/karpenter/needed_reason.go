@@ -89,7 +89,7 @@ func (n *nodeCase) explainMissedReplacement(f *check.Finding, need *need) {
 		f.Reason = excludedByRequirement
 		f.Key = r.Key
 		f.ShortFix = "allow another instance size"
-		f.Summary += fmt.Sprintf(" Without requirement %s, it would be replaced by %s, saving %s.", rule, exclusion.Replacement.InstanceType, scaledown.FormatMonthlyCost(exclusion.Saving))
+		f.Summary += fmt.Sprintf(" Without requirement %s, it would be replaced by %s, saving %s.", rule, exclusion.Replacement.InstanceType, check.FormatMonthlyCost(exclusion.Saving))
 		f.Because = append(f.Because, pool.Field(fmt.Sprintf("spec.template.spec.requirements[%d]", exclusion.Index), rule, "excludes "+exclusion.Replacement.InstanceType))
 	}
 	if better := missed.Outranked; better != nil {

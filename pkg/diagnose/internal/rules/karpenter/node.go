@@ -85,7 +85,7 @@ func adjustFindingsForDrift(claim *karpenter.NodeClaim, blockers []disruption.Bl
 			f.Explains = neededCodes
 		}
 		if grace := claim.Spec.TerminationGracePeriod; f.Code == report.DriftQueued && grace != nil && slices.ContainsFunc(blockers, disruption.Blocker.OfPod) {
-			f.Figures = append(f.Figures, report.FigureNote.Row(fmt.Sprintf("Protected pods delay its drain by up to %s (terminationGracePeriod), and are then deleted.", scaledown.FormatDuration(grace.Duration))))
+			f.Figures = append(f.Figures, report.FigureNote.Row(fmt.Sprintf("Protected pods delay its drain by up to %s (terminationGracePeriod), and are then deleted.", check.FormatDuration(grace.Duration))))
 		}
 	}
 }

@@ -64,7 +64,7 @@ func nodeNominated(n *nodeCase) []check.Finding {
 	}
 	f := check.NewFinding(report.NodeNominated, confidence, n.Subject(),
 		fmt.Sprintf("%s was recently nominated for %s, which blocks disruption until %s at the latest, unless it is nominated again.", n.Title(), what, check.UTC(until)), because...)
-	f.Arithmetic = fmt.Sprintf("a nomination lasts max(2 × %s, 10s) = %s from the last one on, with the default BATCH_MAX_DURATION", scaledown.FormatDuration(batchMaxDuration), scaledown.FormatDuration(window))
+	f.Arithmetic = fmt.Sprintf("a nomination lasts max(2 × %s, 10s) = %s from the last one on, with the default BATCH_MAX_DURATION", check.FormatDuration(batchMaxDuration), check.FormatDuration(window))
 	f.Headline = what + check.Verb(max(len(pods), 1), " is", " are") + " about to be scheduled on this nominated node"
 	if len(pods) == 1 {
 		for pod := range pods {
@@ -83,7 +83,7 @@ func nameNominatedPod(f *check.Finding, pod types.NamespacedName, pendingTime ti
 		f.Reason = "PodStaysPending"
 		f.Key = pod.String()
 		f.ShortFix = "fix the pending pod"
-		f.Headline = "pending pod " + pod.String() + " has kept the node nominated for " + scaledown.FormatDuration(pendingTime)
+		f.Headline = "pending pod " + pod.String() + " has kept the node nominated for " + check.FormatDuration(pendingTime)
 		f.Remedies = []check.Remedy{{Summary: "Find out why the pod stays Pending, then fix or delete it. Until then the nomination blocks disruption.",
 			Steps: change.Describe(change.Pod(pod.Namespace, pod.Name))}}
 	}
@@ -148,10 +148,10 @@ func (events nodeEvents) nominatedEvent() (corev1.Event, bool) {
 func (n *nodeCase) keepsBeingNominated(e corev1.Event) []check.Finding {
 	span := facts.LastSeen(e).Sub(e.FirstTimestamp.Time)
 	f := check.NewFinding(report.NodeNominated, report.Likely, n.Subject(),
-		fmt.Sprintf("Karpenter found %s nominated for pending pods %d times in %s, and each nomination blocks disruption.", lowerTitle(n), e.Count, scaledown.FormatDuration(span)),
+		fmt.Sprintf("Karpenter found %s nominated for pending pods %d times in %s, and each nomination blocks disruption.", lowerTitle(n), e.Count, check.FormatDuration(span)),
 		n.EventEvidence(e, "Karpenter keeps planning new pods onto the node"))
 	f.Reason = "RepeatedlyNominated"
-	f.Headline = fmt.Sprintf("the node keeps being nominated for pending pods: %d times in %s", e.Count, scaledown.FormatDuration(span))
+	f.Headline = fmt.Sprintf("the node keeps being nominated for pending pods: %d times in %s", e.Count, check.FormatDuration(span))
 	f.Remedies = []check.Remedy{{Summary: "Look for a pod that stays Pending, and fix it.",
 		Steps: change.Inspect("", "get", "pods", "-A", "--field-selector", "status.phase=Pending")}, check.Instead("If short-lived pods keep arriving, move them to another NodePool.")}
 	n.addNominee(&f)

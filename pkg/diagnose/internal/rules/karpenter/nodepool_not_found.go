@@ -65,7 +65,7 @@ func poolDeletedFinding(n *nodeCase, name string) check.Finding {
 	}
 	f := check.NewFinding(report.NodePoolNotFound, report.Proven, n.Subject(),
 		fmt.Sprintf("%s belongs to NodePool %s, which no longer exists: Karpenter does not disrupt it, %s.", n.Title(), check.Truncate(name, 100), outcome),
-		report.Evidence{Source: "api:nodepools.karpenter.sh", Field: "metadata.name", Value: scaledown.JoinFirstFew(n.NodePools()), Means: "the existing NodePools"})
+		report.Evidence{Source: "api:nodepools.karpenter.sh", Field: "metadata.name", Value: check.JoinFirstFew(n.NodePools()), Means: "the existing NodePools"})
 	f.Headline = "NodePool " + check.Truncate(name, 63) + " no longer exists"
 	f.Reason = "NodePoolDeleted"
 	f.Key = name

@@ -94,7 +94,7 @@ func (n *nodeCase) doNotEvictFinding() (check.Finding, bool) {
 	if len(marked) == 0 {
 		return check.Finding{}, false
 	}
-	f := check.NewFinding(report.PodDoNotDisrupt, report.Proven, n.Subject(), fmt.Sprintf("%s is blocked by pods annotated %s: %s.", n.Title(), scaledown.DoNotEvictAnnotation, scaledown.JoinFirstFew(names)))
+	f := check.NewFinding(report.PodDoNotDisrupt, report.Proven, n.Subject(), fmt.Sprintf("%s is blocked by pods annotated %s: %s.", n.Title(), scaledown.DoNotEvictAnnotation, check.JoinFirstFew(names)))
 	for i, p := range marked {
 		if i < scaledown.MaxQuotedPods {
 			f.Because = append(f.Because, scaledown.PodFieldEvidence(p, "metadata.annotations["+scaledown.DoNotEvictAnnotation+"]", "true", "Karpenter removes no node with such a pod"))

@@ -23,11 +23,11 @@ func (n *nodeCase) markTransient(found []check.Finding) []check.Finding {
 			if n.justRebooted() {
 				f.Title = "Starting"
 				f.Headline = "rebooted by Karpenter, and still starting"
-				passing.Wait(f, "A rebooted node takes a few minutes to initialize. If it takes longer than "+scaledown.FormatDuration(passing.Join)+", run this again.")
+				passing.Wait(f, "A rebooted node takes a few minutes to initialize. If it takes longer than "+check.FormatDuration(passing.Join)+", run this again.")
 			} else if n.Launching(n.State) {
 				f.Title = "Starting"
-				f.Headline = fmt.Sprintf("launched %s ago, and still starting", scaledown.FormatDuration(max(0, n.At.Sub(n.State.NodeClaim.CreationTimestamp.Time))))
-				passing.Wait(f, "A new node takes a few minutes to join and initialize. If it takes longer than "+scaledown.FormatDuration(passing.Join)+", run this again.")
+				f.Headline = fmt.Sprintf("launched %s ago, and still starting", check.FormatDuration(max(0, n.At.Sub(n.State.NodeClaim.CreationTimestamp.Time))))
+				passing.Wait(f, "A new node takes a few minutes to join and initialize. If it takes longer than "+check.FormatDuration(passing.Join)+", run this again.")
 			}
 		case report.PodDoNotDisrupt:
 			if n.onlyNewJobs() {

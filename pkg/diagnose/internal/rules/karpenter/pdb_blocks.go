@@ -7,7 +7,6 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -29,7 +28,7 @@ func pdbBlocks(n *nodeCase) []check.Finding {
 		f := n.PDBFinding(pdb, pods[key], n.driftsAnyway())
 		f.Because = append(f.Because, n.blockedEvent("["+pdb.Namespace+"/"+pdb.Name+"]")...)
 		if forgiven {
-			f.Because = append(f.Because, n.claimField("spec.terminationGracePeriod", scaledown.FormatDuration(n.State.NodeClaim.Spec.TerminationGracePeriod.Duration), "lets drift proceed despite the blocker; consolidation is still blocked"))
+			f.Because = append(f.Because, n.claimField("spec.terminationGracePeriod", check.FormatDuration(n.State.NodeClaim.Spec.TerminationGracePeriod.Duration), "lets drift proceed despite the blocker; consolidation is still blocked"))
 		}
 		out = append(out, f)
 	}

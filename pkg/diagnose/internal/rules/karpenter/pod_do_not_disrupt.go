@@ -42,7 +42,7 @@ func podDoNotDisrupt(n *nodeCase) []check.Finding {
 		switch {
 		case !protection.Forever:
 			until = "until " + check.UTC(protection.Until)
-			means = fmt.Sprintf("counted from the pod's start at %s: expires at %s, in %s", check.UTC(pod.Status.StartTime.Time), check.UTC(protection.Until), scaledown.FormatDuration(protection.Until.Sub(n.At)))
+			means = fmt.Sprintf("counted from the pod's start at %s: expires at %s, in %s", check.UTC(pod.Status.StartTime.Time), check.UTC(protection.Until), check.FormatDuration(protection.Until.Sub(n.At)))
 			if protection.Until.After(last) {
 				last = protection.Until
 			}
@@ -68,13 +68,13 @@ func podDoNotDisrupt(n *nodeCase) []check.Finding {
 		confidence = report.Likely // durations are known from 1.12 on
 	}
 	f := check.NewFinding(report.PodDoNotDisrupt, confidence, n.Subject(),
-		fmt.Sprintf("%s is blocked by %s with karpenter.sh/do-not-disrupt: %s; %s%s.", n.Title(), check.Plural(len(texts), "pod"), scaledown.JoinFirstFew(texts), ends, n.driftsAnyway()), because...)
+		fmt.Sprintf("%s is blocked by %s with karpenter.sh/do-not-disrupt: %s; %s%s.", n.Title(), check.Plural(len(texts), "pod"), check.JoinFirstFew(texts), ends, n.driftsAnyway()), because...)
 	f.Headline = scaledown.PodsClause(names, "is annotated karpenter.sh/do-not-disrupt", "are annotated karpenter.sh/do-not-disrupt")
 	if forever == 0 {
 		f.Headline += ", which expires at " + n.Clock(last)
 	}
 	if blockers[0].Forgiven {
-		f.Because = append(f.Because, n.claimField("spec.terminationGracePeriod", scaledown.FormatDuration(n.State.NodeClaim.Spec.TerminationGracePeriod.Duration), "lets drift proceed despite the blocker; consolidation is still blocked"))
+		f.Because = append(f.Because, n.claimField("spec.terminationGracePeriod", check.FormatDuration(n.State.NodeClaim.Spec.TerminationGracePeriod.Duration), "lets drift proceed despite the blocker; consolidation is still blocked"))
 	}
 	f.Because = append(f.Because, n.blockedEvent("pod has \"karpenter.sh/do-not-disrupt\" annotation")...)
 	if len(pods) > 0 {
@@ -90,7 +90,7 @@ func (n *nodeCase) driftsAnyway() string {
 	if claim == nil || claim.Spec.TerminationGracePeriod == nil || !claim.IsTrue(karpenter.ConditionDrifted) {
 		return ""
 	}
-	return fmt.Sprintf("; drift still replaces the node, because its drain is forced after %s (terminationGracePeriod)", scaledown.FormatDuration(claim.Spec.TerminationGracePeriod.Duration))
+	return fmt.Sprintf("; drift still replaces the node, because its drain is forced after %s (terminationGracePeriod)", check.FormatDuration(claim.Spec.TerminationGracePeriod.Duration))
 }
 
 const doNotDisruptField = "metadata.annotations[" + karpenter.DoNotDisruptAnnotation + "]"
@@ -128,7 +128,7 @@ func doNotDisruptIgnored(n *nodeCase) []check.Finding {
 		allowed = `not "true", and this Karpenter version does not support durations`
 	}
 	f := check.NewFinding(report.DoNotDisruptIgnored, report.Proven, n.Subject(),
-		fmt.Sprintf("karpenter.sh/do-not-disrupt has no effect on %s where its value is %s: %s.", n.Title(), allowed, scaledown.JoinFirstFew(texts)), because...)
+		fmt.Sprintf("karpenter.sh/do-not-disrupt has no effect on %s where its value is %s: %s.", n.Title(), allowed, check.JoinFirstFew(texts)), because...)
 	f.Headline = "Karpenter ignores the node's invalid do-not-disrupt value"
 	if len(names) > 0 {
 		f.Headline = scaledown.PodsClause(names, "has", "have") + " an invalid do-not-disrupt value, which is ignored"

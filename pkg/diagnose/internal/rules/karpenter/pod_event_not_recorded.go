@@ -59,10 +59,10 @@ func podEventNotRecorded(n *nodeCase) []check.Finding {
 	e := scaledown.PodFieldEvidence(last.Pod, "status", last.What+" at "+check.UTC(last.At), "did not reset the consolidateAfter timer")
 	e.At = metav1.NewTime(last.At)
 	f := check.NewFinding(report.PodEventNotRecorded, report.Likely, n.Subject(),
-		fmt.Sprintf("%s %s consolidatable %s too early: pod %s/%s %s at %s, later than the recorded %s (%s).", n.Title(), verb, scaledown.FormatDuration(lag), last.Pod.Namespace, last.Pod.Name, last.What, check.UTC(last.At), check.UTC(recorded), why),
+		fmt.Sprintf("%s %s consolidatable %s too early: pod %s/%s %s at %s, later than the recorded %s (%s).", n.Title(), verb, check.FormatDuration(lag), last.Pod.Namespace, last.Pod.Name, last.What, check.UTC(last.At), check.UTC(recorded), why),
 		n.claimField("status.lastPodEventTime", check.UTC(recorded), "what consolidateAfter counts from"), e)
-	f.Arithmetic = fmt.Sprintf("%s - %s = %s; consolidatable from %s instead of %s", check.UTC(last.At), check.UTC(recorded), scaledown.FormatDuration(lag), check.UTC(timer.Ends), check.UTC(last.At.Add(consolidateAfter)))
-	f.Headline = "Karpenter missed a pod event, so the consolidateAfter timer started " + scaledown.FormatDuration(lag) + " too early"
+	f.Arithmetic = fmt.Sprintf("%s - %s = %s; consolidatable from %s instead of %s", check.UTC(last.At), check.UTC(recorded), check.FormatDuration(lag), check.UTC(timer.Ends), check.UTC(last.At.Add(consolidateAfter)))
+	f.Headline = "Karpenter missed a pod event, so the consolidateAfter timer started " + check.FormatDuration(lag) + " too early"
 	return []check.Finding{f}
 }
 

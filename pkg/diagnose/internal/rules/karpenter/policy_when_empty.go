@@ -31,7 +31,7 @@ func policyWhenEmpty(p *Pool) []check.Finding {
 		return nil
 	}
 	f := check.NewFinding(report.PolicyWhenEmpty, report.Proven, p.Subject(),
-		fmt.Sprintf("NodePool %s consolidates only empty nodes (consolidationPolicy WhenEmpty), and %d of its %s have pods to move: %s.", p.Object.Name, len(busy), check.Plural(len(p.Members), "node"), scaledown.JoinFirstFew(busy)),
+		fmt.Sprintf("NodePool %s consolidates only empty nodes (consolidationPolicy WhenEmpty), and %d of its %s have pods to move: %s.", p.Object.Name, len(busy), check.Plural(len(p.Members), "node"), check.JoinFirstFew(busy)),
 		p.Field("spec.disruption.consolidationPolicy", string(karpenter.WhenEmpty), "nodes with pods to reschedule are never consolidated, however underutilized"))
 	f.Because = append(f.Because, p.quotes(unconsolidatable, karpenter.PolicyWhenEmpty(p.Object.Name, p.Release.Rules))...)
 	f.Remedies = p.fixesFor(disruption.CheckPolicyWhenEmpty)
@@ -60,7 +60,7 @@ func nodePolicyWhenEmpty(n *nodeCase) []check.Finding {
 		}
 	}
 	f := check.NewFinding(report.PolicyWhenEmpty, report.Proven, n.Subject(),
-		fmt.Sprintf("%s is not empty, and NodePool %s consolidates only empty nodes (consolidationPolicy WhenEmpty): %s would have to be moved, %s.", n.Title(), n.pool.Object.Name, check.Plural(len(pods), "pod"), scaledown.JoinFirstFew(pods)),
+		fmt.Sprintf("%s is not empty, and NodePool %s consolidates only empty nodes (consolidationPolicy WhenEmpty): %s would have to be moved, %s.", n.Title(), n.pool.Object.Name, check.Plural(len(pods), "pod"), check.JoinFirstFew(pods)),
 		n.pool.Field("spec.disruption.consolidationPolicy", string(karpenter.WhenEmpty), "nodes with pods to reschedule are never consolidated, however underutilized"))
 	f.Because = append(append(f.Because, because...), n.events.messageEvidence(unconsolidatable, karpenter.PolicyWhenEmpty(n.pool.Object.Name, n.Release.Rules))...)
 	f.Remedies = fixesFor(n, disruption.CheckPolicyWhenEmpty)

@@ -92,7 +92,7 @@ func (n *nodeCase) probablyRemovable() check.Finding {
 // addSimulatedSaving adds the saving to f if the simulation has prices. For a replacement, it also shows the calculation.
 func addSimulatedSaving(f *check.Finding, v *placement.Verdict) {
 	if v.Priced {
-		f.Figures = []report.Figure{{Kind: scaledown.FigureSaving, Name: "saving", Label: screen.Detail, Prefix: "removing it saves ", Text: scaledown.FormatMonthlyCost(v.Saving) + " (simulated)"}}
+		f.Figures = []report.Figure{{Kind: scaledown.FigureSaving, Name: "saving", Label: screen.Detail, Prefix: "removing it saves ", Text: check.FormatMonthlyCost(v.Saving) + " (simulated)"}}
 		if v.Replacement != nil {
 			f.Arithmetic = scaledown.JoinSentences(fmt.Sprintf("$%s - $%s = $%s an hour.", formatDollars(scaledown.Rounded(v.Saving+v.Replacement.Price)), formatDollars(v.Replacement.Price), formatDollars(scaledown.Rounded(v.Saving))), f.Arithmetic)
 		}
@@ -164,16 +164,16 @@ func drainBlockedBySeveralPDBs(evictions disruption.Cluster, node *disruption.No
 		for _, key := range b.PDBs {
 			names = append(names, key.String())
 		}
-		because = append(because, report.Evidence{Source: "api:pods/" + b.Pod.String(), Field: "metadata.labels", Value: scaledown.JoinFirstFew(names), Means: "PodDisruptionBudgets that select the pod; this Karpenter version checks each, but the eviction API rejects a pod with more than one"})
+		because = append(because, report.Evidence{Source: "api:pods/" + b.Pod.String(), Field: "metadata.labels", Value: check.JoinFirstFew(names), Means: "PodDisruptionBudgets that select the pod; this Karpenter version checks each, but the eviction API rejects a pod with more than one"})
 	}
 	if len(pods) == 0 {
 		return "", nil
 	}
 	ends := "indefinitely, as there is no terminationGracePeriod"
 	if tgp := node.NodeClaim.Spec.TerminationGracePeriod; tgp != nil {
-		ends = "for " + scaledown.FormatDuration(tgp.Duration) + " (terminationGracePeriod)"
+		ends = "for " + check.FormatDuration(tgp.Duration) + " (terminationGracePeriod)"
 	}
-	return fmt.Sprintf("; its drain may then wait %s, because more than one PodDisruptionBudget selects %s, which the eviction API rejects", ends, scaledown.JoinFirstFew(pods)), because
+	return fmt.Sprintf("; its drain may then wait %s, because more than one PodDisruptionBudget selects %s, which the eviction API rejects", ends, check.JoinFirstFew(pods)), because
 }
 
 // podsWithoutEvictionCost counts the reschedulable pods of a node that Karpenter treats as empty because evicting them has no cost, and
@@ -235,14 +235,14 @@ func (n *nodeCase) evidenceAgainstRemoval(othersGoFirst bool) contradiction {
 	case blockerReported:
 		c.because = append(c.because, n.EventEvidence(e, "the objects do not show this blocker, or it has since cleared"))
 		c.clause = fmt.Sprintf("; but at %s Karpenter reported %q, which the objects do not show", check.UTC(facts.LastSeen(e)), check.Truncate(e.Message, 200))
-		c.headline = "the objects show no blocker, but Karpenter reported one " + scaledown.FormatDuration(n.At.Sub(facts.LastSeen(e))) + " ago"
+		c.headline = "the objects show no blocker, but Karpenter reported one " + check.FormatDuration(n.At.Sub(facts.LastSeen(e))) + " ago"
 	case (condition == nil || condition.Status != metav1.ConditionTrue) && n.At.Sub(timerEnds) >= time.Minute:
 		c.clause = fmt.Sprintf(", once it sets the Consolidatable condition, which is missing although consolidateAfter elapsed at %s", check.UTC(timerEnds))
 		c.headline = "no known blocker, but Karpenter has not marked the node Consolidatable"
 	case n.At.Sub(since) > maxReactionTime && n.pool.budgets.openThroughout(n.disruptionReason(), n.At.Add(-maxReactionTime), n.At):
-		c.clause = fmt.Sprintf("; but Karpenter has not acted since %s (for %s) although it retries every 5m, so there may be another blocker", check.UTC(since), scaledown.FormatDuration(n.At.Sub(since)))
+		c.clause = fmt.Sprintf("; but Karpenter has not acted since %s (for %s) although it retries every 5m, so there may be another blocker", check.UTC(since), check.FormatDuration(n.At.Sub(since)))
 		if !othersGoFirst {
-			c.headline = "no known blocker, but Karpenter has not acted for " + scaledown.FormatDuration(n.At.Sub(since).Truncate(time.Minute))
+			c.headline = "no known blocker, but Karpenter has not acted for " + check.FormatDuration(n.At.Sub(since).Truncate(time.Minute))
 		}
 	default:
 		return c

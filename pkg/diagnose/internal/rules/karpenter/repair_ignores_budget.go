@@ -6,7 +6,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -56,7 +55,7 @@ func repairIgnoresBudget(n *nodeCase) []check.Finding {
 	if known {
 		f.Because = append(f.Because, gateEvidence)
 	}
-	f.Arithmetic = fmt.Sprintf("%s + %s (policy of the AWS provider) = %s; ceil(20%% of %d nodes) = %d may be unhealthy, %d are", check.UTC(repair.Since), scaledown.FormatDuration(repair.Policy.Toleration), check.UTC(repair.At), breaker.Nodes, breaker.Allowed, breaker.Unhealthy)
+	f.Arithmetic = fmt.Sprintf("%s + %s (policy of the AWS provider) = %s; ceil(20%% of %d nodes) = %d may be unhealthy, %d are", check.UTC(repair.Since), check.FormatDuration(repair.Policy.Toleration), check.UTC(repair.At), breaker.Nodes, breaker.Allowed, breaker.Unhealthy)
 	f.Headline = fmt.Sprintf("%s=%s since %s; node repair will replace the node", repair.Policy.Type, repair.Policy.Status, n.Clock(repair.Since))
 	f.Key = string(repair.Policy.Type)
 	if !known {

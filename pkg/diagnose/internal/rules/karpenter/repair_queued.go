@@ -8,7 +8,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/supply"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -51,7 +50,7 @@ func repairQueued(n *nodeCase) []check.Finding {
 		f.Because = append(f.Because, gateEvidence)
 	}
 	f.Because = append(f.Because, blocker.because...)
-	f.Arithmetic = fmt.Sprintf("%s + %s (policy of the AWS provider) = %s%s", check.UTC(plan.Since), scaledown.FormatDuration(plan.Policy.Toleration), check.UTC(plan.At), blocker.arithmetic)
+	f.Arithmetic = fmt.Sprintf("%s + %s (policy of the AWS provider) = %s%s", check.UTC(plan.Since), check.FormatDuration(plan.Policy.Toleration), check.UTC(plan.At), blocker.arithmetic)
 	f.Headline = fmt.Sprintf("%s=%s since %s and queued for repair", plan.Policy.Type, plan.Policy.Status, n.Clock(plan.Since))
 	f.Key = string(plan.Policy.Type)
 	switch {
@@ -71,7 +70,7 @@ func repairText(plan disruption.RepairPlan, rules karpenter.Rules) string {
 	ends := "with no time limit"
 	after := ""
 	if plan.Drain != nil {
-		ends = "for " + scaledown.FormatDuration(*plan.Drain) + " at most"
+		ends = "for " + check.FormatDuration(*plan.Drain) + " at most"
 		after = ", and then deletes the remaining pods"
 	}
 	if plan.Reboot {

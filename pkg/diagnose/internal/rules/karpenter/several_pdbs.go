@@ -45,17 +45,17 @@ func severalPDBs(n *nodeCase) []check.Finding {
 			because = append(because, scaledown.PDBEvidence(pdb)...)
 		}
 		podNames = append(podNames, b.Pod.String())
-		texts = append(texts, fmt.Sprintf("pod %s by %s", b.Pod, scaledown.JoinFirstFew(names)))
+		texts = append(texts, fmt.Sprintf("pod %s by %s", b.Pod, check.JoinFirstFew(names)))
 		if len(remedies) < scaledown.MaxNamed {
 			remedies = append(remedies, check.Remedy{
-				Action: report.ActionFix, Summary: fmt.Sprintf("Make only one PodDisruptionBudget select pod %s: narrow the selectors of %s. If they are duplicates, keep only one.", b.Pod, scaledown.JoinFirstFew(names)),
+				Action: report.ActionFix, Summary: fmt.Sprintf("Make only one PodDisruptionBudget select pod %s: narrow the selectors of %s. If they are duplicates, keep only one.", b.Pod, check.JoinFirstFew(names)),
 				Steps:  change.Inspect(b.Pod.Namespace, "get", "poddisruptionbudgets"),
 				Effect: "the remaining PodDisruptionBudget then decides",
 			})
 		}
 	}
 	f := check.NewFinding(report.SeveralPDBs, report.Proven, n.Subject(),
-		fmt.Sprintf("%s is blocked by pods that more than one PodDisruptionBudget selects; the eviction API always rejects such pods: %s.", n.Title(), scaledown.JoinFirstFew(texts)), because...)
+		fmt.Sprintf("%s is blocked by pods that more than one PodDisruptionBudget selects; the eviction API always rejects such pods: %s.", n.Title(), check.JoinFirstFew(texts)), because...)
 	f.Because = append(f.Because, n.blockedEvent("multiple PDBs")...)
 	f.Remedies = append(fixesFor(n, disruption.CheckSeveralPDBs, pods...), remedies...)
 	f.Key = overlappingPDBs(blockers)

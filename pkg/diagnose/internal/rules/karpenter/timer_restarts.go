@@ -24,9 +24,9 @@ func (n *nodeCase) timerKeepsRestarting(churn *scaledown.PodChurn) check.Finding
 		append([]report.Evidence{n.pool.Field("spec.disruption.consolidateAfter", after.Text, "how long a node must go without a pod being added or removed")}, because...)...)
 	f.Reason = scaledown.ReasonTimerRestarts
 	f.Key = churn.Key
-	f.Headline = "consolidateAfter (" + scaledown.FormatDuration(after.Duration) + ") keeps restarting"
+	f.Headline = "consolidateAfter (" + check.FormatDuration(after.Duration) + ") keeps restarting"
 	f.Arithmetic = fmt.Sprintf("longest interval between pod events since %s: %s < %s + %s for Karpenter to act", check.UTC(churn.Since),
-		scaledown.FormatDuration(churn.Quiet), after.Text, scaledown.FormatDuration(passing.DisruptionPass))
+		check.FormatDuration(churn.Quiet), after.Text, check.FormatDuration(passing.DisruptionPass))
 	f.Figures = []report.Figure{report.FigureCause.Row(churn.Text())}
 	f.Remedies = n.fixer().Remedies(n.fixer().RestartBlock(n.State))
 	return f

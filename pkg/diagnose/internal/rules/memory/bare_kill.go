@@ -221,7 +221,7 @@ func PossibleOOMKill(pod *facts.Pod) (report.Figure, report.Evidence, bool) {
 // timestamp, or by the oom_score_adj that the kubelet assigned.
 func killMatchesExit(pod *facts.Pod, kill kernlog.Kill, container facts.Container, end *corev1.ContainerStateTerminated) bool {
 	if kill.Time.HasWall && !end.FinishedAt.IsZero() {
-		apart := check.AbsDuration(end.FinishedAt.Sub(kill.Time.Wall))
+		apart := end.FinishedAt.Sub(kill.Time.Wall).Abs()
 		// Only a very close or a distant time decides. In between, the oom_score_adj must match too.
 		if apart <= 2*time.Second || apart > killLag {
 			return apart <= killLag
@@ -356,7 +356,7 @@ func victimBytes(k kernlog.Kill) uint64 {
 
 // killedWithin reports whether two kills have timestamps that are at most d apart.
 func killedWithin(left, right kernlog.Kill, d time.Duration) bool {
-	return left.Time.HasWall && right.Time.HasWall && check.AbsDuration(left.Time.Wall.Sub(right.Time.Wall)) <= d
+	return left.Time.HasWall && right.Time.HasWall && left.Time.Wall.Sub(right.Time.Wall).Abs() <= d
 }
 
 // childKillFromLogLine reports a running container that most likely lost a process, judging by a log line without a cgroup.

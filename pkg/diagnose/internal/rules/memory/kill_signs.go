@@ -10,7 +10,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/cgroup/kernlog"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
@@ -117,7 +116,7 @@ func likelyVictimContainer(n *facts.Node, kill kernlog.Kill) (owner, bool) {
 				return o, true
 			case match.sameScoreAdj == facts.No:
 				continue
-			case killed && kill.Time.HasWall && check.AbsDuration(end.FinishedAt.Sub(kill.Time.Wall)) <= 2*time.Second:
+			case killed && kill.Time.HasWall && end.FinishedAt.Sub(kill.Time.Wall).Abs() <= 2*time.Second:
 				exitedAtKill = append(exitedAtKill, o)
 			case match.isStrong() && facts.IsActivePod(pod):
 				matching = append(matching, o)

@@ -238,7 +238,7 @@ func containersOOMKilledAt(n *facts.Node, at time.Time) []owner {
 	for i := 0; i < len(n.Pods) && !at.IsZero(); i++ {
 		pod := &n.Pods[i]
 		for _, c := range facts.ContainersOf(pod) {
-			if end := c.End(); end != nil && end.Reason == facts.ReasonOOMKilled && check.AbsDuration(end.FinishedAt.Sub(at)) <= 2*time.Second {
+			if end := c.End(); end != nil && end.Reason == facts.ReasonOOMKilled && end.FinishedAt.Sub(at).Abs() <= 2*time.Second {
 				out = append(out, owner{Pod: pod, PodUID: string(pod.UID), Container: c.Name})
 				break
 			}

@@ -67,7 +67,7 @@ func (e oomEvidence) killAtExit(end *corev1.ContainerStateTerminated) (podKill, 
 	const near = 10 * time.Second
 	id := cgroup.ContainerID(end.ContainerID)
 	for _, k := range slices.Backward(e.kills) {
-		if id != "" && k.id == id && k.Time.HasWall && check.AbsDuration(end.FinishedAt.Sub(k.Time.Wall)) <= near {
+		if id != "" && k.id == id && k.Time.HasWall && end.FinishedAt.Sub(k.Time.Wall).Abs() <= near {
 			return k, true
 		}
 	}

@@ -110,7 +110,7 @@ func containersSIGKILLedWith(pod *facts.Pod, k facts.UserKill) []string {
 
 // exitedAtUserKill reports whether a kill has a time, and an exit is within [oomdSlack] of it.
 func exitedAtUserKill(end *corev1.ContainerStateTerminated, k facts.UserKill) bool {
-	return k.Time.HasWall && check.AbsDuration(end.FinishedAt.Sub(k.Time.Wall)) <= oomdSlack
+	return k.Time.HasWall && end.FinishedAt.Sub(k.Time.Wall).Abs() <= oomdSlack
 }
 
 // isAncestorCgroup reports whether group is the kubepods cgroup, or that of the pod's QoS class.
@@ -271,7 +271,7 @@ func userKillCause(killer kernlog.Killer, cause string) string {
 // exitMatchesUserKill reports whether a user-space kill explains an exit.
 func exitMatchesUserKill(end *corev1.ContainerStateTerminated, kill oomdKill) bool {
 	if kill.Killer == kernlog.EarlyOOM {
-		return kill.container != "" && check.AbsDuration(end.FinishedAt.Sub(kill.Time.Wall)) <= oomdSlack
+		return kill.container != "" && end.FinishedAt.Sub(kill.Time.Wall).Abs() <= oomdSlack
 	}
 	if !exits.BySIGKILL(end) {
 		return false

@@ -7,7 +7,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -52,7 +51,7 @@ func annotationEffect(builder fixBuilder, eviction string) string {
 	case builder.pool.Spec.Template.Spec.TerminationGracePeriod == nil:
 		return "prevent " + eviction
 	}
-	return "delay " + eviction + " by up to " + scaledown.FormatDuration(builder.pool.Spec.Template.Spec.TerminationGracePeriod.Duration)
+	return "delay " + eviction + " by up to " + check.FormatDuration(builder.pool.Spec.Template.Spec.TerminationGracePeriod.Duration)
 }
 
 // templateLocationText names the place from which the next pod gets its annotations. That is the custom resource that generates the

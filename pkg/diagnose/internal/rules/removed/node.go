@@ -3,7 +3,6 @@ package removed
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
@@ -72,15 +71,12 @@ func explainNodeRemovalOrigin(f *check.Finding, n *facts.Node, r removals.Record
 
 func podsText(pods []removals.Record) string {
 	const maxNames = 4
+	if len(pods) == 0 {
+		return "none found that were removed with the node"
+	}
 	var names []string
-	for _, r := range pods[:min(len(pods), maxNames)] {
+	for _, r := range pods {
 		names = append(names, r.Subject.Namespace+"/"+r.Subject.Name)
 	}
-	switch {
-	case len(pods) == 0:
-		return "none found that were removed with the node"
-	case len(pods) > maxNames:
-		return fmt.Sprintf("%s and %d more", strings.Join(names, ", "), len(pods)-maxNames)
-	}
-	return check.Join(names)
+	return screen.JoinFirst(names, maxNames)
 }

@@ -98,7 +98,7 @@ func (b fixBuilder) deletedAtNodeDeadline() bool {
 func raiseGracePeriodFix(builder fixBuilder, r check.Remedy) (check.Remedy, bool) {
 	if pool := builder.likelyPool(); pool != nil && pool.Spec.Template.Spec.TerminationGracePeriod != nil {
 		r.Summary = fmt.Sprintf("Raise terminationGracePeriod of NodePool %s from %s, or remove it: at that deadline, no PodDisruptionBudget or annotation keeps a pod.",
-			pool.Name, scaledown.FormatDuration(pool.Spec.Template.Spec.TerminationGracePeriod.Duration))
+			pool.Name, check.FormatDuration(pool.Spec.Template.Spec.TerminationGracePeriod.Duration))
 	}
 	r.Warn(report.CautionRestart, "That drifts all its nodes once more, under the old deadline.")
 	return r, true

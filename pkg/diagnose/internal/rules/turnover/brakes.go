@@ -151,12 +151,12 @@ func (p replacedPool) longerConsolidateAfterFixes() []check.Remedy {
 	if after <= p.nodePool.Disruption().ConsolidateAfter.Duration {
 		return nil
 	}
-	text := scaledown.FormatDuration(after)
+	text := check.FormatDuration(after)
 	// Each consolidated node would be kept for the new delay. Spread over the time range, that gives the mean number of idle nodes.
 	consolidated := float64(p.Nodes[turnover.Underutilized] + p.Nodes[turnover.Empty])
 	idle := min(p.MeanNodesSaved, consolidated*float64(after)/float64(p.ActiveTime()))
 	return p.checkFix(check.Remedy{
-		Summary: fmt.Sprintf("Raise consolidateAfter to %s. A node now lasts about %s.", text, scaledown.FormatDuration(p.nodeLifetime().Round(time.Minute))), Short: "raise consolidateAfter",
+		Summary: fmt.Sprintf("Raise consolidateAfter to %s. A node now lasts about %s.", text, check.FormatDuration(p.nodeLifetime().Round(time.Minute))), Short: "raise consolidateAfter",
 		Steps:    p.patchSpec(text, "disruption", "consolidateAfter"),
 		Effect:   "a node is consolidated only after " + text + " without a pod being added or removed",
 		Cautions: report.Warn(report.CautionSideEffect, "Empty nodes are also kept for "+text+"."),
@@ -200,7 +200,7 @@ func (p replacedPool) nightlyWindowFixes(reason karpenter.Reason) []check.Remedy
 	r := check.Remedy{
 		Summary: fmt.Sprintf("Allow %s only from %s to %s %s, with a budget.", reason, opens.Format("15:04"), closes.Format("15:04"), p.cluster.ZoneName()), Short: "add a budget window",
 		Steps:  steps,
-		Effect: fmt.Sprintf("the budgets allow %s for %s a week instead of %s", reason, scaledown.FormatDuration(allowedAfter), scaledown.FormatDuration(allowedBefore)),
+		Effect: fmt.Sprintf("the budgets allow %s for %s a week instead of %s", reason, check.FormatDuration(allowedAfter), check.FormatDuration(allowedBefore)),
 	}
 	if age, expires := scaledown.ExpireAfterOf(p.nodePool); expires {
 		r.Warn(report.CautionSideEffect, check.Capitalize(scaledown.ExpiryIgnoresFreeze(age))+".")

@@ -86,11 +86,11 @@ func extraCostClause(extraNodes, hourlyCost float64, priced bool) string {
 	kept := fmt.Sprintf("keeps %s more %s on average", formatNumber(extraNodes), check.Verb(countForPlural, "node", "nodes"))
 	switch {
 	case extraNodes >= minShownNodes && priced:
-		return kept + ", and costs about " + scaledown.FormatMonthlyCost(hourlyCost) + "."
+		return kept + ", and costs about " + check.FormatMonthlyCost(hourlyCost) + "."
 	case extraNodes >= minShownNodes:
 		return kept + "; prices are not known."
 	case hourlyCost*report.HoursPerMonth >= minShownMonthlyCost:
-		return "costs about " + scaledown.FormatMonthlyCost(hourlyCost) + "."
+		return "costs about " + check.FormatMonthlyCost(hourlyCost) + "."
 	}
 	return "costs nothing now, because the number of nodes does not grow."
 }

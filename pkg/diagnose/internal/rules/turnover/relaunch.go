@@ -54,9 +54,9 @@ func (p replacedPool) explainRelaunches(f *check.Finding) (cause string) {
 		f.CapCause(report.Likely) // a drain can leave no trace
 		name, wait := p.scaleDownDelay()
 		if p.delayMayHaveBeenRaised() {
-			return fmt.Sprintf("the load returned within %s of each removal", scaledown.FormatDuration(p.LongestGap))
+			return fmt.Sprintf("the load returned within %s of each removal", check.FormatDuration(p.LongestGap))
 		}
-		return fmt.Sprintf("%s is %s, and the load returns within %s of a removal", name, scaledown.FormatDuration(wait), scaledown.FormatDuration(p.LongestGap))
+		return fmt.Sprintf("%s is %s, and the load returns within %s of a removal", name, check.FormatDuration(wait), check.FormatDuration(p.LongestGap))
 	}
 	cause = "Each node is launched for pod " + scaledown.PodName(pod) + ", which stays Pending."
 	if s := scaledown.ShortfallOf(p.cluster.Nodes, p.NodePool, pod); s != nil {
@@ -167,8 +167,8 @@ func (p replacedPool) longerDelayFixes() []check.Remedy {
 			Short: "explain the pool", Steps: change.Plugin("explain", "nodepool", p.NodePool)}}
 	}
 	longer := p.delayThatBridgesPauses(wait)
-	text := scaledown.FormatDuration(longer)
-	r := check.Remedy{Summary: fmt.Sprintf("Raise %s from %s to %s, so that a node is kept through a short drop in load.", name, scaledown.FormatDuration(wait), text), Short: "raise " + name,
+	text := check.FormatDuration(longer)
+	r := check.Remedy{Summary: fmt.Sprintf("Raise %s from %s to %s, so that a node is kept through a short drop in load.", name, check.FormatDuration(wait), text), Short: "raise " + name,
 		Cautions: report.Warn(report.CautionSideEffect, "Every unneeded node is then kept for "+text+".")}
 	if !p.NodeGroup {
 		r.Steps = p.patchSpec(text, "disruption", "consolidateAfter")
@@ -195,7 +195,7 @@ func (p replacedPool) delayThatBridgesPauses(wait time.Duration) time.Duration {
 // flag in this cluster. If the provider has no such setting, it proposes a higher minimum size instead.
 func (p replacedPool) longerUnneededTimeFixes(r check.Remedy, name string, wait time.Duration, longer string) []check.Remedy {
 	how, settable := scaledown.HowToSet(p.cluster, support.Feature(autoscaler.FlagUnneededTime), longer)
-	r.Steps = scaledown.SetAutoscalerFlag(p.cluster, autoscaler.FlagUnneededTime, scaledown.FormatDuration(wait), longer, check.Remedy{}).Steps
+	r.Steps = scaledown.SetAutoscalerFlag(p.cluster, autoscaler.FlagUnneededTime, check.FormatDuration(wait), longer, check.Remedy{}).Steps
 	switch override, isOverridden := scaledown.OverrideInGroup(p.cluster, p.name, autoscaler.FlagUnneededTime); {
 	case isOverridden:
 		return []check.Remedy{{Summary: fmt.Sprintf("To let a node outlast the pause of its load, raise the delay to %s in %s.", longer, override), Short: "raise the delay"}}
@@ -205,9 +205,9 @@ func (p replacedPool) longerUnneededTimeFixes(r check.Remedy, name string, wait 
 		r.Summary = fmt.Sprintf("To let a node outlast the pause of its load, %s.", how)
 	default:
 		if source := scaledown.SourceOf(p.cluster, r.Steps.Edits()[0].Object); source != "" {
-			r.Steps = change.SetByHand(source, name, scaledown.FormatDuration(wait), longer)
+			r.Steps = change.SetByHand(source, name, check.FormatDuration(wait), longer)
 		}
-		r.Check = &report.Check{Outcome: report.Clears, Detail: fmt.Sprintf("Compared with the %s: the longest pause was %s, so none of the %d nodes would have been added again.", p.Source, scaledown.FormatDuration(wait+p.LongestGap), p.Relaunched)}
+		r.Check = &report.Check{Outcome: report.Clears, Detail: fmt.Sprintf("Compared with the %s: the longest pause was %s, so none of the %d nodes would have been added again.", p.Source, check.FormatDuration(wait+p.LongestGap), p.Relaunched)}
 	}
 	return []check.Remedy{scaledown.RedirectToSource(p.cluster, r)}
 }

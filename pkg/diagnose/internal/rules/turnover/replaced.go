@@ -86,7 +86,7 @@ func (p replacedPool) alternatives(departure scaledown.Departure) []check.Remedy
 			return nil
 		}
 		const harm = "Idle capacity then stays longer."
-		longer := fmt.Sprintf("To move pods less often, raise consolidateAfter from %s. %s", scaledown.FormatDuration(settings.ConsolidateAfter.Duration), harm)
+		longer := fmt.Sprintf("To move pods less often, raise consolidateAfter from %s. %s", check.FormatDuration(settings.ConsolidateAfter.Duration), harm)
 		return append(check.Alternatives(longer), asAlternatives(append(p.whenEmptyPolicyFixes(), p.nightlyWindowFixes(karpenter.Underutilized)...), harm)...)
 	case turnover.Expired:
 		if age, expires := scaledown.ExpireAfterOf(p.nodePool); expires {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -115,12 +114,12 @@ func (p replacedPool) rateConfidence() report.Confidence {
 // disruptionEvidence returns the evidence for the pool's turnover, as far as it applies: expireAfter, the counts in Prometheus, the node
 // removals and the last eviction. If there is none of these, it cites the deletion timestamps of the NodeClaims.
 func (p replacedPool) disruptionEvidence() []report.Evidence {
-	window := scaledown.FormatDuration(p.Window())
+	window := check.FormatDuration(p.Window())
 	because := p.Removals
 	switch {
 	case p.Source == turnover.FromHistory && p.NodeGroup:
 		because = []report.Evidence{{Source: "prometheus:" + p.Metric, At: p.Until, Value: check.Plural(p.disruptedNodeCount(), "removal"),
-			Means: fmt.Sprintf("in %s; a scale-up followed %d of them within %s", window, p.Replaced, scaledown.FormatDuration(turnover.Soon))}}
+			Means: fmt.Sprintf("in %s; a scale-up followed %d of them within %s", window, p.Replaced, check.FormatDuration(turnover.Soon))}}
 	case p.Source == turnover.FromHistory:
 		because = append([]report.Evidence{{Source: "prometheus:karpenter_nodeclaims_disrupted_total", Field: "nodepool=" + p.NodePool, At: p.Until,
 			Value: "+" + strconv.Itoa(p.disruptedNodeCount()), Means: fmt.Sprintf("in %s; %s launched, and %s evicted in all NodePools", window, check.Plural(p.Launched, "node"), check.Plural(p.Drained, "pod"))}}, because...)
@@ -142,11 +141,11 @@ func (p replacedPool) disruptionEvidence() []report.Evidence {
 // headlineAndArithmetic returns the headline of the pool's finding, and the calculation of its replacements per node per day.
 func (p replacedPool) headlineAndArithmetic() (headline, arithmetic string) {
 	if p.ByExpiry {
-		age := scaledown.FormatDuration(p.nodePool.Spec.Template.Spec.ExpireAfter.Duration)
+		age := check.FormatDuration(p.nodePool.Spec.Template.Spec.ExpireAfter.Duration)
 		headline = fmt.Sprintf("expireAfter: %s evicts %s %s times a day", age, check.Plural(len(p.LongRunningWorkloads), "service"), formatNumber(p.PerDay))
 		return headline, fmt.Sprintf("24h / %s = %s", age, formatNumber(p.PerDay))
 	}
-	window := scaledown.FormatDuration(p.Window())
+	window := check.FormatDuration(p.Window())
 	arithmetic = fmt.Sprintf("%s / %s × 24h / %s = %s", check.Plural(p.Replaced, "replacement"), check.Plural(max(p.Size, 1), "node"), window, formatNumber(p.PerDay))
 	nodes := check.Plural(p.disruptedNodeCount(), "node")
 	if p.NodeGroup {
@@ -184,7 +183,7 @@ func (p replacedPool) causeText() string {
 			return fmt.Sprintf("consolidation, while InsufficientCapacityError failed %d of its launches", p.Stockouts)
 		}
 		if after := p.nodePool.Disruption().ConsolidateAfter; after.Set && !p.isAlreadySlowed() {
-			return "consolidation, with consolidateAfter: " + scaledown.FormatDuration(after.Duration)
+			return "consolidation, with consolidateAfter: " + check.FormatDuration(after.Duration)
 		}
 		return "consolidation"
 	case turnover.Drifted:
@@ -194,12 +193,12 @@ func (p replacedPool) causeText() string {
 		if len(p.Drift) == 0 {
 			return "drift; what drifted is not recorded"
 		}
-		return "drift: " + check.Truncate(scaledown.JoinFirstFew(p.Drift), 100)
+		return "drift: " + check.Truncate(check.JoinFirstFew(p.Drift), 100)
 	case turnover.Expired:
 		return "expiration, which no disruption budget can limit"
 	case turnover.Interrupted:
 		if p.unrelatedToSpot() {
-			return "interruptions (" + scaledown.JoinFirstFew(p.Interruptions) + "), which no disruption budget can limit"
+			return "interruptions (" + check.JoinFirstFew(p.Interruptions) + "), which no disruption budget can limit"
 		}
 		return "interruptions, which no disruption budget can limit"
 	case turnover.Unhealthy:
@@ -209,7 +208,7 @@ func (p replacedPool) causeText() string {
 		return "node repair, which no disruption budget can limit"
 	}
 	if len(p.OtherLabels) > 0 {
-		return "a reason that this version does not know: " + check.Truncate(scaledown.JoinFirstFew(p.OtherLabels), 100)
+		return "a reason that this version does not know: " + check.Truncate(check.JoinFirstFew(p.OtherLabels), 100)
 	}
 	return "forceful deletion, which no disruption budget can limit"
 }
@@ -235,22 +234,14 @@ func (p replacedPool) workloadsFigure() report.Figure {
 		if p.Source == turnover.FromHistory || p.ByExpiry {
 			recently = " recently"
 		}
-		return report.Figure{Name: "evicted", Label: screen.Pods, Prefix: "evicted ", Text: check.Plural(p.Pods, "pod") + recently + ": " + joinFirstFew(names)}
+		return report.Figure{Name: "evicted", Label: screen.Pods, Prefix: "evicted ", Text: check.Plural(p.Pods, "pod") + recently + ": " + screen.Abbreviate(names)}
 	}
 	if p.ByExpiry {
 		for _, subject := range p.LongRunningWorkloads {
 			names = append(names, subject.Namespace+"/"+subject.Name)
 		}
 	}
-	return report.Figure{Name: "services", Label: screen.Detail, Prefix: "services: ", Text: joinFirstFew(names)}
-}
-
-func joinFirstFew(names []string) string {
-	const maxNames = 2
-	if len(names) > maxNames+1 {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNames], ", "), len(names)-maxNames)
-	}
-	return strings.Join(names, ", ")
+	return report.Figure{Name: "services", Label: screen.Detail, Prefix: "services: ", Text: screen.Abbreviate(names)}
 }
 
 // recurrenceFigure returns the row that shows the next expiration or the relaunch loop, or an empty figure.
@@ -265,7 +256,7 @@ func (p replacedPool) recurrenceFigure() report.Figure {
 	}
 	switch {
 	case p.Relaunched >= turnover.MinLoops:
-		return report.Figure{Name: "loop", Label: screen.Detail, Text: fmt.Sprintf("a new %s followed a removal within %s, %d times", kind, scaledown.FormatDuration(turnover.Soon), p.Relaunched)}
+		return report.Figure{Name: "loop", Label: screen.Detail, Text: fmt.Sprintf("a new %s followed a removal within %s, %d times", kind, check.FormatDuration(turnover.Soon), p.Relaunched)}
 	case p.Loops >= turnover.MinLoops:
 		return report.Figure{Name: "loop", Label: screen.Detail, Text: fmt.Sprintf("%d removals only led to the next %s", p.Loops, kind)}
 	}

@@ -110,7 +110,7 @@ func addFreedNodeSaving(c *Cluster, out *report.Check, effect scaledown.Effect) 
 		out.Detail += " In all, the change " + c.savingText(effect)
 	case effect.HourlySaving() != nil:
 		out.HourlySaving = effect.HourlySaving()
-		out.Detail += " That saves about " + scaledown.FormatMonthlyCost(*effect.HourlySaving()) + "."
+		out.Detail += " That saves about " + check.FormatMonthlyCost(*effect.HourlySaving()) + "."
 	}
 }
 
@@ -194,7 +194,7 @@ func (c *Cluster) recordSaving(out *report.Check, e scaledown.Effect) {
 func (c *Cluster) savingText(e scaledown.Effect) string {
 	text := c.nodesText(e, "removes ")
 	if saving := e.HourlySaving(); saving != nil {
-		text += ", saves about " + scaledown.FormatMonthlyCost(*saving)
+		text += ", saves about " + check.FormatMonthlyCost(*saving)
 	}
 	return text + "."
 }
@@ -206,7 +206,7 @@ func (c *Cluster) effectText(e scaledown.Effect) string { return "That " + c.gai
 func (c *Cluster) gainText(e scaledown.Effect) string {
 	text := c.nodesText(e, "frees ")
 	if saving := e.HourlySaving(); saving != nil {
-		text += " and saves " + scaledown.FormatMonthlyCost(*saving)
+		text += " and saves " + check.FormatMonthlyCost(*saving)
 	}
 	return text + "."
 }

@@ -183,7 +183,7 @@ func (p forecastPlace) savingClause() string {
 	if step.HourlySaving == nil || *step.HourlySaving <= 0 {
 		return ""
 	}
-	return "; the step saves " + scaledown.FormatMonthlyCost(*step.HourlySaving)
+	return "; the step saves " + check.FormatMonthlyCost(*step.HourlySaving)
 }
 
 // describeStaying adds to the answer d which nodes go first, and why this one then stays.

@@ -234,9 +234,9 @@ func turnoverNote(t *report.Turnover) string {
 		uncounted = " Empty nodes count only if the last hour's events show launches after them."
 	}
 	if t.Nodes[turnover.ScaleDown] > 0 {
-		uncounted = " A removal counts only if a scale-up follows within " + scaledown.FormatDuration(turnover.Soon) + "."
+		uncounted = " A removal counts only if a scale-up follows within " + check.FormatDuration(turnover.Soon) + "."
 	}
-	return fmt.Sprintf("Disrupted in %s: %s. Turnover is not high.%s", scaledown.FormatDuration(t.Until.Sub(t.From.Time)), cmp.Or(scaledown.DisruptionsText(t.Nodes), "no nodes"), uncounted)
+	return fmt.Sprintf("Disrupted in %s: %s. Turnover is not high.%s", check.FormatDuration(t.Until.Sub(t.From.Time)), cmp.Or(scaledown.DisruptionsText(t.Nodes), "no nodes"), uncounted)
 }
 
 // countRestartingNodes counts the nodes whose consolidateAfter has no end.

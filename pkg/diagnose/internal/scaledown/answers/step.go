@@ -68,7 +68,7 @@ func furtherStepsText(steps []plan.Step) string {
 	case nodes > 0:
 		return fmt.Sprintf("To free %d more, see %s.", nodes, command)
 	case cost > 0:
-		return fmt.Sprintf("To save %s more, see %s.", scaledown.FormatMonthlyCost(cost), command)
+		return fmt.Sprintf("To save %s more, see %s.", check.FormatMonthlyCost(cost), command)
 	}
 	return ""
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/test/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
@@ -38,7 +39,7 @@ func quietFor(d time.Duration) func(*corev1.Node, *karpenter.NodeClaim) {
 
 func consolidateAfter(d time.Duration) func(*karpenter.NodePool) {
 	return func(p *karpenter.NodePool) {
-		p.Spec.Disruption.ConsolidateAfter = karpenter.NillableDuration{Duration: d, Set: true, Text: scaledown.FormatDuration(d)}
+		p.Spec.Disruption.ConsolidateAfter = karpenter.NillableDuration{Duration: d, Set: true, Text: check.FormatDuration(d)}
 	}
 }
 

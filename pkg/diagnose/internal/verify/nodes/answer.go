@@ -146,7 +146,7 @@ func (v Verdict) headline() string {
 	case PodsPending:
 		return check.Plural(pods, "pod") + " that moved " + check.Verb(pods, "stays", "stay") + " Pending"
 	case StayedQuiet:
-		return "no node was removed for " + scaledown.FormatDuration(v.quietFor().Truncate(time.Minute))
+		return "no node was removed for " + check.FormatDuration(v.quietFor().Truncate(time.Minute))
 	case NotQuietYet:
 		return "the turnover counts as ended if no node leaves until " + v.cluster.Clock(v.due)
 	case StillChurning:
@@ -224,7 +224,7 @@ func (v Verdict) figures() (figures []report.Figure) {
 	} else if len(v.failedBefore) > 0 {
 		figures = append(figures, report.Figure{Name: "unready", Label: screen.Detail, Text: "as before the move, " + v.downText(v.failedBefore)})
 	}
-	watched := scaledown.FormatDuration(v.elapsed())
+	watched := check.FormatDuration(v.elapsed())
 	if v.Interrupted {
 		watched += ", then interrupted"
 	}
@@ -248,7 +248,7 @@ func (v Verdict) nextStep() check.Remedy {
 		return check.Next("See why the nodes leave:", change.Plugin("explain", v.resource(), v.about.Name))
 	case NotQuietYet:
 		again = scaledown.VerifyCommand(v.resource(), v.about.Name, scaledown.QuietTarget(v.quietTarget()), max(v.For, passing.Drain))
-		return check.Next("It takes "+scaledown.FormatDuration(v.quietTarget())+" without a removal to tell. Verify again:", again)
+		return check.Next("It takes "+check.FormatDuration(v.quietTarget())+" without a removal to tell. Verify again:", again)
 	case NodesWent:
 		if len(v.failedBefore) > 0 {
 			return check.NoChange("No pod that was Ready before is waiting to start.")
@@ -282,7 +282,7 @@ func (v Verdict) Progress() (line, phase string, elapsed time.Duration) {
 	if !v.isNode() {
 		phase = check.Plural(v.pool.Nodes, "node") + "; " + phase
 	}
-	return fmt.Sprintf("%s (%s of %s)", phase, scaledown.FormatDuration(v.elapsed()), scaledown.FormatDuration(v.For)), phase, v.elapsed()
+	return fmt.Sprintf("%s (%s of %s)", phase, check.FormatDuration(v.elapsed()), check.FormatDuration(v.For)), phase, v.elapsed()
 }
 
 // Verification returns the section of the report that has the watch's measurements.
