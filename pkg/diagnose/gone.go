@@ -150,7 +150,9 @@ func (o Options) removalHistory(n *facts.Node) *removals.History {
 		at      int64
 	}
 	// The snapshot caches the result for each history and time.
-	return n.Snap.Derived(key{h, n.At.UnixNano()}, func() *removals.History { return removals.Read(n.Snap, n.At).WithHistory(pods, h.nodes, h.nodesUnreadReason) })
+	return n.Snap.Derived(key{h, n.At.UnixNano()}, func() *removals.History {
+		return removals.Read(n.Snap, n.At).WithHistory(pods, h.nodes, h.nodesUnreadReason)
+	})
 }
 
 // describeRemovals makes the workload the subject of the answer and clears the pod status, if the answer is about the workload's removed

@@ -29,7 +29,9 @@ func protectionOf(s *snapshot.Snapshot, pod *corev1.Pod, at time.Time) *report.P
 		sync.Mutex
 		*scaledown.Overview
 	}
-	shared := s.Derived(key{at}, func() *sharedOverview { return &sharedOverview{Overview: scaledown.NewOverview(s, at, scaledown.Options{})} })
+	shared := s.Derived(key{at}, func() *sharedOverview {
+		return &sharedOverview{Overview: scaledown.NewOverview(s, at, scaledown.Options{})}
+	})
 	shared.Lock()
 	defer shared.Unlock()
 

@@ -54,7 +54,9 @@ func (l *Log) NodePool(name string) *karpenter.NodePool {
 // OnlyNodePool returns the cluster's NodePool if it has exactly one, and otherwise nil.
 func (l *Log) OnlyNodePool() *karpenter.NodePool {
 	type key struct{}
-	pools := l.snap.Derived(key{}, func() []karpenter.NodePool { return decodeList(l.snap, "nodepools.karpenter.sh", karpenter.DecodeNodePools) })
+	pools := l.snap.Derived(key{}, func() []karpenter.NodePool {
+		return decodeList(l.snap, "nodepools.karpenter.sh", karpenter.DecodeNodePools)
+	})
 	if len(pools) != 1 {
 		return nil
 	}
