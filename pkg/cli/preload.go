@@ -4,8 +4,8 @@ import (
 	"encoding/json"
 
 	corev1 "k8s.io/api/core/v1"
-	kjson "sigs.k8s.io/json"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/apijson"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/tables/program"
 )
@@ -13,7 +13,7 @@ import (
 // preloadTables warms up the lookup tables that nearly every report needs, so that this work can overlap with reading the input. Each JSON
 // package builds a table for a type on first use, which for a Pod takes longer than decoding twenty pods.
 func preloadTables() {
-	_ = kjson.UnmarshalCaseSensitivePreserveInts([]byte("{}"), new(corev1.Pod))
+	_ = apijson.Unmarshal([]byte("{}"), new(corev1.Pod))
 	program.Runtimes()
 	_, _ = json.Marshal(new(corev1.Pod))
 }

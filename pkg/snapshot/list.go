@@ -19,10 +19,10 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
-	kjson "sigs.k8s.io/json"
 
 	"github.com/noderes/kubectl-noderes/pkg/input/intake"
 	"github.com/noderes/kubectl-noderes/pkg/input/objectstream"
+	"github.com/noderes/kubectl-noderes/pkg/internal/apijson"
 )
 
 // object is a pointer to an API type.
@@ -256,7 +256,7 @@ func decodeItem[T any, P object[T]](raw []byte, item *T, want schema.GroupVersio
 		if err != nil {
 			return nil, err
 		}
-		if err = kjson.UnmarshalCaseSensitivePreserveInts(raw, item); err == nil {
+		if err = apijson.Unmarshal(raw, item); err == nil {
 			break
 		}
 		raw = repairQuotes(raw, err)

@@ -9,12 +9,14 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	kjson "sigs.k8s.io/json"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/apijson"
 )
 
 // DecodeNodePool reads one NodePool in JSON, without applying defaults.
 func DecodeNodePool(data []byte) (NodePool, error) {
 	var pool NodePool
-	if err := kjson.UnmarshalCaseSensitivePreserveInts(data, &pool); err != nil {
+	if err := apijson.Unmarshal(data, &pool); err != nil {
 		return NodePool{}, fmt.Errorf("NodePool %s: %w", nameOf(data), err)
 	}
 	pool.Raw = append(json.RawMessage(nil), data...)
@@ -24,7 +26,7 @@ func DecodeNodePool(data []byte) (NodePool, error) {
 // DecodeNodeClaim reads one NodeClaim in JSON.
 func DecodeNodeClaim(data []byte) (NodeClaim, error) {
 	var claim NodeClaim
-	if err := kjson.UnmarshalCaseSensitivePreserveInts(data, &claim); err != nil {
+	if err := apijson.Unmarshal(data, &claim); err != nil {
 		return NodeClaim{}, fmt.Errorf("NodeClaim %s: %w", nameOf(data), err)
 	}
 	claim.Raw = append(json.RawMessage(nil), data...)

@@ -11,12 +11,12 @@ import (
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	kjson "sigs.k8s.io/json"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/kubelet"
 	"github.com/noderes/kubectl-noderes/pkg/input/fragment"
 	"github.com/noderes/kubectl-noderes/pkg/input/manifest"
+	"github.com/noderes/kubectl-noderes/pkg/internal/apijson"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
@@ -138,7 +138,7 @@ func templateAt(o manifest.Object, path []string) (Template, error) {
 	if err != nil {
 		return Template{}, err
 	}
-	if err := kjson.UnmarshalCaseSensitivePreserveInts(text, t.Pod); err != nil { // a pod template has only fields that a pod has too
+	if err := apijson.Unmarshal(text, t.Pod); err != nil { // a pod template has only fields that a pod has too
 		return Template{}, err
 	}
 	t.scaledToZero = t.Replicas == 0
