@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/charmbracelet/lipgloss"
+	"charm.land/lipgloss/v2"
 	validator "github.com/santhosh-tekuri/jsonschema/v6"
 
 	"github.com/noderes/kubectl-noderes/pkg/report"

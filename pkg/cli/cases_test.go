@@ -5,6 +5,7 @@ import (
 	"path"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
 	"k8s.io/cli-runtime/pkg/genericiooptions"
@@ -23,7 +24,14 @@ func TestCases(t *testing.T) {
 		t.Fatalf("no case names the code %s", *onlyCode)
 	}
 	eachRun(t, selected, func(t *testing.T, run cases.Run) {
-		if err := run.Check(func(args []string) cases.Output { return runCommand(t, args) }); err != nil {
+		err := run.Check(func(args []string) cases.Output {
+			output := runCommand(t, args)
+			if strings.Contains(output.Stdout+output.Stderr, escapeCode) {
+				t.Errorf("%q writes an escape code into a pipe", args)
+			}
+			return output
+		})
+		if err != nil {
 			t.Error(err)
 		}
 	})

@@ -1,7 +1,7 @@
 package render
 
 import (
-	"github.com/charmbracelet/lipgloss"
+	"charm.land/lipgloss/v2"
 
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/report/screen"
@@ -14,7 +14,7 @@ func (p palette) title(tone screen.Tone) lipgloss.Style {
 	case screen.Bad:
 		return p.critical
 	case screen.Good:
-		return p.added.Bold(true)
+		return p.good
 	}
 	return p.strong
 }

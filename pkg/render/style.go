@@ -1,11 +1,6 @@
 package render
 
-import (
-	"io"
-
-	"github.com/charmbracelet/lipgloss"
-	"github.com/muesli/termenv"
-)
+import "charm.land/lipgloss/v2"
 
 // Style says what the reader's terminal can show.
 type Style struct {
@@ -42,37 +37,31 @@ func (s Style) rule() string {
 	return "-"
 }
 
-// palette holds the few styles in use. Colour only repeats what words say.
+// palette holds the few styles in use. Colour only repeats what words say. lipgloss writes escape codes for any style that is set, so no
+// other code derives a style.
 type palette struct {
 	plain, strong, faint, command     lipgloss.Style
 	critical, warning, info, doubtful lipgloss.Style
-	added, removed                    lipgloss.Style
+	good, added, removed              lipgloss.Style
 }
 
-// newPalette takes 16 colours or none. The renderer is told everything, so it
-// asks neither the terminal nor the environment.
+// newPalette returns styles in 16 colors, or styles that add nothing.
 func newPalette(color bool) palette {
-	profile := termenv.Ascii
-	if color {
-		profile = termenv.ANSI
+	if !color {
+		return palette{}
 	}
-	r := lipgloss.NewRenderer(io.Discard, termenv.WithProfile(profile))
-	r.SetColorProfile(profile)
-	r.SetHasDarkBackground(true)
-
-	const red, yellow, cyan = lipgloss.Color("1"), lipgloss.Color("3"), lipgloss.Color("6")
-	const green = lipgloss.Color("2")
-	plain := r.NewStyle()
+	plain := lipgloss.NewStyle()
 	return palette{
 		plain:    plain,
 		strong:   plain.Bold(true),
 		faint:    plain.Faint(true),
-		command:  plain.Foreground(cyan),
-		critical: plain.Bold(true).Foreground(red),
-		warning:  plain.Bold(true).Foreground(yellow),
-		info:     plain.Bold(true).Foreground(cyan),
-		doubtful: plain.Foreground(yellow),
-		added:    plain.Foreground(green),
-		removed:  plain.Foreground(red),
+		command:  plain.Foreground(lipgloss.Cyan),
+		critical: plain.Bold(true).Foreground(lipgloss.Red),
+		warning:  plain.Bold(true).Foreground(lipgloss.Yellow),
+		info:     plain.Bold(true).Foreground(lipgloss.Cyan),
+		doubtful: plain.Foreground(lipgloss.Yellow),
+		good:     plain.Bold(true).Foreground(lipgloss.Green),
+		added:    plain.Foreground(lipgloss.Green),
+		removed:  plain.Foreground(lipgloss.Red),
 	}
 }

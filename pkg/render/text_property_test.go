@@ -7,7 +7,7 @@ import (
 	"testing"
 	"unicode"
 
-	"github.com/charmbracelet/lipgloss"
+	"charm.land/lipgloss/v2"
 	"pgregory.net/rapid"
 
 	"github.com/noderes/kubectl-noderes/pkg/report"

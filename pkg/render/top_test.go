@@ -173,7 +173,7 @@ func TestTopColorsOnlyWhatNeedsAttention(t *testing.T) {
 	if err := Top(&out, report.Top{Nodes: []report.TopNode{node("full", 900), node("roomy", 899)}}, TopOptions{Headers: true}, Style{Color: true}); err != nil {
 		t.Fatal(err)
 	}
-	if want := " \x1b[33m90%\x1b[0m "; !strings.Contains(out.String(), want) || !strings.Contains(out.String(), " 89% ") {
+	if want := " \x1b[33m90%\x1b[m "; !strings.Contains(out.String(), want) || !strings.Contains(out.String(), " 89% ") {
 		t.Errorf("got %q, want %q", out.String(), want)
 	}
 }
