@@ -29,7 +29,7 @@ var components = []component{
 }
 
 const (
-	kubernetesVersion = "1.38.0-rc.0"
+	kubernetesVersion = "1.38"
 	karpenterVersion  = "1.16.0"
 )
 

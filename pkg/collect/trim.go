@@ -143,7 +143,7 @@ func trimStatus(s *corev1.PodStatus) corev1.PodStatus {
 	return corev1.PodStatus{
 		Phase: s.Phase, Reason: s.Reason, Message: keepStandardMessage(s.Message, s.Reason, ""), Conditions: s.Conditions, QOSClass: s.QOSClass,
 		StartTime: s.StartTime, NominatedNodeName: s.NominatedNodeName, ObservedGeneration: s.ObservedGeneration, Resize: s.Resize,
-		Resources: s.Resources, AllocatedResources: s.AllocatedResources,
+		Resources: s.Resources, AllocatedResources: s.AllocatedResources, ExtraNodeAllocatableResources: s.ExtraNodeAllocatableResources,
 		ResourceClaimStatuses: s.ResourceClaimStatuses, ExtendedResourceClaimStatus: s.ExtendedResourceClaimStatus,
 		InitContainerStatuses: s.InitContainerStatuses, ContainerStatuses: s.ContainerStatuses,
 	}

@@ -6,7 +6,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
-	podresource "k8s.io/component-helpers/resource"
+
+	"github.com/noderes/kubectl-noderes/pkg/scheduling/podfit"
 )
 
 // The bounds of a debug pod's CPU. The upper one is below one core, so that the pod gets no exclusive CPU.
@@ -59,7 +60,7 @@ func (r *Room) Take(pod *corev1.Pod) {
 		return
 	}
 	r.pods++
-	for name, quantity := range podresource.PodRequests(pod, podresource.PodResourcesOptions{UseStatusResources: true}) {
+	for name, quantity := range podfit.Requests(pod) {
 		if n := quantityValue(name, quantity); n > 0 {
 			r.requested[name] = max(r.requested[name]+n, r.requested[name]) // max guards against overflow
 		}

@@ -35,7 +35,7 @@ const (
 	kubeletProfile
 )
 
-// Requests returns a pod's total requests as the scheduler computes them.
+// Requests returns a pod's total requests as the scheduler computes them, including the CPU and memory that come with its DRA claims.
 func Requests(pod *corev1.Pod) corev1.ResourceList {
 	// Reading the status triples the work, and a simulated pod has no resources there.
 	hasResources := func(status corev1.ContainerStatus) bool {
@@ -43,7 +43,7 @@ func Requests(pod *corev1.Pod) corev1.ResourceList {
 	}
 	readsStatus := slices.ContainsFunc(pod.Status.ContainerStatuses, hasResources) ||
 		slices.ContainsFunc(pod.Status.InitContainerStatuses, hasResources) || resourcehelper.IsPodResizeInfeasible(pod)
-	return resourcehelper.PodRequests(pod, resourcehelper.PodResourcesOptions{UseStatusResources: readsStatus})
+	return resourcehelper.PodRequests(pod, resourcehelper.PodResourcesOptions{UseStatusResources: readsStatus, UseExtraNodeAllocatableResources: true})
 }
 
 // SchedulerHost returns a [Host] that checks new pods against a node and its active pods as the scheduler does.

@@ -188,6 +188,7 @@ func (n *Node) CountedRequests(pod *corev1.Pod) corev1.ResourceList {
 		UseStatusResources: n.Rules.InPlacePodVerticalScaling,
 		InPlacePodLevelResourcesVerticalScalingEnabled: n.Gate("InPlacePodLevelResourcesVerticalScaling"),
 		SkipPodLevelResources:                          !n.Rules.PodLevelResources,
+		UseExtraNodeAllocatableResources:               true,
 	})
 }
 
