@@ -49,7 +49,7 @@ GOLANGCI_LINT ?= $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lin
 # golangci-lint looks at what has changed since.
 LINTED_SINCE ?= c5af32a
 # The last commit whose answers are promised.
-RELEASED ?= c3058aea
+RELEASED ?= 8495d4e20
 DIST ?= dist
 # Where `make install` puts the plugin.
 BINDIR ?= $(HOME)/.local/bin

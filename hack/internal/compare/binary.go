@@ -23,6 +23,11 @@ type output struct {
 	Status         int
 }
 
+// rejectsFlag reports whether the binary does not know a flag of the command, so that no script can depend on its result.
+func (o output) rejectsFlag() bool {
+	return o.Status != 0 && strings.HasPrefix(o.Stderr, "error: unknown flag: ")
+}
+
 // prepareCache removes old entries, and returns a new directory on the same file system.
 func (o options) prepareCache() (work string, err error) {
 	const keep = 3 * 24 * time.Hour

@@ -163,7 +163,7 @@ func (o options) differingOutputs(r run, before, after binary) (pairs []pair, er
 		if err := errors.Join(errBefore, errAfter); err != nil {
 			return nil, fmt.Errorf("%s: %w", r.name, err)
 		}
-		if was != now {
+		if was != now && !was.rejectsFlag() {
 			pairs = append(pairs, pair{format, was, now})
 		}
 	}
