@@ -75,7 +75,8 @@ func (j *Judged) valuesOfCause(cause report.PoolCause, rows []*row) []string {
 	return []string{acceptValue(cause.Code, "", j.Report.Metadata.Name)}
 }
 
-// acceptByObjects lets the objects to change accept a row, instead of the nodes or the pool on which the problem shows.
+// acceptByObjects sets the values of --accept that match the row to one CODE=NAME for each object that its fix changes, such as a
+// PodDisruptionBudget. They replace the values that name a node or pool. A row without such objects keeps its values.
 func (r *row) acceptByObjects() {
 	if len(r.objects) == 0 {
 		return

@@ -101,7 +101,8 @@ func hasInvalidObject(text []byte) bool {
 	return added.Unreadable > 0 || (err == nil && len(added.Kept) > 0 && !decodesWholly(trial))
 }
 
-// addIfValid adds the objects of a text if all are valid manifests. Otherwise it lists the text as not read.
+// addIfValid adds the objects of a text to the snapshot, after a trial in an empty one. It adds none in three cases: the objects were saved
+// from a cluster, which it tells the user; one of them is invalid, so that it lists the text as unparsed; or the text has no object.
 func (r *reading) addIfValid(name string, text []byte) error {
 	objects, isValid := convertObjects(text)
 	trial := snapshot.NewBuilder()

@@ -153,8 +153,12 @@ func (v *Verdict) limitChanges(container *Container) (memory, cpu limitChange) {
 // roundToUint rounds amount to the nearest integer, clamped to a range that cannot overflow.
 func roundToUint(amount float64) uint64 { return uint64(min(max(amount+0.5, 0), 1<<62)) }
 
-// templateUnchanged reports whether no fix was applied: the latest template already failed before the watch, or equals its predecessor in
-// all compared fields. It is false if the verdict is that the change made things worse.
+// templateUnchanged reports whether the watched pods show that no fix was applied. That is so in three cases:
+//   - The latest template already failed before the watch, or failed long after its change.
+//   - The template is known to equal its predecessor, in the compared fields and in its metadata.
+//   - No change is known, the verdict is a failure, and the watch saw several Jobs, which share one template.
+//
+// It is false for the verdict Worse, which blames a change.
 func (v *Verdict) templateUnchanged() bool {
 	if v.State == report.StateWorse {
 		return false
@@ -165,7 +169,7 @@ func (v *Verdict) templateUnchanged() bool {
 	if v.changeKnown {
 		return len(v.changes) == 0 && !v.log.changedMetadata()
 	}
-	return v.failed() && len(v.log.Jobs) > 1 // the Jobs share one template
+	return v.failed() && len(v.log.Jobs) > 1
 }
 
 // failedLongAfterChange reports whether the pod failed before the watch, and is so old that no recent change can have created it.

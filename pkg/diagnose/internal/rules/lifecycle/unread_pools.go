@@ -19,7 +19,9 @@ const (
 	nodePoolsFile = "cluster/" + nodePools + ".json"
 )
 
-// dependsOnUnreadPools reports whether Karpenter may be the one to add a node for a pod, and the list of its NodePools failed.
+// dependsOnUnreadPools reports whether the answer for a Pending pod needs NodePools that could not be listed. A DaemonSet's pod never does.
+// If the pod has an autoscaler's event, that must be Karpenter's and announce no node, and the list must have failed rather than be absent
+// or not collected. Without such an event, a failed request for the NodePools suffices.
 func dependsOnUnreadPools(pod *facts.Pod) bool {
 	_, err := pod.Snap.CustomList(nodePools)
 	var gap *snapshot.GapError
