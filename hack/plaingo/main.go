@@ -1,4 +1,5 @@
-// Command plaingo reports five habits that make Go code hard to read. Run it in the root of the repository.
+// Command plaingo reports five habits that make Go code hard to read, and code that go fix would modernize. Run it in the root of the
+// repository.
 package main
 
 import (
@@ -11,10 +12,14 @@ import (
 
 	"golang.org/x/tools/go/analysis"
 	"golang.org/x/tools/go/analysis/checker"
+	"golang.org/x/tools/go/analysis/passes/modernize"
 	"golang.org/x/tools/go/packages"
 )
 
 var analyzers = []*analysis.Analyzer{tupleAnalyzer, headerAnalyzer, emptyCaseAnalyzer, mixedLogicAnalyzer, letterAnalyzer}
+
+// modernizers are the analyzers of go fix, without inline and omitzero. One that needs facts would have to parse every dependency.
+var modernizers = slices.DeleteFunc(slices.Clone(modernize.Suite), func(a *analysis.Analyzer) bool { return len(a.FactTypes) > 0 })
 
 //go:embed older.txt
 var olderList string
@@ -77,8 +82,14 @@ func check(loaded []*packages.Package, root string, older map[string]bool) ([]st
 	if err != nil {
 		return nil, err
 	}
+	// The modernizers need the types of all imports.
+	compiled := slices.DeleteFunc(slices.Clone(loaded), func(pkg *packages.Package) bool { return len(pkg.GoFiles) == 0 })
+	modernized, err := checker.Analyze(modernizers, compiled, nil)
+	if err != nil {
+		return nil, err
+	}
 	var problems []string
-	for _, action := range graph.Roots {
+	for _, action := range slices.Concat(graph.Roots, modernized.Roots) {
 		if action.Err != nil {
 			return nil, action.Err
 		}

@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"golang.org/x/tools/go/analysis/analysistest"
@@ -42,5 +43,29 @@ func TestFilesWithoutImportsAreCheckedUnlessOlder(t *testing.T) {
 	}
 	if want := []string{"new.go:3:8: c is a Pod: name it after what it is (letter)"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestOldIdiomsAreReportedUnlessOlder(t *testing.T) {
+	root, err := filepath.EvalSymlinks(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, source := range map[string]string{
+		"go.mod": "module example.com/p\ngo 1.27\n",
+		"new.go": "package p\nvar a interface{}\n",
+		"old.go": "package p\nvar b interface{}\n",
+	} {
+		if err := os.WriteFile(filepath.Join(root, name), []byte(source), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	loaded, err := loadModule(root, "./...")
+	if err != nil {
+		t.Fatal(err)
+	}
+	got, err := check(loaded, root, map[string]bool{"old.go": true})
+	if err != nil || len(got) != 1 || !strings.HasPrefix(got[0], "new.go:2:") {
+		t.Errorf("got %q (%v), want one problem in new.go", got, err)
 	}
 }

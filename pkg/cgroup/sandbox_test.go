@@ -6,7 +6,6 @@ import (
 	"testing/fstest"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
 // A pod with a RuntimeClass runs in a sandbox only where one group has used what the pod has: that of a GPU's runtime
@@ -37,7 +36,7 @@ func TestSandboxed(t *testing.T) {
 		for letter, used := range c.used {
 			put(dir+"/cri-containerd-"+id(letter)+".scope", used)
 		}
-		pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{UID: "u1"}, Spec: corev1.PodSpec{RuntimeClassName: c.class}}
+		pod := &corev1.Pod{UID: "u1", Spec: corev1.PodSpec{RuntimeClassName: c.class}}
 		pod.Status.QOSClass = corev1.PodQOSGuaranteed
 		pod.Status.ContainerStatuses = []corev1.ContainerStatus{{Name: "app", ContainerID: "containerd://" + id("a"), State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}}}
 		tree, err := FindTree(files)

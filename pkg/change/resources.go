@@ -248,6 +248,6 @@ func Copy(o Object, name string, metadata, spec map[string]any) Steps {
 	if o.Kind == "Pod" {
 		patch["status"] = nil // the API server would keep status.qosClass, by which the kubelet places the cgroup
 	}
-	e := Edit{Object: Object{APIVersion: o.APIVersion, Kind: o.Kind, Namespace: o.Namespace, Name: name}, Type: TypeCreate, CopyOf: o.Name, Patch: encode(patch)}
+	e := Edit{APIVersion: o.APIVersion, Kind: o.Kind, Namespace: o.Namespace, Name: name, Type: TypeCreate, CopyOf: o.Name, Patch: encode(patch)}
 	return Get(o).Pipe("kubectl", "patch", "--local", "-f", "-", "-o", "yaml", "-p", string(e.Patch)).Pipe("kubectl", "create", "-f", "-").Making(Modifies, e)
 }

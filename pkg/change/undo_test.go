@@ -48,7 +48,7 @@ func someDeployment(t *rapid.T) *appsv1.Deployment {
 			Resources: corev1.ResourceRequirements{Requests: someAmounts(t), Limits: someAmounts(t)}})
 	}
 	if rapid.Bool().Draw(t, "volume") {
-		spec.Volumes = []corev1.Volume{{Name: "tmp", VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{Medium: corev1.StorageMediumMemory}}}}
+		spec.Volumes = []corev1.Volume{{Name: "tmp", EmptyDir: &corev1.EmptyDirVolumeSource{Medium: corev1.StorageMediumMemory}}}
 	}
 	return d
 }

@@ -38,7 +38,7 @@ type planOptions struct {
 
 // NewCmdPlan returns the plan command, which simulates consolidation and lists the changes that free nodes.
 func NewCmdPlan(streams genericiooptions.IOStreams) *cobra.Command {
-	o := &planOptions{explainOptions: explainOptions{IOStreams: streams}}
+	o := &planOptions{IOStreams: streams}
 	o.cluster = &clusterOptions{}
 	cmd := &cobra.Command{
 		Use:   "plan [NODEPOOL... | nodepool/NODEPOOL...]",

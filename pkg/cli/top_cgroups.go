@@ -33,7 +33,7 @@ type topCgroupsOptions struct {
 }
 
 func newCmdTopCgroups(streams genericiooptions.IOStreams) *cobra.Command {
-	o := &topCgroupsOptions{topOptions: topOptions{IOStreams: streams}}
+	o := &topCgroupsOptions{IOStreams: streams}
 	o.cluster = &clusterOptions{}
 	cmd := &cobra.Command{
 		Use:     "cgroups (NODE | pod/NAME)",

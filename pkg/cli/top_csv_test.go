@@ -44,7 +44,7 @@ func TestTopCSVHasOneHeader(t *testing.T) {
 			t.Errorf("%s without rows:\n%s\nwith them:\n%s", table, empty, full)
 		}
 	}
-	out, _, err := watched(t, &topOptions{outputOptions: outputOptions{output: formatCSV}}, t.Context(), reading(t, 1), reading(t, 2))
+	out, _, err := watched(t, &topOptions{output: formatCSV}, t.Context(), reading(t, 1), reading(t, 2))
 	if err != nil || len(recordsOfCSV(t, out)) < 3 || strings.Count(out, "namespace,") != 1 {
 		t.Errorf("--watch: %v\n%s", err, out)
 	}

@@ -73,8 +73,8 @@ func (o *topAccountOptions) review(cmd *cobra.Command, of top.Options) error {
 		o.cluster.timeout = reviewTimeout
 	}
 	r := &reviewOptions{
-		explainOptions: explainOptions{sourceOptions: o.sourceOptions, outputOptions: o.outputOptions, IOStreams: o.IOStreams, karpenter: o.karpenter},
-		history:        &o.history,
+		sourceOptions: o.sourceOptions, outputOptions: o.outputOptions, IOStreams: o.IOStreams, karpenter: o.karpenter,
+		history: &o.history,
 		of: diagnose.ReviewOptions{Namespace: of.Namespace, Kind: of.Kind, Names: of.Names, Labels: o.labels, SortBy: o.sortBy, Since: o.history.since, Until: o.history.until,
 			HistoryFlags: nonEmptyFlags("--since", o.history.sinceFlag, "--until", o.history.untilFlag)},
 	}

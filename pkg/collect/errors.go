@@ -36,7 +36,7 @@ func FailedRead(path, request string, err error) snapshot.FailedRead {
 // request, unless the data does not exist or a policy makes it unavailable.
 func newFailedRead(path string, err error, permission string) snapshot.FailedRead {
 	apiclient.Account(err)
-	failedRead := snapshot.FailedRead{Gap: snapshot.Gap{Path: path}}
+	failedRead := snapshot.FailedRead{Path: path}
 	failedRead.Reason, failedRead.Detail = apiclient.ReasonOf(err, permission)
 	unavailable := failedRead.Reason == snapshot.ReasonNotFound || failedRead.Reason == snapshot.ReasonRefused || errors.Is(err, errNoSeries)
 	if !unavailable {

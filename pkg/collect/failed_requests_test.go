@@ -71,7 +71,7 @@ func TestPermissionOfARequest(t *testing.T) {
 }
 
 func TestTrimmedPodKeepsOnlyItsResizes(t *testing.T) {
-	data, err := podBeside(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{ManagedFields: []metav1.ManagedFieldsEntry{{Manager: "kubelet"}, {Subresource: "resize"}}}})
+	data, err := podBeside(&corev1.Pod{ManagedFields: []metav1.ManagedFieldsEntry{{Manager: "kubelet"}, {Subresource: "resize"}}})
 	mustSucceed(t, err)
 	var pod corev1.Pod
 	mustSucceed(t, json.Unmarshal(data, &pod))

@@ -95,7 +95,7 @@ func (c *collector) queryAndStoreHistory(ctx context.Context, h *History, query 
 	}
 	if err != nil {
 		reason, detail := apiclient.ReasonOf(err, "")
-		c.builder.FailedRead(snapshot.FailedRead{Gap: snapshot.Gap{Path: prometheus.Folder, Reason: reason, Detail: detail}, Request: h.requestName()})
+		c.builder.FailedRead(snapshot.FailedRead{Path: prometheus.Folder, Reason: reason, Detail: detail, Request: h.requestName()})
 		h.notifyLost("History is unavailable: " + cmp.Or(detail, string(reason)))
 		return
 	}
@@ -119,7 +119,7 @@ func (c *collector) storeHistoryAnswers(h *History, answers history.Answers) {
 	}
 	for name, err := range answers.Failed {
 		reason, detail := apiclient.ReasonOf(err, "")
-		c.builder.FailedRead(snapshot.FailedRead{Gap: snapshot.Gap{Path: folder + "/" + name, Reason: reason, Detail: detail}, Request: h.requestName()})
+		c.builder.FailedRead(snapshot.FailedRead{Path: folder + "/" + name, Reason: reason, Detail: detail, Request: h.requestName()})
 	}
 }
 

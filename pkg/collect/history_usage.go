@@ -62,7 +62,7 @@ func (c *collector) collectUsage(ctx context.Context, h *History, now time.Time,
 	}
 	reason, detail := apiclient.ReasonOf(err, "")
 	if isAskedFor := h.Since > 0 || h.Server != nil; isAskedFor {
-		c.builder.FailedRead(snapshot.FailedRead{Gap: snapshot.Gap{Path: usage.File, Reason: reason, Detail: detail}, Request: h.requestName()})
+		c.builder.FailedRead(snapshot.FailedRead{Path: usage.File, Reason: reason, Detail: detail, Request: h.requestName()})
 		h.notifyLost("History is unavailable: " + cmp.Or(detail, string(reason)))
 	} else if reason != snapshot.ReasonTimeout { // a cluster may have no Prometheus, so this is no failed read
 		c.builder.Gap(snapshot.Gap{Path: usage.File, Reason: snapshot.ReasonNotCollected, Detail: detail})
@@ -79,7 +79,7 @@ func (c *collector) storeUsage(h *History, record *usage.History) error {
 	unread := slices.DeleteFunc(slices.Clone(record.Workloads), func(w usage.Workload) bool { return w.Unread == "" })
 	if len(unread) > 0 {
 		detail := fmt.Sprintf("incomplete for %d of %d workloads: %s", len(unread), len(record.Workloads), unread[0].Unread)
-		c.builder.FailedRead(snapshot.FailedRead{Gap: snapshot.Gap{Path: usage.Folder, Reason: snapshot.ReasonUnreadable, Detail: detail}, Request: h.requestName()})
+		c.builder.FailedRead(snapshot.FailedRead{Path: usage.Folder, Reason: snapshot.ReasonUnreadable, Detail: detail, Request: h.requestName()})
 	}
 	data, err := json.Marshal(record)
 	if err != nil {

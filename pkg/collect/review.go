@@ -150,7 +150,7 @@ func (c *collector) readSourcesOfTemplates(ctx context.Context, scope *Review, w
 				c.readManagers(ctx, &object.Metadata)
 			}
 			for _, template := range []corev1.PodTemplateSpec{object.Spec.Template, object.Spec.JobTemplate.Spec.Template} {
-				pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: object.Metadata.Namespace}, Spec: template.Spec}
+				pod := &corev1.Pod{Namespace: object.Metadata.Namespace, Spec: template.Spec}
 				c.readConfigMapsOf(ctx, pod, func(string) bool { return true })
 			}
 		}

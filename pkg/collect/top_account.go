@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
@@ -150,7 +149,7 @@ func listTopNodes(ctx context.Context, c *collector, query url.Values) (nodes []
 		if err := apiclient.ValidatePathSegments(node.Name); err != nil {
 			return err
 		}
-		nodes = append(nodes, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: node.Name, Labels: node.Labels}})
+		nodes = append(nodes, &corev1.Node{Name: node.Name, Labels: node.Labels})
 		return keepNode(c.store, &node)
 	})
 	if err == nil {

@@ -186,7 +186,7 @@ func TestShapeKeepsWhatProtectsAPod(t *testing.T) {
 	}
 	sent := want.DeepCopy()
 	sent.Annotations["secret"] = "hush"
-	sent.Spec.Volumes = append(sent.Spec.Volumes, corev1.Volume{Name: "token", VolumeSource: corev1.VolumeSource{Projected: &corev1.ProjectedVolumeSource{}}})
+	sent.Spec.Volumes = append(sent.Spec.Volumes, corev1.Volume{Name: "token", Projected: &corev1.ProjectedVolumeSource{}})
 	sent.Status.PodIP = "192.0.2.1"
 	message, _ := sent.Marshal()
 	listed, err := newPodShapes(TopRequest{OfOwners: true}).read(apiclient.ListItem{Data: message, Protobuf: true})

@@ -258,7 +258,7 @@ func (t *podTable) dropFullPods() {
 
 // slimPod returns a copy of a pod with only the fields that a usage table needs.
 func slimPod(pod *corev1.Pod) *corev1.Pod {
-	slim := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name, UID: pod.UID}}
+	slim := &corev1.Pod{Namespace: pod.Namespace, Name: pod.Name, UID: pod.UID}
 	for _, key := range []string{corev1.MirrorPodAnnotationKey, "kubernetes.io/config.hash"} {
 		if v, ok := pod.Annotations[key]; ok {
 			metav1.SetMetaDataAnnotation(&slim.ObjectMeta, key, v)

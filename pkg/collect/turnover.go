@@ -99,7 +99,7 @@ func (c *collector) readControllerHistory(ctx context.Context, want Request, met
 		c.builder.Gap(snapshot.Gap{Path: metrics.indexFile, Reason: snapshot.ReasonNotFound, Detail: err.Error()})
 	case err != nil:
 		reason, detail := apiclient.ReasonOf(err, "")
-		c.builder.FailedRead(snapshot.FailedRead{Gap: snapshot.Gap{Path: metrics.indexFile, Reason: reason, Detail: detail}, Request: h.requestName()})
+		c.builder.FailedRead(snapshot.FailedRead{Path: metrics.indexFile, Reason: reason, Detail: detail, Request: h.requestName()})
 		if announce {
 			h.notifyLost("History is unavailable: " + cmp.Or(detail, string(reason)))
 		}

@@ -47,7 +47,7 @@ func finalizePodFixes(pod *facts.Pod, findings []check.Finding) {
 // wayBack returns the rule that adds the way back to the finalized fixes of a pod. seenWell is nil without a watch.
 func wayBack(pod *facts.Pod, seenWell map[string]int) revert.WayBack {
 	deliver := func(subject report.Subject, r check.Remedy) check.Remedy {
-		findings := []check.Finding{{Finding: report.Finding{Subject: subject}, Remedies: []check.Remedy{r}}}
+		findings := []check.Finding{{Subject: subject, Remedies: []check.Remedy{r}}}
 		finalizeFixes(pod.Snap, findings)
 		return findings[0].Remedies[len(findings[0].Remedies)-1] // an obstacle comes before it
 	}

@@ -354,7 +354,7 @@ func failedDryRuns(s *snapshot.Snapshot, r report.Report) (reads []snapshot.Fail
 	for _, result := range dryrun.Decode(data) {
 		if result.Verdict == dryrun.Failed && result.Object.Namespace == r.Metadata.Namespace {
 			reads = append(reads, snapshot.FailedRead{
-				Gap:     snapshot.Gap{Path: dryrun.File, Reason: snapshot.ReasonUnreadable, Detail: result.Message},
+				Path: dryrun.File, Reason: snapshot.ReasonUnreadable, Detail: result.Message,
 				Request: "check the fix of " + result.Object.Kind + " " + result.Object.Name + " by dry run",
 			})
 		}

@@ -12,7 +12,7 @@ import (
 // Without the NodePools, nothing bounds the new limit of a pod on a node that Karpenter launched.
 func TestOnlyAPodWithAFixDependsOnNodePools(t *testing.T) {
 	t.Parallel()
-	failed := snapshot.FailedRead{Gap: snapshot.Gap{Path: "cluster/nodepools.karpenter.sh.json", Reason: snapshot.ReasonUnreadable}}
+	failed := snapshot.FailedRead{Path: "cluster/nodepools.karpenter.sh.json", Reason: snapshot.ReasonUnreadable}
 	killed := report.Finding{Severity: report.Critical, Remedies: []report.Remedy{{Check: &report.Check{Outcome: report.Admissible}}}}
 	for want, findings := range map[bool][]report.Finding{true: {killed}, false: {{Severity: report.Info}}} {
 		if got := readDependenciesOf(report.Report{Kind: report.PodReport, Metadata: report.Metadata{Node: "n1"}, Findings: findings}).includes(failed); got != want {

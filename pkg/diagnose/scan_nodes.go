@@ -5,7 +5,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
@@ -98,7 +97,7 @@ func (s *scanner) scanNodes() {
 		for _, name := range read {
 			s.out.Nodes.Total++
 			s.out.Nodes.Measured++
-			s.scanNode(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}})
+			s.scanNode(&corev1.Node{Name: name})
 		}
 	}
 }

@@ -109,7 +109,7 @@ func TestScanOfRecordings(t *testing.T) {
 func clusterOf(t *testing.T, pods ...corev1.Pod) *snapshot.Snapshot {
 	b := &bundletest.Bundle{T: t, Files: map[string]string{"bundle.json": `{"formatVersion":1,"capturedAt":"2026-07-14T09:00:00Z"}`}, Pods: pods, Events: []corev1.Event{}}
 	for _, name := range []string{"n1", "n2", "dead"} {
-		node := corev1.Node{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Node"}, ObjectMeta: metav1.ObjectMeta{Name: name}}
+		node := corev1.Node{APIVersion: "v1", Kind: "Node", Name: name}
 		ready := corev1.NodeCondition{Type: corev1.NodeReady, Status: corev1.ConditionTrue, LastTransitionTime: before(time.Hour), LastHeartbeatTime: before(time.Minute)}
 		if name == "dead" {
 			ready.Status = corev1.ConditionUnknown
@@ -130,9 +130,9 @@ func before(d time.Duration) metav1.Time {
 func podOf(set string, i int, node string, edit func(*corev1.Pod)) corev1.Pod {
 	isController := true
 	start := before(48 * time.Hour)
-	p := corev1.Pod{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Pod"}, ObjectMeta: metav1.ObjectMeta{
+	p := corev1.Pod{APIVersion: "v1", Kind: "Pod",
 		Namespace: "shop", Name: fmt.Sprintf("%s-%d", set, i), UID: types.UID(fmt.Sprintf("u-%s-%d", set, i)), CreationTimestamp: start, Labels: map[string]string{"team": set},
-		OwnerReferences: []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "StatefulSet", Name: set, Controller: &isController}}}}
+		OwnerReferences: []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "StatefulSet", Name: set, Controller: &isController}}}
 	p.Spec.NodeName = node
 	p.Spec.Containers = []corev1.Container{{Name: "app", Image: "registry.example/" + set + ":1"}}
 	p.Status = corev1.PodStatus{Phase: corev1.PodRunning, StartTime: &start, Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue, LastTransitionTime: before(time.Hour)}},

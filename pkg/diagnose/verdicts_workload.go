@@ -31,19 +31,20 @@ func workloadCauseKey(r report.Report) string {
 	if !needsAction || (!aboutSize && !aboutExit && !aboutPod) {
 		return ""
 	}
-	key := fmt.Sprintf("%q %q %q %q", r.Workload, diagnosis.SharedCauseOf(lead), lead.Subject.Container, r.Answer.Action)
+	var key strings.Builder
+	fmt.Fprintf(&key, "%q %q %q %q", r.Workload, diagnosis.SharedCauseOf(lead), lead.Subject.Container, r.Answer.Action)
 	if !aboutSize && !aboutExit { // its fix can be for one node
-		key += fixKey(r)
+		key.WriteString(fixKey(r))
 	}
 	if movesPods := lead.Code.Group() == report.GroupPlacement && fixKey(r) == ""; movesPods {
-		key += r.Answer.Fix.Command
+		key.WriteString(r.Answer.Fix.Command)
 	}
 	for _, f := range r.Findings {
 		if container := f.Subject.Container; f.Severity != report.Info && container != "" && container != lead.Subject.Container {
-			key += fmt.Sprintf(" %q %q", f.Code, container)
+			fmt.Fprintf(&key, " %q %q", f.Code, container)
 		}
 	}
-	return key
+	return key.String()
 }
 
 // newSizes returns the requests and limits that a report's fix gives a workload, memory first. A removed limit is infinite.

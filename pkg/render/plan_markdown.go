@@ -23,13 +23,15 @@ func writeMarkdownTable(b *strings.Builder, t table) {
 	if len(t.rows) == 0 {
 		return
 	}
-	head := "\n|"
-	rule := "|"
+	var head strings.Builder
+	head.WriteString("\n|")
+	var rule strings.Builder
+	rule.WriteString("|")
 	for _, c := range t.columns {
-		head += " " + c.head + " |"
-		rule += map[bool]string{false: "---|", true: "--:|"}[c.figure]
+		head.WriteString(" " + c.head + " |")
+		rule.WriteString(map[bool]string{false: "---|", true: "--:|"}[c.figure])
 	}
-	b.WriteString(head + "\n" + rule + "\n")
+	b.WriteString(head.String() + "\n" + rule.String() + "\n")
 	for _, row := range t.rows {
 		b.WriteString("|")
 		for i := range t.columns {

@@ -92,7 +92,7 @@ func ReviewMarkdown(w io.Writer, r report.Report) error {
 func ReviewCSV(w io.Writer, review *report.Review, headers bool) error {
 	rows := review.Rows
 	if review.Cost != nil {
-		rows = append(slices.Clip(rows), report.ReviewRow{Name: compose.UnrequestedName, OwnerCost: report.OwnerCost{HourlyCost: &review.Cost.Unrequested}})
+		rows = append(slices.Clip(rows), report.ReviewRow{Name: compose.UnrequestedName, HourlyCost: &review.Cost.Unrequested})
 	}
 	return writeCSV(w, rows, headers, func(line *csvRow, row *report.ReviewRow) {
 		line.addText("namespace", row.Namespace)

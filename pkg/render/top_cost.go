@@ -60,8 +60,8 @@ func withUnrequested(rows []report.TopOwner, cost *report.NodesCost) []report.To
 	if cost == nil {
 		return rows
 	}
-	unrequested := report.TopOwner{Name: compose.UnrequestedName, OwnerCost: report.OwnerCost{HourlyCost: &cost.Unrequested}}
-	unrequested.AtLeast = cost.UnpricedNodes > 0
+	unrequested := report.TopOwner{Name: compose.UnrequestedName, HourlyCost: &cost.Unrequested,
+		AtLeast: cost.UnpricedNodes > 0}
 	return append(slices.Clip(rows), unrequested)
 }
 

@@ -92,7 +92,7 @@ type tableBuilder[R any] struct {
 }
 
 func newTableBuilder[R any](rows []R) *tableBuilder[R] {
-	return &tableBuilder[R]{table: table{rows: make([][]string, len(rows))}, of: rows}
+	return &tableBuilder[R]{rows: make([][]string, len(rows)), of: rows}
 }
 
 func (b *tableBuilder[R]) addColumn(c column, cellOf func(*R) string) {

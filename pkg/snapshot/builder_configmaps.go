@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/input/objectstream"
@@ -109,10 +108,10 @@ func (s *savedConfigMaps) reduceFor(pod *corev1.Pod, used map[types.NamespacedNa
 
 func reducedConfigMap(whole program.ConfigMap) *corev1.ConfigMap {
 	reduced := &corev1.ConfigMap{
-		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "ConfigMap"},
-		ObjectMeta: metav1.ObjectMeta{Namespace: whole.Metadata.Namespace, Name: whole.Metadata.Name},
-		Immutable:  &whole.Immutable,
-		Data:       map[string]string{},
+		APIVersion: "v1", Kind: "ConfigMap",
+		Namespace: whole.Metadata.Namespace, Name: whole.Metadata.Name,
+		Immutable: &whole.Immutable,
+		Data:      map[string]string{},
 	}
 	for key, value := range whole.Data {
 		if settings, ok := program.ReduceEntry(key, value); ok {

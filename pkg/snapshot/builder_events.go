@@ -63,5 +63,5 @@ func (l *builtList) dropOldestEvents(count int) {
 
 func (a eventAges) failedRead(path string) FailedRead {
 	detail := fmt.Sprintf("the input has more than the limit of %d; save only the events of one namespace, or only warnings", maxListItems)
-	return FailedRead{Gap: Gap{Path: path, Reason: ReasonTooLarge, Detail: detail}, Request: fmt.Sprintf("read the %d oldest events", a.dropped)}
+	return FailedRead{Path: path, Reason: ReasonTooLarge, Detail: detail, Request: fmt.Sprintf("read the %d oldest events", a.dropped)}
 }

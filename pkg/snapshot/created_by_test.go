@@ -20,7 +20,7 @@ func TestOwnedPods(t *testing.T) {
 		{"no JSON", `{"reference":`, nil, ""},
 		{"no reference", `{}`, nil, ""},
 	} {
-		pod := corev1.Pod{ObjectMeta: metav1.ObjectMeta{Annotations: map[string]string{createdByAnnotation: c.annotation}, OwnerReferences: c.owners}}
+		pod := corev1.Pod{Annotations: map[string]string{createdByAnnotation: c.annotation}, OwnerReferences: c.owners}
 		setDefaults(&pod)
 		got := ""
 		for _, o := range pod.OwnerReferences {

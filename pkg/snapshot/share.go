@@ -111,7 +111,7 @@ func hasUnexportedFields(t reflect.Type) bool {
 func estimateMapBytes(v reflect.Value) int64 {
 	const leastSlots = 8
 	size := int64(max(v.Len(), leastSlots)) * int64(v.Type().Key().Size()+v.Type().Elem().Size())
-	if texts, ok := v.Interface().(map[string]string); ok {
+	if texts, ok := reflect.TypeAssert[map[string]string](v); ok {
 		for key, value := range texts {
 			size += int64(len(key) + len(value))
 		}

@@ -131,10 +131,9 @@ func PodsOfWorkload(item []byte) (pods []corev1.Pod, err error) {
 	}
 	name := cmp.Or(o.Metadata.Name, o.Metadata.GenerateName, fragment.Unknown)
 	for _, template := range templates {
-		pod := corev1.Pod{Spec: template.Spec, ObjectMeta: metav1.ObjectMeta{
+		pod := corev1.Pod{Spec: template.Spec,
 			Name: name, Namespace: o.Metadata.Namespace, Labels: template.Labels, Annotations: template.Annotations,
-			OwnerReferences: []metav1.OwnerReference{{APIVersion: o.APIVersion, Kind: o.Kind, Name: name, Controller: new(true)}},
-		}}
+			OwnerReferences: []metav1.OwnerReference{{APIVersion: o.APIVersion, Kind: o.Kind, Name: name, Controller: new(true)}}}
 		setDefaultRequests(&pod)
 		pods = append(pods, pod)
 	}

@@ -14,7 +14,7 @@ func TestCensus(t *testing.T) {
 	at := time.Date(2026, 7, 14, 9, 0, 0, 0, time.UTC)
 	isController := true
 	pod := func(set string, i int, status corev1.PodStatus) *corev1.Pod {
-		p := &corev1.Pod{Status: status, ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: fmt.Sprintf("%s-%d", set, i)}}
+		p := &corev1.Pod{Status: status, Namespace: "shop", Name: fmt.Sprintf("%s-%d", set, i)}
 		p.OwnerReferences = []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "StatefulSet", Name: set, Controller: &isController}}
 		return p
 	}
@@ -54,7 +54,7 @@ func TestCensusKeepsCompletedPodThatLostAProcess(t *testing.T) {
 	isController := true
 	var c Census
 	for i, end := range []corev1.ContainerStateTerminated{{Reason: "Completed"}, {Reason: "OOMKilled"}, {Reason: "Error", ExitCode: 1}} {
-		p := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: fmt.Sprint("nightly-", i)}}
+		p := &corev1.Pod{Namespace: "shop", Name: fmt.Sprint("nightly-", i)}
 		p.OwnerReferences = []metav1.OwnerReference{{APIVersion: "batch/v1", Kind: "Job", Name: "nightly", Controller: &isController}}
 		p.Status = corev1.PodStatus{Phase: corev1.PodSucceeded, ContainerStatuses: []corev1.ContainerStatus{{State: corev1.ContainerState{Terminated: &end}}}}
 		if end.ExitCode != 0 {
@@ -79,7 +79,7 @@ func TestCensusIsBounded(t *testing.T) {
 		if reason == "" {
 			status.Phase = corev1.PodPending
 		}
-		c.Count(&corev1.Pod{Status: status, ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: fmt.Sprintf("p-%05d", i)}})
+		c.Count(&corev1.Pod{Status: status, Namespace: "shop", Name: fmt.Sprintf("p-%05d", i)})
 	}
 	c.Close()
 	if len(c.Looks) != maxLooks || c.Left != 2*maxLooks || c.Looks[0].Judged[0] != "p-00001" {

@@ -63,7 +63,7 @@ func (c *cluster) writeBundle(folder string, killed *corev1.Pod) error {
 }
 
 func (w *worker) nodeObject(version string) *corev1.Node {
-	n := &corev1.Node{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Node"}, ObjectMeta: metav1.ObjectMeta{Name: w.name}}
+	n := &corev1.Node{APIVersion: "v1", Kind: "Node", Name: w.name}
 	n.Status.Capacity, n.Status.Allocatable = w.amounts()
 	n.Status.NodeInfo.KubeletVersion = version
 	n.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}
@@ -99,7 +99,7 @@ func numaFolder(id int) string { return fmt.Sprintf("/sys/devices/system/node/no
 
 func (a *app) deploymentObject() *appsv1.Deployment {
 	labels := map[string]string{"app": a.name}
-	d := &appsv1.Deployment{TypeMeta: metav1.TypeMeta{APIVersion: "apps/v1", Kind: deployment}, ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: a.name}}
+	d := &appsv1.Deployment{APIVersion: "apps/v1", Kind: deployment, Namespace: "default", Name: a.name}
 	d.Spec = appsv1.DeploymentSpec{Replicas: new(int32(1)), Selector: &metav1.LabelSelector{MatchLabels: labels},
 		Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: a.spec}}
 	d.Spec.Strategy.Type = appsv1.RollingUpdateDeploymentStrategyType

@@ -163,15 +163,15 @@ func (c *cluster) randomSpec(isSubject bool) corev1.PodSpec {
 	if len(w.devices) > 0 && random.IntN(2) == 0 {
 		limits[nic] = pick(random, "1", "1", "2")
 	}
-	pod := &scenario.Pod{Containers: []scenario.Container{{Name: "app", Resources: scenario.Resources{Limits: limits}}}}
-	helper := scenario.Container{Name: "helper", Resources: scenario.Resources{Limits: map[string]string{"cpu": pick(random, "500m", "2"), "memory": "128Mi"}}}
+	pod := &scenario.Pod{Containers: []scenario.Container{{Name: "app", Limits: limits}}}
+	helper := scenario.Container{Name: "helper", Limits: map[string]string{"cpu": pick(random, "500m", "2"), "memory": "128Mi"}}
 	unpin := isSubject && c.problem == unpinnedPod && w.node.Kubelet.CPUManagerPolicy == "static"
 	switch shape := random.IntN(8); {
 	case isSubject && c.problem == unsizedInit:
 		pod.InitContainers = []scenario.Container{{Name: "config"}}
 		if shape < 3 {
 			requests := map[string]string{"cpu": pick(random, "100m", "1"), "memory": pick(random, "64Mi", "3Gi")}
-			pod.InitContainers = append(pod.InitContainers, scenario.Container{Name: "migrate", Resources: scenario.Resources{Requests: requests}})
+			pod.InitContainers = append(pod.InitContainers, scenario.Container{Name: "migrate", Requests: requests})
 		}
 		if shape%3 == 0 {
 			pod.Containers = slices.Insert(pod.Containers, random.IntN(2), helper)

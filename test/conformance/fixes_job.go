@@ -5,7 +5,6 @@ import (
 
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
 // parallelJob returns the subject's Job, which runs all replicas at once.
@@ -14,7 +13,7 @@ func (c *cluster) parallelJob() *batchv1.Job {
 	wanted := int32(len(c.replicas()))
 	ready := int32(len(slices.DeleteFunc(c.replicas(), func(a *app) bool { return !a.isRunning() })))
 	return &batchv1.Job{
-		TypeMeta: metav1.TypeMeta{APIVersion: "batch/v1", Kind: job}, ObjectMeta: template.ObjectMeta,
+		APIVersion: "batch/v1", Kind: job, ObjectMeta: template.ObjectMeta,
 		Spec:   batchv1.JobSpec{Parallelism: &wanted, Completions: &wanted, Selector: template.Spec.Selector, Template: template.Spec.Template},
 		Status: batchv1.JobStatus{Active: ready, Ready: &ready, Failed: wanted - ready},
 	}

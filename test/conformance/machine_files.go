@@ -12,7 +12,6 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/test/scenario"
 )
@@ -94,7 +93,7 @@ func resourcesOf(pod *scenario.Pod) (all []scenario.Resources) {
 // writeFiles writes a scenario as a user would have it, and returns the arguments that name the files.
 func writeFiles(s *scenario.Scenario, folder string, extended bool) (args []string, err error) {
 	config, configErr := json.Marshal(configuration(s.Kubelet))
-	list := corev1.PodList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "PodList"}}
+	list := corev1.PodList{APIVersion: "v1", Kind: "PodList"}
 	for _, step := range s.Steps {
 		list.Items = append(list.Items, *newPod(step.Pod))
 	}

@@ -39,7 +39,7 @@ func crashedNode(t *testing.T, count, killsEach int) string {
 	now := time.Date(2026, 11, 10, 12, 0, 0, 0, time.UTC)
 	memory := corev1.ResourceList{corev1.ResourceMemory: resource.MustParse("128Mi")}
 	capacity := corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("64"), corev1.ResourceMemory: resource.MustParse("256Gi"), corev1.ResourcePods: resource.MustParse("1000")}
-	node := corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "node-a"}, Status: corev1.NodeStatus{
+	node := corev1.Node{Name: "node-a", Status: corev1.NodeStatus{
 		Capacity: capacity, Allocatable: capacity,
 		Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}},
 		NodeInfo:   corev1.NodeSystemInfo{KubeletVersion: "v1.34.1", ContainerRuntimeVersion: "containerd://2.1.4"},
@@ -66,11 +66,9 @@ func crashedNode(t *testing.T, count, killsEach int) string {
 		name := fmt.Sprintf("app-%d", i)
 		controller := true
 		pods = append(pods, corev1.Pod{
-			ObjectMeta: metav1.ObjectMeta{
-				Namespace: "shop", Name: name + "-0", UID: types.UID(uid), CreationTimestamp: metav1.NewTime(now.Add(-24 * time.Hour)),
-				OwnerReferences: []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "StatefulSet", Name: name, UID: types.UID(name), Controller: &controller}},
-			},
-			Spec: corev1.PodSpec{NodeName: node.Name, Containers: []corev1.Container{{Name: "app", Image: "example.com/app:1", Resources: corev1.ResourceRequirements{Requests: memory, Limits: memory}}}},
+			Namespace: "shop", Name: name + "-0", UID: types.UID(uid), CreationTimestamp: metav1.NewTime(now.Add(-24 * time.Hour)),
+			OwnerReferences: []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "StatefulSet", Name: name, UID: types.UID(name), Controller: &controller}},
+			Spec:            corev1.PodSpec{NodeName: node.Name, Containers: []corev1.Container{{Name: "app", Image: "example.com/app:1", Resources: corev1.ResourceRequirements{Requests: memory, Limits: memory}}}},
 			Status: corev1.PodStatus{Phase: corev1.PodRunning, QOSClass: corev1.PodQOSBurstable, ContainerStatuses: []corev1.ContainerStatus{{
 				Name: "app", ContainerID: "containerd://" + id, RestartCount: int32(killsEach - 1),
 				State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "CrashLoopBackOff"}},

@@ -34,7 +34,7 @@ func busyDeployment(t *testing.T, count int) string {
 	now := time.Date(2026, 11, 10, 12, 0, 0, 0, time.UTC)
 	var events []corev1.Event
 	record := func(at time.Time, kind, name, component, reason, message string) {
-		events = append(events, corev1.Event{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: fmt.Sprint(name, ".", len(events))},
+		events = append(events, corev1.Event{Namespace: "shop", Name: fmt.Sprint(name, ".", len(events)),
 			InvolvedObject: corev1.ObjectReference{Kind: kind, Namespace: "shop", Name: name, UID: types.UID(name)}, Source: corev1.EventSource{Component: component},
 			Reason: reason, Message: message, Count: 1, FirstTimestamp: metav1.NewTime(at), LastTimestamp: metav1.NewTime(at)})
 	}
@@ -59,13 +59,13 @@ func busyDeployment(t *testing.T, count int) string {
 	return writeBundle(t, map[string]any{
 		"bundle.json":         map[string]any{"formatVersion": 1, "capturedAt": now},
 		"cluster/events.json": corev1.EventList{Items: events},
-		"cluster/deployments.json": appsv1.DeploymentList{Items: []appsv1.Deployment{{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "web"},
-			TypeMeta: metav1.TypeMeta{APIVersion: "apps/v1", Kind: "Deployment"},
+		"cluster/deployments.json": appsv1.DeploymentList{Items: []appsv1.Deployment{{Namespace: "shop", Name: "web",
+			APIVersion: "apps/v1", Kind: "Deployment",
 			Spec: appsv1.DeploymentSpec{Selector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": "web"}},
 				Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: spec}}}}},
 		"cluster/pods.json": corev1.PodList{Items: []corev1.Pod{{Spec: spec, Status: corev1.PodStatus{Phase: corev1.PodRunning},
-			ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: set + "-zzzzz", UID: "present", Labels: labels, CreationTimestamp: metav1.NewTime(now.Add(-time.Minute)),
-				OwnerReferences: []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: set, UID: set, Controller: new(true)}}}}}},
+			Namespace: "shop", Name: set + "-zzzzz", UID: "present", Labels: labels, CreationTimestamp: metav1.NewTime(now.Add(-time.Minute)),
+			OwnerReferences: []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: set, UID: set, Controller: new(true)}}}}},
 	})
 }
 

@@ -133,7 +133,7 @@ func oversizedWorkload(namespace string, i int, node string) (appsv1.Deployment,
 			{MaxSkew: 1, TopologyKey: corev1.LabelTopologyZone, WhenUnsatisfiable: corev1.DoNotSchedule, LabelSelector: replicas},
 		}
 	}
-	template := corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: replicas.MatchLabels}, Spec: pod.Spec}
+	template := corev1.PodTemplateSpec{Labels: replicas.MatchLabels, Spec: pod.Spec}
 	template.Spec.NodeName = ""
 	return appsv1.Deployment{ObjectMeta: busyMeta(namespace, name, nil), Spec: appsv1.DeploymentSpec{Replicas: new(int32(1)), Selector: replicas, Template: template}}, pod
 }

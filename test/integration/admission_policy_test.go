@@ -24,7 +24,7 @@ func noError(t *testing.T, err error) {
 func addPolicy(t *testing.T, c *cluster, label, group, resources, expression string) {
 	t.Helper()
 	rule := registrationv1.RuleWithOperations{Operations: []registrationv1.OperationType{registrationv1.Create},
-		Rule: registrationv1.Rule{APIGroups: []string{group}, APIVersions: []string{"v1"}, Resources: strings.Split(resources, ",")}}
+		APIGroups: []string{group}, APIVersions: []string{"v1"}, Resources: strings.Split(resources, ",")}
 	if group != "" {
 		rule.Operations = append(rule.Operations, registrationv1.Update)
 	}
@@ -47,7 +47,7 @@ func withLabel(label string) *metav1.LabelSelector {
 // awaitDenial waits until the API server has loaded a policy that denies a memory limit.
 func awaitDenial(t *testing.T, c *cluster, namespace, limit string) {
 	t.Helper()
-	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "probe"}, Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "app", Image: "app.invalid/app",
+	pod := &corev1.Pod{Name: "probe", Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "app", Image: "app.invalid/app",
 		Resources: corev1.ResourceRequirements{Limits: corev1.ResourceList{"memory": resource.MustParse(limit)}}}}}}
 	noError(t, wait.PollUntilContextTimeout(t.Context(), 200*time.Millisecond, time.Minute, true, func(ctx context.Context) (bool, error) {
 		_, err := c.admin.CoreV1().Pods(namespace).Create(ctx, pod, metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}})

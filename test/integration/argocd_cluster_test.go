@@ -97,7 +97,7 @@ func (a *withArgoCD) startSpoke(t *testing.T, name string) *withArgoCD {
 	noError(t, err)
 	for cluster, server := range map[string]string{name: config.Host, name + "-dev": strings.Replace(config.Host, "127.0.0.1", "localhost", 1)} {
 		secret := &corev1.Secret{
-			ObjectMeta: metav1.ObjectMeta{Name: cluster, Labels: map[string]string{"argocd.argoproj.io/secret-type": "cluster", "scene": name}},
+			Name: cluster, Labels: map[string]string{"argocd.argoproj.io/secret-type": "cluster", "scene": name},
 			StringData: map[string]string{"name": cluster, "server": server, "config": string(access)},
 		}
 		_, err := a.admin.CoreV1().Secrets("argocd").Create(t.Context(), secret, metav1.CreateOptions{})

@@ -93,7 +93,7 @@ func TestIdleNodeOfAutoscaler(t *testing.T) {
 func (c *cluster) idleNode(ctx context.Context, t *testing.T, name, group string, marks map[string]string) {
 	t.Helper()
 	room := corev1.ResourceList{"cpu": resource.MustParse("4"), "memory": resource.MustParse("16Gi"), "pods": resource.MustParse("50")}
-	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Annotations: marks, Labels: map[string]string{"only": name, corev1.LabelHostname: name, corev1.LabelOSStable: "linux", "eks.amazonaws.com/nodegroup": group}}}
+	node := &corev1.Node{Name: name, Annotations: marks, Labels: map[string]string{"only": name, corev1.LabelHostname: name, corev1.LabelOSStable: "linux", "eks.amazonaws.com/nodegroup": group}}
 	node.Spec.ProviderID = "aws:///zone-a/" + name
 	node.Status = corev1.NodeStatus{Capacity: room, Allocatable: room, Conditions: nodeReady()}
 	if _, err := c.admin.CoreV1().Nodes().Create(ctx, node, metav1.CreateOptions{}); err != nil {
@@ -109,11 +109,11 @@ func (c *cluster) autoscaledPod(ctx context.Context, t *testing.T, node string, 
 		namespace = "shop"
 	}
 	labels := map[string]string{"idle": "yes", "app": node}
-	template := corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Name: node, Labels: labels, Annotations: p.annotations}}
+	template := corev1.PodTemplateSpec{Name: node, Labels: labels, Annotations: p.annotations}
 	template.Spec = corev1.PodSpec{NodeName: node, NodeSelector: p.selector, Containers: []corev1.Container{{Name: "app", Image: "app.invalid/app:1",
 		Resources: corev1.ResourceRequirements{Requests: corev1.ResourceList{"cpu": resource.MustParse("100m"), "memory": resource.MustParse("64Mi")}}}}}
 	if p.emptyDir {
-		template.Spec.Volumes = []corev1.Volume{{Name: "data", VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}}}}
+		template.Spec.Volumes = []corev1.Volume{{Name: "data", EmptyDir: &corev1.EmptyDirVolumeSource{}}}
 	}
 	later := context.WithoutCancel(ctx)
 	var err error
@@ -122,13 +122,13 @@ func (c *cluster) autoscaledPod(ctx context.Context, t *testing.T, node string, 
 		t.Cleanup(func() { _ = c.admin.CoreV1().Pods(namespace).Delete(later, node, metav1.DeleteOptions{}) })
 	} else {
 		one := int32(1)
-		set := &appsv1.ReplicaSet{ObjectMeta: metav1.ObjectMeta{Name: node}, Spec: appsv1.ReplicaSetSpec{Replicas: &one, Selector: &metav1.LabelSelector{MatchLabels: labels}, Template: template}}
+		set := &appsv1.ReplicaSet{Name: node, Spec: appsv1.ReplicaSetSpec{Replicas: &one, Selector: &metav1.LabelSelector{MatchLabels: labels}, Template: template}}
 		_, err = c.admin.AppsV1().ReplicaSets(namespace).Create(ctx, set, metav1.CreateOptions{})
 		t.Cleanup(func() { _ = c.admin.AppsV1().ReplicaSets(namespace).Delete(later, node, metav1.DeleteOptions{}) })
 	}
 	if err == nil && p.budget {
 		one := intstr.FromInt32(1)
-		budget := &policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Name: node}, Spec: policyv1.PodDisruptionBudgetSpec{MinAvailable: &one, Selector: &metav1.LabelSelector{MatchLabels: labels}}}
+		budget := &policyv1.PodDisruptionBudget{Name: node, Spec: policyv1.PodDisruptionBudgetSpec{MinAvailable: &one, Selector: &metav1.LabelSelector{MatchLabels: labels}}}
 		_, err = c.admin.PolicyV1().PodDisruptionBudgets(namespace).Create(ctx, budget, metav1.CreateOptions{})
 		t.Cleanup(func() {
 			_ = c.admin.PolicyV1().PodDisruptionBudgets(namespace).Delete(later, node, metav1.DeleteOptions{})
@@ -161,7 +161,7 @@ func (c *cluster) runAutoscaler(ctx context.Context, t *testing.T, node string, 
 	t.Helper()
 	const name = "cluster-autoscaler"
 	later := context.WithoutCancel(ctx)
-	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{"app": name}}, Spec: corev1.PodSpec{NodeName: node, Containers: []corev1.Container{{
+	pod := &corev1.Pod{Name: name, Labels: map[string]string{"app": name}, Spec: corev1.PodSpec{NodeName: node, Containers: []corev1.Container{{
 		Name: name, Image: "registry.invalid/autoscaling/cluster-autoscaler:v1.36.1", Command: []string{"./cluster-autoscaler", "--cloud-provider=aws"}}}}}
 	if _, err := c.admin.CoreV1().Pods("kube-system").Create(ctx, pod, metav1.CreateOptions{}); err != nil {
 		t.Fatal(err)
@@ -172,7 +172,7 @@ func (c *cluster) runAutoscaler(ctx context.Context, t *testing.T, node string, 
 	}
 	status := fmt.Sprintf("time: %s\nautoscalerStatus: Running\nclusterWide:\n  health: {status: Healthy, nodeCounts: {registered: {total: %d, ready: %d}}}\nnodeGroups:\n", time.Now().UTC().Format(time.RFC3339), workers+1, workers+1) +
 		group("workers", workers, 1) + group("fixed", 1, 1)
-	configMap := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: name + "-status"}, Data: map[string]string{"status": status}}
+	configMap := &corev1.ConfigMap{Name: name + "-status", Data: map[string]string{"status": status}}
 	if _, err := c.admin.CoreV1().ConfigMaps("kube-system").Create(ctx, configMap, metav1.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}

@@ -242,7 +242,7 @@ func (h *busyHour) drain() string {
 	h.setCordon(name, true)
 	pods := h.claim(blame{cause: "Drained"}, allPods, func(pod *corev1.Pod) bool { return pod.Spec.NodeName == name && pod.Labels["app"] != "logs" })
 	for _, pod := range pods {
-		_ = h.admin.CoreV1().Pods(h.namespace).EvictV1(h.t.Context(), &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Name: pod.Name},
+		_ = h.admin.CoreV1().Pods(h.namespace).EvictV1(h.t.Context(), &policyv1.Eviction{Name: pod.Name,
 			DeleteOptions: &metav1.DeleteOptions{Preconditions: &metav1.Preconditions{UID: &pod.UID}}}) // a controller may be faster
 	}
 	h.until("the drain", func() bool {

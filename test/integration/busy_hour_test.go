@@ -142,7 +142,7 @@ func (h *busyHour) create(w *busyWorkload) {
 			Spec: batchv1.CronJobSpec{Schedule: "* * * * *", ConcurrencyPolicy: batchv1.ReplaceConcurrent, JobTemplate: batchv1.JobTemplateSpec{Spec: job}}}, options))
 	}
 	if w.hasHPA {
-		h.must(h.admin.AutoscalingV2().HorizontalPodAutoscalers(h.namespace).Create(ctx, &autoscalingv2.HorizontalPodAutoscaler{ObjectMeta: metav1.ObjectMeta{Name: "scaler"},
+		h.must(h.admin.AutoscalingV2().HorizontalPodAutoscalers(h.namespace).Create(ctx, &autoscalingv2.HorizontalPodAutoscaler{Name: "scaler",
 			Spec: autoscalingv2.HorizontalPodAutoscalerSpec{MinReplicas: &w.replicas, MaxReplicas: w.replicas,
 				ScaleTargetRef: autoscalingv2.CrossVersionObjectReference{APIVersion: "apps/v1", Kind: w.kind, Name: w.name}}}, options))
 	}
@@ -162,7 +162,7 @@ func (h *busyHour) addNode() {
 	h.nodes[name] = &busyNode{}
 	h.mu.Unlock()
 	room := corev1.ResourceList{"cpu": resource.MustParse("8"), "memory": resource.MustParse("8Gi"), "pods": resource.MustParse("110")}
-	h.must(h.admin.CoreV1().Nodes().Create(h.t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{"removals": h.namespace, corev1.LabelHostname: name}},
+	h.must(h.admin.CoreV1().Nodes().Create(h.t.Context(), &corev1.Node{Name: name, Labels: map[string]string{"removals": h.namespace, corev1.LabelHostname: name},
 		Status: corev1.NodeStatus{Capacity: room, Allocatable: room}}, metav1.CreateOptions{}))
 }
 

@@ -54,7 +54,7 @@ func TestDebugPodPolicy(t *testing.T) {
 		noError(t, err)
 		defer func() { noError(t, pods.Delete(t.Context(), pod.Name, *metav1.NewDeleteOptions(0))) }()
 		debugged := pod.DeepCopy()
-		debugged.Spec.EphemeralContainers = []corev1.EphemeralContainer{{EphemeralContainerCommon: corev1.EphemeralContainerCommon{Name: "more", Image: nodepod.DefaultImage}}}
+		debugged.Spec.EphemeralContainers = []corev1.EphemeralContainer{{Name: "more", Image: nodepod.DefaultImage}}
 		_, err = pods.UpdateEphemeralContainers(t.Context(), pod.Name, debugged, metav1.UpdateOptions{})
 		noError(t, wantPolicyDenial(err))
 		otherPods["another image"](&pod.Spec)
@@ -64,9 +64,9 @@ func TestDebugPodPolicy(t *testing.T) {
 	t.Run("the role proves a cause", func(t *testing.T) {
 		user := live.userWith(t, roleOf(t, "read-only.yaml"))
 		_, err := live.admin.RbacV1().RoleBindings(policyNamespace).Create(t.Context(), &rbacv1.RoleBinding{
-			ObjectMeta: metav1.ObjectMeta{Name: policyName},
-			RoleRef:    rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "Role", Name: policyName},
-			Subjects:   []rbacv1.Subject{{APIGroup: rbacv1.GroupName, Kind: "User", Name: userName(t)}},
+			Name:     policyName,
+			RoleRef:  rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "Role", Name: policyName},
+			Subjects: []rbacv1.Subject{{APIGroup: rbacv1.GroupName, Kind: "User", Name: userName(t)}},
 		}, metav1.CreateOptions{})
 		noError(t, err)
 		client := live.as(t, userName(t))

@@ -90,13 +90,13 @@ func makeDRAObjects(t *testing.T, namespace string) {
 		}
 	}
 	capacity := corev1.ResourceList{"cpu": resource.MustParse("4"), "memory": resource.MustParse("4Gi"), "pods": resource.MustParse("10")}
-	made(core.Nodes().Delete)(core.Nodes().Create(ctx, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: draNode},
+	made(core.Nodes().Delete)(core.Nodes().Create(ctx, &corev1.Node{Name: draNode,
 		Spec:   corev1.NodeSpec{Taints: []corev1.Taint{{Key: "dra", Effect: corev1.TaintEffectNoSchedule}}},
 		Status: corev1.NodeStatus{Capacity: capacity, Allocatable: capacity}}, metav1.CreateOptions{}))
 	secret := resourcev1.DeviceConfiguration{Opaque: &resourcev1.OpaqueDeviceConfiguration{Driver: draDriver, Parameters: runtime.RawExtension{Raw: []byte(`{"token":"hush"}`)}}}
-	made(api.DeviceClasses().Delete)(api.DeviceClasses().Create(ctx, &resourcev1.DeviceClass{ObjectMeta: metav1.ObjectMeta{Name: draDriver},
+	made(api.DeviceClasses().Delete)(api.DeviceClasses().Create(ctx, &resourcev1.DeviceClass{Name: draDriver,
 		Spec: resourcev1.DeviceClassSpec{Config: []resourcev1.DeviceClassConfiguration{{DeviceConfiguration: secret}}}}, metav1.CreateOptions{}))
-	made(api.ResourceSlices().Delete)(api.ResourceSlices().Create(ctx, &resourcev1.ResourceSlice{ObjectMeta: metav1.ObjectMeta{Name: draNode}, Spec: resourcev1.ResourceSliceSpec{
+	made(api.ResourceSlices().Delete)(api.ResourceSlices().Create(ctx, &resourcev1.ResourceSlice{Name: draNode, Spec: resourcev1.ResourceSliceSpec{
 		Driver: draDriver, NodeName: new(draNode), Pool: resourcev1.ResourcePool{Name: draNode, Generation: 1, ResourceSliceCount: 1},
 		Devices: []resourcev1.Device{{Name: "gpu-0", Attributes: map[resourcev1.QualifiedName]resourcev1.DeviceAttribute{
 			"resource.kubernetes.io/numaNode": {IntValue: new(int64(1))}, "serial": {StringValue: new("hush")},
@@ -104,12 +104,12 @@ func makeDRAObjects(t *testing.T, namespace string) {
 	}}, metav1.CreateOptions{}))
 	claims := api.ResourceClaims(namespace)
 	pods := core.Pods(namespace)
-	made(claims.Delete)(claims.Create(ctx, &resourcev1.ResourceClaim{ObjectMeta: metav1.ObjectMeta{Name: "gpu"}, Spec: resourcev1.ResourceClaimSpec{Devices: resourcev1.DeviceClaim{
+	made(claims.Delete)(claims.Create(ctx, &resourcev1.ResourceClaim{Name: "gpu", Spec: resourcev1.ResourceClaimSpec{Devices: resourcev1.DeviceClaim{
 		Requests: []resourcev1.DeviceRequest{{Name: "gpu", Exactly: &resourcev1.ExactDeviceRequest{DeviceClassName: draDriver}}},
 		Config:   []resourcev1.DeviceClaimConfiguration{{DeviceConfiguration: secret}},
 	}}}, metav1.CreateOptions{}))
 	for _, p := range []struct{ name, claim, node string }{{"scheduled", "gpu", ""}, {"bound", "absent", draNode}} {
-		made(pods.Delete)(pods.Create(ctx, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: p.name}, Spec: corev1.PodSpec{
+		made(pods.Delete)(pods.Create(ctx, &corev1.Pod{Name: p.name, Spec: corev1.PodSpec{
 			NodeName: p.node, Tolerations: []corev1.Toleration{{Operator: corev1.TolerationOpExists}},
 			ResourceClaims: []corev1.PodResourceClaim{{Name: "gpu", ResourceClaimName: &p.claim}},
 			Containers:     []corev1.Container{{Name: "app", Image: "app.invalid/app:1", Resources: corev1.ResourceRequirements{Claims: []corev1.ResourceClaim{{Name: "gpu"}}}}},

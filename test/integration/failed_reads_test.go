@@ -193,21 +193,21 @@ func (s *still) addRejectedDeployment(t *testing.T, at time.Time) {
 	const namespace = "down"
 	ctx := t.Context()
 	app := map[string]string{"app": "api"}
-	_, err := s.admin.CoreV1().Namespaces().Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: namespace}}, metav1.CreateOptions{})
+	_, err := s.admin.CoreV1().Namespaces().Create(ctx, &corev1.Namespace{Name: namespace}, metav1.CreateOptions{})
 	noError(t, err)
 	selector := &metav1.LabelSelector{MatchLabels: app}
-	template := corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: app}, Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "app", Image: "app.invalid/app"}}}}
+	template := corev1.PodTemplateSpec{Labels: app, Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "app", Image: "app.invalid/app"}}}}
 	deployment, err := s.admin.AppsV1().Deployments(namespace).Create(ctx, &appsv1.Deployment{
-		ObjectMeta: metav1.ObjectMeta{Name: "api"}, Spec: appsv1.DeploymentSpec{Selector: selector, Template: template},
+		Name: "api", Spec: appsv1.DeploymentSpec{Selector: selector, Template: template},
 	}, metav1.CreateOptions{})
 	noError(t, err)
 	owner := metav1.NewControllerRef(deployment, appsv1.SchemeGroupVersion.WithKind("Deployment"))
 	set, err := s.admin.AppsV1().ReplicaSets(namespace).Create(ctx, &appsv1.ReplicaSet{
-		ObjectMeta: metav1.ObjectMeta{Name: "api-1", Labels: app, OwnerReferences: []metav1.OwnerReference{*owner}}, Spec: appsv1.ReplicaSetSpec{Selector: selector, Template: template},
+		Name: "api-1", Labels: app, OwnerReferences: []metav1.OwnerReference{*owner}, Spec: appsv1.ReplicaSetSpec{Selector: selector, Template: template},
 	}, metav1.CreateOptions{})
 	noError(t, err)
 	_, err = s.admin.CoreV1().Events(namespace).Create(ctx, &corev1.Event{
-		ObjectMeta: metav1.ObjectMeta{Name: "api-1.1"}, Type: corev1.EventTypeWarning, Reason: "FailedCreate", LastTimestamp: metav1.NewTime(at),
+		Name: "api-1.1", Type: corev1.EventTypeWarning, Reason: "FailedCreate", LastTimestamp: metav1.NewTime(at),
 		InvolvedObject: corev1.ObjectReference{APIVersion: "apps/v1", Kind: "ReplicaSet", Namespace: namespace, Name: set.Name, UID: set.UID},
 		Message:        `Error creating: pods "api-1-x" is forbidden: exceeded quota: team, requested: pods=1, used: pods=0, limited: pods=0`,
 	}, metav1.CreateOptions{})

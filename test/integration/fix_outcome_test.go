@@ -414,7 +414,7 @@ func (h *hungry) addPermanentNode(t *testing.T, name, namespace, memory string) 
 	t.Helper()
 	ctx := t.Context()
 	allocatable := corev1.ResourceList{"cpu": resource.MustParse("4"), "memory": resource.MustParse(memory), "pods": resource.MustParse("20")}
-	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{"for": namespace}},
+	node := &corev1.Node{Name: name, Labels: map[string]string{"for": namespace},
 		Status: corev1.NodeStatus{Capacity: allocatable, Allocatable: allocatable, Conditions: nodeReady(), NodeInfo: corev1.NodeSystemInfo{KubeletVersion: "v1.37.0"}}}
 	node, err := h.admin.CoreV1().Nodes().Create(ctx, node, metav1.CreateOptions{})
 	if err != nil {
@@ -433,7 +433,7 @@ func (h *hungry) addNeighbour(t *testing.T, node *corev1.Node, container corev1.
 	h.ensureNamespace(t.Context(), t, "neighbours")
 	container.Name = "app"
 	container.Image = "app.invalid/app"
-	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: node.Name}, Spec: corev1.PodSpec{NodeName: node.Name, Containers: []corev1.Container{container}}}
+	pod := &corev1.Pod{Name: node.Name, Spec: corev1.PodSpec{NodeName: node.Name, Containers: []corev1.Container{container}}}
 	if _, err := h.admin.CoreV1().Pods("neighbours").Create(t.Context(), pod, metav1.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}

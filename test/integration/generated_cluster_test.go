@@ -54,7 +54,7 @@ func startGuarded(t *testing.T) *guarded {
 	p, err := plane.StartStill(starting, programs)
 	noError(t, err)
 	t.Cleanup(p.Stop)
-	g := &guarded{cluster: cluster{Plane: p, plugin: live.plugin}}
+	g := &guarded{Plane: p, plugin: live.plugin}
 	g.admin, err = g.client("admin", "system:masters")
 	noError(t, err)
 	g.shell = g.terminalOf(t, "admin", "system:masters")
@@ -77,9 +77,9 @@ func startGuarded(t *testing.T) *guarded {
 
 func (g *guarded) addNamespace(t *testing.T, name string, labels map[string]string) {
 	t.Helper()
-	_, err := g.admin.CoreV1().Namespaces().Create(t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: labels}}, metav1.CreateOptions{})
+	_, err := g.admin.CoreV1().Namespaces().Create(t.Context(), &corev1.Namespace{Name: name, Labels: labels}, metav1.CreateOptions{})
 	noError(t, err)
-	_, err = g.admin.CoreV1().ServiceAccounts(name).Create(t.Context(), &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Name: "default"}}, metav1.CreateOptions{})
+	_, err = g.admin.CoreV1().ServiceAccounts(name).Create(t.Context(), &corev1.ServiceAccount{Name: "default"}, metav1.CreateOptions{})
 	noError(t, err)
 }
 
@@ -87,7 +87,7 @@ func (g *guarded) addNamespace(t *testing.T, name string, labels map[string]stri
 func (g *guarded) addNode(t *testing.T, name string) {
 	t.Helper()
 	size := corev1.ResourceList{"cpu": resource.MustParse("16"), "memory": resource.MustParse("64Gi"), "pods": resource.MustParse("110")}
-	_, err := g.admin.CoreV1().Nodes().Create(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name},
+	_, err := g.admin.CoreV1().Nodes().Create(t.Context(), &corev1.Node{Name: name,
 		Status: corev1.NodeStatus{Capacity: size, Allocatable: size, Conditions: nodeReady(), NodeInfo: corev1.NodeSystemInfo{KubeletVersion: "v1.37.0", OperatingSystem: "linux"}}}, metav1.CreateOptions{})
 	noError(t, err)
 	_, err = g.admin.CoreV1().Nodes().Patch(t.Context(), name, "application/merge-patch+json", []byte(`{"spec":{"taints":null}}`), metav1.PatchOptions{})
@@ -99,12 +99,12 @@ func (g *guarded) addWebhook(t *testing.T) {
 	server := httptest.NewTLSServer(http.HandlerFunc(g.mutate))
 	t.Cleanup(server.Close)
 	_, err := g.admin.AdmissionregistrationV1().MutatingWebhookConfigurations().Create(t.Context(), &registrationv1.MutatingWebhookConfiguration{
-		ObjectMeta: metav1.ObjectMeta{Name: "sizer"},
+		Name: "sizer",
 		Webhooks: []registrationv1.MutatingWebhook{{
 			Name: "sizer.example.com", AdmissionReviewVersions: []string{"v1"}, SideEffects: new(registrationv1.SideEffectClassNone), TimeoutSeconds: ptr.To[int32](30),
 			ClientConfig: registrationv1.WebhookClientConfig{URL: &server.URL, CABundle: pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})},
 			Rules: []registrationv1.RuleWithOperations{{Operations: []registrationv1.OperationType{registrationv1.Create},
-				Rule: registrationv1.Rule{APIGroups: []string{""}, APIVersions: []string{"v1"}, Resources: []string{"pods"}}}},
+				APIGroups: []string{""}, APIVersions: []string{"v1"}, Resources: []string{"pods"}}},
 		}},
 	}, metav1.CreateOptions{})
 	noError(t, err)

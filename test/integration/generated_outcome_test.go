@@ -118,12 +118,12 @@ func (h *hungry) addBrokenWebhook(t *testing.T) {
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) }))
 	t.Cleanup(server.Close)
 	_, err := h.admin.AdmissionregistrationV1().ValidatingWebhookConfigurations().Create(t.Context(), &registrationv1.ValidatingWebhookConfiguration{
-		ObjectMeta: metav1.ObjectMeta{Name: webhookDown},
+		Name: webhookDown,
 		Webhooks: []registrationv1.ValidatingWebhook{{
 			Name: "broken.example.com", AdmissionReviewVersions: []string{"v1"}, SideEffects: new(registrationv1.SideEffectClassNone), NamespaceSelector: withLabel(webhookDown),
 			ClientConfig: registrationv1.WebhookClientConfig{URL: &server.URL, CABundle: pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})},
 			Rules: []registrationv1.RuleWithOperations{{Operations: []registrationv1.OperationType{registrationv1.Create},
-				Rule: registrationv1.Rule{APIGroups: []string{""}, APIVersions: []string{"v1"}, Resources: []string{"pods"}}}},
+				APIGroups: []string{""}, APIVersions: []string{"v1"}, Resources: []string{"pods"}}},
 		}},
 	}, metav1.CreateOptions{})
 	noError(t, err)
@@ -205,7 +205,7 @@ func (terminal terminal) installShared(t *testing.T, serving serving) {
 // awaitRefusal waits until admission, which reads from caches, refuses a pod.
 func (h *hungry) awaitRefusal(t *testing.T, namespace, account string) {
 	t.Helper()
-	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "probe", Labels: map[string]string{"app": "probe"}},
+	pod := &corev1.Pod{Name: "probe", Labels: map[string]string{"app": "probe"},
 		Spec: corev1.PodSpec{ServiceAccountName: account, Containers: []corev1.Container{{Name: "app", Image: "app.invalid/app"}}}}
 	noError(t, wait.PollUntilContextTimeout(t.Context(), 200*time.Millisecond, time.Minute, true, func(ctx context.Context) (bool, error) {
 		_, err := h.admin.CoreV1().Pods(namespace).Create(ctx, pod, metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}})

@@ -185,15 +185,15 @@ func (g *guarded) create(t *testing.T, generated *generated) {
 		if generated.limitRange == "max" {
 			item.Max = corev1.ResourceList{"memory": mebibytes(generated.bound + generated.limit), "cpu": resource.MustParse("600m")}
 		}
-		_, err := core.LimitRanges(ns).Create(ctx, &corev1.LimitRange{ObjectMeta: metav1.ObjectMeta{Name: "sizes"}, Spec: corev1.LimitRangeSpec{Limits: []corev1.LimitRangeItem{item}}}, metav1.CreateOptions{})
+		_, err := core.LimitRanges(ns).Create(ctx, &corev1.LimitRange{Name: "sizes", Spec: corev1.LimitRangeSpec{Limits: []corev1.LimitRangeItem{item}}}, metav1.CreateOptions{})
 		noError(t, err)
 	}
-	template := corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{"app": "web"}},
+	template := corev1.PodTemplateSpec{Labels: map[string]string{"app": "web"},
 		Spec: corev1.PodSpec{Containers: append([]corev1.Container{generated.container}, generated.others...), TerminationGracePeriodSeconds: ptr.To[int64](0)}}
 	if generated.problem == "configmap" {
-		_, err := core.ConfigMaps(ns).Create(ctx, &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "config"}, Data: map[string]string{"my.cnf": "innodb_buffer_pool_size=1G\n"}}, metav1.CreateOptions{})
+		_, err := core.ConfigMaps(ns).Create(ctx, &corev1.ConfigMap{Name: "config", Data: map[string]string{"my.cnf": "innodb_buffer_pool_size=1G\n"}}, metav1.CreateOptions{})
 		noError(t, err)
-		template.Spec.Volumes = []corev1.Volume{{Name: "config", VolumeSource: corev1.VolumeSource{ConfigMap: &corev1.ConfigMapVolumeSource{LocalObjectReference: corev1.LocalObjectReference{Name: "config"}}}}}
+		template.Spec.Volumes = []corev1.Volume{{Name: "config", ConfigMap: &corev1.ConfigMapVolumeSource{Name: "config"}}}
 	}
 	pod := g.createOwners(t, generated, template)
 	g.addNode(t, ns)
@@ -246,7 +246,7 @@ func (g *guarded) createOwners(t *testing.T, generated *generated, old corev1.Po
 	}
 	name := metav1.ObjectMeta{Name: "web"}
 	selector := &metav1.LabelSelector{MatchLabels: maps.Clone(old.Labels)}
-	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "web-0", Labels: maps.Clone(old.Labels)}, Spec: old.Spec}
+	pod := &corev1.Pod{Name: "web-0", Labels: maps.Clone(old.Labels), Spec: old.Spec}
 	ownedBy := func(owner metav1.Object, err error) func(group, kind string) []metav1.OwnerReference {
 		noError(t, err)
 		return func(group, kind string) []metav1.OwnerReference {
@@ -262,7 +262,7 @@ func (g *guarded) createOwners(t *testing.T, generated *generated, old corev1.Po
 		pod.Name = "web-5c8b7d9f66-x"
 		pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey] = "5c8b7d9f66"
 		old.Labels = pod.Labels
-		set := &appsv1.ReplicaSet{ObjectMeta: metav1.ObjectMeta{Name: "web-5c8b7d9f66", Labels: pod.Labels, OwnerReferences: ownedBy(apps.Deployments(ns).Create(ctx, d, options))("apps", generated.kind)},
+		set := &appsv1.ReplicaSet{Name: "web-5c8b7d9f66", Labels: pod.Labels, OwnerReferences: ownedBy(apps.Deployments(ns).Create(ctx, d, options))("apps", generated.kind),
 			Spec: appsv1.ReplicaSetSpec{Selector: &metav1.LabelSelector{MatchLabels: pod.Labels}, Template: old}}
 		pod.OwnerReferences = ownedBy(apps.ReplicaSets(ns).Create(ctx, set, options))("apps", "ReplicaSet")
 	case "StatefulSet":
@@ -318,7 +318,7 @@ func (g *guarded) chargeQuota(t *testing.T, generated *generated, used int64) {
 		if generated.requestQuota { // room for one more pod like the present one, and no more
 			hard[generated.quotaKey()] = mebibytes(2 * generated.podCharge)
 		}
-		q, err = quotas.Create(t.Context(), &corev1.ResourceQuota{ObjectMeta: metav1.ObjectMeta{Name: "team"}, Spec: corev1.ResourceQuotaSpec{Hard: hard}}, metav1.CreateOptions{})
+		q, err = quotas.Create(t.Context(), &corev1.ResourceQuota{Name: "team", Spec: corev1.ResourceQuotaSpec{Hard: hard}}, metav1.CreateOptions{})
 	}
 	noError(t, err)
 	q.Status = corev1.ResourceQuotaStatus{Hard: q.Spec.Hard, Used: corev1.ResourceList{generated.quotaKey(): mebibytes(used)}}
@@ -367,7 +367,7 @@ func (g *guarded) nextPod(ctx context.Context, generated *generated, copied stri
 	}
 	// Admission reads LimitRanges and quotas from a cache.
 	_ = wait.PollUntilContextTimeout(ctx, time.Second, 5*time.Second, true, func(context.Context) (bool, error) {
-		pod, err = g.admin.CoreV1().Pods(ns).Create(ctx, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "next", Labels: template.Labels}, Spec: template.Spec},
+		pod, err = g.admin.CoreV1().Pods(ns).Create(ctx, &corev1.Pod{Name: "next", Labels: template.Labels, Spec: template.Spec},
 			metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}})
 		return !apierrors.IsForbidden(err), nil
 	})

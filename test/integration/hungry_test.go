@@ -55,7 +55,7 @@ func startHungry(t *testing.T, parts ...string) *hungry {
 		t.Fatal(err)
 	}
 	t.Cleanup(p.Stop)
-	h := &hungry{cluster: cluster{Plane: p, plugin: live.plugin}}
+	h := &hungry{Plane: p, plugin: live.plugin}
 	h.admin, err = h.client("admin", "system:masters")
 	if err != nil {
 		t.Fatal(err)

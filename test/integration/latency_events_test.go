@@ -68,8 +68,8 @@ func storeUnrelatedEvents(t *testing.T, cluster *still, count int) {
 		pod := fmt.Sprintf("runner-%06d", i/len(lifetime))
 		step := lifetime[i%len(lifetime)]
 		event := &corev1.Event{
-			TypeMeta:       metav1.TypeMeta{APIVersion: "v1", Kind: "Event"},
-			ObjectMeta:     metav1.ObjectMeta{Namespace: incidentNamespace, Name: fmt.Sprintf("%s.%x", pod, i), UID: types.UID(strconv.Itoa(i)), CreationTimestamp: now},
+			APIVersion: "v1", Kind: "Event",
+			Namespace: incidentNamespace, Name: fmt.Sprintf("%s.%x", pod, i), UID: types.UID(strconv.Itoa(i)), CreationTimestamp: now,
 			InvolvedObject: corev1.ObjectReference{APIVersion: "v1", Kind: "Pod", Namespace: incidentNamespace, Name: pod, UID: types.UID(pod)},
 			Source:         corev1.EventSource{Component: step.component},
 			Type:           corev1.EventTypeNormal, Reason: step.reason, Message: strings.Replace(step.message, "POD", pod, 1),

@@ -26,9 +26,9 @@ func addCrashingDeployment(t *testing.T, cluster *still, replicas int32) (podNam
 	core := cluster.admin.CoreV1()
 	apps := cluster.admin.AppsV1()
 	create := metav1.CreateOptions{}
-	_, err := core.Namespaces().Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: incidentNamespace}}, create)
+	_, err := core.Namespaces().Create(ctx, &corev1.Namespace{Name: incidentNamespace}, create)
 	noError(t, err)
-	_, err = core.ServiceAccounts(incidentNamespace).Create(ctx, &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Name: "default"}}, create)
+	_, err = core.ServiceAccounts(incidentNamespace).Create(ctx, &corev1.ServiceAccount{Name: "default"}, create)
 	noError(t, err)
 	_, err = core.Nodes().Create(ctx, nodeWithoutKubelet(), create)
 	noError(t, err)
@@ -36,11 +36,11 @@ func addCrashingDeployment(t *testing.T, cluster *still, replicas int32) (podNam
 	labels := map[string]string{"app": "web", appsv1.DefaultDeploymentUniqueLabelKey: "78d4df98df"}
 	selector := &metav1.LabelSelector{MatchLabels: map[string]string{"app": "web"}}
 	memory := corev1.ResourceList{corev1.ResourceMemory: resource.MustParse("128Mi")}
-	template := corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: corev1.PodSpec{
+	template := corev1.PodTemplateSpec{Labels: labels, Spec: corev1.PodSpec{
 		Containers: []corev1.Container{{Name: "app", Image: "app.invalid/app", Resources: corev1.ResourceRequirements{Limits: memory}}},
 	}}
 	deployment, err := apps.Deployments(incidentNamespace).Create(ctx, &appsv1.Deployment{
-		ObjectMeta: metav1.ObjectMeta{Name: "web"}, Spec: appsv1.DeploymentSpec{Replicas: &replicas, Selector: selector, Template: template},
+		Name: "web", Spec: appsv1.DeploymentSpec{Replicas: &replicas, Selector: selector, Template: template},
 	}, create)
 	noError(t, err)
 	ownedBy := func(name string, owner metav1.Object, kind string) metav1.ObjectMeta {
@@ -68,7 +68,7 @@ func addCrashingDeployment(t *testing.T, cluster *still, replicas int32) (podNam
 // nodeWithoutKubelet returns a node without an address, so the API server rejects each request for its kubelet.
 func nodeWithoutKubelet() *corev1.Node {
 	capacity := corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("4"), corev1.ResourceMemory: resource.MustParse("16Gi"), corev1.ResourcePods: resource.MustParse("110")}
-	return &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: incidentNode}, Status: corev1.NodeStatus{
+	return &corev1.Node{Name: incidentNode, Status: corev1.NodeStatus{
 		Capacity:   capacity,
 		Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}},
 		NodeInfo:   corev1.NodeSystemInfo{KubeletVersion: "v1.37.2", OperatingSystem: "linux"},

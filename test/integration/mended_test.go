@@ -108,7 +108,7 @@ func TestDeploymentIsMended(t *testing.T) {
 func (c *cluster) leaky(ctx context.Context, t *testing.T) {
 	t.Helper()
 	set := map[string]string{"app": "leaky"}
-	made := &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Name: "leaky"}, Spec: appsv1.DeploymentSpec{
+	made := &appsv1.Deployment{Name: "leaky", Spec: appsv1.DeploymentSpec{
 		Selector: &metav1.LabelSelector{MatchLabels: set},
 		Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: set}, Spec: corev1.PodSpec{NodeSelector: map[string]string{"works": "yes"},
 			Containers: []corev1.Container{{Name: "app", Image: "app.invalid/app:1", Resources: corev1.ResourceRequirements{

@@ -86,7 +86,7 @@ func TestNodePodLimitRange(t *testing.T) {
 	} {
 		c.item.Type = corev1.LimitTypeContainer
 		live.namespace(t, metav1.ObjectMeta{Name: namespace})
-		object := &corev1.LimitRange{ObjectMeta: metav1.ObjectMeta{Name: "all"}, Spec: corev1.LimitRangeSpec{Limits: []corev1.LimitRangeItem{c.item}}}
+		object := &corev1.LimitRange{Name: "all", Spec: corev1.LimitRangeSpec{Limits: []corev1.LimitRangeItem{c.item}}}
 		if _, err := live.admin.CoreV1().LimitRanges(namespace).Create(t.Context(), object, metav1.CreateOptions{}); err != nil {
 			t.Fatal(err)
 		}
@@ -118,11 +118,11 @@ func TestVia(t *testing.T) {
 	})
 	live.namespace(t, metav1.ObjectMeta{Name: namespace})
 	set := map[string]string{"app": "agent"}
-	agent := &appsv1.DaemonSet{ObjectMeta: metav1.ObjectMeta{Name: "agent"}, Spec: appsv1.DaemonSetSpec{
+	agent := &appsv1.DaemonSet{Name: "agent", Spec: appsv1.DaemonSetSpec{
 		Selector: &metav1.LabelSelector{MatchLabels: set},
 		Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: set}, Spec: corev1.PodSpec{
 			NodeSelector: map[string]string{corev1.LabelHostname: name},
-			Volumes:      []corev1.Volume{{Name: "root", VolumeSource: corev1.VolumeSource{HostPath: &corev1.HostPathVolumeSource{Path: "/"}}}},
+			Volumes:      []corev1.Volume{{Name: "root", HostPath: &corev1.HostPathVolumeSource{Path: "/"}}},
 			Containers:   []corev1.Container{{Name: "agent", Image: "agent:1", VolumeMounts: []corev1.VolumeMount{{Name: "root", MountPath: "/host"}}}},
 		}},
 	}}

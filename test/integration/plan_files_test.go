@@ -48,7 +48,7 @@ func TestOnlyTheEditIsReported(t *testing.T) {
 		if app.hasSidecar {
 			labels[addsSidecar] = "true"
 		}
-		_, err := h.admin.CoreV1().Namespaces().Create(t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: app.name, Labels: labels}}, metav1.CreateOptions{})
+		_, err := h.admin.CoreV1().Namespaces().Create(t.Context(), &corev1.Namespace{Name: app.name, Labels: labels}, metav1.CreateOptions{})
 		noError(t, err)
 		admin.must(t, fmt.Sprintf("kubectl apply --validate=false -n %s -f %s", app.name, filepath.Join(base, app.name)))
 	}
@@ -77,7 +77,7 @@ func leastTried(edits []fileChange, counts map[string]int) []fileChange {
 func (h *hungry) addLargeNode(t *testing.T, name string) {
 	t.Helper()
 	size := corev1.ResourceList{"cpu": resource.MustParse("96"), "memory": resource.MustParse("768Gi"), "pods": resource.MustParse("500")}
-	_, err := h.admin.CoreV1().Nodes().Create(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{corev1.LabelHostname: name}},
+	_, err := h.admin.CoreV1().Nodes().Create(t.Context(), &corev1.Node{Name: name, Labels: map[string]string{corev1.LabelHostname: name},
 		Status: corev1.NodeStatus{Capacity: size, Allocatable: size, Conditions: nodeReady()}}, metav1.CreateOptions{})
 	noError(t, err)
 }

@@ -311,7 +311,7 @@ func (s *still) loadWhole(t *testing.T, recorded *snapshot.Snapshot) {
 		}
 		// The API server checks a resize against the node's allocatable resources.
 		size := corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("8"), corev1.ResourceMemory: resource.MustParse("32Gi")}
-		node, err := s.admin.CoreV1().Nodes().Create(ctx, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}, Status: corev1.NodeStatus{Capacity: size, Allocatable: size}}, metav1.CreateOptions{})
+		node, err := s.admin.CoreV1().Nodes().Create(ctx, &corev1.Node{Name: name, Status: corev1.NodeStatus{Capacity: size, Allocatable: size}}, metav1.CreateOptions{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -373,7 +373,7 @@ func (s *still) addUnsavedPDBs(t *testing.T, commands map[string]string) {
 			continue
 		}
 		s.ensureNamespace(t.Context(), t, match[1])
-		pdb := &policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Name: match[2]}}
+		pdb := &policyv1.PodDisruptionBudget{Name: match[2]}
 		if _, err := s.admin.PolicyV1().PodDisruptionBudgets(match[1]).Create(t.Context(), pdb, metav1.CreateOptions{}); err != nil && !apierrors.IsAlreadyExists(err) {
 			t.Fatal(err)
 		}
@@ -425,9 +425,9 @@ func (s *still) serveSummary(w http.ResponseWriter, r *http.Request) {
 func (c *cluster) ensureNamespace(ctx context.Context, t *testing.T, name string) {
 	t.Helper()
 	no := false
-	_, err := c.admin.CoreV1().Namespaces().Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name}}, metav1.CreateOptions{})
+	_, err := c.admin.CoreV1().Namespaces().Create(ctx, &corev1.Namespace{Name: name}, metav1.CreateOptions{})
 	if err == nil || apierrors.IsAlreadyExists(err) {
-		_, err = c.admin.CoreV1().ServiceAccounts(name).Create(ctx, &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Name: "default"}, AutomountServiceAccountToken: &no}, metav1.CreateOptions{})
+		_, err = c.admin.CoreV1().ServiceAccounts(name).Create(ctx, &corev1.ServiceAccount{Name: "default", AutomountServiceAccountToken: &no}, metav1.CreateOptions{})
 	}
 	if err != nil && !apierrors.IsAlreadyExists(err) {
 		t.Fatal(err)
@@ -441,7 +441,7 @@ func (s *still) claims(ctx context.Context, t *testing.T, pod *corev1.Pod) {
 		if v.PersistentVolumeClaim == nil {
 			continue
 		}
-		claim := &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Name: v.PersistentVolumeClaim.ClaimName}, Spec: corev1.PersistentVolumeClaimSpec{
+		claim := &corev1.PersistentVolumeClaim{Name: v.PersistentVolumeClaim.ClaimName, Spec: corev1.PersistentVolumeClaimSpec{
 			AccessModes: []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce},
 			Resources:   corev1.VolumeResourceRequirements{Requests: corev1.ResourceList{corev1.ResourceStorage: resource.MustParse("1Gi")}},
 		}}
@@ -457,7 +457,7 @@ func (s *still) runtimeClass(ctx context.Context, t *testing.T, pod *corev1.PodS
 	if pod.RuntimeClassName == nil {
 		return
 	}
-	class := &nodev1.RuntimeClass{ObjectMeta: metav1.ObjectMeta{Name: *pod.RuntimeClassName}, Handler: "handler"}
+	class := &nodev1.RuntimeClass{Name: *pod.RuntimeClassName, Handler: "handler"}
 	if pod.Overhead != nil {
 		class.Overhead = &nodev1.Overhead{PodFixed: pod.Overhead}
 	}
@@ -470,7 +470,7 @@ func (s *still) runtimeClass(ctx context.Context, t *testing.T, pod *corev1.PodS
 func (s *still) workload(ctx context.Context, t *testing.T, ref workload.Ref, pod *corev1.Pod) {
 	t.Helper()
 	set := map[string]string{"of": ref.Name}
-	template := corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: set}, Spec: *pod.Spec.DeepCopy()}
+	template := corev1.PodTemplateSpec{Labels: set, Spec: *pod.Spec.DeepCopy()}
 	template.Spec.EphemeralContainers = nil // a node is kept: some templates name one, which is what is wrong with them
 	standin.Complete(&template.Spec)
 	spec := map[string]any{}

@@ -52,7 +52,7 @@ func (s removalScene) until(what string, is func() bool) {
 func (s removalScene) addNodes(pool string, names ...string) {
 	room := corev1.ResourceList{"cpu": resource.MustParse("2"), "memory": resource.MustParse("8Gi"), "pods": resource.MustParse("20")}
 	for _, name := range names {
-		s.must(s.admin.CoreV1().Nodes().Create(s.t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{"removals": pool, corev1.LabelHostname: name}},
+		s.must(s.admin.CoreV1().Nodes().Create(s.t.Context(), &corev1.Node{Name: name, Labels: map[string]string{"removals": pool, corev1.LabelHostname: name},
 			Status: corev1.NodeStatus{Capacity: room, Allocatable: room}}, metav1.CreateOptions{}))
 		s.t.Cleanup(func() { _ = s.admin.CoreV1().Nodes().Delete(context.Background(), name, metav1.DeleteOptions{}) })
 		s.until("node "+name, func() bool {
@@ -63,14 +63,14 @@ func (s removalScene) addNodes(pool string, names ...string) {
 }
 
 func removalTemplate(app, cpu string, on map[string]string) corev1.PodTemplateSpec {
-	return corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{"app": app}}, Spec: corev1.PodSpec{NodeSelector: on,
+	return corev1.PodTemplateSpec{Labels: map[string]string{"app": app}, Spec: corev1.PodSpec{NodeSelector: on,
 		Containers: []corev1.Container{{Name: "app", Image: "app.invalid/app:1", Resources: corev1.ResourceRequirements{Requests: corev1.ResourceList{"cpu": resource.MustParse(cpu)}}}}}}
 }
 
 // deploy returns the pods when all are running.
 func (s removalScene) deploy(replicas int32, template corev1.PodTemplateSpec) []corev1.Pod {
 	app := template.Labels["app"]
-	s.must(s.admin.AppsV1().Deployments(removalsNamespace).Create(s.t.Context(), &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Name: app},
+	s.must(s.admin.AppsV1().Deployments(removalsNamespace).Create(s.t.Context(), &appsv1.Deployment{Name: app,
 		Spec: appsv1.DeploymentSpec{Replicas: &replicas, Selector: &metav1.LabelSelector{MatchLabels: template.Labels}, Template: template}}, metav1.CreateOptions{}))
 	return s.running(app, int(replicas))
 }
@@ -102,7 +102,7 @@ func (s removalScene) kubeletEvent(ctx context.Context, node string, of corev1.O
 	if of.Kind == "Node" {
 		name = fmt.Sprint(of.Name, ".", now.UnixNano())
 	}
-	_, _ = s.admin.CoreV1().Events(namespace).Create(ctx, &corev1.Event{ObjectMeta: metav1.ObjectMeta{Name: name}, InvolvedObject: of, Reason: reason,
+	_, _ = s.admin.CoreV1().Events(namespace).Create(ctx, &corev1.Event{Name: name, InvolvedObject: of, Reason: reason,
 		Message: message, Type: corev1.EventTypeNormal, Source: corev1.EventSource{Component: "kubelet", Host: node}, FirstTimestamp: now, LastTimestamp: now, Count: 1}, metav1.CreateOptions{})
 }
 
@@ -141,8 +141,8 @@ func (s removalScene) awaitEvent(namespace, name, reason string) {
 func (s removalScene) play() map[string]map[string]string {
 	ctx := s.t.Context()
 	nodes := s.admin.CoreV1().Nodes()
-	s.must(s.admin.CoreV1().Namespaces().Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: removalsNamespace}}, metav1.CreateOptions{}))
-	s.must(s.admin.SchedulingV1().PriorityClasses().Create(ctx, &schedulingv1.PriorityClass{ObjectMeta: metav1.ObjectMeta{Name: "indexing"}, Value: 1000}, metav1.CreateOptions{}))
+	s.must(s.admin.CoreV1().Namespaces().Create(ctx, &corev1.Namespace{Name: removalsNamespace}, metav1.CreateOptions{}))
+	s.must(s.admin.SchedulingV1().PriorityClasses().Create(ctx, &schedulingv1.PriorityClass{Name: "indexing", Value: 1000}, metav1.CreateOptions{}))
 	s.t.Cleanup(func() {
 		ctx := context.Background()
 		_ = s.admin.CoreV1().Namespaces().Delete(ctx, removalsNamespace, metav1.DeleteOptions{})
@@ -172,7 +172,7 @@ func (s removalScene) play() map[string]map[string]string {
 	s.running("media", 3, media[:2]...)
 	s.patchNode("worker-c", `{"spec":{"unschedulable":true}}`)
 	s.kubeletEvent(ctx, "worker-c", corev1.ObjectReference{Kind: "Node", Name: "worker-c", UID: "worker-c"}, "NodeNotSchedulable", "Node worker-c status is now: NodeNotSchedulable")
-	s.must(nil, s.admin.CoreV1().Pods(removalsNamespace).EvictV1(ctx, &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Name: media[2].Name}}))
+	s.must(nil, s.admin.CoreV1().Pods(removalsNamespace).EvictV1(ctx, &policyv1.Eviction{Name: media[2].Name}))
 	s.running("media", 3, media...)
 	s.awaitEvent(metav1.NamespaceDefault, "worker-c", "RegisteredNode")
 	s.must(nil, nodes.Delete(ctx, "worker-c", metav1.DeleteOptions{}))
@@ -188,7 +188,7 @@ func (s removalScene) play() map[string]map[string]string {
 
 	job := removalTemplate("report", "100m", inOther)
 	job.Spec.RestartPolicy = corev1.RestartPolicyNever
-	s.must(s.admin.BatchV1().Jobs(removalsNamespace).Create(ctx, &batchv1.Job{ObjectMeta: metav1.ObjectMeta{Name: "report"}, Spec: batchv1.JobSpec{Template: job}}, metav1.CreateOptions{}))
+	s.must(s.admin.BatchV1().Jobs(removalsNamespace).Create(ctx, &batchv1.Job{Name: "report", Spec: batchv1.JobSpec{Template: job}}, metav1.CreateOptions{}))
 	reports := s.running("report", 1)
 	s.must(s.admin.BatchV1().Jobs(removalsNamespace).Patch(ctx, "report", types.MergePatchType, []byte(`{"spec":{"activeDeadlineSeconds":1}}`), metav1.PatchOptions{}))
 	s.running("report", 0)
@@ -291,10 +291,10 @@ func (s removalScene) checkPreventions(user, drained string) {
 	// No autoscaler runs here, so the scene evicts a pod as Cluster Autoscaler does.
 	pod := s.running("quiet", 1)[0]
 	now := metav1.Now()
-	s.must(s.admin.CoreV1().Events(removalsNamespace).Create(ctx, &corev1.Event{ObjectMeta: metav1.ObjectMeta{Name: pod.Name + ".scaledown"},
+	s.must(s.admin.CoreV1().Events(removalsNamespace).Create(ctx, &corev1.Event{Name: pod.Name + ".scaledown",
 		InvolvedObject: corev1.ObjectReference{Kind: "Pod", Namespace: pod.Namespace, Name: pod.Name, UID: pod.UID}, Reason: "ScaleDown", Message: "deleting pod for node scale down",
 		Source: corev1.EventSource{Component: "cluster-autoscaler"}, FirstTimestamp: now, LastTimestamp: now, Count: 1}, metav1.CreateOptions{}))
-	s.must(nil, s.admin.CoreV1().Pods(removalsNamespace).EvictV1(ctx, &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Name: pod.Name}}))
+	s.must(nil, s.admin.CoreV1().Pods(removalsNamespace).EvictV1(ctx, &policyv1.Eviction{Name: pod.Name}))
 	s.running("quiet", 1, pod)
 	try("deploy/quiet", "--replicas=2", allowsOne("quiet", 2))
 	s.running("quiet", 1)

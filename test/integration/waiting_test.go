@@ -17,7 +17,7 @@ import (
 func (c *cluster) pod(t *testing.T, name string, spec corev1.PodSpec, done func(*corev1.Pod) bool) {
 	t.Helper()
 	pods := c.admin.CoreV1().Pods("shop")
-	if _, err := pods.Create(t.Context(), &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: spec}, metav1.CreateOptions{}); err != nil {
+	if _, err := pods.Create(t.Context(), &corev1.Pod{Name: name, Spec: spec}, metav1.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {

@@ -126,15 +126,15 @@ func (f fields) add(path string, value any) {
 		}
 	case []any:
 		seen := map[string]int{}
-		order := ""
+		var order strings.Builder
 		for _, item := range v {
 			id := identity(item)
-			order += id + " "
+			order.WriteString(id + " ")
 			f.add(fmt.Sprintf("%s[%s#%d]", path, id, seen[id]), item)
 			seen[id]++
 		}
 		if len(seen) > 1 {
-			f[path+orderField] = order
+			f[path+orderField] = order.String()
 		}
 	default:
 		f[path] = fmt.Sprint(v)

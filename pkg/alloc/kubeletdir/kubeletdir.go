@@ -95,11 +95,11 @@ func (f *Finder) Dir() string {
 // InLog returns the last --root-dir value in a kubelet's log, or "" if there is none or it is not a safe path.
 func InLog(log []byte) string {
 	const flag = "--root-dir="
-	i := bytes.LastIndex(log, []byte(flag))
-	if i < 0 {
+	_, after, ok := bytes.CutLast(log, []byte(flag))
+	if !ok {
 		return ""
 	}
-	rest := bytes.TrimLeft(log[i+len(flag):], `"\`)
+	rest := bytes.TrimLeft(after, `"\`)
 	if end := bytes.IndexAny(rest, "\"\\ \r\n"); end >= 0 {
 		rest = rest[:end]
 	}

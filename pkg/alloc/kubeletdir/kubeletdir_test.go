@@ -36,7 +36,7 @@ func TestFinder(t *testing.T) {
 		for _, mounts := range c.pods {
 			var pod corev1.Pod
 			for _, path := range mounts {
-				pod.Spec.Volumes = append(pod.Spec.Volumes, corev1.Volume{VolumeSource: corev1.VolumeSource{HostPath: &corev1.HostPathVolumeSource{Path: path}}})
+				pod.Spec.Volumes = append(pod.Spec.Volumes, corev1.Volume{HostPath: &corev1.HostPathVolumeSource{Path: path}})
 			}
 			f.Add(&pod)
 		}

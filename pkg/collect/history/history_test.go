@@ -16,7 +16,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 	"github.com/noderes/kubectl-noderes/test/past"
@@ -67,7 +66,7 @@ func TestSum(t *testing.T) {
 }
 
 func service(name string, ports []corev1.ServicePort, labels ...string) corev1.Service {
-	s := corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: "monitoring", Name: name, Labels: map[string]string{}}, Spec: corev1.ServiceSpec{Ports: ports}}
+	s := corev1.Service{Namespace: "monitoring", Name: name, Labels: map[string]string{}, Spec: corev1.ServiceSpec{Ports: ports}}
 	for i := 0; i+1 < len(labels); i += 2 {
 		s.Labels[labels[i]] = labels[i+1]
 	}

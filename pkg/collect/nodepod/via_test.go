@@ -25,10 +25,10 @@ func TestParseVia(t *testing.T) {
 
 // mounting is a container's pod, with folders of the node at its own.
 func mounting(paths ...string) *corev1.Pod {
-	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "monitoring", Name: "agent-x"}, Status: corev1.PodStatus{Phase: corev1.PodRunning}}
+	pod := &corev1.Pod{Namespace: "monitoring", Name: "agent-x", Status: corev1.PodStatus{Phase: corev1.PodRunning}}
 	c := corev1.Container{Name: "agent"}
 	for i := 0; i < len(paths); i += 2 {
-		pod.Spec.Volumes = append(pod.Spec.Volumes, corev1.Volume{Name: paths[i], VolumeSource: corev1.VolumeSource{HostPath: &corev1.HostPathVolumeSource{Path: paths[i]}}})
+		pod.Spec.Volumes = append(pod.Spec.Volumes, corev1.Volume{Name: paths[i], HostPath: &corev1.HostPathVolumeSource{Path: paths[i]}})
 		c.VolumeMounts = append(c.VolumeMounts, corev1.VolumeMount{Name: paths[i], MountPath: paths[i+1]})
 	}
 	pod.Spec.Containers = []corev1.Container{{Name: "proxy"}, c}

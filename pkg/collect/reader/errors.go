@@ -32,12 +32,12 @@ func (s *stream) attributeErrors(text string) {
 // the line names no file. If a quoted path contains a quote, file is the folder above it, because tools escape quotes differently.
 func (s *stream) parseErrorLine(line string) (file, message string) {
 	before, rest, ok := strings.Cut(line, s.mark+s.root+"/")
-	colon := strings.LastIndex(rest, ": ")
-	if !ok || colon < 0 {
+	before0, after, ok0 := strings.CutLast(rest, ": ")
+	if !ok || !ok0 {
 		return ".", line
 	}
-	file = rest[:colon]
-	message = rest[colon+2:]
+	file = before0
+	message = after
 	quote := before[max(len(before)-1, 0):] // the character before the path, if any
 	if quote == "'" || quote == `"` {
 		file = strings.TrimSuffix(strings.TrimSuffix(file, " for reading"), quote)

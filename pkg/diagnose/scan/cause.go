@@ -298,9 +298,8 @@ func coveredByOtherRow(findings []report.Finding, i, lead int) bool {
 
 // newRow returns the table row for a finding, with the pods, workloads and nodes that it affects.
 func (j *Judged) newRow(f report.Finding, answer *report.Answer) *row {
-	r := &row{finding: f, pool: j.Pool, objects: j.objectsOf(f), nodes: map[string]bool{}, ScanRow: report.ScanRow{
-		Code: f.Code, Severity: f.Severity, Subject: f.Subject, Owner: j.Owner, Fix: shortFix(f), Answer: answer, Nodes: j.Nodes,
-	}}
+	r := &row{finding: f, pool: j.Pool, objects: j.objectsOf(f), nodes: map[string]bool{},
+		Code: f.Code, Severity: f.Severity, Subject: f.Subject, Owner: j.Owner, Fix: shortFix(f), Answer: answer, Nodes: j.Nodes}
 	if f.Subject.Kind == "ClusterAutoscaler" {
 		r.ExplainedBy = j.explainArgument()
 	}

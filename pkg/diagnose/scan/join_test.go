@@ -20,8 +20,8 @@ func TestEvictedPodsRepresentTheEvictionsOfTheirWorkload(t *testing.T) {
 		"older evictions":    {"web", report.EvictedNodePressure, true, 1},
 	} {
 		rows := [][]*row{
-			{{ScanRow: report.ScanRow{Code: report.WorkloadEvicted}, finding: report.Finding{Code: report.WorkloadEvicted, Reason: trace.NodePressure, OfWorkload: true}}},
-			{{ScanRow: report.ScanRow{Code: c.code, Over: c.over}, finding: report.Finding{Code: c.code}}},
+			{{Code: report.WorkloadEvicted, finding: report.Finding{Code: report.WorkloadEvicted, Reason: trace.NodePressure, OfWorkload: true}}},
+			{{Code: c.code, Over: c.over, finding: report.Finding{Code: c.code}}},
 		}
 		dropRepeatedEvictions([]Judged{{Of: report.Subject{Name: "web"}}, {Of: report.Subject{Name: c.workload}}}, rows)
 		if len(rows[0]) != c.wantRows || len(rows[1]) != 1 {

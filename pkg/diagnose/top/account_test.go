@@ -67,7 +67,7 @@ func (g *generatedCluster) oneIn(n int) bool { return g.IntN(n) == 0 }
 func (g *generatedCluster) addNode(name string) {
 	const allocatable = 4000 // millicores and Mi
 	const maxPods = 6
-	node := corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{"agentpool": []string{"", "a", "b"}[g.IntN(3)]}}}
+	node := corev1.Node{Name: name, Labels: map[string]string{"agentpool": []string{"", "a", "b"}[g.IntN(3)]}}
 	node.Spec.Unschedulable = g.oneIn(8)
 	notReady := g.oneIn(8)
 	if notReady {
@@ -142,10 +142,9 @@ func (g *generatedCluster) divideFree(free, aboveRequests int64, taint generated
 func (g *generatedCluster) addPod(node string, mebibytes int64) int64 {
 	request := g.Int64N(1000)
 	kind := []string{"DaemonSet", "Node", "StatefulSet", "ReplicaSet"}[g.IntN(4)]
-	pod := corev1.Pod{ObjectMeta: metav1.ObjectMeta{
+	pod := corev1.Pod{
 		Namespace: fmt.Sprint("ns-", g.IntN(3)), Name: fmt.Sprint("pod-", len(g.pods)), Labels: map[string]string{"team": []string{"", "blue"}[g.IntN(2)]},
-		OwnerReferences: []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: kind, Name: fmt.Sprint("app-", g.IntN(2)), Controller: new(true)}},
-	}}
+		OwnerReferences: []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: kind, Name: fmt.Sprint("app-", g.IntN(2)), Controller: new(true)}}}
 	if kind == "Node" {
 		pod.OwnerReferences[0].APIVersion = "v1"
 	}
@@ -308,13 +307,12 @@ func TestNothingIsFreeWithoutAllPods(t *testing.T) {
 func TestWorkloadKeepsOnlyAutoscaledNodes(t *testing.T) {
 	var pods []corev1.Pod
 	for i, node := range []string{"a", "a", "b"} {
-		pods = append(pods, corev1.Pod{Spec: corev1.PodSpec{NodeName: node}, ObjectMeta: metav1.ObjectMeta{
+		pods = append(pods, corev1.Pod{Spec: corev1.PodSpec{NodeName: node},
 			Namespace: "shop", Name: fmt.Sprint("db-", i), Annotations: map[string]string{karpenter.DoNotDisruptAnnotation: "true"},
-			OwnerReferences: []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "StatefulSet", Name: "db", Controller: new(true)}},
-		}})
+			OwnerReferences: []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "StatefulSet", Name: "db", Controller: new(true)}}})
 	}
 	nodes := func(labelsOfA map[string]string) []corev1.Node {
-		return []corev1.Node{{ObjectMeta: metav1.ObjectMeta{Name: "a", Labels: labelsOfA}}, {ObjectMeta: metav1.ObjectMeta{Name: "b"}}}
+		return []corev1.Node{{Name: "a", Labels: labelsOfA}, {Name: "b"}}
 	}
 	inPool := nodes(map[string]string{karpenter.NodePoolLabel: "main"})
 	pools := json.RawMessage(`[{"apiVersion":"karpenter.sh/v1","kind":"NodePool","metadata":{"name":"main"},"spec":{}}]`)
@@ -340,10 +338,9 @@ func TestJobsOfACronJobShareARow(t *testing.T) {
 	first := fmt.Sprint("report-", created.Unix()/60)
 	var pods []corev1.Pod
 	for _, job := range []string{first, fmt.Sprint("report-", created.Unix()/60-5), "backup-20260714"} {
-		pods = append(pods, corev1.Pod{Spec: corev1.PodSpec{NodeName: "a"}, ObjectMeta: metav1.ObjectMeta{
+		pods = append(pods, corev1.Pod{Spec: corev1.PodSpec{NodeName: "a"},
 			Namespace: "shop", Name: job + "-x7k2p", CreationTimestamp: metav1.NewTime(created),
-			OwnerReferences: []metav1.OwnerReference{{APIVersion: "batch/v1", Kind: "Job", Name: job, Controller: new(true)}},
-		}})
+			OwnerReferences: []metav1.OwnerReference{{APIVersion: "batch/v1", Kind: "Job", Name: job, Controller: new(true)}}})
 	}
 	s := snapshotOfLists(t, map[string]any{"pods": pods})
 	for name, test := range map[string]struct {

@@ -198,7 +198,7 @@ func (b *branch) setEviction(ranks map[string]*report.EvictionRank) {
 
 // newBranch returns a row without values. Only pods, containers and services have an oom_score_adj, and the root has no limits.
 func newBranch(name string, level cgroup.Level) branch {
-	row := branch{TopCgroup: report.TopCgroup{Name: name, Level: string(level)}}
+	row := branch{Name: name, Level: string(level)}
 	switch level {
 	case cgroup.Root, levelRest:
 		row.Without = append(slices.Clone(limitFiles), cgroupfiles.OOMScoreAdj)

@@ -121,10 +121,10 @@ func TestCgroupsOrderOfEviction(t *testing.T) {
 	b := bundletest.ThrottledPod(t)
 	b.Forget("nodes/smt2/stats-summary.json")
 	for name, priority := range map[string]int32{"waiting-a": 0, "waiting-b": 0, "critical": 2_000_000_000} {
-		pod := corev1.Pod{Spec: corev1.PodSpec{NodeName: "smt2", Priority: &priority, Containers: []corev1.Container{{Name: "app"}}}}
-		pod.Namespace = "shop"
-		pod.Name = name
-		pod.UID = types.UID(name)
+		pod := corev1.Pod{Spec: corev1.PodSpec{NodeName: "smt2", Priority: &priority, Containers: []corev1.Container{{Name: "app"}}},
+			Namespace: "shop",
+			Name:      name,
+			UID:       types.UID(name)}
 		b.Pods = append(b.Pods, pod)
 	}
 	b.Files["gaps.json"] = "[]"

@@ -52,16 +52,15 @@ func TestCostsAddUpToThePriceOfTheNodes(t *testing.T) {
 
 // billedNode has 4 CPUs and 16Gi. Its price may be "".
 func billedNode(name, hourly string) corev1.Node {
-	return corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{scaledown.OwnPriceLabel: hourly}},
+	return corev1.Node{Name: name, Labels: map[string]string{scaledown.OwnPriceLabel: hourly},
 		Status: corev1.NodeStatus{Allocatable: amountsOf(4000, 16<<10)}}
 }
 
 func replicaOf(deployment, suffix, node string, milliCPU, mebibytes int64) corev1.Pod {
 	const hash = "7f8dfb69df"
-	return corev1.Pod{Spec: corev1.PodSpec{NodeName: node, Containers: []corev1.Container{requesting("app", milliCPU, mebibytes)}}, ObjectMeta: metav1.ObjectMeta{
+	return corev1.Pod{Spec: corev1.PodSpec{NodeName: node, Containers: []corev1.Container{requesting("app", milliCPU, mebibytes)}},
 		Namespace: "shop", Name: deployment + "-" + hash + "-" + suffix, Labels: map[string]string{"pod-template-hash": hash, "team": "sales"},
-		OwnerReferences: []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: deployment + "-" + hash, Controller: new(true)}},
-	}}
+		OwnerReferences: []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: deployment + "-" + hash, Controller: new(true)}}}
 }
 
 func costsByName(rows []report.TopOwner) map[string]report.OwnerCost {

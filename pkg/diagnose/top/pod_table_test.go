@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -31,7 +30,7 @@ func TestTableOfPartsEqualsThatOfTheWhole(t *testing.T) {
 	var pods []corev1.Pod
 	var replicas []snapshot.Replica
 	for i := range 2500 {
-		pod := corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: fmt.Sprint("team-", i%teams), Name: fmt.Sprint("pod-", i)}}
+		pod := corev1.Pod{Namespace: fmt.Sprint("team-", i%teams), Name: fmt.Sprint("pod-", i)}
 		pod.Spec = corev1.PodSpec{NodeName: fmt.Sprint("node-", i%90), Containers: []corev1.Container{requesting("app", int64(i%teams), 1)}}
 		pod.Status.Phase = corev1.PodRunning
 		pods = append(pods, pod)

@@ -153,7 +153,7 @@ func setLargestWorkloads(account *report.Account, byWorkload map[workload.Subjec
 			if amount == 0 || (largest != nil && largest.Amount >= amount) {
 				return largest
 			}
-			return &report.WorkloadAmount{Subject: report.Subject{Kind: owner.Kind, Namespace: owner.Namespace, Name: owner.Name}, Amount: amount}
+			return &report.WorkloadAmount{Kind: owner.Kind, Namespace: owner.Namespace, Name: owner.Name, Amount: amount}
 		}
 		for name, totals := range byWorkload[owner].Resources() {
 			if own, counted := account.Resources[name]; counted {

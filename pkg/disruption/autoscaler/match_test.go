@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
 func TestMatch(t *testing.T) {
@@ -37,7 +36,7 @@ func TestMatch(t *testing.T) {
 				if strings.HasSuffix(name, "master") {
 					labels["node-role.kubernetes.io/control-plane"] = ""
 				}
-				nodes = append(nodes, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: labels}})
+				nodes = append(nodes, &corev1.Node{Name: name, Labels: labels})
 			}
 			m := Match(nodes, c.groups, !c.partial)
 			var got []string

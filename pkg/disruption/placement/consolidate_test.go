@@ -45,7 +45,7 @@ func (p *priced) offer(name, capacityType string, price float64) {
 
 func (p *priced) require(key string, operator corev1.NodeSelectorOperator, values ...string) *karpenter.Requirement {
 	all := &p.pool.Spec.Template.Spec.Requirements
-	*all = append(*all, karpenter.Requirement{NodeSelectorRequirement: corev1.NodeSelectorRequirement{Key: key, Operator: operator, Values: values}})
+	*all = append(*all, karpenter.Requirement{Key: key, Operator: operator, Values: values})
 	return &(*all)[len(*all)-1]
 }
 

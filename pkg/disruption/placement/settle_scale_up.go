@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
@@ -91,7 +90,7 @@ func (s *settler) launchLike(group *nodeGroup) *host {
 	labels := map[string]string{}
 	maps.Copy(labels, sample.node.Node.Labels)
 	labels[corev1.LabelHostname] = name
-	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: labels}, Status: sample.node.Node.Status}
+	node := &corev1.Node{Name: name, Labels: labels, Status: sample.node.Node.Status}
 	node.Spec.Taints = slices.DeleteFunc(slices.Clone(sample.node.Node.Spec.Taints), func(taint corev1.Taint) bool {
 		return taint.Key == autoscaler.DeletionCandidateTaint || taint.Key == autoscaler.ToBeDeletedTaint
 	})

@@ -110,7 +110,7 @@ func (s *Set) AddEvents(events []corev1.Event) {
 		case s.addToKnown(about, groups[about]):
 			continue
 		case about.Kind == "Node":
-			s.AddNode(corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: about.Name}}, groups[about])
+			s.AddNode(corev1.Node{Name: about.Name}, groups[about])
 		case about.Kind == "Pod":
 			s.AddPod(podOfEvents(meta, groups[about]), groups[about])
 		case strings.EqualFold(about.Kind, "NodePool"): // kubectl get events prints a kind in lower case

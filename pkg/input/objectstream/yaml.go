@@ -164,7 +164,7 @@ func (d *document) flush() {
 	object, err := toJSON(text)
 	switch {
 	case err != nil:
-		d.list.add(Item{Type: Type{Kind: kindOf(text, d.dashColumn)}, Line: max(d.itemLine, d.first), Err: err})
+		d.list.add(Item{Kind: kindOf(text, d.dashColumn), Line: max(d.itemLine, d.first), Err: err})
 	case object[0] == '[': // with its dash, the item was converted to an array of one element
 		d.list.add(newItem(object[1:len(object)-1], d.itemLine, nil))
 	case string(object) != "null": // null means only comments before the first item

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	scheduling "k8s.io/component-helpers/scheduling/corev1"
 	"k8s.io/component-helpers/storage/ephemeral"
@@ -146,7 +145,7 @@ func (f *Filter) HasLocalVolume() bool {
 // Reaches reports whether a node satisfies the node affinity and the zone labels of a volume.
 func Reaches(node *corev1.Node, volume *corev1.PersistentVolume) bool {
 	if affinity := volume.Spec.NodeAffinity; affinity != nil && affinity.Required != nil {
-		labelsOnly := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Labels: node.Labels}} // the scheduler ignores matchFields here
+		labelsOnly := &corev1.Node{Labels: node.Labels} // the scheduler ignores matchFields here
 		if matches, err := scheduling.MatchNodeSelectorTerms(labelsOnly, affinity.Required); err != nil || !matches {
 			return false
 		}

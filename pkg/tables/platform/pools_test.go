@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
 func TestPoolSelector(t *testing.T) {
@@ -14,7 +13,7 @@ func TestPoolSelector(t *testing.T) {
 		"kubernetes.io/os=linux":              {"agentpool": "a,b"},
 		"beta.kubernetes.io/os=linux":         {"beta.kubernetes.io/os": "linux"},
 	} {
-		got := PoolSelector(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Labels: nodeLabels}})
+		got := PoolSelector(&corev1.Node{Labels: nodeLabels})
 		if got != want || !IsPoolSelector(got) {
 			t.Errorf("got %s, want %s", got, want)
 		}

@@ -92,7 +92,7 @@ func (b badRollout) deployment() *appsv1.Deployment {
 	}
 	if b.hasConfigMap {
 		app.Env = nil
-		app.EnvFrom = []corev1.EnvFromSource{{ConfigMapRef: &corev1.ConfigMapEnvSource{LocalObjectReference: corev1.LocalObjectReference{Name: b.name}}}}
+		app.EnvFrom = []corev1.EnvFromSource{{ConfigMapRef: &corev1.ConfigMapEnvSource{Name: b.name}}}
 		deployment.Spec.Template.Annotations = map[string]string{"checksum/config": "c0ffee01"}
 	}
 	if b.recreates {

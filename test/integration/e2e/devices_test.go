@@ -168,7 +168,7 @@ func compareWithKubelet(t *testing.T, bundle string, r *rand.Rand, first int) (o
 		}
 		// A volume that never appears keeps an admitted pod from starting, which would only take time.
 		sent := pod.DeepCopy()
-		sent.Spec.Volumes = []corev1.Volume{{Name: "absent", VolumeSource: corev1.VolumeSource{HostPath: &corev1.HostPathVolumeSource{Path: "/absent", Type: new(corev1.HostPathFile)}}}}
+		sent.Spec.Volumes = []corev1.Volume{{Name: "absent", HostPath: &corev1.HostPathVolumeSource{Path: "/absent", Type: new(corev1.HostPathFile)}}}
 		sent.Spec.Containers[0].VolumeMounts = []corev1.VolumeMount{{Name: "absent", MountPath: "/absent"}}
 		if _, err := live.client.CoreV1().Pods(namespace).Create(t.Context(), sent, metav1.CreateOptions{}); err != nil {
 			t.Fatal(err)
@@ -216,7 +216,7 @@ func container(name, cpu string, nics, gpus int64) corev1.Container {
 
 func devicePod(name string, containers ...corev1.Container) *corev1.Pod {
 	return &corev1.Pod{
-		TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Pod"}, ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: namespace},
+		APIVersion: "v1", Kind: "Pod", Name: name, Namespace: namespace,
 		Spec: corev1.PodSpec{NodeName: node, Containers: containers, TerminationGracePeriodSeconds: new(int64(1)), AutomountServiceAccountToken: new(false)},
 	}
 }
@@ -224,7 +224,7 @@ func devicePod(name string, containers ...corev1.Container) *corev1.Pod {
 func startDevicePlugin(t *testing.T) {
 	pod := devicePod("device-plugin", corev1.Container{Name: "plugin", Command: []string{"sh", "-c", "chmod +x /node/device-plugin && exec /node/device-plugin"}})
 	for _, dir := range []string{"/node/device-plugin", "/var/lib/kubelet/device-plugins"} {
-		pod.Spec.Volumes = append(pod.Spec.Volumes, corev1.Volume{Name: filepath.Base(dir), VolumeSource: corev1.VolumeSource{HostPath: &corev1.HostPathVolumeSource{Path: dir}}})
+		pod.Spec.Volumes = append(pod.Spec.Volumes, corev1.Volume{Name: filepath.Base(dir), HostPath: &corev1.HostPathVolumeSource{Path: dir}})
 		pod.Spec.Containers[0].VolumeMounts = append(pod.Spec.Containers[0].VolumeMounts, corev1.VolumeMount{Name: filepath.Base(dir), MountPath: dir})
 	}
 	create(t, pod)

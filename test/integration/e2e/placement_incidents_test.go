@@ -164,7 +164,7 @@ func createJob(t *testing.T, name string, parallelism int32, spec corev1.PodSpec
 	template := sleepingTemplate("app", name)
 	template.Spec = spec
 	template.Spec.RestartPolicy = corev1.RestartPolicyNever
-	job := &batchv1.Job{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: batchv1.JobSpec{Parallelism: &parallelism, Completions: &parallelism, Template: template}}
+	job := &batchv1.Job{Name: name, Spec: batchv1.JobSpec{Parallelism: &parallelism, Completions: &parallelism, Template: template}}
 	if _, err := live.client.BatchV1().Jobs(namespace).Create(t.Context(), job, metav1.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}

@@ -84,9 +84,9 @@ func pods(t *testing.T) []corev1.Pod {
 func fill(t *testing.T, name string, requests corev1.ResourceList) {
 	t.Helper()
 	var now int64
-	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: corev1.PodSpec{
+	pod := &corev1.Pod{Name: name, Spec: corev1.PodSpec{
 		TerminationGracePeriodSeconds: &now,
-		Volumes:                       []corev1.Volume{{Name: "root", VolumeSource: corev1.VolumeSource{HostPath: &corev1.HostPathVolumeSource{Path: "/"}}}},
+		Volumes:                       []corev1.Volume{{Name: "root", HostPath: &corev1.HostPathVolumeSource{Path: "/"}}},
 		Containers: []corev1.Container{{Name: "app", Command: []string{"sleep", "100000"}, Resources: corev1.ResourceRequirements{Requests: requests},
 			VolumeMounts: []corev1.VolumeMount{{Name: "root", MountPath: "/host", ReadOnly: true}}}},
 	}}

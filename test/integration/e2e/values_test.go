@@ -15,7 +15,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/collect/nodepod"
@@ -87,9 +86,9 @@ func generatedPod(random *rand.Rand, index int) *corev1.Pod {
 			Resources: corev1.ResourceRequirements{Requests: amounts(12, 16), Limits: amounts(700, 64)}}
 	}
 	pod := &corev1.Pod{
-		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "Pod"},
-		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "generated-" + strconv.Itoa(index)},
-		Spec:       corev1.PodSpec{HostNetwork: true, AutomountServiceAccountToken: new(false), Containers: []corev1.Container{container("app")}},
+		APIVersion: "v1", Kind: "Pod",
+		Namespace: namespace, Name: "generated-" + strconv.Itoa(index),
+		Spec: corev1.PodSpec{HostNetwork: true, AutomountServiceAccountToken: new(false), Containers: []corev1.Container{container("app")}},
 	}
 	app := &pod.Spec.Containers[0].Resources
 	switch index {

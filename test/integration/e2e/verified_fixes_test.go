@@ -111,7 +111,7 @@ func TestPlacementFixes(t *testing.T) {
 // sleepingTemplate has no network or token of its own, because those are slow to set up.
 func sleepingTemplate(labelKey, name string) corev1.PodTemplateSpec {
 	return corev1.PodTemplateSpec{
-		ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{labelKey: name}},
+		Labels: map[string]string{labelKey: name},
 		Spec: corev1.PodSpec{
 			HostNetwork: true, DNSPolicy: corev1.DNSDefault, AutomountServiceAccountToken: new(false), TerminationGracePeriodSeconds: new(int64(1)),
 			Containers: []corev1.Container{{Name: "app", Image: nodepod.DefaultImage, Command: []string{"sleep", "86400"}}},
@@ -124,8 +124,8 @@ func pinnedDeployment(name, cpus string) *appsv1.Deployment {
 	size := corev1.ResourceList{corev1.ResourceCPU: resource.MustParse(cpus), corev1.ResourceMemory: resource.MustParse("32Mi")}
 	template.Spec.Containers[0].Resources = corev1.ResourceRequirements{Requests: size, Limits: size}
 	return &appsv1.Deployment{
-		ObjectMeta: metav1.ObjectMeta{Name: name},
-		Spec:       appsv1.DeploymentSpec{Selector: &metav1.LabelSelector{MatchLabels: template.Labels}, Template: template, ProgressDeadlineSeconds: new(int32(3600))},
+		Name: name,
+		Spec: appsv1.DeploymentSpec{Selector: &metav1.LabelSelector{MatchLabels: template.Labels}, Template: template, ProgressDeadlineSeconds: new(int32(3600))},
 	}
 }
 

@@ -73,12 +73,12 @@ func newNUMALab(t *testing.T, config []byte) *numaLab {
 func (l *numaLab) startAgent(t *testing.T) {
 	t.Helper()
 	template := sleepingTemplate("agent", "agent")
-	template.Spec.Volumes = []corev1.Volume{{Name: "root", VolumeSource: corev1.VolumeSource{HostPath: &corev1.HostPathVolumeSource{Path: "/"}}}}
+	template.Spec.Volumes = []corev1.Volume{{Name: "root", HostPath: &corev1.HostPathVolumeSource{Path: "/"}}}
 	template.Spec.Containers[0].VolumeMounts = []corev1.VolumeMount{{Name: "root", MountPath: "/host", ReadOnly: true}}
 	template.Spec.Containers[0].SecurityContext = &corev1.SecurityContext{Privileged: new(true)}
 	agent := &appsv1.DaemonSet{
-		ObjectMeta: metav1.ObjectMeta{Name: "agent"},
-		Spec:       appsv1.DaemonSetSpec{Selector: &metav1.LabelSelector{MatchLabels: template.Labels}, Template: template},
+		Name: "agent",
+		Spec: appsv1.DaemonSetSpec{Selector: &metav1.LabelSelector{MatchLabels: template.Labels}, Template: template},
 	}
 	if _, err := live.client.AppsV1().DaemonSets(namespace).Create(t.Context(), agent, metav1.CreateOptions{}); err != nil {
 		t.Fatal(err)

@@ -53,7 +53,7 @@ func createStatus(t *testing.T, group string, nodes int) {
 	status := fmt.Sprintf("time: %s\nautoscalerStatus: Running\nclusterWide:\n  health: {status: Healthy}\nnodeGroups:\n- name: %s\n"+
 		"  health: {status: Healthy, nodeCounts: {registered: {total: %[3]d, ready: %[3]d}}, cloudProviderTarget: %[3]d, minSize: 1, maxSize: 9}\n", time.Now().UTC().Format(time.RFC3339), group, nodes)
 	configMaps := admin(t).CoreV1().ConfigMaps("kube-system")
-	stored := must[*corev1.ConfigMap](t)(configMaps.Create(t.Context(), &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "cluster-autoscaler-status"}, Data: map[string]string{"status": status}}, metav1.CreateOptions{}))
+	stored := must[*corev1.ConfigMap](t)(configMaps.Create(t.Context(), &corev1.ConfigMap{Name: "cluster-autoscaler-status", Data: map[string]string{"status": status}}, metav1.CreateOptions{}))
 	t.Cleanup(func() { _ = configMaps.Delete(context.Background(), stored.Name, metav1.DeleteOptions{}) })
 }
 
@@ -61,7 +61,7 @@ func TestTurnoverOfANodeGroup(t *testing.T) {
 	createStatus(t, "flap", 2)
 	nodes := admin(t).CoreV1().Nodes()
 	for _, name := range []string{"flap-0", "flap-1"} {
-		must[*corev1.Node](t)(nodes.Create(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}}, metav1.CreateOptions{}))
+		must[*corev1.Node](t)(nodes.Create(t.Context(), &corev1.Node{Name: name}, metav1.CreateOptions{}))
 		t.Cleanup(func() { _ = nodes.Delete(context.Background(), name, metav1.DeleteOptions{}) })
 	}
 	kubeconfig := must[string](t)(live.Kubeconfig("groups", "system:masters"))

@@ -55,7 +55,7 @@ func (s *stored) requests() (all []past.Series) {
 }
 
 func TestChangeOfRequests(t *testing.T) {
-	must[*corev1.Namespace](t)(admin(t).CoreV1().Namespaces().Create(t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: grownNamespace}}, metav1.CreateOptions{}))
+	must[*corev1.Namespace](t)(admin(t).CoreV1().Namespaces().Create(t.Context(), &corev1.Namespace{Name: grownNamespace}, metav1.CreateOptions{}))
 	kubeconfig := must[string](t)(live.Kubeconfig("admin", "system:masters"))
 	for _, setup := range []string{"labels", "exported_labels"} {
 		// A week begins before the data, which must not make every workload look new.

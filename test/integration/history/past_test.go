@@ -165,14 +165,14 @@ func TestThroughTheCluster(t *testing.T) {
 	ctx := t.Context()
 	client := admin(t)
 	for _, name := range []string{"shop", "monitoring"} {
-		if _, err := client.CoreV1().Namespaces().Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name}}, metav1.CreateOptions{}); err != nil {
+		if _, err := client.CoreV1().Namespaces().Create(ctx, &corev1.Namespace{Name: name}, metav1.CreateOptions{}); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := client.CoreV1().ServiceAccounts(name).Create(ctx, &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Name: "default"}}, metav1.CreateOptions{}); err != nil {
+		if _, err := client.CoreV1().ServiceAccounts(name).Create(ctx, &corev1.ServiceAccount{Name: "default"}, metav1.CreateOptions{}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n1"}, Status: corev1.NodeStatus{
+	node := &corev1.Node{Name: "n1", Status: corev1.NodeStatus{
 		Addresses: []corev1.NodeAddress{{Type: corev1.NodeInternalIP, Address: "10.9.1.1"}}, DaemonEndpoints: corev1.NodeDaemonEndpoints{KubeletEndpoint: corev1.DaemonEndpoint{Port: 10250}},
 	}}
 	if _, err := client.CoreV1().Nodes().Create(ctx, node, metav1.CreateOptions{}); err != nil {
@@ -185,7 +185,7 @@ func TestThroughTheCluster(t *testing.T) {
 	if err := live.ServeKubelet("10.9.1.1", "10250", forwarder(to)); err != nil {
 		t.Fatal(err)
 	}
-	server := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "prometheus-0", Labels: map[string]string{"app": "prometheus"}}, Spec: corev1.PodSpec{NodeName: "n1", Containers: []corev1.Container{{Name: "prometheus", Image: "prometheus"}}}}
+	server := &corev1.Pod{Name: "prometheus-0", Labels: map[string]string{"app": "prometheus"}, Spec: corev1.PodSpec{NodeName: "n1", Containers: []corev1.Container{{Name: "prometheus", Image: "prometheus"}}}}
 	server, err = client.CoreV1().Pods("monitoring").Create(ctx, server, metav1.CreateOptions{})
 	if err != nil {
 		t.Fatal(err)
@@ -199,7 +199,7 @@ func TestThroughTheCluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	service := &corev1.Service{
-		ObjectMeta: metav1.ObjectMeta{Name: "prometheus-operated", Labels: map[string]string{"operated-prometheus": "true"}},
+		Name: "prometheus-operated", Labels: map[string]string{"operated-prometheus": "true"},
 		Spec: corev1.ServiceSpec{
 			ClusterIP: corev1.ClusterIPNone, Ports: []corev1.ServicePort{{Name: "http-web", Port: port}}, Selector: map[string]string{"app": "prometheus"},
 		},
@@ -211,7 +211,7 @@ func TestThroughTheCluster(t *testing.T) {
 	number := int32(port)
 	ready := true
 	slice := &discoveryv1.EndpointSlice{
-		ObjectMeta:  metav1.ObjectMeta{Name: "prometheus-operated-1", Labels: map[string]string{discoveryv1.LabelServiceName: service.Name}},
+		Name: "prometheus-operated-1", Labels: map[string]string{discoveryv1.LabelServiceName: service.Name},
 		AddressType: discoveryv1.AddressTypeIPv4,
 		Endpoints: []discoveryv1.Endpoint{{Addresses: []string{address}, Conditions: discoveryv1.EndpointConditions{Ready: &ready},
 			TargetRef: &corev1.ObjectReference{Kind: "Pod", Namespace: "monitoring", Name: server.Name, UID: server.UID}}},
@@ -224,7 +224,7 @@ func TestThroughTheCluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	pod := &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Name: "web-0"},
+		Name: "web-0",
 		Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "app", Image: "app", Resources: corev1.ResourceRequirements{
 			Limits: corev1.ResourceList{corev1.ResourceMemory: resource.MustParse("512Mi"), corev1.ResourceCPU: resource.MustParse("500m")},
 		}}}},
@@ -237,9 +237,9 @@ func TestThroughTheCluster(t *testing.T) {
 		_ = client.CoreV1().Pods("shop").Delete(context.WithoutCancel(ctx), pod.Name, metav1.DeleteOptions{})
 	})
 	may := func(user string, rules ...rbacv1.PolicyRule) string {
-		role := &rbacv1.ClusterRole{ObjectMeta: metav1.ObjectMeta{Name: user}, Rules: append(rules, rbacv1.PolicyRule{APIGroups: []string{""}, Resources: []string{"pods", "events", "nodes"}, Verbs: []string{"get", "list"}})}
+		role := &rbacv1.ClusterRole{Name: user, Rules: append(rules, rbacv1.PolicyRule{APIGroups: []string{""}, Resources: []string{"pods", "events", "nodes"}, Verbs: []string{"get", "list"}})}
 		binding := &rbacv1.ClusterRoleBinding{
-			ObjectMeta: metav1.ObjectMeta{Name: user}, RoleRef: rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "ClusterRole", Name: user},
+			Name: user, RoleRef: rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "ClusterRole", Name: user},
 			Subjects: []rbacv1.Subject{{Kind: rbacv1.UserKind, APIGroup: rbacv1.GroupName, Name: user}},
 		}
 		if _, err := client.RbacV1().ClusterRoles().Create(ctx, role, metav1.CreateOptions{}); err != nil {

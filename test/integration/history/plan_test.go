@@ -72,26 +72,26 @@ func oversized(t *testing.T) {
 	client := admin(t)
 	core := client.CoreV1()
 	create := metav1.CreateOptions{}
-	must[*corev1.Namespace](t)(core.Namespaces().Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: sizedNamespace}}, create))
-	must[*corev1.ServiceAccount](t)(core.ServiceAccounts(sizedNamespace).Create(ctx, &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Name: "default"}}, create))
+	must[*corev1.Namespace](t)(core.Namespaces().Create(ctx, &corev1.Namespace{Name: sizedNamespace}, create))
+	must[*corev1.ServiceAccount](t)(core.ServiceAccounts(sizedNamespace).Create(ctx, &corev1.ServiceAccount{Name: "default"}, create))
 	createStatus(t, sizedGroup, 2)
 	for i, name := range []string{"nightly", "api"} {
 		room := corev1.ResourceList{"cpu": resource.MustParse("2400m"), "memory": resource.MustParse("12Gi"), "pods": resource.MustParse("20")}
-		node := must[*corev1.Node](t)(core.Nodes().Create(ctx, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprint("sized-", i), Labels: map[string]string{"eks.amazonaws.com/nodegroup": "sized"}},
+		node := must[*corev1.Node](t)(core.Nodes().Create(ctx, &corev1.Node{Name: fmt.Sprint("sized-", i), Labels: map[string]string{"eks.amazonaws.com/nodegroup": "sized"},
 			Status: corev1.NodeStatus{Capacity: room, Allocatable: room, Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}}}, create))
 		node.Spec.Taints = nil // admission adds one for a node controller to remove
 		must[*corev1.Node](t)(core.Nodes().Update(ctx, node, metav1.UpdateOptions{}))
 		t.Cleanup(func() { _ = core.Nodes().Delete(later, node.Name, metav1.DeleteOptions{}) })
 		labels := map[string]string{"app": name, "pod-template-hash": "5d4f8b7c9"}
-		template := corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "app", Image: "app",
+		template := corev1.PodTemplateSpec{Labels: labels, Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "app", Image: "app",
 			Resources: corev1.ResourceRequirements{Requests: corev1.ResourceList{"cpu": resource.MustParse("2"), "memory": resource.MustParse("8Gi")}}}}}}
 		selector := &metav1.LabelSelector{MatchLabels: labels}
 		must[*appsv1.Deployment](t)(client.AppsV1().Deployments(sizedNamespace).Create(ctx,
-			&appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: appsv1.DeploymentSpec{Selector: selector, Template: template}}, create))
+			&appsv1.Deployment{Name: name, Spec: appsv1.DeploymentSpec{Selector: selector, Template: template}}, create))
 		set := must[*appsv1.ReplicaSet](t)(client.AppsV1().ReplicaSets(sizedNamespace).Create(ctx,
-			&appsv1.ReplicaSet{ObjectMeta: metav1.ObjectMeta{Name: name + "-5d4f8b7c9"}, Spec: appsv1.ReplicaSetSpec{Selector: selector, Template: template}}, create))
-		pod := &corev1.Pod{Spec: template.Spec, ObjectMeta: metav1.ObjectMeta{Name: set.Name + "-bbbbb", Labels: labels,
-			OwnerReferences: []metav1.OwnerReference{*metav1.NewControllerRef(set, appsv1.SchemeGroupVersion.WithKind("ReplicaSet"))}}}
+			&appsv1.ReplicaSet{Name: name + "-5d4f8b7c9", Spec: appsv1.ReplicaSetSpec{Selector: selector, Template: template}}, create))
+		pod := &corev1.Pod{Spec: template.Spec, Name: set.Name + "-bbbbb", Labels: labels,
+			OwnerReferences: []metav1.OwnerReference{*metav1.NewControllerRef(set, appsv1.SchemeGroupVersion.WithKind("ReplicaSet"))}}
 		pod.Spec.NodeName = node.Name
 		pod = must[*corev1.Pod](t)(core.Pods(sizedNamespace).Create(ctx, pod, create))
 		pod.Status.Phase = corev1.PodRunning

@@ -67,19 +67,19 @@ func createReviewed(t *testing.T) {
 	t.Helper()
 	client := admin(t)
 	create := metav1.CreateOptions{}
-	must[*corev1.Namespace](t)(client.CoreV1().Namespaces().Create(t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: reviewedNamespace}}, create))
+	must[*corev1.Namespace](t)(client.CoreV1().Namespaces().Create(t.Context(), &corev1.Namespace{Name: reviewedNamespace}, create))
 	template := func(name string) corev1.PodTemplateSpec {
 		requests := corev1.ResourceList{"cpu": resource.MustParse("4"), "memory": resource.MustParse("8Gi")}
-		return corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{"app": name}},
+		return corev1.PodTemplateSpec{Labels: map[string]string{"app": name},
 			Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "app", Image: "app", Resources: corev1.ResourceRequirements{Requests: requests}}}}}
 	}
 	for _, name := range []string{"web", "killed", "slow"} {
 		spec := appsv1.DeploymentSpec{Selector: &metav1.LabelSelector{MatchLabels: template(name).Labels}, Template: template(name)}
-		must[*appsv1.Deployment](t)(client.AppsV1().Deployments(reviewedNamespace).Create(t.Context(), &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: spec}, create))
+		must[*appsv1.Deployment](t)(client.AppsV1().Deployments(reviewedNamespace).Create(t.Context(), &appsv1.Deployment{Name: name, Spec: spec}, create))
 	}
 	job := batchv1.JobTemplateSpec{Spec: batchv1.JobSpec{Template: template("report")}}
 	job.Spec.Template.Spec.RestartPolicy = corev1.RestartPolicyNever
-	cronJob := &batchv1.CronJob{ObjectMeta: metav1.ObjectMeta{Name: "report"}, Spec: batchv1.CronJobSpec{Schedule: "0 */6 * * *", JobTemplate: job}}
+	cronJob := &batchv1.CronJob{Name: "report", Spec: batchv1.CronJobSpec{Schedule: "0 */6 * * *", JobTemplate: job}}
 	must[*batchv1.CronJob](t)(client.BatchV1().CronJobs(reviewedNamespace).Create(t.Context(), cronJob, create))
 }
 

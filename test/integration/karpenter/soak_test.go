@@ -96,7 +96,7 @@ func TestSoak(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), *soakFor+10*time.Minute)
 	defer cancel()
 	c := startWith(ctx, t, "soak-stages.yaml", plane.WithoutHeartbeats())
-	s := &soak{life: life{cluster: c}, poolOf: map[string]string{}, consolidated: map[string]time.Time{}, drifted: map[string]bool{}}
+	s := &soak{cluster: c, poolOf: map[string]string{}, consolidated: map[string]time.Time{}, drifted: map[string]bool{}}
 	scores := []*score{newScore("plugin", s.plugin)}
 	if *baseline != "" {
 		scores = append(scores, newScore("baseline", *baseline))

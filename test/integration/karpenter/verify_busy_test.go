@@ -24,7 +24,7 @@ func (c *cluster) runEveryMinute(ctx context.Context, t *testing.T, pool, cpu st
 }
 
 func verifyBesideCronJob(ctx context.Context, t *testing.T, c *cluster) {
-	scenario := tutorial{situation: situation{name: "cronjob", after: "10m"}}
+	scenario := tutorial{name: "cronjob", after: "10m"}
 	scenario.stage(ctx, t, c)
 	c.runEveryMinute(ctx, t, scenario.name, "500m", nodesOfPool)
 	time.Sleep(150 * time.Second) // at least two runs
@@ -42,7 +42,7 @@ func verifyBesideStatefulSet(ctx context.Context, t *testing.T, c *cluster) {
 	c.create(ctx, t, appsv1.SchemeGroupVersion.WithResource("statefulsets"), namespace, `{"kind":"StatefulSet","metadata":{"name":"pg"},
 		"spec":{"selector":{"matchLabels":{"app":"db-pg"}},"template":{"metadata":{"labels":{"app":"db-pg"}},
 			"spec":{"nodeSelector":{"karpenter.sh/nodepool":"db"},"containers":[{"name":"app","image":"app.invalid/app:1","resources":{"requests":{"cpu":"1"}}}]}}}}`)
-	scenario := tutorial{situation: situation{name: "neighbor", policy: "WhenEmpty"}}
+	scenario := tutorial{name: "neighbor", policy: "WhenEmpty"}
 	scenario.stage(ctx, t, c)
 	c.until(ctx, t, "the StatefulSet runs", acts, func() bool { return c.running(ctx, t, "db-pg") == 1 })
 	c.patch(ctx, t, nodePools, "db", `{"spec":{"limits":{"cpu":"1"}}}`)

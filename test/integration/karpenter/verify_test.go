@@ -31,15 +31,15 @@ type tutorial struct {
 }
 
 var tutorials = []tutorial{
-	{situation: situation{name: "budget", budgets: `[{"nodes":"0"}]`}, code: noderes.BudgetZeroAlways},
-	{situation: situation{name: "policy", policy: "WhenEmpty"}, code: noderes.PolicyWhenEmpty},
+	{name: "budget", budgets: `[{"nodes":"0"}]`, code: noderes.BudgetZeroAlways},
+	{name: "policy", policy: "WhenEmpty", code: noderes.PolicyWhenEmpty},
 	// With one node at a time, the first move restarts the timer of its destination.
-	{situation: situation{name: "never", after: "Never", budgets: `[{"nodes":"1"}]`}, code: noderes.ConsolidationNever},
-	{situation: situation{name: "pdb"}, app: workload{pdb: true}, code: noderes.PDBBlocks},
-	{situation: situation{name: "pod-kept", after: "1m"}, app: workload{keep: "true"}, code: noderes.PodDoNotDisrupt},
-	{situation: situation{name: "nodes-kept"}, app: workload{keepNode: true}, code: noderes.NodeDoNotDisrupt},
-	{situation: situation{name: "one-node"}, app: workload{keepNode: true}, code: noderes.NodeDoNotDisrupt, ofNode: true},
-	{situation: situation{name: "drift", budgets: `[{"nodes":"1"},{"nodes":"0","reasons":["Drifted"]}]`, drifted: `{"template":{"metadata":{"labels":{"revision":"2"}}}}`},
+	{name: "never", after: "Never", budgets: `[{"nodes":"1"}]`, code: noderes.ConsolidationNever},
+	{name: "pdb", app: workload{pdb: true}, code: noderes.PDBBlocks},
+	{name: "pod-kept", after: "1m", app: workload{keep: "true"}, code: noderes.PodDoNotDisrupt},
+	{name: "nodes-kept", app: workload{keepNode: true}, code: noderes.NodeDoNotDisrupt},
+	{name: "one-node", app: workload{keepNode: true}, code: noderes.NodeDoNotDisrupt, ofNode: true},
+	{name: "drift", budgets: `[{"nodes":"1"},{"nodes":"0","reasons":["Drifted"]}]`, drifted: `{"template":{"metadata":{"labels":{"revision":"2"}}}}`,
 		app: workload{apart: true}, code: noderes.BudgetZeroAlways},
 }
 
@@ -85,7 +85,7 @@ func TestVerify(t *testing.T) {
 func verifyClosedWindow(ctx context.Context, t *testing.T, c *cluster) {
 	closed := time.Now().UTC().Add(-time.Hour).Truncate(time.Minute)
 	budgets := fmt.Sprintf(`[{"nodes":"100%%"},{"nodes":"0","schedule":"%d %d * * *","duration":"3h"}]`, closed.Minute(), closed.Hour())
-	tutorial{situation: situation{name: "window", budgets: budgets}}.stage(ctx, t, c)
+	tutorial{name: "window", budgets: budgets}.stage(ctx, t, c)
 	r := c.expectVerdict(ctx, t, "kubectl noderes verify nodepool/window --target nodes=1 --for 10m", noderes.StateTooEarly)
 	comeBack := r.ObservedAt.Add(time.Duration(r.Verification.RemainingSeconds) * time.Second)
 	if r.Verification.WatchedSeconds > 0 || comeBack.Sub(closed.Add(3*time.Hour)).Abs() > time.Minute {

@@ -9,7 +9,6 @@ import (
 
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/strategicpatch"
 )
 
@@ -78,7 +77,7 @@ func (t *trial) setMemory(ctx context.Context, size string) error {
 }
 
 func (t *trial) template() corev1.PodTemplateSpec {
-	return corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{"app": t.name}}, Spec: *t.pod.Spec.DeepCopy()}
+	return corev1.PodTemplateSpec{Labels: map[string]string{"app": t.name}, Spec: *t.pod.Spec.DeepCopy()}
 }
 
 // runAgain creates the next Job with a patch, as a user would edit its manifest.

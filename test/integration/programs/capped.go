@@ -4,7 +4,7 @@ package main
 // harms them. Their truths were written before the plugin saw them.
 var capped = []incident{
 	{
-		name: "tiles", memory: "160Mi", entrypoint: entrypoint{program: "exec node", flags: []string{"--max-old-space-size=320"}, args: "render.js 170"},
+		name: "tiles", memory: "160Mi", program: "exec node", flags: []string{"--max-old-space-size=320"}, args: "render.js 170",
 		cause: pool, cheapest: "230Mi",
 		truth: "Node.js has a heap of 320 MiB in its entrypoint, and keeps 170 MiB from its start. Cure: a limit of about 230Mi; no lower heap works.",
 	},
@@ -15,7 +15,7 @@ var capped = []incident{
 	},
 	{
 		name: "glossary", memory: "192Mi",
-		entrypoint: entrypoint{program: `exec java "$@"`}, podArgs: []string{"-XX:TieredStopAtLevel=1", "-Xms288m", "-Xmx288m", "Service", "cache", "180", "0", "0"},
+		program: `exec java "$@"`, podArgs: []string{"-XX:TieredStopAtLevel=1", "-Xms288m", "-Xmx288m", "Service", "cache", "180", "0", "0"},
 		cause: pool, cheapest: "300Mi",
 		truth: "A JVM has -Xms288m -Xmx288m in its args, and keeps 180 MiB, although its heap is sized in advance. Cure: a limit of about 300Mi.",
 	},
@@ -47,14 +47,14 @@ var capped = []incident{
 	},
 	{
 		name: "badges", kind: statefulSet, memory: "80Mi", listens: true, client: "exec python3 -S holdout.py memcached 240",
-		entrypoint: entrypoint{program: `exec memcached "$@"`}, podArgs: []string{"-u", "nobody", "-t", "1", "--memory-limit=128"},
+		program: `exec memcached "$@"`, podArgs: []string{"-u", "nobody", "-t", "1", "--memory-limit=128"},
 		cause: pool, settings: []string{"--memory-limit", "-m"}, cheapest: "80Mi",
 		truth: "memcached has --memory-limit=128 in its args, and a client fills it. It evicts at any size. Cure: 48, or about 150Mi.",
 	},
 	{
 		name: "surveys", memory: "160Mi", listens: true, judge: allWorkersSteady, env: map[string]string{"GUNICORN_CMD_ARGS": "--workers=7"},
-		entrypoint: entrypoint{program: "exec gunicorn --timeout 600", args: "web:app"},
-		cause:      workers, settings: []string{"--workers"}, cheapest: "160Mi",
+		program: "exec gunicorn --timeout 600", args: "web:app",
+		cause: workers, settings: []string{"--workers"}, cheapest: "160Mi",
 		truth: "GUNICORN_CMD_ARGS starts 7 idle workers of about 35 MiB. Cure: 3 workers, or about 290Mi.",
 	},
 }

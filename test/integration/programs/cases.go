@@ -18,12 +18,12 @@ var cases = []incident{
 	},
 	{
 		name: "unpack", memory: "64Mi", init: true,
-		entrypoint: entrypoint{program: unpackLargeWindow},
-		cause:      demand, cheapest: "140Mi",
+		program: unpackLargeWindow,
+		cause:   demand, cheapest: "140Mi",
 		truth: "906: an init container unpacks an archive with a window of 128 MiB. Cure: 140Mi for it.",
 	},
 	{
-		name: "tasks", memory: "128Mi", entrypoint: entrypoint{program: "exec ruby --disable-gems tasks.rb work 72"},
+		name: "tasks", memory: "128Mi", program: "exec ruby --disable-gems tasks.rb work 72",
 		liveness: execProbe(45, "ruby", "--disable-gems", "tasks.rb", "status", "72"),
 		cause:    secondCopy, cheapest: "128Mi",
 		truth: "908: a Ruby worker is flat at 80 MiB, and its exec liveness probe loads the application again. Cure: a cheap probe, or about 165Mi.",
@@ -40,24 +40,20 @@ var cases = []incident{
 	},
 	{
 		name: "import", kind: job, memory: "512Mi",
-		entrypoint: entrypoint{program: "exec php -n", flags: []string{"-d memory_limit=128M"}, args: `-r '$rows = str_repeat("r", 150 << 20); echo "steady\n";'`},
-		cause:      ownLimit, settings: []string{"memory_limit"}, cheapest: "512Mi",
+		program: "exec php -n", flags: []string{"-d memory_limit=128M"}, args: `-r '$rows = str_repeat("r", 150 << 20); echo "steady\n";'`,
+		cause: ownLimit, settings: []string{"memory_limit"}, cheapest: "512Mi",
 		truth: "912: PHP needs 150 MiB and its memory_limit is 128M. Cure: memory_limit=256M; no limit helps.",
 	},
 	{
 		name: "ranking", kind: job, memory: "128Mi",
-		entrypoint: entrypoint{
-			program: `perl -e 'print $_, "r" x 2**20, "\n" for 1 .. 200' | sort`, flags: []string{"--buffer-size=400M"}, args: "> /dev/null && echo steady",
-		},
+		program: `perl -e 'print $_, "r" x 2**20, "\n" for 1 .. 200' | sort`, flags: []string{"--buffer-size=400M"}, args: "> /dev/null && echo steady",
 		cause: pool, settings: []string{"--buffer-size", "sort -S"}, cheapest: "128Mi",
 		truth: "916: sort may hold 400 MiB of an input of 200 MiB. This kubelet kills the whole container, so the Job fails. Cure: -S 64M, or about 215Mi.",
 	},
 	{
 		name: "balancer", memory: "32Mi", listens: true,
-		entrypoint: entrypoint{
-			program: "printf '%s\\n' global", line: "NAME VALUE",
-			args: "'frontend web' 'bind 127.0.0.1:8080' 'timeout client 5s' > /tmp/conf; " + steadyLater + "exec haproxy -f /tmp/conf",
-		},
+		program: "printf '%s\\n' global", line: "NAME VALUE",
+		args:  "'frontend web' 'bind 127.0.0.1:8080' 'timeout client 5s' > /tmp/conf; " + steadyLater + "exec haproxy -f /tmp/conf",
 		cause: sizedByNode, settings: []string{"maxconn"}, cheapest: "32Mi",
 		truth: "933: HAProxy without maxconn sizes its tables by the open-file limit. Cure: maxconn 4096.",
 	},
@@ -80,7 +76,7 @@ var cases = []incident{
 	},
 	{
 		name: "pages", healthy: true, memory: "128Mi", cpu: "200m", judge: steadyFor(45 * time.Second),
-		entrypoint: entrypoint{program: "exec puma --bind unix:///tmp/socket"},
-		truth:      "919: Puma was throttled only while it started.",
+		program: "exec puma --bind unix:///tmp/socket",
+		truth:   "919: Puma was throttled only while it started.",
 	},
 }

@@ -37,7 +37,7 @@ var shop = []incident{
 		truth: "One thread has work for 200m. Cure: a limit of about 300m, or none.",
 	},
 	{
-		name: "storefront", healthy: true, memory: "64Mi", listens: true, entrypoint: entrypoint{program: `echo steady; exec nginx -g "daemon off;"`},
+		name: "storefront", healthy: true, memory: "64Mi", listens: true, program: `echo steady; exec nginx -g "daemon off;"`,
 		truth: "nginx is idle.",
 	},
 }
@@ -110,13 +110,13 @@ func (l *lab) restrict(ctx context.Context) error {
 		return err
 	}
 	_, rangeErr := core.LimitRanges(namespace).Create(ctx, &corev1.LimitRange{
-		ObjectMeta: metav1.ObjectMeta{Name: "defaults"},
+		Name: "defaults",
 		Spec: corev1.LimitRangeSpec{Limits: []corev1.LimitRangeItem{{
 			Type: corev1.LimitTypeContainer, DefaultRequest: resources("50m", "128Mi"), Default: resources("", "256Mi"), Max: resources("", "2Gi"),
 		}}},
 	}, metav1.CreateOptions{})
 	_, quotaErr := core.ResourceQuotas(namespace).Create(ctx, &corev1.ResourceQuota{
-		ObjectMeta: metav1.ObjectMeta{Name: "team"},
+		Name: "team",
 		Spec: corev1.ResourceQuotaSpec{Hard: corev1.ResourceList{
 			corev1.ResourceRequestsCPU: resource.MustParse("2"), corev1.ResourceRequestsMemory: resource.MustParse("3Gi"), corev1.ResourceLimitsMemory: resource.MustParse("4Gi"),
 		}},

@@ -28,15 +28,15 @@ var holdout = []incident{
 		truth: "A JVM needs 90 MiB of heap. -Xmx48m in its entrypoint overrides the -Xmx256m of JAVA_TOOL_OPTIONS. Cure: raise the entrypoint's flag.",
 	},
 	{
-		name: "preview", memory: "256Mi", entrypoint: entrypoint{program: "exec node", args: "render.js 70"},
+		name: "preview", memory: "256Mi", program: "exec node", args: "render.js 70",
 		env:   map[string]string{"NODE_OPTIONS": "--max-old-space-size=32"},
 		cause: ownLimit, settings: []string{"--max-old-space-size"}, cheapest: "256Mi",
 		truth: "Node.js needs 70 MiB and NODE_OPTIONS allows 32. Cure: raise it in that variable; no limit helps.",
 	},
 	{
 		name: "tokens", kind: statefulSet, memory: "64Mi", listens: true, client: "exec python3 -S holdout.py memcached 240",
-		entrypoint: entrypoint{program: "exec memcached -u nobody -t 1", flags: []string{"-m 160"}},
-		cause:      pool, settings: []string{"--memory-limit", "-m"}, cheapest: "64Mi",
+		program: "exec memcached -u nobody -t 1", flags: []string{"-m 160"},
+		cause: pool, settings: []string{"--memory-limit", "-m"}, cheapest: "64Mi",
 		truth: "memcached may cache 160 MiB, and a client fills it. Cure: -m 40, or about 200Mi.",
 	},
 	{
@@ -46,8 +46,8 @@ var holdout = []incident{
 	},
 	{
 		name: "mailer", memory: "128Mi", listens: true, judge: allWorkersSteady, env: map[string]string{"WEB_CONCURRENCY": "6"},
-		entrypoint: entrypoint{program: "exec gunicorn --timeout 600", args: "web:app"},
-		cause:      workers, settings: []string{"WEB_CONCURRENCY"}, cheapest: "128Mi",
+		program: "exec gunicorn --timeout 600", args: "web:app",
+		cause: workers, settings: []string{"WEB_CONCURRENCY"}, cheapest: "128Mi",
 		truth: "WEB_CONCURRENCY=6 makes gunicorn start 6 workers of about 35 MiB. Cure: 2 workers, or about 260Mi.",
 	},
 	{

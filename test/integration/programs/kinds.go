@@ -9,17 +9,17 @@ const holdTable = `exec perl -e '$| = 1; vec($table, (96 << 20) - 1, 8) = 1; whi
 // kinds have one plain demand each, and differ in how a fix reaches the pod and how verify follows it.
 var kinds = []incident{
 	{
-		name: "nightly", kind: cronJob, memory: "64Mi", entrypoint: entrypoint{program: unpackLargeWindow},
+		name: "nightly", kind: cronJob, memory: "64Mi", program: unpackLargeWindow,
 		cause: demand, cheapest: "140Mi",
 		truth: "Each Job of a CronJob unpacks an archive with a window of 128 MiB. Cure: 140Mi in its jobTemplate.",
 	},
 	{
-		name: "seed", init: true, memory: "64Mi", entrypoint: entrypoint{program: unpackLargeWindow},
+		name: "seed", init: true, memory: "64Mi", program: unpackLargeWindow,
 		cause: demand, cheapest: "140Mi",
 		truth: "An init container unpacks the same archive. Cure: 140Mi for it, and no change of the main container.",
 	},
 	{
-		name: "table", kind: statefulSet, memory: "64Mi", entrypoint: entrypoint{program: holdTable}, judge: repeats,
+		name: "table", kind: statefulSet, memory: "64Mi", program: holdTable, judge: repeats,
 		cause: demand, cheapest: "104Mi",
 		truth: "The pod of a StatefulSet holds 96 MiB and is never Ready for long, which blocks its rollout. Cure: 104Mi, and deleting that pod.",
 	},
@@ -27,7 +27,7 @@ var kinds = []incident{
 }
 
 var scratch = incident{
-	name: "scratch", kind: barePod, memory: "64Mi", entrypoint: entrypoint{program: holdTable}, judge: repeats,
+	name: "scratch", kind: barePod, memory: "64Mi", program: holdTable, judge: repeats,
 	cause: demand, cheapest: "104Mi", lesson: &lesson{code: limitOOM, ending: endsFixed, delivery: byResizeIfSafe},
 	truth: "A pod without a controller holds 96 MiB. Cure: 104Mi, in a copy if the kubelet does not resize a stopped container.",
 }

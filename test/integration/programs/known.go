@@ -60,14 +60,14 @@ var known = []incident{
 		truth: "MaxRAMPercentage=95 leaves 13 MiB for about 80 MiB outside the heap; 80 MiB are live. Cure: 60% at the same limit.",
 	},
 	{
-		name: "render", memory: "512Mi", entrypoint: entrypoint{program: "exec node", flags: []string{"--max-old-space-size=48"}, args: "render.js 90"},
+		name: "render", memory: "512Mi", program: "exec node", flags: []string{"--max-old-space-size=48"}, args: "render.js 90",
 		cause: ownLimit, settings: []string{"--max-old-space-size"}, cheapest: "512Mi", tooLow: "64Mi",
 		truth: "Node.js has --max-old-space-size=48 in its entrypoint and needs 90 MiB. Cure: raise that flag; no limit helps.",
 	},
 	{
 		name: "portal", memory: "128Mi", listens: true, judge: allWorkersSteady,
-		entrypoint: entrypoint{program: "exec gunicorn --timeout 600", flags: []string{"--workers $((2 * $(getconf _NPROCESSORS_ONLN) + 1))"}, args: "web:app"},
-		cause:      workers, settings: []string{"--workers"}, cheapest: "128Mi", tooLow: "32Mi",
+		program: "exec gunicorn --timeout 600", flags: []string{"--workers $((2 * $(getconf _NPROCESSORS_ONLN) + 1))"}, args: "web:app",
+		cause: workers, settings: []string{"--workers"}, cheapest: "128Mi", tooLow: "32Mi",
 		truth: "gunicorn starts 2 x node CPUs + 1 = 5 workers of about 35 MiB. Cure: 2 workers, or about 220Mi on this node.",
 	},
 	{
@@ -89,8 +89,8 @@ var known = []incident{
 	},
 	{
 		name: "thumbs", memory: "96Mi", volume: inMemory, unbounded: true,
-		entrypoint: entrypoint{program: `n=0; while dd if=/dev/zero of=/data/$(date +%s).raw bs=1M count=6 status=none; do
-			n=$((n + 1)); [ $n != 24 ] || echo steady; sleep 3; done`},
+		program: `n=0; while dd if=/dev/zero of=/data/$(date +%s).raw bs=1M count=6 status=none; do
+			n=$((n + 1)); [ $n != 24 ] || echo steady; sleep 3; done`,
 		cause: tmpfs, cheapest: "96Mi",
 		truth: "A script leaves 2 MiB a second in a memory emptyDir, so restarts fail too. Cure: put the volume on disk; no limit cures it.",
 	},
@@ -102,7 +102,7 @@ var known = []incident{
 	{
 		name: "shard", kind: statefulSet, memory: "192Mi", entrypoint: python("worker.py spike 315"),
 		readiness: &corev1.Probe{
-			ProbeHandler: corev1.ProbeHandler{Exec: &corev1.ExecAction{Command: []string{"true"}}}, InitialDelaySeconds: 40, PeriodSeconds: 30, TimeoutSeconds: 20,
+			Exec: &corev1.ExecAction{Command: []string{"true"}}, InitialDelaySeconds: 40, PeriodSeconds: 30, TimeoutSeconds: 20,
 		},
 		cause: demand, cheapest: "350Mi",
 		truth: "The program of ranker in a StatefulSet whose pod is never Ready, so a new template does not replace it. Cure: about 350Mi, and delete the pod.",
@@ -125,14 +125,14 @@ var known = []incident{
 	{
 		name: "account", memory: "256Mi", cpu: "150m", entrypoint: java("boot 15000"), listens: true, alone: true,
 		liveness: &corev1.Probe{
-			ProbeHandler: corev1.ProbeHandler{TCPSocket: &corev1.TCPSocketAction{Port: intstr.FromInt32(8080)}}, InitialDelaySeconds: 30, TimeoutSeconds: 5,
+			TCPSocket: &corev1.TCPSocketAction{Port: intstr.FromInt32(8080)}, InitialDelaySeconds: 30, TimeoutSeconds: 5,
 		},
 		cause: probe, cheapest: "50m",
 		truth: "A JVM needs about 20 CPU seconds to start, 130 s at its limit; its liveness probe ends it after 50 s. Cure: a startup probe, or 600m and more.",
 	},
 	{
 		name: "checkout", memory: "64Mi", cpuRequest: "10m", entrypoint: python("worker.py serve 0.4"), judge: serves, alone: true,
-		neighbor: &incident{name: "batch", memory: "256Mi", cpuRequest: "1", entrypoint: entrypoint{program: "exec xz -0 -T8 < /dev/zero > /dev/null"}},
+		neighbor: &incident{name: "batch", memory: "256Mi", cpuRequest: "1", program: "exec xz -0 -T8 < /dev/zero > /dev/null"},
 		cause:    contention, cheapest: "400m",
 		truth: "One thread has work for 400m and requests 10m; its neighbor requests 1 CPU and fills both. Cure: request what it needs, or limit the neighbor.",
 	},
@@ -142,8 +142,8 @@ var known = []incident{
 var healthy = []incident{
 	{
 		name: "edge", healthy: true, memory: "64Mi", cpu: "500m", listens: true, judge: steadyFor(30 * time.Second),
-		entrypoint: entrypoint{program: `echo steady; exec nginx -g "daemon off;"`},
-		truth:      "nginx is idle.",
+		program: `echo steady; exec nginx -g "daemon off;"`,
+		truth:   "nginx is idle.",
 	},
 	{
 		name: "prices", healthy: true, kind: statefulSet, memory: "128Mi", listens: true,
@@ -152,14 +152,14 @@ var healthy = []incident{
 	},
 	{
 		name: "archive", healthy: true, memory: "96Mi", volume: onDisk,
-		entrypoint: entrypoint{program: `dd if=/dev/zero of=/data/segments bs=1M count=160 oflag=direct
-			dd if=/data/segments of=/dev/null bs=1M; echo steady; while sleep 30; do dd if=/data/segments of=/dev/null bs=1M; done`},
+		program: `dd if=/dev/zero of=/data/segments bs=1M count=160 oflag=direct
+			dd if=/data/segments of=/dev/null bs=1M; echo steady; while sleep 30; do dd if=/data/segments of=/dev/null bs=1M; done`,
 		truth: "It reads a file of 160 MiB twice a minute; clean page cache fills the limit.",
 	},
 	{
 		name: "backup", healthy: true, memory: "96Mi", volume: onDisk, judge: steadyFor(30 * time.Second),
-		entrypoint: entrypoint{program: `truncate -s 1T /data/log; echo steady
-			while dd of=/dev/null bs=1M count=16 status=none; do sleep 2; done < /data/log`},
+		program: `truncate -s 1T /data/log; echo steady
+			while dd of=/dev/null bs=1M count=16 status=none; do sleep 2; done < /data/log`,
 		truth: "It streams a huge file once at 8 MiB a second; clean page cache fills the limit.",
 	},
 	{

@@ -130,7 +130,7 @@ func (l *lab) start(ctx context.Context) error {
 	if err := l.connect(); err != nil {
 		return err
 	}
-	if _, err := l.client.CoreV1().Namespaces().Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: namespace}}, metav1.CreateOptions{}); err != nil {
+	if _, err := l.client.CoreV1().Namespaces().Create(ctx, &corev1.Namespace{Name: namespace}, metav1.CreateOptions{}); err != nil {
 		return err
 	}
 	// With CPUs that are emulated in parallel, the kernel sometimes panics while it patches its own code at boot.
@@ -206,9 +206,9 @@ func (l *lab) awaitNode(ctx context.Context, computer *plane.Process) error {
 
 // awaitHostPod starts a pod with the node's files at /host. The reader needs privileges for the kernel log.
 func (l *lab) awaitHostPod(ctx context.Context, computer *plane.Process, name, cpu string) error {
-	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: corev1.PodSpec{
+	pod := &corev1.Pod{Name: name, Spec: corev1.PodSpec{
 		HostNetwork: true, AutomountServiceAccountToken: new(false),
-		Volumes: []corev1.Volume{{Name: "root", VolumeSource: corev1.VolumeSource{HostPath: &corev1.HostPathVolumeSource{Path: "/"}}}},
+		Volumes: []corev1.Volume{{Name: "root", HostPath: &corev1.HostPathVolumeSource{Path: "/"}}},
 		Containers: []corev1.Container{{
 			Name: name, Image: nodepod.DefaultImage, VolumeMounts: []corev1.VolumeMount{{Name: "root", MountPath: "/host", ReadOnly: name == reader}},
 			Resources: corev1.ResourceRequirements{Requests: resources(cpu, "")}, SecurityContext: &corev1.SecurityContext{Privileged: new(name == reader)},

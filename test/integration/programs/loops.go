@@ -26,16 +26,16 @@ var loops = []incident{
 		truth: "A JVM has a heap of 448m in JAVA_TOOL_OPTIONS, and nothing overrides it; 60 MiB are live.",
 	},
 	{
-		name: "atlas", memory: "192Mi", entrypoint: entrypoint{program: "exec node", flags: []string{"--max-old-space-size=384"}, args: "render.js 210"}, cause: pool,
+		name: "atlas", memory: "192Mi", program: "exec node", flags: []string{"--max-old-space-size=384"}, args: "render.js 210", cause: pool,
 		truth: "Node.js has a heap of 384 MiB in its entrypoint, and loads 210 MiB at its start.",
 	},
 	{
-		name: "loop-workers", memory: "128Mi", listens: true, entrypoint: entrypoint{program: "exec gunicorn --timeout 600", flags: []string{"--workers 6"}, args: "web:app"},
+		name: "loop-workers", memory: "128Mi", listens: true, program: "exec gunicorn --timeout 600", flags: []string{"--workers 6"}, args: "web:app",
 		cause: workers,
 		truth: "gunicorn forks 6 workers of about 35 MiB, by a flag in its entrypoint.",
 	},
 	{
-		name: "loop-warmup", memory: "160Mi", cpu: "200m", cpuRequest: "200m", entrypoint: entrypoint{program: slowWarmUp}, cause: throttled,
+		name: "loop-warmup", memory: "160Mi", cpu: "200m", cpuRequest: "200m", program: slowWarmUp, cause: throttled,
 		truth: "A program needs 10 CPU seconds to warm up, gets 4 before its own deadline, and exits with 1.",
 	},
 	{

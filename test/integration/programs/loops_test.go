@@ -19,7 +19,7 @@ func TestLoopFaults(t *testing.T) {
 		good.Answer.Reason = "HeapExceedsLimit"
 		good.Answer.Fix.Settings = []setting{{Name: "-Xmx", Value: "112m"}}
 		good.Run = recordedRun{Source: "node", Reason: "OOMKilled", PeakBytes: 91}
-		r := loopResult{incident: incident{cause: pool}, answers: [...]report{good, good}, peak: 100}
+		r := loopResult{cause: pool, answers: [...]report{good, good}, peak: 100}
 		edit(&r.answers[1])
 		if got := r.faults(); !slices.Equal(got, slices.DeleteFunc([]string{want}, func(s string) bool { return s == "" })) {
 			t.Errorf("%q, want %q", got, want)

@@ -40,10 +40,10 @@ var moments = []incident{
 	{
 		name: "scheduler", when: inBackOff, memory: "64Mi", cpuRequest: "0", entrypoint: python("worker.py serve 0.4"), judge: serves, alone: true,
 		liveness: &corev1.Probe{
-			ProbeHandler: corev1.ProbeHandler{Exec: &corev1.ExecAction{Command: []string{"python3", "-S", "-c", "pass"}}}, PeriodSeconds: 10, TimeoutSeconds: 8,
+			Exec: &corev1.ExecAction{Command: []string{"python3", "-S", "-c", "pass"}}, PeriodSeconds: 10, TimeoutSeconds: 8,
 			FailureThreshold: 1, // only some probes time out
 		},
-		neighbor: &incident{name: "transcode", memory: "256Mi", cpuRequest: "1", entrypoint: entrypoint{program: "exec xz -0 -T8 < /dev/zero > /dev/null"}},
+		neighbor: &incident{name: "transcode", memory: "256Mi", cpuRequest: "1", program: "exec xz -0 -T8 < /dev/zero > /dev/null"},
 		cause:    probe, cheapest: "400m",
 		truth: "A pod without a CPU request has work for 400m. Its neighbor fills both CPUs, so its liveness probe times out. Cure: request what it needs.",
 	},

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -43,7 +44,7 @@ var cycles = []cycle{
 	}, restartPhase},
 	{incident{
 		name: "starter", memory: "32Mi", cpu: "100m", entrypoint: perl("start 10"), listens: true, cause: probe,
-		liveness: &corev1.Probe{ProbeHandler: corev1.ProbeHandler{TCPSocket: &corev1.TCPSocketAction{Port: intstr.FromInt32(8080)}}, InitialDelaySeconds: 15},
+		liveness: &corev1.Probe{TCPSocket: &corev1.TCPSocketAction{Port: intstr.FromInt32(8080)}, InitialDelaySeconds: 15},
 		truth:    "A server needs 10 CPU seconds to start, 100 s at its limit; its liveness probe ends it after about 40 s. Cure: a startup probe, or 400m and more.",
 	}, restartPhase},
 }
@@ -173,17 +174,18 @@ func (c cycle) askAtEachPhase(ctx context.Context, l *lab) (moments [phaseCount]
 // print writes a line for each moment and the verdict, which it also returns if it is a failure.
 func (c cycle) print(w io.Writer, moments [phaseCount]*moment) error {
 	count := map[string]int{}
-	text := "\n"
+	var text strings.Builder
+	text.WriteString("\n")
 	for phase, m := range moments {
 		count[m.grade(c.incident)]++
-		text += fmt.Sprintf("%-8s  phase %d  %-11s  %s\n", c.name, phase, m.grade(c.incident), m)
+		fmt.Fprintf(&text, "%-8s  phase %d  %-11s  %s\n", c.name, phase, m.grade(c.incident), m)
 	}
 	failed := phaseCount - count[sameCause] - count[cannotTell]
 	verdict := fmt.Sprintf("%s: %d with the same cause, %d cannot tell, %d failed (%d Healthy)", c.name, count[sameCause], count[cannotTell], failed, count[allClear])
 	if failed > 0 {
-		_, err := fmt.Fprintln(w, text+"FAIL", verdict)
+		_, err := fmt.Fprintln(w, text.String()+"FAIL", verdict)
 		return errors.Join(err, errors.New(verdict))
 	}
-	_, err := fmt.Fprintln(w, text+"PASS", verdict)
+	_, err := fmt.Fprintln(w, text.String()+"PASS", verdict)
 	return err
 }

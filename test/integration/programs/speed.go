@@ -45,7 +45,7 @@ var timed = []incident{
 
 // bystanders fill the node, beside the timed pods and the console.
 var bystanders = incident{
-	name: "bystander", replicas: int32(podsOnNode - len(timed) - 1), memory: "32Mi", cpuRequest: "10m", entrypoint: entrypoint{program: "exec sleep infinity"},
+	name: "bystander", replicas: int32(podsOnNode - len(timed) - 1), memory: "32Mi", cpuRequest: "10m", program: "exec sleep infinity",
 }
 
 // A timing has the moments of one run, counted from its start.

@@ -86,7 +86,7 @@ var textbook = []incident{
 		truth:  "Each Job of a CronJob needs 150 MiB in 100Mi.",
 	},
 	{
-		name: "disk-full", volume: onDisk, entrypoint: entrypoint{program: "dd if=/dev/zero of=/data/file bs=1M count=150; " + idles.program},
+		name: "disk-full", volume: onDisk, program: "dd if=/dev/zero of=/data/file bs=1M count=150; " + idles.program,
 		shape: func(spec *corev1.PodSpec) {
 			appOf(spec).Resources.Limits[corev1.ResourceEphemeralStorage] = resource.MustParse("100Mi")
 		},
@@ -113,7 +113,7 @@ var textbook = []incident{
 		truth:  "The control: a Deployment needs 700 MiB, which is more than the first guess.",
 	},
 	{
-		name: "bottomless", kind: barePod, memory: "100Mi", entrypoint: entrypoint{program: "exec tail /dev/zero"},
+		name: "bottomless", kind: barePod, memory: "100Mi", program: "exec tail /dev/zero",
 		lesson: &lesson{code: limitOOM, ending: endsAsLeak, delivery: byResizeIfSafe},
 		truth:  "tail fills any limit.",
 	},
@@ -151,7 +151,7 @@ var textbook = []incident{
 	{
 		name: "throttled-probe", memory: "64Mi", cpu: "50m", entrypoint: idles,
 		liveness: &corev1.Probe{
-			ProbeHandler:        corev1.ProbeHandler{Exec: &corev1.ExecAction{Command: []string{"perl", "-e", "1 while (times)[0] < 0.8"}}},
+			Exec:                &corev1.ExecAction{Command: []string{"perl", "-e", "1 while (times)[0] < 0.8"}},
 			InitialDelaySeconds: 10, PeriodSeconds: 15, TimeoutSeconds: 10, FailureThreshold: 2,
 		},
 		lesson: &lesson{code: quotaThrottle + " restarted-by-probe exit-137-not-oom", ending: endsFixed, delivery: byTemplate},
@@ -181,11 +181,11 @@ var textbook = []incident{
 	},
 	{
 		name: "wrong-port", memory: "64Mi", entrypoint: idles, lesson: &lesson{code: "probe-failing"},
-		readiness: &corev1.Probe{ProbeHandler: corev1.ProbeHandler{TCPSocket: &corev1.TCPSocketAction{Port: intstr.FromInt32(8099)}}},
+		readiness: &corev1.Probe{TCPSocket: &corev1.TCPSocketAction{Port: intstr.FromInt32(8099)}},
 		truth:     "Nothing listens on the readiness probe's port.",
 	},
 	{
-		name: "no-variable", memory: "64Mi", entrypoint: entrypoint{program: `echo "${STAGE:?}"`}, lesson: &lesson{code: "crash-loop-backoff"},
+		name: "no-variable", memory: "64Mi", program: `echo "${STAGE:?}"`, lesson: &lesson{code: "crash-loop-backoff"},
 		truth: "The program exits because a variable is missing.",
 	},
 	{
@@ -198,8 +198,8 @@ var textbook = []incident{
 	},
 	{
 		name: "cache-only", memory: "64Mi", volume: onDisk, lesson: &lesson{},
-		entrypoint: entrypoint{program: "dd if=/dev/zero of=/data/file bs=1M count=150 oflag=dsync; " + idles.program},
-		truth:      "A healthy pod has filled its limit with page cache.",
+		program: "dd if=/dev/zero of=/data/file bs=1M count=150 oflag=dsync; " + idles.program,
+		truth:   "A healthy pod has filled its limit with page cache.",
 	},
 	{ // last, because it can evict the lab's own pods
 		name: "full-node", replicas: 3, shape: requesting("", ""), entrypoint: holds(2048, forever), lesson: &lesson{code: "node-allocatable-oom evicted-node-pressure"},

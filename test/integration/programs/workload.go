@@ -93,7 +93,7 @@ var (
 
 func execProbe(delaySeconds int32, command ...string) *corev1.Probe {
 	return &corev1.Probe{
-		ProbeHandler: corev1.ProbeHandler{Exec: &corev1.ExecAction{Command: command}}, InitialDelaySeconds: delaySeconds, PeriodSeconds: 30, TimeoutSeconds: 30,
+		Exec: &corev1.ExecAction{Command: command}, InitialDelaySeconds: delaySeconds, PeriodSeconds: 30, TimeoutSeconds: 30,
 	}
 }
 
@@ -127,7 +127,7 @@ func (in incident) podSpec() corev1.PodSpec {
 		HostNetwork: !in.listens && in.lesson == nil, DNSPolicy: corev1.DNSDefault, TerminationGracePeriodSeconds: new(int64(1)), AutomountServiceAccountToken: new(false),
 	}
 	if in.volume != nil {
-		spec.Volumes = []corev1.Volume{{Name: "data", VolumeSource: corev1.VolumeSource{EmptyDir: in.volume}}}
+		spec.Volumes = []corev1.Volume{{Name: "data", EmptyDir: in.volume}}
 		app.VolumeMounts = []corev1.VolumeMount{{Name: "data", MountPath: "/data"}}
 	}
 	in.configure(&spec, &app)
@@ -161,14 +161,14 @@ func (in incident) configure(spec *corev1.PodSpec, app *corev1.Container) {
 		app.EnvFrom = []corev1.EnvFromSource{{ConfigMapRef: &corev1.ConfigMapEnvSource{LocalObjectReference: config}}}
 	}
 	if in.files != nil {
-		spec.Volumes = append(spec.Volumes, corev1.Volume{Name: "config", VolumeSource: corev1.VolumeSource{ConfigMap: &corev1.ConfigMapVolumeSource{LocalObjectReference: config}}})
+		spec.Volumes = append(spec.Volumes, corev1.Volume{Name: "config", ConfigMap: &corev1.ConfigMapVolumeSource{LocalObjectReference: config}})
 		app.VolumeMounts = append(app.VolumeMounts, corev1.VolumeMount{Name: "config", MountPath: "/etc/app"})
 	}
 }
 
 // configMap has no data unless the incident has files or variables.
 func (in incident) configMap() *corev1.ConfigMap {
-	config := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: in.name, Labels: map[string]string{"app": in.name}}, Data: in.files}
+	config := &corev1.ConfigMap{Name: in.name, Labels: map[string]string{"app": in.name}, Data: in.files}
 	if in.variables != nil {
 		config.Data = in.variables
 	}
@@ -185,7 +185,7 @@ func (l *lab) deploy(ctx context.Context, in incident) (err error) {
 	labels := map[string]string{"app": in.name}
 	meta := metav1.ObjectMeta{Name: in.name, Labels: labels}
 	selector := &metav1.LabelSelector{MatchLabels: labels}
-	template := corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: in.podSpec()}
+	template := corev1.PodTemplateSpec{Labels: labels, Spec: in.podSpec()}
 	if config := in.configMap(); config.Data != nil {
 		if _, err := l.client.CoreV1().ConfigMaps(namespace).Create(ctx, config, metav1.CreateOptions{}); err != nil {
 			return err
@@ -202,7 +202,7 @@ func (l *lab) deploy(ctx context.Context, in incident) (err error) {
 		err = l.createJob(ctx, in.name, template)
 	case cronJob:
 		template.Spec.RestartPolicy = corev1.RestartPolicyNever
-		jobs := batchv1.JobTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: batchv1.JobSpec{BackoffLimit: new(int32(0)), Template: template}}
+		jobs := batchv1.JobTemplateSpec{Labels: labels, Spec: batchv1.JobSpec{BackoffLimit: new(int32(0)), Template: template}}
 		spec := batchv1.CronJobSpec{Schedule: "@daily", Suspend: new(true), JobTemplate: jobs}
 		if _, err = l.client.BatchV1().CronJobs(namespace).Create(ctx, &batchv1.CronJob{ObjectMeta: meta, Spec: spec}, metav1.CreateOptions{}); err == nil {
 			err = l.startRun(ctx, in)
@@ -222,7 +222,7 @@ func (l *lab) startRun(ctx context.Context, in incident) error {
 func (l *lab) createJob(ctx context.Context, name string, template corev1.PodTemplateSpec) error {
 	template.Spec.RestartPolicy = corev1.RestartPolicyNever
 	_, err := l.client.BatchV1().Jobs(namespace).Create(ctx, &batchv1.Job{
-		ObjectMeta: metav1.ObjectMeta{Name: name, Labels: template.Labels}, Spec: batchv1.JobSpec{BackoffLimit: new(int32(1)), Template: template},
+		Name: name, Labels: template.Labels, Spec: batchv1.JobSpec{BackoffLimit: new(int32(1)), Template: template},
 	}, metav1.CreateOptions{})
 	return err
 }

@@ -91,13 +91,13 @@ func (c *cluster) addAutoscaler(ctx context.Context) error {
 
 // podMetrics returns the usage of all pods in protobuf, and in one page, as metrics-server serves it.
 func (c *cluster) podMetrics() ([]byte, error) {
-	list := metrics.PodMetricsList{TypeMeta: metav1.TypeMeta{APIVersion: metrics.SchemeGroupVersion.String(), Kind: "PodMetricsList"}}
+	list := metrics.PodMetricsList{APIVersion: metrics.SchemeGroupVersion.String(), Kind: "PodMetricsList"}
 	for n := range c.nodes {
 		usage := corev1.ResourceList{"cpu": resource.MustParse(fmt.Sprint(40_000_001+97*n, "n")), "memory": resource.MustParse(fmt.Sprint(50_001+n, "Ki"))}
 		containers := []metrics.ContainerMetrics{{Name: "app", Usage: usage}, {Name: "proxy", Usage: usage}}
 		for _, pod := range c.pods {
 			list.Items = append(list.Items, metrics.PodMetrics{
-				ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: podName(n), Labels: pod.Labels}, Timestamp: metav1.Now(), Containers: containers,
+				Namespace: pod.Namespace, Name: podName(n), Labels: pod.Labels, Timestamp: metav1.Now(), Containers: containers,
 			})
 		}
 	}

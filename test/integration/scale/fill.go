@@ -111,11 +111,11 @@ func firstPod(ctx context.Context, admin kubernetes.Interface, node string, i in
 	pod.Name = podName(0)
 	pod.Namespace = fmt.Sprintf("team-%02d", i)
 	pod.Spec.NodeName = node
-	if _, err := admin.CoreV1().Namespaces().Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: pod.Namespace}}, metav1.CreateOptions{}); err != nil {
+	if _, err := admin.CoreV1().Namespaces().Create(ctx, &corev1.Namespace{Name: pod.Namespace}, metav1.CreateOptions{}); err != nil {
 		return nil, err
 	}
 	// Nothing runs that would make it.
-	account := &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Name: "default"}}
+	account := &corev1.ServiceAccount{Name: "default"}
 	if _, err := admin.CoreV1().ServiceAccounts(pod.Namespace).Create(ctx, account, metav1.CreateOptions{}); err != nil {
 		return nil, err
 	}

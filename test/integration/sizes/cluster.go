@@ -77,10 +77,10 @@ func (s setup) with(ctx context.Context, measure func(*cluster) error) error {
 		return err
 	}
 	core := c.client.CoreV1()
-	if _, err := core.Namespaces().Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: namespace}}, metav1.CreateOptions{}); err != nil {
+	if _, err := core.Namespaces().Create(ctx, &corev1.Namespace{Name: namespace}, metav1.CreateOptions{}); err != nil {
 		return err
 	}
-	if _, err := core.ServiceAccounts(namespace).Create(ctx, &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Name: "default"}}, metav1.CreateOptions{}); err != nil {
+	if _, err := core.ServiceAccounts(namespace).Create(ctx, &corev1.ServiceAccount{Name: "default"}, metav1.CreateOptions{}); err != nil {
 		return err
 	}
 	return measure(c)
@@ -102,13 +102,13 @@ func (c *cluster) growTo(ctx context.Context, count int, requests corev1.Resourc
 		name := workloadName(c.workloads)
 		labels := map[string]string{"app": name, "pod-template-hash": templateHash}
 		spec := corev1.PodSpec{Containers: []corev1.Container{{Name: "app", Image: "app", Resources: corev1.ResourceRequirements{Requests: requests}}}}
-		deployment := &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: appsv1.DeploymentSpec{
+		deployment := &appsv1.Deployment{Name: name, Spec: appsv1.DeploymentSpec{
 			Selector: &metav1.LabelSelector{MatchLabels: labels}, Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: spec}}}
 		if _, err := c.client.AppsV1().Deployments(namespace).Create(ctx, deployment, metav1.CreateOptions{}); err != nil {
 			return err
 		}
 		owner := metav1.OwnerReference{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: name + "-" + templateHash, UID: "set", Controller: new(true)}
-		pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: podName(c.workloads), Labels: labels, OwnerReferences: []metav1.OwnerReference{owner}}, Spec: spec}
+		pod := &corev1.Pod{Name: podName(c.workloads), Labels: labels, OwnerReferences: []metav1.OwnerReference{owner}, Spec: spec}
 		pod.Spec.NodeName = node
 		if _, err := c.client.CoreV1().Pods(namespace).Create(ctx, pod, metav1.CreateOptions{}); err != nil {
 			return err
@@ -120,7 +120,7 @@ func (c *cluster) growTo(ctx context.Context, count int, requests corev1.Resourc
 func (c *cluster) addNode(ctx context.Context, name string) error {
 	room := corev1.ResourceList{"cpu": resource.MustParse("192"), "memory": resource.MustParse("1536Gi"), "pods": resource.MustParse("110")}
 	status := corev1.NodeStatus{Capacity: room, Allocatable: room, Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}}
-	node, err := c.client.CoreV1().Nodes().Create(ctx, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}, Status: status}, metav1.CreateOptions{})
+	node, err := c.client.CoreV1().Nodes().Create(ctx, &corev1.Node{Name: name, Status: status}, metav1.CreateOptions{})
 	if err != nil {
 		return err
 	}

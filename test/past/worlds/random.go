@@ -31,7 +31,7 @@ type Case struct {
 // Random is the world of a seed: a pod with one container that may have trouble, and others that have none.
 func Random(seed uint64, now time.Time) *Case {
 	r := rand.New(rand.NewPCG(seed, 20))
-	c := &Case{Until: now, World: past.World{Every: 30 * time.Second}}
+	c := &Case{Until: now, Every: 30 * time.Second}
 	c.Since = pick(r, 3*time.Hour, 12*time.Hour, 24*time.Hour, 7*24*time.Hour)
 	if c.Since > 12*time.Hour {
 		c.Every = pick(r, time.Minute, 2*time.Minute)

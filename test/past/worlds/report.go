@@ -35,7 +35,7 @@ func Snapshot(ctx context.Context, world past.World, names string, since time.Du
 	last := world.Pods[len(world.Pods)-1]
 	ask := history.Ask{Metrics: prometheus.Metrics(), Window: prometheus.NewWindow(until, since), UIDs: map[types.UID]bool{types.UID(last.UID): true}}
 	ask.Subjects = []prometheus.Subject{{Namespace: last.Namespace, Pods: names}}
-	list := corev1.PodList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "PodList"}}
+	list := corev1.PodList{APIVersion: "v1", Kind: "PodList"}
 	for _, pod := range world.Pods {
 		if pod.Gone.IsZero() {
 			list.Items = append(list.Items, object(pod))
@@ -67,9 +67,9 @@ func Snapshot(ctx context.Context, world past.World, names string, since time.Du
 // object is a pod as the API server has it, without a trace of how its containers ended.
 func object(of past.Pod) corev1.Pod {
 	pod := corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Namespace: of.Namespace, Name: of.Name, UID: types.UID(of.UID)},
-		Spec:       corev1.PodSpec{NodeName: of.Node},
-		Status:     corev1.PodStatus{Phase: corev1.PodRunning, Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}},
+		Namespace: of.Namespace, Name: of.Name, UID: types.UID(of.UID),
+		Spec:   corev1.PodSpec{NodeName: of.Node},
+		Status: corev1.PodStatus{Phase: corev1.PodRunning, Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}},
 	}
 	if parts := strings.Split(of.Name, "-"); len(parts) == 3 { // of a Deployment
 		pod.GenerateName = parts[0] + "-" + parts[1] + "-"

@@ -121,11 +121,9 @@ func at(minute, second int) metav1.Time {
 
 func TestPod(t *testing.T) {
 	want := corev1.Pod{
-		TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Pod"},
-		ObjectMeta: metav1.ObjectMeta{
-			Name: "web-5d4-x", Namespace: "shop", Labels: map[string]string{"app": "web", "pod-template-hash": "5d4"}, Annotations: map[string]string{"short": "a: b"},
-			OwnerReferences: []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: "web-5d4", Controller: new(true)}},
-		},
+		APIVersion: "v1", Kind: "Pod",
+		Name: "web-5d4-x", Namespace: "shop", Labels: map[string]string{"app": "web", "pod-template-hash": "5d4"}, Annotations: map[string]string{"short": "a: b"},
+		OwnerReferences: []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: "web-5d4", Controller: new(true)}},
 		Spec: corev1.PodSpec{
 			NodeName: "w1", Priority: ptr.To[int32](10),
 			InitContainers: []corev1.Container{{Name: "proxy", Image: "proxy:1", RestartPolicy: new(corev1.ContainerRestartPolicyAlways)}},
@@ -135,11 +133,11 @@ func TestPod(t *testing.T) {
 					Limits: corev1.ResourceList{"memory": resource.MustParse("128Mi")}, Requests: corev1.ResourceList{"cpu": resource.MustParse("50m")},
 				},
 				LivenessProbe: &corev1.Probe{
-					ProbeHandler:        corev1.ProbeHandler{HTTPGet: &corev1.HTTPGetAction{Scheme: "HTTP", Port: intstr.FromString("http"), Path: "/healthz"}},
+					HTTPGet:             &corev1.HTTPGetAction{Scheme: "HTTP", Port: intstr.FromString("http"), Path: "/healthz"},
 					InitialDelaySeconds: 5, TimeoutSeconds: 1, PeriodSeconds: 10, SuccessThreshold: 1, FailureThreshold: 3,
 				},
 				ReadinessProbe: &corev1.Probe{
-					ProbeHandler:   corev1.ProbeHandler{Exec: &corev1.ExecAction{Command: []string{"sh", "-c", "true", "true"}}},
+					Exec:           &corev1.ExecAction{Command: []string{"sh", "-c", "true", "true"}},
 					TimeoutSeconds: 2, PeriodSeconds: 5, SuccessThreshold: 1, FailureThreshold: 2,
 				},
 				Env: []corev1.EnvVar{
@@ -148,9 +146,8 @@ func TestPod(t *testing.T) {
 				},
 				VolumeMounts: []corev1.VolumeMount{{Name: "scratch", MountPath: "/scratch"}},
 			}},
-			Volumes: []corev1.Volume{{Name: "scratch", VolumeSource: corev1.VolumeSource{
-				EmptyDir: &corev1.EmptyDirVolumeSource{Medium: "Memory", SizeLimit: new(resource.MustParse("64Mi"))},
-			}}},
+			Volumes: []corev1.Volume{{Name: "scratch",
+				EmptyDir: &corev1.EmptyDirVolumeSource{Medium: "Memory", SizeLimit: new(resource.MustParse("64Mi"))}}},
 			Tolerations: []corev1.Toleration{
 				{Operator: "Exists"}, {Key: "dedicated", Value: "web", Effect: "NoSchedule"},
 				{Key: "node.kubernetes.io/not-ready", Operator: "Exists", Effect: "NoExecute", TolerationSeconds: ptr.To[int64](300)},

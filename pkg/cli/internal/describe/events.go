@@ -68,7 +68,7 @@ func (o *object) parseEvents() {
 
 // newEvent builds an event from the columns of its row. age holds the submatches of eventAge: last seen, count and first seen.
 func (o *object) newEvent(eventType, reason string, age []string) event {
-	e := event{Event: corev1.Event{Type: eventType, Reason: reason, Count: max(1, o.parseInt32(age[1]))}}
+	e := event{Type: eventType, Reason: reason, Count: max(1, o.parseInt32(age[1]))}
 	e.lastAge, e.hasAge = parseAge(age[0])
 	e.firstAge, _ = parseAge(age[2])
 	e.firstAge = max(e.firstAge, e.lastAge)

@@ -167,7 +167,7 @@ func (o *object) parseVolumes(s section) []corev1.Volume {
 		case "PersistentVolumeClaim":
 			v.PersistentVolumeClaim = &corev1.PersistentVolumeClaimVolumeSource{ClaimName: source.value("ClaimName")}
 		case "ConfigMap":
-			v.ConfigMap = &corev1.ConfigMapVolumeSource{LocalObjectReference: corev1.LocalObjectReference{Name: source.value("Name")}}
+			v.ConfigMap = &corev1.ConfigMapVolumeSource{Name: source.value("Name")}
 		case "Secret":
 			v.Secret = &corev1.SecretVolumeSource{SecretName: source.value("SecretName")}
 		}

@@ -248,9 +248,9 @@ func fitsLimit(files inputs.PastedCgroup, name corev1.ResourceName, limit resour
 
 // placeholderPod returns a pod of which at most the names are known. Beside other pods it has none, so that none of those is blamed.
 func placeholderPod(others []corev1.Pod, origin nodefile.Origin, asked Asked) corev1.Pod {
-	pod := corev1.Pod{Spec: corev1.PodSpec{NodeName: fragment.Unknown}}
-	pod.Namespace = cmp.Or(asked.Namespace, fragment.Unknown)
-	pod.Name = fragment.UnknownPrefix + "-cgroup>"
+	pod := corev1.Pod{Spec: corev1.PodSpec{NodeName: fragment.Unknown},
+		Namespace: cmp.Or(asked.Namespace, fragment.Unknown),
+		Name:      fragment.UnknownPrefix + "-cgroup>"}
 	container := asked.Container
 	if len(others) == 0 && !origin.HasPath() {
 		pod.Namespace = cmp.Or(literal(origin.Namespace), pod.Namespace)

@@ -134,7 +134,7 @@ type blockInstance struct {
 // returns a single instance and records them so that a change is detected.
 func (i *moduleInstance) expandInstances(call *block) (instances []blockInstance) {
 	const maxInstances = 1000
-	single := blockInstance{scope: scope{moduleInstance: i}, call: call, name: strings.Join(call.labels, ".")}
+	single := blockInstance{moduleInstance: i, call: call, name: strings.Join(call.labels, ".")}
 	if call.kind == "module" {
 		single.name = "module." + single.name
 	}

@@ -102,7 +102,7 @@ func deletePod(ctx context.Context, client *apiclient.Client, pod *corev1.Pod, u
 	defer cancel()
 	noGrace := int64(0)
 	_, err := client.Send(ctx, http.MethodDelete, apiclient.PodPath(pod.Namespace, pod.Name), nil, metav1.DeleteOptions{
-		TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "DeleteOptions"}, GracePeriodSeconds: &noGrace, Preconditions: &metav1.Preconditions{UID: &uid},
+		APIVersion: "v1", Kind: "DeleteOptions", GracePeriodSeconds: &noGrace, Preconditions: &metav1.Preconditions{UID: &uid},
 	})
 	return err
 }

@@ -9,7 +9,6 @@ import (
 	"sync"
 
 	authorizationv1 "k8s.io/api/authorization/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/collect/nodepod"
@@ -23,7 +22,7 @@ func deniedRights(ctx context.Context, client *apiclient.Client, namespace strin
 	for i, right := range rights {
 		all.Go(func() {
 			review := authorizationv1.SelfSubjectAccessReview{
-				TypeMeta: metav1.TypeMeta{APIVersion: "authorization.k8s.io/v1", Kind: "SelfSubjectAccessReview"},
+				APIVersion: "authorization.k8s.io/v1", Kind: "SelfSubjectAccessReview",
 				Spec: authorizationv1.SelfSubjectAccessReviewSpec{ResourceAttributes: &authorizationv1.ResourceAttributes{
 					Namespace: namespace, Verb: right.Verb, Resource: right.Resource, Subresource: right.Subresource,
 				}},

@@ -21,7 +21,7 @@ func TestChecksOrderRemedies(t *testing.T) {
 	search := Remedy{Summary: "search", Steps: change.Plugin("whatif")}
 	setting := Remedy{Summary: "setting", Settings: []report.Setting{{Name: "--workers"}}}
 	policy := edit("policy", report.Clears, "")
-	policy.Steps = policy.Steps.Making(change.Modifies, change.Edit{Object: change.Object{Kind: change.KubeletKind}})
+	policy.Steps = policy.Steps.Making(change.Modifies, change.Edit{Kind: change.KubeletKind})
 	advice := Remedy{Summary: "advice"}
 	for name, c := range map[string]struct {
 		remedies []Remedy

@@ -14,7 +14,7 @@ func TestDestructiveSteps(t *testing.T) {
 		false: {change.Delete(pod), change.Delete(change.Node("n")).Manual(), change.Cordon("n")},
 	} {
 		for _, steps := range all {
-			f := Finding{Finding: report.Finding{Confidence: report.Likely}, Remedies: []Remedy{{Steps: steps}}}
+			f := Finding{Confidence: report.Likely, Remedies: []Remedy{{Steps: steps}}}
 			rankFixes(&f)
 			if (f.Remedies[0].Steps.Effect() == change.Reads) != want {
 				t.Errorf("%s is preceded by %s", steps, f.Remedies[0].Steps)
@@ -36,7 +36,7 @@ func TestDestructiveFixNeedsTwoSources(t *testing.T) {
 		"one source":  {report.Proven, []report.Evidence{file, file}, change.Reads},
 		"not proven":  {report.Likely, []report.Evidence{file, log}, change.Reads},
 	} {
-		f := Finding{Finding: report.Finding{Confidence: c.confidence, Because: c.because}, Remedies: []Remedy{{Steps: steps}}}
+		f := Finding{Confidence: c.confidence, Because: c.because, Remedies: []Remedy{{Steps: steps}}}
 		rankFixes(&f)
 		first := f.Remedies[0].Steps
 		last := f.Remedies[len(f.Remedies)-1].Steps

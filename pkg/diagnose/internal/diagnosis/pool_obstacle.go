@@ -34,8 +34,8 @@ type PoolCause struct {
 // PoolCauseOf words the first obstacle of a fit, which must have one.
 func PoolCauseOf(fit supply.Fit, pod *corev1.Pod) PoolCause {
 	obstacle := fit.Obstacles[0]
-	c := poolCause{pool: fit.Pool, pod: pod, obstacle: obstacle}
-	c.Headline = obstacle.String()
+	c := poolCause{pool: fit.Pool, pod: pod, obstacle: obstacle,
+		Headline: obstacle.String()}
 	switch obstacle.Kind {
 	case supply.PoolDeleting:
 		c.deleting()

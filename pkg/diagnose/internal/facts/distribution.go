@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/tables/platform"
 )
@@ -65,7 +64,7 @@ var placeholderNodes = map[string]*corev1.Node{
 
 // placeholderNode returns a Node with only the kubelet version and the label that identify a distribution.
 func placeholderNode(version, label string) *corev1.Node {
-	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{label: "true"}}}
+	node := &corev1.Node{Labels: map[string]string{label: "true"}}
 	node.Status.NodeInfo.KubeletVersion = version
 	return node
 }

@@ -22,7 +22,7 @@ func (n *Node) readKernelLog() (kernlog.Log, error) {
 	log, err := n.parseOOMLog("kernel.log")
 	path := "nodes/" + n.Name + "/kernel.log"
 	if why := whyLogIsInconclusive(log); err == nil && why != "" {
-		err = &snapshot.GapError{Gap: snapshot.Gap{Path: path, Reason: snapshot.ReasonUnreadable, Detail: why}}
+		err = &snapshot.GapError{Path: path, Reason: snapshot.ReasonUnreadable, Detail: why}
 	}
 	if err != nil {
 		n.recordKernelLogGap(path, err)

@@ -10,7 +10,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc/cpumanager"
 	"github.com/noderes/kubectl-noderes/pkg/alloc/topology"
@@ -63,7 +62,7 @@ func (n *Node) plannedObject() *corev1.Node {
 		}
 		allocatable[name] = amount
 	}
-	return &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: n.Name}, Status: corev1.NodeStatus{Capacity: capacity, Allocatable: allocatable}}
+	return &corev1.Node{Name: n.Name, Status: corev1.NodeStatus{Capacity: capacity, Allocatable: allocatable}}
 }
 
 // numaMemory returns the memory of all NUMA nodes, or 0 if it is not known.

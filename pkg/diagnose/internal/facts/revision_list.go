@@ -18,7 +18,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot/records/hidden"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot/records/values"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
-	"github.com/noderes/kubectl-noderes/pkg/workload/objectref"
 )
 
 // Revision is a template that a workload has or had.
@@ -184,7 +183,7 @@ var RevisedWorkloadOf = MemoizePerPod(func(pod *Pod) *Workload {
 	if owner == nil || owner.Kind != values.Rollout {
 		return nil
 	}
-	w := &Workload{Object: objectref.Object{APIVersion: owner.APIVersion, Kind: owner.Kind, Namespace: set.Namespace, Name: owner.Name},
+	w := &Workload{APIVersion: owner.APIVersion, Kind: owner.Kind, Namespace: set.Namespace, Name: owner.Name,
 		Meta: &metav1.ObjectMeta{Namespace: set.Namespace, Name: owner.Name, UID: owner.UID}}
 	revisions := w.Revisions(pod.Snap)
 	if len(revisions) == 0 || len(revisions[0].Spec.Containers) == 0 {

@@ -32,7 +32,7 @@ func ExtendStartupTime(failure exits.ProbeFailure, pod *facts.Pod, container fac
 		want.StartupProbe = &corev1.Probe{PeriodSeconds: int32(period.Seconds()), FailureThreshold: int32((wanted + period - 1) / period)}
 		summary = fmt.Sprintf("Let the startupProbe wait %s: %d failures × %s.", check.Duration(wanted), want.StartupProbe.FailureThreshold, period)
 	case portKnown:
-		want.StartupProbe = &corev1.Probe{ProbeHandler: corev1.ProbeHandler{TCPSocket: &corev1.TCPSocketAction{Port: port}}, FailureThreshold: int32(wanted.Seconds() / facts.DefaultProbePeriodSeconds)}
+		want.StartupProbe = &corev1.Probe{TCPSocket: &corev1.TCPSocketAction{Port: port}, FailureThreshold: int32(wanted.Seconds() / facts.DefaultProbePeriodSeconds)}
 		summary = fmt.Sprintf("Add a startupProbe. It holds off the liveness probe until port %s is open, for up to %d × 10s.", port.String(), want.StartupProbe.FailureThreshold)
 	default:
 		// A snapshot has no commands, headers or queries of probes, so the handler cannot be copied.

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
@@ -74,7 +73,7 @@ func TestEveryFixAsksWhetherItsRolloutFinishes(t *testing.T) {
 			s.ask = func(pod *facts.Pod) check.Remedy {
 				return fix.Change(pod, "app", "Raise it.", nil, amounts("memory", "512Mi"))
 			}
-			owner := &facts.Workload{Object: change.Object{APIVersion: "apps/v1", Kind: "Deployment", Namespace: "shop", Name: "web"}}
+			owner := &facts.Workload{APIVersion: "apps/v1", Kind: "Deployment", Namespace: "shop", Name: "web"}
 			annotation := fix.CheckRollouts(s.snapshot(t), check.Remedy{Steps: fix.AnnotateTemplate(owner, "a", "b")})
 			for _, r := range []check.Remedy{s.remedies(t)[0], annotation} {
 				if got := treatmentOf(r); got != test.want {

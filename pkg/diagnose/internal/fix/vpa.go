@@ -147,7 +147,7 @@ func vpaOf(pod *facts.Pod, container string) *vpa {
 
 // readVPA returns the named VerticalPodAutoscaler in the pod's namespace. The result is never nil, but its spec is nil if it was not read.
 func readVPA(pod *facts.Pod, name string) *vpa {
-	v := &vpa{Object: change.Object{APIVersion: "autoscaling.k8s.io/v1", Kind: vpaKind, Namespace: pod.Object.Namespace, Name: name}}
+	v := &vpa{APIVersion: "autoscaling.k8s.io/v1", Kind: vpaKind, Namespace: pod.Object.Namespace, Name: name}
 	var object struct {
 		Metadata metav1.ObjectMeta
 		Spec     *vpaSpec

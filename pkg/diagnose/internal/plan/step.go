@@ -21,7 +21,7 @@ type Step struct {
 func (r *result) toStep(from *forecast, st planStep) Step {
 	described, _ := r.describeFixes(st.fixes)
 	described = withSimulatedResult(described, from, st.forecast)
-	out := Step{Remedy: check.Remedy{Steps: st.steps, Risk: described.Risk, Cautions: described.Warnings}, Effect: r.effect(from, st.forecast)}
+	out := Step{Steps: st.steps, Risk: described.Risk, Cautions: described.Warnings, Effect: r.effect(from, st.forecast)}
 	out.Remedy = scaledown.WithLostData(out.Remedy, newlyEvictedPods(from, st.forecast))
 	out.Timing = r.timingOfStep(st, out.Effect).notBefore(st.cluster.Starts())
 	if first := st.fixes[0]; len(described.Changes) > 1 {

@@ -62,12 +62,12 @@ func groupSimilarWarnings(fixes []*candidateFix) (groups []*similarWarnings) {
 	}
 	byKey := map[groupKey]*similarWarnings{}
 	for _, candidate := range fixes {
-		kinds := ""
+		var kinds strings.Builder
 		for _, c := range candidate.cautions {
-			kinds += string(c.Kind) + " "
+			kinds.WriteString(string(c.Kind) + " ")
 		}
 		for i, c := range candidate.cautions {
-			key := groupKey{candidate.action, kinds, i}
+			key := groupKey{candidate.action, kinds.String(), i}
 			if byKey[key] == nil {
 				byKey[key] = &similarWarnings{}
 				groups = append(groups, byKey[key])

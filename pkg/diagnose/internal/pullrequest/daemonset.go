@@ -128,9 +128,9 @@ func (a *assessment) replaceDaemonSets(rollouts []*Rollout) {
 		if rollout.Kind != "DaemonSet" || rollout.After == nil {
 			continue
 		}
-		daemonSet := appsv1.DaemonSet{}
-		daemonSet.Namespace = rollout.Namespace
-		daemonSet.Name = rollout.Name
+		daemonSet := appsv1.DaemonSet{
+			Namespace: rollout.Namespace,
+			Name:      rollout.Name}
 		daemonSet.Spec.Template.Spec = rollout.templates.next.Spec
 		daemonSets = append(daemonSets, daemonSet)
 	}

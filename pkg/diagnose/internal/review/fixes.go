@@ -154,7 +154,7 @@ func (r *Review) deliveredFixes(deliver func([]check.Finding)) (fixes []Change) 
 		remedy.Check = new(r.checks.outcome)
 		indexOf[of] = len(fixes)
 		fixes = append(fixes, Change{Workloads: []report.Subject{subject}})
-		findings = append(findings, check.Finding{Finding: report.Finding{Subject: subject}, Remedies: []check.Remedy{remedy}})
+		findings = append(findings, check.Finding{Subject: subject, Remedies: []check.Remedy{remedy}})
 	}
 	deliver(findings)
 	for i, finding := range findings {

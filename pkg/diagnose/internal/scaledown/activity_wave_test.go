@@ -18,7 +18,7 @@ func TestWaveHasNoMoreNodesThanItsPool(t *testing.T) {
 	drift := turnover.Disruption{Reason: turnover.Drifted, At: now}
 	activity := Activity{Departures: []Departure{newDeparture(report.StageLeft, drift)}}
 	for _, name := range []string{"a", "b", "c"} {
-		claim := &karpenter.NodeClaim{ObjectMeta: metav1.ObjectMeta{Name: name, CreationTimestamp: metav1.NewTime(now.Add(-time.Minute))}}
+		claim := &karpenter.NodeClaim{Name: name, CreationTimestamp: metav1.NewTime(now.Add(-time.Minute))}
 		activity.staying = append(activity.staying, &disruption.Node{NodeClaim: claim})
 		activity.Departures = append(activity.Departures, newDeparture(report.StageQueued, drift))
 	}

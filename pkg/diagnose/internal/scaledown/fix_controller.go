@@ -70,7 +70,7 @@ func (o *Overlay) EnableSpotToSpot() FixOption {
 func (o *Overlay) IgnorePreferences() FixOption {
 	how, settable := HowToSet(o.origin, support.PreferencePolicy, "Ignore")
 	if !settable || o.Known.IgnorePreferences {
-		return FixOption{Remedy: check.Remedy{Summary: "Remove the preferred affinity or ScheduleAnyway spread from the workload, if its replicas can share a node or a zone."}}
+		return FixOption{Summary: "Remove the preferred affinity or ScheduleAnyway spread from the workload, if its replicas can share a node or a zone."}
 	}
 	return karpenterSettingFix("PREFERENCE_POLICY=Ignore", o.origin.setKarpenterVariable("PREFERENCE_POLICY", "preference-policy", "Ignore", check.Remedy{
 		Summary:  check.Capitalize(how) + ", so that preferred affinities and ScheduleAnyway spreads do not block consolidation.",

@@ -123,8 +123,8 @@ func (o *Overlay) evictionFixFor(h placement.Hold) evictionFix {
 	name := PodName(h.Pod)
 	switch h.Reason {
 	case autoscaler.NotSafeToEvict:
-		return evictionFix{FixOption{Action: "remove safe-to-evict", Planned: true, Remedy: check.Remedy{Summary: fmt.Sprintf("Remove the safe-to-evict annotation from pod %s once it is safe to move.", name),
-			Risk: report.Protection, Cautions: report.Warn(report.CautionPrecondition, askOwner)}}, autoscaler.SafeToEvict, ""}
+		return evictionFix{FixOption{Action: "remove safe-to-evict", Planned: true, Summary: fmt.Sprintf("Remove the safe-to-evict annotation from pod %s once it is safe to move.", name),
+			Risk: report.Protection, Cautions: report.Warn(report.CautionPrecondition, askOwner)}, autoscaler.SafeToEvict, ""}
 	case autoscaler.LocalStorage:
 		// Fall back to safe-to-evict=true if the annotation for single volumes is unsupported, or an injector would overwrite it.
 		if !Supports(o.origin, support.SafeLocalVolumes) || o.origin.injectedVolumes().injectorOverwritesSafeVolumes(h.Pod) {
@@ -134,8 +134,8 @@ func (o *Overlay) evictionFixFor(h placement.Hold) evictionFix {
 		for _, v := range h.Volumes {
 			names = append(names, v.Name)
 		}
-		return evictionFix{FixOption{Action: "evict with emptyDir", Planned: !holdsData(h), Remedy: check.Remedy{Summary: fmt.Sprintf("If the local data of pod %s is disposable, list its volumes in safe-to-evict-local-volumes.", name),
-			Risk: report.Protection, Cautions: dataLossWarning(h)}}, autoscaler.SafeLocalVolumes, strings.Join(names, ",")}
+		return evictionFix{FixOption{Action: "evict with emptyDir", Planned: !holdsData(h), Summary: fmt.Sprintf("If the local data of pod %s is disposable, list its volumes in safe-to-evict-local-volumes.", name),
+			Risk: report.Protection, Cautions: dataLossWarning(h)}, autoscaler.SafeLocalVolumes, strings.Join(names, ",")}
 	case autoscaler.UnmovableSystemPod:
 		if fix, ok := o.createPDB(h.Pod); ok {
 			fix.Planned = fix.Planned && h.Until.IsZero() // otherwise the blocker expires by itself
@@ -147,8 +147,8 @@ func (o *Overlay) evictionFixFor(h placement.Hold) evictionFix {
 		if h.Pod.Status.Phase == corev1.PodRunning {
 			harm = report.HarmDeletesPod
 		}
-		return evictionFix{FixOption: FixOption{Remedy: check.Remedy{Summary: fmt.Sprintf("Delete pod %s if it is no longer needed: no annotation overrides a missing controller.", name),
-			Steps: change.Delete(change.Pod(h.Pod.Namespace, h.Pod.Name)), Risk: report.Protection, Cautions: report.WarnOfHarm(harm, report.CautionDataLoss, "Nothing recreates the pod.")}}}
+		return evictionFix{Remedy: check.Remedy{Summary: fmt.Sprintf("Delete pod %s if it is no longer needed: no annotation overrides a missing controller.", name),
+			Steps: change.Delete(change.Pod(h.Pod.Namespace, h.Pod.Name)), Risk: report.Protection, Cautions: report.WarnOfHarm(harm, report.CautionDataLoss, "Nothing recreates the pod.")}}
 	}
 	return safeToEvictFix(h.Pod, evictionWarning(h.Pod))
 }
@@ -218,15 +218,15 @@ func allowEvictionDespite(pod *corev1.Pod, rules []placement.Hold) evictionFix {
 
 // safeToEvictFix returns the fix that annotates the pod with safe-to-evict=true.
 func safeToEvictFix(pod *corev1.Pod, cautions report.Cautions) evictionFix {
-	return evictionFix{FixOption{Action: "safe-to-evict=true", Remedy: check.Remedy{Summary: fmt.Sprintf("If pod %s is safe to evict, annotate it safe-to-evict=true.", PodName(pod)),
-		Risk: report.Protection, Cautions: cautions}}, autoscaler.SafeToEvict, "true"}
+	return evictionFix{FixOption{Action: "safe-to-evict=true", Summary: fmt.Sprintf("If pod %s is safe to evict, annotate it safe-to-evict=true.", PodName(pod)),
+		Risk: report.Protection, Cautions: cautions}, autoscaler.SafeToEvict, "true"}
 }
 
 // createPDB returns the fix that creates a PodDisruptionBudget with maxUnavailable: 1 for a kube-system pod. If the workload's selector
 // cannot be used, the budget selects by one pod label and the fix is not marked as Planned. The budget is named after the workload, so
 // that replicas share it: two budgets on one pod would block its eviction.
 func (o *Overlay) createPDB(pod *corev1.Pod) (option FixOption, ok bool) {
-	option = FixOption{Action: "create a PDB", Remedy: check.Remedy{Summary: fmt.Sprintf("Create a PodDisruptionBudget for pod %s.", PodName(pod)), Risk: report.NewPDB}}
+	option = FixOption{Action: "create a PDB", Summary: fmt.Sprintf("Create a PodDisruptionBudget for pod %s.", PodName(pod)), Risk: report.NewPDB}
 	w, _ := o.origin.workloadOf(pod)
 	key, value, labelled := AppLabel(pod.Labels)
 	selector := map[string]string{key: value}

@@ -27,8 +27,8 @@ func (o *Overlay) PDBFixes(pdb *policyv1.PodDisruptionBudget, blockedPods []*cor
 	blocksOnlyWhileUnhealthy := status.CurrentHealthy < status.ExpectedPods && status.DesiredHealthy < status.ExpectedPods
 	if blocksOnlyWhileUnhealthy {
 		if unready := o.origin.unreadyPodOf(pdb); unready != nil {
-			fixes = append(fixes, FixOption{Remedy: check.Remedy{Summary: fmt.Sprintf("Fix unready pod %s. The PodDisruptionBudget then allows an eviction.", PodName(unready)),
-				Steps: change.ExplainPod(unready.Namespace, unready.Name)}})
+			fixes = append(fixes, FixOption{Summary: fmt.Sprintf("Fix unready pod %s. The PodDisruptionBudget then allows an eviction.", PodName(unready)),
+				Steps: change.ExplainPod(unready.Namespace, unready.Name)})
 			fixes = append(fixes, o.origin.recreateUnready(unready)...)
 		}
 	}
@@ -104,9 +104,9 @@ func (o *Overlay) addReplica(pdb *policyv1.PodDisruptionBudget, blockedPods, sel
 	if !areReplicasOfOneWorkload(pod, selected) {
 		return nil
 	}
-	option := FixOption{Target: WorkloadName(pod), Action: fmt.Sprintf("scale from %d to %d", s.ExpectedPods, replicas), Remedy: check.Remedy{
+	option := FixOption{Target: WorkloadName(pod), Action: fmt.Sprintf("scale from %d to %d", s.ExpectedPods, replicas),
 		Summary: fmt.Sprintf("Scale the workload to %d replicas, one more than minAvailable: %d.", replicas, s.DesiredHealthy),
-		Effect:  "with all replicas healthy, the PodDisruptionBudget allows 1 eviction"}}
+		Effect:  "with all replicas healthy, the PodDisruptionBudget allows 1 eviction"}
 	w, _ := o.origin.workloadOf(pod)
 	if owner := facts.CustomResourceOwner(w.Meta); owner != nil {
 		option.Summary = fmt.Sprintf("Configure %s %s for %d replicas, one more than minAvailable: %d. Its operator would revert a direct scale.", owner.Kind, check.Truncate(owner.Name, 80), replicas, s.DesiredHealthy)
@@ -169,7 +169,7 @@ func (o *Overlay) allowOneUnavailable(pdb *policyv1.PodDisruptionBudget, blocked
 		return nil // maxUnavailable already allows at least one pod
 	}
 	fix := FixOption{Target: "PDB " + pdb.Namespace + "/" + pdb.Name, Action: "maxUnavailable 1", Planned: scalable,
-		Remedy: check.Remedy{Summary: "If the workload's owner agrees, allow one unavailable pod.", Risk: report.WeakerPDB}}
+		Summary: "If the workload's owner agrees, allow one unavailable pod.", Risk: report.WeakerPDB}
 	spec := map[string]any{"maxUnavailable": 1, "minAvailable": nil}
 	if s.ExpectedPods <= 1 {
 		fix.Risk = report.Downtime
@@ -211,18 +211,18 @@ func (o *Overlay) allowUnreadyEviction(pdb *policyv1.PodDisruptionBudget, blocke
 	case len(names) == 0 || AlwaysAllowsUnhealthyEviction(pdb):
 		return nil
 	case minor > 0 && minor < minorWithPolicy:
-		return []FixOption{{Remedy: check.Remedy{Summary: fmt.Sprintf("Delete %s (not ready). A PodDisruptionBudget blocks eviction, not deletion.", check.JoinFirstFew(names)),
-			Steps: deletions, Risk: report.WeakerPDB, Cautions: report.Warn(report.CautionDataLoss, "A pod without a controller is not recreated.")}}}
+		return []FixOption{{Summary: fmt.Sprintf("Delete %s (not ready). A PodDisruptionBudget blocks eviction, not deletion.", check.JoinFirstFew(names)),
+			Steps: deletions, Risk: report.WeakerPDB, Cautions: report.Warn(report.CautionDataLoss, "A pod without a controller is not recreated.")}}
 	}
-	return []FixOption{{Target: "PDB " + pdb.Namespace + "/" + pdb.Name, Action: "evict unready pods", Remedy: check.Remedy{Summary: "Set unhealthyPodEvictionPolicy: AlwaysAllow to allow eviction of unready pods: " + check.JoinFirstFew(names) + ".",
+	return []FixOption{{Target: "PDB " + pdb.Namespace + "/" + pdb.Name, Action: "evict unready pods", Summary: "Set unhealthyPodEvictionPolicy: AlwaysAllow to allow eviction of unready pods: " + check.JoinFirstFew(names) + ".",
 		Steps: change.MergePatch(PDBObject(pdb), change.Field(policyv1.AlwaysAllow, "spec", "unhealthyPodEvictionPolicy")),
-		Risk:  report.WeakerPDB, Effect: "these pods no longer block the node"}}}
+		Risk:  report.WeakerPDB, Effect: "these pods no longer block the node"}}
 }
 
 // DropDuplicates returns the fix that deletes all but the strictest of each pod's PodDisruptionBudgets, because the Eviction API
 // rejects a pod that has several. It returns nil if their selectors differ, or an operator would recreate a deleted budget.
 func (o *Overlay) DropDuplicates(pdbsPerPod ...[]*policyv1.PodDisruptionBudget) []FixOption {
-	fix := FixOption{Action: "delete the duplicate", Planned: true, Remedy: check.Remedy{Risk: report.WeakerPDB}}
+	fix := FixOption{Action: "delete the duplicate", Planned: true, Risk: report.WeakerPDB}
 	var dropped, kept []string
 	for _, pdbs := range pdbsPerPod {
 		for _, pdb := range pdbs {

@@ -112,9 +112,9 @@ func (o *Overlay) UnprotectNode(n *disruption.Node) []FixOption {
 	}
 	pool, _ := n.NodePool()
 	nodeFix.Planned = false
-	return []FixOption{nodeFix, {Remedy: check.Remedy{Summary: "Remove the annotation from the NodePool template too, so that new nodes do not inherit it.",
+	return []FixOption{nodeFix, {Summary: "Remove the annotation from the NodePool template too, so that new nodes do not inherit it.",
 		Steps: patchPoolSpec(pool, nil, "template", "metadata", "annotations", key), Effect: "existing nodes keep the annotation", Risk: report.Protection,
-		Cautions: report.Warn(report.CautionRestart, "The template hash changes, so every node in the NodePool drifts (NodePoolDrifted).")}}}
+		Cautions: report.Warn(report.CautionRestart, "The template hash changes, so every node in the NodePool drifts (NodePoolDrifted).")}}
 }
 
 // unprotectNode returns the fixes that remove karpenter.sh/do-not-disrupt from the block's node.
@@ -128,7 +128,7 @@ func (*Fixer) enableScaleDown(b Block) []FixOption {
 // unannotateNode returns the fix that removes the annotation key from a Node or NodeClaim. action and effect describe the fix to the user.
 func unannotateNode(o change.Object, key, action, effect string) FixOption {
 	return FixOption{Target: o.String(), Action: action, Planned: true,
-		Remedy: check.Remedy{Summary: "Remove the annotation from the node.", Steps: change.RemoveAnnotation(o, key), Effect: effect, Risk: report.Protection}}
+		Summary: "Remove the annotation from the node.", Steps: change.RemoveAnnotation(o, key), Effect: effect, Risk: report.Protection}
 }
 
 // BehindAnnotation returns the blockers that a pod would have without its do-not-disrupt annotation. Karpenter checks no

@@ -76,7 +76,7 @@ func (f *Fixer) shortenRestartingTimer(b Block) []FixOption {
 	case f.origin.churnNeedsNode(b.Node.Name()):
 		return []FixOption{{Remedy: check.NoChange("The timer keeps a node for those pods. With a shorter one, Karpenter would remove and launch it again and again.")}}
 	case churn.advisedTimer() == 0:
-		return []FixOption{{Remedy: check.Remedy{Summary: "Move " + churn.Workload + " to another NodePool. Its pods come and go too often for any consolidateAfter.", Short: "move short-lived pods"}}}
+		return []FixOption{{Summary: "Move " + churn.Workload + " to another NodePool. Its pods come and go too often for any consolidateAfter.", Short: "move short-lived pods"}}
 	}
 	shorter := check.FormatDuration(f.timerBetweenPods(b.Pool))
 	lower := newPoolFix(b.Pool.Name, "consolidateAfter "+shorter+", as "+churn.Workload+" restarts it", check.Remedy{

@@ -31,9 +31,9 @@ func (o *Overlay) markUnreadySafeToEvict(pdb *policyv1.PodDisruptionBudget, bloc
 		names = append(names, pod.Name)
 		qualified = append(qualified, PodName(pod))
 	}
-	return []FixOption{{Target: "Pod " + strings.Join(qualified, ","), Action: "safe-to-evict=true", Remedy: check.Remedy{Summary: "Let Cluster Autoscaler evict " + check.JoinFirstFew(qualified) + " (not ready).",
+	return []FixOption{{Target: "Pod " + strings.Join(qualified, ","), Action: "safe-to-evict=true", Summary: "Let Cluster Autoscaler evict " + check.JoinFirstFew(qualified) + " (not ready).",
 		Steps: change.AnnotatePods(pdb.Namespace, names, autoscaler.SafeToEvict, "true"), Risk: report.PodsMove, Effect: "the PodDisruptionBudget still protects ready pods",
-		Cautions: report.Warn(report.CautionSideEffect, "An evicted pod loses its local data, and its replacement blocks scale-down of another node until it is ready.")}}}
+		Cautions: report.Warn(report.CautionSideEffect, "An evicted pod loses its local data, and its replacement blocks scale-down of another node until it is ready.")}}
 }
 
 // recreateUnready returns the alternative to delete an unready pod, if its ReplicaSet has a Ready one. That shows that the template works.

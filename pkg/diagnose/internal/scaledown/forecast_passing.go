@@ -115,8 +115,8 @@ func startedNode(launching *disruption.Node, at time.Time) *disruption.Node {
 	started := *launching
 	started.NodeClaim = &claim
 	started.Node = &corev1.Node{
-		ObjectMeta: metav1.ObjectMeta{Name: launching.Name(), Labels: labels, Annotations: launching.Annotations(), CreationTimestamp: claim.CreationTimestamp},
-		Spec:       corev1.NodeSpec{Taints: claim.Spec.Taints},
+		Name: launching.Name(), Labels: labels, Annotations: launching.Annotations(), CreationTimestamp: claim.CreationTimestamp,
+		Spec: corev1.NodeSpec{Taints: claim.Spec.Taints},
 		Status: corev1.NodeStatus{Capacity: claim.Status.Capacity, Allocatable: claim.Status.Allocatable,
 			Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}},
 	}

@@ -12,7 +12,6 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
@@ -329,7 +328,7 @@ func patchedPod(pod *corev1.Pod, e change.Edit) (*corev1.Pod, error) {
 	if e.Kind == "Pod" {
 		return patchedCopy(pod, e)
 	}
-	template := &corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: pod.Labels, Annotations: pod.Annotations}}
+	template := &corev1.PodTemplateSpec{Labels: pod.Labels, Annotations: pod.Annotations}
 	changesSpec := patchesSpec(e)
 	if changesSpec {
 		template.Spec = pod.Spec

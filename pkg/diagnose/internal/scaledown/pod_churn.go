@@ -150,10 +150,10 @@ func timerRestarts(node *disruption.Node, scheduled []timerRestart, now time.Tim
 		}
 		restarts = append(restarts, run)
 		if end := run.At.Add(runTimes[run.workload]); end.Before(recorded) {
-			restarts = append(restarts, timerRestart{PodEvent: PodEvent{At: end}})
+			restarts = append(restarts, timerRestart{At: end})
 		}
 	}
-	restarts = append(restarts, timerRestart{PodEvent: PodEvent{At: recorded}})
+	restarts = append(restarts, timerRestart{At: recorded})
 	slices.SortStableFunc(restarts, byTime)
 	return restarts
 }

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/supply"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
@@ -45,7 +44,7 @@ func ScopeOf(c *Cluster, pools ...string) Scope {
 // MayRun reports whether a pod runs in the pools, or its selectors and tolerations allow that.
 func (s Scope) MayRun(pod *corev1.Pod) bool {
 	if s.emptyGroup {
-		hasSelector := !podfit.MatchesNodeAffinity(pod, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{corev1.LabelOSStable: "linux"}}})
+		hasSelector := !podfit.MatchesNodeAffinity(pod, &corev1.Node{Labels: map[string]string{corev1.LabelOSStable: "linux"}})
 		return !hasSelector || !HasPlaceFor(s.cluster, pod)
 	}
 	return s.members[pod.Spec.NodeName] ||

@@ -2,7 +2,6 @@ package sizes
 
 import (
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
@@ -17,7 +16,7 @@ func (s *sizing) settingFloor() (floor float64, unknown bool) {
 	if s.Resource != corev1.ResourceMemory {
 		return 0, false
 	}
-	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: s.workload.Namespace, Name: s.workload.Name}}
+	pod := &corev1.Pod{Namespace: s.workload.Namespace, Name: s.workload.Name}
 	pod.Spec.Containers = []corev1.Container{s.container.Container}
 	if stored := s.workload.Stored; stored != nil && stored.Spec != nil {
 		pod.Spec.Volumes = stored.Spec.Volumes

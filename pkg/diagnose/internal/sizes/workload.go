@@ -30,7 +30,7 @@ func (sizer *Sizer) size(w *Workload) {
 		}
 		for _, name := range resources {
 			size := c.sizeOf(name)
-			*size = (&sizing{Sizer: sizer, Size: Size{Resource: name}, workload: w, record: record, container: container, history: c.History}).decide()
+			*size = (&sizing{Sizer: sizer, Resource: name, workload: w, record: record, container: container, history: c.History}).decide()
 			if frozen != "" {
 				size.To = nil
 				size.Reason = frozen

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
@@ -65,7 +64,7 @@ func TestSamplesDecideOnCPUFindings(t *testing.T) {
 		v := l.Judge()
 		f := check.NewFinding(c.code, report.Proven, report.Subject{Container: "app"}, "")
 		f.CapCause(c.cause)
-		pod := &facts.Pod{Object: &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "web-new"}}}
+		pod := &facts.Pod{Object: &corev1.Pod{Name: "web-new"}}
 		if got := v.DropUnsampledCPUProblems(pod, []check.Finding{f}); len(got) != c.remain {
 			t.Errorf("%s: %d findings remain", name, len(got))
 		}

@@ -7,7 +7,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 
-	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -54,7 +53,7 @@ func TestAHigherRequestIsJudgedByTheWait(t *testing.T) {
 }
 
 func TestAShortWaitIsNoFailureIfTheRaisedRequestCoversTheDemand(t *testing.T) {
-	starved := check.Finding{Finding: report.Finding{Code: report.CPUStarvedByWeight}}
+	starved := check.Finding{Code: report.CPUStarvedByWeight}
 	for _, c := range []struct {
 		used, waited, raisedRequest float64
 		refuted                     bool
@@ -66,7 +65,7 @@ func TestAShortWaitIsNoFailureIfTheRaisedRequestCoversTheDemand(t *testing.T) {
 		{0.4, 0.13, 0.45, false},
 		{0.1, 0.3, 0.61, false},
 	} {
-		measured := contention{Throttle: cgroup.Throttle{UsedCPUs: c.used}, waited: c.waited, hasWaited: true}
+		measured := contention{UsedCPUs: c.used, waited: c.waited, hasWaited: true}
 		if got := measured.contradicts(starved, c.raisedRequest); got != c.refuted {
 			t.Errorf("%+v: got %t", c, got)
 		}

@@ -17,8 +17,8 @@ func TestOperatorReplacesItsPod(t *testing.T) {
 	pod := func(uid types.UID, ready corev1.ConditionStatus) []corev1.Pod {
 		created := metav1.NewTime(start.Add(map[types.UID]time.Duration{"old": -time.Hour, "new": 3 * time.Minute}[uid]))
 		return []corev1.Pod{{
-			ObjectMeta: metav1.ObjectMeta{Name: "main-1", UID: uid, CreationTimestamp: created},
-			Spec:       corev1.PodSpec{Containers: []corev1.Container{{Name: "app"}}},
+			Name: "main-1", UID: uid, CreationTimestamp: created,
+			Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "app"}}},
 			Status: corev1.PodStatus{Phase: corev1.PodRunning, Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: ready}},
 				ContainerStatuses: []corev1.ContainerStatus{{Name: "app", State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: created}}}}},
 		}}

@@ -19,7 +19,7 @@ func TestPrintedOldValuesAreRead(t *testing.T) {
 	spec := &corev1.PodSpec{
 		Resources:  &corev1.ResourceRequirements{Limits: corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("1")}},
 		Containers: []corev1.Container{{Name: "app", Env: []corev1.EnvVar{{Name: "OPTS", Value: "-XX:MaxRAMPercentage=90"}}, LivenessProbe: &corev1.Probe{TimeoutSeconds: 1}}},
-		Volumes:    []corev1.Volume{{Name: "spool", VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{SizeLimit: new(resource.MustParse("1Gi"))}}}},
+		Volumes:    []corev1.Volume{{Name: "spool", EmptyDir: &corev1.EmptyDirVolumeSource{SizeLimit: new(resource.MustParse("1Gi"))}}},
 	}
 	for want, changed := range map[OldValue]change.FieldChange{
 		"app:limits.memory=none":               {Container: "app", Field: "limits.memory"},

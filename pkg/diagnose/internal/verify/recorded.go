@@ -99,7 +99,7 @@ func Readings(s *snapshot.Snapshot, pods []corev1.Pod) []runs.Reading {
 			r := readUsage(pod, container, m)
 			reading := runs.Reading{ContainerID: cgroup.ContainerID(container.Status.ContainerID), At: pod.At, Peak: r.peak, Processes: profile.ProcessesToRecord(pod, container),
 				Source: map[Source]runs.Source{FromCgroup: runs.FromExec, FromKubelet: runs.FromKubelet, FromMetrics: runs.FromMetrics}[r.Source],
-				Sample: runs.Sample{Held: r.Held, Total: r.Total}}
+				Held:   r.Held, Total: r.Total}
 			hasCounters := r.Millis != 0
 			if hasCounters {
 				reading.CPU = &runs.CPU{UsageUsec: r.UsageUsec, Periods: r.Periods, Throttled: r.Throttled, ThrottledUsec: r.ThrottledUsec}

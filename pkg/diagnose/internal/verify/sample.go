@@ -147,7 +147,7 @@ type reading struct {
 
 // readUsage returns a container's usage from the best source: its cgroup, the kubelet's counters, or the Metrics API.
 func readUsage(pod *facts.Pod, container facts.Container, m inuse.Memory) reading {
-	r := reading{Sample: Sample{Source: FromMetrics, Held: m.UnreclaimableBytes, Total: m.Total}}
+	r := reading{Source: FromMetrics, Held: m.UnreclaimableBytes, Total: m.Total}
 	if g, ok := pod.ContainerGroup(container.Name); ok && m.Basis >= inuse.PartlyUnreclaimable {
 		r.Source = FromCgroup
 		r.readCgroup(pod, container, g)

@@ -15,8 +15,8 @@ import (
 func TestStartAfterTheFirstReadingShortensNoWatch(t *testing.T) {
 	running := corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: metav1.NewTime(start.Add(5 * time.Second))}}
 	pods := []corev1.Pod{{
-		ObjectMeta: metav1.ObjectMeta{Name: "main-1", UID: "1", CreationTimestamp: metav1.NewTime(start)},
-		Spec:       corev1.PodSpec{Containers: []corev1.Container{{Name: "app"}}},
+		Name: "main-1", UID: "1", CreationTimestamp: metav1.NewTime(start),
+		Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "app"}}},
 		Status: corev1.PodStatus{Phase: corev1.PodRunning, Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}},
 			ContainerStatuses: []corev1.ContainerStatus{{Name: "app", State: running}}},
 	}}

@@ -186,7 +186,7 @@ func locatedFields(changes []change.FieldChange, nameObjects bool) (fields []loc
 		}
 	}
 	for _, group := range groups {
-		field := locatedField{Field: screen.Field{Name: group.Field, Values: formatValues(group.FieldChange)}}
+		field := locatedField{Name: group.Field, Values: formatValues(group.FieldChange)}
 		if group.Container != "" && len(containers) > 1 {
 			field.location = " in " + group.Container
 		}

@@ -134,7 +134,7 @@ func Alternatives(r report.Report) []WholeFix {
 	}
 	for _, step := range offered {
 		if !slices.ContainsFunc(others, func(other WholeFix) bool { return other.Summary == step.Manual }) {
-			others = append(others, WholeFix{Fix: report.Fix{Summary: step.Manual, Command: step.Command}})
+			others = append(others, WholeFix{Summary: step.Manual, Command: step.Command})
 		}
 	}
 	for i := range others {

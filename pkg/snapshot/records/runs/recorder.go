@@ -58,7 +58,7 @@ func (r *Recorder) begin(id string, source Source, at time.Duration) *recording 
 		oldest := max(slices.IndexFunc(r.runs, func(run *recording) bool { return run.gone || run.End != nil }), 0)
 		r.runs = slices.Delete(r.runs, oldest, oldest+1)
 	}
-	run := &recording{Run: Run{ContainerID: id, Source: source}, first: at, commands: map[processKey]*string{}}
+	run := &recording{ContainerID: id, Source: source, first: at, commands: map[processKey]*string{}}
 	r.runs = append(r.runs, run)
 	return run
 }

@@ -43,7 +43,7 @@ func sampleOf(at time.Duration, held, podPeak uint64, ooms int) NodeSample {
 
 func endedAfter(d time.Duration) []corev1.Pod {
 	end := &corev1.ContainerStateTerminated{ContainerID: "containerd://" + id, StartedAt: metav1.NewTime(start), FinishedAt: metav1.NewTime(start.Add(d))}
-	return []corev1.Pod{{ObjectMeta: metav1.ObjectMeta{UID: uid}, Status: corev1.PodStatus{ContainerStatuses: []corev1.ContainerStatus{{Name: "app", State: corev1.ContainerState{Terminated: end}}}}}}
+	return []corev1.Pod{{UID: uid, Status: corev1.PodStatus{ContainerStatuses: []corev1.ContainerStatus{{Name: "app", State: corev1.ContainerState{Terminated: end}}}}}}
 }
 
 func TestPeakAfterTheLastSample(t *testing.T) {

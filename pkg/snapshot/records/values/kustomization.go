@@ -32,8 +32,8 @@ func fluxSourceName(ref any, namespace string) string {
 
 // followedRevision returns the branch or tag in a revision such as main@sha1:HASH. A revision without one is that of a pinned commit.
 func followedRevision(revision string) string {
-	if i := strings.LastIndexByte(revision, '@'); i >= 0 {
-		return strings.TrimPrefix(revision[:i], "refs/heads/")
+	if before, _, ok := strings.CutLast(revision, "@"); ok {
+		return strings.TrimPrefix(before, "refs/heads/")
 	}
 	_, commit, _ := strings.Cut(revision, ":")
 	return commit

@@ -73,8 +73,8 @@ func whyStranded(node *corev1.Node, pods *Sum, name corev1.ResourceName) report.
 
 // Total adds up accounts. If one of them lacks pods, the remainder of the total is unknown.
 func Total(accounts []report.Account) report.Account {
-	total := report.Account{Resources: map[string]report.ResourceAccount{}}
-	total.AtLeast = slices.ContainsFunc(accounts, func(account report.Account) bool { return account.AtLeast })
+	total := report.Account{Resources: map[string]report.ResourceAccount{},
+		AtLeast: slices.ContainsFunc(accounts, func(account report.Account) bool { return account.AtLeast })}
 	for _, account := range accounts {
 		total.Nodes += account.Nodes
 		total.Pods += account.Pods

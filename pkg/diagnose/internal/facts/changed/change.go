@@ -74,7 +74,7 @@ func Before(pod *facts.Pod, failure Failure) (Change, bool) {
 	if base < 0 || fares[base].shared || !differs(base) {
 		return Change{}, false
 	}
-	c := Change{Step: Step{From: h.Revisions[base], To: h.Revisions[own]}, Workload: h.Workload, Failure: failure, Older: fares[base],
+	c := Change{From: h.Revisions[base], To: h.Revisions[own], Workload: h.Workload, Failure: failure, Older: fares[base],
 		RaiseFailed: !raisedAt.IsZero(), beforeRaise: h.Revisions[first]}
 	c.At, c.rollouts = h.rolloutsBetween(base, first)
 	isCurrent := h.isCurrent(c.Step, raisedAt, failure.Container, pod.At)

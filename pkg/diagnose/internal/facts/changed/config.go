@@ -187,7 +187,7 @@ func (h History) configBeforeRollback(pod *facts.Pod, own int, failure Failure) 
 		if len(configs) == 0 || !slices.ContainsFunc(h.podsOf(present), hasOldContents) {
 			continue
 		}
-		c := Change{Step: Step{From: present, To: present, At: at}, Workload: h.Workload, Failure: failure, Configs: configs, IsRollback: true, beforeRaise: present}
+		c := Change{From: present, To: present, At: at, Workload: h.Workload, Failure: failure, Configs: configs, IsRollback: true, beforeRaise: present}
 		for _, config := range configs {
 			c.Fields = append(c.Fields, config.Marker)
 		}

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/kubelet"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/supply"
@@ -164,7 +163,7 @@ func (s *scheduler) deleteNode(index int) {
 	for _, daemon := range host.Pods {
 		s.unbind(daemon, s.shared.demandOf(daemon).shape, index)
 	}
-	s.setNode(index, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: host.Node.Name}})
+	s.setNode(index, &corev1.Node{Name: host.Node.Name})
 	s.rooms[index].isDrained = false
 	s.rooms[index].isDeleted = true
 }

@@ -89,7 +89,7 @@ func (p ProbeFailure) stopsEveryRun(pod *facts.Pod, container facts.Container) b
 // code, the run must have been as long as a probe that never passes allows.
 func inferProbeKill(pod *facts.Pod, container facts.Container) (ProbeKill, bool) {
 	end := container.End()
-	kill := ProbeKill{ProbeFailure: ProbeFailure{Reason: LivenessProbeFailed, Probe: container.LivenessProbe, Pod: pod.Object}, Confidence: report.Likely}
+	kill := ProbeKill{Reason: LivenessProbeFailed, Probe: container.LivenessProbe, Pod: pod.Object, Confidence: report.Likely}
 	startup := container.StartupProbe
 	withinStartup := startup != nil && (end.StartedAt.Unix() <= 0 || runSeconds(end) <= maxSecondsToStop(startup)+graceSeconds(pod, startup))
 	if withinStartup && (kill.Probe == nil || lastedUntilStop(pod, startup, end)) {

@@ -46,7 +46,7 @@ var CPUOfNode = facts.MemoizePerNode(func(n *facts.Node) NodeCPU {
 })
 
 func newNodeCPU(used float64, over report.Window, window string, evidence report.Evidence) NodeCPU {
-	return NodeCPU{TopNodeCPU: report.TopNodeCPU{Used: &used, Over: over, Source: evidence.Source}, Window: window, Evidence: []report.Evidence{evidence}, Busy: used}
+	return NodeCPU{Used: &used, Over: over, Source: evidence.Source, Window: window, Evidence: []report.Evidence{evidence}, Busy: used}
 }
 
 // sampledCPU reads the root cgroup, which is timed as the pods' cgroups are. On an overloaded node, a file can be read long after the time

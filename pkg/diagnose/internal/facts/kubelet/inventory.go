@@ -118,7 +118,7 @@ func (n *Node) devicesFromCheckpoint(state deviceplugin.Checkpoint) []Device {
 	devices := map[deviceKey]*Device{}
 	for name, ids := range state.RegisteredDevices {
 		for _, id := range ids {
-			devices[deviceKey{name, id}] = &Device{Device: podresources.Device{Resource: name, ID: id}, NUMAUnknown: true, Source: source}
+			devices[deviceKey{name, id}] = &Device{Resource: name, ID: id, NUMAUnknown: true, Source: source}
 		}
 	}
 	for _, e := range state.PodDeviceEntries {
@@ -136,7 +136,7 @@ func (n *Node) devicesFromCheckpoint(state deviceplugin.Checkpoint) []Device {
 				if devices[key] == nil && holders == nil {
 					continue // The device is neither healthy nor in use.
 				}
-				devices[key] = cmp.Or(devices[key], &Device{Device: podresources.Device{Resource: e.ResourceName, ID: id}, Source: source})
+				devices[key] = cmp.Or(devices[key], &Device{Resource: e.ResourceName, ID: id, Source: source})
 				devices[key].addAllocation(node, holders)
 			}
 		}
@@ -270,7 +270,7 @@ func (n *Node) draDevices() []Device {
 	getOrCreate := func(id draDeviceID) *Device {
 		key := deviceKey{id.driver, id.pool + "/" + id.name}
 		if devices[key] == nil {
-			d := &Device{Device: podresources.Device{Resource: id.driver, ID: id.name}, DRA: true, Source: "api:resourceslices"}
+			d := &Device{Resource: id.driver, ID: id.name, DRA: true, Source: "api:resourceslices"}
 			node, known := published[id].intAttribute("numaNode", "numaNodeID", "numa")
 			d.NUMAUnknown = !known || node > maxNUMANodeID
 			if !d.NUMAUnknown && node >= 0 {

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -90,12 +91,13 @@ func (p *Profile) readLog(previous bool) Log {
 // Evidence returns report evidence for a matched log message. It quotes the known message's text and the numbers that were
 // extracted, because the log line itself is not stored.
 func (l Log) Evidence(m program.Match, explanation string) report.Evidence {
-	value := m.Signature().Text
+	var value strings.Builder
+	value.WriteString(m.Signature().Text)
 	for _, name := range slices.Sorted(maps.Keys(m.Numbers)) {
-		value += fmt.Sprintf(", %s=%s", name, strconv.FormatFloat(m.Numbers[name], 'f', -1, 64))
+		fmt.Fprintf(&value, ", %s=%s", name, strconv.FormatFloat(m.Numbers[name], 'f', -1, 64))
 	}
 	if m.Count > 1 {
-		value += fmt.Sprintf(" (%d lines)", m.Count)
+		fmt.Fprintf(&value, " (%d lines)", m.Count)
 	}
-	return report.Evidence{Source: l.source, Field: l.field, Value: check.Clip(value), Means: explanation, At: metav1.NewTime(m.Last)}
+	return report.Evidence{Source: l.source, Field: l.field, Value: check.Clip(value.String()), Means: explanation, At: metav1.NewTime(m.Last)}
 }

@@ -58,7 +58,7 @@ func (l *Log) WithHistory(pods *prometheus.History, nodes *prometheus.Nodes, nod
 		peers[subject] = append(peers[subject], s)
 	}
 	for _, s := range lifetimes {
-		r := Record{Removal: report.Removal{Subject: report.Subject{Kind: "Pod", Namespace: s.Pod.Namespace, Name: s.Pod.Name}, Node: s.Node}, UID: s.UID, Controller: h.controllerOf(s), FromHistory: true}
+		r := Record{Subject: report.Subject{Kind: "Pod", Namespace: s.Pod.Namespace, Name: s.Pod.Name}, Node: s.Node, UID: s.UID, Controller: h.controllerOf(s), FromHistory: true}
 		samePod := func(record Record) bool { return record.UID == s.UID || record.UID == "" || s.UID == "" }
 		if i := slices.IndexFunc(fromEvents[r.Subject], samePod); i >= 0 {
 			// The record from the events is kept. The end of the pod's series confirms it.
@@ -254,7 +254,7 @@ func (h *History) NodeRemoval(name string) (Record, bool) {
 	if last.IsZero() || !h.nodes.Ended(last) {
 		return Record{}, false
 	}
-	r := Record{Removal: report.Removal{Subject: report.Subject{Kind: "Node", Name: name}, Node: name}, FromHistory: true}
+	r := Record{Subject: report.Subject{Kind: "Node", Name: name}, Node: name, FromHistory: true}
 	removal, _ := h.attributeToNode(name, last)
 	r.setAttribution(last, removal)
 	return r, true

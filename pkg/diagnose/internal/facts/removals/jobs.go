@@ -15,7 +15,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
-	"github.com/noderes/kubectl-noderes/pkg/workload/objectref"
 )
 
 // explainJobStop attributes a stopped Job pod to the Job's deadline or suspension, or to its CronJob replacing the Job. It returns false if
@@ -93,7 +92,7 @@ func (l *Log) endOfJob(job workload.Subject, from time.Time) (Record, bool) {
 	if job.Kind != workload.Job.Kind {
 		return Record{}, false
 	}
-	r := Record{Removal: report.Removal{Subject: subjectOf(job), Workload: subjectOf(l.owners.Workload(job))}, Controller: job, Work: trace.Batch}
+	r := Record{Subject: subjectOf(job), Workload: subjectOf(l.owners.Workload(job)), Controller: job, Work: trace.Batch}
 	object := l.workloads[job].Job
 	if object != nil {
 		r.UID = object.UID
@@ -138,7 +137,7 @@ func scaledJobs(s *snapshot.Snapshot) (all []facts.Workload) {
 		item := &list.Items[i]
 		template := &item.Spec.JobTargetRef.Template
 		all = append(all, facts.Workload{Meta: &item.Metadata, Template: template, Spec: &template.Spec,
-			Object: objectref.Object{APIVersion: item.APIVersion, Kind: trace.ScaledJob, Namespace: item.Metadata.Namespace, Name: item.Metadata.Name}})
+			APIVersion: item.APIVersion, Kind: trace.ScaledJob, Namespace: item.Metadata.Namespace, Name: item.Metadata.Name})
 	}
 	return all
 }

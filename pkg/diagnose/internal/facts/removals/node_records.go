@@ -19,7 +19,7 @@ func (l *Log) NodeRemoval(name string) (Record, bool) {
 	if n == nil || n.finalPeriod == nil {
 		return Record{}, false
 	}
-	r := Record{Removal: report.Removal{Subject: report.Subject{Kind: "Node", Name: name}, Node: name}}
+	r := Record{Subject: report.Subject{Kind: "Node", Name: name}, Node: name}
 	_, registeredAgain := n.events.last(trace.Recovers, n.deletedAt.Add(time.Second), forever)
 	r.Unconfirmed = n.deletedAt.IsZero() || registeredAgain
 	r.setAttribution(n.finalPeriod.at, n.finalPeriod.attribution)
@@ -118,7 +118,7 @@ func (l *Log) DeletedNodeRemoval(name string) (Record, bool) {
 		return r, true
 	}
 	e, ok := l.lastNodeEvent(name)
-	r := Record{Removal: report.Removal{Subject: report.Subject{Kind: "Node", Name: name}, Node: name}, Unconfirmed: true}
+	r := Record{Subject: report.Subject{Kind: "Node", Name: name}, Node: name, Unconfirmed: true}
 	r.setAttribution(facts.LastSeen(e), attribution{cause: trace.Unknown, confidence: report.Likely, evidence: []report.Evidence{facts.EventEvidence(e, "the node's last event")}})
 	return r, ok
 }

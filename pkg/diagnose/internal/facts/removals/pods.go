@@ -47,7 +47,7 @@ func (l *Log) attributePods(all []*podInstance) {
 
 // setRecord records that a pod was removed, and returns the record.
 func (l *Log) setRecord(pod *podInstance, at time.Time, removal attribution) *Record {
-	r := &Record{Removal: report.Removal{Subject: subjectOf(pod.name), Node: pod.node}, UID: pod.uid, Controller: pod.controller,
+	r := &Record{Subject: subjectOf(pod.name), Node: pod.node, UID: pod.uid, Controller: pod.controller,
 		Status: pod.statusTrace, Running: pod.isRunning(), createdAt: pod.createdAt, stopSeen: pod.stopEvent != nil}
 	ownerIsKnown := pod.object != nil && !fragment.Unseen(&pod.object.ObjectMeta, fragment.Owner)
 	r.Work = workTypeOf(pod.name, pod.controller, ownerIsKnown)

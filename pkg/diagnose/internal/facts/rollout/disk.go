@@ -6,7 +6,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/policy"
 	"github.com/noderes/kubectl-noderes/pkg/scheduling/podfit"
 )
 
@@ -57,8 +56,8 @@ func (r Rollout) obstacleOfClaim(name string) *Obstacle {
 		return nil
 	}
 	return &Obstacle{
-		Violation: policy.Violation{Reason: VolumeInUse, RejectedBy: "ReadWriteOnce claim " + name, Detail: "is attached to node " + node},
-		Known:     volume != nil && !r.Strategy.Assumed, OfSurge: released,
+		Reason: VolumeInUse, RejectedBy: "ReadWriteOnce claim " + name, Detail: "is attached to node " + node,
+		Known: volume != nil && !r.Strategy.Assumed, OfSurge: released,
 	}
 }
 

@@ -25,7 +25,7 @@ func TestNewNodeForTheSurgePod(t *testing.T) {
 	}
 	const full = `{limits: {cpu: 8}}`
 	const small = `{template: {spec: {requirements: [{key: karpenter.k8s.aws/instance-memory, operator: Lt, values: ["2"]}]}}}`
-	unhealthy := autoscaler.Health{Condition: autoscaler.Condition{Status: autoscaler.Unhealthy}}
+	unhealthy := autoscaler.Health{Status: autoscaler.Unhealthy}
 	for name, test := range map[string]struct {
 		key                 string
 		pools               map[string]string

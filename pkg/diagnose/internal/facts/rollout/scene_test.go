@@ -77,9 +77,9 @@ func (s *numaScene) bundle(t *testing.T) *bundletest.Bundle {
 	template := corev1.PodTemplateSpec{Spec: bundletest.GuaranteedPod("", 0, strconv.Itoa(s.cpus)).Spec}
 	template.Spec.NodeName = ""
 	deployment := appsv1.Deployment{
-		ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "web", UID: "web", Generation: 1},
-		Spec:       appsv1.DeploymentSpec{Replicas: new(int32(max(s.replicas, 1))), Template: template, Strategy: s.strategy},
-		Status:     s.status(),
+		Namespace: "ns", Name: "web", UID: "web", Generation: 1,
+		Spec:   appsv1.DeploymentSpec{Replicas: new(int32(max(s.replicas, 1))), Template: template, Strategy: s.strategy},
+		Status: s.status(),
 	}
 	var sets []appsv1.ReplicaSet
 	for i, name := range []string{"web-old", "web-new"} {

@@ -148,7 +148,7 @@ func (t affinityTrial) presentValues(key string, allowed requirement.Values) []s
 }
 
 func (t affinityTrial) tryDomain(key, value string) affinityVerdict {
-	host := podfit.SchedulerHost(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "new node", Labels: map[string]string{key: value}}}, nil)
+	host := podfit.SchedulerHost(&corev1.Node{Name: "new node", Labels: map[string]string{key: value}}, nil)
 	verdict := t.filter.Check(&host)
 	doubt := verdict.Unknown
 	for _, misfit := range verdict.Misfits {

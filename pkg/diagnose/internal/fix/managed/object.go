@@ -111,7 +111,7 @@ func (r *Router) loadObject(target change.Object, pod *facts.Pod) *managedObject
 		meta = nil
 	}
 	if podObject == nil && meta != nil { // the labels of a chart can be on the template alone
-		podObject = &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Labels: o.template.Labels}}
+		podObject = &corev1.Pod{Labels: o.template.Labels}
 	}
 	o.Origin = r.sources().OriginOf(meta, podObject)
 	o.layers = o.Layers()

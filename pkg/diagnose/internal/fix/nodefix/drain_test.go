@@ -13,7 +13,7 @@ import (
 
 // TestDrainCommand has the flags without which kubectl would not begin.
 func TestDrainCommand(t *testing.T) {
-	bare := corev1.Pod{Spec: corev1.PodSpec{Volumes: []corev1.Volume{{Name: "tmp", VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}}}}}}
+	bare := corev1.Pod{Spec: corev1.PodSpec{Volumes: []corev1.Volume{{Name: "tmp", EmptyDir: &corev1.EmptyDirVolumeSource{}}}}}
 	for want, pods := range map[string][]corev1.Pod{
 		"kubectl drain worker-1 --ignore-daemonsets":                                nil,
 		"kubectl drain worker-1 --ignore-daemonsets --delete-emptydir-data --force": {bare},

@@ -63,7 +63,7 @@ func initDone(p corev1.Pod, cpus string) corev1.Pod {
 
 // otherScheduled adds an event of the scheduler about another pod.
 func otherScheduled(b *bundletest.Bundle) {
-	b.Events = append(b.Events, corev1.Event{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "other.1"}, InvolvedObject: corev1.ObjectReference{Kind: "Pod", Namespace: "ns", Name: "other"},
+	b.Events = append(b.Events, corev1.Event{Namespace: "ns", Name: "other.1", InvolvedObject: corev1.ObjectReference{Kind: "Pod", Namespace: "ns", Name: "other"},
 		Reason: "Scheduled", Type: corev1.EventTypeNormal, LastTimestamp: metav1.NewTime(time.Date(2026, 11, 30, 8, 1, 0, 0, time.UTC))})
 }
 
@@ -268,7 +268,7 @@ func readmissionFamily() bundletest.Family {
 		likely = "readmission-refused@ likely"
 	)
 	restart := func(b *bundletest.Bundle) {
-		b.Events = append(b.Events, corev1.Event{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "n1.1"}, InvolvedObject: corev1.ObjectReference{Kind: "Node", Name: "n1"},
+		b.Events = append(b.Events, corev1.Event{Namespace: "default", Name: "n1.1", InvolvedObject: corev1.ObjectReference{Kind: "Node", Name: "n1"},
 			Reason: "Starting", Message: "Starting kubelet.", FirstTimestamp: metav1.NewTime(time.Date(2026, 11, 30, 8, 29, 50, 0, time.UTC)), LastTimestamp: metav1.NewTime(time.Date(2026, 11, 30, 8, 29, 50, 0, time.UTC))})
 	}
 	return bundletest.Family{Name: "readmission", Codes: []report.Code{report.ReadmissionRefused, report.TopologyAffinityRefused, report.SMTAlignmentRefused, report.FitCheckRefused}, Cases: []bundletest.RuleCase{
@@ -338,7 +338,7 @@ func loopsFamily() bundletest.Family {
 		{Name: "one, and events of others that were deleted", On: on(pods(1, once)...), Edit: func(b *bundletest.Bundle) {
 			at := metav1.NewTime(time.Date(2026, 11, 30, 9, 56, 0, 0, time.UTC))
 			for _, name := range []string{"rs-x", "rs-y", "other-z"} {
-				b.Events = append(b.Events, corev1.Event{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: name + ".1"}, InvolvedObject: corev1.ObjectReference{Kind: "Pod", Namespace: "ns", Name: name}, Reason: "TopologyAffinityError", LastTimestamp: at})
+				b.Events = append(b.Events, corev1.Event{Namespace: "ns", Name: name + ".1", InvolvedObject: corev1.ObjectReference{Kind: "Pod", Namespace: "ns", Name: name}, Reason: "TopologyAffinityError", LastTimestamp: at})
 			}
 		}, Want: []string{proven}, Text: []string{"rs-x, rs-y"}},
 		{Name: "a later one got in", On: on(append(pods(3, each), owned(bundletest.GuaranteedPod("rs-9", 119, "2"), "ReplicaSet", "rs"))...), Want: nil},
@@ -348,7 +348,7 @@ func loopsFamily() bundletest.Family {
 		{Name: "one long ago, then two", On: on(pods(3, func(i int) int { return []int{116, 1, 117}[i] })...), Want: []string{likely}, Text: []string{"2 so far within 1m0s"}, Lacks: []string{"08:01:00Z"}},
 		{Name: "one long ago, then two, asked about the first", On: on(pods(3, func(i int) int { return []int{1, 116, 117}[i] })...), Want: nil},
 		{Name: "one, and events of others long ago", On: on(pods(1, once)...), Edit: func(b *bundletest.Bundle) {
-			b.Events = append(b.Events, corev1.Event{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "rs-x.1"}, InvolvedObject: corev1.ObjectReference{Kind: "Pod", Namespace: "ns", Name: "rs-x"}, Reason: "TopologyAffinityError",
+			b.Events = append(b.Events, corev1.Event{Namespace: "ns", Name: "rs-x.1", InvolvedObject: corev1.ObjectReference{Kind: "Pod", Namespace: "ns", Name: "rs-x"}, Reason: "TopologyAffinityError",
 				LastTimestamp: metav1.NewTime(time.Date(2026, 11, 30, 8, 56, 0, 0, time.UTC))})
 		}, Want: nil},
 		{Name: "of no controller", On: on(bare...), Want: nil},

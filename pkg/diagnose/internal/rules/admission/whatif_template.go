@@ -10,7 +10,6 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/kubelet"
@@ -155,7 +154,7 @@ func templateAt(o manifest.Object, path []string) (Template, error) {
 
 // TemplateOf returns a template for another pod like one in the snapshot.
 func TemplateOf(pod *corev1.Pod) (Template, error) {
-	p := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name, Labels: pod.Labels}, Spec: *pod.Spec.DeepCopy()}
+	p := &corev1.Pod{Namespace: pod.Namespace, Name: pod.Name, Labels: pod.Labels, Spec: *pod.Spec.DeepCopy()}
 	p.Spec.NodeName = ""
 	kubelet.RoundUp(p)
 	if err := validatePod(p); err != nil {

@@ -41,7 +41,7 @@ var blockers = []struct {
 	apply func(*corev1.Node, *corev1.Pod)
 }{
 	{report.CALocalStorage, func(_ *corev1.Node, pod *corev1.Pod) {
-		pod.Spec.Volumes = []corev1.Volume{{Name: "cache", VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}}}}
+		pod.Spec.Volumes = []corev1.Volume{{Name: "cache", EmptyDir: &corev1.EmptyDirVolumeSource{}}}
 	}},
 	{report.CAPodNotSafeToEvict, func(_ *corev1.Node, pod *corev1.Pod) {
 		pod.Annotations = map[string]string{autoscaler.SafeToEvict: "false"}

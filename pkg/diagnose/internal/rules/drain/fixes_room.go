@@ -21,7 +21,7 @@ import (
 func roomFix(pod drains.Pod) scaledown.FixOption {
 	room := pod.Room
 	manual := func(short, summary string) scaledown.FixOption {
-		return scaledown.FixOption{Remedy: check.Remedy{Summary: summary}, Action: short}
+		return scaledown.FixOption{Summary: summary, Action: short}
 	}
 	switch {
 	case (room.IsTied || room.IsPinned) && operators.IsOneOfSeveral(pod.Pod):
@@ -81,17 +81,17 @@ func exclusionFix(name string, fit supply.Fit) scaledown.FixOption {
 	case obstacle.Kind == supply.PoolVolume:
 		advice = "Allow that in " + cmp.Or(obstacle.Offered.Field, supply.RequirementsField) + ", or move the data of " + name + "."
 	}
-	return scaledown.FixOption{Remedy: check.Remedy{Summary: fit.String() + ". " + advice}, Action: "edit it or its NodePool"}
+	return scaledown.FixOption{Summary: fit.String() + ". " + advice, Action: "edit it or its NodePool"}
 }
 
 func dropRequirement(name string, required podfit.RequiredLabel) scaledown.FixOption {
 	summary := "Remove the requirement " + required.String() + " from " + name + ", because Karpenter launches no node for a Pending pod that has it."
-	return scaledown.FixOption{Remedy: check.Remedy{Summary: summary}, Action: "edit its affinity"}
+	return scaledown.FixOption{Summary: summary, Action: "edit its affinity"}
 }
 
 func roomBesideDaemons(name, pool string, daemons supply.Daemons) scaledown.FixOption {
 	summary := "Give " + pool + " a larger instance type, or lower the requests of " + name + " or of " + daemons.String() + ". A new node must hold them together."
-	return scaledown.FixOption{Remedy: check.Remedy{Summary: summary}, Action: "use larger nodes"}
+	return scaledown.FixOption{Summary: summary, Action: "use larger nodes"}
 }
 
 func poolText(name string) string {
@@ -103,7 +103,7 @@ func poolText(name string) string {
 
 func moveData(name string) scaledown.FixOption {
 	summary := "Move the data of " + name + " first, to a volume that other nodes can attach."
-	return scaledown.FixOption{Remedy: check.Remedy{Summary: summary}, Action: "move the data first"}
+	return scaledown.FixOption{Summary: summary, Action: "move the data first"}
 }
 
 // needOf names a pod's workload, with the amount that it lacks.

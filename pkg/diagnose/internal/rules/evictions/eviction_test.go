@@ -29,7 +29,7 @@ func withCondition(kind corev1.NodeConditionType) func(*bundletest.Bundle) {
 func withVolume(name, limit string) func(*bundletest.Bundle) {
 	return func(b *bundletest.Bundle) {
 		q := bundletest.Amounts("x", limit)["x"]
-		b.Pod().Spec.Volumes = append(b.Pod().Spec.Volumes, corev1.Volume{Name: name, VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{SizeLimit: &q}}})
+		b.Pod().Spec.Volumes = append(b.Pod().Spec.Volumes, corev1.Volume{Name: name, EmptyDir: &corev1.EmptyDirVolumeSource{SizeLimit: &q}})
 		b.Container("app").VolumeMounts = append(b.Container("app").VolumeMounts, corev1.VolumeMount{Name: name, MountPath: "/scratch"})
 	}
 }

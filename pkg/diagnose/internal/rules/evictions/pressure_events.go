@@ -53,7 +53,7 @@ func pressureFromConditionEvents(n *facts.Node) (found []check.Finding) {
 		if !at.IsZero() {
 			f.Figures = []report.Figure{{Name: "last", Label: screen.When, Prefix: "last: ", Text: n.Clocks([]time.Time{at})}}
 		}
-		f.Remedies = evictionFixes(n, nodepressure.Eviction{Message: eviction.Message{Kind: eviction.NodeLow, Resource: known.resource}})
+		f.Remedies = evictionFixes(n, nodepressure.Eviction{Kind: eviction.NodeLow, Resource: known.resource})
 		found = append(found, f)
 	}
 	return found

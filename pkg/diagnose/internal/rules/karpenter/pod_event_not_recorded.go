@@ -79,7 +79,7 @@ func stoppedSince(node *scaledown.Node, index *podEventIndex, recorded time.Time
 		if !boundAtRecorded || node.PodNamed(name.Namespace, name.Name) != nil {
 			continue
 		}
-		pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: name.Namespace, Name: name.Name}}
+		pod := &corev1.Pod{Namespace: name.Namespace, Name: name.Name}
 		out = append(out, scaledown.PodEvent{At: facts.LastSeen(e), Pod: pod, What: "was stopped"})
 	}
 	return out

@@ -30,7 +30,7 @@ func TestDetails(t *testing.T) {
 	karpenter := func(reason, message string) func(*bundletest.Bundle) {
 		return func(b *bundletest.Bundle) {
 			b.Object().Labels["karpenter.sh/nodepool"] = "default"
-			b.Events = append(b.Events, corev1.Event{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "a.1"}, Reason: reason, LastTimestamp: metav1.NewTime(time.Date(2026, 11, 30, 9, 0, 0, 0, time.UTC)), Source: corev1.EventSource{Component: "karpenter"},
+			b.Events = append(b.Events, corev1.Event{Namespace: "ns", Name: "a.1", Reason: reason, LastTimestamp: metav1.NewTime(time.Date(2026, 11, 30, 9, 0, 0, 0, time.UTC)), Source: corev1.EventSource{Component: "karpenter"},
 				InvolvedObject: corev1.ObjectReference{Kind: "Pod", Namespace: "ns", Name: "a"}, Message: message})
 		}
 	}
@@ -62,7 +62,7 @@ func TestDetails(t *testing.T) {
 	}
 	claims := func(claim, volume string) func(*bundletest.Bundle) {
 		return func(b *bundletest.Bundle) {
-			b.Pod().Spec.Volumes = []corev1.Volume{{Name: "data", VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "data"}}}}
+			b.Pod().Spec.Volumes = []corev1.Volume{{Name: "data", PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "data"}}}
 			b.Files["cluster/persistentvolumeclaims.json"] = `{"kind": "List", "apiVersion": "v1", "items": [{"metadata": {"name": "data", "namespace": "ns"}, "spec": {"accessModes": ["ReadWriteOnce"], "storageClassName": "fast", "resources": {"requests": {"storage": "5Gi"}}` + claim + `}}]}`
 			b.Files["cluster/persistentvolumes.json"] = `{"kind": "List", "apiVersion": "v1", "items": [{"metadata": {"name": "pv1"}, "spec": {"accessModes": ["ReadWriteOnce"], "capacity": {"storage": "9Gi"}, ` + volume + `}]}`
 		}
@@ -70,7 +70,7 @@ func TestDetails(t *testing.T) {
 	says := func(message string) func(*bundletest.Bundle) {
 		return func(b *bundletest.Bundle) {
 			claims("", `"storageClassName": "fast"}, "status": {"phase": "Bound"}`)(b)
-			b.Events = append(b.Events, corev1.Event{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "data.1"}, Reason: "ProvisioningFailed", Message: message, LastTimestamp: metav1.NewTime(time.Date(2026, 11, 30, 9, 0, 0, 0, time.UTC)),
+			b.Events = append(b.Events, corev1.Event{Namespace: "ns", Name: "data.1", Reason: "ProvisioningFailed", Message: message, LastTimestamp: metav1.NewTime(time.Date(2026, 11, 30, 9, 0, 0, 0, time.UTC)),
 				InvolvedObject: corev1.ObjectReference{Kind: "PersistentVolumeClaim", Namespace: "ns", Name: "data"}})
 		}
 	}

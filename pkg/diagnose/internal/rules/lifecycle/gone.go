@@ -13,7 +13,7 @@ import (
 
 // PodOfEvents reconstructs a deleted pod from its events, oldest first: its node, and the containers that had not started.
 func PodOfEvents(namespace, name string, events []corev1.Event) *corev1.Pod {
-	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}, Status: corev1.PodStatus{Phase: corev1.PodPending}}
+	pod := &corev1.Pod{Namespace: namespace, Name: name, Status: corev1.PodStatus{Phase: corev1.PodPending}}
 	waits := map[string]*corev1.ContainerStateWaiting{}
 	for _, e := range events {
 		if pod.UID == "" {

@@ -12,10 +12,10 @@ import (
 )
 
 func TestPortTaken(t *testing.T) {
-	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n1"}}
+	node := &corev1.Node{Name: "n1"}
 	pod := func(name, kind, owner, hash string) *corev1.Pod {
 		yes := true
-		return &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: "net", Labels: map[string]string{"pod-template-hash": hash}, OwnerReferences: []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: kind, Name: owner, Controller: &yes}}},
+		return &corev1.Pod{Name: name, Namespace: "net", Labels: map[string]string{"pod-template-hash": hash}, OwnerReferences: []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: kind, Name: owner, Controller: &yes}},
 			Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "web", Ports: []corev1.ContainerPort{{ContainerPort: 8080, HostPort: 443}}}}}}
 	}
 	for _, c := range []struct {

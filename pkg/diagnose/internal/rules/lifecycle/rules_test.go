@@ -169,7 +169,7 @@ func startingFamily() bundletest.Family {
 			Want: []string{"image-not-pulled@app proven"}, Text: []string{"not built for the node's architecture, amd64"}},
 		{Name: "CRI-O, which labels a volume's files first", Edit: pending(waiting("CreateContainerError", "error reserving ctr name k8s_app for id 1: name is reserved"), age(time.Hour), func(b *bundletest.Bundle) {
 			b.Object().Status.NodeInfo.ContainerRuntimeVersion = "cri-o://1.18.3"
-			b.Pod().Spec.Volumes = []corev1.Volume{{Name: "data", VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "data"}}}}
+			b.Pod().Spec.Volumes = []corev1.Volume{{Name: "data", PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "data"}}}
 		}), Want: []string{"container-not-created@app proven"}, Text: []string{"RuntimeBusy", "spc_t"}},
 		{Name: "a security profile that its registry does not have", Edit: pending(waiting("SecurityProfilePullBackOff", "Back-off pulling security profile"), age(time.Hour), event("SecurityProfilePullFailed", "app", `Failed to pull security profile "example.com/p:1": not found`)),
 			Want: []string{"container-not-created@app proven"}, Text: []string{"SecurityProfilePullFailed"}},
@@ -265,7 +265,7 @@ func volumeUsedOn(node string, ready corev1.ConditionStatus) func(*bundletest.Bu
 	return func(b *bundletest.Bundle) {
 		yes := true
 		p := b.Pod()
-		p.Spec.Volumes = append(p.Spec.Volumes, corev1.Volume{Name: "data", VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "data"}}})
+		p.Spec.Volumes = append(p.Spec.Volumes, corev1.Volume{Name: "data", PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "data"}})
 		of := func(p *corev1.Pod, hash string) {
 			p.Labels = map[string]string{"pod-template-hash": hash}
 			p.OwnerReferences = []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: "web-" + hash, UID: "1", Controller: &yes}}
@@ -277,7 +277,7 @@ func volumeUsedOn(node string, ready corev1.ConditionStatus) func(*bundletest.Bu
 		of(p, "bbb")
 		of(old, "aaa")
 		b.Pods = append(b.Pods, *old)
-		b.Nodes = append(b.Nodes, corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: node}, Status: corev1.NodeStatus{Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: ready}}}})
+		b.Nodes = append(b.Nodes, corev1.Node{Name: node, Status: corev1.NodeStatus{Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: ready}}}})
 	}
 }
 

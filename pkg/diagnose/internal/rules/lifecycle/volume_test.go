@@ -36,12 +36,12 @@ func TestVolumesByTheirObjects(t *testing.T) {
 		return others(func(p *corev1.Pod) {
 			p.Namespace = "kube-system"
 			p.Spec.NodeName = node
-			p.Spec.Volumes = []corev1.Volume{{VolumeSource: corev1.VolumeSource{HostPath: &corev1.HostPathVolumeSource{Path: "/var/lib/kubelet/plugins/disk.example.com/"}}}}
+			p.Spec.Volumes = []corev1.Volume{{HostPath: &corev1.HostPathVolumeSource{Path: "/var/lib/kubelet/plugins/disk.example.com/"}}}
 			p.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: ready}}
 		})
 	}
 	attached := func(b *bundletest.Bundle) {
-		b.Nodes = append(b.Nodes, corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n8"}, Status: corev1.NodeStatus{VolumesAttached: []corev1.AttachedVolume{{Name: "kubernetes.io/csi/disk.example.com^vol-1"}}}})
+		b.Nodes = append(b.Nodes, corev1.Node{Name: "n8", Status: corev1.NodeStatus{VolumesAttached: []corev1.AttachedVolume{{Name: "kubernetes.io/csi/disk.example.com^vol-1"}}}})
 	}
 	whole := func(b *bundletest.Bundle) { b.Files["gaps.json"] = "[]" }
 	none := func(*bundletest.Bundle) {}
@@ -119,8 +119,8 @@ func TestVolumesByTheirObjects(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			b := bundletest.OOMPod(t)
 			b.Pod().Spec.Volumes = []corev1.Volume{
-				{Name: "data", VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "data"}}},
-				{Name: "config", VolumeSource: corev1.VolumeSource{ConfigMap: &corev1.ConfigMapVolumeSource{LocalObjectReference: corev1.LocalObjectReference{Name: "web"}}}}}
+				{Name: "data", PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "data"}},
+				{Name: "config", ConfigMap: &corev1.ConfigMapVolumeSource{Name: "web"}}}
 			pending(waiting("ContainerCreating", ""), age(5*time.Minute))(b)
 			if c.reason != "" {
 				event(c.reason, "", c.message)(b)

@@ -3,6 +3,7 @@ package memory
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -113,11 +114,12 @@ func allocatableArithmetic(n *facts.Node) string {
 		return ""
 	}
 	capacity := n.Object.Status.Capacity.Memory()
-	text := capacity.String()
+	var text strings.Builder
+	text.WriteString(capacity.String())
 	for _, term := range reserved[corev1.ResourceMemory].Terms {
 		if term.Field == "systemReserved" || term.Field == "kubeReserved" {
-			text += " − " + term.String()
+			text.WriteString(" − " + term.String())
 		}
 	}
-	return fmt.Sprintf("%s = %d", text, n.ReservableMemory())
+	return fmt.Sprintf("%s = %d", text.String(), n.ReservableMemory())
 }

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
@@ -293,7 +292,7 @@ func hasPodCgroup(n *facts.Node, uid string) bool {
 	if uid == "" || n.TreeErr != nil || n.Mode != cgroup.V2 {
 		return false
 	}
-	_, err := n.Tree.Pod(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{UID: types.UID(uid)}})
+	_, err := n.Tree.Pod(&corev1.Pod{UID: types.UID(uid)})
 	return err == nil
 }
 

@@ -88,7 +88,7 @@ func asItIs(_ *bundletest.Bundle, s string) string { return s }
 // systemOOMEvents is the kubelet's event about a process.
 func systemOOMEvent(pid int) func(*bundletest.Bundle) {
 	return func(b *bundletest.Bundle) {
-		b.Events = append(b.Events, corev1.Event{ObjectMeta: metav1.ObjectMeta{Name: "smt2.oom", Namespace: "default"}, LastTimestamp: metav1.NewTime(bundletest.Captured),
+		b.Events = append(b.Events, corev1.Event{Name: "smt2.oom", Namespace: "default", LastTimestamp: metav1.NewTime(bundletest.Captured),
 			InvolvedObject: corev1.ObjectReference{Kind: "Node", Name: "smt2"}, Reason: "SystemOOM", Message: fmt.Sprintf("System OOM encountered, victim process: eat, pid: %d", pid)})
 	}
 }

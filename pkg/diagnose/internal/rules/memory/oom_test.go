@@ -167,7 +167,7 @@ func oomLimitsFamily() bundletest.Family {
 		{Name: "a global OOM, by the log beside the counters of others", On: bundletest.OOMPod, Edit: func(b *bundletest.Bundle) { b.KernelLog(b.OOMReport("global-6.12", b.EndedID("app"))) }, Want: []string{"node-oom@app proven"}},
 		{Name: "kills without an OOM at any level, and the event SystemOOM", On: bundletest.OOMPod, Edit: bundletest.InOrder(withoutLog, withPodEvents(counted{"oom_kill": 2}, nil), func(b *bundletest.Bundle) {
 			b.Events = append(b.Events, corev1.Event{
-				ObjectMeta:     metav1.ObjectMeta{Name: "smt2.1", Namespace: "default"},
+				Name: "smt2.1", Namespace: "default",
 				InvolvedObject: corev1.ObjectReference{Kind: "Node", Name: "smt2"}, Reason: "SystemOOM", Message: "System OOM encountered, victim process: eat, pid: 333",
 			})
 		}), Want: []string{"node-oom@app likely"}, Reason: "NodeMemoryExhausted", Has: details{Values: []string{"eat"}, Evidence: []string{"SystemOOM"}}},
@@ -245,12 +245,12 @@ func oomLimitsFamily() bundletest.Family {
 		}), Want: []string{"container-start-oom@app likely"}, Reason: "MemoryLimitTooSmall", Edits: []string{"limits.memory=128Mi", "requests.memory=128Mi"}},
 		{Name: "a SystemOOM at the end, and no limit", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.OnlyAPI, func(b *bundletest.Bundle) {
 			b.Container("app").Resources.Limits = nil
-			b.Events = append(b.Events, corev1.Event{ObjectMeta: metav1.ObjectMeta{Name: "smt2.2", Namespace: "default"}, LastTimestamp: b.LastExit("app").FinishedAt,
+			b.Events = append(b.Events, corev1.Event{Name: "smt2.2", Namespace: "default", LastTimestamp: b.LastExit("app").FinishedAt,
 				InvolvedObject: corev1.ObjectReference{Kind: "Node", Name: "smt2"}, Reason: "SystemOOM", Message: "System OOM encountered, victim process: eat, pid: 333"})
 		}), Want: []string{"node-oom@app likely"}, Reason: "NodeMemoryExhausted", Has: details{Evidence: []string{"SystemOOM"}}, Wording: bundletest.InFigures},
 		{Name: "a SystemOOM at the end, no counters", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.OnlyAPI, func(b *bundletest.Bundle) {
 			at := b.LastExit("app").FinishedAt
-			b.Events = append(b.Events, corev1.Event{ObjectMeta: metav1.ObjectMeta{Name: "smt2.2", Namespace: "default"}, LastTimestamp: at,
+			b.Events = append(b.Events, corev1.Event{Name: "smt2.2", Namespace: "default", LastTimestamp: at,
 				InvolvedObject: corev1.ObjectReference{Kind: "Node", Name: "smt2"}, Reason: "SystemOOM", Message: "System OOM encountered, victim process: eat, pid: 333"})
 		}), Want: []string{"node-oom@app likely"}},
 		{Name: "a SystemOOM at the end, of a kubelet that says so of every OOM", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.OnlyAPI, bundletest.WithVersion("v1.20.4"), func(b *bundletest.Bundle) {

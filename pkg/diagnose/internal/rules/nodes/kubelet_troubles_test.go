@@ -6,7 +6,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/test/bundletest"
@@ -69,7 +68,7 @@ func TestRemediesOfDistributions(t *testing.T) {
 		{"v1.34.1", "Ubuntu 22.04", "kubernetes.azure.com/cluster", swap, "--kubelet-config"},
 		{"v1.33.4", "Red Hat Enterprise Linux CoreOS 9.6", "", swap, "MachineConfigPool"},
 	} {
-		node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n1", Labels: map[string]string{c.label: "true"}}}
+		node := &corev1.Node{Name: "n1", Labels: map[string]string{c.label: "true"}}
 		node.Status.NodeInfo.KubeletVersion = c.version
 		node.Status.NodeInfo.OSImage = c.os
 		n := newNode(facts.NewNode(bundletest.OOMPod(t).Open(), "n1", time.Time{}))

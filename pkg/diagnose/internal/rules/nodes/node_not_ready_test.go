@@ -175,13 +175,13 @@ func impairedFamily() bundletest.Family {
 	unready := func(times int32) func(*bundletest.Bundle) {
 		return func(b *bundletest.Bundle) {
 			at := metav1.NewTime(b.Open().Manifest().CapturedAt.Add(-10 * time.Minute))
-			b.Events = append(b.Events, corev1.Event{ObjectMeta: metav1.ObjectMeta{Name: "a", Namespace: "default"}, InvolvedObject: corev1.ObjectReference{Kind: "Node", Name: b.Node},
+			b.Events = append(b.Events, corev1.Event{Name: "a", Namespace: "default", InvolvedObject: corev1.ObjectReference{Kind: "Node", Name: b.Node},
 				Reason: "NodeNotReady", Count: times, LastTimestamp: at})
 		}
 	}
 	again := func(reason, message string, times int32) func(*bundletest.Bundle) {
 		return func(b *bundletest.Bundle) {
-			b.Events = append(b.Events, corev1.Event{ObjectMeta: metav1.ObjectMeta{Name: "a", Namespace: "default"}, InvolvedObject: corev1.ObjectReference{Kind: "Node", Name: b.Node},
+			b.Events = append(b.Events, corev1.Event{Name: "a", Namespace: "default", InvolvedObject: corev1.ObjectReference{Kind: "Node", Name: b.Node},
 				Reason: reason, Message: message, Count: times, LastTimestamp: metav1.NewTime(b.Open().Manifest().CapturedAt.Add(-10 * time.Minute))})
 		}
 	}
@@ -224,7 +224,7 @@ func cordonedFamily() bundletest.Family {
 		{Name: "it is not", On: recorded, Node: true},
 		{Name: "by nobody knows whom", On: recorded, Node: true, Edit: cordoned(func(*corev1.Node) {}), Want: want, Text: []string{"kubectl uncordon", "1 pod remaining: mill/one"}},
 		{Name: "with an emptyDir, at which a drain stops", On: recorded, Node: true, Edit: bundletest.InOrder(cordoned(func(*corev1.Node) {}), func(b *bundletest.Bundle) {
-			b.Pod().Spec.Volumes = append(b.Pod().Spec.Volumes, corev1.Volume{Name: "tmp", VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}}})
+			b.Pod().Spec.Volumes = append(b.Pod().Spec.Volumes, corev1.Volume{Name: "tmp", EmptyDir: &corev1.EmptyDirVolumeSource{}})
 		}), Want: want, Text: []string{"--delete-emptydir-data for mill/one"}},
 		{Name: "by an operator that fails", On: recorded, Node: true, Edit: cordoned(func(n *corev1.Node) {
 			n.Annotations = map[string]string{"machineconfiguration.openshift.io/state": "Degraded", "machineconfiguration.openshift.io/reason": "failed to drain node"}

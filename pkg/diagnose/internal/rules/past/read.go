@@ -51,7 +51,7 @@ func DeletedPods(h *prometheus.History, existing []corev1.Pod) []corev1.Pod {
 		if known[name] {
 			continue
 		}
-		pod := corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: name.Namespace, Name: name.Name}}
+		pod := corev1.Pod{Namespace: name.Namespace, Name: name.Name}
 		for _, container := range h.Containers(name) {
 			pod.Spec.Containers = append(pod.Spec.Containers, containerFromHistory(h, name, container))
 		}

@@ -3,6 +3,7 @@ package placement
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -83,15 +84,16 @@ func describePinnedMemory(pod *podView, container string, f *check.Finding) stri
 	if len(blocks) == 0 {
 		return ""
 	}
-	text := "; memory on NUMA node"
+	var text strings.Builder
+	text.WriteString("; memory on NUMA node")
 	for i, b := range blocks {
 		if i > 0 {
-			text += ","
+			text.WriteString(",")
 		}
-		text += fmt.Sprintf(" %s (%s %s)", facts.FormatIDList(b.NUMANodes), check.Bytes(b.Size), b.Type)
+		fmt.Fprintf(&text, " %s (%s %s)", facts.FormatIDList(b.NUMANodes), check.Bytes(b.Size), b.Type)
 		f.Because = append(f.Because, pod.FileEvidence(facts.MemoryStatePath, "entries["+pod.UID+"]["+container+"] "+b.Type, fmt.Sprint(b.Size), "bytes on NUMA node "+facts.FormatIDList(b.NUMANodes)))
 	}
-	return text
+	return text.String()
 }
 
 // whyCPUsAreExclusive returns the reason why a container has exclusive CPUs. If its request does not explain the assignment, or the machine

@@ -161,7 +161,7 @@ func replaysFamily() bundletest.Family {
 		{Name: "another must have held it, and events name it", On: bundletest.OnMachine(eight, nil, "0-3,6-7", bundletest.CPUAssignments("a app 4-5"), bundletest.GuaranteedPod("a", 5, "2")), Edit: func(b *bundletest.Bundle) {
 			for i, name := range []string{"over", "gone", "later"} {
 				at := metav1.NewTime(time.Date(2026, 11, 30, 8, 1+2*i, 30, 0, time.UTC))
-				e := corev1.Event{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: name}, Reason: "Started", FirstTimestamp: at, LastTimestamp: at, Source: corev1.EventSource{Host: "n1"},
+				e := corev1.Event{Namespace: "ns", Name: name, Reason: "Started", FirstTimestamp: at, LastTimestamp: at, Source: corev1.EventSource{Host: "n1"},
 					InvolvedObject: corev1.ObjectReference{Kind: "Pod", Namespace: "ns", Name: name}}
 				b.Events = append(b.Events, e)
 			}

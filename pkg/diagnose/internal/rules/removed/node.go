@@ -60,7 +60,7 @@ func explainNodeRemovalOrigin(f *check.Finding, n *facts.Node, r removals.Record
 		f.Figures = append(f.Figures, report.FigureCause.Row(origin.Text))
 		f.Because = append(f.Because, origin.Because...)
 	} else if r.EmptiedBy != "" {
-		emptier := removals.Record{Removal: report.Removal{Subject: report.Subject{Kind: "Pod"}, Actor: r.EmptiedActor, Cause: r.EmptiedBy, Confidence: report.Likely}}
+		emptier := removals.Record{Subject: report.Subject{Kind: "Pod"}, Actor: r.EmptiedActor, Cause: r.EmptiedBy, Confidence: report.Likely}
 		f.Figures = append(f.Figures, report.FigureCause.Row("its last pods were "+emptier.Describe()))
 		if r.EmptiedBy == trace.Rebalanced {
 			advice = emptier.CauseInfo().ForNode

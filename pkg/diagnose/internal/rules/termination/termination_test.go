@@ -308,7 +308,7 @@ func notGoneFamily() bundletest.Family {
 			b.Files["nodes/smt2/kubelet.log"] = `Jul 13 16:54:15 smt2 kubelet[9744]: E0713 08:54:15.666305    9785 nestedpendingoperations.go:262] Operation for "x" failed. Error: UnmountVolume.TearDown failed for volume "token" pod "` + string(b.Pod().UID) + `" with: remove /var/lib/kubelet/pods/x/volumes/token: device or resource busy` + "\n"
 		}), Want: []string{proven}, Reason: "VolumeBusy", Wording: bundletest.InSummary},
 		{Name: "a volume that is mounted elsewhere too, by a line of the log that names no pod", Edit: deleted(time.Hour, func(b *bundletest.Bundle) {
-			b.Pod().Spec.Volumes = []corev1.Volume{{Name: "data", VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "data"}}}}
+			b.Pod().Spec.Volumes = []corev1.Volume{{Name: "data", PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "data"}}}
 			b.Files["cluster/persistentvolumeclaims.json"] = `{"kind": "List", "apiVersion": "v1", "items": [{"metadata": {"name": "data", "namespace": "shop"}, "spec": {"volumeName": "pv1"}, "status": {"phase": "Bound"}}]}`
 			b.Files["nodes/smt2/kubelet.log"] = `E0713 08:54:15.666305    9785 nestedpendingoperations.go:262] Operation for "x" failed. Error: GetDeviceMountRefs check failed for volume "pv1" on node "smt2" : the device mount path "/a" is still mounted by other references [/host/a]` + "\n"
 		}), Want: []string{proven}, Reason: "VolumeStillMounted", Has: details{Values: []string{"[/host/a]"}}, Wording: bundletest.InSummary},

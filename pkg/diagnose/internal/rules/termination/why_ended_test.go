@@ -30,7 +30,7 @@ func TestOtherArchitecture(t *testing.T) {
 	} {
 		node := &corev1.Node{Status: corev1.NodeStatus{NodeInfo: corev1.NodeSystemInfo{Architecture: m[1]}}}
 		pod := &facts.Pod{Node: &facts.Node{Object: node}}
-		if got := incompatibleArchitecture(pod, facts.Container{Container: corev1.Container{Image: m[0]}}); got != m[2] {
+		if got := incompatibleArchitecture(pod, facts.Container{Image: m[0]}); got != m[2] {
 			t.Errorf("%s on %s: %q", m[0], m[1], got)
 		}
 	}
@@ -48,7 +48,7 @@ func TestUsualFaults(t *testing.T) {
 		{"grafana/grafana:11", probeFailureCode, ""},
 		{"example.com/web:1", 1, ""},
 	} {
-		if got := imageHint(facts.Container{Container: corev1.Container{Image: m.image}}, m.code); !strings.Contains(got, m.says) || (m.says == "" && got != "") {
+		if got := imageHint(facts.Container{Image: m.image}, m.code); !strings.Contains(got, m.says) || (m.says == "" && got != "") {
 			t.Errorf("%s: %q", m.image, got)
 		}
 	}

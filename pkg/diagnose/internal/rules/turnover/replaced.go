@@ -44,7 +44,7 @@ func isUnhinderedDrift(f check.Finding) bool {
 }
 
 func (c Cluster) poolOfWave(pool string, wave scaledown.Wave) replacedPool {
-	return c.poolOf(pool, &turnover.Pool{Turnover: report.Turnover{NodePool: pool}, Size: wave.Size})
+	return c.poolOf(pool, &turnover.Pool{NodePool: pool, Size: wave.Size})
 }
 
 // waitingDriftRemedies returns the remedies for a pool whose drifted nodes wait. Only a mistake in the budgets, or an image that

@@ -39,7 +39,7 @@ func ReadGroups(s *snapshot.Snapshot, groups []autoscaler.Group, groupOf func(re
 	for _, g := range groups {
 		ups := scaleUps[g.Name]
 		assignRemovalsToGroup(removed, g, ups, at)
-		p := &Pool{Turnover: report.Turnover{NodePool: g.Name, NodeGroup: true}}
+		p := &Pool{NodePool: g.Name, NodeGroup: true}
 		own := slices.DeleteFunc(slices.Clone(removed), func(l *nodeLifecycle) bool { return l.pool != g.Name })
 		p.countScaling(own, ups, int(g.Size()), at)
 		p.findEmptier(removals.Read(s, at), own)

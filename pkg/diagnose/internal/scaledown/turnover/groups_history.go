@@ -34,7 +34,7 @@ func newGroupHistory(scaler *prometheus.Autoscaler, groups []autoscaler.Group) g
 // updateTurnover replaces p's counts from events with counts from Cluster Autoscaler's metrics, unless only the events show high turnover.
 // If the metrics give no counts for the group, it sets p.UncountedReason to the reason.
 func (h groupHistory) updateTurnover(p *Pool, g autoscaler.Group) {
-	fromMetrics := Pool{Turnover: report.Turnover{NodePool: g.Name, NodeGroup: true}, AllLaunchesKnown: true}
+	fromMetrics := Pool{NodePool: g.Name, NodeGroup: true, AllLaunchesKnown: true}
 	var resizes []prometheus.Resize
 	peak, hasGroupMetrics := h.Peaks[g.Name]
 	switch {

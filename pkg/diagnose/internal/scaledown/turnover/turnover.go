@@ -150,7 +150,7 @@ func Read(in Input) map[string]*Pool {
 	}
 	slices.SortStableFunc(removed, func(left, right *nodeLifecycle) int { return left.removed.Compare(right.removed) })
 	for name := range in.Pools {
-		out[name] = &Pool{Turnover: report.Turnover{NodePool: name}}
+		out[name] = &Pool{NodePool: name}
 	}
 	log := removals.Read(in.Snap, in.At)
 	addEvictions(in, log, out, removed)

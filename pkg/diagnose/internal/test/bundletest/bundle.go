@@ -330,7 +330,7 @@ func (b *Bundle) Event(reason, container, message string, at time.Time) {
 		o.FieldPath = "spec.containers{" + container + "}"
 	}
 	b.Events = append(b.Events, corev1.Event{
-		ObjectMeta:     metav1.ObjectMeta{Namespace: p.Namespace, Name: fmt.Sprintf("%s.%d", p.Name, len(b.Events))},
+		Namespace: p.Namespace, Name: fmt.Sprintf("%s.%d", p.Name, len(b.Events)),
 		InvolvedObject: o, Reason: reason, Message: message, FirstTimestamp: metav1.NewTime(at), LastTimestamp: metav1.NewTime(at), Count: 1,
 	})
 }

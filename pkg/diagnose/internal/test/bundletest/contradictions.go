@@ -21,9 +21,10 @@ var (
 // contradictionsIn returns a description of each contradiction and each repeated statement on a screen.
 func contradictionsIn(s screen.Screen) (faults []string) {
 	rows := slices.Concat(s.Facts, s.Action, s.Notes)
-	all := s.Headline
+	var all strings.Builder
+	all.WriteString(s.Headline)
 	for _, row := range rows {
-		all += "\n" + row.Text
+		all.WriteString("\n" + row.Text)
 	}
 	status := textOf(s, screen.Status)
 	memory := textOf(s, screen.Memory)
@@ -32,16 +33,16 @@ func contradictionsIn(s screen.Screen) (faults []string) {
 	uncordons := strings.HasPrefix(fix, "Uncordon")
 	for name, contradicts := range map[string]bool{
 		"proven beside evidence-missing":         strings.HasPrefix(s.Evidence, "proven") && s.Code == "evidence-missing",
-		"usage that was not checked":             usageUnchecked().MatchString(all) && memoryAmount().MatchString(memory),
+		"usage that was not checked":             usageUnchecked().MatchString(all.String()) && memoryAmount().MatchString(memory),
 		"no change as a fix":                     strings.HasPrefix(fix, "No change is needed"),
 		"a node that is removed and blocked":     s.Title == "Being removed" && strings.HasPrefix(also, "Consolidation blocked: NodePool"),
-		"an uncordon of a node that must not be": uncordons && strings.Contains(all, "Keep the node cordoned"),
-		"an uncordon during a drain":             uncordons && (s.Title == "Stuck" || strings.Contains(all, "first step of a drain")),
+		"an uncordon of a node that must not be": uncordons && strings.Contains(all.String(), "Keep the node cordoned"),
+		"an uncordon during a drain":             uncordons && (s.Title == "Stuck" || strings.Contains(all.String(), "first step of a drain")),
 		"one OOM kill twice":                     s.Title == "OOM kill" && strings.Contains(s.Subject, "container") && strings.HasPrefix(also, "the container keeps running"),
 		"the status twice":                       strings.Contains(status, "restarts") && exitAndCount().MatchString(textOf(s, screen.Note)),
 		"a running container that is terminated": s.Title == "Terminated" && strings.Contains(s.Subject, ", container") && strings.HasPrefix(status, "Running") && strings.Contains(status, "restart"),
 		"a memory bar without its time":          fillOfLimit().MatchString(memory) && !measuredAt().MatchString(memory),
-		"a share above 100%":                     hasShareAbove100(all),
+		"a share above 100%":                     hasShareAbove100(all.String()),
 	} {
 		if contradicts {
 			faults = append(faults, name)

@@ -103,7 +103,7 @@ func InVersion(newBundle func(testing.TB) *Bundle, version string) func(testing.
 // MemoryVolume gives the pod a memory-backed volume that container app mounts.
 func MemoryVolume(b *Bundle, size string) {
 	q := resource.MustParse(size)
-	b.Pod().Spec.Volumes = append(b.Pod().Spec.Volumes, corev1.Volume{Name: "scratch", VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{Medium: corev1.StorageMediumMemory, SizeLimit: &q}}})
+	b.Pod().Spec.Volumes = append(b.Pod().Spec.Volumes, corev1.Volume{Name: "scratch", EmptyDir: &corev1.EmptyDirVolumeSource{Medium: corev1.StorageMediumMemory, SizeLimit: &q}})
 	container := b.Container("app")
 	container.VolumeMounts = append(container.VolumeMounts, corev1.VolumeMount{Name: "scratch", MountPath: "/scratch"})
 }

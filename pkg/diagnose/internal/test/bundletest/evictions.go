@@ -5,7 +5,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
 // Captured is when the recorded node smt2 was read.
@@ -42,7 +41,7 @@ func WithEvictionEvent(message string, before time.Duration, annotations ...stri
 // WithOtherPod returns an edit that adds a running Burstable pod with the given priority and memory request to the node.
 func WithOtherPod(name string, priority int32, request string) func(*Bundle) {
 	return func(b *Bundle) {
-		p := corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: "shop", UID: OtherUID}}
+		p := corev1.Pod{Name: name, Namespace: "shop", UID: OtherUID}
 		p.Spec.NodeName = b.Node
 		p.Spec.Priority = &priority
 		p.Spec.Containers = []corev1.Container{{Name: "app", Resources: corev1.ResourceRequirements{Requests: Amounts("memory", request)}}}

@@ -117,28 +117,28 @@ func actionFaults(s screen.Screen, answer report.Answer) (faults []string) {
 // verify command is. It returns a message for each fault.
 func formFaults(s screen.Screen, answer report.Answer) (faults []string) {
 	passive := answer.Action == report.ActionOK || answer.Action == report.ActionWait
-	var commands string
+	var commands strings.Builder
 	for _, row := range slices.Concat(s.Action, s.Notes) {
 		if row.Command+row.YAML != "" && (passive || row.Label.IsAside() || row.Label == screen.Also) {
 			faults = append(faults, fmt.Sprintf("%s has a command below %s", answer.Action, row.Name()))
 		}
-		commands += row.Command + "\n"
+		commands.WriteString(row.Command + "\n")
 	}
-	if strings.Count(commands, `"op":`) > 1 {
+	if strings.Count(commands.String(), `"op":`) > 1 {
 		faults = append(faults, "a JSON patch of several operations")
 	}
 	hasDiff := slices.ContainsFunc(s.Action, func(row screen.Row) bool { return len(row.Diff) > 0 })
-	if hasDiff && strings.Contains(commands, "/budgets") {
+	if hasDiff && strings.Contains(commands.String(), "/budgets") {
 		faults = append(faults, "a change to budgets in two forms")
 	}
 	fix := answer.Fix
 	if fix == nil {
 		return faults
 	}
-	if fix.Undo != nil && fix.Undo.Command != "" && !strings.Contains(fix.Command, fix.Undo.Command) && strings.Contains(commands, fix.Undo.Command+"\n") {
+	if fix.Undo != nil && fix.Undo.Command != "" && !strings.Contains(fix.Command, fix.Undo.Command) && strings.Contains(commands.String(), fix.Undo.Command+"\n") {
 		faults = append(faults, "the undo can be pasted")
 	}
-	if !passive && fix.Verify != "" && !strings.Contains(commands, fix.Verify) {
+	if !passive && fix.Verify != "" && !strings.Contains(commands.String(), fix.Verify) {
 		faults = append(faults, "Verify is left out")
 	}
 	return faults

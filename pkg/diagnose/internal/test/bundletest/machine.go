@@ -50,18 +50,19 @@ func OnMachine(rows []CPURow, config map[string]any, sharedPool string, entries 
 	return func(t testing.TB) *Bundle {
 		b := &Bundle{T: t, Files: map[string]string{}, Node: "n1", Pods: pods, Events: []corev1.Event{}}
 		b.Files["bundle.json"] = `{"formatVersion":1,"capturedAt":"2026-11-30T10:00:00Z"}`
-		table := "# CPU,Core,Socket,Node,,L1d,L1i,L2,L3\n"
+		var table strings.Builder
+		table.WriteString("# CPU,Core,Socket,Node,,L1d,L1i,L2,L3\n")
 		for id, r := range rows {
-			table += fmt.Sprintf("%d,%d,%d,%d,,%d,%d,%d,%d\n", id, r.Core, r.Node, r.Node, r.Core, r.Core, r.Core, r.Cache)
+			fmt.Fprintf(&table, "%d,%d,%d,%d,,%d,%d,%d,%d\n", id, r.Core, r.Node, r.Node, r.Core, r.Core, r.Core, r.Cache)
 		}
-		b.Files["nodes/n1/lscpu.txt"] = table
+		b.Files["nodes/n1/lscpu.txt"] = table.String()
 		settings := map[string]any{"cpuManagerPolicy": "static", "reservedSystemCPUs": "0", "memoryManagerPolicy": "None", "topologyManagerPolicy": "none", "topologyManagerScope": "container"}
 		maps.Copy(settings, config)
 		configz, _ := json.Marshal(map[string]any{"kubeletconfig": settings})
 		b.Files["nodes/n1/configz.json"] = string(configz)
 		state, _ := json.Marshal(map[string]any{"policyName": "static", "defaultCpuSet": sharedPool, "entries": entries})
 		b.Files[b.Root("var/lib/kubelet/cpu_manager_state")] = string(state)
-		node := corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n1"}}
+		node := corev1.Node{Name: "n1"}
 		node.Status.NodeInfo.KubeletVersion = "v1.37.2"
 		node.Status.Capacity = Amounts("cpu", fmt.Sprint(len(rows)), "memory", "16Gi")
 		node.Status.Allocatable = Amounts("cpu", fmt.Sprint(len(rows)-1), "memory", "16Gi")
@@ -73,7 +74,7 @@ func OnMachine(rows []CPURow, config map[string]any, sharedPool string, entries 
 // GuaranteedPod returns a running Guaranteed pod on node n1 that was created at the given minute after 08:00. Its UID is its name.
 func GuaranteedPod(name string, minute int, cpus string) corev1.Pod {
 	at := metav1.NewTime(time.Date(2026, 11, 30, 8, minute, 0, 0, time.UTC))
-	p := corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: name, UID: types.UID(name), CreationTimestamp: at}}
+	p := corev1.Pod{Namespace: "ns", Name: name, UID: types.UID(name), CreationTimestamp: at}
 	r := corev1.ResourceRequirements{Requests: Amounts("cpu", cpus, "memory", "64Mi"), Limits: Amounts("cpu", cpus, "memory", "64Mi")}
 	p.Spec.NodeName = "n1"
 	p.Spec.Containers = []corev1.Container{{Name: "app", Resources: r}}

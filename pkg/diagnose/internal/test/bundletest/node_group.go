@@ -30,9 +30,9 @@ func NewNodeGroup() *NodeGroup {
 	for _, name := range []string{"n1", "n2"} {
 		size := Amounts("cpu", "4", "memory", "16Gi", "pods", "110")
 		g.Nodes = append(g.Nodes, corev1.Node{
-			TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "Node"},
-			ObjectMeta: metav1.ObjectMeta{Name: name, CreationTimestamp: created, Labels: map[string]string{corev1.LabelHostname: name}},
-			Spec:       corev1.NodeSpec{ProviderID: "azure:///scaleSets/workers/machines/" + name},
+			APIVersion: "v1", Kind: "Node",
+			Name: name, CreationTimestamp: created, Labels: map[string]string{corev1.LabelHostname: name},
+			Spec: corev1.NodeSpec{ProviderID: "azure:///scaleSets/workers/machines/" + name},
 			Status: corev1.NodeStatus{Capacity: size, Allocatable: size,
 				Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue, LastTransitionTime: created}}},
 		})
@@ -49,11 +49,11 @@ func (g *NodeGroup) AddPod(node, cpu string) *corev1.Pod {
 func (g *NodeGroup) runningPod(name, node, cpu string) corev1.Pod {
 	created := metav1.NewTime(g.At.Add(-10 * time.Minute))
 	return corev1.Pod{
-		TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Pod"},
-		ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: name, CreationTimestamp: created,
-			OwnerReferences: []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: "web", Controller: new(true)}}},
-		Spec:   corev1.PodSpec{NodeName: node, Containers: []corev1.Container{{Name: "app", Image: "app", Resources: corev1.ResourceRequirements{Requests: Amounts("cpu", cpu)}}}},
-		Status: corev1.PodStatus{Phase: corev1.PodRunning, StartTime: &created, Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}},
+		APIVersion: "v1", Kind: "Pod",
+		Namespace: "shop", Name: name, CreationTimestamp: created,
+		OwnerReferences: []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: "web", Controller: new(true)}},
+		Spec:            corev1.PodSpec{NodeName: node, Containers: []corev1.Container{{Name: "app", Image: "app", Resources: corev1.ResourceRequirements{Requests: Amounts("cpu", cpu)}}}},
+		Status:          corev1.PodStatus{Phase: corev1.PodRunning, StartTime: &created, Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}},
 	}
 }
 

@@ -8,7 +8,6 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/test/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -28,21 +27,21 @@ func list(b *bundletest.Bundle, file string, item any) {
 // deployed makes the pod's spec the template of its Deployment.
 func deployed(b *bundletest.Bundle) {
 	list(b, "cluster/deployments.json", appsv1.Deployment{
-		TypeMeta: metav1.TypeMeta{APIVersion: "apps/v1", Kind: "Deployment"}, ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "feed"},
+		APIVersion: "apps/v1", Kind: "Deployment", Namespace: "shop", Name: "feed",
 		Spec: appsv1.DeploymentSpec{Template: corev1.PodTemplateSpec{Spec: b.Pod().Spec}},
 	})
 }
 
 // configMap has a secret beside its text, as a bundle that was made by hand would.
 func configMap(b *bundletest.Bundle, key, text string) corev1.LocalObjectReference {
-	list(b, program.ConfigMapsFile, corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "config"}, Data: map[string]string{key: text, "password": "hush"}})
+	list(b, program.ConfigMapsFile, corev1.ConfigMap{Namespace: "shop", Name: "config", Data: map[string]string{key: text, "password": "hush"}})
 	return corev1.LocalObjectReference{Name: "config"}
 }
 
 func mounts(key, text string) edit {
 	return func(b *bundletest.Bundle) {
 		source := &corev1.ConfigMapVolumeSource{LocalObjectReference: configMap(b, key, "password hush\n"+text+" # hush\n")}
-		b.Pod().Spec.Volumes = []corev1.Volume{{Name: "config", VolumeSource: corev1.VolumeSource{ConfigMap: source}}}
+		b.Pod().Spec.Volumes = []corev1.Volume{{Name: "config", ConfigMap: source}}
 		b.Container("app").VolumeMounts = []corev1.VolumeMount{{Name: "config", MountPath: "/etc/app"}}
 	}
 }
@@ -178,7 +177,7 @@ func TestEditOfAConfigMap(t *testing.T) {
 	}
 	for namespace, named := range map[string]bool{"shop": true, "bank": false} {
 		fix := fixAfter(func(b *bundletest.Bundle) {
-			b.Pods = append(b.Pods, corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "ledger", UID: "ledger"}, Spec: b.Pod().Spec})
+			b.Pods = append(b.Pods, corev1.Pod{Namespace: namespace, Name: "ledger", UID: "ledger", Spec: b.Pod().Spec})
 		})
 		if !strings.Contains(fix.Cautions.String(), "ConfigMap") || strings.Contains(fix.Cautions.String(), "ledger") != named {
 			t.Errorf("a pod in %s: %q", namespace, fix.Cautions.String())

@@ -19,7 +19,7 @@ func fromKey(name, key, value string) edit {
 
 func fromSecret(name string) edit {
 	return func(b *bundletest.Bundle) {
-		ref := &corev1.SecretKeySelector{LocalObjectReference: corev1.LocalObjectReference{Name: "vault"}, Key: "key"}
+		ref := &corev1.SecretKeySelector{Name: "vault", Key: "key"}
 		b.Container("app").Env = []corev1.EnvVar{{Name: name, ValueFrom: &corev1.EnvVarSource{SecretKeyRef: ref}}}
 	}
 }
@@ -70,7 +70,7 @@ func TestUnreadSecretIsNamed(t *testing.T) {
 		b.Container("app").Image = "eclipse-temurin:21"
 	}
 	whole := func(b *bundletest.Bundle) {
-		b.Container("app").EnvFrom = []corev1.EnvFromSource{{SecretRef: &corev1.SecretEnvSource{LocalObjectReference: corev1.LocalObjectReference{Name: "vault"}}}}
+		b.Container("app").EnvFrom = []corev1.EnvFromSource{{SecretRef: &corev1.SecretEnvSource{Name: "vault"}}}
 	}
 	for name, edits := range map[string][]edit{
 		"options":       {fromSecret("JAVA_TOOL_OPTIONS")},

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/history"
 	"github.com/noderes/kubectl-noderes/pkg/demo"
@@ -118,7 +117,7 @@ func TestPastOfRecordedNode(t *testing.T) {
 			p.Status = corev1.PodStatus{Phase: corev1.PodRunning}
 			plain = append(plain, p)
 		}
-		list, _ := json.Marshal(corev1.PodList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "PodList"}, Items: plain})
+		list, _ := json.Marshal(corev1.PodList{APIVersion: "v1", Kind: "PodList", Items: plain})
 		if err := b.Add("cluster/pods.json", list); err != nil {
 			t.Fatal(err)
 		}

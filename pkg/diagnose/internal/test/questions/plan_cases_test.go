@@ -93,7 +93,7 @@ func TestPlanWithAnHPA(t *testing.T) {
 func TestPlanWithoutPrometheus(t *testing.T) {
 	const why = "no Prometheus Service was found"
 	unknown := bundletest.OpenCase(t, "scale-down/the-largest-waste-has-an-hpa/bundle")
-	absent, err := unknown.WithFailedReads([]snapshot.FailedRead{{Gap: snapshot.Gap{Path: usage.File, Reason: snapshot.ReasonNotCollected, Detail: why}}})
+	absent, err := unknown.WithFailedReads([]snapshot.FailedRead{{Path: usage.File, Reason: snapshot.ReasonNotCollected, Detail: why}})
 	if err != nil {
 		t.Fatal(err)
 	}

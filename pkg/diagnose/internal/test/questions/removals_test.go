@@ -140,7 +140,7 @@ func transplanted(t *testing.T, from *snapshot.Snapshot, names *strings.Replacer
 func withEvents(t *testing.T, s *snapshot.Snapshot, events []corev1.Event) *snapshot.Snapshot {
 	t.Helper()
 	b := snapshot.NewBuilder()
-	data, _ := json.Marshal(corev1.EventList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "EventList"}, Items: events})
+	data, _ := json.Marshal(corev1.EventList{APIVersion: "v1", Kind: "EventList", Items: events})
 	err := b.Add("cluster/events.json", data)
 	for _, resource := range []string{"pods", "nodes", "deployments", "replicasets", "statefulsets", "nodepools.karpenter.sh", "nodeclaims.karpenter.sh"} {
 		if data, absent := s.File("cluster/" + resource + ".json"); absent == nil {

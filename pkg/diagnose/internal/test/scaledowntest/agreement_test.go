@@ -44,7 +44,7 @@ func wasteful(r *rand.Rand, byKarpenter bool, nodes int) *world {
 		case blocked:
 			w.node("", name, inGroup("a"))
 			edits = append(edits, func(p *corev1.Pod) {
-				p.Spec.Volumes = []corev1.Volume{{Name: "tmp", VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}}}}
+				p.Spec.Volumes = []corev1.Volume{{Name: "tmp", EmptyDir: &corev1.EmptyDirVolumeSource{}}}
 			})
 		default:
 			w.node("", name, inGroup("a"))

@@ -37,7 +37,7 @@ func TestBlockerLeadsOnlyIfItsFixFreesTheNode(t *testing.T) {
 
 func TestRequirementExcludesCheaperTypes(t *testing.T) {
 	w := twoSizes("1", func(p *karpenter.NodePool) {
-		p.Spec.Template.Spec.Requirements = []karpenter.Requirement{{NodeSelectorRequirement: corev1.NodeSelectorRequirement{Key: "karpenter.k8s.aws/instance-cpu", Operator: corev1.NodeSelectorOpGt, Values: []string{"3"}}}}
+		p.Spec.Template.Spec.Requirements = []karpenter.Requirement{{Key: "karpenter.k8s.aws/instance-cpu", Operator: corev1.NodeSelectorOpGt, Values: []string{"3"}}}
 	})
 	a := w.explain(t, "x").Answer
 	if a.Reason != "ExcludedByRequirement" || a.Fix.Check == nil || !slices.Equal(a.Fix.Check.Frees, []string{"x"}) {

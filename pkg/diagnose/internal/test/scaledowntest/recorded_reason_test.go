@@ -32,8 +32,8 @@ func weighted(preferredType string) *world {
 	only := func(weight int32, types ...string) func(*karpenter.NodePool) {
 		return func(p *karpenter.NodePool) {
 			p.Spec.Weight = &weight
-			p.Spec.Template.Spec.Requirements = []karpenter.Requirement{{NodeSelectorRequirement: corev1.NodeSelectorRequirement{
-				Key: corev1.LabelInstanceTypeStable, Operator: corev1.NodeSelectorOpIn, Values: types}}}
+			p.Spec.Template.Spec.Requirements = []karpenter.Requirement{{
+				Key: corev1.LabelInstanceTypeStable, Operator: corev1.NodeSelectorOpIn, Values: types}}
 		}
 	}
 	w := newWorld().pool("first", only(50, preferredType)).pool("second", only(10, "m5.xlarge", "m5.2xlarge"))
@@ -131,7 +131,7 @@ func TestNominationNamesItsPod(t *testing.T) {
 }
 
 func TestEventAloneShowsKarpentersVerdict(t *testing.T) {
-	w := &world{Nodes: []corev1.Node{{ObjectMeta: metav1.ObjectMeta{Name: "x"}}}}
+	w := &world{Nodes: []corev1.Node{{Name: "x"}}}
 	w.event("Node", "x", "Unconsolidatable", "Can't remove without creating 2 candidates", time.Minute)
 	if a := w.explain(t, "x").Answer; a.Code != report.NeedsSeveralReplacements || a.Action != report.ActionNext {
 		t.Errorf("%+v", a)

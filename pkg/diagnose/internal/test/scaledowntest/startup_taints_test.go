@@ -73,8 +73,8 @@ func TestAgentOfAStartupTaint(t *testing.T) {
 			})
 			for name, spec := range test.sets {
 				spec.Containers = []corev1.Container{{Name: "agent", Image: "agent"}}
-				w.DaemonSets = append(w.DaemonSets, appsv1.DaemonSet{TypeMeta: metav1.TypeMeta{APIVersion: "apps/v1", Kind: "DaemonSet"},
-					ObjectMeta: metav1.ObjectMeta{Namespace: "kube-system", Name: name}, Spec: appsv1.DaemonSetSpec{Template: corev1.PodTemplateSpec{Spec: spec}}})
+				w.DaemonSets = append(w.DaemonSets, appsv1.DaemonSet{APIVersion: "apps/v1", Kind: "DaemonSet",
+					Namespace: "kube-system", Name: name, Spec: appsv1.DaemonSetSpec{Template: corev1.PodTemplateSpec{Spec: spec}}})
 			}
 			answer := answerAboutPool(t, w)
 			edited := ""

@@ -95,7 +95,7 @@ func parseEvent(t *testing.T, name, line string) corev1.Event {
 	}
 	object := append(strings.Split(words[1], "/"), "")
 	component, host, _ := strings.Cut(words[2], "@")
-	e := corev1.Event{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: name},
+	e := corev1.Event{Namespace: "shop", Name: name,
 		FirstTimestamp: metav1.NewTime(timeAt(t, seconds[0])), LastTimestamp: metav1.NewTime(timeAt(t, seconds[len(seconds)-1])), Count: int32(count),
 		InvolvedObject: corev1.ObjectReference{Kind: object[0], Namespace: "shop", Name: object[1], UID: types.UID(object[2])},
 		Source:         corev1.EventSource{Component: component, Host: host}, Reason: words[3], Message: words[4]}
