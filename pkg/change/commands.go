@@ -54,13 +54,14 @@ func OpenEditor(o Object) Steps {
 // Rollout returns the step "kubectl rollout ACTION", such as restart, undo or status, with the effect and the undo of that action.
 func Rollout(action string, o Object) Steps {
 	steps := kubectlOn(Modifies, "rollout "+action, o)
+	restarting := steps.withLast(func(last *Step) { last.Restarts = o })
 	switch action {
 	case "status", "history":
 		return kubectlOn(Reads, "rollout "+action, o)
 	case "undo": // a second undo returns to the current revision
-		return steps.UndoneBy(steps)
+		return restarting.UndoneBy(steps)
 	case "restart":
-		return steps.Irreversible("The pods that a restart replaces cannot be restored.")
+		return restarting.Irreversible("The pods that a restart replaces cannot be restored.")
 	}
 	return steps
 }

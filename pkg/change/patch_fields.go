@@ -1,6 +1,10 @@
 package change
 
-import "encoding/json"
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+)
 
 // Touches reports whether the patch has a field of this name, at any depth.
 func (e Edit) Touches(field string) bool {
@@ -10,6 +14,14 @@ func (e Edit) Touches(field string) bool {
 // RemovesField reports whether the patch sets a field to null, which removes it in a merge or strategic patch.
 func (e Edit) RemovesField() bool {
 	return e.anyField(func(_ string, value any) bool { return value == nil })
+}
+
+// Reaches is [Edit.Touches] that also finds the field in the paths of a JSON patch.
+func (e Edit) Reaches(field string) bool {
+	return e.anyField(func(name string, value any) bool {
+		path, _ := value.(string)
+		return name == field || (e.Type == TypeJSON && name == "path" && slices.Contains(strings.Split(path, "/"), field))
+	})
 }
 
 func (e Edit) anyField(matches func(name string, value any) bool) bool {

@@ -55,6 +55,10 @@ type Step struct {
 	Barred string
 	// Enables marks a step that only lets the rollout of a later one finish. Sets stands for its edits in a list of changes.
 	Enables bool
+	// Protects marks a step that keeps an autoscaler from the running pods that the later steps would expose to it.
+	Protects bool
+	// Restarts is the workload whose pods the command replaces, even if it has no edit.
+	Restarts Object
 	// Optional marks a step that the user's own pipeline can replace, such as helm upgrade. The default screen leaves it to -o wide.
 	Optional bool
 	// Intent says what the step does to a node, for the package that adds the steps and warnings which that needs.
@@ -125,6 +129,19 @@ func (s Steps) Destructive(confirm Steps) Steps {
 	return s.withLast(func(last *Step) { last.Confirm = confirm })
 }
 
+// Protecting declares that the last step protects running pods. The steps after it run only if it succeeds.
+func (s Steps) Protecting() Steps {
+	return s.withLast(func(last *Step) {
+		last.Protects = true
+		last.Gate = true
+	})
+}
+
+// Protection returns the steps that protect running pods.
+func (s Steps) Protection() Steps {
+	return slices.DeleteFunc(slices.Clone(s), func(step Step) bool { return !step.Protects })
+}
+
 // Confirmation returns the read-only steps with which the user can confirm that the destructive steps are needed. It is empty if no step is
 // destructive.
 func (s Steps) Confirmation() (confirm Steps) {
@@ -156,9 +173,13 @@ func (s Steps) withLast(update func(*Step)) Steps {
 }
 
 // Manual converts the steps to manual ones, which keep the instructions and edits but have no commands. It is for objects whose changes
-// another tool would overwrite.
+// another tool would overwrite. A protection stays a command, because it changes only what runs.
 func (s Steps) Manual() Steps {
 	var out Steps
+	for len(s) > 0 && s[0].Protects {
+		out = append(out, s[0])
+		s = s[1:]
+	}
 	for _, step := range s {
 		if step.Instruction != "" && len(step.Edits) == 0 {
 			if step.Aid.Effect() != Reads {

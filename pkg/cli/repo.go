@@ -183,7 +183,7 @@ func isPipe(file string) bool {
 // writeDiff prints the diff of a plan or of the first fix. Without one, it prints nothing and returns the reason.
 func (o *outputOptions) writeDiff(w io.Writer, reports []report.Report) error {
 	recommended := compose.ForDiff(reports)
-	o.printOmissions(recommended)
+	o.printOmissions(reports, recommended)
 	fixed := slices.DeleteFunc(slices.Clone(reports), func(r report.Report) bool { return diffOf(r) == nil || recommended.Endangers(r.Answer) })
 	if len(fixed) == 0 {
 		return errors.New("no diff: the answer has no fix that edits an object; run the command without -o diff")
@@ -193,6 +193,9 @@ func (o *outputOptions) writeDiff(w io.Writer, reports []report.Report) error {
 		if !maps.Equal(editedObjects(other.Answer.Fix), editedObjects(first.Answer.Fix)) {
 			return errors.New("no diff: the answers have fixes of different objects; name one workload")
 		}
+	}
+	if repo.AwaitsProtection(first) {
+		return errors.New("no diff: protect the running pods first")
 	}
 	if err := writePatch(w, *diffOf(first)); err != nil {
 		return err

@@ -22,14 +22,17 @@ import (
 
 // finalizeFixes prepares the checked fixes of the findings for the report, in place. A fix with edits gets its check outcome, an undo and
 // the RBAC permissions that the user lacks. A fix that failed its check loses its steps.
-func finalizeFixes(s *snapshot.Snapshot, findings []check.Finding) { finalizeFixesOf(s, findings, nil) }
+func finalizeFixes(s *snapshot.Snapshot, findings []check.Finding) {
+	finalizeFixesOf(s, scaledown.GuardOf(s), findings, nil)
+}
 
-// finalizeFixesOf is finalizeFixes for findings that only one command reports. A step that needs another run repeats that question.
-func finalizeFixesOf(s *snapshot.Snapshot, findings []check.Finding, question change.Steps) {
+// finalizeFixesOf is finalizeFixes for a question with a guard of its own. If only one command reports the findings, a step that needs
+// another run repeats that question.
+func finalizeFixesOf(s *snapshot.Snapshot, guard scaledown.Guard, findings []check.Finding, question change.Steps) {
 	checkPodFixes(nil, findings) // reports of nodes and whatif have fixes for pods too
 	router := managed.NewRouter(s, allSteps(findings))
 	router.Question = question
-	deliverFixes(s, router, findings)
+	deliverFixes(s, guard, router, findings)
 }
 
 // finalizePodFixes is [finalizeFixes] for the findings of one pod. A step of a fix can then include the command that repeats the diagnosis.
@@ -41,7 +44,7 @@ func finalizePodFixes(pod *facts.Pod, findings []check.Finding) {
 	checkPodFixes(pod, findings)
 	router := managed.NewRouter(pod.Snap, allSteps(findings))
 	router.Rerun = rerunCommand(pod)
-	deliverFixes(pod.Snap, router, findings)
+	deliverFixes(pod.Snap, scaledown.GuardOf(pod.Snap), router, findings)
 }
 
 // wayBack returns the rule that adds the way back to the finalized fixes of a pod. seenWell is nil without a watch.
@@ -54,12 +57,12 @@ func wayBack(pod *facts.Pod, seenWell map[string]int) revert.WayBack {
 	return revert.WayBack{Pod: pod, SeenWell: seenWell, Deliver: deliver}
 }
 
-// deliverFixes turns each fix of the findings into its final form, in place: the router chooses how it is applied, and the fix gets an undo
-// and a list of its changes. A fix that failed its check keeps only its summary and that outcome.
-func deliverFixes(s *snapshot.Snapshot, router *managed.Router, findings []check.Finding) {
+// deliverFixes turns each fix of the findings into its final form, in place: the guard derives its harm, the router chooses how it is
+// applied, and the fix gets an undo and a list of its changes. A fix that failed its check keeps only its summary and that outcome.
+func deliverFixes(s *snapshot.Snapshot, guard scaledown.Guard, router *managed.Router, findings []check.Finding) {
 	access := sync.OnceValue(func() facts.Access { return facts.ReadAccess(s) })
 	for i := range findings {
-		remedies := slices.Clone(findings[i].Remedies) // several findings can share this slice
+		remedies := guard.SecureAll(findings[i].Subject, findings[i].Remedies)
 		for j, r := range remedies {
 			r = nodefix.Complete(s, r)
 			r = nodefix.RestrictToPlatform(s, r)
@@ -102,11 +105,11 @@ func withObstacle(router *managed.Router, subject report.Subject, remedies []che
 }
 
 // withFinalizedFixes returns q with its CheckFixes wrapped, so that finalizeFixes runs afterwards.
-func withFinalizedFixes(s *snapshot.Snapshot, q check.Question) check.Question {
+func withFinalizedFixes(state *Removal, q check.Question) check.Question {
 	checkFixes := q.CheckFixes
 	q.CheckFixes = func(findings []check.Finding) {
 		checkFixes(findings)
-		finalizeFixes(s, findings)
+		finalizeFixesOf(state.Snap, scaledown.FixerOf(state.Cluster).Guard(), findings, nil)
 	}
 	return q
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/drain"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/tables/topic"
@@ -48,14 +49,14 @@ func Drain(s *snapshot.Snapshot, d DrainOptions, o Options) (report.Report, erro
 		return report.Report{}, err
 	}
 	header := report.Report{Kind: report.DrainReport, Metadata: report.Metadata{Name: strings.Join(d.Nodes, ",") + asked.Selector}}
-	return drainReport(state, header, simulated, asked.Command()), nil
+	return drainReport(state, asked.Guard(), header, simulated, asked.Command()), nil
 }
 
 // drainReport completes the report of a drain or an upgrade. question is the command that asks for it.
-func drainReport(state *Removal, r report.Report, simulated drain.Simulated, question change.Steps) report.Report {
+func drainReport(state *Removal, guard scaledown.Guard, r report.Report, simulated drain.Simulated, question change.Steps) report.Report {
 	state.NoteIn(&gap.Log{}) // what the fixes of PDBs miss about scale-down is no gap of a drain
 	pipeline := state.explainer.DrainQuestion(simulated)
-	pipeline.CheckFixes = func(findings []check.Finding) { finalizeFixesOf(state.Snap, findings, question) } // the simulation has tried them
+	pipeline.CheckFixes = func(findings []check.Finding) { finalizeFixesOf(state.Snap, guard, findings, question) } // the simulation has tried them
 	findings, answer := pipeline.Answer()
 	r.APIVersion = report.APIVersion
 	r.ObservedAt = metav1.NewTime(state.At)

@@ -99,7 +99,7 @@ func Node(s *snapshot.Snapshot, name string, o Options) (report.Report, error) {
 	if n.UnknownSettings() != nil {
 		resources = nil // they would show the default reservation
 	}
-	findings, answer := withFinalizedFixes(s, assumed.Apply(q)).Answer()
+	findings, answer := withFinalizedFixes(removal, assumed.Apply(q)).Answer()
 	r := report.Report{
 		APIVersion:    report.APIVersion,
 		Kind:          report.NodeReport,

@@ -43,9 +43,10 @@ func NodePools(s *snapshot.Snapshot, o Options) ([]string, error) {
 }
 
 func poolReport(s *snapshot.Snapshot, kind report.Kind, name string, o Options) (report.Report, error) {
-	q, err := o.scaleDownState(s, &gap.Log{}).explainer.AskPool(kind, name)
+	state := o.scaleDownState(s, &gap.Log{})
+	q, err := state.explainer.AskPool(kind, name)
 	if err != nil {
 		return report.Report{}, err
 	}
-	return withFailedReads(s, q.Report(withFinalizedFixes(s, q.Question).Answer())), nil
+	return withFailedReads(s, q.Report(withFinalizedFixes(state, q.Question).Answer())), nil
 }

@@ -26,7 +26,7 @@ func ReviewColumns() []string { return review.Columns() }
 func Review(s *snapshot.Snapshot, of ReviewOptions, o Options) (report.Report, error) {
 	gaps := &gap.Log{}
 	deliver := func(findings []check.Finding) { finalizeFixes(s, findings) }
-	made := review.New(s, of, deliver, func(edits []change.Edit) (*report.ReviewSaving, []string) {
+	made := review.New(s, of, deliver, func(edits []change.Edit) (*report.ReviewSaving, check.Remedy, []string) {
 		return plan.SavingOf(o.scaleDownState(s, &gap.Log{}).Cluster, edits)
 	})
 	for _, fix := range made.Delivered {

@@ -68,7 +68,7 @@ func Upgrade(s *snapshot.Snapshot, u UpgradeOptions, o Options) (report.Report, 
 		return report.Report{}, err
 	}
 	header := report.Report{Kind: report.UpgradeReport, Metadata: report.Metadata{Name: strings.Join(u.Pools, ",")}}
-	return drainReport(state, header, simulated, asked.Command().Flags("-o", "wide")), nil
+	return drainReport(state, asked.Guard(), header, simulated, asked.Command().Flags("-o", "wide")), nil
 }
 
 // nodesIn returns the nodes to upgrade, by name.

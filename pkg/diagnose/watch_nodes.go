@@ -80,7 +80,7 @@ func WatchedNodes(s *snapshot.Snapshot, o NodeWatchOptions) (report.Report, erro
 	if err != nil {
 		return report.Report{}, err
 	}
-	findings, answer := withFinalizedFixes(s, q).Answer()
+	findings, answer := withFinalizedFixes(removal, q).Answer()
 	if answer == nil {
 		return report.Report{}, fmt.Errorf("cannot verify %s: nothing shows what keeps its nodes", w.Subject)
 	}

@@ -4,11 +4,12 @@ import (
 	"fmt"
 
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/report/screen/compose"
 )
 
 // addPlan adds the edits of all steps. They are not merged, so that the user can stop after any step.
 func (s *patchSet) addPlan(plan *report.Plan) {
-	for i, step := range plan.Steps {
+	for i, step := range compose.HeldSteps(plan) {
 		comments := stepComments(i+1, step)
 		for _, edit := range podsLast(step.Edits) {
 			s.addPatch(comments, edit).inPlan = true

@@ -63,7 +63,7 @@ func valuesFixes(reports []report.Report) (fixes []valuesFix) {
 		if r.Plan == nil {
 			continue
 		}
-		for _, step := range slices.Backward(r.Plan.Steps) {
+		for _, step := range slices.Backward(compose.HeldSteps(r.Plan)) {
 			for _, v := range step.Values {
 				if compose.FitsValues(step.Steps, v) {
 					fixes = append(fixes, valuesFix{v, step.Summary, step.Warnings.Essential().String()})

@@ -2,6 +2,7 @@ package platform
 
 import (
 	"cmp"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -27,8 +28,16 @@ type Provider struct {
 	poolLabel, mark string
 }
 
-// UsuallyDeletesMachine reports whether the provider replaces machines by default, but can also upgrade them in place.
-func (p Provider) UsuallyDeletesMachine() bool { return p.Name != "" && !p.DeletesMachine }
+// MayDeleteMachine reports whether an upgrade that is not known to delete a node's machine may do so: its provider can also upgrade in
+// place, or it is a cloud's machine of no known provider.
+func MayDeleteMachine(node *corev1.Node) bool {
+	if provider := UpgraderOf(node); provider.Name != "" {
+		return !provider.DeletesMachine
+	}
+	// Where no cloud has set the ID, a distribution or a simulator sets one with its own name.
+	scheme, _, _ := strings.Cut(node.Spec.ProviderID, ":")
+	return scheme != "" && scheme != "kind" && scheme != "kwok" && !strings.Contains(node.Status.NodeInfo.KubeletVersion, scheme)
+}
 
 const eksNodeGroup = "eks.amazonaws.com/nodegroup"
 

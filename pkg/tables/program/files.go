@@ -21,12 +21,8 @@ const (
 // AreData reports whether deleting the files loses data.
 func (f Files) AreData() bool { return f == Data || f == DataLogs }
 
-// otherDatabases have no row, because none of their settings is known. A name that only ends in "db", such as imdb or gdb, proves nothing.
-var otherDatabases = []string{
-	"arangodb", "chroma", "couchbase", "couchbase/server", "couchdb", "cratedb", "foundationdb", "graphdb", "greptimedb", "immudb",
-	"influxdb", "influxdb3-core", "influxdb3-enterprise", "iotdb", "meilisearch", "milvus", "orientdb", "paradedb", "pgvector", "qdrant", "questdb",
-	"ravendb", "rethinkdb", "scylla", "surrealdb", "typedb", "typesense", "weaviate", "yugabyte",
-}
+// otherDatabases have no row, because none of their settings is known, and a directory whose name does not show that it holds data.
+var otherDatabases = []string{"chroma", "couchbase", "couchbase/server", "graphdb", "milvus", "orientdb", "qdrant", "scylla", "weaviate", "yugabyte"}
 
 var (
 	// ownDatabase matches the name of a team's own image, such as orders-db.

@@ -128,6 +128,11 @@ func needsMoreThanCommit(steps change.Steps) bool {
 	return slices.ContainsFunc(steps, func(step change.Step) bool { return !editsFiles(step) && !step.Optional })
 }
 
+// AwaitsProtection reports whether a fix in a report's diff may be applied only after a command that protects running pods.
+func AwaitsProtection(r report.Report) bool {
+	return slices.ContainsFunc(remediesOf(r), func(remedy report.Remedy) bool { return len(remedy.Steps.Protection()) > 0 })
+}
+
 // Caveats returns the warnings of all fixes in a report's diff, and whether one of them has further steps.
 func Caveats(r report.Report) (warnings report.Cautions, hasFurtherSteps bool) {
 	for _, remedy := range remediesOf(r) {
@@ -165,7 +170,7 @@ func Suggest(snap *snapshot.Snapshot, r *report.Report) {
 // stepsWith returns the steps of a fix in which apply makes the edits of files. It is first if commands make the same edits in the cluster.
 func stepsWith(apply report.Step, steps change.Steps) (shown []report.Step) {
 	isReplaced := func(step change.Step) bool { return step.IsManual() && editsFiles(step) }
-	first := max(slices.IndexFunc(steps, isReplaced), 0)
+	first := max(slices.IndexFunc(steps, isReplaced), len(steps.Protection()))
 	for i, step := range steps {
 		if i == first {
 			shown = append(shown, apply)

@@ -36,6 +36,8 @@ type Remedy struct {
 	Intent         any
 	Check          *report.Check
 	RolloutChecked bool
+	// Guarded is set once the harm of the edits has been derived.
+	Guarded bool
 
 	// The route of the fix derives these.
 	Changes []change.FieldChange

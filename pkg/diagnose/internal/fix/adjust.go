@@ -26,7 +26,7 @@ func CheckChange(r check.Remedy) []check.Remedy {
 		return []check.Remedy{r}
 	}
 	result := in.evaluate()
-	return append(checkedFixes(r, result), result.rolloutAlternatives()...)
+	return in.withResize(r, append(checkedFixes(r, result), result.rolloutAlternatives()...))
 }
 
 // checkedFixes returns the fix r with the result of its check. If the check failed, r is preceded by alternative fixes or by

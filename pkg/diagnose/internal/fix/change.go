@@ -155,6 +155,8 @@ type intent struct {
 	// needsNewPod rules out an in-place resize. noCopy rules out creating a second pod beside a bare pod.
 	needsNewPod, noCopy  bool
 	allReplicas, shrinks bool
+	// inPlace is set to resize a controller's pods, and leave its template as it is.
+	inPlace bool
 	// corrects is set if the values replace mistyped ones.
 	corrects bool
 	// program is the part that changes the program's settings.
@@ -317,6 +319,9 @@ func (in intent) planAtSource() plan {
 // planForControlledPod plans the change for a pod that has a controller: in the injector that adds the container, in the VPA that manages
 // its resources, or else in the pod's workload.
 func planForControlledPod(in intent, controller *metav1.OwnerReference) plan {
+	if in.inPlace {
+		return in.planResizeReplicas()
+	}
 	pod := in.pod
 	owner := facts.WorkloadOf(pod)
 	if owner == nil {

@@ -6,6 +6,7 @@
 //   - The fields that a fix changes, and its undo: [Changes] and [Undoer].
 //   - The steps that let a rollout finish: [CheckChange] and [CheckRollouts], which both ask package facts/rollout.
 //   - One edit for several containers: [RaiseTogether] for failures, and [Together] for any fixes.
+//   - The pods that a fix replaces or deletes: [Replaced] and [Deleted]. [CheckChange] adds a resize in place that keeps their files.
 //   - What an HPA does to a fix: [CheckReplicas].
 //   - The largest pod that a node or its NodePool can take: [MaxNodeMemoryFor].
 //   - The size of a new limit: packages memsize and cpulimit.

@@ -146,26 +146,30 @@ func (in intent) isSettingDifference(d facts.Difference) bool {
 // planWithoutRollout plans a fix that does not trigger a held rollout: an in-place resize of the failing pods if possible, else advice.
 // heldReason is a sentence that says what holds the rollout. alreadyInTemplate is set if the template already has the fix.
 func (in intent) planWithoutRollout(heldReason string, alreadyInTemplate bool) plan {
-	pod := in.pod
 	if !in.resizeSuffices() || in.resizeBlocker() != "" {
 		return plan{summary: check.Sentences(heldReason, "A fix of this pod would roll that out too, so first finish that rollout or revert the template."),
 			short: "finish the held rollout", avoidsRollout: true, alreadyInTemplate: alreadyInTemplate}
 	}
+	p := in.planResizeWithPeers()
+	p.summary = check.Sentences(p.summary, heldReason, fmt.Sprintf("This fix therefore resizes %s in place, which lasts until the rollout continues.", check.Plural(len(p.steps), "pod")))
+	p.avoidsRollout = true
+	p.alreadyInTemplate = alreadyInTemplate
+	return p
+}
+
+// planResizeWithPeers resizes the pod, and the replicas of the same size that have failed like it, each in one step.
+func (in intent) planResizeWithPeers() plan {
+	pod := in.pod
 	p := in.planResize()
-	pods := 1
+	p.short = "resize in place"
 	resources := facts.ResourcesIn(&pod.Object.Spec, in.want.Container)
 	for _, other := range resizablePeers(pod) {
 		peer := in
 		peer.pod = other
 		if sameSize := equality.Semantic.DeepEqual(facts.ResourcesIn(&other.Object.Spec, in.want.Container), resources); sameSize && peer.resizeBlocker() == "" {
 			p.steps = p.steps.Then(peer.planResize().steps)
-			pods++
 		}
 	}
-	p.summary = check.Sentences(p.summary, heldReason, fmt.Sprintf("This fix therefore resizes %s in place, which lasts until the rollout continues.", check.Plural(pods, "pod")))
-	p.short = "resize in place"
-	p.avoidsRollout = true
-	p.alreadyInTemplate = alreadyInTemplate
 	return p
 }
 

@@ -153,7 +153,7 @@ func (c *candidates) newCandidateFix(option scaledown.FixOption) *candidateFix {
 		candidate.target = edits[0].Object.String()
 	}
 	candidate.irreplaceable = !option.Planned && (c.fixer.ExposesIrreplaceable(edits) || r.Cautions.Has(report.CautionDataLoss))
-	candidate.harm = r.AnyHarm()
+	candidate.harm = cmp.Or(r.AnyHarm(), c.fixer.Guard().AtRisk(report.Subject{}, check.Remedy{Steps: r.Steps}, nil).UnavoidableHarm())
 	candidate.tier = tierOfFix(option, candidate)
 	return candidate
 }

@@ -154,7 +154,7 @@ func TestSavingIsWhatTheForecastFrees(t *testing.T) {
 	} {
 		c := idle(test.disruption)
 		c.unpriced = test.unpriced
-		got, _ := SavingOf(c.read(t), requestCPU(test.cpu))
+		got, _, _ := SavingOf(c.read(t), requestCPU(test.cpu))
 		if got == nil || got.Now.Nodes != 3 || got.Saves.Nodes != test.frees || (got.KeptBy != nil) != test.isKept {
 			t.Errorf("%s: got %+v", name, got)
 		}
@@ -164,7 +164,7 @@ func TestSavingIsWhatTheForecastFrees(t *testing.T) {
 func TestNoSavingIsClaimedForPodsThatWereNotSimulated(t *testing.T) {
 	const claims = `"resourceClaims":[{"name":"gpu","resourceClaimName":"gpu"}],"containers"`
 	c := idle(open).edit("pods", `"containers"`, claims).edit("statefulsets", `"containers"`, claims)
-	if got, _ := SavingOf(c.read(t), requestCPU("750m")); got != nil {
+	if got, _, _ := SavingOf(c.read(t), requestCPU("750m")); got != nil {
 		t.Errorf("got %+v", got)
 	}
 }

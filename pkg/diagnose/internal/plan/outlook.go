@@ -15,8 +15,6 @@ type Outlook struct {
 	Effect        scaledown.Effect
 	// ChangesCost is set if the difference is too large to be an accident of packing.
 	ChangesCost bool
-	// Evicted are the pods of the nodes that are removed only with the edits.
-	Evicted []*corev1.Pod
 }
 
 // OutlookOf forecasts two overlays of a cluster, which may be the same one. It records missing data in the cluster's gaps.
@@ -33,15 +31,13 @@ func OutlookOf(cluster *scaledown.Cluster, options Options, before, after *scale
 	} else if s.baseline.Simulated {
 		last = new(*s.baseline) // another pointer, so that the plan has sizes after its step
 	}
-	var evicted []*corev1.Pod
 	if s.baseline.Simulated {
-		evicted = newlyEvictedPods(s.baseline, last)
 		plan.Steps = []report.PlanStep{withSimulatedResult(report.PlanStep{}, s.baseline, last)}
 	}
 	s.finishPlan(plan, last)
 	effect := s.effect(s.baseline, last)
 	return &Outlook{
-		Plan: plan, Before: s.baseline.Settlement, After: last.Settlement, Effect: effect, Evicted: evicted,
+		Plan: plan, Before: s.baseline.Settlement, After: last.Settlement, Effect: effect,
 		ChangesCost: max(effect.Saving, -effect.Saving) >= s.minDifference,
 	}, s.err
 }

@@ -124,9 +124,11 @@ func (r *result) fillPlan(out *report.Plan) *forecast {
 	for i, st := range r.steps {
 		described, usage := r.describeFixes(st.fixes)
 		out.Usage = cmp.Or(usage, out.Usage)
-		judged := scaledown.WithLostData(check.Remedy{Harm: described.Harm, Cautions: described.Warnings}, newlyEvictedPods(current, st.forecast))
-		described.Harm = judged.AnyHarm()
-		checked := fix.CheckRollouts(r.cluster.Snap, check.Remedy{Steps: r.safeSteps(current, st, described.Harm), Cautions: judged.Cautions})
+		described.Harm = st.verdict.AnyHarm()
+		if st.verdict.Summary != "" {
+			described.Changes = slices.Insert(described.Changes, 0, strings.TrimSuffix(st.verdict.Summary, "."))
+		}
+		checked := fix.CheckRollouts(r.cluster.Snap, check.Remedy{Steps: r.safeSteps(current, st, described.Harm), Cautions: described.Warnings.And(st.verdict.Cautions)})
 		st.steps = checked.Steps
 		if checked.Risk != "" {
 			described.Risk = scaledown.HigherRisk(described.Risk, checked.Risk)
@@ -231,42 +233,34 @@ func (s *search) describeFixes(fixes []*candidateFix) (described report.PlanStep
 		usage = s.addRequestChanges(lowered, &described)
 	}
 	described.Risk = highestRisk(fixes)
-	described.Harm = harmOf(fixes)
 	described.Warnings = described.Warnings.And(mergedWarnings(fixes))
 	return described, usage
 }
 
-// withSimulatedResult returns the step with its summary, resulting size, saving and eviction warnings. Evicting a pod that nothing
-// recreates, or the only replica of a store, raises its risk to downtime.
+// withSimulatedResult returns the step with its summary, resulting size, saving and interruptions. Losing a pod, or stopping the only
+// replica of a store, raises its risk to downtime.
 func withSimulatedResult(described report.PlanStep, before, after *forecast) report.PlanStep {
-	lost := evictionWarnings(before, after)
-	if lost.Has(report.CautionDataLoss, report.CautionAvailability) {
+	interrupted := interruptions(before, after)
+	if described.Harm == report.HarmDeletesPod || interrupted.Has(report.CautionAvailability) {
 		described.Risk = scaledown.HigherRisk(described.Risk, report.Downtime)
 	}
 	described.Summary = strings.Join(described.Changes, "; ")
 	described.After = scaledown.ToPlanSize(after.size)
 	described.Saves = scaledown.Saving(before.size, after.size)
-	described.Warnings = lost.And(described.Warnings)
+	described.Warnings = interrupted.And(described.Warnings)
 	described.Cautions = described.Warnings.Texts()
 	return described
 }
 
-// evictionWarnings warns of Job pods, pods without a controller and single replicas with a volume, on the nodes that are removed in after
-// but not in before.
-func evictionWarnings(before, after *forecast) (cautions report.Cautions) {
-	var bare, jobs, stores []string
+// interruptions warns of Job pods and single replicas with a volume, on the nodes that are removed in after but not in before.
+func interruptions(before, after *forecast) (cautions report.Cautions) {
+	var jobs, stores []string
 	for _, pod := range newlyEvictedPods(before, after) {
-		if ref, _ := workload.Of(&pod.ObjectMeta); len(pod.OwnerReferences) == 0 {
-			bare = append(bare, pod.Namespace+"/"+pod.Name)
-		} else if ref.Kind.Kind == workload.Job.Kind {
+		if ref, _ := workload.Of(&pod.ObjectMeta); ref.Kind.Kind == workload.Job.Kind {
 			jobs = append(jobs, pod.Namespace+"/"+pod.Name)
 		} else if store, isDown := after.cluster.InterruptedStore(pod); isDown {
 			stores = append(stores, store)
 		}
-	}
-	slices.Sort(bare)
-	if len(bare) > 0 {
-		cautions = cautions.Warn(report.CautionDataLoss, fmt.Sprintf("Evicts %s without a controller, which nothing recreates: %s.", check.Plural(len(bare), "pod"), check.JoinFirstFew(bare)))
 	}
 	if len(stores) > 0 {
 		slices.Sort(stores)

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
@@ -12,23 +13,30 @@ import (
 )
 
 // SavingOf forecasts the cluster with and without edits of requests, once the running timers have elapsed. The saving is nil if there is no
-// autoscaler, or if the simulation cannot say whether a node goes. losesData names the workloads with data on a node that the edits free.
-func SavingOf(c *scaledown.Cluster, edits []change.Edit) (saving *report.ReviewSaving, losesData []string) {
+// autoscaler, or if the simulation cannot say whether a node goes. protection has the steps that have to come first.
+// If none keeps the saving, losesData names the workloads that the autoscaler could then lose.
+func SavingOf(c *scaledown.Cluster, edits []change.Edit) (saving *report.ReviewSaving, protection check.Remedy, losesData []string) {
 	if len(edits) == 0 || len(c.NodePools())+len(c.NodeGroups()) == 0 {
-		return nil, nil
+		return nil, protection, nil
 	}
 	planner := newPlanPlanner(c, Options{})
 	present := scaledown.RecordedForecast(scaledown.OverlayOf(c), planner.effort)
 	s := planner.newPlanSearch(present, scaledown.ForecastAfterTimers(scaledown.OverlayOf(c), present, planner.effort))
 	edited, err := s.baseline.cluster.withEdits(edits)
 	if err != nil || !s.baseline.complete() {
-		return nil, nil
+		return nil, protection, nil
 	}
-	after := s.forecastAfter(s.baseline, edited)
-	losesData = scaledown.LocalDataOwners(newlyEvictedPods(s.baseline, after))
+	lowering := check.Remedy{Steps: change.Steps{{Edits: edits}}}
+	secured, after := s.secure(s.baseline, s.forecastAfter(s.baseline, edited), lowering)
+	if secured.AnyHarm() != "" {
+		losesData = s.baseline.cluster.Guard().AtRisk(report.Subject{}, lowering, s.effect(s.baseline, after).Frees).Harmful().Names()
+	} else if steps := secured.Steps.Protection(); len(steps) > 0 {
+		isOfRollout := func(caution report.Caution) bool { return caution.Kind == report.CautionRollout } // each workload's fix has it
+		protection = check.Remedy{Summary: secured.Summary, Steps: steps, Cautions: slices.DeleteFunc(secured.Cautions, isOfRollout)}
+	}
 	effect := s.effect(s.baseline, after)
 	if !effect.Known {
-		return nil, losesData
+		return nil, protection, losesData
 	}
 	saving = &report.ReviewSaving{Now: scaledown.ToPlanSize(s.baseline.initialSize()), AddsPending: effect.AddsPending}
 	if max(effect.Saving, -effect.Saving) >= s.minDifference { // less is an accident of packing
@@ -38,9 +46,9 @@ func SavingOf(c *scaledown.Cluster, edits []change.Edit) (saving *report.ReviewS
 	saving.KeptBy = mainBlocker(causes)
 	changesNothing := saving.Saves == report.PlanSize{} && !saving.AddsPending
 	if changesNothing && saving.KeptBy == nil && hasUnsimulatedPods(after, causes) {
-		return nil, losesData
+		return nil, protection, losesData
 	}
-	return saving, losesData
+	return saving, protection, losesData
 }
 
 // mainBlocker returns the first cause that is a blocker, or nil. A node that is needed, or that was not simulated, is not blocked.

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
@@ -50,6 +51,8 @@ type attemptKey struct {
 type planStep struct {
 	fixes []*candidateFix
 	*forecast
+	// verdict has the step's harm, or the words for its protection, and the warnings about the pods that it puts at risk.
+	verdict check.Remedy
 }
 
 // result is a finished search. Without steps, its goal is the first one.
@@ -98,7 +101,7 @@ func (s *search) solve() *result {
 			return &result{search: s}
 		}
 		if steps := s.findSteps(); len(steps) > 0 {
-			return &result{s, steps}
+			return &result{s, s.secureSteps(steps)}
 		}
 	}
 	s.goal = goal{before: s.baseline, minSaving: s.minStepSaving}
@@ -123,7 +126,7 @@ func (s *search) findSteps() (steps []planStep) {
 		if s.node != "" {
 			return []planStep{s.minimalStep(set, after)}
 		}
-		steps = append(steps, planStep{set.fixes, after})
+		steps = append(steps, planStep{fixes: set.fixes, forecast: after})
 		current = after
 	}
 	return s.simplifySteps(steps)

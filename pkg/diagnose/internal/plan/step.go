@@ -20,9 +20,10 @@ type Step struct {
 // toStep converts a step of the search into a [Step], with its summary and its effect compared with from.
 func (r *result) toStep(from *forecast, st planStep) Step {
 	described, _ := r.describeFixes(st.fixes)
+	described.Harm = st.verdict.AnyHarm()
 	described = withSimulatedResult(described, from, st.forecast)
-	out := Step{Steps: st.steps, Risk: described.Risk, Cautions: described.Warnings, Effect: r.effect(from, st.forecast)}
-	out.Remedy = scaledown.WithLostData(out.Remedy, newlyEvictedPods(from, st.forecast))
+	out := Step{Steps: st.steps, Risk: described.Risk, Cautions: described.Warnings.And(st.verdict.Cautions),
+		Harm: described.Harm, Decision: st.verdict.Decision, Guarded: true, Effect: r.effect(from, st.forecast)}
 	out.Timing = r.timingOfStep(st, out.Effect).notBefore(st.cluster.Starts())
 	if first := st.fixes[0]; len(described.Changes) > 1 {
 		targets := describeByTarget(st.fixes)
@@ -35,6 +36,7 @@ func (r *result) toStep(from *forecast, st planStep) Step {
 		out.Summary = cmp.Or(first.advice, check.Capitalize(described.Summary)+".")
 		out.Short = first.action
 	}
+	out.Summary = check.Sentences(st.verdict.Summary, out.Summary)
 	out.Resolves = causesRemovedBy(st.fixes)
 	return out
 }

@@ -57,14 +57,14 @@ const maxTrimmedPath = 8
 
 // minimalStep returns the fix set as a step, without the fixes that are not needed to free the searched node.
 func (s *search) minimalStep(set *fixSet, after *forecast) planStep {
-	smallest := planStep{set.fixes, after}
+	smallest := planStep{fixes: set.fixes, forecast: after}
 	if set.onlyUnblocks || len(set.fixes) > maxTrimmedPath {
 		return smallest // each fix removes a blocker, or there are too many to test
 	}
 	for i := len(set.fixes) - 1; i >= 0 && len(smallest.fixes) > 1 && !s.shouldStop(); i-- {
 		without := slices.Delete(slices.Clone(smallest.fixes), i, i+1)
 		if f := s.simulateFixes(s.goal.before, without); s.reachesGoal(s.goal.before, set, f) {
-			smallest = planStep{without, f}
+			smallest = planStep{fixes: without, forecast: f}
 		}
 	}
 	return smallest
@@ -130,7 +130,7 @@ func (s *search) resimulateSteps(steps []planStep, fixesPerStep [][]*candidateFi
 			f = s.simulateFixes(current, fixes)
 		}
 		if s.savesEnough(current, f) {
-			out = append(out, planStep{fixes, f})
+			out = append(out, planStep{fixes: fixes, forecast: f})
 			current = f
 			fixes = nil
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/input/revision"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/scheduling/podfit"
+	"github.com/noderes/kubectl-noderes/pkg/workload/objectref"
 )
 
 // Rules are those of the rule packages, which only the driver may import.
@@ -69,8 +70,6 @@ type assessment struct {
 	unscheduled map[string]int
 	// undecided has the workloads for which addUndecided has given a reason.
 	undecided map[string]bool
-	// deletedPods are on the nodes of the deleted NodePools. No forecast shows their eviction.
-	deletedPods []*corev1.Pod
 	// paces has that of each NodePool with drifted nodes.
 	paces map[string]scaledown.Pace
 }
@@ -94,7 +93,7 @@ func Check(question Question) (*Result, error) {
 		Base: question.Request.Base != nil, Simulated: len(difference.Changes) > 0,
 		Changed: difference.Listed, Ignored: difference.Ignored, Unchecked: difference.Unchecked, Notes: difference.Notes,
 	}}
-	outlook, err := a.simulate(objects)
+	outlook, err := a.simulate(objects, difference.Restarted)
 	if err != nil {
 		return nil, err
 	}
@@ -106,9 +105,10 @@ func Check(question Question) (*Result, error) {
 	return &Result{Plan: outlook.Plan, Findings: a.findings, ReadsCluster: !a.result.Base || len(difference.Changes) > 0}, nil
 }
 
-// simulate applies the changed objects, forecasts both clusters, and records the consequences.
-func (a *assessment) simulate(objects *changes) (*plan.Outlook, error) {
+// simulate applies the changed objects, forecasts both clusters, and records the consequences. restarted get a new pod template.
+func (a *assessment) simulate(objects *changes, restarted []objectref.Object) (*plan.Outlook, error) {
 	if objects.count == 0 {
+		a.reportLosses(a.replacedBy(restarted, nil))
 		unchanged := overFullCycle(a.before)
 		return plan.OutlookOf(a.Cluster, a.Options, unchanged, unchanged)
 	}
@@ -132,7 +132,7 @@ func (a *assessment) simulate(objects *changes) (*plan.Outlook, error) {
 	if !outlook.After.Complete() {
 		a.addUnchecked("the nodes", "the forecast could not be completed; -o wide says what it lacks")
 	}
-	a.reportLostData(outlook)
+	a.reportLosses(append(a.replacedBy(restarted, workloads.rollouts), a.exposedBy(objects, outlook.Effect.Frees)...))
 	a.reportDrift(outlook)
 	allScheduled := a.reportPending(outlook, workloads)
 	if allScheduled { // otherwise the missing pods would look like a saving

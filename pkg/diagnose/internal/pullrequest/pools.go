@@ -63,7 +63,6 @@ func (a *assessment) deletePool(name string) {
 		if pool, _ := node.NodePool(); pool != name || !node.Managed() {
 			return node
 		}
-		a.deletedPods = append(a.deletedPods, node.Pods...)
 		marked := *node
 		marked.Marked = true
 		marked.Pods = nil

@@ -14,8 +14,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Forecast returns what edits of requests save, or nil, and the workloads with data on a node that they free.
-type Forecast func([]change.Edit) (saving *report.ReviewSaving, losesData []string)
+// Forecast returns what edits of requests save, or nil. protection has the steps that have to come first, and losesData the
+// workloads that no protection saves.
+type Forecast func([]change.Edit) (saving *report.ReviewSaving, protection check.Remedy, losesData []string)
 
 // chooseFixes sets the fixes and their saving. While they would free a node with local data, it withdraws sizes: first the lower ones, and
 // then the rest, because a node that a raise adds can take the pods of others too.
@@ -27,8 +28,9 @@ func (r *Review) chooseFixes(deliver func([]check.Finding), forecast Forecast) {
 		if len(edits) == 0 {
 			return
 		}
-		saving, losesData := forecast(edits)
+		saving, protection, losesData := forecast(edits)
 		if len(losesData) == 0 {
+			r.protectFirst(protection, deliver)
 			r.setSaving(saving)
 			return
 		}
@@ -42,6 +44,16 @@ func (r *Review) chooseFixes(deliver func([]check.Finding), forecast Forecast) {
 			}
 		}
 	}
+}
+
+// protectFirst puts a protection, if there is one, before the fixes.
+func (r *Review) protectFirst(protection check.Remedy, deliver func([]check.Finding)) {
+	if len(protection.Steps) == 0 || len(r.Delivered) == 0 {
+		return
+	}
+	findings := []check.Finding{{Remedies: []check.Remedy{protection}}}
+	deliver(findings)
+	r.Delivered = slices.Insert(r.Delivered, 0, Change{Workloads: r.Delivered[0].Workloads, Remedy: findings[0].Remedies[0]})
 }
 
 func (r *Review) lowersAny() bool {

@@ -26,12 +26,12 @@ func TestSizesThatLoseDataAreWithdrawn(t *testing.T) {
 		"the raises do it too":  {2, false, false},
 	} {
 		forecasts := 0
-		forecast := func([]change.Edit) (*report.ReviewSaving, []string) {
+		forecast := func([]change.Edit) (*report.ReviewSaving, check.Remedy, []string) {
 			forecasts++
 			if forecasts <= test.harmfulForecasts {
-				return nil, []string{"StatefulSet shop/db"}
+				return nil, check.Remedy{}, []string{"StatefulSet shop/db"}
 			}
-			return nil, nil
+			return nil, check.Remedy{}, nil
 		}
 		made := review.New(s, review.Options{Since: 14 * 24 * time.Hour}, func([]check.Finding) {}, forecast)
 		var lowers, raises bool

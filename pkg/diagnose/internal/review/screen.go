@@ -165,6 +165,10 @@ func (r *Review) nextRow() (screen.Row, bool) {
 		const advice = "Move the local data of %s to a PersistentVolume, or protect the pods from eviction, and ask again. The sizes that are left out would free a node with that data."
 		return screen.Next.Row(fmt.Sprintf(advice, check.JoinFirstFew(r.dataAtRisk))), true
 	}
+	if len(r.Delivered) > 0 && len(r.Delivered[0].Steps.Protection()) > 0 {
+		protection := r.Delivered[0]
+		return screen.Row{Label: screen.Next, Text: protection.Summary + " Until then, -o patch has no edit.", Command: protection.Steps.String()}, true
+	}
 	for _, w := range r.workloads {
 		kind, isSelectable := workload.Selectable(strings.ToLower(w.Kind))
 		if isSelectable && slices.ContainsFunc(w.Sizes(), needsExplaining) {

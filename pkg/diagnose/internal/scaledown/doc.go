@@ -7,6 +7,7 @@
 //   - Whether Cluster Autoscaler removes a node, and where its groups settle: [Groups]. For Karpenter, it is verdict in rules/karpenter.
 //   - The fixes of a blocker, each with its risk: the files fix_*.go, which blocker_table.go names.
 //   - The cluster after edits, and what they save: [Overlay] and [Judge], after [Overlay.AfterTimers]. plan.Planner searches for those edits.
+//   - The pods that any fix puts at risk, and their protection: [Guard]. A [Comparison] gives the same for a pull request.
 //   - Where a managed object is edited: [RedirectToSource].
 //   - The advice for an operator's PodDisruptionBudget, and the injector of a volume: operators.go and [InjectorOf].
 //   - Every fix of disruption budgets, and the week that it shows: [BudgetPatch] and [WithBudgets].

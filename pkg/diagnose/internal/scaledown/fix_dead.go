@@ -8,7 +8,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -33,10 +32,10 @@ func (o *Overlay) DeleteDead(n *disruption.Node) (fix FixOption, ok bool) {
 		return fix, false
 	}
 	claim := change.NodeClaim(n.NodeClaim.Name)
-	return FixOption{Target: claim.String(), Action: "delete the dead node", Planned: true, Remedy: nodefix.WithDeletionHarm(o.origin.Snap, check.Remedy{
+	return FixOption{Target: claim.String(), Action: "delete the dead node", Planned: true,
 		Summary: "Delete the node " + n.Node.Name + " by its NodeClaim: it " + state + ".", Short: "delete the NodeClaim",
 		Steps: change.Delete(claim), Risk: report.Protection,
-		Cautions: report.Warn(report.CautionDataLoss, "This terminates the instance of "+n.Node.Name+", with its logs and local data.")})}, true
+		Cautions: report.Warn(report.CautionDataLoss, "This terminates the instance of "+n.Node.Name+", with its logs and local data.")}, true
 }
 
 // deleteDeadNode returns the fix that deletes a long unreachable or never initialized node, if the block's node is one.

@@ -87,17 +87,8 @@ func (o *Overlay) mergeEvictionFixes(blocked, allBlocked []placement.Hold) FixOp
 	if len(blocked) > 1 {
 		out.Summary = fmt.Sprintf("If the %d pods are safe to evict, let Cluster Autoscaler evict them.", len(blocked))
 	}
-	out.Decision = decisionBeforeEviction(out.Cautions.Harm())
 	out.Remedy = o.origin.AnnotatePods(annotations, out.Remedy)
 	return out
-}
-
-// decisionBeforeEviction says what the owner has to do before an autoscaler may evict a pod with that harm.
-func decisionBeforeEviction(harm report.FixHarm) string {
-	if harm == report.HarmDeletesData {
-		return "Move the local data to a PersistentVolume, or decide that it may be lost."
-	}
-	return "Run each pod that nothing recreates under a controller, or decide that it may be lost."
 }
 
 // allowPodEviction returns the fix that lets Cluster Autoscaler evict the block's pods.
@@ -143,30 +134,22 @@ func (o *Overlay) evictionFixFor(h placement.Hold) evictionFix {
 		}
 		return safeToEvictFix(h.Pod, report.Warn(report.CautionAvailability, "A single replica is unavailable until its replacement is ready."))
 	case autoscaler.ControllerNotFound:
-		var harm report.FixHarm
+		var harm report.FixHarm // the pod still names its controller, so no edit shows this
 		if h.Pod.Status.Phase == corev1.PodRunning {
 			harm = report.HarmDeletesPod
 		}
-		return evictionFix{Remedy: check.Remedy{Summary: fmt.Sprintf("Delete pod %s if it is no longer needed: no annotation overrides a missing controller.", name),
-			Steps: change.Delete(change.Pod(h.Pod.Namespace, h.Pod.Name)), Risk: report.Protection, Cautions: report.WarnOfHarm(harm, report.CautionDataLoss, "Nothing recreates the pod.")}}
+		return evictionFix{Summary: fmt.Sprintf("Delete pod %s if it is no longer needed: no annotation overrides a missing controller.", name),
+			Steps: change.Delete(change.Pod(h.Pod.Namespace, h.Pod.Name)), Risk: report.Protection, Cautions: report.WarnOfHarm(harm, report.CautionDataLoss, "Nothing recreates the pod.")}
 	}
 	return safeToEvictFix(h.Pod, evictionWarning(h.Pod))
 }
 
 // holdsData reports whether the local volumes that block a pod's eviction may be more than scratch space: one is a hostPath, which is meant
-// to outlive the pod, or holds data.
+// to outlive the pod, or is not known to be scratch.
 func holdsData(h placement.Hold) bool {
-	return slices.ContainsFunc(h.Volumes, func(v corev1.Volume) bool { return v.EmptyDir == nil }) || harmOfLosingVolumes(h) != ""
-}
-
-// harmOfLosingVolumes returns the harm of giving up the volumes that block a pod's eviction. It is empty for scratch volumes.
-func harmOfLosingVolumes(h placement.Hold) report.FixHarm {
-	withBlocking := corev1.Pod{Spec: h.Pod.Spec}
-	withBlocking.Spec.Volumes = h.Volumes
-	if drains.DataVolumeOf(&withBlocking) == "" {
-		return ""
-	}
-	return report.HarmDeletesData
+	return slices.ContainsFunc(h.Volumes, func(v corev1.Volume) bool {
+		return v.EmptyDir == nil || drains.ContentsOf(h.Pod, &v) != drains.ScratchFiles
+	})
 }
 
 // Disposable reports whether evicting the blocked pod loses at most scratch files, and a controller replaces it.
@@ -178,23 +161,15 @@ func dataLossWarning(h placement.Hold) report.Cautions {
 	for _, v := range h.Volumes {
 		names = append(names, check.Truncate(v.Name, 70))
 	}
-	return report.WarnOfHarm(harmOfLosingVolumes(h), report.CautionDataLoss, fmt.Sprintf("%s loses the data in %s at each eviction.", WorkloadName(h.Pod), check.JoinFirstFew(names)))
+	return report.Warn(report.CautionDataLoss, fmt.Sprintf("%s loses the data in %s at each eviction.", WorkloadName(h.Pod), check.JoinFirstFew(names)))
 }
 
 // evictionWarning warns that the pod is evicted with its node, and that it is not recreated if it has no controller.
 func evictionWarning(pod *corev1.Pod) report.Cautions {
 	if facts.IsBare(pod) {
-		return report.WarnOfHarm(harmOfLosing(pod), report.CautionDataLoss, "The pod is evicted with the node and will not be recreated.")
+		return report.Warn(report.CautionDataLoss, "The pod is evicted with the node and will not be recreated.")
 	}
 	return ImpliedWarning(report.CautionRestart, "The pod is evicted with the node.")
-}
-
-// harmOfLosing returns the harm of evicting pods that nothing recreates. It is empty if none of them is such a pod that runs.
-func harmOfLosing(pods ...*corev1.Pod) report.FixHarm {
-	if slices.ContainsFunc(pods, drains.IsLostIfRemoved) {
-		return report.HarmDeletesPod
-	}
-	return ""
 }
 
 // blockersOverriddenBySafeToEvict returns the blockers of the pod that the annotation safe-to-evict=true would override.

@@ -181,7 +181,7 @@ func (o *Overlay) allowOneUnavailable(pdb *policyv1.PodDisruptionBudget, blocked
 		minAvailable := max(0, int64(s.CurrentHealthy)-1)
 		spec = map[string]any{"maxUnavailable": nil, "minAvailable": minAvailable}
 		fix.Action = fmt.Sprint("minAvailable ", minAvailable)
-		fix.Cautions = report.WarnOfHarm(harmOfLosing(blockedPods...), report.CautionDataLoss, "A pod without a controller is not recreated.").
+		fix.Cautions = report.Warn(report.CautionDataLoss, "A pod without a controller is not recreated.").
 			Warn(report.CautionNote, "The selected pods have no scalable controller, so only an integer minAvailable works.")
 		allowedEvictions = max(0, int64(s.CurrentHealthy)-minAvailable)
 	}

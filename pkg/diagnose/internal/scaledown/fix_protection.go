@@ -9,7 +9,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/drains"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
@@ -47,11 +46,6 @@ func (o *Overlay) UnprotectPods(pods []*corev1.Pod) []FixOption {
 		Effect:   check.Verb(len(names), "this pod no longer blocks its node", "these pods no longer block their node"),
 		Risk:     report.Protection,
 		Cautions: report.Warn(report.CautionPrecondition, askOwner)})
-	if i := slices.IndexFunc(controlled, func(pod *corev1.Pod) bool { return drains.HarmOfRemoving(pod) == report.HarmDeletesData }); i >= 0 {
-		loss := fmt.Sprintf("%s loses the data in %s at each eviction.", WorkloadName(controlled[i]), check.Truncate(drains.DataVolumeOf(controlled[i]), 70))
-		r.Cautions = r.Cautions.And(report.WarnOfHarm(report.HarmDeletesData, report.CautionDataLoss, loss))
-		r.Decision = decisionBeforeEviction(report.HarmDeletesData)
-	}
 	if len(manual) > 0 {
 		r.Check = &report.Check{Outcome: report.NotChecked, Reason: "PartialFix", Remaining: []report.Code{report.PodDoNotDisrupt},
 			Detail: "Static pods, pods without a controller and pods that run to completion keep the annotation."}

@@ -31,6 +31,7 @@ type Fixer struct {
 
 	// The rest is computed when it is first needed.
 	planner       *placement.Planner
+	guard         *Guard
 	budgetOpensAt map[[2]string]time.Time         // by NodePool and disruption reason
 	usedCapacity  map[[2]string]resource.Quantity // by NodePool and resource
 	pdbIndex      map[types.NamespacedName]int    // indexes of PDBs
@@ -50,6 +51,14 @@ func FixerOf(c *Cluster) *Fixer {
 		c.fixer.sharedCluster = c
 	}
 	return c.fixer
+}
+
+// Guard is [Overlay.Guard] with one cache for all fixes of f.
+func (f *Fixer) Guard() Guard {
+	if f.guard == nil {
+		f.guard = new(f.Overlay.Guard())
+	}
+	return *f.guard
 }
 
 // Options returns the fixes that remove a scale-down blocker, best first, or nil if that kind of blocker has none.

@@ -23,6 +23,7 @@ const (
 	endangersPods  Omission = "its rollout could replace working pods with failing ones"
 	curedByOther   Omission = "another fix removes the cause"
 	afterRejection Omission = "the rejected replicas come first"
+	unprotected    Omission = "running pods have to be protected first"
 	contradictsOne Omission = "another fix sets the same field to another value"
 	// nothingToHold needs no note: the finding has no edit, or an earlier fix stands for it.
 	nothingToHold Omission = "there is nothing to hold"
@@ -57,7 +58,7 @@ func ForValues(reports []report.Report) Recommendations {
 		if r.Plan == nil {
 			continue
 		}
-		for i, step := range r.Plan.Steps {
+		for i, step := range HeldSteps(r.Plan) {
 			if !slices.ContainsFunc(step.Values, func(v report.Values) bool { return v.YAML != "" && FitsValues(step.Steps, v) }) {
 				all = append(all, Recommendation{subject: report.Subject{Kind: "step", Name: strconv.Itoa(i + 1)}, omission: notInValues})
 			}
@@ -117,6 +118,10 @@ func (all Recommendations) joined(inFormat func(Recommendation) Omission) Recomm
 func (r Recommendation) ownOmission(inFormat func(Recommendation) Omission) Omission {
 	couldEdit := func(remedy report.Remedy) bool { return len(remedy.Edits) > 0 || remedy.Harm != "" }
 	switch {
+	case r.Harm != "":
+		return notAChange
+	case len(r.Edits) > 0 && len(r.Steps.Protection()) > 0:
+		return unprotected
 	case len(r.Edits) > 0, r.isShown() && r.Action == report.ActionFix:
 		return inFormat(r)
 	case r.isShown() && slices.ContainsFunc(r.alternatives, couldEdit):

@@ -163,8 +163,12 @@ func ReviewReasons(row *report.ReviewRow) string {
 
 // recommendationsOfReview returns the fixes of a review, which its table lists.
 func recommendationsOfReview(review *report.Review) (all Recommendations) {
+	var omission Omission
 	for _, fix := range review.Fixes {
-		all = append(all, Recommendation{Remedy: fix.Remedy, subject: fix.Workloads[0], isListed: true})
+		if len(fix.Remedy.Steps.Protection()) > 0 { // it is the first, and all others rely on it
+			omission = unprotected
+		}
+		all = append(all, Recommendation{Remedy: fix.Remedy, subject: fix.Workloads[0], isListed: true, omission: omission})
 	}
 	return all
 }

@@ -8,137 +8,178 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/supply"
 	"github.com/noderes/kubectl-noderes/pkg/tables/program"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// This file says which volume of a pod holds data, and not scratch files. [DataDirOf] fails a gate, so it needs more evidence than
-// [DataVolumeOf], which only keeps a fix from leading.
+// This file says what a pod's volumes hold. No list of names is complete, so a volume is scratch space only if something shows that.
 
-// DataVolumeOf returns a volume whose data a pod may lose when it moves to another node, or "".
-func DataVolumeOf(pod *corev1.Pod) string {
-	if dir := DataDirOf(pod); dir != nil {
-		return dir.Name
+// Contents is what is known of the files that a volume keeps with its pod, or on its node.
+type Contents int
+
+const (
+	// ScratchFiles may be given up. A volume that outlives the node counts as such, because nothing is lost.
+	ScratchFiles Contents = iota
+	// UnknownFiles may be lost in one restart, with a warning. No fix gives them up for good, and they fail no gate.
+	UnknownFiles
+	// DataFiles keep a fix that loses them from leading, and fail a gate.
+	DataFiles
+)
+
+// ContentsOf judges one volume of a pod. The files of DaemonSets, Jobs and static pods never count.
+func ContentsOf(pod *corev1.Pod, volume *corev1.Volume) Contents {
+	if !isHostDirectory(*volume) && !goesWithPod(volume) {
+		return ScratchFiles
 	}
-	if name := EmptyDirNamedAsData(pod); name != "" {
-		return name
+	// In a dump without annotations, only its owner shows a static pod.
+	isExempt := slices.Contains([]string{"Node", workload.Job.Kind}, controllerKind(pod)) || facts.IsStatic(pod) || supply.BelongsToNode(pod)
+	mounts := mountsOf(pod, volume.Name)
+	switch {
+	case isExempt, mounts.areReadOnly(), len(mounts) == 0 && showsMounts(pod):
+		return ScratchFiles
+	case slices.ContainsFunc(mounts, mount.isHomeOfDatabase) && !mounts.includeTmp(): // wherever it is on the node
+		return DataFiles
+	case volume.HostPath != nil:
+		return contentsOnNode(volume.HostPath.Path)
+	case len(mounts) == 0:
+		return contentsByName(pod, volume)
 	}
-	for _, volume := range pod.Spec.Volumes {
-		isHostData := isOwnHostDirectory(volume) && !mountsOf(pod, volume.Name).areReadOnly()
-		if isHostData || (isEphemeral(volume) && suggestsData(volume.Name)) {
-			return volume.Name
-		}
-	}
-	return ""
+	return contentsByMounts(pod, volume, mounts)
 }
 
-// EmptyDirNamedAsData returns an emptyDir of a pod whose name suggests more than scratch space, or "".
-func EmptyDirNamedAsData(pod *corev1.Pod) string {
-	for i := range pod.Spec.Volumes {
-		if volume := &pod.Spec.Volumes[i]; volume.EmptyDir != nil && suggestsData(volume.Name) {
-			return volume.Name
-		}
-	}
-	return ""
-}
-
-// DataDirOf returns a volume in which a pod keeps data on its node, or nil. That is an emptyDir of a StatefulSet or a known
-// database, or else a writable hostPath. Sockets, logs and caches are no data, and neither are the files of daemons and Jobs.
+// DataDirOf returns a volume in which a controller's pod keeps data on its node, or nil. It prefers one that is deleted with the pod. A pod
+// without a controller is lost as a whole.
 func DataDirOf(pod *corev1.Pod) (hostPath *corev1.Volume) {
-	hasFiles := pod.Status.Phase != corev1.PodPending && pod.DeletionTimestamp == nil
-	// A pod without a controller is lost as a whole. In a dump without annotations, only its owner shows a static pod.
-	isExempt := slices.Contains([]string{"", "Node", workload.Job.Kind}, controllerKind(pod))
-	if !hasFiles || isExempt || supply.BelongsToNode(pod) {
+	if controllerKind(pod) == "" || pod.Status.Phase == corev1.PodPending || pod.DeletionTimestamp != nil {
 		return nil
 	}
 	for i := range pod.Spec.Volumes {
-		volume := &pod.Spec.Volumes[i]
-		if mayHoldData(pod, volume.EmptyDir) && isStore(pod, volume.Name) {
+		switch volume := &pod.Spec.Volumes[i]; {
+		case ContentsOf(pod, volume) != DataFiles:
+			continue
+		case goesWithPod(volume):
 			return volume
-		}
-		if hostPath == nil && isHostDirectory(*volume) && holdsHostData(pod, volume) {
+		case hostPath == nil:
 			hostPath = volume
 		}
 	}
 	return hostPath
 }
 
-// mayHoldData counts an emptyDir in memory only for a known database. Other pods keep secrets and shared buffers there.
-func mayHoldData(pod *corev1.Pod, dir *corev1.EmptyDirVolumeSource) bool {
-	return dir != nil && (dir.Medium == corev1.StorageMediumDefault || runsDatabase(pod))
+// UnknownDirNamedAsData returns a volume that fails no gate although its name suggests data, or "".
+func UnknownDirNamedAsData(pod *corev1.Pod) string {
+	for i := range pod.Spec.Volumes {
+		if volume := &pod.Spec.Volumes[i]; suggestsData(volume.Name) && ContentsOf(pod, volume) == UnknownFiles {
+			return volume.Name
+		}
+	}
+	return ""
 }
+
+func goesWithPod(volume *corev1.Volume) bool { return volume.EmptyDir != nil || isEphemeral(*volume) }
 
 // whyEvictionLosesData names the data directory that any eviction of a pod deletes, if it has one.
 func whyEvictionLosesData(pod *corev1.Pod) (why string, isLost bool) {
 	dir := DataDirOf(pod)
-	if dir == nil || dir.EmptyDir == nil {
+	if dir == nil || !goesWithPod(dir) {
 		return "", false
 	}
-	return "emptyDir " + dir.Name + " is deleted", true
+	return describeVolume(dir) + " is deleted", true
 }
 
-// isStore reports whether a volume is the data directory of a StatefulSet or a known database.
-func isStore(pod *corev1.Pod, volume string) bool {
-	mounts := mountsOf(pod, volume)
-	if slices.ContainsFunc(mounts, mount.isDataOfDatabase) && !mounts.includeTmp() { // whatever the volume is called
-		return true
+func contentsByMounts(pod *corev1.Pod, volume *corev1.Volume, mounts mounts) Contents {
+	switch {
+	case mounts.areScratch():
+		return ScratchFiles
+	case slices.ContainsFunc(mounts, mount.suggestsData):
+		return DataFiles
+	case mounts.all(func(m mount) bool { return hasWord(m.MountPath, settingWords) }):
+		return contentsOfSettings(mounts)
+	case isNamedAsStore(pod, volume), isOnlyPlaceOfDatabase(pod, volume, mounts):
+		return DataFiles
 	}
-	if mounts.areReadOnly() || mounts.areScratch() || isScratch(volume) {
-		return false
-	}
-	isData := suggestsData(volume) || slices.ContainsFunc(mounts, mount.suggestsData)
-	if !isData {
-		return slices.ContainsFunc(mounts, mount.isHomeOfDatabase)
-	}
-	isStateful := controllerKind(pod) == workload.StatefulSet.Kind && !runsCache(pod)
-	return isStateful || runsDatabase(pod)
+	return UnknownFiles
 }
 
-// holdsHostData needs a name that suggests data if the input lacks the mounts. Software is installed in /opt, so a hostPath there needs such
-// a name too, or a StatefulSet.
-func holdsHostData(pod *corev1.Pod, volume *corev1.Volume) bool {
-	mounts := mountsOf(pod, volume.Name)
-	if slices.ContainsFunc(mounts, mount.isHomeOfDatabase) && isStore(pod, volume.Name) { // wherever it is on the node
-		return true
+// contentsOfSettings judges a directory that is named after settings. Some programs keep all their state there, unless another container
+// fills it at each start.
+func contentsOfSettings(mounts mounts) Contents {
+	if mounts.all(func(m mount) bool { return m.container == mounts[0].container }) {
+		return UnknownFiles
 	}
-	directory := volume.HostPath.Path
-	if !isOwnHostDirectory(*volume) || mounts.areReadOnly() || mounts.areScratch() || isScratch(volume.Name) || isScratch(directory) {
-		return false
-	}
-	if suggestsData(volume.Name) || suggestsData(path.Base(directory)) || slices.ContainsFunc(mounts, mount.suggestsData) {
-		return true
-	}
-	isMounted := slices.ContainsFunc(mounts, func(m mount) bool { return m.MountPath != "" })
-	mayBeSoftware := strings.HasPrefix(directory, "/opt/") && controllerKind(pod) != workload.StatefulSet.Kind
-	return isMounted && !mayBeSoftware
+	return ScratchFiles
 }
 
-func runsDatabase(pod *corev1.Pod) bool {
-	return slices.ContainsFunc(pod.Spec.Containers, func(c corev1.Container) bool { return program.FilesOf(c.Image).AreData() })
-}
-
-func runsCache(pod *corev1.Pod) bool {
-	return slices.ContainsFunc(pod.Spec.Containers, func(c corev1.Container) bool { return program.FilesOf(c.Image) == program.Cache })
-}
-
-func suggestsData(volume string) bool {
-	if volume == "istio-data" { // that sidecar keeps only its configuration there
-		return false
+// contentsByName judges a volume of an input that lacks the mounts.
+func contentsByName(pod *corev1.Pod, volume *corev1.Volume) Contents {
+	switch {
+	case isScratch(volume.Name), hasWord(volume.Name, settingWords), runs(pod, isCache):
+		return ScratchFiles
+	case suggestsData(volume.Name) && (!isInMemory(volume) || runs(pod, program.Files.AreData)):
+		return DataFiles
 	}
-	name := strings.TrimSuffix(strings.TrimSuffix(volume, "-volume"), "-dir")
-	return slices.ContainsFunc([]string{"data", "datadir", "db", "storage"}, func(suffix string) bool { return strings.HasSuffix(name, suffix) })
+	return UnknownFiles
 }
 
-var scratchWords = []string{
-	"sock", "socket", "sockets", "run", "log", "logs", "cache", "caches", "tmp", "temp", "scratch", "shm", "dshm",
-	"conf", "config", "certs", "plugins", "metadata", "istio",
+// isNamedAsStore holds for a volume of a StatefulSet or a database whose name suggests data. Other pods than databases keep secrets and
+// shared buffers in memory.
+func isNamedAsStore(pod *corev1.Pod, volume *corev1.Volume) bool {
+	endsAsStore := func(name string) bool {
+		return suggestsData(name) && !isScratch(name) && !hasWord(name, settingWords)
+	}
+	isStateful := controllerKind(pod) == workload.StatefulSet.Kind && !isInMemory(volume)
+	isStorage := func(m mount) bool { return !m.ReadOnly && endsAsStore(path.Base(m.MountPath)) }
+	isNamed := endsAsStore(volume.Name) || slices.ContainsFunc(mountsOf(pod, volume.Name), isStorage)
+	return isNamed && (isStateful || runs(pod, program.Files.AreData))
 }
+
+// isOnlyPlaceOfDatabase holds if a database writes to the volume, and has no claim for its data.
+func isOnlyPlaceOfDatabase(pod *corev1.Pod, volume *corev1.Volume, mounts mounts) bool {
+	writes := func(m mount) bool { return !m.ReadOnly && program.FilesOf(m.container.Image).AreData() }
+	return !isInMemory(volume) && len(claimsOf(pod)) == 0 && slices.ContainsFunc(mounts, writes)
+}
+
+func isInMemory(volume *corev1.Volume) bool {
+	return volume.EmptyDir != nil && volume.EmptyDir.Medium != corev1.StorageMediumDefault
+}
+
+func runs(pod *corev1.Pod, keeps func(program.Files) bool) bool {
+	return slices.ContainsFunc(pod.Spec.Containers, func(c corev1.Container) bool { return keeps(program.FilesOf(c.Image)) })
+}
+
+func isCache(files program.Files) bool { return files == program.Cache }
+
+func suggestsData(name string) bool {
+	name = strings.TrimSuffix(strings.TrimSuffix(name, "-volume"), "-dir")
+	return endsInData(name) || strings.HasSuffix(name, "storage")
+}
+
+func endsInData(name string) bool {
+	name = strings.ToLower(strings.TrimRight(name, "0123456789-_"))
+	return slices.ContainsFunc([]string{"data", "datadir", "db"}, func(suffix string) bool { return strings.HasSuffix(name, suffix) })
+}
+
+var (
+	temporaryWords = []string{"sock", "socket", "sockets", "run", "log", "logs", "cache", "caches", "tmp", "temp", "scratch", "shm", "dshm"}
+	// injectedWords name what a sidecar fetches again at each start.
+	injectedWords = []string{"certs", "secrets", "istio"}
+	settingWords  = []string{"conf", "config", "etc", "plugins", "metadata"}
+)
 
 // isScratch reports whether a word of a name or path says that its files are temporary, or can be made again.
 func isScratch(text string) bool {
-	words := strings.FieldsFunc(strings.ToLower(text), func(r rune) bool { return !unicode.IsLetter(r) })
-	return slices.ContainsFunc(words, func(word string) bool { return slices.Contains(scratchWords, word) })
+	return hasWord(text, temporaryWords) || hasWord(text, injectedWords)
+}
+
+func hasWord(text string, words []string) bool {
+	for word := range strings.FieldsFuncSeq(strings.ToLower(text), func(r rune) bool { return !unicode.IsLetter(r) }) {
+		if slices.Contains(words, word) {
+			return true
+		}
+	}
+	return false
 }
 
 // nodeDirectories belong to the node, so a pod that mounts them finds the same on another one.
@@ -148,14 +189,22 @@ var nodeDirectories = []string{
 	"/var/log", "/var/run",
 }
 
-// isOwnHostDirectory reports whether a volume is a directory on the node in which a pod can keep files of its own.
-func isOwnHostDirectory(volume corev1.Volume) bool {
-	if !isHostDirectory(volume) {
-		return false
+// contentsOnNode judges a writable hostPath by its directory on the node. The names of its volume and mount excuse nothing.
+func contentsOnNode(directory string) Contents {
+	directory = path.Clean(directory)
+	if isBelow(directory, "/usr/local") && !isBelow(directory, "/usr/local/share") { // it is laid out like the root
+		directory = path.Join("/", strings.TrimPrefix(directory, "/usr/local"))
 	}
-	own := path.Clean(volume.HostPath.Path)
-	contains := func(directory string) bool { return strings.HasPrefix(own+"/", directory+"/") }
-	return !slices.Contains([]string{"/", "/var", "/var/lib"}, own) && !slices.ContainsFunc(nodeDirectories, contains)
+	isSystem := slices.Contains([]string{"/", "/var", "/var/lib"}, directory) || isBelow(directory, nodeDirectories...)
+	if isSystem || hasWord(directory, temporaryWords) {
+		return ScratchFiles
+	}
+	return DataFiles
+}
+
+// isBelow also holds for the parent itself.
+func isBelow(directory string, parents ...string) bool {
+	return slices.ContainsFunc(parents, func(parent string) bool { return strings.HasPrefix(directory+"/", parent+"/") })
 }
 
 // mount is one use of a volume.
@@ -164,24 +213,41 @@ type mount struct {
 	container *corev1.Container
 }
 
-func (m mount) suggestsData() bool { return !m.ReadOnly && suggestsData(path.Base(m.MountPath)) }
-
-// isHomeOfDatabase reports whether a known database writes to a directory where such programs keep their files.
-func (m mount) isHomeOfDatabase() bool {
-	isBelow := func(parent string) bool { return strings.HasPrefix(m.MountPath+"/", parent+"/") }
-	isHome := m.suggestsData() || slices.ContainsFunc([]string{"/var/lib", "/var/opt", "/bitnami", "/prometheus"}, isBelow)
-	return isHome && !m.ReadOnly && program.FilesOf(m.container.Image).AreData()
+func (m mount) suggestsData() bool {
+	name := path.Base(m.MountPath)
+	return !m.ReadOnly && endsInData(name) && !m.isScratch() && !hasWord(name, settingWords)
 }
 
-// isDataOfDatabase reports whether the path alone shows that a known database keeps its data there.
-func (m mount) isDataOfDatabase() bool {
-	if !m.isHomeOfDatabase() {
+func (m mount) isScratch() bool { return isScratch(m.MountPath) || isBelow(m.MountPath, "/etc") }
+
+// stateDirectories are where packages and images put the files of a database.
+var stateDirectories = []string{"/var/lib", "/var/opt", "/bitnami"}
+
+// isHomeOfDatabase reports whether a database keeps its data at the mount. Either the image or the directory names the database.
+func (m mount) isHomeOfDatabase() bool {
+	files := program.FilesOf(m.container.Image)
+	if isUsual := isBelow(m.MountPath, stateDirectories...) || suggestsData(path.Base(m.MountPath)); !isUsual || !files.AreData() {
+		files = filesOfDirectory(m.MountPath)
+	}
+	if m.ReadOnly || !files.AreData() || hasWord(m.MountPath, settingWords) || isBelow(m.MountPath, "/var/log") {
 		return false
 	}
-	if program.FilesOf(m.container.Image) == program.DataLogs {
-		return !isScratch(strings.ReplaceAll(m.MountPath, "log", "data")) && !strings.HasPrefix(m.MountPath, "/var/log/")
+	if files == program.DataLogs {
+		return !isScratch(strings.ReplaceAll(m.MountPath, "log", "data"))
 	}
-	return m.suggestsData() && !isScratch(m.MountPath)
+	return !isScratch(m.MountPath)
+}
+
+// filesOfDirectory returns what the program keeps after which a directory such as /var/lib/mysql or /prometheus is named.
+func filesOfDirectory(directory string) program.Files {
+	for _, parent := range stateDirectories {
+		if isBelow(directory, parent) {
+			directory = strings.TrimPrefix(directory, parent)
+			break
+		}
+	}
+	name, _, _ := strings.Cut(strings.TrimPrefix(directory, "/"), "/")
+	return program.FilesOf(name)
 }
 
 type mounts []mount
@@ -199,17 +265,25 @@ func mountsOf(pod *corev1.Pod, volume string) (found mounts) {
 	return found
 }
 
-func (m mounts) areReadOnly() bool {
-	return len(m) > 0 && !slices.ContainsFunc(m, func(one mount) bool { return !one.ReadOnly })
+// showsMounts is false for an input that lacks them. Nearly every real pod mounts at least its token.
+func showsMounts(pod *corev1.Pod) bool {
+	return slices.ContainsFunc(pod.Spec.Containers, func(c corev1.Container) bool { return len(c.VolumeMounts) > 0 })
 }
+
+// all is false without mounts.
+func (m mounts) all(holds func(mount) bool) bool {
+	return len(m) > 0 && !slices.ContainsFunc(m, func(one mount) bool { return !holds(one) })
+}
+
+func (m mounts) areReadOnly() bool { return m.all(func(one mount) bool { return one.ReadOnly }) }
 
 // includeTmp finds the one volume into which some charts put all their scratch directories.
 func (m mounts) includeTmp() bool {
 	return slices.ContainsFunc(m, func(one mount) bool { return one.MountPath == "/tmp" })
 }
 
-// areScratch holds if every mount is at such a path, or if one is /tmp.
+// areScratch holds if every mount is at such a path, if one is /tmp, or if a cache uses the volume.
 func (m mounts) areScratch() bool {
-	mayBeData := func(one mount) bool { return !isScratch(one.MountPath) }
-	return m.includeTmp() || (len(m) > 0 && !slices.ContainsFunc(m, mayBeData))
+	isOfCache := func(one mount) bool { return isCache(program.FilesOf(one.container.Image)) }
+	return m.includeTmp() || m.all(mount.isScratch) || slices.ContainsFunc(m, isOfCache)
 }

@@ -51,13 +51,13 @@ func (r UpgradeRequest) ProviderOf(node *corev1.Node) platform.Provider {
 	return platform.UpgraderOf(node)
 }
 
-// deletesMachine answers whether the disks of a node go with it. A node of no known provider is taken to keep them.
-func (r UpgradeRequest) deletesMachine(node *corev1.Node) facts.Answer {
+// DeletesMachine answers whether the disks of a node go with it. A machine that is no cloud's is taken to keep them.
+func (r UpgradeRequest) DeletesMachine(node *corev1.Node) facts.Answer {
 	provider := r.ProviderOf(node)
 	switch {
 	case provider.DeletesMachine, r.StrategyOf(node) == report.UpgradeSurge:
 		return facts.Yes
-	case provider.UsuallyDeletesMachine():
+	case r.Strategy == "" && platform.MayDeleteMachine(node):
 		return facts.Unknown
 	}
 	return facts.No

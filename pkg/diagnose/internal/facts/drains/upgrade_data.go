@@ -50,10 +50,14 @@ func (u *upgrade) loseEmptyDir(r *replica) bool {
 	return isLost
 }
 
-// doubtLocalData notes the data on a machine that its provider usually deletes.
+// doubtLocalData notes the data on a machine that its provider may delete.
 func (u *upgrade) doubtLocalData(provider platform.Provider) {
+	why := "its cloud may delete the machine with its data"
+	if provider.Name != "" {
+		why = provider.Name + " usually deletes the machine with its data"
+	}
 	for _, pod := range slices.Concat(u.LocalVolumesOn(u.turn), u.hostPathUsersOn(u.turn)) {
-		u.record(report.UpgradeUnknown, pod.with(report.DrainUnknown, MachineMayBeDeleted, provider.Name+" usually deletes the machine with its data"))
+		u.record(report.UpgradeUnknown, pod.with(report.DrainUnknown, MachineMayBeDeleted, why))
 	}
 }
 

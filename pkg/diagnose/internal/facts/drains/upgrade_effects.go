@@ -83,7 +83,10 @@ func (u *upgrade) recordCosts(r *replica) {
 	if r.NoReadyPod {
 		interrupt(NoReadyPod, r.group.describeOutage())
 	}
-	if len(drain.EmptyDirs(r.Pod.Pod)) > 0 && !u.loseEmptyDir(r) {
+	if u.loseEmptyDir(r) {
+		return
+	}
+	if len(drain.EmptyDirs(r.Pod.Pod)) > 0 {
 		interrupt(EmptyDirLost, whyEmptied)
 	}
 	if hasEphemeralVolume(r.Pod.Pod) {

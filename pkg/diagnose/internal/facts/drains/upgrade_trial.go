@@ -108,7 +108,7 @@ func (u *upgrade) upgradeNode(index int) {
 	for _, pod := range u.podsByNode[u.turn] {
 		u.meet(workload.SubjectOf(&pod.ObjectMeta))
 	}
-	deletesMachine := u.asked.deletesMachine(host.Node)
+	deletesMachine := u.asked.DeletesMachine(host.Node)
 	if deletesMachine == facts.Yes {
 		u.replaceNode(index, supply.NewHostLike(u.snap, &host, u.turn+"'s successor"), !u.isInPlace(index))
 	} else {

@@ -29,7 +29,7 @@ func Complete(s *snapshot.Snapshot, r check.Remedy) check.Remedy {
 		}
 		r.Cautions = r.Cautions.And(removalWarnings(s, intent.Pods))
 	}
-	return WithDeletionHarm(s, r)
+	return r
 }
 
 // needsProcedure reports whether a step changes or restarts a kubelet or its machine, and lacks the steps around that. An edit that names

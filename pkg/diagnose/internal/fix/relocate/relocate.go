@@ -12,10 +12,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/drains"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/kubelet"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
-	"github.com/noderes/kubectl-noderes/pkg/disruption/drain"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/scheduling/podfit"
 )
@@ -140,11 +138,6 @@ func (s search) replacePod(r *check.Remedy, nodeName string) change.Steps {
 // deletePod returns the step that deletes a controller's pod, and adds its warning to r.
 func deletePod(r *check.Remedy, pod *corev1.Pod) change.Steps {
 	r.Warn(report.CautionRestart, "A deleted pod is down until its replacement is Ready.")
-	if harm := drains.HarmOfRemoving(pod); harm == report.HarmDeletesData {
-		r.Cautions = r.Cautions.And(report.WarnOfHarm(harm, report.CautionDataLoss, "Pod "+pod.Name+" loses the data in "+drains.DataVolumeOf(pod)+"."))
-	} else if len(drain.EmptyDirs(pod)) > 0 {
-		r.Warn(report.CautionDataLoss, "Pod "+pod.Name+" loses its emptyDir data.")
-	}
 	return change.Delete(change.Pod(pod.Namespace, pod.Name))
 }
 

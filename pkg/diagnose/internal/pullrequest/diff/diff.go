@@ -19,6 +19,8 @@ type Diff struct {
 	// Changes are what the simulation applies. Listed also has the objects whose changes cannot bear on nodes or resources.
 	Changes []Change
 	Listed  []report.PlanChange
+	// Restarted are the workloads whose pod template changes, even if only in an image.
+	Restarted []objectref.Object
 	// Ignored are the changed objects of kinds that are not checked. Only a base revision shows them.
 	Ignored   []string
 	Unchecked []report.PlanUnchecked

@@ -28,6 +28,12 @@ func (d *differ) addListed(object *definitions, action report.ObjectAction, keys
 	if object.role == revision.Unrendered {
 		showsValues = isSizeOrVersion
 	}
+	isInTemplate := func(key revision.Key) bool {
+		return len(key.Path) > 1 && key.Path[0] == "spec" && key.Path[1] == "template"
+	}
+	if action == report.ObjectChanged && hasTemplate(object.Kind) && slices.ContainsFunc(keys, isInTemplate) {
+		d.Restarted = append(d.Restarted, object.Object)
+	}
 	d.Listed = append(d.Listed, describeChange(object.String(), action, keys, showsValues))
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/scheduling/podfit"
 )
 
 func init() {
@@ -181,7 +182,8 @@ func (n *Node) describeVolumeConstraint(f *check.Finding) {
 	place := cmp.Or(check.Truncate(n.State.Node.Labels[key], 100), "its zone")
 	f.Headline = check.Headline(fmt.Sprintf("a volume confines pod %s to %s, where no other node fits", scaledown.PodName(pod), place))
 	f.Remedies = scaledown.ZonalVolumeFixes(place)
-	if key == corev1.LabelHostname {
+	isLocal := podfit.NamesNode(n.State.Node, key)
+	if isLocal {
 		place = n.State.Name()
 		f.Reason = "LocalVolume"
 		f.ShortFix = "move the local volume"
@@ -195,7 +197,7 @@ func (n *Node) describeVolumeConstraint(f *check.Finding) {
 			f.Because = slices.Insert(f.Because, 0, report.Evidence{Source: "api:persistentvolumes/" + v.Name, Field: "spec.nodeAffinity", Value: place, Means: "where the volume is"})
 		}
 	}
-	if key == corev1.LabelHostname {
+	if isLocal {
 		f.Headline = check.Headline(strings.TrimSpace(fmt.Sprintf("pod %s cannot move: only this node has its volume %s", scaledown.PodName(pod), f.Key)))
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
 // PlanCommand returns the command that simulates the drain of a node.
@@ -31,6 +32,13 @@ func (s Simulation) drainCommand(result drains.Result) check.Remedy {
 	}
 	remedy.Decision = "Save or move the data first. If it may be lost, add --accept lost."
 	return remedy
+}
+
+// Guard returns the guard of a drain's fixes. With --accept lost, the owner has made the decision.
+func (s Simulation) Guard() scaledown.Guard {
+	guard := scaledown.BaseOverlay(s.Cluster).Guard()
+	guard.Accepts = func(workload.Subject) bool { return slices.Contains(s.Accept, report.DrainLost) }
+	return guard
 }
 
 // remediesFor returns the fixes for the pods of a workload.

@@ -6,14 +6,17 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/drains"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/tables/platform"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
 // This file says where a provider's upgrade goes beyond the simulated one.
 
-// keptVolumesWarning names the local volumes on the nodes of no known provider. They survive only if their machines stay.
+// keptVolumesWarning names the local volumes on the machines of no provider or cloud. They survive only if their machines stay.
 func (r *repairs) keptVolumesWarning() report.Cautions {
 	if r.Strategy != "" {
 		return nil
@@ -21,7 +24,7 @@ func (r *repairs) keptVolumesWarning() report.Cautions {
 	var users []drains.Pod
 	for _, node := range r.Nodes {
 		for _, user := range drains.Of(r.Snap).LocalVolumesOn(node.Name) {
-			if platform.UpgraderOf(node).Name == "" && !r.accepts(drains.Effect{Outcome: report.UpgradeLost, Cause: user}) {
+			if platform.UpgraderOf(node).Name == "" && !platform.MayDeleteMachine(node) && !r.accepts(drains.Effect{Outcome: report.UpgradeLost, Cause: user}) {
 				users = append(users, user)
 			}
 		}
@@ -135,4 +138,15 @@ func (r *repairs) zoneRemark(provider platform.Provider, nodes []*corev1.Node) s
 		return ""
 	}
 	return "This assumes a surge node in the same zone. " + provider.Name + " may choose another, which cannot attach the disks of " + drains.Names(bound) + "."
+}
+
+// Guard returns the guard of an upgrade's fixes. It knows which machines the upgrade deletes, and which losses the user has accepted.
+func (u Upgrade) Guard() scaledown.Guard {
+	guard := scaledown.BaseOverlay(u.Cluster).Guard()
+	request := u.request()
+	guard.DeletesMachine = func(node *corev1.Node) bool { return node != nil && request.DeletesMachine(node) == facts.Yes }
+	guard.Accepts = func(owner workload.Subject) bool {
+		return u.accepts(drains.Effect{Outcome: report.UpgradeLost, Cause: drains.Pod{Workload: owner}})
+	}
+	return guard
 }

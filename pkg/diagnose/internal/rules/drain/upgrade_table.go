@@ -257,7 +257,7 @@ func (r *repairs) forcedClause(cause drains.Pod) row {
 
 func lostDataDir(effects []drains.Effect) string {
 	if i := slices.IndexFunc(effects, hasReason(drains.EmptyDirLost)); i >= 0 {
-		return drains.EmptyDirNamedAsData(effects[i].Cause.Pod)
+		return drains.UnknownDirNamedAsData(effects[i].Cause.Pod)
 	}
 	return ""
 }

@@ -247,5 +247,6 @@ func isPersistent(pod *corev1.Pod) bool {
 	appends := slices.ContainsFunc(pod.Spec.Containers, func(container corev1.Container) bool {
 		return strings.Contains(strings.Join(slices.Concat(container.Command, container.Args), " "), "--appendonly yes")
 	})
-	return hasClaim || appends || drains.DataVolumeOf(pod) != ""
+	holdsData := func(v corev1.Volume) bool { return drains.ContentsOf(pod, &v) == drains.DataFiles }
+	return hasClaim || appends || slices.ContainsFunc(pod.Spec.Volumes, holdsData)
 }

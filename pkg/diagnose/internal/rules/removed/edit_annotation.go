@@ -6,6 +6,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/drains"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
@@ -32,7 +33,7 @@ func (guard protection) annotate(builder fixBuilder, r check.Remedy) (check.Reme
 		return r, true
 	case builder.owner.Template.Annotations[guard.key] == guard.value:
 		return check.NoChange(fmt.Sprintf("Its pod template now has %s: %q.", guard.key, guard.value)), true
-	case builder.owner.Job != nil:
+	case builder.owner.Job != nil, drains.HarmOfRemoving(builder.log.ActivePods(builder.Controller)...) == report.HarmDeletesData:
 		return guard.annotateRunningPods(builder, r), true
 	case builder.owner.Kind == trace.ScaledJob:
 		return fix.AnnotateScaledJob(builder.nextPod, builder.owner, guard.key, guard.value, r), true
@@ -75,7 +76,8 @@ func templateLocationText(builder fixBuilder) string {
 	return "spec.template in the Job's manifest"
 }
 
-// annotateRunningPods completes r as the fix that annotates a Job's running pods, because a Job's template cannot be changed.
+// annotateRunningPods completes r as the fix that annotates the running pods. A Job's template cannot be changed, and a rollout would
+// delete local data.
 func (guard protection) annotateRunningPods(builder fixBuilder, r check.Remedy) check.Remedy {
 	const maxPods = 5
 	var names []string
@@ -90,8 +92,12 @@ func (guard protection) annotateRunningPods(builder fixBuilder, r check.Remedy) 
 	if len(names) == 0 || len(names) > maxPods {
 		return r // advice without a command
 	}
-	r.Summary = fmt.Sprintf("To %s, annotate the running %s with %s: %q, and for later runs %s.",
-		annotationEffect(builder, "another eviction"), check.Noun(len(names), "pod"), guard.key, guard.value, templateLocationText(builder))
+	r.Summary = fmt.Sprintf("To %s, annotate the running %s with %s: %q", annotationEffect(builder, "another eviction"), check.Noun(len(names), "pod"), guard.key, guard.value)
+	if builder.owner.Job != nil {
+		r.Summary += ", and for later runs " + templateLocationText(builder) + "."
+	} else {
+		r.Summary += ". A recreated pod lacks it, but a change of the template would delete the local data now."
+	}
 	r.Steps = change.AnnotatePods(builder.Subject.Namespace, names, guard.key, guard.value)
 	return r
 }

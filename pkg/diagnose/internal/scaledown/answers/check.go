@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
@@ -77,30 +76,35 @@ func skippedForEffort(about report.Subject) *report.Check {
 		Detail: "One command checks only a limited number of fixes. To check this one, run: " + command.String()}
 }
 
-// triedFix returns a fix with the outcome of its trial, and with the harm of removing the nodes that it frees.
+// triedFix returns a fix with the outcome of its trial, and with the protection or the harm of the pods that it puts at risk.
 func (c *Cluster) triedFix(about report.Subject, f check.Finding, fix check.Remedy, goal fixGoal) check.Remedy {
 	edits := fix.Steps.Edits()
 	fix.Check = c.tryFix(about, f, edits, goal)
-	if len(fix.Check.Frees) == 0 {
+	if check.Failed(fix) {
 		return fix
 	}
-	pods := c.podsWithDataOn(fix.Check.Frees)
-	if trial, err := c.planner().Try(edits); err == nil { // the fix of one node can free others too
-		if _, isKnown := c.dataLostIn[trial]; !isKnown {
-			c.dataLostIn[trial] = c.podsWithDataOn(trial.Effect().Frees)
-		}
-		pods = append(pods, c.dataLostIn[trial]...)
+	var whenProtected *report.Check
+	secured := scaledown.FixerOf(c.Cluster).Guard().Secure(about, fix, c.freedBy(edits, fix.Check), func(protected change.Steps) ([]string, bool) {
+		whenProtected = c.tryFix(about, f, protected.Edits(), goal)
+		freesLess := len(whenProtected.Frees) == 0 && len(fix.Check.Frees) > 0 && whenProtected.Outcome == report.Clears
+		return c.freedBy(protected.Edits(), whenProtected), whenProtected.Outcome != report.Fails && !freesLess
+	})
+	if len(secured.Steps) > len(fix.Steps) {
+		secured.Check = whenProtected
 	}
-	return scaledown.WithLostData(fix, pods)
+	return secured
 }
 
-func (c *Cluster) podsWithDataOn(nodes []string) (pods []*corev1.Pod) {
-	for _, name := range nodes {
-		if node := c.NodeNamed(name); node != nil {
-			pods = append(pods, node.State.Pods...)
-		}
+// freedBy returns all nodes that a tried fix frees, because the fix of one node can free others too.
+func (c *Cluster) freedBy(edits []change.Edit, outcome *report.Check) []string {
+	if len(outcome.Frees) == 0 {
+		return nil
 	}
-	return slices.DeleteFunc(pods, func(pod *corev1.Pod) bool { return !scaledown.KeepsLocalData(pod) })
+	trial, err := c.planner().Try(edits)
+	if err != nil {
+		return outcome.Frees
+	}
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(outcome.Frees, trial.Effect().Frees))))
 }
 
 // tryFix has the planner try the edits, and runs the rules on the result. The check says whether the edits resolve f and free nodes.

@@ -10,8 +10,6 @@ import (
 	"slices"
 	"sync"
 
-	corev1 "k8s.io/api/core/v1"
-
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/plan"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/autoscaler"
@@ -31,8 +29,6 @@ type Cluster struct {
 	turnover   turnover.Cluster
 	planner    func() *plan.Planner
 	afterTrial map[*plan.Trial]*Cluster
-	// dataLostIn caches the pods with local data on the nodes that a trial frees.
-	dataLostIn map[*plan.Trial][]*corev1.Pod
 	// laterSettlement is the forecast once the next budget windows and timers have ended.
 	laterSettlement func() *placement.Settlement
 	// forecasts caches the steps of the forecast, by whether they include those that wait for a time.
@@ -44,7 +40,7 @@ func NewCluster(shared *scaledown.Cluster) *Cluster {
 	shared.CorrectWindows = karpenter.CorrectWindows
 	c := &Cluster{Cluster: shared, karpenter: karpenter.Of(shared), autoscaler: autoscaler.Cluster{Cluster: shared},
 		planner: sync.OnceValue(func() *plan.Planner { return plan.NewPlanner(shared) }), afterTrial: map[*plan.Trial]*Cluster{},
-		dataLostIn: map[*plan.Trial][]*corev1.Pod{}, forecasts: map[bool][]report.ForecastStep{}}
+		forecasts: map[bool][]report.ForecastStep{}}
 	c.turnover = turnover.Cluster{Cluster: shared, BudgetCorrection: c.karpenter.BudgetCorrection}
 	c.laterSettlement = sync.OnceValue(func() *placement.Settlement { return c.planner().LaterSettlement() })
 	return c

@@ -98,7 +98,7 @@ func harmOfEdit(s *snapshot.Snapshot, code report.Code, edit change.Edit) string
 			return ""
 		case runsWithoutController(pod) && (allowsEviction || edit.Type == change.TypeDelete):
 			return "gives up a pod without a controller"
-		case allowsEviction && drains.DataVolumeOf(pod) != "":
+		case allowsEviction && len(drains.LossesOfReplacing(pod)) > 0:
 			return "gives up a volume with data"
 		}
 	}
