@@ -166,6 +166,7 @@ func (o *ExplainPodOptions) runSelection(ctx context.Context) (err error) {
 	beyondLimit := manifests[min(len(manifests), sel.Most):]
 	gone := diagnose.GonePods(s, options)
 	reports = append(reports, gone[:min(len(gone), sel.Most)]...)
+	errs = []error{diagnose.WithoutExplained(errors.Join(errs...), gone)}
 	if len(reports) == 0 {
 		return o.answerWithoutReports(s, sel, errors.Join(errs...))
 	}

@@ -3,6 +3,7 @@ package diagnose
 import (
 	"encoding/json"
 	"errors"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -110,8 +111,12 @@ func WithoutExplained(err error, reports []report.Report) error {
 		return err
 	}
 	explains := func(r report.Report) bool {
-		// Any report explains an empty selection. A named workload needs its own report.
-		return noPods.Selection != nil || (r.Metadata.Name == noPods.Workload.Name && r.Metadata.Namespace == noPods.Workload.Namespace)
+		// Any report explains an empty selection. A named workload needs its own report, or that of a deleted pod.
+		if noPods.Selection != nil {
+			return true
+		}
+		isOfDeletedPod, _ := regexp.MatchString("^(?:"+workload.PodNames(noPods.Workload)+")$", r.Metadata.Name)
+		return r.Metadata.Namespace == noPods.Workload.Namespace && (r.Metadata.Name == noPods.Workload.Name || isOfDeletedPod)
 	}
 	if slices.ContainsFunc(reports, explains) {
 		return nil

@@ -26,7 +26,7 @@ type End struct {
 }
 
 // Killed reports whether it is known to be an OOM kill.
-func (e End) Killed() bool { return e.Reason == "OOMKilled" || e.OOM }
+func (e End) Killed() bool { return e.Reason == OOMKilled || e.OOM }
 
 // Ends returns a container's terminations in the window, sorted by time. Without a restart counter they are derived from its cgroups,
 // because each start creates a new one.
@@ -103,7 +103,7 @@ func (h *History) terminationsOf(id key, g Growth) []End {
 }
 
 // usualCodes go with reasons that have one.
-var usualCodes = map[string]int{"OOMKilled": 137, "Completed": 0}
+var usualCodes = map[string]int{OOMKilled: 137, "Completed": 0}
 
 // lastReason returns the reason of the last termination in an increase of the restart counter. sameReason is false if more than one reason
 // was reported during the increase. A step in which the reason changed has both the old and the new one, so each reason is scored.
@@ -167,12 +167,23 @@ func (h *History) finalTermination(id key) (End, bool) {
 		}
 		begin := points[first].At()
 		end := points[len(points)-1].At()
-		isFinal := end.Sub(begin) >= max(2*h.Step, 5*time.Minute) || t.Of == "OOMKilled"
-		if isFinal && begin.After(h.From.Add(h.Silence())) && begin.After(last.At) { // an earlier one may predate the window
+		isFinal := end.Sub(begin) >= max(2*h.Step, 5*time.Minute) || t.Of == OOMKilled
+		isInWindow := begin.After(h.From.Add(h.Silence())) || h.ranInWindow(id)
+		if isFinal && isInWindow && begin.After(last.At) {
 			last = End{After: begin.Add(-h.Step), At: begin, Count: 1, Reason: t.Of, ExitCode: -1}
 		}
 	}
 	return last, last.Count > 0
+}
+
+// ranInWindow reports whether a container is known to have run after the start of the window, so that it did not end before it.
+func (h *History) ranInWindow(id key) bool {
+	for _, t := range h.tracks[Created][key{pod: id.pod}] {
+		if t.Points[0].Value >= float64(h.From.Unix()) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(h.Growths(CPUSeconds, id.pod, id.container), func(g Growth) bool { return g.By > 0 })
 }
 
 // markOOM marks the termination nearest to an increase of the OOM event counter as an OOM kill, unless a nearby one already is. The two
@@ -221,11 +232,6 @@ func (h *History) endsByCgroups(pod types.NamespacedName, container string) []En
 		out = append(out, End{After: after.Add(-h.Step), At: begin, Count: 1, ExitCode: -1, Restarted: true})
 	}
 	return out
-}
-
-// NamesOOM reports whether the container's last reason was ever OOMKilled, even for a kill before the window.
-func (h *History) NamesOOM(pod types.NamespacedName, container string) bool {
-	return slices.ContainsFunc(h.tracks[LastReason][key{pod, container}], func(t Track) bool { return t.Of == "OOMKilled" })
 }
 
 // valueAt returns a metric's value at a moment, or soon after it, because a scrape can be late.

@@ -184,7 +184,7 @@ func (h *History) readSeries(file func(string) ([]byte, error)) ([]podSeries, er
 }
 
 // reasons are those that are read, as Kubernetes spells them: Azure's store does not keep the case of labels.
-var reasons = []string{"OOMKilled", "Completed", "Error", "StartError", "ContainerCannotRun", "Evicted"}
+var reasons = []string{OOMKilled, "Completed", "Error", "StartError", "ContainerCannotRun", "Evicted"}
 
 // trackLabel maps a metric to the label that distinguishes its series.
 var trackLabel = map[string]string{LastReason: "reason", EndedReason: "reason", PodReason: "reason", ResourceLimits: "resource"}

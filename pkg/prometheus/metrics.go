@@ -2,6 +2,14 @@
 // throttling, and memory usage. It does no I/O.
 package prometheus
 
+import (
+	"cmp"
+	"slices"
+)
+
+// OOMKilled is the reason of a container that the kernel killed for lack of memory.
+const OOMKilled = "OOMKilled"
+
 // Names of the series that are asked for, as kubelets and kube-state-metrics write them.
 const (
 	Periods          = "container_cpu_cfs_periods_total"
@@ -39,10 +47,17 @@ type Metric struct {
 	As string
 }
 
-// PeerMetrics returns the metrics that show the memory usage, OOM kills and removals of the other pods of a workload.
-func PeerMetrics() []Metric {
-	return []Metric{{Name: Restarts}, {Name: LastReason}, {Name: Anon, Highest: true}, {Name: PodInfo}}
+// MetricsOf returns those of [Metrics] that are merged into one of the named ones. So whoever asks for a signal gets it for init containers
+// and sidecars too.
+func MetricsOf(names ...string) []Metric {
+	return slices.DeleteFunc(Metrics(), func(m Metric) bool { return !slices.Contains(names, cmp.Or(m.As, m.Name)) })
 }
+
+// ReasonMetrics returns the metrics whose label reason shows an OOM kill. A container that is never restarted has no last termination.
+func ReasonMetrics() []Metric { return MetricsOf(LastReason, EndedReason) }
+
+// PeerMetrics returns the metrics that show the memory usage, OOM kills and removals of the other pods of a workload.
+func PeerMetrics() []Metric { return append(ReasonMetrics(), MetricsOf(Restarts, Anon, PodInfo)...) }
 
 // Metrics returns all metrics that are queried for the history of a pod.
 func Metrics() []Metric {
@@ -55,6 +70,7 @@ func Metrics() []Metric {
 		{Name: ResourceLimits},
 		{Name: "kube_pod_init_container_status_restarts_total", As: Restarts},
 		{Name: "kube_pod_init_container_status_last_terminated_reason", As: LastReason},
+		{Name: "kube_pod_init_container_status_terminated_reason", As: EndedReason},
 		{Name: "kube_pod_init_container_resource_limits", As: ResourceLimits},
 		{Name: PodReason},
 		{Name: "kube_pod_status_disruption_reason", As: PodReason},

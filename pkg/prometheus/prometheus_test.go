@@ -126,33 +126,6 @@ func TestGrowths(t *testing.T) {
 	}
 }
 
-func TestLeak(t *testing.T) {
-	life := func(hours int, of func(h float64) float64) Life {
-		var l Life
-		for m := range hours * 60 {
-			l.Points = append(l.Points, Point{int64(m) * 60_000, of(float64(m) / 60)})
-		}
-		return l
-	}
-	for _, c := range []struct {
-		name string
-		life Life
-		want bool
-	}{
-		{"grows by the hour", life(12, func(h float64) float64 { return 100 + 10*h }), true},
-		{"grows, and a collector runs", life(12, func(h float64) float64 { return 100 + 10*h + 30*(h-float64(int(h))) }), true},
-		{"steady", life(12, func(float64) float64 { return 100 }), false},
-		{"a cache that fills", life(12, func(h float64) float64 { return 300 - 200/(1+h) }), false},
-		{"large at its start", life(12, func(h float64) float64 { return 100 + 400/(1+20*h) }), false},
-		{"by day and by night", life(24, func(h float64) float64 { return 200 + 50*float64(int(h/6)%2) }), false},
-		{"too short", life(2, func(h float64) float64 { return 100 + 100*h }), false},
-	} {
-		if perHour, got := c.life.Leak(); got != c.want || (got && (perHour < 9 || perHour > 11)) {
-			t.Errorf("%s: %v, %.1f an hour", c.name, got, perHour)
-		}
-	}
-}
-
 func FuzzParseAnswer(f *testing.F) {
 	f.Add([]byte(`{"status":"success","data":{"resultType":"matrix","result":[{"metric":{"pod":"a"},"values":[[1.5,"2"],[3,"NaN"]]}]}}`))
 	f.Add([]byte(`{"status":"error","error":"x"}`))
@@ -195,7 +168,7 @@ func FuzzRead(f *testing.F) {
 					}
 				}
 				for _, l := range h.Lives(Anon, name, c) {
-					l.Leak()
+					RiseOf(l.Points)
 				}
 				if cells := h.Join(h.Throttled(name, c), 48); len(cells) != 48 {
 					t.Error("cells are missing")

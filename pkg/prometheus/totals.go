@@ -29,27 +29,17 @@ type Total struct {
 // Totals sum up days that are read one after the other, so that what is kept does not grow with them.
 type Totals map[key]*Total
 
-// totalMetrics are all that totals are made of.
-var totalMetrics = []string{Restarts, LastReason, LastExitCode, LastFinished, Created, ResourceLimits, Periods, ThrottledPeriods, CPUSeconds, CPUWaiting, OOMEvents, WorkingSet}
-
-// TotalMetrics returns the metrics that must be queried to compute [Totals].
+// TotalMetrics returns the metrics that must be queried to compute [Totals]: all but those that no total depends on.
 func TotalMetrics() []Metric {
-	var out []Metric
-	for _, name := range totalMetrics {
-		for _, m := range Metrics() {
-			if m.Name == name || (name == Created && m.As == name) {
-				out = append(out, m)
-			}
-		}
-	}
-	return out
+	unused := MetricsOf(PodReason, PodInfo, CPUQuota, CPUPeriod, MemoryWaiting, IOWaiting)
+	return slices.DeleteFunc(Metrics(), func(m Metric) bool { return slices.Contains(unused, m) })
 }
 
 // Add adds a history to the totals of each container. It must begin where the previous history ended.
 func (t Totals) Add(h *History) {
 	seen := map[key]bool{}
-	for _, metric := range totalMetrics {
-		for at := range h.tracks[metric] {
+	for _, metric := range TotalMetrics() {
+		for at := range h.tracks[metric.Name] {
 			if at.container != "" {
 				seen[at] = true
 			}
@@ -65,7 +55,7 @@ func (t Totals) Add(h *History) {
 
 // add adds a container's restarts, OOM kills, throttling and CPU usage in h to the total, and updates its peak memory and limit.
 func (t *Total) add(h *History, id key) {
-	if len(h.tracks[Restarts][id]) > 0 {
+	if len(h.tracks[Restarts][id])+len(h.tracks[EndedReason][id]) > 0 {
 		t.addRestarts(h, id)
 	}
 	for _, s := range h.Throttled(id.pod, id.container) {
@@ -100,12 +90,12 @@ func (t *Total) addRestarts(h *History, id key) {
 	}
 	_, undated := h.initialRestarts(id)
 	t.Partial = t.Partial || undated || h.Partial
-	for _, e := range h.Ends(id.pod, id.container) {
-		if e.Restarted {
-			*t.Restarts += uint64(e.Count)
+	for _, end := range h.Terminations(id.pod, id.container, SpecLimits{}) {
+		if end.Restarted {
+			*t.Restarts += uint64(end.Count)
 		}
-		if e.Killed() {
-			*t.Kills += uint64(e.Count)
+		if end.IsOOMKill {
+			*t.Kills += uint64(end.Count)
 		}
 	}
 }

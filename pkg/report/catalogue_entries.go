@@ -143,6 +143,8 @@ var catalogue = []Entry{
 		Title: "memory.high stalled the container earlier, but does not now"},
 	{Code: "memory-near-limit", Group: GroupMemory, Severity: Warning, Role: RoleCause, State: "near its limit", Traits: OutranksCPU | Standing,
 		Title: "unreclaimable memory is close to the limit", ShortFix: "raise the memory limit"},
+	{Code: "memory-grows", Group: GroupMemory, Severity: Warning, Role: RoleCause, State: "grows steadily", Traits: Standing,
+		Title: "memory has risen steadily, and still does", ShortFix: "find the memory leak"},
 	{Code: "swap-limited", Group: GroupMemory, Severity: Info, Role: RoleContext, State: "swap limited",
 		Title: "swap is limited in proportion to the memory request"},
 	{Code: "evicted-node-pressure", Group: GroupMemory, Severity: Critical, Role: RoleCause, State: "evicted", Traits: Decisive | EndsPod | SharedByNode,

@@ -64,6 +64,7 @@ const (
 	MemoryReclaimThrash       Code = "memory-reclaim-thrash"
 	MemoryHighThrottled       Code = "memory-high-throttled"
 	MemoryHighHistoryOnly     Code = "memory-high-history-only"
+	MemoryGrows               Code = "memory-grows"
 	MemoryNearLimit           Code = "memory-near-limit"
 	SwapLimited               Code = "swap-limited"
 	EvictedNodePressure       Code = "evicted-node-pressure"

@@ -37,6 +37,7 @@ var titles = []titleRow{
 		"out of memory", "slow: thrashing", "slow: reclaiming", "was held back", "near its limit", "nearly full", "unbounded", "short of memory", "low on memory", "was short",
 		"disk full", "disk fills", "disk pressure", "low on disk", "images stay", "volume full", "cannot fork", "evicts pods", "next to be evicted", "may be evicted", "half evicted", "next to be killed",
 	}},
+	{CategoryOther, "Memory grows", []string{"grows steadily"}},
 	{CategoryEvicted, "Evicted", []string{"evicted", "made anew"}},
 	{CategoryTerminated, "Terminated", []string{"killed", "crashed", "restarted", "restarts", "in back-off", "ended", "ended otherwise", "deleted", "gone"}},
 	{CategoryOther, "Removed", []string{"removed"}},

@@ -18,13 +18,16 @@ type Builder struct {
 	history   *History
 	workloads map[workload.Subject]*Workload
 	// owners has the workloads to which each group may belong.
-	owners map[group][]*Workload
+	owners  map[group][]*Workload
+	targets []Target
+	// isRecent has the containers with a recent sample.
+	isRecent map[replica]bool
 }
 
 // NewBuilder returns a builder whose history has the targets, without data.
 func NewBuilder(server string, window prometheus.Window, targets []Target) *Builder {
 	h := &History{Server: server, From: window.From, Until: window.Until, StepSeconds: int(window.Step / time.Second), Workloads: make([]Workload, len(targets))}
-	b := &Builder{history: h, workloads: map[workload.Subject]*Workload{}, owners: map[group][]*Workload{}}
+	b := &Builder{history: h, workloads: map[workload.Subject]*Workload{}, owners: map[group][]*Workload{}, targets: targets, isRecent: map[replica]bool{}}
 	for i, target := range targets {
 		w := &h.Workloads[i]
 		*w = Workload{Kind: target.Kind, Namespace: target.Namespace, Name: target.Name}
@@ -53,10 +56,16 @@ func (b *Builder) Add(q Query, source Source, result []prometheus.Series) {
 	}
 	labels := q.labels(source)
 	for _, series := range result {
+		if q.measure == recentSamples {
+			b.isRecent[replica{series.Labels[labels.Namespace], series.Labels[labels.Pod], series.Labels[labels.Container]}] = true
+			continue
+		}
 		key := group{series.Labels[labels.Namespace], series.Labels[stemLabel], series.Labels[labels.Container]}
 		for _, w := range b.owners[key] {
 			if asked[w] {
-				b.addPoints(w.Container(key.container), q.measure, series.Points)
+				c := w.Container(key.container)
+				b.addPoints(c, q.measure, series.Points)
+				c.WholeRuns = w.Kind == workload.CronJob.Kind
 			}
 		}
 	}
@@ -73,6 +82,8 @@ func (b *Builder) addPoints(c *Container, m measure, points []prometheus.Point) 
 			b.raise(&c.MilliCPU, point.At(), value)
 		case memoryPeak:
 			b.raise(&c.MemoryMiB, point.At(), value)
+		case anonPeak:
+			c.AnonPeakMiB = new(max(value, *cmp.Or(c.AnonPeakMiB, &value)))
 		case throttling:
 			share := float64(value) / 1000
 			c.Throttled = new(max(share, *cmp.Or(c.Throttled, &share)))
@@ -101,8 +112,34 @@ func (b *Builder) Fail(q Query, why string) {
 	}
 }
 
+// FollowUps returns the queries that depend on the results of [Queries]: whether page cache explains a peak near the limit.
+func (b *Builder) FollowUps() []Query {
+	var near []Target
+	for _, target := range b.targets {
+		isNear := func(c Container) bool { return c.NearLimit(target.memoryLimits[c.Name]) }
+		if slices.ContainsFunc(b.workloads[target.Subject].Containers, isNear) {
+			near = append(near, target)
+		}
+	}
+	if len(near) == 0 {
+		return nil
+	}
+	return []Query{{measure: anonPeak, targets: near, window: prometheus.Window{From: b.history.From, Until: b.history.Until, Step: b.history.Step()}}}
+}
+
 // History returns the result.
-func (b *Builder) History() *History { return b.history }
+func (b *Builder) History() *History {
+	for _, target := range b.targets {
+		w := b.workloads[target.Subject]
+		for _, expected := range target.scraped {
+			// A container without any data has no size either way.
+			if c := w.Container(expected.container); c != nil && len(c.MemoryMiB) > 0 && !b.isRecent[expected] {
+				w.Unscraped = min(cmp.Or(w.Unscraped, expected.pod), expected.pod)
+			}
+		}
+	}
+	return b.history
+}
 
 // HasData reports whether any container has a sample.
 func (h *History) HasData() bool {

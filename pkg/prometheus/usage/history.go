@@ -44,6 +44,10 @@ type Workload struct {
 	Name      string `json:"name"`
 	// Unread says why the history is incomplete, if it is.
 	Unread string `json:"unread,omitempty"`
+	// Unscraped names a replica that had run for a few scrapes, and had no recent sample.
+	Unscraped string `json:"unscraped,omitempty"`
+	// Unconfirmed says why nothing may rest on this record, if that is so. Whoever reads the record checks that, so it is not stored.
+	Unconfirmed string `json:"-"`
 	// Ambiguous is set if the pods of another workload have the same stem and a container of the same name.
 	Ambiguous  bool        `json:"ambiguous,omitempty"`
 	Containers []Container `json:"containers"`
@@ -56,6 +60,10 @@ type Container struct {
 	MilliCPU    Steps  `json:"milliCPU,omitempty"`
 	// MemoryMiB is the working set.
 	MemoryMiB Steps `json:"memoryMiB,omitempty"`
+	// AnonPeakMiB is the highest anonymous memory. It is read only if the working set came near the limit.
+	AnonPeakMiB *int32 `json:"anonPeakMiB,omitempty"`
+	// WholeRuns is set if the CPU usage of a CronJob was sampled throughout its runs.
+	WholeRuns bool `json:"wholeRuns,omitempty"`
 	// Throttled is the highest share of throttled CFS periods in a step. It is nil if that was not measured.
 	Throttled *float64 `json:"throttled,omitempty"`
 	OOMKilled bool     `json:"oomKilled,omitempty"`

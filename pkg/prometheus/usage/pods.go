@@ -47,7 +47,7 @@ func (b *Builder) addReplicas(c *Container, pods *prometheus.History, replicas [
 	var shares []prometheus.Share
 	for _, pod := range replicas {
 		shares = append(shares, pods.Throttled(pod, c.Name)...)
-		c.OOMKilled = c.OOMKilled || slices.ContainsFunc(pods.Ends(pod, c.Name), prometheus.End.Killed)
+		c.OOMKilled = c.OOMKilled || slices.ContainsFunc(pods.Terminations(pod, c.Name, prometheus.SpecLimits{}), func(t prometheus.Termination) bool { return t.IsOOMKill })
 	}
 	for _, share := range pods.Join(shares, min(maxSteps, b.history.stepCount())) {
 		if share.Whole > 0 {

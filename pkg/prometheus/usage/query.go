@@ -15,12 +15,14 @@ import (
 const (
 	// stemLabel is the label by which the server groups pods.
 	stemLabel = "noderes_stem"
-	// resolution is the time over which CPU usage is averaged.
-	resolution = 5 * time.Minute
+	// Resolution is the time over which CPU usage is averaged.
+	Resolution = 5 * time.Minute
 	// maxSteps is enough to see gaps, growth and the days of a week, and keeps the response for a whole cluster small.
 	maxSteps = 168
 	// DensityRange is the time in which [Source.DensityQuery] counts samples.
 	DensityRange = 15 * time.Minute
+	// rareScrapeRange has two samples of a server that has only one in DensityRange.
+	rareScrapeRange = 3 * time.Hour
 )
 
 // NewWindow ends at until, and covers at least length in whole steps.
@@ -48,7 +50,15 @@ const (
 	throttling
 	oomEvents
 	oomTerminations
+	// recentSamples finds the containers that have a recent sample, pod by pod.
+	recentSamples
+	anonPeak
 )
+
+// isOfOneMoment reports whether a query has one value for the whole window, at its end.
+func (m measure) isOfOneMoment() bool {
+	return m == cpuPercentile || m == recentSamples || m == anonPeak
+}
 
 // Query asks for one measure of some workloads.
 type Query struct {
@@ -76,7 +86,7 @@ func Queries(targets []Target, window prometheus.Window) []Query {
 				whole = append(whole, Query{measure: m, targets: part, window: window})
 			}
 		}
-		if all := slices.Concat(parts...); len(all) > 0 && m != cpuPercentile {
+		if all := slices.Concat(parts...); len(all) > 0 && !m.isOfOneMoment() {
 			tails = append(tails, Query{measure: m, targets: all, window: window, isTail: true})
 		}
 	}
@@ -89,6 +99,7 @@ func Queries(targets []Target, window prometheus.Window) []Query {
 	add(cpuPeak, scheduled)
 	add(oomEvents, targets)
 	add(oomTerminations, targets)
+	add(recentSamples, slices.DeleteFunc(slices.Clone(targets), func(target Target) bool { return len(target.scraped) == 0 }))
 	return append(whole, tails...)
 }
 
@@ -103,7 +114,7 @@ func (q Query) Split() []Query {
 		return []Query{first, second}
 	}
 	length := q.window.Until.Sub(q.window.From)
-	if q.isTail || length <= 24*time.Hour {
+	if q.isTail || q.measure == recentSamples || length <= 24*time.Hour {
 		return nil
 	}
 	first.window.Until = q.window.From.Add((length / 2).Truncate(q.window.Step))
@@ -114,7 +125,7 @@ func (q Query) Split() []Query {
 // Request returns the range query to send.
 func (q Query) Request(s Source) prometheus.Query {
 	window := q.window
-	if q.isTail || q.measure == cpuPercentile { // one value, at the end
+	if q.isTail || q.measure.isOfOneMoment() {
 		window = prometheus.Window{From: window.Until.Add(-time.Minute), Until: window.Until, Step: time.Minute}
 	}
 	return prometheus.Query{Query: q.expression(s), Window: window, StepSeconds: int(window.Step / time.Second)}
@@ -141,9 +152,9 @@ func (q Query) expression(s Source) string {
 	switch q.measure {
 	case cpuPercentile:
 		return fmt.Sprintf("round(1000 * quantile_over_time(%v, (%s)[%s:%s]))",
-			Percentile, grouped("max", q.cpuRate(s, matchers)), seconds(q.window.Until.Sub(q.window.From)), seconds(resolution))
+			Percentile, grouped("max", q.cpuRate(s, matchers)), seconds(q.window.Until.Sub(q.window.From)), seconds(q.sampleInterval(s)))
 	case cpuPeak:
-		peak := fmt.Sprintf("max_over_time(%s[%s:%s])", q.cpuRate(s, matchers), step, seconds(min(resolution, q.window.Step)))
+		peak := fmt.Sprintf("max_over_time(%s[%s:%s])", q.cpuRate(s, matchers), step, seconds(min(q.sampleInterval(s), q.window.Step)))
 		return "round(1000 * " + grouped("max", peak) + ")"
 	case memoryPeak:
 		return "ceil(" + grouped("max", inStep("max_over_time", prometheus.WorkingSet)) + " / 1048576)"
@@ -151,23 +162,50 @@ func (q Query) expression(s Source) string {
 		return "round(1000 * " + grouped("sum", inStep("increase", prometheus.ThrottledPeriods)) + " / " + grouped("sum", inStep("increase", prometheus.Periods)) + ")"
 	case oomEvents:
 		return grouped("max", inStep("max_over_time", prometheus.OOMEvents)+" > 0")
+	case recentSamples:
+		return fmt.Sprintf("count by (%s, %s, %s) (last_over_time(%s{%s}[%s]))",
+			labels.Namespace, labels.Pod, labels.Container, prometheus.WorkingSet, matchers, seconds(s.recently()))
+	case anonPeak:
+		step = seconds(q.window.Until.Sub(q.window.From))
+		return "ceil(" + grouped("max", inStep("max_over_time", prometheus.Anon)) + " / 1048576)"
 	}
-	matchers += `,reason=~"(?i)OOMKilled"` // Azure's store does not keep the case of labels
-	return grouped("max", inStep("max_over_time", prometheus.LastReason)+" > 0")
+	matchers += `,reason=~"(?i)` + prometheus.OOMKilled + `"` // Azure's store does not keep the case of labels
+	var kills []string
+	for _, metric := range prometheus.ReasonMetrics() {
+		kills = append(kills, inStep("max_over_time", metric.Name)+" > 0")
+	}
+	return grouped("max", strings.Join(kills, " or "))
+}
+
+// recently returns how old the last sample of a running container may be.
+func (s Source) recently() time.Duration {
+	if s.Density == 1 {
+		return rareScrapeRange
+	}
+	return prometheus.Recently
+}
+
+// sampleInterval returns the time between two evaluations of the CPU usage. A schedule follows the same clock, so every fifth minute would
+// see the same seconds of each run of a CronJob.
+func (q Query) sampleInterval(s Source) time.Duration {
+	if q.targets[0].Kind != workload.CronJob.Kind {
+		return Resolution
+	}
+	if s.Density > int(DensityRange/time.Minute)+1 {
+		return 30 * time.Second
+	}
+	return time.Minute
 }
 
 // cpuRate returns the expression for the CPU usage of each container. It takes the last two samples instead of an average if scrapes are
 // rare, or for CronJobs, because the average of a run that is shorter than the resolution is too low.
 func (q Query) cpuRate(s Source, matchers string) string {
-	const (
-		denseSamples = 7
-		longestRange = 3 * time.Hour
-	)
+	const denseSamples = 7
 	function := "irate"
-	length := resolution
+	length := Resolution
 	switch {
 	case s.Density == 1:
-		length = longestRange
+		length = rareScrapeRange
 	case s.Density < denseSamples:
 		length = DensityRange
 	case q.targets[0].Kind != workload.CronJob.Kind:

@@ -5,11 +5,13 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
+	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
@@ -44,7 +46,14 @@ type Target struct {
 	// Containers are the names of its containers.
 	Containers []string
 	stems      []string
+	// memoryLimits has the lowest limit of each container, in bytes.
+	memoryLimits map[string]float64
+	// scraped are the containers of which a server must have a recent sample.
+	scraped []replica
 }
+
+// replica is a container in one pod.
+type replica struct{ namespace, pod, container string }
 
 // Targets collects the workloads whose usage is wanted.
 type Targets map[workload.Subject]*Target
@@ -53,7 +62,7 @@ type Targets map[workload.Subject]*Target
 func (t Targets) Add(subject workload.Subject, spec *corev1.PodSpec, pod string) {
 	target := t[subject]
 	if target == nil {
-		target = &Target{Subject: subject}
+		target = &Target{Subject: subject, memoryLimits: map[string]float64{}}
 		for _, name := range examplePodNames(subject) {
 			target.stems = withValue(target.stems, stemOf(name))
 		}
@@ -64,8 +73,20 @@ func (t Targets) Add(subject workload.Subject, spec *corev1.PodSpec, pod string)
 	}
 	for _, containers := range [][]corev1.Container{spec.InitContainers, spec.Containers} {
 		for i := range containers {
-			target.Containers = withValue(target.Containers, containers[i].Name)
+			name := containers[i].Name
+			target.Containers = withValue(target.Containers, name)
+			if limit := containers[i].Resources.Limits.Memory().AsApproximateFloat64(); limit > 0 {
+				target.memoryLimits[name] = min(limit, cmp.Or(target.memoryLimits[name], limit))
+			}
 		}
+	}
+}
+
+// ExpectSamples makes the history check that the running containers of a pod have recent samples. The pod must have been added.
+func (t Targets) ExpectSamples(pod *corev1.Pod, now time.Time) {
+	target := t[SubjectOf(&pod.ObjectMeta)]
+	for _, container := range prometheus.ScrapedContainers(pod, now) {
+		target.scraped = append(target.scraped, replica{pod.Namespace, pod.Name, container})
 	}
 }
 

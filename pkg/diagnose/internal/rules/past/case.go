@@ -54,7 +54,7 @@ func (p *Pod) noChangeIfSuccessorRaised(container string, r corev1.ResourceName,
 	if p.successor == nil {
 		return check.Remedy{}, false
 	}
-	for _, spec := range p.successor.Spec.Containers {
+	for _, spec := range slices.Concat(p.successor.Spec.InitContainers, p.successor.Spec.Containers) {
 		if spec.Name != container {
 			continue
 		}
@@ -99,6 +99,9 @@ func (p *Pod) NoProblemFindings() []check.Finding {
 		f.Reason = "PartialHistory"
 		f.Remedies = []check.Remedy{{Action: report.ActionNext, Summary: "Run this again when the history store answers in full. -o wide has its warning and the time that the data cover."}}
 		return []check.Finding{f}
+	}
+	if why := p.whyUnconfirmed(); why != "" {
+		return []check.Finding{p.unconfirmedFinding(why)}
 	}
 	coveredCells := p.coveredCellCount()
 	var ruledOut []string

@@ -2,9 +2,7 @@ package past
 
 import (
 	"fmt"
-	"slices"
 	"strings"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -19,134 +17,14 @@ func init() {
 	podRule(oomKills, report.ContainerMemoryLimitOOM, report.PodMemoryLimitOOM, report.OOMCauseUnproven, report.ContainerStartOOM)
 }
 
-const (
-	// atLimitShare is the share of a limit that counts as reaching it, because the last allocation falls between two scrapes.
-	atLimitShare = 0.95
-	// exitSIGKILL is 128 and the signal's number.
-	exitSIGKILL = 137
-)
-
-// termination is a container termination, with the memory usage before it.
-type termination struct {
-	prometheus.End
-	// limit is the memory limit that was reached, and limitBytes is its value.
-	limit      limitKind
-	limitBytes float64
-	// peak is the highest recorded usage before it, and anon the highest anonymous memory.
-	peak peakSample
-	anon prometheus.Point
-	// oom is true for an OOM kill. reported is true if the runtime or the kernel recorded the kill, and false if it is inferred.
-	oom, reported bool
-	// startOOM: the runtime could not start the container, because memory that outlives containers filled the limit.
-	startOOM bool
-}
-
-// startErrors are the reasons of runtimes for a container whose program never ran.
-var startErrors = []string{"StartError", "ContainerCannotRun"}
-
-// peakSample is the highest value of a metric, with that metric's name.
-type peakSample struct {
-	prometheus.Point
-	metric string
-}
-
-type limitKind int
-
-const (
-	noLimitReached limitKind = iota
-	ownLimit
-	podLimit
-)
-
-// terminations returns a container's terminations and marks the OOM kills among them. Runtimes miss some OOM kills, so a SIGKILL at the
-// memory limit can count as one too.
-func (p *Pod) terminations(container string) []termination {
-	var out []termination
-	runStart := p.History.From
-	ends := p.History.Ends(p.name, container)
-	recordsOOM := p.History.NamesOOM(p.name, container) || slices.ContainsFunc(ends, prometheus.End.Killed)
-	for _, e := range ends {
-		end := termination{End: e, reported: e.Killed()}
-		end.limit, end.limitBytes, end.peak = p.limitReached(container, runStart, e.At)
-		end.anon, _ = p.History.Highest(prometheus.Anon, p.name, container, runStart, e.At)
-		end.startOOM = end.limit != noLimitReached && slices.Contains(startErrors, e.Reason)
-		end.oom = end.reported || end.startOOM || p.inferOOM(container, end, runStart, recordsOOM)
-		out = append(out, end)
-		runStart = e.At
+// terminations returns a container's terminations, with the OOM kills among them marked.
+func (p *Pod) terminations(container string) []prometheus.Termination {
+	var limits prometheus.SpecLimits
+	limits.Container, _ = p.specLimit(container, corev1.ResourceMemory)
+	if ofPod := p.Object.Spec.Resources; ofPod != nil {
+		limits.Pod = ofPod.Limits.Memory().AsApproximateFloat64()
 	}
-	return out
-}
-
-// inferOOM reports whether an exit at the memory limit was an OOM kill, although none was reported. recordsOOM is true if the history
-// normally records OOM kills, in which case stronger evidence is required.
-func (p *Pod) inferOOM(container string, end termination, runStart time.Time, recordsOOM bool) bool {
-	if end.limit == noLimitReached {
-		return false
-	}
-	anonAtLimit := end.anon.Value >= atLimitShare*end.limitBytes
-	switch {
-	case recordsOOM:
-		return end.ExitCode == exitSIGKILL && anonAtLimit
-	case end.ExitCode == exitSIGKILL:
-		return anonAtLimit || !p.filledByCache(container, end, runStart)
-	}
-	unknownExit := end.ExitCode == -1 && end.Reason == ""
-	return unknownExit && anonAtLimit
-}
-
-// filledByCache reports whether page cache, which causes no OOM kill, may have filled the limit. It returns true if the history has no page
-// cache metric.
-func (p *Pod) filledByCache(container string, end termination, runStart time.Time) bool {
-	cgroup := container
-	if end.limit == podLimit {
-		cgroup = ""
-	}
-	cache, ok := p.History.Highest(prometheus.Cache, p.name, cgroup, runStart, end.At)
-	if !ok {
-		cache, ok = p.History.Highest(prometheus.Cache, p.name, container, runStart, end.At)
-	}
-	return !ok || cache.Value+end.anon.Value >= atLimitShare*end.limitBytes
-}
-
-// limitReached returns which memory limit a container reached in a time range, that limit in bytes, and the peak usage. It checks the
-// container's own metrics first, because the peak of the pod's cgroup outlives its containers.
-func (p *Pod) limitReached(container string, from, until time.Time) (limitKind, float64, peakSample) {
-	var peak peakSample
-	containerLimit, hasLimit := p.History.Limit(string(corev1.ResourceMemory), p.name, container, until)
-	if !hasLimit {
-		containerLimit, hasLimit = p.specLimit(container, corev1.ResourceMemory)
-	}
-	for _, metric := range []string{prometheus.Peak, prometheus.WorkingSet, prometheus.Anon} {
-		point, ok := p.History.Highest(metric, p.name, container, from, until)
-		if ok && point.Value > peak.Value {
-			peak = peakSample{point, metric}
-		}
-		if ok && hasLimit && point.Value >= atLimitShare*containerLimit {
-			return ownLimit, containerLimit, peak
-		}
-	}
-	podPeak, ok := p.History.Highest(prometheus.Peak, p.name, "", from, until)
-	if !ok {
-		return noLimitReached, containerLimit, peak
-	}
-	if podResources := p.Object.Spec.Resources; podResources != nil && !podResources.Limits.Memory().IsZero() {
-		if size := podResources.Limits.Memory().AsApproximateFloat64(); podPeak.Value >= atLimitShare*size {
-			return podLimit, size, peakSample{podPeak, prometheus.Peak}
-		}
-	} else if hasLimit && podPeak.Value >= atLimitShare*containerLimit && p.ranAlone(container, from, until) {
-		return ownLimit, containerLimit, peakSample{podPeak, prometheus.Peak}
-	}
-	return noLimitReached, containerLimit, peak
-}
-
-// ranAlone reports whether no other container is known to have run in a time range, so that the pod's usage was this container's.
-func (p *Pod) ranAlone(container string, from, until time.Time) bool {
-	for _, other := range p.History.Containers(p.name) {
-		if _, ran := p.History.Highest(prometheus.WorkingSet, p.name, other, from, until); ran && other != container {
-			return false
-		}
-	}
-	return true
+	return p.History.Terminations(p.name, container, limits)
 }
 
 // specLimit returns the container's limit for resource r from the pod's current spec, and whether it has one.
@@ -163,10 +41,10 @@ func (p *Pod) specLimit(container string, r corev1.ResourceName) (float64, bool)
 func oomKills(pod *Pod) []check.Finding {
 	var out []check.Finding
 	for _, container := range pod.History.Containers(pod.name) {
-		kills := []termination(nil)
+		kills := []prometheus.Termination(nil)
 		count := 0
 		for _, t := range pod.terminations(container) {
-			if t.oom {
+			if t.IsOOMKill {
 				kills = append(kills, t)
 				count += t.Count
 			}
@@ -179,7 +57,7 @@ func oomKills(pod *Pod) []check.Finding {
 }
 
 // killFinding builds the finding for a container's OOM kills, with a timeline and a fix. count is the total number of kills.
-func (p *Pod) killFinding(container string, kills []termination, count int) check.Finding {
+func (p *Pod) killFinding(container string, kills []prometheus.Termination, count int) check.Finding {
 	last := lastKillWithLimit(kills)
 	occurrence := "killed " + p.terminationTimeText(last.End)
 	if count > 1 {
@@ -187,21 +65,21 @@ func (p *Pod) killFinding(container string, kills []termination, count int) chec
 	}
 	code := report.OOMCauseUnproven
 	where := " (which limit was hit is unknown)"
-	switch last.limit {
-	case ownLimit:
+	switch last.Reached {
+	case prometheus.OwnLimit:
 		code = report.ContainerMemoryLimitOOM
-		where = " at its memory limit of " + check.Bytes(uint64(last.limitBytes))
-	case podLimit:
+		where = " at its memory limit of " + check.Bytes(uint64(last.LimitBytes))
+	case prometheus.PodLimit:
 		code = report.PodMemoryLimitOOM
-		where = " at the pod's limit of " + check.Bytes(uint64(last.limitBytes))
+		where = " at the pod's limit of " + check.Bytes(uint64(last.LimitBytes))
 	}
-	if last.startOOM {
+	if last.IsStartOOM {
 		return p.startOOMFinding(container, last, count)
 	}
 	f := check.NewFinding(code, report.Likely, p.Subject(container), fmt.Sprintf("Container %s was OOM-killed %s %s%s, the last time %s.",
 		container, check.Times(uint64(count)), p.timeRangeText(), where, p.terminationTimeText(last.End)))
-	sigkilledAtLimit := last.anon.Value >= atLimitShare*last.limitBytes && last.ExitCode == exitSIGKILL
-	if !last.reported && !sigkilledAtLimit {
+	sigkilledAtLimit := last.AnonAtLimit() && last.ExitCode == prometheus.ExitSIGKILL
+	if !last.Killed() && !sigkilledAtLimit {
 		f.Cap(report.Possible) // the kill is only inferred, and from weak evidence
 	}
 	f.Headline = occurrence + where
@@ -219,9 +97,9 @@ func (p *Pod) killFinding(container string, kills []termination, count int) chec
 		}
 		return 0
 	})
-	if last.limitBytes > 0 && last.anon.Value > 0 && last.limit != noLimitReached {
-		share := min(last.anon.Value/last.limitBytes, 1)
-		f.Figures = append(f.Figures, report.Figure{Name: "memory", Label: screen.Memory, Share: &share, Text: check.Bytes(uint64(last.anon.Value)) + " before the kill (anonymous RSS)"})
+	if last.LimitBytes > 0 && last.Anon.Value > 0 && last.Reached != prometheus.NoLimitReached {
+		share := min(last.Anon.Value/last.LimitBytes, 1)
+		f.Figures = append(f.Figures, report.Figure{Name: "memory", Label: screen.Memory, Share: &share, Text: check.Bytes(uint64(last.Anon.Value)) + " before the kill (anonymous RSS)"})
 	}
 	f.Harm = float64(count)
 	p.addMemoryFix(&f, container, last, count)
@@ -230,16 +108,16 @@ func (p *Pod) killFinding(container string, kills []termination, count int) chec
 
 // lastKillWithLimit returns the last kill. If it is unknown which limit that kill reached, the limit and the peak are taken from the first
 // kill for which it is known.
-func lastKillWithLimit(kills []termination) termination {
+func lastKillWithLimit(kills []prometheus.Termination) prometheus.Termination {
 	last := kills[len(kills)-1]
-	if last.limit != noLimitReached {
+	if last.Reached != prometheus.NoLimitReached {
 		return last
 	}
 	for _, earlier := range kills {
-		if earlier.limit != noLimitReached {
-			last.limit = earlier.limit
-			last.limitBytes = earlier.limitBytes
-			last.peak = earlier.peak
+		if earlier.Reached != prometheus.NoLimitReached {
+			last.Reached = earlier.Reached
+			last.LimitBytes = earlier.LimitBytes
+			last.Peak = earlier.Peak
 			break
 		}
 	}
@@ -247,8 +125,8 @@ func lastKillWithLimit(kills []termination) termination {
 }
 
 // startOOMFinding reports a container that could not start, because memory-backed volumes keep their data when a container exits.
-func (p *Pod) startOOMFinding(container string, last termination, count int) check.Finding {
-	size := check.Bytes(uint64(last.limitBytes))
+func (p *Pod) startOOMFinding(container string, last prometheus.Termination, count int) check.Finding {
+	size := check.Bytes(uint64(last.LimitBytes))
 	f := check.NewFinding(report.ContainerStartOOM, report.Likely, p.Subject(container), fmt.Sprintf(
 		"Container %s could not be started %s %s: memory that outlives the pod's containers filled the limit of %s, the last time %s.", container, check.Times(uint64(count)), p.timeRangeText(), size, p.terminationTimeText(last.End)))
 	f.Headline = fmt.Sprintf("%s %s: the memory limit of %s was full", check.Plural(count, "failed start"), p.timeRangeText(), size)
@@ -270,7 +148,7 @@ func (p *Pod) terminationTimeText(e prometheus.End) string {
 }
 
 // killEvidence returns the metrics that document the last kill: restarts, reason, exit code, OOM events and peak memory.
-func (p *Pod) killEvidence(container string, last termination) []report.Evidence {
+func (p *Pod) killEvidence(container string, last prometheus.Termination) []report.Evidence {
 	at := metav1.NewTime(last.At)
 	var out []report.Evidence
 	add := func(metric, field, value, means string) {
@@ -288,12 +166,12 @@ func (p *Pod) killEvidence(container string, last termination) []report.Evidence
 	if last.OOM {
 		add(prometheus.OOMEvents, "OOM kills", "more", "the kernel logged a kill in it")
 	}
-	if last.peak.Value > 0 {
+	if last.Peak.Value > 0 {
 		means := "its highest recorded memory usage"
-		if last.limit != noLimitReached {
-			means = fmt.Sprintf("its memory was at the limit of %s", check.BytesWithExact(uint64(last.limitBytes)))
+		if last.Reached != prometheus.NoLimitReached {
+			means = fmt.Sprintf("its memory was at the limit of %s", check.BytesWithExact(uint64(last.LimitBytes)))
 		}
-		out = append(out, report.Evidence{Source: metricSource(last.peak.metric), Field: "memory", Value: check.BytesWithExact(uint64(last.peak.Value)), Means: means, At: metav1.NewTime(last.peak.At())})
+		out = append(out, report.Evidence{Source: metricSource(last.Peak.Metric), Field: "memory", Value: check.BytesWithExact(uint64(last.Peak.Value)), Means: means, At: metav1.NewTime(last.Peak.At())})
 	}
 	return out
 }

@@ -50,10 +50,10 @@ func (p *Pod) measureDemand(container string) memoryDemand {
 			demand.cache = max(demand.cache, cache.Value)
 		}
 		killed := false
-		for _, e := range p.History.Ends(pod, container) {
-			if e.Killed() {
+		for _, end := range p.History.Terminations(pod, container, prometheus.SpecLimits{}) {
+			if end.IsOOMKill {
 				killed = true
-				demand.kills += e.Count
+				demand.kills += end.Count
 			}
 		}
 		if pod != p.name && !killed {
@@ -62,8 +62,8 @@ func (p *Pod) measureDemand(container string) memoryDemand {
 		}
 	}
 	for _, life := range p.History.Lives(prometheus.Anon, p.name, container) {
-		if perHour, ok := life.Leak(); ok {
-			demand.leakPerHour = max(demand.leakPerHour, perHour)
+		if rise, ok := prometheus.RiseOf(life.Points); ok {
+			demand.leakPerHour = max(demand.leakPerHour, rise.PerHour)
 		}
 	}
 	return demand
@@ -76,15 +76,15 @@ func (p *Pod) isReplica(pod types.NamespacedName) bool {
 
 // addMemoryFix sets the fix of an OOM finding: raise the limit to what healthy replicas need, or else by the same step as for a current
 // kill. For a memory leak, it proposes no higher limit.
-func (p *Pod) addMemoryFix(f *check.Finding, container string, last termination, count int) {
-	if last.limit == noLimitReached || last.limitBytes <= 0 {
+func (p *Pod) addMemoryFix(f *check.Finding, container string, last prometheus.Termination, count int) {
+	if last.Reached == prometheus.NoLimitReached || last.LimitBytes <= 0 {
 		f.Remedies = []check.Remedy{{
 			Summary: "After the next kill, read the kernel log and the pod's cgroup, which show which limit was hit.",
 			Steps:   change.ExplainPod(p.Object.Namespace, p.Object.Name).Flags("--access=node"),
 		}}
 		return
 	}
-	if r, ok := p.noChangeIfSuccessorRaised(container, corev1.ResourceMemory, last.limitBytes); ok && last.limit == ownLimit {
+	if r, ok := p.noChangeIfSuccessorRaised(container, corev1.ResourceMemory, last.LimitBytes); ok && last.Reached == prometheus.OwnLimit {
 		f.Remedies = []check.Remedy{r}
 		return
 	}
@@ -99,7 +99,7 @@ func (p *Pod) addMemoryFix(f *check.Finding, container string, last termination,
 		return
 	}
 	replicas := memsize.Replicas{Count: demand.healthyReplicas, Peak: uint64(min(demand.healthyPeak, 1<<60))}
-	r, ok := p.raiseLimitFix(container, last.limit == podLimit, last.limitBytes, memsize.Need{Replicas: replicas})
+	r, ok := p.raiseLimitFix(container, last.Reached == prometheus.PodLimit, last.LimitBytes, memsize.Need{Replicas: replicas})
 	if !ok {
 		r = check.NoChange("No change is needed: the container no longer has a memory limit.")
 	}

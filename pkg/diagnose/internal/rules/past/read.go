@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -63,12 +64,46 @@ func DeletedPods(h *prometheus.History, existing []corev1.Pod) []corev1.Pod {
 			pod.GenerateName = existing[i].GenerateName
 			pod.Labels = existing[i].Labels
 			pod.Annotations = existing[i].Annotations
+			moveInitContainers(&pod.Spec, &existing[i].Spec)
+		} else {
+			setScheduledJob(&pod, h.Last(name))
 		}
 		pod.Spec.NodeName = h.Node(name)
 		pod.Status.Phase = corev1.PodFailed // so that rules expect no running container
 		out = append(out, pod)
 	}
 	return out
+}
+
+// moveInitContainers makes init containers of those that are so in a sibling pod. The history does not tell them apart.
+func moveInitContainers(spec, sibling *corev1.PodSpec) {
+	for _, init := range sibling.InitContainers {
+		if i := slices.IndexFunc(spec.Containers, func(c corev1.Container) bool { return c.Name == init.Name }); i >= 0 && len(spec.Containers) > 1 {
+			spec.Containers[i].RestartPolicy = init.RestartPolicy
+			spec.InitContainers = append(spec.InitContainers, spec.Containers[i])
+			spec.Containers = slices.Delete(spec.Containers, i, i+1)
+		}
+	}
+}
+
+// setScheduledJob gives a deleted run of a CronJob its Job and its creation time, which its name shows. A fix then goes to the CronJob.
+func setScheduledJob(pod *corev1.Pod, lastSeen time.Time) {
+	const longestRun = 60 * 24 * time.Hour // with the time for which an ended pod is kept
+	// The Job's name is followed by a random suffix, and in an Indexed Job by the index before that.
+	job := pod.Name
+	for range 2 {
+		job = job[:max(strings.LastIndexByte(job, '-'), 0)]
+		cronJob, isScheduled := workload.CronJobOf(job)
+		if !isScheduled {
+			continue
+		}
+		if minutes, err := strconv.ParseInt(job[len(cronJob)+1:], 10, 32); err == nil && lastSeen.Sub(time.Unix(60*minutes, 0)).Abs() < longestRun {
+			pod.CreationTimestamp = metav1.Unix(60*minutes, 0)
+			pod.GenerateName = job + "-"
+			pod.OwnerReferences = []metav1.OwnerReference{{APIVersion: workload.Job.APIVersion(), Kind: workload.Job.Kind, Name: job, Controller: new(true)}}
+		}
+		return
+	}
 }
 
 // containerFromHistory returns the spec of a deleted pod's container, with its last CPU and memory limits. Implausibly large limits are

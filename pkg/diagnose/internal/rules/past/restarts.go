@@ -18,10 +18,10 @@ func init() { podRule(nonOOMRestarts, report.ContainerRestarted) }
 func nonOOMRestarts(pod *Pod) []check.Finding {
 	var out []check.Finding
 	for _, container := range pod.History.Containers(pod.name) {
-		var exits []termination
+		var exits []prometheus.Termination
 		count := 0
 		for _, t := range pod.terminations(container) {
-			if !t.oom {
+			if !t.IsOOMKill {
 				exits = append(exits, t)
 				count += t.Count
 			}
@@ -55,9 +55,9 @@ func nonOOMRestarts(pod *Pod) []check.Finding {
 			}
 			return 0
 		})
-		anonFullOrUnknown := last.anon.Value == 0 || last.anon.Value >= atLimitShare*last.limitBytes
-		if last.limit != noLimitReached && last.ExitCode != 0 && anonFullOrUnknown {
-			f.Figures = append(f.Figures, report.Figure{Name: "memory", Label: screen.Memory, Text: fmt.Sprintf("was at the limit of %s, so it may have been OOM-killed", check.Bytes(uint64(last.limitBytes)))})
+		anonFullOrUnknown := last.Anon.Value == 0 || last.AnonAtLimit()
+		if last.Reached != prometheus.NoLimitReached && last.ExitCode != 0 && anonFullOrUnknown {
+			f.Figures = append(f.Figures, report.Figure{Name: "memory", Label: screen.Memory, Text: fmt.Sprintf("was at the limit of %s, so it may have been OOM-killed", check.Bytes(uint64(last.LimitBytes)))})
 		}
 		f.Remedies = []check.Remedy{fix.ShowLastLog(pod.Pod, container, "Read the log of the previous container.")}
 		out = append(out, f)

@@ -1,0 +1,126 @@
+package past
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
+	"github.com/noderes/kubectl-noderes/pkg/prometheus"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/report/screen"
+)
+
+func init() { podRule(growingMemory, report.MemoryGrows) }
+
+const (
+	// growthHorizon is how soon growth must reach the limit to be a warning.
+	growthHorizon = 7 * 24 * time.Hour
+	// mostOfADay is how long the load of a day can rise. A shorter rise counts only if it would reach the limit soon.
+	mostOfADay = 20 * time.Hour
+)
+
+// growth is the steady rise of a running container's memory.
+type growth struct {
+	prometheus.Rise
+	metric string
+	// isCache is set if the working set rises, and anonymous memory does not.
+	isCache bool
+	// limit is 0 if there is none.
+	limit float64
+}
+
+// reachesLimitWithin reports whether the growth would cause an OOM kill in that time.
+func (g growth) reachesLimitWithin(d time.Duration) bool {
+	return g.limit > 0 && !g.isCache && g.TimeTo(g.limit) <= d
+}
+
+// growingMemory reports containers whose memory still rises at the end of the history. The finding of an OOM kill names a leak itself.
+func growingMemory(pod *Pod) []check.Finding {
+	var out []check.Finding
+	for _, container := range pod.Containers() {
+		g, grows := pod.growthOf(container.Name)
+		length := g.Until.Sub(g.From)
+		mayBeDailyLoad := length < mostOfADay && !g.reachesLimitWithin(2*length)
+		if grows && !mayBeDailyLoad && !pod.wasKilledByLeak(container.Name) {
+			out = append(out, pod.growthFinding(container.Name, g))
+		}
+	}
+	return out
+}
+
+func (p *Pod) wasKilledByLeak(container string) bool {
+	isKill := func(t prometheus.Termination) bool { return t.IsOOMKill && t.Reached != prometheus.NoLimitReached }
+	return slices.ContainsFunc(p.terminations(container), isKill) && p.measureDemand(container).leakPerHour > 0
+}
+
+// growthOf returns the rise of anonymous memory in the run that lasts until the end of the history, or else that of its working set.
+func (p *Pod) growthOf(container string) (g growth, grows bool) {
+	for _, metric := range []string{prometheus.Anon, prometheus.WorkingSet} {
+		lives := p.History.Lives(metric, p.name, container)
+		if len(lives) == 0 {
+			continue
+		}
+		g.metric = metric
+		g.Rise, grows = prometheus.RiseOf(lives[len(lives)-1].Points)
+		if grows {
+			break
+		}
+		g.isCache = true
+	}
+	var hasLimit bool
+	g.limit, hasLimit = p.History.Limit(string(corev1.ResourceMemory), p.name, container, p.History.Until)
+	if !hasLimit {
+		g.limit, _ = p.specLimit(container, corev1.ResourceMemory)
+	}
+	hasEnded := p.History.Until.Sub(g.Until) > p.History.Silence() || (p.Ended() && !p.IsRangeOver())
+	return g, grows && !hasEnded
+}
+
+func (p *Pod) growthFinding(container string, g growth) check.Finding {
+	size := func(bytes float64) uint64 { return uint64(min(max(bytes, 0), 1<<60)) }
+	length := g.Until.Sub(g.From)
+	rate := memsize.FormatSize(size(24*g.PerHour)) + " a day"
+	if length < 24*time.Hour {
+		rate = memsize.FormatSize(size(g.PerHour)) + " an hour"
+	}
+	kind := "anonymous RSS"
+	cause := "A leak, or a cache without a bound"
+	confidence := report.Likely
+	if g.metric == prometheus.WorkingSet {
+		kind = "working set"
+		confidence = report.Possible
+	}
+	next := "Find what grows, with a heap profiler. A higher limit or a restart only delays an OOM kill."
+	outlook := "it has no memory limit"
+	switch {
+	case g.isCache:
+		cause = "Page cache or a tmpfs volume, because anonymous memory does not grow"
+		next = "Check whether files in a memory-backed volume grow. The kernel reclaims page cache, but not those."
+		outlook = "anonymous memory does not"
+	case g.limit > 0:
+		outlook = "at this rate, it reaches its limit in " + check.Duration(g.TimeTo(g.limit).Round(time.Minute))
+	}
+	f := check.NewFinding(report.MemoryGrows, confidence, p.Subject(container),
+		fmt.Sprintf("The memory of container %s has grown steadily by %s since %s or earlier; %s.", container, rate, p.formatTime(g.From), outlook),
+		report.Evidence{Source: metricSource(g.metric), Field: "memory", Value: check.BytesWithExact(size(g.Last)), Means: "its last usage", At: metav1.NewTime(g.Until)})
+	f.Headline = "memory grows by " + rate + "; " + outlook
+	usage := report.Figure{Name: "memory", Label: screen.Memory, Text: memsize.FormatSize(size(g.Last)) + " (" + kind + ")"}
+	if g.limit > 0 {
+		usage.Share = new(min(g.Last/g.limit, 1))
+		usage.Text = memsize.FormatPartOf(size(g.Last), size(g.limit)) + " (" + kind + ")"
+		f.Harm = *usage.Share
+	}
+	f.Figures = []report.Figure{usage, {Name: "cause", Kind: report.FigureCause, Label: screen.Cause, Text: cause + ": usage has risen for at least " + check.Duration(length.Truncate(time.Hour))}}
+	f.Remedies = []check.Remedy{{Action: report.ActionNext, Summary: next}}
+	if g.reachesLimitWithin(growthHorizon) {
+		f.Explains = []report.Code{report.MemoryNearLimit}
+	} else {
+		f.Severity = report.Info
+	}
+	return f
+}
