@@ -88,6 +88,9 @@ func (o *clusterOptions) read(ctx context.Context, want collect.Request) (*snaps
 	defer line.clear()
 	want.Progress, want.NodePods.Phase, want.NodePods.Making = line.nodes, line.phase, o.making(line, want.Census)
 	want.NodePods.Executing = o.executing(line)
+	if isPlainScan := want.Census != nil && want.Access == collect.AccessAPI && want.History == nil; !isPlainScan {
+		want.Forwarding = o.access.forwarding(line.above)
+	}
 	want.NodePods.ResetsTimer = o.resetsTimer(line)
 	want.NodePods.Warn = func(text string) { line.above("warning: " + render.Escape(text)) }
 	if want.History != nil && (line.isTerminal || !o.output.forPrograms()) {

@@ -74,7 +74,7 @@ func (o *TopPodsOptions) readHistoryTotals(ctx context.Context, onIncomplete fun
 		want.Used = func(server string) { line.above(render.Escape("Reading history from " + server + ".")) }
 	}
 	line.say("reading history")
-	totals, window, err := collect.HistoryTotals(ctx, client, *want, o.namespace, time.Now())
+	totals, window, err := collect.HistoryTotals(ctx, client, *want, o.namespace, time.Now(), o.cluster.access.forwarding(line.above))
 	if errors.Is(err, context.DeadlineExceeded) {
 		err = fmt.Errorf("reading history timed out after %s: use --timeout=5m, a shorter --since or a single namespace", o.cluster.timeout)
 	}

@@ -87,6 +87,7 @@ func (o *topOptions) live(ctx context.Context, q topQuery) error {
 	defer line.clear()
 	q.want.NodePods.Warn = func(text string) { line.above("warning: " + render.Escape(text)) }
 	q.want.NodePods.Executing = o.cluster.executing(line)
+	q.want.Forwarding = o.cluster.access.forwarding(line.above)
 	q.want.NodePods.Making, q.want.NodePods.Connection = o.cluster.making(line, nil), o.cluster.flagsToRepeat()
 	q.want.NodePods.ResetsTimer = o.cluster.resetsTimer(line)
 	q.want.MostNodes, q.want.Tool = o.watch.maxNodes, "kubectl-noderes "+versionInfo().Version

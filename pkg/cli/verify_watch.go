@@ -171,6 +171,7 @@ func (w *watcher) readObjects(ctx context.Context) (s *snapshot.Snapshot, err er
 	if want.History != nil {
 		want.History.Used = func(server string) { w.printStatus("Reading history from " + server + ".") }
 		want.History.Lost = w.warn
+		want.Forwarding = w.cluster.access.forwarding(w.printStatus)
 	}
 	s, _, err = collect.Collect(ctx, w.client, want)
 	return s, err

@@ -112,6 +112,8 @@ type Request struct {
 	Container string
 	// History asks for the past of the pods too; nil does not.
 	History *History
+	// Forwarding allows a port-forward to Prometheus or Karpenter where the API server's proxy fails.
+	Forwarding Forwarding
 	// Whole gives all subjects or an error, and reads no node once one is missing.
 	Whole bool
 	// Without is told of each node whose own files were wanted and could not be read,
@@ -145,6 +147,11 @@ type collector struct {
 	asked sync.Map
 	// removed is closed when what decides whether nodes go has been read.
 	removed chan struct{}
+
+	// lifetime ends with the collection, and closes its port-forwards.
+	lifetime   context.Context
+	forwarding Forwarding
+	history    historyLink
 
 	events   *eventLists
 	nodes    *nodeAccess
@@ -185,6 +192,7 @@ func newCollector(ctx context.Context, client *Client, want Request) *collector 
 	store := newObjectStore()
 	c := &collector{
 		client: client, builder: builder, store: store, failed: newSubjectErrors(), removed: make(chan struct{}),
+		lifetime: ctx, forwarding: want.Forwarding,
 
 		requests: failedRequests{all: map[failedRequest]bool{}},
 		events:   &eventLists{client: client, needs: newEventNeeds(want)},
@@ -208,6 +216,8 @@ func newCollector(ctx context.Context, client *Client, want Request) *collector 
 // "namespace/name" or "name"; everything else that is missing is a gap of the
 // snapshot. The error is about the run as a whole.
 func Collect(ctx context.Context, client *Client, want Request) (*snapshot.Snapshot, map[string]error, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	subjectRead := make(chan struct{})
 	markSubjectRead := sync.OnceFunc(func() { close(subjectRead) })
 	defer markSubjectRead()

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
@@ -94,8 +93,7 @@ func (c *collector) metrics(ctx context.Context, pods []corev1.Pod) error {
 	}
 	ctx, cancel := withKubeletTimeout(ctx)
 	defer cancel()
-	path := fmt.Sprintf("/api/v1/namespaces/%s/pods/%s:%d/proxy/metrics", url.PathEscape(leader.Namespace), url.PathEscape(leader.Name), portOf(leader))
-	data, err := c.client.api.Get(ctx, path, nil)
+	data, err := c.getFromPod(ctx, leader, int(portOf(leader)), "/metrics")
 	if err == nil {
 		err = c.builder.Add(karpenterMetrics, promtext.Keep(data, price.Series...))
 	}

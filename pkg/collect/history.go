@@ -4,11 +4,8 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
-	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -25,8 +22,6 @@ import (
 )
 
 const (
-	// maxServers bounds the discovered servers that are tried.
-	maxServers = 4
 	// historyShare is the fraction of the remaining time for history, so that a slow server cannot time out the report.
 	historyShare = 0.5
 	// implicitHistoryTimeout is the time limit for history without --since.
@@ -61,10 +56,8 @@ type History struct {
 // A failure is recorded in the snapshot instead of being returned.
 func (c *collector) collectHistory(ctx context.Context, want Request, chosen []selectedPod) {
 	h := want.History
-	until := h.Until
-	if until.IsZero() {
-		until = cmp.Or(c.client.api.ServerTime(), want.Now)
-	}
+	now := cmp.Or(c.client.api.ServerTime(), want.Now)
+	until := cmp.Or(h.Until, now)
 	since := h.Since
 	timeout := implicitHistoryTimeout
 	if since == 0 { // without --since, history is read only if a kill needs it
@@ -77,19 +70,27 @@ func (c *collector) collectHistory(ctx context.Context, want Request, chosen []s
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	query := history.Ask{Window: prometheus.NewWindow(until, since), Metrics: prometheus.Metrics(), UIDs: map[types.UID]bool{}, Unasked: h.Since == 0}
-	query.Subjects = historySubjects(c.store, want, chosen, query.UIDs)
+	query := history.Ask{Window: prometheus.NewWindow(until, since), Metrics: prometheus.Metrics(), Unasked: h.Since == 0}
+	query.Subjects = historySubjects(c.store, want, chosen)
 	query.Nodes = h.Since > 0 && want.Watched == nil
 	if len(query.Subjects) == 0 {
 		return
 	}
-	c.queryAndStoreHistory(ctx, h, query)
+	c.queryAndStoreHistory(ctx, h, query, now)
 }
 
 // queryAndStoreHistory runs a history query, stores its results in the snapshot, and calls the Used and Lost callbacks of h.
 // A failure is recorded, unless the user set neither --since nor a server.
-func (c *collector) queryAndStoreHistory(ctx context.Context, h *History, query history.Ask) {
-	answers, server, err := c.readHistory(ctx, h.Server, query)
+func (c *collector) queryAndStoreHistory(ctx context.Context, h *History, query history.Ask, now time.Time) {
+	question := historyQuestion{Window: query.Window, now: now, subjects: query.Subjects, namespace: query.Subjects[0].Namespace}
+	answers, server, err := readHistory(ctx, c, h, question, func(ctx context.Context, source confirmed) (history.Answers, error) {
+		query.Pods = source.pods
+		query.Subjects = slices.Clone(question.subjects)
+		for i := range query.Subjects {
+			query.Subjects[i].Match = source.match
+		}
+		return history.Read(ctx, source.Server, query)
+	})
 	if err != nil && h.Since == 0 && h.Server == nil {
 		return // the cluster may have no Prometheus, and the report lists what is missing
 	}
@@ -180,25 +181,21 @@ func wasKilled(end *corev1.ContainerStateTerminated) bool {
 	return end.Reason == "OOMKilled" || end.ExitCode == 137
 }
 
-// historySubjects returns the Prometheus selectors for the requested pods and for other pods of their workloads. It adds the UIDs of the
-// collected pods to uids.
-func historySubjects(store *objectStore, want Request, chosen []selectedPod, uids map[types.UID]bool) []prometheus.Subject {
+// historySubjects returns the Prometheus selectors for the requested pods and for other pods of their workloads.
+func historySubjects(store *objectStore, want Request, chosen []selectedPod) []prometheus.Subject {
 	names := requestedPodPatterns(want, chosen)
-	for _, pod := range chosen {
-		uids[pod.pod.UID] = true
-	}
-	peers := peerPodPatterns(store, want.Pods, uids)
+	peers := peerPodPatterns(store, want.Pods)
 	var out []prometheus.Subject
 	for namespace, pods := range names {
 		slices.Sort(pods)
-		out = append(out, prometheus.Subject{Namespace: namespace, Pods: strings.Join(slices.Compact(pods), "|"), Match: want.History.Match})
+		out = append(out, prometheus.Subject{Namespace: namespace, Pods: strings.Join(slices.Compact(pods), "|")})
 	}
 	slices.SortFunc(out, func(left, right prometheus.Subject) int { return strings.Compare(left.Namespace, right.Namespace) })
 	if want.History.Since == 0 { // without --since, the time limit is too short to query the peers
 		return out
 	}
 	for _, namespace := range slices.Sorted(maps.Keys(peers)) {
-		out = append(out, prometheus.Subject{Namespace: namespace, Pods: strings.Join(peers[namespace], "|"), Match: want.History.Match, Peers: true})
+		out = append(out, prometheus.Subject{Namespace: namespace, Pods: strings.Join(peers[namespace], "|"), Peers: true})
 	}
 	return out
 }
@@ -235,9 +232,8 @@ func requestedPodPatterns(want Request, chosen []selectedPod) map[string][]strin
 	return names
 }
 
-// peerPodPatterns returns regular expressions for the names of the other pods in the workloads of the given pods, by namespace. It adds
-// the UIDs of the given pods that still exist to uids.
-func peerPodPatterns(store *objectStore, pods []types.NamespacedName, uids map[types.UID]bool) map[string][]string {
+// peerPodPatterns returns regular expressions for the names of the other pods in the workloads of the given pods, by namespace.
+func peerPodPatterns(store *objectStore, pods []types.NamespacedName) map[string][]string {
 	peers := map[string][]string{}
 	addOnce := func(namespace, pattern string) {
 		if !slices.Contains(peers[namespace], pattern) {
@@ -247,7 +243,6 @@ func peerPodPatterns(store *objectStore, pods []types.NamespacedName, uids map[t
 	for _, name := range pods {
 		var pod metav1.PartialObjectMetadata
 		if json.Unmarshal(store.object("pods", name), &pod) == nil {
-			uids[pod.UID] = true
 			if pattern := workload.PeerNames(&pod.ObjectMeta); pattern != "" {
 				addOnce(name.Namespace, pattern)
 			}
@@ -261,131 +256,4 @@ func peerPodPatterns(store *objectStore, pods []types.NamespacedName, uids map[t
 		}
 	}
 	return peers
-}
-
-// readHistory queries the named Prometheus server or, if named is nil, the discovered servers until one has data for the pods.
-// It also returns the name of the server that answered.
-func (c *collector) readHistory(ctx context.Context, named *history.Server, ask history.Ask) (history.Answers, string, error) {
-	return queryServers(ctx, c.client, named, c.nodes.access != AccessAPI, func(server history.Server) (history.Answers, error) { return history.Read(ctx, server, ask) })
-}
-
-// queryServers calls read on the named server or, if named is nil, on each discovered server until one answers, and returns the result
-// and that server's name. With allowForward, a denied API server proxy request falls back to a port-forward, which sends no credentials.
-func queryServers[T any](ctx context.Context, client *Client, named *history.Server, allowForward bool, read func(history.Server) (T, error)) (T, string, error) {
-	ctx = apiclient.WithoutObserver(ctx) // the callers know whether the user asked for history
-	var none T
-	if named != nil {
-		answer, err := read(client.api.WithRetryPolicy(*named))
-		return answer, named.Name, withServerName(named.Name, err)
-	}
-	services, err := client.findPrometheusServices(ctx)
-	if err != nil {
-		return none, "", err
-	}
-	var first error
-	for _, service := range services[:min(len(services), maxServers)] {
-		server := client.serverViaProxy(service)
-		answer, err := read(server)
-		if allowForward && !service.TLS() && isProxyDenied(err) {
-			err = client.withPortForward(ctx, service, func(pod history.Server) error {
-				server = pod
-				answer, err = read(client.api.WithRetryPolicy(pod))
-				return err
-			})
-		}
-		if err == nil {
-			return answer, server.Name, nil
-		}
-		// A server that failed may have the data, so its error matters more than another's empty result.
-		err = withServerName(service.String(), err)
-		moreRelevant := errors.Is(first, history.ErrNothing) && !errors.Is(err, history.ErrNothing)
-		if first == nil || moreRelevant {
-			first = err
-		}
-	}
-	return none, "", explainNoServerAnswered(services, first)
-}
-
-// explainNoServerAnswered returns the error to report when none of the discovered Services answered. failure is the most relevant of
-// their errors, or nil if there were no Services.
-func explainNoServerAnswered(services []history.Service, failure error) error {
-	if slices.ContainsFunc(services, history.Service.OpenShift) {
-		// The user's token is not sent to a server that the user did not name.
-		return fmt.Errorf("OpenShift's monitoring requires a token: pass the host of route openshift-monitoring/thanos-querier as --prometheus https://HOST, "+
-			"and the output of oc whoami -t in --prometheus-token-file (%w)", failure)
-	}
-	if failure == nil {
-		return errors.New("no Prometheus Service was found in the cluster: set --prometheus URL")
-	}
-	return failure
-}
-
-// proxyDeniedError says that the user lacks the RBAC permission for services/proxy.
-type proxyDeniedError struct{ namespace string }
-
-func (e *proxyDeniedError) Error() string {
-	return "needs get services/proxy in namespace " + e.namespace
-}
-
-// isProxyDenied reports whether a request through the API server's proxy was denied, so that a port-forward may still work.
-func isProxyDenied(err error) bool {
-	if errors.As(err, new(*proxyDeniedError)) {
-		return true
-	}
-	var status *history.StatusError
-	return errors.As(err, &status) && (status.Code == http.StatusUnauthorized || status.Code == http.StatusForbidden)
-}
-
-// withServerName prefixes an error with the server's name. It returns nil if err is nil.
-func withServerName(server string, err error) error {
-	if err == nil {
-		return nil
-	}
-	return fmt.Errorf("%s: %w", server, err)
-}
-
-// findPrometheusServices lists the Services that look like a Prometheus-compatible server, in order of preference.
-func (c *Client) findPrometheusServices(ctx context.Context) ([]history.Service, error) {
-	var services []corev1.Service
-	for _, selector := range history.Selectors() {
-		err := c.api.Each(ctx, "/api/v1/services", url.Values{"labelSelector": {selector}}, apiclient.Protobuf, func(l apiclient.ListItem) error {
-			var service corev1.Service
-			if err := l.Decode(&service); err != nil {
-				return errors.New("a list item is not a service")
-			}
-			services = append(services, service)
-			return nil
-		})
-		if apiclient.HasStatus(err, http.StatusForbidden) {
-			return nil, errors.New("needs list services of all namespaces, to find a Prometheus")
-		}
-		if err != nil {
-			return nil, err
-		}
-	}
-	slices.SortFunc(services, func(left, right corev1.Service) int {
-		return strings.Compare(left.Namespace+"/"+left.Name, right.Namespace+"/"+right.Name)
-	})
-	services = slices.CompactFunc(services, func(left, right corev1.Service) bool {
-		return left.UID == right.UID && left.Name == right.Name && left.Namespace == right.Namespace
-	})
-	return history.Find(services), nil
-}
-
-// serverViaProxy returns a history server that queries a Service through the API server's proxy, with the kubeconfig's credentials.
-func (c *Client) serverViaProxy(service history.Service) history.Server {
-	return history.Server{
-		Name: service.String() + ", through the API server",
-		Get: func(ctx context.Context, path string, query url.Values) ([]byte, error) {
-			data, err := c.api.GetAs(apiclient.WithSlowQueryPolicy(ctx), service.Proxied()+path, query, "application/json", nil)
-			var status *apiclient.StatusError
-			switch {
-			case errors.As(err, &status) && status.Proxied:
-				return nil, &history.StatusError{Code: status.Code, Text: status.Message}
-			case apiclient.HasStatus(err, http.StatusForbidden):
-				return nil, &proxyDeniedError{service.Namespace}
-			}
-			return data, err
-		},
-	}
 }

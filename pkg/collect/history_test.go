@@ -43,7 +43,7 @@ func TestOpenShiftQuerier(t *testing.T) {
 
 func TestHistoryRoles(t *testing.T) {
 	s, _ := prometheusServer(t, "monitoring", http.StatusOK)
-	_, _, _ = HistoryTotals(t.Context(), s.client(t), History{Since: time.Hour}, "", noon)
+	_, _, _ = HistoryTotals(t.Context(), s.client(t), History{Since: time.Hour}, "", noon, nil)
 	data, err := os.ReadFile("../../docs/rbac/history.yaml")
 	if err != nil {
 		t.Fatal(err)
@@ -52,6 +52,8 @@ func TestHistoryRoles(t *testing.T) {
 	for role := range strings.SplitSeq(string(data), "\n---\n") {
 		maps.Copy(all, grantedBy(t, []byte(role)))
 	}
+	all["list pods"] = true // api-only.yaml grants these
+	all["list nodes"] = true
 	if !maps.Equal(all, s.used) {
 		t.Errorf("granted %v, used %v", all, s.used)
 	}

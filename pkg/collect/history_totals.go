@@ -16,7 +16,10 @@ import (
 )
 
 // HistoryTotals sums the history of all pods of a namespace. If namespace is "", it queries each namespace in turn.
-func HistoryTotals(ctx context.Context, client *Client, want History, namespace string, now time.Time) (prometheus.Totals, prometheus.Window, error) {
+func HistoryTotals(ctx context.Context, client *Client, want History, namespace string, now time.Time, forwarding Forwarding) (prometheus.Totals, prometheus.Window, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	c := newCollector(ctx, client, Request{Forwarding: forwarding})
 	var window prometheus.Window
 	namespaces := []string{namespace}
 	if namespace == "" {
@@ -26,19 +29,17 @@ func HistoryTotals(ctx context.Context, client *Client, want History, namespace 
 		}
 		namespaces = all
 	}
-	until := want.Until
-	if until.IsZero() {
-		until = cmp.Or(client.api.ServerTime(), now)
-	}
-	window = prometheus.NewWindow(until, want.Since)
+	now = cmp.Or(client.api.ServerTime(), now)
+	window = prometheus.NewWindow(cmp.Or(want.Until, now), want.Since)
+	question := historyQuestion{Window: window, now: now, isWide: true, namespace: namespace}
 	var partial *prometheus.PartialError
-	totals, server, err := queryServers(ctx, client, want.Server, false, func(server history.Server) (prometheus.Totals, error) {
+	totals, server, err := readHistory(ctx, c, &want, question, func(ctx context.Context, source confirmed) (prometheus.Totals, error) {
 		partial = nil
 		all := prometheus.Totals{}
 		hasData := false
 		for _, name := range namespaces {
-			ask := history.Ask{Window: window, Subjects: []prometheus.Subject{{Namespace: name, Pods: ".+", Match: want.Match}}}
-			err := history.Sum(ctx, server, ask, all)
+			ask := history.Ask{Window: window, Pods: source.pods, Subjects: []prometheus.Subject{{Namespace: name, Pods: ".+", Match: source.match}}}
+			err := history.Sum(ctx, source.Server, ask, all)
 			if errors.As(err, &partial) { // partial totals are still used, and the user is notified below
 				err = nil
 			}

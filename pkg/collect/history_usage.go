@@ -4,13 +4,12 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/history"
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
@@ -33,8 +32,13 @@ var sizedKinds = []workload.Kind{workload.Deployment, workload.StatefulSet, work
 // collectUsage stores the usage history of the stored workloads for which wanted is true, or of all if it is nil. A failure is recorded in
 // the snapshot, so that no answer suggests a review that would fail in the same way.
 func (c *collector) collectUsage(ctx context.Context, h *History, now time.Time, wanted func(workload.Subject) bool) (stored bool) {
-	ask := history.UsageAsk{Match: h.Match, Progress: h.Progress, Window: usage.NewWindow(cmp.Or(h.Until, c.client.api.ServerTime(), now), cmp.Or(h.Since, usagePeriod))}
-	ask.Targets, ask.UIDs = usageTargets(c.store, wanted)
+	now = cmp.Or(c.client.api.ServerTime(), now)
+	ask := history.UsageAsk{Progress: h.Progress, Window: usage.NewWindow(cmp.Or(h.Until, now), cmp.Or(h.Since, usagePeriod))}
+	comparedAt := now
+	if !h.Until.IsZero() {
+		comparedAt = time.Time{}
+	}
+	ask.Targets = usageTargets(c.store, wanted, comparedAt)
 	if len(ask.Targets) == 0 {
 		return false
 	}
@@ -48,8 +52,11 @@ func (c *collector) collectUsage(ctx context.Context, h *History, now time.Time,
 		defer cancel()
 	}
 	ctx = apiclient.WithSlowQueryPolicy(ctx)
-	record, server, err := queryServers(ctx, c.client, h.Server, c.nodes.access != AccessAPI, func(server history.Server) (*usage.History, error) {
-		return history.ReadUsage(ctx, server, ask)
+	question := historyQuestion{Window: ask.Window, now: now, subjects: usage.Probes(ask.Targets, nil), isWide: true, namespace: onlyNamespaceOf(ask.Targets)}
+	record, server, err := readHistory(ctx, c, h, question, func(ctx context.Context, source confirmed) (*usage.History, error) {
+		ask.Match = source.match
+		ask.Pods = source.pods
+		return history.ReadUsage(ctx, source.Server, ask)
 	})
 	if err == nil {
 		err = c.storeUsage(h, record)
@@ -61,13 +68,25 @@ func (c *collector) collectUsage(ctx context.Context, h *History, now time.Time,
 		return true
 	}
 	reason, detail := apiclient.ReasonOf(err, "")
-	if isAskedFor := h.Since > 0 || h.Server != nil; isAskedFor {
-		c.builder.FailedRead(snapshot.FailedRead{Path: usage.File, Reason: reason, Detail: detail, Request: h.requestName()})
-		h.notifyLost("History is unavailable: " + cmp.Or(detail, string(reason)))
-	} else if reason != snapshot.ReasonTimeout { // a cluster may have no Prometheus, so this is no failed read
-		c.builder.Gap(snapshot.Gap{Path: usage.File, Reason: snapshot.ReasonNotCollected, Detail: detail})
+	if mayHaveNone := errors.Is(err, errNoService) || errors.Is(err, errNoDiscovery); mayHaveNone && h.Since == 0 {
+		reason = snapshot.ReasonNotCollected
 	}
+	gap := snapshot.Gap{Path: usage.File, Reason: reason, Detail: detail}
+	if h.Since == 0 { // the answer is complete without sizes
+		c.builder.Gap(gap)
+		return false
+	}
+	c.builder.FailedRead(snapshot.FailedRead{Gap: gap, Request: h.requestName()})
+	h.notifyLost("History is unavailable: " + cmp.Or(detail, string(reason)))
 	return false
+}
+
+// onlyNamespaceOf returns the namespace of the sorted targets, or "" if they have several.
+func onlyNamespaceOf(targets []usage.Target) string {
+	if namespace := targets[0].Namespace; namespace == targets[len(targets)-1].Namespace {
+		return namespace
+	}
+	return ""
 }
 
 // storeUsage adds the record to the snapshot, with a failed read if the history of a workload is incomplete.
@@ -88,40 +107,41 @@ func (c *collector) storeUsage(h *History, record *usage.History) error {
 	return c.builder.Add(usage.File, append(data, '\n'))
 }
 
-// namedContainers decodes only the names of a pod spec's containers.
-type namedContainers struct {
-	InitContainers, Containers []struct{ Name string }
+// specOutline decodes only the node of a pod spec, and the names and limits of its containers.
+type specOutline struct {
+	NodeName                   string
+	InitContainers, Containers []struct {
+		Name      string
+		Resources struct{ Limits corev1.ResourceList }
+	}
 }
 
-func (n namedContainers) spec() *corev1.PodSpec {
-	spec := &corev1.PodSpec{}
-	for _, container := range slices.Concat(n.InitContainers, n.Containers) {
-		spec.Containers = append(spec.Containers, corev1.Container{Name: container.Name})
+func (s specOutline) spec() *corev1.PodSpec {
+	spec := &corev1.PodSpec{NodeName: s.NodeName}
+	for i, container := range slices.Concat(s.InitContainers, s.Containers) {
+		list := &spec.Containers
+		if i < len(s.InitContainers) {
+			list = &spec.InitContainers
+		}
+		*list = append(*list, corev1.Container{Name: container.Name, Resources: corev1.ResourceRequirements{Limits: container.Resources.Limits}})
 	}
 	return spec
 }
 
-// usageTargets returns the wanted workloads among the stored ones and the owners of the stored pods, and the UIDs of their pods.
-func usageTargets(store *objectStore, wanted func(workload.Subject) bool) ([]usage.Target, map[types.UID]bool) {
+// usageTargets returns the wanted workloads among the stored ones and the owners of the stored pods. Unless now is zero, their running
+// containers must have recent samples.
+func usageTargets(store *objectStore, wanted func(workload.Subject) bool, now time.Time) []usage.Target {
 	targets := usage.Targets{}
-	uids := map[types.UID]bool{}
-	for _, stored := range store.all("pods") {
-		var pod struct {
-			Metadata metav1.ObjectMeta
-			Spec     namedContainers
-		}
-		if json.Unmarshal(stored.object, &pod) != nil {
-			continue
-		}
-		if subject := usage.SubjectOf(&pod.Metadata); wanted == nil || wanted(subject) {
-			targets.Add(subject, pod.Spec.spec(), pod.Metadata.Name)
-			uids[pod.Metadata.UID] = true
+	for _, pod := range storedPodOutlines(store) {
+		if subject := usage.SubjectOf(&pod.ObjectMeta); wanted == nil || wanted(subject) {
+			targets.Add(subject, &pod.Spec, pod.Name)
+			targets.ExpectSamples(pod, now)
 		}
 	}
 	for _, kind := range sizedKinds {
 		for _, stored := range store.all(kind.Resource) {
 			type withTemplate struct {
-				Template struct{ Spec namedContainers }
+				Template struct{ Spec specOutline }
 			}
 			var object struct {
 				Metadata struct{ Namespace, Name string }
@@ -139,5 +159,5 @@ func usageTargets(store *objectStore, wanted func(workload.Subject) bool) ([]usa
 			}
 		}
 	}
-	return targets.Sorted(), uids
+	return targets.Sorted()
 }

@@ -157,14 +157,6 @@ func (c *collector) removal(ctx context.Context, want Request) {
 			c.readNodeClasses(ctx, want.NodeClasses)
 		})
 	}
-	if h := want.History; h != nil && h.Since > 0 && !want.Removals {
-		if served {
-			part.Go(func() { c.readControllerHistory(ctx, want, karpenterHistory, h.NodePools) })
-		}
-		if autoscaled {
-			part.Go(func() { c.readControllerHistory(ctx, want, autoscalerHistory, h.NodePools && !served) })
-		}
-	}
 	if served && len(want.Nodes) > 0 { // an earlier debug pod may have restarted consolidateAfter
 		part.Go(func() { c.readDebugPodEvents(ctx) })
 	}
@@ -177,7 +169,16 @@ func (c *collector) removal(ctx context.Context, want Request) {
 		part.Go(func() { c.readMatchingEvents(ctx, "", trace.IsFromKarpenter) })
 		part.Go(func() { c.controllers(ctx, true) })
 	}
-	if part.Wait(); autoscaled {
+	part.Wait()
+	if h := want.History; h != nil && h.Since > 0 && !want.Removals { // the pods show which server and series are ours
+		if served {
+			part.Go(func() { c.readControllerHistory(ctx, want, karpenterHistory, h.NodePools) })
+		}
+		if autoscaled {
+			part.Go(func() { c.readControllerHistory(ctx, want, autoscalerHistory, h.NodePools && !served) })
+		}
+	}
+	if autoscaled {
 		c.readClusterAutoscalerInputs(ctx)
 	}
 	if usageErr != nil {

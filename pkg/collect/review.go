@@ -12,6 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/noderes/kubectl-noderes/pkg/cgroup/kubeletstats"
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot/records/podscope"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -61,6 +62,7 @@ func (c *collector) readForReview(ctx context.Context, want Request) {
 		c.work.Go(func() { c.readRequestHistory(ctx, Request{History: h, Now: now}, scope.Namespace) })
 	}
 	c.readSourcesOfTemplates(ctx, scope, true)
+	defer c.readPresentUsage(ctx, scope.Namespace)
 	for _, list := range nodesAndPods {
 		if _, err := c.client.api.Get(ctx, list.path, url.Values{"limit": {"1"}}); apiclient.HasStatus(err, http.StatusForbidden) {
 			return // the review then has no forecast
@@ -72,6 +74,21 @@ func (c *collector) readForReview(ctx context.Context, want Request) {
 	want.History = nil // the autoscalers' history is not needed
 	c.removal(ctx, want)
 	part.Wait()
+}
+
+// readPresentUsage lists what the pods of a namespace, or of all, use now, unless that is known. It only checks their history, so a
+// failure is no gap.
+func (c *collector) readPresentUsage(ctx context.Context, namespace string) {
+	if c.store.isComplete(kubeletstats.PodMetrics) {
+		return
+	}
+	path := "/pods"
+	if namespace != "" {
+		path, _ = podMetricsRequest(namespace, nil)
+	}
+	ctx, cancel := withKubeletTimeout(apiclient.WithoutObserver(ctx))
+	defer cancel()
+	_ = c.list(ctx, kubeletstats.PodMetrics, metricsAPI+path, nil, own)
 }
 
 func (c *collector) listReviewedPods(ctx context.Context, namespace string) error {
@@ -119,11 +136,13 @@ func (c *collector) readAllReviewPolicies(ctx context.Context) {
 }
 
 // listAllVPAs lists the VerticalPodAutoscalers of all namespaces. Without VPA installed, RBAC denies most users that list, so a denial is
-// no gap. A pod's annotation also shows its VPA.
+// no failed read. A pod's annotation also shows its VPA.
 func (c *collector) listAllVPAs(ctx context.Context) {
 	err := c.list(ctx, vpas, "/apis/autoscaling.k8s.io/v1/"+vpas, nil, own)
-	if !apiclient.Refuses(err) && !apiclient.HasStatus(err, http.StatusNotFound) {
+	if !apiclient.Refuses(err) {
 		c.settle(vpas, err)
+	} else if !apiclient.HasStatus(err, http.StatusNotFound) && !c.isDeniedAndNotServed(ctx, "autoscaling.k8s.io", err) {
+		c.markUnread(vpas, err, "list "+vpas+".autoscaling.k8s.io of all namespaces")
 	}
 }
 

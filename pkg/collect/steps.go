@@ -154,6 +154,7 @@ func (c *collector) startHistoryReads(ctx context.Context, want Request, pods []
 			<-c.removed                                           // the cluster's workloads are the targets
 			if c.collectUsage(ctx, want.History, want.Now, nil) { // a size also depends on these
 				c.readSourcesOfTemplates(ctx, &Review{}, false)
+				c.work.Go(func() { c.readAllQuotas(ctx) })
 				c.listAllVPAs(ctx)
 			}
 		})

@@ -32,6 +32,8 @@ type TopRequest struct {
 	WithPools, WithPrices bool
 	// History adds what the pods of OfOwners requested in the past. It may be nil.
 	History *History
+	// Forwarding is that of [Request].
+	Forwarding Forwarding
 	// FoldReplicas saves time and memory with [snapshot.Snapshot.WithReplicas].
 	FoldReplicas bool
 	// OfCgroups asks for the cgroup tree of Node, or for that of the one pod in Names.
@@ -100,7 +102,9 @@ type TopReading struct {
 
 // Read reads once. The error is about the reading as a whole.
 func (t *Top) Read(ctx context.Context, now time.Time) (TopReading, error) {
-	c := newCollector(ctx, t.client, Request{})
+	lifetime, cancel := context.WithCancel(ctx)
+	defer cancel()
+	c := newCollector(lifetime, t.client, Request{Forwarding: t.want.Forwarding})
 	ctx = c.readingFor(ctx, unread.ForCause)
 	asked, left, err := t.chooseNodes(ctx, c)
 	if errors.Is(ctx.Err(), context.Canceled) {
@@ -113,7 +117,6 @@ func (t *Top) Read(ctx context.Context, now time.Time) (TopReading, error) {
 		return TopReading{}, err
 	}
 	if t.want.History != nil {
-		c.nodes.access = AccessAPI // the table only reads, so it opens no port-forward
 		c.readRequestHistory(ctx, Request{History: t.want.History, Now: now}, t.want.Namespace)
 	}
 	var names []string

@@ -252,7 +252,7 @@ func (c *collector) startDeletedNodeHistory(ctx context.Context, want Request, n
 		c.readControllerHistory(ctx, want, controllerMetrics{prometheus.NodesIndexFile, prometheus.NewWindow,
 			func(ctx context.Context, server history.Server, w prometheus.Window, match []string) (map[string][]byte, error) {
 				return history.ReadNodes(ctx, server, w, names, match)
-			}}, true)
+			}, ""}, true)
 	})
 }
 

@@ -61,21 +61,21 @@ type controllerMetrics struct {
 	indexFile string
 	window    func(time.Time, time.Duration) prometheus.Window
 	read      func(context.Context, history.Server, prometheus.Window, []string) (map[string][]byte, error)
+	// namespace is the only one that is asked about, or "".
+	namespace string
 }
 
 var (
-	karpenterHistory  = controllerMetrics{prometheus.KarpenterIndexFile, prometheus.NewWindow, history.ReadKarpenter}
-	autoscalerHistory = controllerMetrics{prometheus.AutoscalerIndexFile, prometheus.AutoscalerWindow, history.ReadAutoscaler}
+	karpenterHistory  = controllerMetrics{prometheus.KarpenterIndexFile, prometheus.NewWindow, history.ReadKarpenter, ""}
+	autoscalerHistory = controllerMetrics{prometheus.AutoscalerIndexFile, prometheus.AutoscalerWindow, history.ReadAutoscaler, ""}
 )
 
 // readRequestHistory stores what the pods of a namespace, or of all, requested in the period of --since.
 func (c *collector) readRequestHistory(ctx context.Context, want Request, namespace string) {
 	read := func(ctx context.Context, server history.Server, w prometheus.Window, match []string) (map[string][]byte, error) {
-		ask := history.UsageAsk{Window: w, Match: match}
-		ask.Targets, ask.UIDs = usageTargets(c.store, nil)
-		return history.ReadRequests(ctx, server, ask, namespace)
+		return history.ReadRequests(ctx, server, w, namespace, match)
 	}
-	c.readControllerHistory(ctx, want, controllerMetrics{prometheus.RequestsIndexFile, prometheus.RequestsWindow, read}, false)
+	c.readControllerHistory(ctx, want, controllerMetrics{prometheus.RequestsIndexFile, prometheus.RequestsWindow, read, namespace}, false)
 }
 
 // readControllerHistory queries Prometheus for the --since history of an autoscaler or of deleted nodes, and stores it in the snapshot.
@@ -87,9 +87,10 @@ func (c *collector) readControllerHistory(ctx context.Context, want Request, met
 		ctx, cancel = context.WithTimeout(ctx, time.Duration(float64(time.Until(end))*historyShare))
 		defer cancel()
 	}
-	window := metrics.window(cmp.Or(h.Until, c.client.api.ServerTime(), want.Now), h.Since)
-	files, server, err := queryServers(ctx, c.client, h.Server, c.nodes.access != AccessAPI, func(server history.Server) (map[string][]byte, error) {
-		return metrics.read(ctx, server, window, h.Match)
+	now := cmp.Or(c.client.api.ServerTime(), want.Now)
+	question := historyQuestion{Window: metrics.window(cmp.Or(h.Until, now), h.Since), now: now, isWide: true, namespace: metrics.namespace}
+	files, server, err := readHistory(ctx, c, h, question, func(ctx context.Context, source confirmed) (map[string][]byte, error) {
+		return metrics.read(ctx, source.Server, question.Window, source.match)
 	})
 	for name, data := range files {
 		err = errors.Join(err, c.builder.Add(name, data))

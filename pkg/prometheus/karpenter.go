@@ -151,28 +151,10 @@ func controllerSeries(file func(string) ([]byte, error), folder, controller stri
 		slices.SortStableFunc(s.Points, func(left, right Point) int { return cmp.Compare(left.Millis, right.Millis) })
 		labels = append(labels, s.Labels)
 	}
-	if label, clusters := severalClusters(labels); label != "" {
-		return nil, fmt.Errorf("the server has %s metrics of several clusters (%s): select one with --prometheus-match %s=NAME", controller, strings.Join(clusters, ", "), label)
+	if err := CheckOneCluster(labels); err != nil {
+		return nil, fmt.Errorf("the metrics of %s: %w", controller, err)
 	}
 	return all, nil
-}
-
-// severalClusters returns a cluster label that has more than one value among the series, and those values. label is "" if there is none.
-func severalClusters(series []map[string]string) (label string, clusters []string) {
-	values := map[string][]string{}
-	for _, s := range series {
-		for name, value := range s {
-			if value != "" && clusterLabel().MatchString(name) && !slices.Contains(values[name], value) {
-				values[name] = append(values[name], value)
-			}
-		}
-	}
-	for _, name := range slices.Sorted(maps.Keys(values)) {
-		if len(values[name]) > 1 {
-			return name, slices.Sorted(slices.Values(values[name]))
-		}
-	}
-	return "", nil
 }
 
 // scrapeLabels differ between copies of one counter, as those of two Prometheus replicas or two scrape jobs.

@@ -29,9 +29,6 @@ func uidOf(labels map[string]string) types.UID {
 	return types.UID(labels["uid"])
 }
 
-// ownLabels differ between the series of one cluster.
-var ownLabels = []string{"uid", "id", "name", "image", "node", "instance", "namespace", "pod", "container", "exported_namespace", "exported_pod", "exported_container"}
-
 // podInstance is one of the pods that had the same name, with the times of its first and last sample.
 type podInstance struct {
 	uid         types.UID
@@ -147,6 +144,6 @@ func podInstancesByName(all []podSeries) map[types.NamespacedName][]*podInstance
 // distinguishingLabels returns the labels in which two pods differ, except those that also differ within one cluster.
 func distinguishingLabels(left, right *podInstance) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(right.labels)), func(label string) bool {
-		return left.labels[label] == right.labels[label] || label == "__name__" || slices.Contains(ownLabels, label)
+		return left.labels[label] == right.labels[label] || slices.Contains(ownLabels, label)
 	})
 }

@@ -106,8 +106,12 @@ func (s Subject) Selector(l Labels) string {
 	if l == (Labels{}) { // the metric is not about pods
 		return "{" + strings.Join(s.Match, ",") + "}"
 	}
-	matchers := append([]string{l.Namespace + "=" + strconv.Quote(s.Namespace), l.Pod + "=~" + strconv.Quote(s.Pods)}, s.Match...)
-	return "{" + strings.Join(matchers, ",") + "}"
+	return "{" + strings.Join(s.Matchers(l), ",") + "}"
+}
+
+// Matchers returns the label matchers for the subject's pods, with the label names in l.
+func (s Subject) Matchers(l Labels) []string {
+	return append([]string{l.Namespace + "=" + strconv.Quote(s.Namespace), l.Pod + "=~" + strconv.Quote(s.Pods)}, s.Match...)
 }
 
 // Query is one request, as it was made.
@@ -162,14 +166,6 @@ func (m Metric) stepExpression(s Subject, l Labels, step time.Duration) string {
 		function = "max_over_time"
 	}
 	return fmt.Sprintf("%s(%s%s[%ds])", function, m.Name, s.Selector(l), step/time.Second)
-}
-
-// Probe returns a query for one value of each series of a metric in the window, which reveals their labels.
-func (m Metric) Probe(s Subject, l Labels, w Window) Query {
-	return Query{
-		Metric: m.Name, Labels: l, Window: Window{w.Until.Add(-time.Minute), w.Until, time.Minute}, StepSeconds: 60,
-		Query: fmt.Sprintf("last_over_time(%s%s[%ds])", m.Name, s.Selector(l), w.Until.Sub(w.From)/time.Second),
-	}
 }
 
 // Range returns the first and last evaluation time of the query. Each covers the step before it.

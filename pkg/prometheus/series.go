@@ -10,8 +10,6 @@ import (
 	"strconv"
 	"strings"
 
-	"k8s.io/apimachinery/pkg/types"
-
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
@@ -64,87 +62,24 @@ func ParseSeries(data []byte) ([]map[string]string, error) {
 	return answer.Data, nil
 }
 
-// clusterLabel matches the usual names of a label that tells clusters apart.
+// clusterLabel matches a label that says by its name that it tells clusters apart. It never selects a cluster.
 var clusterLabel = lazyregexp.New(`^(?:\w+_)?cluster(?:_?id|_?name)?$`)
 
-// OneCluster returns the label matchers that select the cluster of the pods with these UIDs, or nil if the series are all from one cluster.
-// If the cluster is ambiguous, the error lists the candidates.
-func OneCluster(series []map[string]string, uids map[types.UID]bool) ([]string, error) {
-	labels := map[string]bool{}
+// CheckOneCluster returns an error if the series say that they are of several clusters. It is the last resort where no present pod has
+// shown which is ours.
+func CheckOneCluster(series []map[string]string) error {
+	values := map[string][]string{}
 	for _, s := range series {
-		for label := range s {
-			labels[label] = true
+		for name, value := range s {
+			if value != "" && !slices.Contains(values[name], value) && clusterLabel().MatchString(name) {
+				values[name] = append(values[name], value)
+			}
 		}
 	}
-	for _, label := range slices.Sorted(maps.Keys(labels)) {
-		if !clusterLabel().MatchString(label) {
-			continue
-		}
-		clusters, candidates, unlabelled := clustersByLabel(series, label, uids)
-		switch {
-		case len(clusters) < 2:
-			continue
-		case len(candidates) != 1:
-			return nil, fmt.Errorf("the server has such pods in several clusters (%s): select one with --prometheus-match %s=NAME", strings.Join(slices.Sorted(maps.Keys(clusters)), ", "), label)
-		case unlabelled: // the empty alternative also matches the series without the label
-			return []string{label + "=~" + strconv.Quote(regexp.QuoteMeta(candidates[0])+"|")}, nil
-		default:
-			return []string{label + "=" + strconv.Quote(candidates[0])}, nil
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		if len(values[name]) > 1 {
+			return fmt.Errorf("the server has several clusters (%s): select one with --prometheus-match %s=NAME", strings.Join(slices.Sorted(slices.Values(values[name])), ", "), name)
 		}
 	}
-	return nil, nil
-}
-
-// OnlyCluster returns a matcher for each cluster label that has one value in the series. If they are a sample, other series may be of other
-// clusters.
-func OnlyCluster(series []map[string]string) (match []string) {
-	labels := map[string]bool{}
-	for _, s := range series {
-		for label := range s {
-			labels[label] = true
-		}
-	}
-	for _, label := range slices.Sorted(maps.Keys(labels)) {
-		if !clusterLabel().MatchString(label) {
-			continue
-		}
-		if clusters, _, _ := clustersByLabel(series, label, nil); len(clusters) == 1 { // some scrape jobs may lack the label
-			match = append(match, label+"=~"+strconv.Quote(Named(slices.Collect(maps.Keys(clusters))...)+"|"))
-		}
-	}
-	return match
-}
-
-// clustersByLabel returns all values of a cluster label, and as candidates those on the series of the pods with these UIDs. unlabelled
-// reports whether some series lacks the label.
-func clustersByLabel(series []map[string]string, label string, uids map[types.UID]bool) (clusters map[string]bool, candidates []string, unlabelled bool) {
-	clusters = map[string]bool{}
-	matching := map[string]bool{}
-	for _, s := range series {
-		value := s[label]
-		if value == "" { // only some scrape jobs may add the label
-			unlabelled = true
-			continue
-		}
-		clusters[value] = true
-		hasOwnUID := s["uid"] != "" && uids[types.UID(s["uid"])]
-		if hasOwnUID || pathHasPodUID(s["id"], uids) {
-			matching[value] = true
-		}
-	}
-	return clusters, slices.Collect(maps.Keys(matching)), unlabelled
-}
-
-// pathHasPodUID reports whether a cgroup path contains one of the UIDs.
-func pathHasPodUID(id string, uids map[types.UID]bool) bool {
-	if id == "" {
-		return false
-	}
-	id = strings.ReplaceAll(id, "_", "-")
-	for uid := range uids {
-		if strings.Contains(id, "pod"+string(uid)) {
-			return true
-		}
-	}
-	return false
+	return nil
 }

@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 )
@@ -19,8 +21,6 @@ type seriesInfo struct {
 	labels map[string]prometheus.Labels
 	// match selects the subject's cluster.
 	match []string
-	// only selects the one cluster that has series of the subject, if they are labelled with it.
-	only []string
 	// pods counts the pods that have series.
 	pods int
 	// warning is the server's warning of a partial response.
@@ -31,9 +31,12 @@ type seriesInfo struct {
 // cluster.
 func findSeries(ctx context.Context, server Server, ask Ask, subject prometheus.Subject) (seriesInfo, error) {
 	series, warning, err := listSeries(ctx, server, ask.Window, subject)
-	probed := isUnsupported(err) // such a server needs range queries instead
-	if probed {
-		series, warning, err = probeSeries(ctx, server, ask.Window, subject)
+	isProbed := isUnsupported(err) // such a server needs range queries instead
+	if isProbed {
+		var found probed
+		found, err = probeSeries(ctx, server, ask.Window, func(_ string, labels prometheus.Labels) []string { return subject.Matchers(labels) })
+		series = found.series
+		warning = found.warning
 	}
 	if err != nil {
 		return seriesInfo{}, err
@@ -53,13 +56,16 @@ func findSeries(ctx context.Context, server Server, ask Ask, subject prometheus.
 			}
 		}
 	}
-	if probed {
+	if isProbed {
 		copyProbedLabels(out.labels)
 	}
 	out.pods = len(pods)
-	out.only = prometheus.OnlyCluster(series)
-	out.match, err = prometheus.OneCluster(series, ask.UIDs)
-	return out, err
+	// A cluster that no longer runs has no recent series, so the connection has not seen it.
+	out.match = prometheus.Identify(series, ask.Pods, false).Match
+	if len(out.match) > 0 {
+		return out, nil
+	}
+	return out, prometheus.CheckOneCluster(series)
 }
 
 // copyProbedLabels gives all metrics of an exporter the label names that were found for its probed metric. Only a few metrics are probed,
@@ -67,7 +73,7 @@ func findSeries(ctx context.Context, server Server, ask Ask, subject prometheus.
 func copyProbedLabels(labelsByMetric map[string]prometheus.Labels) {
 	for _, m := range prometheus.Metrics() {
 		for _, probe := range probeMetrics {
-			if labels, ok := labelsByMetric[probe]; ok && exporterPrefix(probe) == exporterPrefix(m.Name) {
+			if labels, ok := labelsByMetric[probe]; ok && prometheus.Exporter(probe) == prometheus.Exporter(m.Name) {
 				labelsByMetric[m.Name] = labels
 			}
 		}
@@ -99,40 +105,43 @@ func isUnsupported(err error) bool {
 }
 
 // probeMetrics are the metrics that probeSeries queries. The labels found for one are assumed for all metrics of its exporter.
-var probeMetrics = []string{prometheus.Restarts, prometheus.PodInfo, prometheus.CPUSeconds, prometheus.WorkingSet}
+var probeMetrics = []string{prometheus.PodInfo, prometheus.Restarts, prometheus.WorkingSet, prometheus.CPUSeconds}
 
-// exporterPrefix returns the first word of a metric's name: "kube" for kube-state-metrics and "container" for the kubelet.
-func exporterPrefix(metric string) string {
-	prefix, _, _ := strings.Cut(metric, "_")
-	return prefix
+// probed is the result of probeSeries.
+type probed struct {
+	series  []map[string]string
+	warning string
+	// metric is the last one that had series, and labels are its label names.
+	metric string
+	labels prometheus.Labels
 }
 
-// probeSeries is the fallback for listSeries. It uses range queries for exact metric names, which every server supports, until one
-// metric of each exporter has data.
-func probeSeries(ctx context.Context, server Server, w prometheus.Window, subject prometheus.Subject) (series []map[string]string, warning string, err error) {
+// probeSeries is like listSeries, but uses range queries for exact metric names, which every server supports, until one metric of each
+// exporter has data. matchers returns those for a metric with the given label names.
+func probeSeries(ctx context.Context, server Server, w prometheus.Window, matchers func(string, prometheus.Labels) []string) (probed, error) {
+	var out probed
 	exporterHasData := map[string]bool{}
 	for _, name := range probeMetrics {
 		for _, labels := range prometheus.KnownLabels() {
-			if exporterHasData[exporterPrefix(name)] {
+			if exporterHasData[prometheus.Exporter(name)] {
 				break
 			}
-			data, err := queryRange(ctx, server, prometheus.Metric{Name: name}.Probe(subject, labels, w))
+			expression := fmt.Sprintf("last_over_time(%s{%s}[%ds])", name, strings.Join(matchers(name, labels), ","), w.Until.Sub(w.From)/time.Second)
+			all, warning, err := querySeries(ctx, server, atMoment(expression, w.Until))
 			if err != nil {
-				return nil, "", err
+				return probed{}, err
 			}
-			all, err := prometheus.ParseAnswer(data)
-			if err != nil {
-				return nil, "", err
-			}
-			warning = cmp.Or(warning, prometheus.Warning(data))
+			out.warning = cmp.Or(out.warning, warning)
 			for _, s := range all {
 				if s.Labels != nil {
 					s.Labels["__name__"] = name
-					series = append(series, s.Labels)
-					exporterHasData[exporterPrefix(name)] = true
+					out.series = append(out.series, s.Labels)
+					out.metric = name
+					out.labels = labels
+					exporterHasData[prometheus.Exporter(name)] = true
 				}
 			}
 		}
 	}
-	return series, warning, nil
+	return out, nil
 }

@@ -18,8 +18,6 @@ import (
 	"sync"
 	"time"
 
-	"k8s.io/apimachinery/pkg/types"
-
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 )
 
@@ -30,6 +28,8 @@ const (
 	maxSeries = 200_000
 	// maxPeers is the largest number of peer pods that are read for comparison. With more, peers are skipped.
 	maxPeers = 100
+
+	queryRangePath = "/api/v1/query_range"
 )
 
 // Server is a Prometheus-compatible server.
@@ -60,8 +60,8 @@ func (e *StatusError) Error() string {
 type Ask struct {
 	prometheus.Window
 	Subjects []prometheus.Subject
-	// UIDs identify the current pods, to distinguish them from pods of the same name in other clusters.
-	UIDs map[types.UID]bool
+	// Pods are present ones, which tell this cluster's series from those of others.
+	Pods []prometheus.PresentPod
 	// Metrics are the metrics to query.
 	Metrics []prometheus.Metric
 	// Unasked is true if the user did not set --since, and the history is read only to explain a kill.
@@ -180,7 +180,7 @@ var successPrefix = []byte(`{"status":"success","data":{"resultType":"matrix",`)
 // queryRange runs one range query and returns the body of its successful response.
 func queryRange(ctx context.Context, server Server, q prometheus.Query) ([]byte, error) {
 	start, end := q.Range()
-	data, err := server.Get(ctx, "/api/v1/query_range", url.Values{
+	data, err := server.Get(ctx, queryRangePath, url.Values{
 		"query": {q.Query}, "start": {formatUnixSeconds(start)}, "end": {formatUnixSeconds(end)}, "step": {strconv.Itoa(q.StepSeconds)},
 	})
 	if err != nil {

@@ -9,13 +9,9 @@ import (
 
 // ReadRequests queries a server for what the pods of a namespace, or of all, requested. It returns the responses by bundle path, or an
 // error if any query fails.
-func ReadRequests(ctx context.Context, server Server, ask UsageAsk, namespace string) (files map[string][]byte, err error) {
-	source, err := findSource(ctx, server, ask) // only to select our cluster
-	if err != nil {
-		return nil, err
-	}
+func ReadRequests(ctx context.Context, server Server, w prometheus.Window, namespace string, match []string) (files map[string][]byte, err error) {
 	for _, labels := range []prometheus.Labels{prometheus.ExportedLabels, prometheus.UsualLabels} {
-		files, err = readQuerySet(ctx, server, prometheus.RequestsIndexFile, ask.Window, prometheus.RequestsQueries(ask.Window, labels, namespace, source.Match), prometheus.ReadRequests)
+		files, err = readQuerySet(ctx, server, prometheus.RequestsIndexFile, w, prometheus.RequestsQueries(w, labels, namespace, match), prometheus.ReadRequests)
 		if !errors.Is(err, prometheus.ErrNoRequests) {
 			break
 		}

@@ -125,6 +125,15 @@ func Through(client *http.Client, name, root string, prepare func(*http.Request)
 	}}
 }
 
+// Fetch returns the body of the response to a GET request.
+func Fetch(ctx context.Context, client *http.Client, address string) ([]byte, error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
+	if err != nil {
+		return nil, err
+	}
+	return doRequest(client, req)
+}
+
 // readCredentialFile returns the single line of a token or password file.
 func readCredentialFile(file string) (string, error) {
 	data, err := os.ReadFile(file)

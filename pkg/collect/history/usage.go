@@ -9,8 +9,6 @@ import (
 	"strings"
 	"sync"
 
-	"k8s.io/apimachinery/pkg/types"
-
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus/usage"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -20,9 +18,9 @@ import (
 type UsageAsk struct {
 	prometheus.Window
 	Targets []usage.Target
-	// Match are extra label matchers, and UIDs identify the current pods among those of several clusters.
+	// Match selects this cluster, and Pods are those of [Ask].
 	Match []string
-	UIDs  map[types.UID]bool
+	Pods  []prometheus.PresentPod
 	// Progress is called with the number of finished queries, one call at a time. It may be nil.
 	Progress func(done, of int)
 }
@@ -37,6 +35,8 @@ func ReadUsage(ctx context.Context, server Server, ask UsageAsk) (*usage.History
 	r := &usageReader{server: server, source: source, progress: ask.Progress, slots: make(chan struct{}, maxConcurrentQueries),
 		builder: usage.NewBuilder(server.Name, ask.Window, ask.Targets)}
 	r.start(ctx, usage.Queries(ask.Targets, ask.Window))
+	r.running.Wait()
+	r.start(ctx, r.builder.FollowUps())
 	r.running.Wait()
 	h := r.builder.History()
 	switch {
@@ -53,7 +53,7 @@ func ReadUsage(ctx context.Context, server Server, ask UsageAsk) (*usage.History
 func findSource(ctx context.Context, server Server, ask UsageAsk) (usage.Source, error) {
 	source := usage.Source{Kubelet: prometheus.UsualLabels, State: prometheus.UsualLabels, Match: ask.Match}
 	for _, probe := range usage.Probes(ask.Targets, ask.Match) {
-		series, err := findSeries(ctx, server, Ask{Window: ask.Window, UIDs: ask.UIDs}, probe)
+		series, err := findSeries(ctx, server, Ask{Window: ask.Window, Pods: ask.Pods}, probe)
 		if err != nil {
 			return source, err
 		}
@@ -63,7 +63,7 @@ func findSource(ctx context.Context, server Server, ask UsageAsk) (usage.Source,
 		}
 		source.Kubelet = labels
 		source.State = cmp.Or(series.labels[prometheus.LastReason], series.labels[prometheus.Restarts], source.State)
-		source.Match = slices.Concat(ask.Match, series.match, series.only)
+		source.Match = slices.Concat(ask.Match, series.match)
 		counts, _, err := querySeries(ctx, server, source.DensityQuery(probe, ask.Window))
 		for _, s := range counts {
 			for _, point := range s.Points {

@@ -20,7 +20,6 @@ import (
 	rbacv1 "k8s.io/api/rbac/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/tools/clientcmd"
 
@@ -33,7 +32,7 @@ import (
 
 func week() history.Ask {
 	return history.Ask{
-		Metrics: prometheus.Metrics(), Window: prometheus.NewWindow(live.now, 7*24*time.Hour), UIDs: map[types.UID]bool{uid: true},
+		Metrics: prometheus.Metrics(), Window: prometheus.NewWindow(live.now, 7*24*time.Hour), Pods: []prometheus.PresentPod{{Namespace: "shop", Name: "web-0", UID: uid}},
 		Subjects: []prometheus.Subject{{Namespace: "shop", Pods: "web-0"}},
 	}
 }

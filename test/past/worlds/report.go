@@ -33,7 +33,8 @@ func Explain(ctx context.Context, world past.World, since time.Duration, until, 
 // Snapshot has the stored past of the pods whose names match, in the namespace of the last one, and the objects of those that are not gone.
 func Snapshot(ctx context.Context, world past.World, names string, since time.Duration, until, now time.Time) (*snapshot.Snapshot, error) {
 	last := world.Pods[len(world.Pods)-1]
-	ask := history.Ask{Metrics: prometheus.Metrics(), Window: prometheus.NewWindow(until, since), UIDs: map[types.UID]bool{types.UID(last.UID): true}}
+	ask := history.Ask{Metrics: prometheus.Metrics(), Window: prometheus.NewWindow(until, since)}
+	ask.Pods = []prometheus.PresentPod{{Namespace: last.Namespace, Name: last.Name, UID: types.UID(last.UID)}}
 	ask.Subjects = []prometheus.Subject{{Namespace: last.Namespace, Pods: names}}
 	list := corev1.PodList{APIVersion: "v1", Kind: "PodList"}
 	for _, pod := range world.Pods {

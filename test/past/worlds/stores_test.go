@@ -104,9 +104,9 @@ func TestKillsWithoutCreationTime(t *testing.T) {
 }
 
 func ask(since time.Duration, uids ...types.UID) history.Ask {
-	a := history.Ask{Window: prometheus.NewWindow(morning, since), Metrics: prometheus.Metrics(), Subjects: []prometheus.Subject{{Namespace: "kills", Pods: ".+"}}, UIDs: map[types.UID]bool{}}
+	a := history.Ask{Window: prometheus.NewWindow(morning, since), Metrics: prometheus.Metrics(), Subjects: []prometheus.Subject{{Namespace: "kills", Pods: ".+"}}}
 	for _, uid := range uids {
-		a.UIDs[uid] = true
+		a.Pods = append(a.Pods, prometheus.PresentPod{Namespace: "kills", Name: strings.TrimPrefix(string(uid), "uid-"), UID: uid})
 	}
 	return a
 }
@@ -117,7 +117,11 @@ func read(t *testing.T, server history.Server, a history.Ask) (*prometheus.Histo
 	if err != nil {
 		return nil, err
 	}
-	return prometheus.ReadOf(func(file string) ([]byte, error) { return answers.Files[path.Base(file)], nil }, 0, time.Time{}, a.UIDs)
+	live := map[types.UID]bool{}
+	for _, pod := range a.Pods {
+		live[pod.UID] = true
+	}
+	return prometheus.ReadOf(func(file string) ([]byte, error) { return answers.Files[path.Base(file)], nil }, 0, time.Time{}, live)
 }
 
 func restarts(h *prometheus.History, pod string) (n int) {

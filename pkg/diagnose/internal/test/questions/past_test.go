@@ -206,7 +206,7 @@ func TestPastOfSeveralClusters(t *testing.T) {
 	server := truth.Server(append(here.Scrape(ago(13), morning), there.Scrape(ago(13), morning)...))
 	read := func(uid string) (*prometheus.History, error) {
 		ask := history.Ask{
-			Metrics: prometheus.Metrics(), Window: prometheus.NewWindow(morning, 12*time.Hour), UIDs: map[types.UID]bool{types.UID(uid): true},
+			Metrics: prometheus.Metrics(), Window: prometheus.NewWindow(morning, 12*time.Hour), Pods: []prometheus.PresentPod{{Namespace: "shop", Name: "web-0", UID: types.UID(uid)}},
 			Subjects: []prometheus.Subject{{Namespace: "shop", Pods: "web-0"}},
 		}
 		answers, err := history.Read(context.Background(), history.Server{Name: "a test", Get: server.Get}, ask)
