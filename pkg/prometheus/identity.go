@@ -84,7 +84,8 @@ func Identify(series []map[string]string, pods []PresentPod, areConcurrent bool)
 		labels := home.differences(s)
 		isNamesake := s.kinship != unrelated || (hasWorkloadIn(s.pod, workloads) && !wasOurs[s.pod])
 		if !areConcurrent || !isNamesake {
-			labels = slices.DeleteFunc(labels, func(label string) bool { return !home.isShared(label) })
+			// Our own series lack a label from before it was added.
+			labels = slices.DeleteFunc(labels, func(label string) bool { return !home.isShared(label) || s.labels[label] == "" })
 		}
 		if len(labels) > 0 {
 			foreign = append(foreign, stranger{s.labels, labels})
@@ -222,10 +223,7 @@ func (home commonLabels) differences(s sighting) (labels []string) {
 	all := slices.AppendSeq(slices.Collect(maps.Keys(s.labels)), maps.Keys(home[s.exporter]))
 	for _, label := range slices.Compact(slices.Sorted(slices.Values(all))) {
 		if value, isCommon := home.valueOf(s.exporter, label); isCommon && value != s.labels[label] && !variesInCluster(label) {
-			// Series from before a label was added lack it.
-			if s.labels[label] != "" || s.kinship == refuted || !home.isShared(label) {
-				labels = append(labels, label)
-			}
+			labels = append(labels, label)
 		}
 	}
 	return labels

@@ -78,11 +78,14 @@ func steadyRise(points []Point) (rise Rise, lastLow float64, isSteady bool) {
 			return Rise{}, 0, false
 		}
 	}
-	levelsOff := lows[last]-lows[last-2] < minLateShare*(lows[2]-lows[0])
+	highest := slices.MaxFunc(part, byValue).Value
+	// The low of the last part does not show a plateau within it.
+	endsFlat := len(part) > 1 && highest-lows[last] < minEvenness*grown/last
+	levelsOff := endsFlat || lows[last]-lows[last-2] < minLateShare*(lows[2]-lows[0])
 	// The rise can begin within the first part, which would flatten the slope.
 	perHour := (lows[last] - lows[1]) / starts[last].Sub(starts[1]).Hours()
 	isSteady = grown >= max(minRiseShare*lows[0], minRiseBytes) && !levelsOff && !math.IsInf(perHour, 0)
-	return Rise{From: starts[0], Until: points[len(points)-1].At(), PerHour: perHour, Last: slices.MaxFunc(part, byValue).Value}, lows[last], isSteady
+	return Rise{From: starts[0], Until: points[len(points)-1].At(), PerHour: perHour, Last: highest}, lows[last], isSteady
 }
 
 func byValue(left, right Point) int { return cmp.Compare(left.Value, right.Value) }

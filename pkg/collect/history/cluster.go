@@ -10,7 +10,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -50,7 +49,7 @@ func PresentPods(pods []*corev1.Pod) []prometheus.PresentPod {
 			name = owner.Name
 		}
 		out[i] = prometheus.PresentPod{
-			NamespacedName: types.NamespacedName{Namespace: pod.Namespace, Name: pod.Name}, UID: pod.UID, Node: pod.Spec.NodeName, Workload: name,
+			Namespace: pod.Namespace, Name: pod.Name, UID: pod.UID, Node: pod.Spec.NodeName, Workload: name,
 			HasUniqueName: owner.Name != pod.Name && owner.Kind != workload.StatefulSet.Kind,
 		}
 	}
@@ -218,5 +217,5 @@ func Ping(ctx context.Context, server Server, now time.Time) error {
 
 // atMoment returns a range query with one step.
 func atMoment(expression string, at time.Time) prometheus.Query {
-	return prometheus.Query{Query: expression, Window: prometheus.Window{From: at.Add(-time.Minute), Until: at, Step: time.Minute}, StepSeconds: 60}
+	return prometheus.Query{Query: expression, From: at.Add(-time.Minute), Until: at, Step: time.Minute, StepSeconds: 60}
 }
