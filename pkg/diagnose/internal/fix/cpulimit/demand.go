@@ -183,6 +183,9 @@ func (d demand) classifyCause() cause {
 	switch {
 	case n == 0 && d.Steady():
 		return cause{steadyDemand, "Demand is above the limit; by how much was not measured.", confidence}
+	case !d.Steady() && !countExplainsBursts && confidence == report.Possible:
+		return cause{bursts, check.Undetermined(check.OpenCause{Name: "bursts", Fact: "not every period is throttled"},
+			check.OpenCause{Name: "steady demand between idle phases"}, "A sample under load tells them apart."), confidence}
 	case !d.Steady() && !countExplainsBursts:
 		return cause{bursts, "Bursts spend the quota before the period ends.", confidence}
 	case tooMany:

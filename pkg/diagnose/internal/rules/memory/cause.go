@@ -61,6 +61,8 @@ type cause struct {
 	assumesFlagUnset bool
 	// namesPrograms is set if the cause is that several programs share the limit.
 	namesPrograms bool
+	// undetermined is set if text only lists the causes that are not excluded.
+	undetermined bool
 }
 
 // provenIf returns Proven if the evidence excludes every other cause, and otherwise Likely.
@@ -256,82 +258,9 @@ func (e exhaustedLimit) trialRaiseFixes(ifBounded, ifLeak string) []check.Remedy
 	return []check.Remedy{r}
 }
 
-// unknownDemandCause is the cause if no other applies: the program needs more than the limit, and nothing shows how much.
-func unknownDemandCause(exhausted exhaustedLimit) cause {
-	why := cause{fixes: exhausted.raiseLimitFixes(exhausted.estimatedNeed(), exhausted.settingAlternatives()...)}
-	if !exhausted.killed {
-		return why
-	}
-	subject := exhausted.programName()
-	_, hasDominantProgram := exhausted.dominantGroup()
-	if hasDominantProgram {
-		subject = "The " + subject + " process" // a bare name, such as node, can be misread
-	}
-	needsMore := fmt.Sprintf("%s most likely needs more than %s", subject, memsize.FormatSize(exhausted.limit))
-	flat := exhausted.sampled && !exhausted.trend.Growing() && exhausted.trend.Now < exhausted.limit/4*3
-	if exhausted.podLevel {
-		return why
-	}
-	why.guessDemand(exhausted, needsMore, hasDominantProgram, flat)
-	if others, ok := exhausted.describeLargestPrograms(); ok {
-		why.text = others
-		why.namesPrograms = true
-		why.confidence = report.Likely
-	}
-	if hint, ok := exhausted.largeAddressSpaceHint(); ok && why.text != "" {
-		why.text += ". " + hint
-	}
-	servedBeforeKill := exhausted.runDuration > 0 && !exhausted.runsToCompletion() && !exhausted.killedBeforeReady()
-	noLeak := flat || exhausted.usageShape.Kind == report.ShapeSpike || exhausted.usageShape.Kind == report.ShapeLevel
-	if servedBeforeKill && !noLeak {
-		why.fixes[0].Warn(report.CautionNote, "If usage keeps growing afterwards, it is a leak, which no limit fixes.")
-	}
-	if goLimit, ok := exhausted.suggestedGoMemLimit(); ok {
-		why.fixes = append(why.fixes, check.Instead(fmt.Sprintf("If the live heap is smaller than the limit, %s alone is enough.", goLimit)))
-	}
-	return why
-}
-
-// guessDemand sets the text and confidence of the cause from how the killed run behaved, with the strongest evidence first. needsMore is
-// the sentence that the program needs more than the limit. flat is set if the current run stays well below the limit.
-func (why *cause) guessDemand(exhausted exhaustedLimit, needsMore string, hasDominantProgram, flat bool) {
-	switch {
-	case hasDominantProgram && exhausted.Pod.VirtualMachine() != "" && strings.HasPrefix(exhausted.programName(), "qemu"):
-		why.text = "The limit is the guest's memory plus a fixed overhead, and QEMU most likely needs more overhead"
-		why.confidence = report.Likely
-	case exhausted.describeUsageShape(needsMore) != "":
-		why.text = exhausted.describeUsageShape(needsMore)
-		why.because = exhausted.usageShape.Because
-		why.confidence = report.Likely
-	case exhausted.killedBeforeReady():
-		// A pod that was never ready also fits a leak, or load that arrives at once.
-		why.text = needsMore + " at startup: it never became ready"
-		why.confidence = report.Likely
-	case flat && exhausted.mayBeSpike():
-		why.text = fmt.Sprintf("Most likely a spike: between kills, usage is flat at %s", memsize.FormatSize(exhausted.trend.Now))
-		why.because = exhausted.trend.Because
-		why.confidence = report.Likely
-	case exhausted.runDuration >= 24*time.Hour && !exhausted.runsToCompletion():
-		why.text = "An occasional spike or a slow leak"
-		why.confidence = report.Possible
-	case hasDominantProgram, exhausted.mayHaveBeenStarting(): // a short run is hardly a leak
-		why.text = needsMore
-		why.confidence = report.Likely
-	}
-}
-
 // runsToCompletion reports whether the container runs to completion, so that its growth ends with its input.
 func (e exhaustedLimit) runsToCompletion() bool {
 	policy := e.Pod.Object.Spec.RestartPolicy
 	inBatchPod := policy == corev1.RestartPolicyNever || policy == corev1.RestartPolicyOnFailure
 	return !e.Container.Sidecar && (e.Container.Init || inBatchPod)
-}
-
-// mayBeSpike reports whether a server was killed within its first hour, but not while it was starting. A kill that early still counts if
-// the current run has already lasted longer than the killed one.
-func (e exhaustedLimit) mayBeSpike() bool {
-	if e.runDuration <= 0 || e.runDuration >= time.Hour || e.runsToCompletion() {
-		return false
-	}
-	return !e.mayHaveBeenStarting() || e.trend.Age > e.runDuration
 }

@@ -26,6 +26,9 @@ func (e exhaustedLimit) weighEarlierRaise(why *cause) {
 		return
 	}
 	if unexplained {
+		if why.undetermined { // the step that decides has been taken
+			why.text = check.NotDetermined
+		}
 		why.addSettingNote(fmt.Sprintf("The limit was already raised from %s, so this may be a leak, or a program that fills any limit", memsize.FormatSize(before)))
 		return
 	}
