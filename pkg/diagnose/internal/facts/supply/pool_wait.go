@@ -153,7 +153,9 @@ func (p pendingPod) startingClaim(nomination *corev1.Event, fits []Fit) (_ *karp
 	name := ClaimOfEvent(nomination)
 	failure := p.lastCapacityError()
 	if p.claims == nil {
-		return nil, failure == nil || ClaimOfEvent(failure) != name
+		// Karpenter gives a NodeClaim up sooner, so a nomination that it has repeated for so long is of a node that exists.
+		isOverdue := facts.LastSeen(*nomination).Sub(facts.FirstSeen(*nomination)) > passing.NewNode
+		return nil, !isOverdue && (failure == nil || ClaimOfEvent(failure) != name)
 	}
 	nominated := p.claims[name]
 	if slices.Contains(p.unfinished, nominated) && LaunchError(nominated) == nil {

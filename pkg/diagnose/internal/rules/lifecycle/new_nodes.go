@@ -19,6 +19,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/scheduling/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/tables/trace"
 )
 
@@ -188,7 +189,7 @@ func nominationStatus(pod *facts.Pod, event corev1.Event) (status scaleUpStatus)
 	case wait.Starting != nil:
 		return startingStatus(pod, wait.Starting)
 	case node != nil:
-		status.remedy = check.Remedy{Summary: fmt.Sprintf("Check why the scheduler rejects %s, which Karpenter nominated for this pod.", node[1]), Steps: whatIfSteps(pod, "--node", node[1])}
+		status.explainNominatedNode(pod, node[1])
 	case awaitedClaim(wait) != "":
 		status.remedy = diagnosis.AwaitNodeFix(awaitedClaim(wait))
 	default:
@@ -198,6 +199,29 @@ func nominationStatus(pod *facts.Pod, event corev1.Event) (status scaleUpStatus)
 		status.remedy = check.Next("Check Karpenter's log for why it launches no other node.", change.Inspect("", "get", "nodeclaims.karpenter.sh"))
 	}
 	return status
+}
+
+// explainNominatedNode names the requirement of the pod that a nominated node fails. Karpenter launches no other node meanwhile.
+func (status *scaleUpStatus) explainNominatedNode(pod *facts.Pod, name string) {
+	describe := change.Inspect("", "describe", "node", name)
+	status.shortFix = "check the nominated node"
+	var misfits []podfit.Misfit
+	if host := facts.SchedulerView(pod.Snap).Host(name); host != nil {
+		for _, claim := range zonalClaims(pod) {
+			if e, lacksLabel := explainMissingVolumeLabel(claim, host.Node); lacksLabel {
+				status.remedy = e.remedy
+				status.shortFix = e.shortFix
+				return
+			}
+		}
+		misfits = filterOf(pod).Check(host).Misfits
+	}
+	if len(misfits) == 0 {
+		status.confidence = report.Likely
+		status.remedy = check.Next(fmt.Sprintf("Karpenter nominated %s, and why the scheduler rejects it is not determined. Compare the node with the scheduler's message.", name), describe)
+		return
+	}
+	status.remedy = check.Next(fmt.Sprintf("Karpenter nominated %s, which %s. Correct that, because Karpenter launches no other node meanwhile.", name, misfits[0]), describe)
 }
 
 func startingStatus(pod *facts.Pod, claim *karpenter.NodeClaim) scaleUpStatus {

@@ -27,6 +27,7 @@ var signatureSteps = map[string]func(*facts.Pod) change.Steps{
 	"ListElasticQuotas":     inNamespace("get", "elasticquotas"),
 	"ListFilteringEvents":   listFilteringEvents,
 	"ListLabels":            listLabels,
+	"ListNUMANodes":         inCluster("get", "noderesourcetopologies", "-o", "yaml"),
 	"ListNodes":             listNodes,
 	"ListPodGroups":         inNamespace("get", "podgroups"),
 	"ListProviderIDs":       inCluster("get", "nodes", "-o", "custom-columns=NODE:.metadata.name,MACHINE:.spec.providerID"),
@@ -36,8 +37,8 @@ var signatureSteps = map[string]func(*facts.Pod) change.Steps{
 	"ListSystemPods":        inCluster("-n", "kube-system", "get", "pods"),
 	"ListTaints":            inCluster("get", "nodes", "-o", "custom-columns=NODE:.metadata.name,TAINTS:.spec.taints[*].key"),
 	"ListWebhooks":          listWebhooks,
+	"TopNodes":              func(*facts.Pod) change.Steps { return change.Plugin("top", "nodes") },
 	"UntaintControlPlane":   untaintControlPlane,
-	"WhatIf":                func(pod *facts.Pod) change.Steps { return whatIfSteps(pod, "-l", "kubernetes.io/os=linux") },
 }
 
 var (
@@ -58,11 +59,6 @@ func inNamespace(args ...string) func(*facts.Pod) change.Steps {
 
 func listFilteringEvents(pod *facts.Pod) change.Steps {
 	return change.Inspect(pod.Object.Namespace, "get", "events", "--field-selector", "reason=FilteringFailed,involvedObject.name="+pod.Object.Name)
-}
-
-// whatIfSteps returns the command that replays the pod on the nodes that the flags select.
-func whatIfSteps(pod *facts.Pod, flags ...string) change.Steps {
-	return change.Plugin("whatif", "pod/"+pod.Object.Name, "-n", pod.Object.Namespace).Flags(flags...).Flags("--access=api")
 }
 
 // listLabels shows the node labels that the pod selects or spreads over.

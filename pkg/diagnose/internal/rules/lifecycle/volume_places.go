@@ -82,7 +82,13 @@ func explainVolumeTopology(pod *facts.Pod) (explanation, bool) {
 }
 
 func (z zonalClaim) evidence() []report.Evidence {
-	return []report.Evidence{{Source: "api:persistentvolumes/" + z.volume.Name, Field: "spec.nodeAffinity", Value: z.key + "=" + z.location(), Means: "where volume of claim " + z.claim.Name + " is"}}
+	key := z.key
+	for _, required := range requiredByVolume(z.volume) {
+		if slices.Equal(required.Values, z.values) { // a CSI driver has its own key for the zone
+			key = required.Key
+		}
+	}
+	return []report.Evidence{{Source: "api:persistentvolumes/" + z.volume.Name, Field: "spec.nodeAffinity", Value: key + "=" + z.location(), Means: "where volume of claim " + z.claim.Name + " is"}}
 }
 
 // conflictingVolumes explains two volumes of a pod whose node affinities exclude each other.
@@ -98,6 +104,11 @@ func conflictingVolumes(left, right zonalClaim) explanation {
 func explainNodesNearVolume(pod *facts.Pod, claim zonalClaim, nodes []corev1.Node) (e explanation, conclusive bool) {
 	reachable := slices.DeleteFunc(slices.Clone(nodes), func(n corev1.Node) bool { return !podfit.Reaches(&n, claim.volume) })
 	e = explanation{because: claim.evidence(), figures: []report.Figure{{Name: "volume", Label: screen.Detail, Prefix: "volume: ", Text: check.Truncate(fmt.Sprintf("of claim %s is %s", claim.claim.Name, claim.locationPhrase()), maxReasonLength/2)}}}
+	isSelected := func(n corev1.Node) bool { return podfit.MatchesNodeAffinity(pod.Object, &n) }
+	if unlabelled, found := nodeWithoutVolumeLabel(pod, claim, nodes); found {
+		unlabelled.figures = e.figures
+		return unlabelled, true
+	}
 	switch {
 	case claim.key == corev1.LabelHostname && len(reachable) == 0:
 		e.headline = fmt.Sprintf("its volume is tied to node %s, and there is none of that name", claim.location())
@@ -116,7 +127,10 @@ func explainNodesNearVolume(pod *facts.Pod, claim zonalClaim, nodes []corev1.Nod
 	case len(reachable) == 0:
 		e.headline = fmt.Sprintf("its volume is %s, where the cluster has no node", claim.locationPhrase())
 		e.remedy = check.Remedy{Summary: fmt.Sprintf("Add a node %s.", claim.locationPhrase()), Cautions: report.Warn(report.CautionPrecondition, "An autoscaler needs a node group in that zone alone to choose it.")}
-	case !slices.ContainsFunc(reachable, func(n corev1.Node) bool { return podfit.MatchesNodeAffinity(pod.Object, &n) }):
+	case !slices.ContainsFunc(reachable, isSelected) && !selectorExcludesLocation(pod, claim, reachable):
+		e.headline = fmt.Sprintf("its volume is %s, where no node matches its node selector", claim.locationPhrase())
+		e.remedy = check.Remedy{Summary: fmt.Sprintf("Add a node %s with the labels that the pod selects: %s.", claim.locationPhrase(), check.Truncate(selectedLabels(pod), maxReasonLength/2))}
+	case !slices.ContainsFunc(reachable, isSelected):
 		e.headline = fmt.Sprintf("its volume is %s, which its node selector excludes", claim.locationPhrase())
 		e.remedy = check.Remedy{Summary: fmt.Sprintf("Make the pod select %s, or recreate the PVC so that its volume is provisioned where the pod can run.", claim.location()), Cautions: report.Warn(report.CautionDataLoss, "A new PVC starts without the old one's data.")}
 	default:

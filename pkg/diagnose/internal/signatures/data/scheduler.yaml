@@ -29,7 +29,7 @@
   headline: has reached maxPods
   fix: Check each node's pod capacity, then add a node or raise maxPods.
   shortFix: add nodes, raise maxPods
-  step: WhatIf
+  step: TopNodes
   values:
     checkable: 'true'
     all: every node has reached maxPods
@@ -49,9 +49,9 @@
   pattern: 'Insufficient ([a-z0-9.-]+/[A-Za-z0-9._-]*[A-Za-z0-9])'
   key: $1
   headline: has insufficient $1
-  fix: Check how much each node lacks, then request less or add a node.
+  fix: Check how much of each node is requested, then request less or add a node.
   shortFix: request less or add nodes
-  step: WhatIf
+  step: TopNodes
   values:
     checkable: 'true'
     plural: have insufficient $1
@@ -61,9 +61,9 @@
   pattern: 'Node didn''t have enough resource: ([A-Za-z0-9./_-]+)'
   key: $1
   headline: has insufficient $1
-  fix: Check how much each node lacks, then request less or add a node.
+  fix: Check how much of each node is requested, then request less or add a node.
   shortFix: request less or add nodes
-  step: WhatIf
+  step: TopNodes
   values:
     checkable: 'true'
     plural: have insufficient $1
@@ -73,9 +73,9 @@
   pattern: 'Insufficient ([A-Za-z0-9._-]*[A-Za-z0-9])'
   key: $1
   headline: has insufficient $1
-  fix: Check how much each node lacks, then request less or add a node.
+  fix: Check how much of each node is requested, then request less or add a node.
   shortFix: request less or add nodes
-  step: WhatIf
+  step: TopNodes
   values:
     checkable: 'true'
     plural: have insufficient $1
@@ -86,9 +86,9 @@
 - reason: InsufficientResources
   pattern: 'resource fit failed|(?:^|\s)PodFitsResources'
   headline: has insufficient resources
-  fix: Check how much each node lacks, then request less or add a node.
+  fix: Check how much of each node is requested, then request less or add a node.
   shortFix: request less or add nodes
-  step: WhatIf
+  step: TopNodes
   values:
     checkable: 'true'
     plural: have insufficient resources
@@ -741,7 +741,7 @@
   headline: has no NUMA node that fits the pod
   fix: Request no more than one NUMA node has, or add a node.
   shortFix: fit one NUMA node
-  step: WhatIf
+  step: ListNUMANodes
   values:
     plural: have no NUMA node that fits the pod
   examples:
