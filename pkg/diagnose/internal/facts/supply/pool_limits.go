@@ -55,9 +55,10 @@ func CapacityOf(node *corev1.Node) corev1.ResourceList {
 	return capacity
 }
 
-// SmallestModelFor returns the smallest new node of a pool that would hold a pod beside its DaemonSet pods.
+// SmallestModelFor returns the smallest new node of a pool that would hold a pod beside the DaemonSet pods that are known.
 func SmallestModelFor(s *snapshot.Snapshot, pool string, pod *corev1.Pod) (_ podfit.Host, found bool) {
 	for _, model := range emptyNodesOf(s, pool) {
+		model.Unread = false // otherwise any number of pods would fit, whatever the node's size
 		if len(model.CheckAlone(pod).Misfits) == 0 {
 			return model, true
 		}
