@@ -32,7 +32,7 @@ func (o *clusterOptions) checkFixes(ctx context.Context, client *collect.Client,
 		return s
 	}
 	reports := o.check.reports(s)
-	if complete := o.withRevisionsOfThrottledPods(ctx, client, s, reports); complete != s {
+	if complete := o.withRevisionsOfSlowPods(ctx, client, s, reports); complete != s {
 		s = complete
 		reports = o.check.reports(s)
 	}
@@ -49,11 +49,15 @@ func (o *clusterOptions) checkFixes(ctx context.Context, client *collect.Client,
 	}
 }
 
-// withRevisionsOfThrottledPods adds what shows the rollout before the throttling. Only the answer tells a throttled pod from a healthy one.
-func (o *clusterOptions) withRevisionsOfThrottledPods(ctx context.Context, client *collect.Client, s *snapshot.Snapshot, reports []report.Report) *snapshot.Snapshot {
+// withRevisionsOfSlowPods adds what shows the rollout before throttling or a failing probe. Only the answer tells such a pod from
+// a healthy one.
+func (o *clusterOptions) withRevisionsOfSlowPods(ctx context.Context, client *collect.Client, s *snapshot.Snapshot, reports []report.Report) *snapshot.Snapshot {
 	var pods []types.NamespacedName
 	for _, r := range reports {
-		if r.Kind == report.PodReport && r.Answer != nil && r.Answer.Code.Has(report.Throttling) && r.Answer.Role == report.RoleCause {
+		if r.Kind != report.PodReport || r.Answer == nil || r.Answer.Role != report.RoleCause {
+			continue
+		}
+		if code := r.Answer.Code; code.Has(report.Throttling) || code == report.ProbeFailing || code == report.RestartedByProbe {
 			pods = append(pods, types.NamespacedName{Namespace: r.Metadata.Namespace, Name: r.Metadata.Name})
 		}
 	}

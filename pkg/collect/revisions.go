@@ -101,19 +101,19 @@ func (c *collector) listReplicas(ctx context.Context, w revisedWorkload) error {
 	return err
 }
 
-// readRevisionsOfFailedPod reads, in the background, what shows the change before a kill or a failed image pull. withReplicas adds how the
-// older pods fare after a kill. For an unschedulable pod, it reads what replaces it.
+// readRevisionsOfFailedPod reads, in the background, what shows the change before a container failed or could not pull its image.
+// withReplicas adds how the older pods fare. For an unschedulable pod, it reads what replaces it.
 func (c *collector) readRevisionsOfFailedPod(ctx context.Context, pod *metav1.ObjectMeta, status *corev1.PodStatus, withReplicas bool) {
 	if isUnschedulable(status) {
 		c.readSuccessors(ctx, pod, withReplicas)
 	}
-	isKilled := hasKilledContainer(status)
-	if !isKilled && !lacksImage(status) {
+	fails := hasFailingContainer(status)
+	if !fails && !lacksImage(status) {
 		return
 	}
 	c.work.Go(func() {
 		if w, isChanged := changedWorkloadOf(pod, func(ref workload.Ref) []byte { return c.owner(ctx, ref) }); isChanged {
-			c.startRevisionReads(ctx, w, withReplicas && isKilled)
+			c.startRevisionReads(ctx, w, withReplicas && fails)
 		}
 	})
 }
@@ -211,10 +211,11 @@ func lacksImage(status *corev1.PodStatus) bool {
 	})
 }
 
-func hasKilledContainer(status *corev1.PodStatus) bool {
+// hasFailingContainer reports whether a container was killed, or has exited with an error and is not ready.
+func hasFailingContainer(status *corev1.PodStatus) bool {
 	return slices.ContainsFunc(slices.Concat(status.InitContainerStatuses, status.ContainerStatuses), func(container corev1.ContainerStatus) bool {
 		end := cmp.Or(container.State.Terminated, container.LastTerminationState.Terminated)
-		return end != nil && wasKilled(end)
+		return end != nil && (wasKilled(end) || (end.ExitCode != 0 && !container.Ready))
 	})
 }
 

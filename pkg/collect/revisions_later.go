@@ -17,7 +17,7 @@ import (
 )
 
 // WithRevisions returns a copy of a snapshot with the revisions and the other replicas of the workloads of some of its pods. [Collect] reads
-// those only for a pod that was killed, because it cannot see that one is throttled. If nothing is added and nothing fails,
+// those only for a pod whose status shows a failed run, and not for throttling or a probe. If nothing is added and nothing fails,
 // it returns the snapshot itself.
 func WithRevisions(ctx context.Context, client *Client, s *snapshot.Snapshot, pods []types.NamespacedName) (*snapshot.Snapshot, error) {
 	ctx = apiclient.WithIdleTimeout(ctx, apiclient.IdleTimeoutDivisor, nil)
@@ -35,7 +35,7 @@ func WithRevisions(ctx context.Context, client *Client, s *snapshot.Snapshot, po
 	record, _ := s.File(podscope.File) // without it, no workload's pods are known to be listed
 	for _, name := range pods {
 		var pod corev1.Pod
-		if json.Unmarshal(c.store.object("pods", name), &pod) != nil || hasKilledContainer(&pod.Status) {
+		if json.Unmarshal(c.store.object("pods", name), &pod) != nil || hasFailingContainer(&pod.Status) {
 			continue
 		}
 		if w, isChanged := changedWorkloadOf(&pod.ObjectMeta, c.storedWorkload); isChanged {

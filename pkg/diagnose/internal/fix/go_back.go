@@ -39,7 +39,7 @@ type Regression struct {
 // RegressionOf returns the regression whose way back leads to the baseline of a change. It returns false if that cannot help.
 func RegressionOf(c changed.Change) (Regression, bool) {
 	return Regression{Workload: c.Workload, Revision: c.From.Number, Fields: c.ToPresent, Writer: c.Writer, Configs: c.Configs, Chart: c.Chart, change: &c},
-		c.Reversible || c.LeavesConfig()
+		c.Reversible || c.MayBeReversible || c.LeavesConfig()
 }
 
 // GoBack returns the fix that takes back a regression, with the tool that made it. It has edits if all of the fields have known values.
@@ -117,13 +117,12 @@ func (regression Regression) returnSummary(target string) string {
 	if c == nil {
 		return fmt.Sprintf("Roll back to %s, which reverts: %s.", target, changed.Describe(regression.Fields, false))
 	}
-	without := "a kill"
-	if c.Failure.Resource == corev1.ResourceCPU {
-		without = "throttling"
-	}
+	without := cmp.Or(map[corev1.ResourceName]string{corev1.ResourceMemory: "a kill", corev1.ResourceCPU: "throttling"}[c.Failure.Resource], "a failure")
 	pods := check.Verb(c.Older.Well, "pod", check.Plural(c.Older.Well, "pod"))
 	var summary string
 	switch {
+	case c.MayBeReversible && !c.LeavesConfig():
+		summary = fmt.Sprintf("If the failures began with that change, roll back to %s.", target)
 	case len(c.From.Jobs) > 0:
 		summary = fmt.Sprintf("Go back to the earlier template, with which %s completed.", check.Plural(c.Older.Well, "Job"))
 	case c.Older.Well == 0 && c.RaiseFailed:

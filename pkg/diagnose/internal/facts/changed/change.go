@@ -41,18 +41,31 @@ type Change struct {
 	// Reversible is set if the baseline's pods are well or the failures began with the change, the change is no rollback, and a return
 	// would give the failing pod the baseline's limit.
 	Reversible bool
+	// Old is set if the change is neither recent nor followed by failures since, and none of the baseline's pods is well.
+	Old bool
+	// MayBeReversible is set if a return is possible, but no pod shows whether the baseline worked.
+	MayBeReversible bool
 	// beforeRaise is the pod's revision without later raises.
 	beforeRaise facts.Revision
 	// rollouts counts the changes since the baseline, without restarts and later raises.
 	rollouts int
 }
 
-// Before returns the change that preceded a pod's failure. There is none for a first revision, for a failure that the older pods share, or
-// for a restart. A change that is not recent counts only while the baseline has well pods, or if the failures fill the time since.
+// Before returns the [Last] change, if it may have begun the failure. One that is not recent counts only while the baseline has well pods,
+// or if the failures fill the time since.
+func Before(pod *facts.Pod, failure Failure) (Change, bool) {
+	if c, found := Last(pod, failure); found && !c.Old {
+		return c, true
+	}
+	return Change{}, false
+}
+
+// Last returns the change that preceded a pod's failure, whatever its age. There is none for a first revision, for a failure that the older
+// pods share, or for a restart.
 //
 // The baseline is the newest older revision with well pods, or else with Ready ones, or else the previous one that is more than a restart
 // or a raise.
-func Before(pod *facts.Pod, failure Failure) (Change, bool) {
+func Last(pod *facts.Pod, failure Failure) (Change, bool) {
 	h := historyOfPod(pod)
 	own := h.indexOf(pod.Object)
 	if own < 0 || h.Revisions[own].CompletedJobs() > 0 || h.isOvertaken(own, failure) {
@@ -77,8 +90,8 @@ func Before(pod *facts.Pod, failure Failure) (Change, bool) {
 	c := Change{From: h.Revisions[base], To: h.Revisions[own], Workload: h.Workload, Failure: failure, Older: fares[base],
 		RaiseFailed: !raisedAt.IsZero(), beforeRaise: h.Revisions[first]}
 	c.At, c.rollouts = h.rolloutsBetween(base, first)
-	isCurrent := h.isCurrent(c.Step, raisedAt, failure.Container, pod.At)
-	if (c.Older.Well == 0 && !isCurrent) || h.returnsFromFailedRaise(c.Step, failure.Container, failure.Resource) {
+	c.Old = c.Older.Well == 0 && !h.isCurrent(c.Step, raisedAt, failure.Container, pod.At)
+	if h.returnsFromFailedRaise(c.Step, failure.Container, failure.Resource) {
 		return Change{}, false
 	}
 	latest, _ := h.Latest()
@@ -94,12 +107,23 @@ func Before(pod *facts.Pod, failure Failure) (Change, bool) {
 		c.Writer = ""
 	}
 	c.IsRollback = h.isRollback(c, base)
-	c.Began = c.Older == Fare{} && !c.IsRollback && h.killsBeganWith(c, base, pod.At)
+	c.Began = c.Older == Fare{} && !c.Old && !c.IsRollback && h.killsBeganWith(c, base, pod.At)
 	_, isUndone := Undone(pod, failure)
 	isBelowTemplate := failure.limitIn(&pod.Object.Spec) < failure.limitIn(h.Workload.Spec)
 	canReturn := !c.IsRollback && !isUndone && !isBelowTemplate && !h.limitComesFromElsewhere(pod, c.Step, failure)
 	c.Reversible = canReturn && (c.Older.Well > 0 || c.Began)
+	c.MayBeReversible = canReturn && !c.Reversible && c.Older == Fare{}
 	return c, true
+}
+
+// CutLimits returns the limits that the change lowered or added, and that the template still has.
+func (c Change) CutLimits() []facts.Difference {
+	return slices.DeleteFunc(slices.Clone(c.Fields), func(d facts.Difference) bool { return !d.Limit || !isCut(d) || !slices.Contains(c.ToPresent, d) })
+}
+
+// OnlyOfAmounts reports whether a return to the baseline would change nothing but requests and limits.
+func (c Change) OnlyOfAmounts() bool {
+	return len(c.ToPresent) > 0 && !slices.ContainsFunc(c.ToPresent, func(d facts.Difference) bool { return !isAmount(d) })
 }
 
 // isRollback reports whether a change returned to a template from before its baseline, which is at index base. Without well pods of the
@@ -185,7 +209,8 @@ func isAmount(d facts.Difference) bool { return d.Kind == facts.ResourcesDiffere
 // byRelevance sorts fields: the failing container's first, among them the limit that it lacks, and requests last.
 func (f Failure) byRelevance(fields []facts.Difference) []facts.Difference {
 	rank := func(d facts.Difference) (rank int) {
-		if d.Container != f.Container && d.Field != "container "+f.Container {
+		mayBeLacking := f.Resource == "" && d.Limit && isCut(d)
+		if d.Container != f.Container && d.Field != "container "+f.Container && !mayBeLacking {
 			rank = 10
 		}
 		switch {
@@ -193,7 +218,7 @@ func (f Failure) byRelevance(fields []facts.Difference) []facts.Difference {
 			return rank + 3
 		case d.Kind == facts.ImageDifference:
 			return rank
-		case isAmount(d) && d.Resource == f.Resource:
+		case isAmount(d) && cmp.Or(f.Resource, d.Resource) == d.Resource:
 			return rank + 1
 		}
 		return rank + 2

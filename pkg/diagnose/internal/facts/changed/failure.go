@@ -13,7 +13,7 @@ import (
 // Failure is what happens to a container, in the form that lets older pods be compared with it.
 type Failure struct {
 	Container string
-	// Resource is the one that the container lacks.
+	// Resource is the one that the container lacks, or "" if the failure does not show that.
 	Resource corev1.ResourceName
 	// InStatus is set if the failure ended the container, so that a pod's status shows it.
 	InStatus bool

@@ -11,13 +11,13 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report/screen"
 )
 
-// ShowChange gives the answer about a pod its Applied row, and the lead the baseline as evidence.
+// ShowChange gives the answer about a pod its Applied row, whatever the age of the change, and the lead the baseline as evidence.
 func ShowChange(pod *facts.Pod, lead *check.Finding, d *check.Draft) {
-	failure, isFailure := failureOf(pod, *lead)
-	if !isFailure {
-		return
+	c, found := cutBefore(pod, *lead)
+	if failure, isFailure := failureOf(pod, *lead); isFailure {
+		c, found = changed.Last(pod, failure)
 	}
-	if c, found := changed.Before(pod, failure); found {
+	if found {
 		d.PrependFigure(report.Figure{Kind: check.FigureApplied, Name: "applied", Label: screen.Applied, Text: c.Describe(pod.At)})
 		lead.Because = append(slices.Clip(lead.Because), baselineEvidence(c))
 	}

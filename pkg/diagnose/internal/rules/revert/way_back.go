@@ -55,6 +55,7 @@ func (w WayBack) Offer(findings []check.Finding) {
 	for i, f := range findings {
 		failure, isFailure := w.failureOf(f)
 		if _, hasFix := check.LeadingRemedy(f.Remedies); !isFailure || !hasFix {
+			findings[i].Remedies = w.withCutTakenBack(f)
 			others = append(others, i)
 			continue
 		}
@@ -84,8 +85,12 @@ func (w WayBack) fixesFor(f check.Finding, failure changed.Failure, c changed.Ch
 	leads := leadIsHarmful || goingBackLeads(c, f)
 	var back check.Remedy
 	var possible bool
-	if leads || !changesOnlyAmounts(c) { // the usual fix covers the amounts
-		back, possible = w.goBack(f.Subject, c)
+	if c.Reversible || c.LeavesConfig() {
+		if leads || !c.OnlyOfAmounts() { // the usual fix covers the amounts
+			back, possible = w.goBack(f.Subject, c)
+		}
+	} else if old, _ := changed.Last(w.Pod, failure); old.Old && old.RaiseFailed && !old.OnlyOfAmounts() && !leads {
+		back, possible = w.goBack(f.Subject, old)
 	}
 	switch {
 	case possible && leads:
@@ -121,7 +126,7 @@ func goingBackLeads(c changed.Change, f check.Finding) bool {
 	if c.Failure.Resource != corev1.ResourceMemory || len(c.From.Jobs) > 0 {
 		return false
 	}
-	return (isMeasuredLeak(f) && !changesOnlyAmounts(c)) || (isUncertain(f) && (c.Older.Well > 0 || c.RaiseFailed || c.LeavesConfig()))
+	return (isMeasuredLeak(f) && !c.OnlyOfAmounts()) || (isUncertain(f) && (c.Older.Well > 0 || c.RaiseFailed || c.LeavesConfig()))
 }
 
 // isMeasuredLeak reports whether a finding has measured growth that no limit holds. If its fix is still a guessed raise, the growth may be
@@ -139,10 +144,6 @@ func isUncertain(f check.Finding) bool {
 
 func changesValues(r check.Remedy) bool {
 	return len(r.Steps.Edits())+len(r.Settings)+len(r.Changes) > 0
-}
-
-func changesOnlyAmounts(c changed.Change) bool {
-	return len(c.ToPresent) > 0 && !slices.ContainsFunc(c.ToPresent, func(d facts.Difference) bool { return d.Kind != facts.ResourcesDifference })
 }
 
 // markGuesses gives each guessed size its harm, in place. well is the number of pods at stake, or 0 if that is not known.
