@@ -63,7 +63,10 @@ func predecessorEvicted(pod *facts.Pod) []check.Finding {
 		}
 		if requestFixes, ok := requestAboveUsageFixes(pod, eviction); ok {
 			f.Remedies = requestFixes
+		} else if filledDisk(pod, eviction) {
+			f.Remedies = ownFilesFixes(pod, eviction)
 		}
+		nameCulprit(pod, eviction, &f)
 		return []check.Finding{f}
 	}
 	return nil
@@ -113,10 +116,11 @@ func evictedFinding(pod *facts.Pod, evicted nodepressure.Eviction) check.Finding
 	if culpritFixes, ok := fixesForCulpritPod(pod.Node, evicted); ok {
 		f.Remedies = culpritFixes
 	}
-	f.Remedies = withRequestFix(pod, evicted, f.Remedies)
+	f.Remedies = withUsageFix(pod, evicted, f.Remedies)
 	if n := evictionCount(pod); n > 1 && len(evictionEventsByPodName(pod)) > 1 {
 		f.Headline = check.Headline(fmt.Sprintf("evicted %d times: %s", n, f.Headline))
 	}
+	nameCulprit(pod, evicted, &f)
 	diagnosis.CountOtherFailures(pod, &f)
 	return f
 }
@@ -137,7 +141,7 @@ func noteClearedPressure(pod *facts.Pod, evicted nodepressure.Eviction, f *check
 func preferLowerThreshold(pod *facts.Pod, evicted nodepressure.Eviction, f *check.Finding) {
 	if leadWithLowerThreshold(pod.Node, f, nodepressure.SuspectSignals(pod.Node, evicted)...) {
 		_, hasRequestFix := requestAboveUsageFixes(pod, evicted)
-		f.Remedies[0].Alternative = hasRequestFix && !evicted.IsForDisk()
+		f.Remedies[0].Alternative = hasRequestFix
 	}
 }
 
@@ -158,20 +162,21 @@ func nodePressureSummary(evicted nodepressure.Eviction) string {
 	return summary
 }
 
-// withRequestFix adds a higher request to the fixes, because the kubelet chose this pod for exceeding its request. That fix comes first,
-// unless something else filled the disk: a request then only makes the kubelet evict another pod.
-func withRequestFix(pod *facts.Pod, eviction nodepressure.Eviction, remedies []check.Remedy) []check.Remedy {
-	request, ok := requestAboveUsageFixes(pod, eviction)
-	switch {
-	case !ok:
-		return remedies
-	case !eviction.IsForDisk():
-		// The request replaces the general advice. Commands and alternatives stay.
-		remedies = slices.DeleteFunc(remedies, func(r check.Remedy) bool { return check.IsAdvice(r) && !r.Alternative })
-	case !eviction.PodCausedPressure() && (eviction.Threshold != "" || !usedMuchDisk(pod, eviction)):
+// withUsageFix adds the fix for the usage for which the kubelet chose this pod. For memory, that is a higher request. A request frees no
+// disk, so it suits only a pod that did not fill the disk itself, and only as an alternative.
+func withUsageFix(pod *facts.Pod, eviction nodepressure.Eviction, remedies []check.Remedy) []check.Remedy {
+	if eviction.Resource == string(corev1.ResourceEphemeralStorage) {
+		if filledDisk(pod, eviction) {
+			return append(ownFilesFixes(pod, eviction), slices.DeleteFunc(remedies, func(r check.Remedy) bool { return r.Does() == report.ActionNext })...)
+		}
 		return append(remedies, diskRequestAlternative(pod, eviction)...)
 	}
-	return append(request, remedies...)
+	request, ok := requestAboveUsageFixes(pod, eviction)
+	if !ok {
+		return remedies
+	}
+	// The request replaces the general advice. Commands and alternatives stay.
+	return append(request, slices.DeleteFunc(remedies, func(r check.Remedy) bool { return check.IsAdvice(r) && !r.Alternative })...)
 }
 
 // usedMuchDisk reports whether the pod's largest consumer used at least 1Gi and 1% of the disk. It is for old kubelets, which do not report

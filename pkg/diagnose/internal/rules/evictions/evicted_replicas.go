@@ -30,7 +30,7 @@ var SizeAfterEvictions = check.Combiner[*facts.Pod]{Combine: func(pod *facts.Pod
 	} else if code == report.EvictedLocalStorage {
 		findings[i].Remedies = withStorageLimitFix(pod, findings[i].Remedies)
 	} else if eviction, ok := largestEviction(pod, ""); ok {
-		findings[i].Remedies = withRequestFix(pod, eviction, findings[i].Remedies)
+		findings[i].Remedies = withUsageFix(pod, eviction, findings[i].Remedies)
 	}
 	return findings
 }}

@@ -147,7 +147,7 @@ func needsCleanup(n *facts.Node, p nodepressure.Pressure) bool {
 }
 
 // nextVictimRequestFixes raises the request of a pod that would be evicted next because it exceeds that request. Once a disk is full,
-// freeing it comes first.
+// freeing it comes first, and the pod that fills it gets no request.
 func nextVictimRequestFixes(pod *facts.Pod, p nodepressure.Pressure, next eviction.Candidate) []check.Remedy {
 	if !next.Exceeds() || len(pod.Object.Spec.Containers) == 0 {
 		return nil
@@ -159,6 +159,9 @@ func nextVictimRequestFixes(pod *facts.Pod, p nodepressure.Pressure, next evicti
 	case resourceOfSignal(p.Name) == string(corev1.ResourceEphemeralStorage):
 		// The kubelet compares the pod's usage with the sum of its requests, so one container can request the excess.
 		used := min(next.Excess(), maxUsage) + min(container.Resources.Requests.StorageEphemeral().Value(), maxUsage)
+		if fillsDisk := diskWriterOn(pod.Node).PodRef.UID == string(pod.Object.UID); fillsDisk && needsCleanup(pod.Node, p) {
+			return nil
+		}
 		if needsCleanup(pod.Node, p) {
 			return storageRequestAlternative(pod, container.Name, used, "")
 		}

@@ -74,12 +74,12 @@ func storageRequestAlternative(pod *facts.Pod, container string, used int64, suf
 	return []check.Remedy{r}
 }
 
-// requestAboveUsageFixes returns fixes that raise the request of the largest consumer above its highest usage at an eviction of any
-// replica, a lower bound of its demand. If the node cannot hold that, they advise a larger node. It returns false if no request helps.
+// requestAboveUsageFixes returns fixes that raise the memory request of the largest consumer above its highest usage at an eviction of
+// any replica, a lower bound of its demand. If the node cannot hold that, they advise a larger node. It returns false if no request helps.
 func requestAboveUsageFixes(pod *facts.Pod, eviction nodepressure.Eviction) ([]check.Remedy, bool) {
 	name := corev1.ResourceName(eviction.Resource)
 	consumer, used, usedBy := usageToRequest(eviction)
-	if used <= 0 {
+	if used <= 0 || name != corev1.ResourceMemory {
 		return nil, false
 	}
 	if largest, found := largestEviction(pod, eviction.Resource); found {
@@ -91,10 +91,6 @@ func requestAboveUsageFixes(pod *facts.Pod, eviction nodepressure.Eviction) ([]c
 	}
 	want := int64(memsize.WithHeadroom(uint64(used)))
 	why := fmt.Sprintf("Raise requests.%s above the %s that %s used, because pods below their request are evicted last.", name, check.Bytes(uint64(used)), usedBy)
-	if name != corev1.ResourceMemory {
-		r, ok := containerRequestFix(pod, consumer.Name, name, used, want, why)
-		return r.WithInstead("Write the data to a persistent volume."), ok
-	}
 	return memoryRequestFixes(pod, eviction, consumer, used, want, why)
 }
 
@@ -120,10 +116,12 @@ func memoryRequestFixes(pod *facts.Pod, evicted nodepressure.Eviction, consumer 
 	if fillsNode {
 		r.Warn(report.CautionSideEffect, "If its usage grows further, the pod needs a larger node.")
 	}
-	switch {
-	case usedLittleMemory(pod, withUnlistedContainers(pod, evicted)):
+	if next, found := nodepressure.NextVictimInsteadOf(pod, evicted); found {
+		r.Warn(report.CautionSideEffect, fmt.Sprintf("The kubelet then evicts %s first. Size that pod too.", next))
+	} else if usedLittleMemory(pod, withUnlistedContainers(pod, evicted)) {
 		r.Warn(report.CautionSideEffect, "The kubelet then evicts other pods first: limit those that are far above their requests.")
-	case exceedsHalfOfNodeMemory(pod, used):
+	}
+	if exceedsHalfOfNodeMemory(pod, used) {
 		return r.WithInstead(check.Sentences("If it keeps growing, run it on a larger node.", limitAlternativeText(pod, consumer.Name))), ok
 	}
 	return []check.Remedy{r}, ok

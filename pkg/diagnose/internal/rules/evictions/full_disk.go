@@ -67,6 +67,9 @@ func fullDiskFixes(n *facts.Node, inodes bool) []check.Remedy {
 	}.WithInstead("Enlarge the node's disk.")
 }
 
+// largestDirectories is the script that shows what a container has written.
+const largestDirectories = "du -xk / | sort -n | tail"
+
 // largestWriterFixes returns the fix for a pod that fills the node's disk with used bytes: less logging if its logs are more than half of
 // that, and otherwise a cleanup of its files.
 func largestWriterFixes(pod kubeletstats.PodStats, used uint64) []check.Remedy {
@@ -82,7 +85,7 @@ func largestWriterFixes(pod kubeletstats.PodStats, used uint64) []check.Remedy {
 	return []check.Remedy{{
 		Summary: fmt.Sprintf("Clean up the files of pod %s/%s (%s), and set limits.ephemeral-storage. List its largest directories:", pod.PodRef.Namespace, pod.PodRef.Name, check.Bytes(used)),
 		Short:   "clean up its files",
-		Steps:   change.Inspect(pod.PodRef.Namespace, "exec", pod.PodRef.Name, "--", "sh", "-c", "du -xk / | sort -n | tail"),
+		Steps:   change.Inspect(pod.PodRef.Namespace, "exec", pod.PodRef.Name, "--", "sh", "-c", largestDirectories),
 		Effect:  "Files written outside volumes are deleted with the pod.",
 	}}
 }

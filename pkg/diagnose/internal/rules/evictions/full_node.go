@@ -28,7 +28,7 @@ var FullNode = check.Combiner[*facts.Pod]{Combine: func(pod *facts.Pod, findings
 		if killed && threatened {
 			findings[i].Explains = append(f.Explains, report.EvictionNext)
 		}
-		if killed || evicted {
+		if hasCulprit := evicted && report.Figures(f.Figures).Has(report.FigureCause); (killed || evicted) && !hasCulprit {
 			nameLargestWorkload(pod, &findings[i])
 		}
 	}

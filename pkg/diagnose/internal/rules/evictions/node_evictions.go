@@ -40,7 +40,7 @@ func nodeEvictions(n *facts.Node) []check.Finding {
 	addSignal(n, &f, newest)
 	markOngoing(n, &f, newest, len(names))
 	if !newest.At.IsZero() {
-		f.Figures = append(f.Figures, report.Figure{Name: "last", Label: screen.When, Prefix: "last: ", Text: evicted.newestPod.Clocks([]time.Time{newest.At})})
+		f.Figures = append(f.Figures, report.Figure{Name: "last", Label: screen.When, Prefix: "last: ", Text: n.Clocks([]time.Time{newest.At})})
 	}
 	if free, ok := signalFigure(n, newest); ok {
 		f.Figures = append(f.Figures, free)
@@ -57,6 +57,9 @@ func nodeEvictions(n *facts.Node) []check.Finding {
 	if topPod, ok := topMemoryPodFigure(n); ok && f.State == "low on memory" {
 		f.Figures = append(f.Figures, topPod)
 	}
+	if culprit, found := nodepressure.CulpritOf(n, newest); found && len(names) > 1 {
+		showCulprit(n, culprit, &f)
+	}
 	// markOngoing sets a state only if the pressure persists.
 	if f.State == "" {
 		markPast(n, &f, newest, evicted.undated)
@@ -66,10 +69,9 @@ func nodeEvictions(n *facts.Node) []check.Finding {
 
 // pressureEvictions describes the pods that the kubelet evicted from a node under node pressure.
 type pressureEvictions struct {
-	names     []string
-	evidence  []report.Evidence
-	newest    nodepressure.Eviction
-	newestPod *facts.Pod
+	names    []string
+	evidence []report.Evidence
+	newest   nodepressure.Eviction
 	// undated is set if an eviction has no time, and so may be more recent than newest.
 	undated bool
 }
@@ -97,7 +99,19 @@ func pressureEvictionsOn(n *facts.Node, maxEvidence int) pressureEvictions {
 		}
 		if evicted.At.After(found.newest.At) || found.newest.Resource == "" {
 			found.newest = evicted
-			found.newestPod = pod
+		}
+	}
+	// Without an evicted pod that is left, the findings about removals and pressure events have these.
+	for _, victim := range nodepressure.VictimsOn(n) {
+		if !victim.Gone || len(found.names) == 0 {
+			continue
+		}
+		found.names = append(found.names, victim.Pod.String())
+		if len(found.evidence) < maxEvidence {
+			found.evidence = append(found.evidence, victim.Evidence)
+		}
+		if victim.At.After(found.newest.At) {
+			found.newest = victim.Eviction
 		}
 	}
 	return found
