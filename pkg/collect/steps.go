@@ -184,6 +184,9 @@ func (c *collector) readNodesAndWait(ctx context.Context, want Request, nodes ma
 	c.wholePods.Wait()
 
 	c.work.Go(func() { c.readFailedPodEvents(ctx, want.Nodes) })
+	if !want.Placement && !want.ObjectsOnly && want.Removal != WholeCluster {
+		c.work.Go(func() { c.readEvictionsOfNeighbors(ctx, want.Nodes) })
+	}
 	if !want.Placement {
 		c.work.Go(func() { c.readDiagnosisEvents(ctx, want.Nodes) })
 		c.startNodeUsageReads(ctx, want.Nodes)

@@ -59,8 +59,8 @@ func (c *collector) readFailedCreateEvents(ctx context.Context, ref workload.Ref
 	c.storeFoundEvents(ref.Namespace, events, own, err)
 }
 
-// restartReasons are those of the events that show the restart of a container.
-var restartReasons = []string{"Started", "Killing", "SandboxChanged"}
+// restartReasons are those of the events that show the restart of a container, or the eviction of its pod.
+var restartReasons = []string{"Started", "Killing", "SandboxChanged", evictedReason}
 
 // readRestartEvents reads, in the background, the events that show restarts of a workload's pods, including deleted pods.
 // Earlier restarts can extend how long the workload is watched.
