@@ -194,6 +194,7 @@ func Watched(s *snapshot.Snapshot, o WatchOptions) (report.Report, error) {
 	w.Inspect(s)
 	verdict := w.log.Judge()
 	pod, q := w.choosePodToReport(s, &verdict)
+	verdict.JudgePressure(s)
 	verification := verdict.Verification()
 	findings, answer := watchQuestion(s, pod, q, &verdict, verification).Answer()
 	r := report.Report{APIVersion: report.APIVersion, Kind: report.VerifyReport, Metadata: report.Metadata{Namespace: o.Of.Namespace, Name: o.Of.Name, UID: string(w.log.UID)},

@@ -21,7 +21,9 @@ func (l *Log) baseline() baseline {
 	b := baseline{oldPods: l.podsByRevision(false)}
 	for _, p := range b.oldPods {
 		for i := range p.Failures {
-			b.keepIfSlowest(&p.Failures[i], true)
+			if failure := &p.Failures[i]; !failure.isLostStatus() {
+				b.keepIfSlowest(failure, true)
+			}
 		}
 		if p.WasLive && (l.Previous == nil || p.templateName() == l.Previous.Name) {
 			b.previousPods = append(b.previousPods, p)

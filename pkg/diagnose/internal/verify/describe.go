@@ -40,6 +40,8 @@ func (v *Verdict) headline() string {
 		return "has no exclusive CPUs"
 	case PlacementUnread:
 		return "admitted, but its placement was not read"
+	case NoPressure:
+		return "no eviction in " + v.coveredTimeText() + ", but no pressure has tested the fix"
 	case TooShort:
 		return "no failure in " + v.coveredTimeText() + ", which is too short for an answer"
 	case StillGrowing:
@@ -137,6 +139,8 @@ func (v *Verdict) nextStep() check.Remedy {
 		return v.startJobRemedy()
 	case NotSynced:
 		return v.syncRemedy()
+	case NoPressure:
+		return v.awaitPressure()
 	case NoPodStarted:
 		return v.startPodRemedy()
 	case Interrupted:
@@ -178,7 +182,7 @@ func (v *Verdict) evidence() []report.Evidence {
 				Means: fmt.Sprintf("bytes, in %s from source %s", check.Plural(container.Samples, "sample"), cmp.Or(container.Source, "history"))})
 		}
 	}
-	return slices.Concat(v.logged, v.placed.because, because)
+	return slices.Concat(v.logged, v.placed.because, because, v.pressure.because)
 }
 
 // Describe writes the verdict's state, title, figures and data sources into the draft of the answer.
@@ -207,7 +211,7 @@ func (v *Verdict) Describe(d *check.Draft) {
 			d.Gaps = nil
 		}
 	} else {
-		first := slices.Concat(v.changeFigure(), v.placedFigure(), v.throttledFigure(), v.waitFigure())
+		first := slices.Concat(v.changeFigure(), v.pressureFigure(), v.placedFigure(), v.throttledFigure(), v.waitFigure())
 		last := slices.Concat(v.unmeasuredFigure(), v.slightGrowthFigure(), v.toleratedBurstsFigure(), v.timeFigure())
 		d.Figures = slices.Concat(first, v.usageFigures(all, max(report.MaxFigures-len(first)-len(last), 0)), last)
 	}
@@ -358,7 +362,7 @@ func (v *Verdict) timeFigure() []report.Figure {
 		text += "; it used to fail after " + check.Duration(v.before.timeToFailure())
 	} else if reason := v.log.earlierRejection(); reason != "" {
 		text += "; it used to be rejected with " + check.Clip(reason)
-	} else if _, cpuFix := v.throttledAfterRaise(); v.before.failure == nil && !cpuFix && !v.starvationEnded() {
+	} else if _, cpuFix := v.throttledAfterRaise(); v.before.failure == nil && !cpuFix && !v.starvationEnded() && !v.isAboutEviction() {
 		text += "; no earlier failure is known"
 	}
 	return []report.Figure{{Name: "watched", Label: screen.When, Prefix: "watched ", Text: text}}

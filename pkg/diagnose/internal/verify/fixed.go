@@ -15,7 +15,7 @@ import (
 // title returns the title of the answer. It is "Fixed" only if the data show that something was wrong before, as a rollback does.
 func (v *Verdict) title() string {
 	switch {
-	case v.State != report.StateFixed, v.before.failure != nil, v.outgrewOldLimit(), v.log.Target != "", v.log.earlierRejection() != "":
+	case v.State != report.StateFixed, v.before.failure != nil, v.isAboutEviction(), v.outgrewOldLimit(), v.log.Target != "", v.log.earlierRejection() != "":
 		return check.Capitalize(strings.ReplaceAll(v.State, "-", " "))
 	case v.Reason == Completed:
 		return "Completed"
@@ -74,8 +74,8 @@ func (v *Verdict) fixedHeadline() string {
 	if v.fixedConfidence() == report.Possible || v.toleratedBurstsFigure() != nil {
 		text = "no restart"
 	}
-	if failure != nil && failure.Reason == reasonEvicted {
-		text = "no eviction or restart"
+	if v.isAboutEviction() || (failure != nil && failure.Reason == reasonEvicted) {
+		return "no eviction or restart in " + v.coveredTimeText()
 	}
 	if failure == nil && !v.outgrewOldLimit() && !v.wentBack() { // the title already shows the watched time
 		return text
@@ -92,6 +92,8 @@ func (v *Verdict) Conclusion() check.Remedy {
 		summary = v.targetConclusion()
 	case v.Reason == Completed:
 		summary = "It runs to completion."
+	case v.isAboutEviction():
+		summary = v.evictionConclusion()
 	case failure != nil && failure.OOM():
 		summary = "The OOM kills have stopped."
 	case failure != nil && failure.Reason == reasonEvicted:

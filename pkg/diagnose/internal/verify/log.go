@@ -60,6 +60,9 @@ type Log struct {
 	// FailedBeforePrevious: every such failure belongs to a revision that is older than Previous.
 	FailedBeforePrevious bool `json:"failedBeforePrevious,omitempty"`
 
+	// Eviction is set if node pressure has recently evicted a pod of the workload.
+	Eviction *PressureEviction `json:"eviction,omitempty"`
+
 	// DebugPodSerials identify, by node, the debug pods of the next samples.
 	DebugPodSerials map[string]int `json:"-"`
 
@@ -272,6 +275,9 @@ func (l *Log) Observe(s *snapshot.Snapshot, owner *facts.Workload, pods []corev1
 	}
 	if first {
 		l.observeEvents(s)
+	}
+	if first || l.closed {
+		l.observeEvictions(s, pods)
 	}
 	if l.Rollout.Done && l.RolledOut.IsZero() {
 		l.RolledOut = l.Now

@@ -43,6 +43,7 @@ const (
 	PodVanished       report.Reason = "PodVanished"
 	NotMeasured       report.Reason = "NotMeasured"
 	NoPodStarted      report.Reason = "NoPodStarted"
+	NoPressure        report.Reason = "NoPressure"
 )
 
 // Verdict is what a log shows.
@@ -69,6 +70,7 @@ type Verdict struct {
 	growth          Growth
 	placed          placed
 	contention      contention
+	pressure        pressure
 	// changes are the fields that differ from the previous revision, if changeKnown. suspects are those that make the state worse.
 	changes, suspects []facts.Difference
 	changeKnown       bool
