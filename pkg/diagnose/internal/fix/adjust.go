@@ -91,8 +91,9 @@ func alternativeFixes(requested check.Remedy, original evaluation) []check.Remed
 		return out
 	case check.Failed(raisePolicy):
 		return append(out, raisePolicy)
-	case mayEdit && !e.stillDoubles(violation):
-		// The adjusted size is less than double the current one, and the user can edit the policy, so raising it comes first.
+	case mayEdit && !requested.Guessed && !e.stillDoubles(violation):
+		// The adjusted size is far from the one that is needed, and the user can edit the policy, so raising it comes first. A guess is
+		// no reason to change what a namespace shares.
 		return append([]check.Remedy{raisePolicy}, out...)
 	}
 	if raisePolicy.Check.Reason != DeniedByAdmission { // If admission lowered the size, raising the policy would not allow the full amount.
@@ -179,6 +180,7 @@ func (e evaluation) checkResult(byRule *report.Check) *report.Check {
 	if out.Outcome != report.NotChecked {
 		out.Detail = check.Sentences(e.server.describeChecks(out.Passed), out.Detail)
 	}
+	out.KubeletUnchecked = e.kubeletUnchecked
 	out.OtherNodesUnread = e.otherKubeletsUnread
 	out.Detail = check.Sentences(out.Detail, e.unreadKubeletsText())
 	return &out

@@ -51,6 +51,7 @@ func checkedText(check *report.Check) string {
 	return outcomeText(check)
 }
 
+// outcomeText names the weakest check. A dry run shows only that the API server admits the pod.
 func outcomeText(check *report.Check) string {
 	switch {
 	case check == nil:
@@ -59,6 +60,12 @@ func outcomeText(check *report.Check) string {
 		return "node fit not checked"
 	case check.Reason == "NeedsAnotherNode":
 		return "fix fits no node"
+	case check.ByServer() && check.KubeletUnchecked:
+		return "kubelet not replayed"
+	case check.ByServer() && check.Reason == "NodeUnreadable":
+		return "node fit not checked"
+	case check.ByServer() && check.Reason == "OwnerUnreadable":
+		return "rollout not checked"
 	case check.ByServer():
 		return "dry run passed"
 	case check.Outcome == report.Clears:

@@ -94,7 +94,8 @@ func (p *podView) rejectionFromStatus(currentState string) []check.Finding {
 		requested, _ := strconv.Atoi(m[1])
 		f.Headline = fmt.Sprintf("requests %s, but full-pcpus-only needs a multiple of %s", check.Plural(requested, "CPU"), m[2])
 		if len(offered) > 0 {
-			f.Remedies = rankByCost(offered) // other nodes usually have the same threads per core
+			perCore, _ := strconv.ParseInt(m[2], 10, 64)
+			f.Remedies = p.withoutReplay(code, perCore, rankByCost(offered)) // other nodes usually have the same threads per core
 		}
 	}
 	if confidence != report.Proven {
