@@ -3,6 +3,7 @@ package fix
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -17,6 +18,8 @@ import (
 type injector struct {
 	container        string // name or name prefix of its containers
 	annotationPrefix string // prefix of an annotation on the pods that it mutated
+	// initContainers are further containers that get the same resources.
+	initContainers []string
 	// requests and limits are the annotations of the pod's template for them.
 	requests, limits map[corev1.ResourceName]string
 	// configLocation names the place to edit for an injector that reads no annotations.
@@ -26,10 +29,10 @@ type injector struct {
 }
 
 var injectors = []injector{
-	{container: "istio-proxy", annotationPrefix: "sidecar.istio.io/status", dropsDefaults: true,
+	{container: "istio-proxy", initContainers: []string{"istio-init", "istio-validation"}, annotationPrefix: "sidecar.istio.io/status", dropsDefaults: true,
 		requests: map[corev1.ResourceName]string{corev1.ResourceCPU: "sidecar.istio.io/proxyCPU", corev1.ResourceMemory: "sidecar.istio.io/proxyMemory"},
 		limits:   map[corev1.ResourceName]string{corev1.ResourceCPU: "sidecar.istio.io/proxyCPULimit", corev1.ResourceMemory: "sidecar.istio.io/proxyMemoryLimit"}},
-	{container: "linkerd-proxy", annotationPrefix: "linkerd.io/proxy-version",
+	{container: "linkerd-proxy", initContainers: []string{"linkerd-init", "linkerd-network-validator"}, annotationPrefix: "linkerd.io/proxy-version",
 		requests: map[corev1.ResourceName]string{corev1.ResourceCPU: "config.linkerd.io/proxy-cpu-request", corev1.ResourceMemory: "config.linkerd.io/proxy-memory-request",
 			corev1.ResourceEphemeralStorage: "config.linkerd.io/proxy-ephemeral-storage-request"},
 		limits: map[corev1.ResourceName]string{corev1.ResourceCPU: "config.linkerd.io/proxy-cpu-limit", corev1.ResourceMemory: "config.linkerd.io/proxy-memory-limit",
@@ -57,11 +60,18 @@ func injectorOf(pod *corev1.Pod, container string) (injector, bool) {
 		return false
 	}
 	for _, i := range injectors {
-		if strings.HasPrefix(container, i.container) && hasAnnotation(i.annotationPrefix) {
+		isOwn := strings.HasPrefix(container, i.container) || slices.Contains(i.initContainers, container)
+		if isOwn && hasAnnotation(i.annotationPrefix) {
 			return i, true
 		}
 	}
 	return injector{}, false
+}
+
+// IsSizedByAnnotations reports whether a known webhook adds a container, with the resources that the pod's annotations give.
+func IsSizedByAnnotations(pod *facts.Pod, container string) bool {
+	webhook, injected := injectorOf(pod.Object, container)
+	return injected && webhook.configLocation == "" && facts.WorkloadOf(pod) != nil
 }
 
 // resourcesFromAnnotations returns an injected container's resources: before, overridden by the values in the injector's annotations.
@@ -81,7 +91,7 @@ func (webhook injector) resourcesFromAnnotations(before corev1.ResourceRequireme
 // addInjectedContainers adds to a spec the containers that known webhooks added to an earlier pod.
 func addInjectedContainers(spec *corev1.PodSpec, annotations map[string]string, earlier *corev1.Pod) {
 	for _, container := range slices.Concat(earlier.Spec.InitContainers, earlier.Spec.Containers) {
-		if webhook, injected := injectorOf(earlier, container.Name); injected && facts.ContainerIn(spec, container.Name) == nil {
+		if webhook, injected := injectorOf(earlier, container.Name); injected && !slices.Contains(webhook.initContainers, container.Name) && facts.ContainerIn(spec, container.Name) == nil {
 			spec.Containers = append(spec.Containers, corev1.Container{Name: container.Name, Resources: webhook.resourcesFromAnnotations(container.Resources, annotations)})
 		}
 	}
@@ -127,8 +137,22 @@ func (in intent) planInjectedContainer(webhook injector, owner *facts.Workload) 
 	if webhook.dropsDefaults { // Annotate the unchanged values too, or the container would lose them.
 		values = webhook.annotationsFor(corev1.ResourceRequirements{Requests: facts.MergeResourceLists(inTemplate.Requests, want.Requests), Limits: facts.MergeResourceLists(inTemplate.Limits, want.Limits)})
 	}
+	for _, other := range in.want.Others {
+		if otherWebhook, injected := injectorOf(in.pod.Object, other.Container); injected && otherWebhook.container != webhook.container {
+			maps.Copy(values, otherWebhook.annotationsFor(other.Own))
+		}
+	}
 	edit := change.StrategicPatch(owner.Object, change.InTemplate(owner.Object, change.Field(values, "metadata", "annotations")))
 	in.summary += " The container is injected: its resources are annotations of the pod's template."
+	var plain []change.Resources
+	for _, other := range in.want.Others {
+		if _, injected := injectorOf(in.pod.Object, other.Container); !injected {
+			plain = append(plain, other)
+		}
+	}
+	if len(plain) > 0 {
+		edit = edit.Then(change.SetResources(owner.Object, joinContainers(plain)))
+	}
 	if owner.Kind == "Job" {
 		where := cmp.Or(in.pod.SourceOf(owner), "a new Job")
 		return plan{summary: in.summary, steps: edit.InSource().In(where), delivery: deliverByRollout, overrides: in.want}

@@ -230,32 +230,6 @@ func (p *podView) notGuaranteedFindings() []check.Finding {
 	return out
 }
 
-// guaranteedQoSFixes makes requests and limits equal. The fix has a command if only one container is at fault and it has limits, because
-// its requests can safely be raised to them. It also has one for init containers without limits.
-func (p *podView) guaranteedQoSFixes(offenders []alloc.Offender) []check.Remedy {
-	r := check.Remedy{Summary: "Set CPU and memory requests equal to limits in every container, including init containers."}
-	name := offenders[0].Container
-	onlyOneContainer := name != "" && !slices.ContainsFunc(offenders, func(o alloc.Offender) bool { return o.Container != name })
-	lacksLimit := slices.ContainsFunc(offenders, func(o alloc.Offender) bool { return o.Limit == nil || o.Limit.IsZero() })
-	splitsCore := p.partialCoreIndex(p.Containers())
-	switch forInit, sizesInit := p.initResourcesFix(offenders); {
-	case sizesInit:
-		r = forInit
-	case splitsCore >= 0:
-		r.Summary += fmt.Sprintf(" Also give %s %s, or full-pcpus-only rejects the pod.", p.Containers()[splitsCore].Name, diagnosis.WholeCPUsText(p.managers.CPUStep()))
-	case onlyOneContainer && lacksLimit:
-		r.Summary = fmt.Sprintf("Set CPU and memory limits on %s, with equal requests. The amounts it needs are unknown.", name)
-	case onlyOneContainer:
-		amounts := corev1.ResourceList{}
-		for _, o := range offenders {
-			amounts[o.Resource] = *o.Limit
-		}
-		r = fix.Recreate(p.Pod, name, fmt.Sprintf("Raise the requests of %s to its limits.", name), amounts, amounts)
-	}
-	r.Effect = "The pod becomes Guaranteed. Containers with integer CPU requests get exclusive CPUs; the others stay in the shared pool."
-	return []check.Remedy{r}
-}
-
 // partialCoreIndex returns the index of a container whose CPU limit full-pcpus-only rejects in a Guaranteed pod, or -1.
 func (p *podView) partialCoreIndex(containers []facts.Container) int {
 	return slices.IndexFunc(containers, func(container facts.Container) bool {
