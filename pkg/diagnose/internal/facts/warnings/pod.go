@@ -13,7 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// OfPod returns the recurring warnings of a running pod, newest first.
+// OfPod returns the recurring warnings of a running pod, newest first, and then the abnormal conditions of what targets its workload.
 func OfPod(pod *facts.Pod) []report.Evidence {
 	if pod.Object.DeletionTimestamp != nil {
 		return nil
@@ -21,7 +21,7 @@ func OfPod(pod *facts.Pod) []report.Evidence {
 	events := slices.DeleteFunc(podEvents(pod), func(event corev1.Event) bool {
 		return event.Type != corev1.EventTypeWarning || !recurs(event, runningSince(pod, event), pod.At) || endedWithStart(pod, event)
 	})
-	return quoteKinds(events, pod.At)
+	return append(quoteKinds(events, pod.At), abnormalConditions(pod)...)
 }
 
 // OfPastedPod is [OfPod] for a paste, which often lacks counts and times. It leaves out only the warnings that a start has superseded.

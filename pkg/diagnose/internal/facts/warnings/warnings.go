@@ -1,5 +1,5 @@
-// Package warnings finds what the cluster itself says is wrong with a pod or node, whatever the reason: Warning events that recur, and
-// failed conditions. Each is returned as a quote, whose Means introduces its Value.
+// Package warnings finds what the cluster itself says is wrong with a pod, its workload or a node, whatever the reason: Warning events
+// that recur, and failed conditions. Each is returned as a quote, whose Means introduces its Value.
 package warnings
 
 import (
