@@ -80,7 +80,7 @@ func mistakesInSpec(manifest, created *facts.Pod) []check.Finding {
 	if manifest.Only != "" {
 		found = check.FilterByContainer(found, manifest.Only)
 	}
-	return append(coverage.WithInvalidSpec(manifest, created, found), coverage.BlockingPDBs(manifest)...)
+	return slices.Concat(coverage.WithInvalidSpec(manifest, created, found), coverage.BlockingPDBs(manifest), coverage.HPALacksRequest(created, manifestSubject(manifest.Object)))
 }
 
 // SummarizeManifests returns the reports of manifests as a person reads them. A mistake is shown once for all workloads that share it, and

@@ -170,6 +170,8 @@ var catalogue = []Entry{
 		Title: "the number of processes is close to a PID limit", ShortFix: "raise the PID limit"},
 	{Code: "unit-mistake", Group: GroupMemory, Severity: Info, Role: RoleCause, State: "wrong unit?", Traits: Minor,
 		Title: "a quantity appears to have the wrong unit"},
+	{Code: "hpa-lacks-request", Group: GroupMemory, Severity: Warning, Role: RoleCause, State: "cannot scale",
+		Title: "an HPA scales by a request that the pods do not have", ShortFix: "set the request"},
 	{Code: "memory-healthy", Group: GroupMemory, Severity: Info, Role: RoleHealthy, State: "healthy", Traits: AllClear,
 		Title: "no sign of a memory problem"},
 	{Code: "exclusive-cpus", Group: GroupPlacement, Severity: Info, Role: RoleContext, State: "placed",

@@ -76,6 +76,7 @@ const (
 	PIDsLimitReached          Code = "pids-limit-reached"
 	PIDsNearLimit             Code = "pids-near-limit"
 	UnitMistake               Code = "unit-mistake"
+	HPALacksRequest           Code = "hpa-lacks-request"
 	MemoryHealthy             Code = "memory-healthy"
 )
 

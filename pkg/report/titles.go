@@ -42,7 +42,7 @@ var titles = []titleRow{
 	{CategoryTerminated, "Terminated", []string{"killed", "crashed", "restarted", "restarts", "in back-off", "ended", "ended otherwise", "deleted", "gone"}},
 	{CategoryOther, "Removed", []string{"removed"}},
 	{CategoryOther, "Misconfigured", []string{
-		"wrong limits", "wrong cgroup", "wrong OOM score", "wrong unit?", "limit too small", "uneven shares", "reserves less", "wastes CPUs", "uneven cores", "on isolated CPUs",
+		"wrong limits", "wrong cgroup", "wrong OOM score", "wrong unit?", "cannot scale", "limit too small", "uneven shares", "reserves less", "wastes CPUs", "uneven cores", "on isolated CPUs",
 		"budget without effect", "open at all other times", "active at other times", "windows will move", "not protected", "setting ignored", "will be lost", "replaced again and again",
 	}},
 	{CategoryOther, "Misaligned", []string{"misplaced", "shares a core", "shares its CPUs", "odd placement", "on wrong CPUs"}},

@@ -71,6 +71,21 @@ func (t utilizationTarget) request(pod *corev1.Pod) int64 {
 	return total
 }
 
+// ContainersWithoutRequest returns the containers whose missing request keeps the HPA from computing the target's utilization.
+func (t utilizationTarget) ContainersWithoutRequest(pod *corev1.Pod) (lacking []Container) {
+	if t.request(pod) > 0 {
+		return nil
+	}
+	for _, container := range ContainersOf(pod) {
+		_, hasRequest := container.Resources.Requests[t.Resource]
+		_, hasLimit := container.Resources.Limits[t.Resource] // a request defaults to it
+		if !hasRequest && !hasLimit && !container.RunsToCompletion() && t.covers(container.Name) {
+			lacking = append(lacking, container)
+		}
+	}
+	return lacking
+}
+
 // covers reports whether a container's usage counts toward the target.
 func (t utilizationTarget) covers(container string) bool {
 	return t.container == "" || t.container == container

@@ -117,14 +117,14 @@ func mayScaleFurther(old, hpa *facts.HPA, current int) bool {
 	return old == nil || int(old.Spec.MaxReplicas) <= current || !deepEqual(old.Spec.Metrics, hpa.Spec.Metrics)
 }
 
-// isUnintendedScaling reports whether changed requests may make an HPA add replicas, or the HPA loses a request that it needs. baseline
+// isUnintendedScaling reports whether changed requests may make an HPA add replicas, or the HPA newly lacks a request that it needs. baseline
 // and forecast are its results without and with the change. Scaling that follows from an edit of the HPA alone is intended.
 func isUnintendedScaling(rollout *Rollout, baseline, forecast facts.Forecast) bool {
 	current := len(rollout.pods)
 	grows := forecast.Replicas > max(current, baseline.Replicas)
 	isSideEffect := rollout.isResized() && (grows || forecast.Unknown)
-	losesRequest := current > 0 && forecast.NoRequest != "" && baseline.NoRequest == ""
-	return isSideEffect || losesRequest
+	lacksRequest := forecast.NoRequest != "" && baseline.NoRequest == ""
+	return isSideEffect || lacksRequest
 }
 
 // describeScaling explains how an HPA would scale a workload.
