@@ -17,6 +17,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/pids"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/placement"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/removed"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/revert"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/termination"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/units"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -35,7 +36,7 @@ var (
 var (
 	// presentCombiners complete what is known of a pod now, and podCombiners see its history too.
 	presentCombiners = []check.Combiner[*facts.Pod]{coverage.WeighCgroupV1, lifecycle.StillWaiting, coverage.EvidenceMissing, {Combine: onlyContainer}, cpu.UnmeasuredQuota}
-	podCombiners     = []check.Combiner[*facts.Pod]{cpu.RecheckAllClear, coverage.PodUsage, coverage.NodePressure, memory.ShowPossibleOOMKill, termination.SlowedStart, evictions.SizeAfterEvictions, evictions.FullNode, {Combine: setStatusTitles}, admission.InWorkload}
+	podCombiners     = []check.Combiner[*facts.Pod]{cpu.RecheckAllClear, coverage.PodUsage, coverage.NodePressure, memory.ShowPossibleOOMKill, termination.SlowedStart, evictions.SizeAfterEvictions, evictions.FullNode, revert.CuredCronJob, {Combine: setStatusTitles}, admission.InWorkload}
 	nodeCombiners    = []check.Combiner[*facts.Node]{nodes.Healthy, nodes.UnreachableAfterOOM, coverage.NodeUsage}
 )
 

@@ -163,6 +163,27 @@ func Undone(pod *facts.Pod, failure Failure) (facts.Revision, bool) {
 	return step.From, h.fareOf(step.From, step.At, failure, pod.At).Well > 0
 }
 
+// CuredBy returns the Job that has succeeded with a changed template of a CronJob since the Job of a pod, or nil. It also returns nil if
+// the CronJob has the pod's template again.
+func CuredBy(pod *facts.Pod) *batchv1.Job {
+	h := historyOfPod(pod)
+	own := h.indexOf(pod.Object)
+	if own <= 0 || len(h.Revisions[own].Jobs) == 0 {
+		return nil
+	}
+	if present := h.indexOfPresent(); present >= own {
+		return nil
+	}
+	for _, newer := range h.Revisions[:own] {
+		for _, job := range newer.Jobs {
+			if job.Status.CompletionTime != nil && job.CreationTimestamp.After(h.Revisions[own].Created) {
+				return job
+			}
+		}
+	}
+	return nil
+}
+
 // isOvertaken reports whether a newer revision has reverted the one at index own, or has pods that work.
 func (h History) isOvertaken(own int, failure Failure) bool {
 	works := func(pod *corev1.Pod) bool {
