@@ -25,8 +25,19 @@ const (
 // scanKey marks the context of a scan, whose default --timeout is longer.
 type scanKey struct{}
 
-// withKubeletTimeout bounds a request to a kubelet, so that one that is gone does not hold up the rest. A longer --timeout extends it.
+// patientKey marks a context that bounds its requests to a kubelet by itself.
+type patientKey struct{}
+
+// withKubeletTimeout bounds a request to a kubelet, so that one that is gone does not hold up the rest.
 func withKubeletTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	if ctx.Value(patientKey{}) != nil {
+		return context.WithCancel(ctx)
+	}
+	return context.WithTimeout(ctx, kubeletTimeout(ctx))
+}
+
+// kubeletTimeout returns the usual time for a request to a kubelet. A longer --timeout extends it.
+func kubeletTimeout(ctx context.Context) time.Duration {
 	divisor := time.Duration(kubeletDivisor)
 	if ctx.Value(scanKey{}) != nil {
 		divisor = scanKubeletDivisor
@@ -35,7 +46,7 @@ func withKubeletTimeout(ctx context.Context) (context.Context, context.CancelFun
 	if end, ok := ctx.Deadline(); ok {
 		timeout = max(timeout, time.Until(end)/divisor)
 	}
-	return context.WithTimeout(ctx, timeout)
+	return timeout
 }
 
 // kubeletReader reads kubelets through the API server, and remembers which of them answered. It is safe for concurrent use.

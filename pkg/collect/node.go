@@ -144,11 +144,13 @@ func (c *collector) node(ctx context.Context, name string, object nodeObject) {
 		asked[metricsFile] = "metrics/cadvisor"
 	}
 	var mu sync.Mutex
-	var statistics sync.WaitGroup
-	groups := map[string]*sync.WaitGroup{"configz": &part, metricsEndpoint: &statistics, "stats/summary": &statistics}
+	var configuration, statistics sync.WaitGroup
+	ofKubelet, wait := c.withPatience(ctx)
+	defer wait.end()
+	groups := map[string]*sync.WaitGroup{"configz": &configuration, metricsEndpoint: &statistics, "stats/summary": &statistics}
 	for file, endpoint := range asked {
 		groups[endpoint].Go(func() {
-			data, err := c.kubelets.read(ctx, name, file, endpoint)
+			data, err := c.kubelets.read(ofKubelet, name, file, endpoint)
 			mu.Lock()
 			defer mu.Unlock()
 			switch {
@@ -162,20 +164,26 @@ func (c *collector) node(ctx context.Context, name string, object nodeObject) {
 		})
 	}
 	part.Wait()
+	wait.loseIfNotReady(ofKubelet, storedNode(c.store, name))
+	finished := wait.await(&configuration)
 	c.wholePods.Wait()
 	if rawPods != nil && object.err == nil {
 		c.nodes.pods.Reuse(name, object.data, rawPods)
 	}
 	// The statistics take seconds on a busy node, so the debug pod starts as soon as the kubelet has answered anything.
-	if !c.kubelets.hasAnswered(name) {
-		statistics.Wait()
-	}
-	if !c.kubelets.hasAnswered(name) {
+	if finished && !c.kubelets.hasAnswered(name) && wait.await(&statistics) && !c.kubelets.hasAnswered(name) {
 		silent = unansweredErr
 	}
+	mu.Lock()
+	configSoFar := configz
+	mu.Unlock()
 	// The requests for a debug pod or an exec leave gaps for the files that they did not get.
-	all := c.nodeFiles(apiclient.WithoutObserver(ctx), name, object.data, configz, silent)
+	all := c.nodeFiles(apiclient.WithoutObserver(ctx), name, object.data, configSoFar, silent)
+	configuration.Wait()
 	statistics.Wait()
+	if !all && !c.kubelets.hasAnswered(name) {
+		silent = unansweredErr
+	}
 	if c.nodes.access != AccessAPI {
 		c.refreshPods(ctx, name)
 	}
