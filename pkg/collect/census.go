@@ -357,7 +357,8 @@ func (c *collector) storeExamplePods(ctx context.Context) (listsNodes bool, err 
 			c.readOwnerChain(ctx, &pod.ObjectMeta)
 			c.readNamespaceConstraints(ctx, pod.Namespace)
 		}
-		if hasKilledContainer(&pod.Status) { // the rollout before a kill decides the fix, however many workloads there are
+		// The rollout before a kill decides the fix, however many workloads there are.
+		if hasFailingContainer(&pod.Status) && (hasKilledContainer(&pod.Status) || owners[workload.SubjectOf(&pod.ObjectMeta)]) {
 			c.readRevisionsOfFailedPod(ctx, &pod.ObjectMeta, &pod.Status, true)
 		} else if isUnschedulable(&pod.Status) && owners[workload.SubjectOf(&pod.ObjectMeta)] {
 			c.readSuccessors(ctx, &pod.ObjectMeta, true)

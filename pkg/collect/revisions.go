@@ -211,11 +211,18 @@ func lacksImage(status *corev1.PodStatus) bool {
 	})
 }
 
-// hasFailingContainer reports whether a container was killed, or has exited with an error and is not ready.
-func hasFailingContainer(status *corev1.PodStatus) bool {
+func hasKilledContainer(status *corev1.PodStatus) bool {
 	return slices.ContainsFunc(slices.Concat(status.InitContainerStatuses, status.ContainerStatuses), func(container corev1.ContainerStatus) bool {
 		end := cmp.Or(container.State.Terminated, container.LastTerminationState.Terminated)
-		return end != nil && (wasKilled(end) || (end.ExitCode != 0 && !container.Ready))
+		return end != nil && wasKilled(end)
+	})
+}
+
+// hasFailingContainer reports whether a container was killed, or has exited with an error and is not ready.
+func hasFailingContainer(status *corev1.PodStatus) bool {
+	return hasKilledContainer(status) || slices.ContainsFunc(slices.Concat(status.InitContainerStatuses, status.ContainerStatuses), func(container corev1.ContainerStatus) bool {
+		end := cmp.Or(container.State.Terminated, container.LastTerminationState.Terminated)
+		return end != nil && end.ExitCode != 0 && !container.Ready
 	})
 }
 
