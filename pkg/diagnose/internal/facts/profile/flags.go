@@ -229,8 +229,13 @@ func (p *Profile) parseSpecCommand() []specCommand {
 	container := p.Container
 	container.Container = p.environment().expandedContainer()
 	line := container.Command
-	if !program.Launches(p.Program) {
-		line = slices.Concat([]string{p.Program}, line)
+	name := p.Program
+	// An image's entrypoint passes arguments that begin with a dash to its program.
+	if name == "" && container.Command == nil && len(container.Args) > 0 && strings.HasPrefix(container.Args[0], "-") {
+		name = program.ProgramOf(container.Image, nil)
+	}
+	if !program.Launches(name) {
+		line = slices.Concat([]string{name}, line)
 	}
 	command := program.Parse(line...)
 	// The args are parsed together with the command, whose own flags are then removed.
