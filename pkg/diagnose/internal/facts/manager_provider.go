@@ -2,6 +2,7 @@ package facts
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -26,8 +27,21 @@ func (metadata markers) provider() string {
 		return "GKE"
 	case metadata.has("doks.digitalocean.com/managed=true"):
 		return "DigitalOcean"
+	case metadata.isOpenShiftOperand():
+		return "OpenShift"
 	}
 	return ""
+}
+
+// isOpenShiftOperand reports whether the object is a workload of OpenShift itself. Its operators set no owner, and not all of them the
+// annotation. The prefix of the namespaces is reserved, but users install operators and charts there, which have marks of their own.
+func (metadata markers) isOpenShiftOperand() bool {
+	object := metadata.object
+	if object == nil || !strings.HasPrefix(object.Namespace, "openshift-") {
+		return metadata.has("operator.openshift.io/spec-hash")
+	}
+	hasOtherManager := len(object.OwnerReferences) > 0 || slices.ContainsFunc(toolSignatures, func(s toolSignature) bool { return s.matches(metadata) })
+	return metadata.has("operator.openshift.io/spec-hash") || !hasOtherManager
 }
 
 // isDefaultForUser reports whether a provider's object is only a default that users edit with kubectl, as AKS's NodePools are. Unlike
