@@ -24,6 +24,7 @@ type topAccountOptions struct {
 	namespaceFlag string
 	allNamespaces bool
 	ownerLabel    string
+	lowerLimits   bool
 }
 
 func newCmdTopNodePools(shared *topOptions) *cobra.Command {
@@ -167,10 +168,15 @@ func newCmdTopNamespaces(shared *topOptions) *cobra.Command {
 			if len(args) == 1 && o.ownerLabel == "" { // the rights of that namespace are enough
 				of.Namespace = of.Names[0]
 				of.Names = nil
+			} else if len(args) == 0 || o.ownerLabel != "" { // as in kubectl, the names of namespaces win over the flag
+				of.Namespace = o.namespaceFlag
 			}
 			return o.run(cmd.Context(), top.OwnerColumns(), topQuery{of: of, table: top.Namespaces, want: collect.TopRequest{OfOwners: true}})
 		},
 	}
+	addNamespaceFlag(cmd, &o.namespaceFlag)
+	cmd.Flag("namespace").Usage = "Count only the pods of this namespace"
+	mustRegisterCompletion(cmd, "namespace", completeNamespaces(&o.sourceOptions))
 	cmd.Flags().StringVar(&o.ownerLabel, "owner-label", "", "Label that names the owner, such as team, instead of the namespace")
 	mustRegisterCompletion(cmd, "owner-label", cobra.NoFileCompletions)
 	addSortFlag(cmd, &o.sortBy, top.OwnerColumns())
@@ -212,7 +218,9 @@ func (o *topAccountOptions) run(ctx context.Context, columns []string, q topQuer
 	q.want.Namespace = q.of.Namespace
 	table := q.table
 	q.table = func(s *snapshot.Snapshot, of top.Options) (report.Top, error) {
-		o.karpenter.noteOverriddenPrices(o.ErrOut, s)
+		if len(q.of.Shrink.Prices) == 0 { // for a cost, only rates come last
+			o.karpenter.noteOverriddenPrices(o.ErrOut, s)
+		}
 		result, err := table(s, of)
 		result.Next = o.addressNext(result.Next)
 		return result, err

@@ -43,7 +43,7 @@ func overviewOf(s *snapshot.Snapshot, o Options) *scaledown.Overview {
 func (l *ledger) readPrices() {
 	for _, name := range l.snap.NodeNames() {
 		if node, _ := l.snap.NodeNamed(name); capacity.IsReported(node) {
-			hourly, isPriced := l.overview.PriceOf(node)
+			hourly, isPriced := l.overview.CostOf(node)
 			l.bill.AddNode(node, hourly, isPriced)
 		}
 	}

@@ -136,7 +136,7 @@ func (l *ledger) poolRow(name string, nodes []*corev1.Node, byNode map[string]*c
 	var accounts []report.Account
 	for _, node := range nodes {
 		accounts = append(accounts, capacity.OfNode(node, byNode[node.Name], facts.HasAllPodsOfReadNode(l.snap, node.Name)))
-		if hourly, known := l.overview.PriceOf(node); known {
+		if hourly, known := l.overview.CostOf(node); known {
 			row.HourlyCost = new(scaledown.Rounded(ptr.Deref(row.HourlyCost, 0) + hourly))
 		} else {
 			row.UnpricedNodes++

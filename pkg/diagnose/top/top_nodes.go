@@ -83,7 +83,7 @@ func withMachine(row report.TopNode, s *snapshot.Snapshot, overview *scaledown.O
 	row.Allocatable = report.TopRequests{CPU: node.Status.Allocatable.Cpu().MilliValue(), Memory: node.Status.Allocatable.Memory().Value()}
 	row.Pool = overview.PoolOf(node)
 	row.InstanceType = node.Labels[corev1.LabelInstanceTypeStable]
-	if hourly, known := overview.PriceOf(node); known {
+	if hourly, known := overview.CostOf(node); known {
 		row.HourlyCost = &hourly
 	}
 	return row

@@ -57,10 +57,9 @@ func (o *Overview) PoolOf(node *corev1.Node) string {
 	return cmp.Or(node.Labels[karpenter.NodePoolLabel], platform.PoolOf(node.Labels))
 }
 
-// PriceOf returns the hourly price of one of the snapshot's nodes.
-func (o *Overview) PriceOf(node *corev1.Node) (hourly float64, known bool) {
-	hourly, source := priceSourcesOf(o.cluster).findPrice(o.nodes[node.Name].State)
-	return hourly, source.Source != ""
+// CostOf returns what one of the snapshot's nodes costs in an hour.
+func (o *Overview) CostOf(node *corev1.Node) (hourly float64, known bool) {
+	return priceSourcesOf(o.cluster).findCost(o.nodes[node.Name].State)
 }
 
 // OverriddenPrices counts the nodes for which the user has given a price, but another source takes precedence.

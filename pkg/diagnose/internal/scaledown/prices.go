@@ -71,8 +71,41 @@ func priceSourcesOf(c *Cluster) priceSources {
 // findPrice returns a node's hourly price from the first source that has one: Karpenter's metrics, the user's prices, the node's label, or
 // the user's rates. source is zero if none does.
 func (s priceSources) findPrice(n *disruption.Node) (_ float64, source report.Evidence) {
+	_, offering := offeringOf(n)
+	return s.findPriceAs(n, offering)
+}
+
+// findCost returns what a node costs its owner in an hour. Unlike in a simulation, the user's prices come first, because only they can have
+// a discount. A reserved node costs the on-demand price unless it has a real one.
+func (s priceSources) findCost(n *disruption.Node) (hourly float64, isKnown bool) {
+	// Karpenter's providers give a reservation a token price, so that it is used first.
+	const minRealPrice = 1e-4
+	name, own := offeringOf(n)
+	isReserved := own.CapacityType == "reserved"
+	offerings := []disruption.Offering{own}
+	if isReserved {
+		offerings = append(offerings, disruption.Offering{Zone: own.Zone, CapacityType: "on-demand"})
+	}
+	isReal := func(value float64) bool { return !isReserved || value >= minRealPrice }
+	for _, list := range []disruption.InstanceTypes{s.prices, s.types} {
+		for _, offering := range offerings {
+			if value, isListed := list.Price(name, offering); isListed && isReal(value) {
+				return value, true
+			}
+		}
+	}
+	unlisted := priceSources{rates: s.rates, sizes: s.sizes}
+	for _, offering := range offerings {
+		if value, source := unlisted.findPriceAs(n, offering); source.Source != "" && isReal(value) {
+			return value, true
+		}
+	}
+	return 0, false
+}
+
+func (s priceSources) findPriceAs(n *disruption.Node, offering disruption.Offering) (_ float64, source report.Evidence) {
 	const means = "hourly price of the node's offering"
-	name, offering := offeringOf(n)
+	name := n.Labels()[corev1.LabelInstanceTypeStable]
 	if value, ok := s.types.Price(name, offering); ok {
 		return value, report.Evidence{Source: MetricsSource, Field: price.OfferingPrice, Means: means}
 	}
