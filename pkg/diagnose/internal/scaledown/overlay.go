@@ -69,7 +69,7 @@ func OverlayOf(c *Cluster) Overlay {
 // With returns a copy of o after the edits are applied and Kubernetes' controllers have reacted: pods follow their template if its rollout
 // reaches them, and PodDisruptionBudgets are recomputed. Pods stay on their nodes, and new replicas are assumed to become ready.
 func (o Overlay) With(edits []change.Edit) (Overlay, error) {
-	podEdits := map[change.Object][]change.Edit{} // by pod, or by the workload of the pods
+	podEdits := map[change.Object][]podEdit{} // by pod, or by the workload of the pods
 	// Other overlays share these lists, so the first append must copy them.
 	o.Rolled = slices.Clip(o.Rolled)
 	o.otherEdits = slices.Clip(o.otherEdits)
@@ -79,7 +79,7 @@ func (o Overlay) With(edits []change.Edit) (Overlay, error) {
 		flag := fix.AppendedArgument(e)
 		switch replicas, scales := e.Replicas(); {
 		case e.Kind == "Pod":
-			podEdits[e.Object] = append(podEdits[e.Object], e)
+			podEdits[e.Object] = append(podEdits[e.Object], podEdit{Edit: e})
 		case scales:
 			o.scaleUp(e.Object, replicas)
 		case e.Kind == hpaKind:
@@ -89,7 +89,7 @@ func (o Overlay) With(edits []change.Edit) (Overlay, error) {
 		case flag != "":
 			o.addAutoscalerFlag(e.Object, flag)
 		case editsTemplate: // only its pods matter, so the workload need not have been read
-			podEdits[e.Object] = append(podEdits[e.Object], template)
+			podEdits[e.Object] = append(podEdits[e.Object], podEdit{Edit: template, amounts: amountsOf(template)})
 			if patchesSpec(template) {
 				o.Rolled = append(o.Rolled, e.Object)
 			}
@@ -302,81 +302,4 @@ func (o *Overlay) clusterWithEditedController() *Cluster {
 		}
 	}
 	return &c
-}
-
-// podEditFromTemplate converts a patch of a workload's pod template into the same patch for its pods. It returns false for any other edit.
-func podEditFromTemplate(e change.Edit) (change.Edit, bool) {
-	var patch struct {
-		Spec struct{ Template json.RawMessage }
-	}
-	if e.APIVersion != "apps/v1" || json.Unmarshal(e.Patch, &patch) != nil || patch.Spec.Template == nil {
-		return e, false
-	}
-	e.Patch = patch.Spec.Template
-	return e, true
-}
-
-// patchesSpec reports whether the edit's patch has a top-level spec field.
-func patchesSpec(e change.Edit) bool {
-	var patch struct{ Spec json.RawMessage }
-	return json.Unmarshal(e.Patch, &patch) == nil && patch.Spec != nil
-}
-
-// patchedPod returns a copy of the pod after an edit of it or of its template. For a template, it encodes only the fields that the edit can
-// change.
-func patchedPod(pod *corev1.Pod, e change.Edit) (*corev1.Pod, error) {
-	if e.Kind == "Pod" {
-		return patchedCopy(pod, e)
-	}
-	template := &corev1.PodTemplateSpec{Labels: pod.Labels, Annotations: pod.Annotations}
-	changesSpec := patchesSpec(e)
-	if changesSpec {
-		template.Spec = pod.Spec
-	}
-	template, err := patchedCopy(template, e)
-	rolled := *pod
-	rolled.Labels = template.Labels
-	rolled.Annotations = template.Annotations
-	if changesSpec {
-		rolled.Spec = template.Spec
-		// Clear the status fields that still have the old requests.
-		rolled.Status.ContainerStatuses = nil
-		rolled.Status.Resources = nil
-		rolled.Status.AllocatedResources = nil
-	}
-	return &rolled, err
-}
-
-// editPods applies the edits of pods and of their workloads' templates to copies of the pods, and returns the first error. It is an error
-// if an edited pod does not exist. It removes the entries of the pods that it finds from edits.
-func (o *Overlay) editPods(edits map[change.Object][]change.Edit) (err error) {
-	if len(edits) == 0 {
-		return nil
-	}
-	namespaces := map[string]bool{}
-	for target := range edits {
-		namespaces[target.Namespace] = true
-	}
-	o.MapPods(func(pod *corev1.Pod) *corev1.Pod {
-		if !namespaces[pod.Namespace] || err != nil {
-			return pod
-		}
-		name := change.Pod(pod.Namespace, pod.Name)
-		w, _ := o.origin.workloadOf(pod)
-		for _, e := range slices.Concat(edits[name], edits[w.Object]) {
-			pod, err = patchedPod(pod, e)
-			if err != nil {
-				err = fmt.Errorf("%s: %w", name, err)
-				break
-			}
-		}
-		delete(edits, name) // the pods that remain in edits were not found
-		return pod
-	})
-	for target := range edits {
-		if target.Kind == "Pod" && err == nil {
-			return fmt.Errorf("a pod to change: %w", snapshot.ErrNoTarget)
-		}
-	}
-	return err
 }
