@@ -14,6 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/report/screen"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
 // constraintKinds have the name of each kind of constraint, and the field of the pod that it comes from.
@@ -124,21 +125,49 @@ func UnmovablePodEvidence(n *Node, need *placement.Need) (evidence []report.Evid
 }
 
 // LargestRequests returns a report row with the three workloads whose pods request the most of a resource, or nil if none requests it.
-func LargestRequests(pods []*corev1.Pod, name corev1.ResourceName) []report.Figure {
-	const maxWorkloads = 3
-	var parts []string
-	holders := capacity.Largest(pods, name, OwnerName)
-	for _, holder := range holders[:min(len(holders), maxWorkloads)] {
-		amount := FormatMilliRounded(name, 1000*min(holder.Requested, math.MaxInt64/1000))
+// If the first ones use at most half of that in the snapshot's sample, the row has only those, with their usage, and is for the default screen.
+func LargestRequests(s *snapshot.Snapshot, pods []*corev1.Pod, name corev1.ResourceName) []report.Figure {
+	const (
+		maxWorkloads = 3
+		maxIdle      = 2
+	)
+	format := func(amount int64) string {
 		if name == corev1.ResourceCPU {
-			amount = check.Cores(float64(holder.Requested) / 1000)
+			return check.Cores(float64(amount) / 1000)
 		}
-		parts = append(parts, check.Truncate(holder.Name, 100)+" requests "+amount)
+		return FormatMilliRounded(name, 1000*min(amount, math.MaxInt64/1000))
+	}
+	var parts, idle []string
+	holders := capacity.Largest(pods, name, OwnerName)
+	for i, holder := range holders[:min(len(holders), maxWorkloads)] {
+		parts = append(parts, check.Truncate(holder.Name, 100)+" requests "+format(holder.Requested))
+		used, isMeasured := sampledUsage(s, pods, holder.Name, name)
+		if isIdle := isMeasured && used <= holder.Requested/2; isIdle && len(idle) == i && i < maxIdle {
+			idle = append(idle, parts[i]+" and uses "+format(used))
+		}
+	}
+	if len(idle) > 0 {
+		return []report.Figure{{Name: "largest", Label: screen.Requests, Text: strings.Join(idle, ", ") + ", in one sample"}}
 	}
 	if len(parts) == 0 {
 		return nil
 	}
 	return []report.Figure{{Name: "largest", Label: screen.Requests, Text: strings.Join(parts, ", "), Wide: true}}
+}
+
+// sampledUsage returns what the pods of one owner use in the snapshot's sample, in millicores or bytes, and whether all were measured.
+func sampledUsage(s *snapshot.Snapshot, pods []*corev1.Pod, owner string, name corev1.ResourceName) (used int64, isMeasured bool) {
+	var sum capacity.Sum
+	for _, pod := range capacity.Weigh(pods, capacity.SampleOf(s).Usage) {
+		if OwnerName(pod.Pod) == owner {
+			sum.Add(pod)
+		}
+	}
+	usage := sum.Of(name).Usage
+	if usage == nil || sum.MeasuredPods < sum.Pods {
+		return 0, false
+	}
+	return *usage, true
 }
 
 // LacksOnlyRoom reports whether no scheduling constraint is behind a need: the other nodes are full, or there are none for the pod.

@@ -69,7 +69,7 @@ func (n *Node) addUtilizationParts(f *check.Finding) {
 	for _, p := range u.Parts {
 		if p.Resource == u.Resource {
 			f.Figures = []report.Figure{utilizationFigure(p)}
-			for _, largest := range scaledown.LargestRequests(n.verdict.Pods, p.Resource) {
+			for _, largest := range scaledown.LargestRequests(n.Snap, n.verdict.Pods, p.Resource) {
 				largest.Wide = false // show it on the default screen, where no other row names a workload
 				f.Figures = append(f.Figures, largest)
 			}

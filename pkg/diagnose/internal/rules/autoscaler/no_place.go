@@ -78,7 +78,7 @@ func addConstraintAdvice(node *Node, f *check.Finding, c placement.Constraint, w
 		f.Reason = "InsufficientResource"
 		f.Key = c.Key
 		f.ShortFix = "lower the requests"
-		f.Figures = append(f.Figures, scaledown.LargestRequests(node.verdict.Pods, corev1.ResourceName(c.Key))...)
+		f.Figures = append(f.Figures, scaledown.LargestRequests(node.Snap, node.verdict.Pods, corev1.ResourceName(c.Key))...)
 		if r, ok := scaledown.LargerMachinesFix(node.Membership); ok {
 			f.Remedies = []check.Remedy{r}
 		}

@@ -234,7 +234,7 @@ func (n *nodeCase) needFinding(code report.Code, need *need) check.Finding {
 	}
 	if need.Need != nil && need.Constraint.Kind == placement.ByResources {
 		moving := slices.DeleteFunc(slices.Clone(n.State.Pods), func(pod *corev1.Pod) bool { return !disruption.IsReschedulable(pod) })
-		f.Figures = append(f.Figures, scaledown.LargestRequests(moving, corev1.ResourceName(need.Constraint.Key))...)
+		f.Figures = append(f.Figures, scaledown.LargestRequests(n.Snap, moving, corev1.ResourceName(need.Constraint.Key))...)
 	}
 	if need.reported != nil {
 		f.Because = append([]report.Evidence{n.events.verdictEvidence(need.reported.Event)}, f.Because...)
