@@ -61,7 +61,7 @@ type Step struct {
 	Restarts Object
 	// Optional marks a step that the user's own pipeline can replace, such as helm upgrade. The default screen leaves it to -o wide.
 	Optional bool
-	// Intent says what the step does to a node, for the package that adds the steps and warnings which that needs.
+	// Intent says what the step is for, such as what it does to a node, for the package that completes or joins such steps.
 	Intent any
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/cli/internal/repo"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
+	"github.com/noderes/kubectl-noderes/pkg/render"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/report/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -197,6 +198,9 @@ func (o *outputOptions) writeDiff(w io.Writer, reports []report.Report) error {
 	if repo.AwaitsProtection(first) {
 		return errors.New("no diff: protect the running pods first")
 	}
+	if first.Review != nil {
+		o.noteLeftOut(first.Review)
+	}
 	if err := writePatch(w, *diffOf(first)); err != nil {
 		return err
 	}
@@ -215,6 +219,19 @@ func (o *outputOptions) writeDiff(w io.Writer, reports []report.Report) error {
 		printMessage(o.warnTo(), "note: the fix has further steps; run the command with -o wide to see them")
 	}
 	return nil
+}
+
+// noteLeftOut lists the workloads that the diff of a review lacks, and the step of each release among them.
+func (o *outputOptions) noteLeftOut(review *report.Review) {
+	if review.Diff.Patch != "" { // otherwise the error lists them
+		for _, field := range compose.LeftOut(*review.Diff) {
+			printMessage(o.warnTo(), hinted+"the diff lacks "+field.Name+": "+field.Values)
+		}
+	}
+	for _, step := range compose.ValuesSteps(review) {
+		printMessage(o.warnTo(), step.Manual)
+		fmt.Fprintln(o.warnTo(), "  "+render.Escape(strings.ReplaceAll(step.Command, "\n", " "))) // unwrapped, so that it can be pasted
+	}
 }
 
 func writePatch(w io.Writer, diff report.Diff) error {

@@ -42,6 +42,7 @@ func (o *topAccountOptions) addReviewFlags(cmd *cobra.Command) {
 	tableFormats := o.formats
 	o.addFormatFlags(cmd, "text, wide (more columns), csv, json, yaml; with --since also "+strings.Join(reviewFormats, ", "), slices.Concat(reviewFormats, tableFormats)...)
 	o.formats = tableFormats
+	cmd.Flags().BoolVar(&o.lowerLimits, "lower-limits", false, "With --since, lower a memory limit together with a request that equals it, to twice the peak plus 128Mi")
 	o.addSaveFlag(cmd)
 	o.values.addFlag(cmd)
 	o.repo.addFlag(cmd)
@@ -52,7 +53,7 @@ func (o *topAccountOptions) rejectReviewFlags(cmd *cobra.Command) error {
 	if format := plainFormat(o.output); slices.Contains(reviewFormats, format) {
 		return fmt.Errorf("-o %s is for the review of requests: add --since=14d", format)
 	}
-	for _, name := range []string{"save-bundle", "values", "repo", "repo-file"} {
+	for _, name := range []string{"lower-limits", "save-bundle", "values", "repo", "repo-file"} {
 		if cmd.Flag(name).Changed {
 			return fmt.Errorf("--%s is for the review of requests: add --since=14d", name)
 		}
@@ -75,12 +76,15 @@ func (o *topAccountOptions) review(cmd *cobra.Command, of top.Options) error {
 	r := &reviewOptions{
 		sourceOptions: o.sourceOptions, outputOptions: o.outputOptions, IOStreams: o.IOStreams, karpenter: o.karpenter,
 		history: &o.history,
-		of: diagnose.ReviewOptions{Namespace: of.Namespace, Kind: of.Kind, Names: of.Names, Labels: o.labels, SortBy: o.sortBy, Since: o.history.since, Until: o.history.until,
+		of: diagnose.ReviewOptions{Namespace: of.Namespace, Kind: of.Kind, Names: of.Names, Labels: o.labels, SortBy: o.sortBy, LowerLimits: o.lowerLimits, Since: o.history.since, Until: o.history.until,
 			HistoryFlags: nonEmptyFlags("--since", o.history.sinceFlag, "--until", o.history.untilFlag)},
 	}
 	r.asked = slices.Concat([]string{"top", cmd.CalledAs()}, of.Names, nonEmptyFlags("-n", of.Namespace, "-l", o.selector))
 	if of.Namespace == "" {
 		r.asked = append(r.asked, "-A")
+	}
+	if o.lowerLimits {
+		r.asked = append(r.asked, "--lower-limits")
 	}
 	if err := errors.Join(r.rejectHTMLOnTerminal(o.Out), r.repo.open(o.output)); err != nil {
 		return err

@@ -1,13 +1,17 @@
 package diagnose
 
 import (
+	"sync"
+
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/managed"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/plan"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/review"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/top"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus/usage"
@@ -25,9 +29,14 @@ func ReviewColumns() []string { return review.Columns() }
 // report still has the others.
 func Review(s *snapshot.Snapshot, of ReviewOptions, o Options) (report.Report, error) {
 	gaps := &gap.Log{}
-	deliver := func(findings []check.Finding) { finalizeFixes(s, findings) }
+	deliver := func(findings []check.Finding, questions map[report.Subject]change.Steps) {
+		router := managed.NewRouter(s, allSteps(findings))
+		router.Questions = questions
+		deliverFixes(s, scaledown.GuardOf(s), router, findings)
+	}
+	cluster := sync.OnceValue(func() *scaledown.Cluster { return o.scaleDownState(s, &gap.Log{}).Cluster })
 	made := review.New(s, of, deliver, func(edits []change.Edit) (*report.ReviewSaving, check.Remedy, []string) {
-		return plan.SavingOf(o.scaleDownState(s, &gap.Log{}).Cluster, edits)
+		return plan.SavingOf(cluster(), edits)
 	})
 	for _, fix := range made.Delivered {
 		made.Fixes = append(made.Fixes, report.ReviewFix{Workloads: fix.Workloads, Remedy: fix.Output()})

@@ -1,12 +1,14 @@
 package render
 
 import (
+	"cmp"
 	"io"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/report/screen"
 	"github.com/noderes/kubectl-noderes/pkg/report/screen/compose"
 )
 
@@ -14,35 +16,72 @@ import (
 // headers, it writes only the rows of the table.
 func Review(w io.Writer, r report.Report, o TopOptions, s Style) error {
 	review := r.Review
-	list := &page{style: s, palette: newPalette(s.Color)}
-	t := reviewTable(review, o.Wide, s)
 	if !o.Headers {
-		writeTopTable(list, &t, o)
+		list := &page{style: s, palette: newPalette(s.Color)}
+		writeTopTable(list, new(reviewTable(compose.ReviewTable(review, o.Wide), s)), o)
 		return list.flush(w)
 	}
 	p := answerPage(s)
 	writeTitle(&p, *review.Screen)
 	p.blank()
-	dropped := writeTopTable(list, &t, o, "PODS", "P99", "PEAK", "CHANGE", costHead)
-	p.out.WriteString(list.out.String())
-	if dropped {
-		p.prose(0, p.palette.faint, droppedColumnsText)
-	}
+	below := answerPage(s)
+	writeRows(&below, review.Screen.Action...)
+	below.blank()
+	writeRows(&below, review.Screen.Notes...)
+	writeEvidence(&below, *review.Screen)
+	below.incomplete(r, o.Wide)
+
+	const linesAroundRows = 3 // the head, the count of what is left out, and a blank line
+	room := reviewHeight - linesAroundRows - strings.Count(p.out.String()+below.out.String(), "\n")
+	writeReviewTable(&p, review, o, s, max(room, minReviewRows))
 	p.blank()
-	writeRows(&p, review.Screen.Action...)
-	p.blank()
-	writeRows(&p, review.Screen.Notes...)
-	writeEvidence(&p, *review.Screen)
-	p.incomplete(r, o.Wide)
+	p.out.WriteString(below.out.String())
 	if o.Wide {
-		writeReviewFixes(&p, review.Fixes)
+		writeReviewFixes(&p, review)
 		p.gaps(r.Gaps)
 	}
 	return p.flush(w)
 }
 
-func reviewTable(review *report.Review, wide bool, s Style) table {
-	t := tableOf(*compose.ReviewTable(review, wide))
+// In a terminal, the default screen of a review has reviewHeight lines, unless that would leave its table less than minReviewRows.
+const (
+	reviewHeight  = 24
+	minReviewRows = 2
+)
+
+// writeReviewTable writes as much of the table as a terminal has room for. A pipe gets every row and column.
+func writeReviewTable(p *page, review *report.Review, o TopOptions, s Style, maxRows int) {
+	list := &page{style: s, palette: newPalette(s.Color)}
+	if o.Wide || s.Width <= 0 {
+		writeTopTable(list, new(reviewTable(compose.ReviewTable(review, o.Wide), s)), o)
+		p.out.WriteString(list.out.String())
+		return
+	}
+	short, rest := compose.ShortReviewTable(review, maxRows)
+	t := reviewTable(short, s)
+	t.gap = 2
+	t.dropEmpty()
+	columns := len(t.columns)
+	sortedBy := cmp.Or(map[string]string{"cost": costHead, "cpu": "P99", "memory": "PEAK"}[o.SortedBy], strings.ToUpper(o.SortedBy))
+	for _, head := range []string{"P99", "PEAK", "CHANGE", "PODS", costHead, "CONTAINER"} {
+		if i := slices.IndexFunc(t.columns, func(c column) bool { return c.head == head }); i >= 0 && head != sortedBy && t.width() > s.Width {
+			t.drop(i)
+		}
+	}
+	list.block(0, t, 0)
+	p.out.WriteString(list.out.String())
+	switch dropped := len(t.columns) < columns; {
+	case rest != "" && dropped:
+		p.prose(0, p.palette.faint, rest+"; all rows and columns in -o wide")
+	case rest != "":
+		p.prose(0, p.palette.faint, rest+"; all rows in -o wide")
+	case dropped:
+		p.prose(0, p.palette.faint, droppedColumnsText)
+	}
+}
+
+func reviewTable(composed *screen.Table, s Style) table {
+	t := tableOf(*composed)
 	for _, row := range t.rows {
 		for i, text := range row {
 			if !s.Unicode {
@@ -53,7 +92,12 @@ func reviewTable(review *report.Review, wide bool, s Style) table {
 	return t
 }
 
-func writeReviewFixes(p *page, fixes []report.ReviewFix) {
+func writeReviewFixes(p *page, review *report.Review) {
+	fixes := review.Fixes
+	if leftOut := compose.LeftOutOfReview(review); !leftOut.IsEmpty() {
+		p.blank()
+		writeRows(p, leftOut)
+	}
 	for i, fix := range fixes {
 		p.section("FIX "+strconv.Itoa(i+1), "")
 		writeRows(p, compose.FixOf(fix.Remedy).Rows()...)
@@ -70,8 +114,14 @@ func ReviewMarkdown(w io.Writer, r report.Report) error {
 	s := *review.Screen
 	s.More = ""
 	b.WriteString("**" + markdownText(s.Title) + "**\n")
+	if s.Headline != "" {
+		b.WriteString("\n" + markdownText(s.Headline) + "\n")
+	}
 	writeMarkdownTable(&b, tableOf(*compose.ReviewTable(review, false)))
 	markdownAction(&b, s)
+	if leftOut := compose.LeftOutOfReview(review); !leftOut.IsEmpty() {
+		markdownRow(&b, leftOut)
+	}
 	markdownIncomplete(&b, r)
 	if len(review.Fixes) > 0 {
 		writeCollapsed(&b, "The commands, and their undo", func() {

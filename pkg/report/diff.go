@@ -23,7 +23,7 @@ type Diff struct {
 	Command string   `json:"command,omitempty"`
 	// Advice says what else would lead to a diff.
 	Advice string `json:"advice,omitempty"`
-	// Objects are those of a declined fix that edits several.
+	// Objects are those of a declined fix that edits several. The diff of a review has them if it leaves some out.
 	Objects []DiffObject `json:"objects,omitempty"`
 	// Rows have each changed place with its lines, for a screen.
 	Rows []screen.Row `json:"-"`

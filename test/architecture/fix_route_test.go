@@ -13,7 +13,8 @@ import (
 
 // callers names, for each step of the route of a fix, the only functions that may take it. A name that ends in a dot is a package.
 var callers = map[string][]string{
-	"change.SetResources":    {"fix.", "plan.", "managed.setResources"},
+	"change.SetResources":    {"fix.", "managed.setResources"},
+	"fix.SetRequests":        {"sizes.fixOf"},
 	"change.EditArguments":   {"fix.templateEditSteps"},
 	"change.OrderContainers": {"fix."},
 	"change.InTemplate":      {"fix."},

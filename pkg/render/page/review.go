@@ -12,21 +12,27 @@ import (
 // maxDrawnContainers keeps the page of a large cluster small enough for a browser.
 const maxDrawnContainers = 200
 
-// writeReview writes a review: its table and action, the usage of each container that changes, the fixes, and the reasons.
+// writeReview writes a review: its action and table, the usage of each container that changes, the fixes, and the reasons.
 func (w *writer) writeReview(r report.Report, v render.View) {
 	review := r.Review
 	w.Open(markup.Article, markup.ID.Is(w.prefix), markup.LabelledBy.Is(w.prefix+"-answer"))
 	w.Open(markup.Header, markup.Class.Is("answer"))
 	w.writePlanHeading(review.Screen.Title)
-	w.writeScreenTable(compose.ReviewTable(review, false), "Requests")
+	if totals := review.Screen.Headline; totals != "" {
+		w.Put(markup.P, totals, markup.Class.Is("remark"))
+	}
 	w.writeRows("fix", review.Screen.Action...)
 	w.writeRows("", append(slices.Clone(review.Screen.Notes), evidenceRow(*review.Screen))...)
+	w.writeScreenTable(compose.ReviewTable(review, false), "Requests")
 	w.writeFailedReads(r)
 	w.writeSubject(r, v)
 	w.Shut()
 	w.writeUsageCharts(review)
 	if len(review.Fixes) > 0 {
 		w.openSection("cause", "Fixes")
+		if leftOut := compose.LeftOutOfReview(review); !leftOut.IsEmpty() {
+			w.writeRows("", leftOut)
+		}
 		for _, fix := range review.Fixes {
 			w.writeFix(compose.FixOf(fix.Remedy))
 		}
@@ -40,7 +46,7 @@ func (w *writer) writeReview(r report.Report, v render.View) {
 }
 
 func (w *writer) writeUsageCharts(review *report.Review) {
-	changed := slices.DeleteFunc(slices.Clone(review.Rows), func(row report.ReviewRow) bool { return row.CPU.To == nil && row.Memory.To == nil })
+	changed := slices.DeleteFunc(slices.Clone(review.Rows), func(row report.ReviewRow) bool { return !row.IsChanged() })
 	if len(changed) == 0 {
 		return
 	}

@@ -42,6 +42,7 @@ func remediesOf(r report.Report) (remedies []report.Remedy) {
 }
 
 func (c *Cluster) fixOf(r report.Report) (fix Fix, err error) {
+	fix.isDivisible = r.Review != nil
 	for _, remedy := range remediesOf(r) {
 		fix.Settings = append(fix.Settings, remedy.Settings...)
 		for _, step := range remedy.Steps {

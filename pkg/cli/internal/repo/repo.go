@@ -53,6 +53,8 @@ type Fix struct {
 	Container string
 	// outsideGit are the objects that it edits with kubectl on purpose.
 	outsideGit []change.Object
+	// isDivisible is set if each object's edit is of use without the others, as in a review.
+	isDivisible bool
 }
 
 func (f Fix) objects() (objects []change.Object) {
@@ -81,7 +83,7 @@ type Diff struct {
 	Places  []Place
 	isClear bool
 	advice  string
-	// outcomes has each object of a declined diff.
+	// outcomes has each object of a diff that is declined, or that leaves some out.
 	outcomes []outcome
 }
 
@@ -155,7 +157,8 @@ func (c *Cluster) readSources(file string) (sources []values.Source, exists bool
 	return sources, true
 }
 
-// Diff returns the diff that makes a whole fix and changes nothing else, or the reason why there is none.
+// Diff returns the diff that makes a whole fix and changes nothing else, or the reason why there is none. That of a divisible fix has the
+// objects whose edits have a place.
 func (c *Cluster) Diff(fix Fix) (Diff, error) {
 	diff, err := c.diffWith(fix, c.confirmed)
 	first := slices.IndexFunc(diff.outcomes, outcome.isDeclined)
@@ -179,6 +182,7 @@ func (c *Cluster) Diff(fix Fix) (Diff, error) {
 func (c *Cluster) diffWith(fix Fix, confirmed Place) (diff Diff, _ error) {
 	objects := fix.objects()
 	edited := map[string][]byte{}
+	files := map[string]FileDiff{}
 	var outcomes []outcome
 	for _, id := range objects {
 		e, err := c.newEditor(id, fix, edited)
@@ -199,7 +203,7 @@ func (c *Cluster) diffWith(fix Fix, confirmed Place) (diff Diff, _ error) {
 			}
 		}
 		if err == nil {
-			diff.Files, err = c.fileDiffs(e.current.edited)
+			err = c.showChanges(e.current.edited, edited, files)
 		}
 		if err != nil {
 			outcomes = append(outcomes, outcome{id: id, err: err, editor: e})
@@ -210,7 +214,12 @@ func (c *Cluster) diffWith(fix Fix, confirmed Place) (diff Diff, _ error) {
 		diff.Warnings = diff.Warnings.And(e.warnings)
 		diff.InChart = diff.InChart || e.editsValues
 	}
+	for _, name := range slices.Sorted(maps.Keys(files)) {
+		diff.Files = append(diff.Files, files[name])
+	}
 	switch declined := slices.IndexFunc(outcomes, outcome.isDeclined); {
+	case declined >= 0 && fix.isDivisible && len(diff.Files) > 0:
+		diff.outcomes = outcomes
 	case declined >= 0:
 		return Diff{outcomes: outcomes}, outcomes[declined].err
 	case len(diff.Files) == 0:
@@ -219,6 +228,23 @@ func (c *Cluster) diffWith(fix Fix, confirmed Place) (diff Diff, _ error) {
 		return Diff{}, PlaceError{errors.New("each object of the fix has its place in another file")}
 	}
 	return diff, nil
+}
+
+// showChanges updates diffs for the files that differ between two revisions. If one of them cannot be shown, it updates none.
+func (c *Cluster) showChanges(edited, earlier map[string][]byte, diffs map[string]FileDiff) error {
+	changed := maps.Clone(edited)
+	maps.DeleteFunc(changed, func(name string, text []byte) bool { return bytes.Equal(text, earlier[name]) })
+	shown, err := c.fileDiffs(changed)
+	if err != nil {
+		return err
+	}
+	for name := range changed {
+		delete(diffs, name) // it may be as committed again
+	}
+	for _, file := range shown {
+		diffs[file.Path] = file
+	}
+	return nil
 }
 
 // changesSince returns the first changed line of each file that differs from an earlier revision. It names only the file if that revision

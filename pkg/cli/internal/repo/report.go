@@ -78,7 +78,7 @@ func (c *Cluster) AddDiff(r *report.Report, rerun Rerun) error {
 
 // placeToConfirm returns the argument of --repo-file that would give a declined fix its diff. It is a placeholder if the place is in doubt.
 func (c *Cluster) placeToConfirm(fix Fix, declined Diff) (place Place, canConfirm bool) {
-	if c.confirmed.File != "" {
+	if c.confirmed.File != "" || len(declined.Files) > 0 {
 		return Place{}, false
 	}
 	i := slices.IndexFunc(declined.Places, func(place Place) bool {
@@ -135,11 +135,26 @@ func AwaitsProtection(r report.Report) bool {
 
 // Caveats returns the warnings of all fixes in a report's diff, and whether one of them has further steps.
 func Caveats(r report.Report) (warnings report.Cautions, hasFurtherSteps bool) {
+	isLeftOut := leftOutOf(r)
 	for _, remedy := range remediesOf(r) {
+		if edits := remedy.Steps.Edits(); len(edits) > 0 && !slices.ContainsFunc(edits, func(edit change.Edit) bool { return !isLeftOut[edit.Object] }) {
+			continue
+		}
 		warnings = warnings.And(withoutReverted(remedy.Cautions).Harmful())
 		hasFurtherSteps = hasFurtherSteps || needsMoreThanCommit(remedy.Steps)
 	}
 	return warnings, hasFurtherSteps
+}
+
+// leftOutOf returns the objects that the diff of a review lacks.
+func leftOutOf(r report.Report) map[change.Object]bool {
+	isLeftOut := map[change.Object]bool{}
+	if r.Review != nil && r.Review.Diff != nil {
+		for _, object := range r.Review.Diff.Objects {
+			isLeftOut[object.Object] = object.Declined != ""
+		}
+	}
+	return isLeftOut
 }
 
 func withoutReverted(cautions report.Cautions) report.Cautions {

@@ -112,7 +112,7 @@ func containerChange(pod *facts.Pod, container string, requests, limits corev1.R
 	current, _ := pod.ContainerNamed(container)
 	// The API server rejects a request above its limit.
 	limits = facts.MergeResourceLists(facts.ResourcesAbove(requests, current.Resources.Limits), limits)
-	if sizedByRequests(pod) {
+	if SizedByRequests(pod) {
 		requests = facts.MergeResourceLists(requests, limits)
 	}
 	want := change.Resources{Container: container, Init: current.Init, Own: corev1.ResourceRequirements{Requests: requests, Limits: limits}}

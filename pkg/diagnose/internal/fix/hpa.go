@@ -141,7 +141,7 @@ func (e evaluation) withHPAWarnings(r check.Remedy) check.Remedy {
 	if hpa == nil {
 		scalable := owner != nil && slices.Contains([]string{"Deployment", "StatefulSet", "ReplicaSet", "ReplicationController"}, owner.Kind)
 		all, err := pod.Snap.HorizontalPodAutoscalers()
-		if unread := err != nil || !isListComplete(pod, facts.HPAResource, len(inNamespace(all, pod.Object.Namespace))); scalable && unread {
+		if unread := err != nil || !IsListComplete(pod, facts.HPAResource, len(inNamespace(all, pod.Object.Namespace))); scalable && unread {
 			return noteHPAsUnread(r)
 		}
 		return r

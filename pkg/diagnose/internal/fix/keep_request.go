@@ -25,7 +25,7 @@ func (e evaluation) withRequestsKept(name corev1.ResourceName, quota string) (ev
 		}
 	}
 	// A higher limit alone has no effect on a platform that sizes pods by their requests.
-	if !kept || in.want.OfPod() || in.needsNewPod || sizedByRequests(in.pod) || e.predictedPod == nil {
+	if !kept || in.want.OfPod() || in.needsNewPod || SizedByRequests(in.pod) || e.predictedPod == nil {
 		return e, false
 	}
 	in.want = joinContainers(parts)

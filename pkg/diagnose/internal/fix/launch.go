@@ -34,8 +34,8 @@ func MaxNodeMemoryFor(pod *facts.Pod) (bytes int64, limitedBy string) {
 
 func onAutopilot(pod *facts.Pod) bool { return platform.Of(pod.Node.Object).Name == platform.Autopilot }
 
-// sizedByRequests reports whether the platform gives a pod no more than it requests. Autopilot does so in clusters without bursting.
-func sizedByRequests(pod *facts.Pod) bool { return pod.OnFargate() || onAutopilot(pod) }
+// SizedByRequests reports whether the platform gives a pod no more than it requests. Autopilot does so in clusters without bursting.
+func SizedByRequests(pod *facts.Pod) bool { return pod.OnFargate() || onAutopilot(pod) }
 
 func canProvisionNode(pod *facts.Pod, newPod *corev1.Pod) bool {
 	return supply.GrowthFor(pod).Launches(newPod)

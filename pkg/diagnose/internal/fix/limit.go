@@ -60,7 +60,7 @@ func RemoveLimit(pod *facts.Pod, container, summary string, name corev1.Resource
 	current, _ := pod.ContainerNamed(container)
 	template := pod.Template(container)
 	ns := policiesOf(pod)
-	if template == nil || ns.unread != nil || sizedByRequests(pod) {
+	if template == nil || ns.unread != nil || SizedByRequests(pod) {
 		return check.Remedy{}, false
 	}
 	if pod.Object.Spec.Resources != nil || alloc.QOSClass(pod.Object, pod.Rules) != corev1.PodQOSBurstable {

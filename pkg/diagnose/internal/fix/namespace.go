@@ -41,13 +41,13 @@ var policiesOf = facts.MemoizePerPod(func(pod *facts.Pod) namespacePolicies {
 	ranges, errRanges := pod.Snap.LimitRanges()
 	quotas, errQuotas := pod.Snap.ResourceQuotas()
 	p := namespacePolicies{ranges: inNamespace(ranges, namespace), quotas: inNamespace(quotas, namespace)}
-	if errRanges == nil && isListComplete(pod, "limitranges", len(p.ranges)) {
+	if errRanges == nil && IsListComplete(pod, "limitranges", len(p.ranges)) {
 		p.checks = append(p.checks, report.CheckLimitRanges)
 	} else {
 		p.unread = notChecked(LimitRangeUnreadable, "LimitRanges in %s were not read.", namespace)
 		p.unread.Unrecorded = errors.Is(errRanges, snapshot.ErrNotCollected) || errors.Is(errRanges, fs.ErrNotExist)
 	}
-	if errQuotas == nil && isListComplete(pod, "resourcequotas", len(p.quotas)) {
+	if errQuotas == nil && IsListComplete(pod, "resourcequotas", len(p.quotas)) {
 		p.checks = append(p.checks, report.CheckResourceQuotas)
 	} else {
 		p.unread = cmp.Or(p.unread, notChecked(ResourceQuotaUnreadable, "ResourceQuotas in %s were not read.", namespace))
@@ -55,8 +55,8 @@ var policiesOf = facts.MemoizePerPod(func(pod *facts.Pod) namespacePolicies {
 	return p
 })
 
-// isListComplete reports whether all objects of a resource in the pod's namespace were read. items is how many the snapshot has there.
-func isListComplete(pod *facts.Pod, resource string, items int) bool {
+// IsListComplete reports whether all objects of a resource in the pod's namespace were read. items is how many the snapshot has there.
+func IsListComplete(pod *facts.Pod, resource string, items int) bool {
 	if recordedAsListed(pod, resource, items) {
 		return true
 	}
@@ -91,8 +91,9 @@ func inNamespace[T any, P interface {
 // recordedAsListed reports whether the snapshot records that a resource was listed in the pod's namespace.
 // items is the number of objects that the snapshot has in that namespace.
 func recordedAsListed(pod *facts.Pod, resource string, items int) bool {
-	if !listedByNamespace(pod, resource) {
-		return pod.Snap.Partial("cluster/"+resource+".json") == nil
+	// RBAC can deny the list of all namespaces, and allow that of this one.
+	if partial := pod.Snap.Partial("cluster/" + resource + ".json"); !listedByNamespace(pod, resource) && snapshot.Reason(partial) != snapshot.ReasonForbidden {
+		return partial == nil
 	}
 	// A namespace that was listed but had no objects is recorded as a NotFound gap.
 	gaps, _ := pod.Snap.Gaps()

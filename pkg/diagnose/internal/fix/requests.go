@@ -8,7 +8,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 )
 
-// SetRequests returns a fix that sets the requests of a healthy workload's containers in one edit of its template. pod is any of its pods,
+// SetRequests returns a fix that sets the requests of a healthy workload's containers, and limits that equal them, in one edit of its template. pod is any of its pods,
 // or nil.
 func SetRequests(w *facts.Workload, pod *corev1.Pod, containers []change.Resources) check.Remedy {
 	r := check.Remedy{Steps: change.SetResources(w.Object, joinContainers(containers)), Cautions: rolloutWarning(w, nil)}

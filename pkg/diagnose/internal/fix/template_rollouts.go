@@ -32,11 +32,28 @@ func CheckRollouts(s *snapshot.Snapshot, r check.Remedy) check.Remedy {
 			continue
 		}
 		checked[edit.Object] = true
-		if pod := scheduledReplica(s, edit.Object); pod != nil {
-			r = withObstacleHandled(r, edit.Object, pod, obstacleAfter(pod, edit.Object, edits))
-		}
+		r, _ = checkRolloutAfter(s, edit.Object, edits, r)
 	}
 	return r
+}
+
+// CheckRollout is [CheckRollouts] for a fix of one workload. It also returns the known obstacle, or nil.
+func CheckRollout(s *snapshot.Snapshot, o change.Object, r check.Remedy) (check.Remedy, *rollout.Obstacle) {
+	r.RolloutChecked = true
+	edits := r.Steps.Edits()
+	if !slices.ContainsFunc(edits, change.Edit.RollsOut) {
+		return r, nil
+	}
+	return checkRolloutAfter(s, o, edits, r)
+}
+
+func checkRolloutAfter(s *snapshot.Snapshot, o change.Object, edits []change.Edit, r check.Remedy) (check.Remedy, *rollout.Obstacle) {
+	pod := scheduledReplica(s, o)
+	if pod == nil {
+		return r, nil
+	}
+	obstacle := obstacleAfter(pod, o, edits)
+	return withObstacleHandled(r, o, pod, obstacle), obstacle
 }
 
 // checkRollback is [CheckRollouts] for a rollback, whose command may not show its edits. While a pod of the earlier revision runs, the

@@ -3,6 +3,7 @@ package fix
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -83,6 +84,13 @@ func VPATargets(s *snapshot.Snapshot) (targets []change.Object) {
 		}
 	}
 	return targets
+}
+
+// VPAsWereDenied reports whether the snapshot has no VerticalPodAutoscalers because their list was tried, and could not be read.
+func VPAsWereDenied(s *snapshot.Snapshot) bool {
+	_, err := s.CustomList(vpaListName)
+	gap, isGap := errors.AsType[*snapshot.GapError](err)
+	return isGap && gap.Path == "cluster/"+vpaListName+".json" && gap.Reason != snapshot.ReasonNotFound && gap.Reason != snapshot.ReasonNotCollected
 }
 
 // activeVPAName returns the name of the VerticalPodAutoscaler that applies to the workload's next pod, or "". As in the VPA's admission

@@ -18,6 +18,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
@@ -38,6 +39,8 @@ type rightsizing struct {
 	covered time.Duration
 	// keptBecause has, for each resource, the reason why none of its requests is lowered.
 	keptBecause [len(sizedResources)]report.Reason
+	// unconfirmed says why the history cannot be used, if that is so.
+	unconfirmed string
 	// freedCost is the cost of the node capacity that the fix frees.
 	freedCost float64
 }
@@ -52,19 +55,31 @@ func (r *rightsizing) podSpecUnchangedIn(cluster *editedCluster) bool {
 func (s *search) findOversized() {
 	if s.usage.sizer == nil {
 		s.usage = readUsage(s.cluster, s.Options)
-		s.hpas, s.hpasErr = facts.ReadHPAs(s.cluster.Snap)
+		s.hpas, _ = facts.ReadHPAs(s.cluster.Snap) // a size stays without them
 	}
 	s.demands = s.usage.demands(s.searchedNodes())
 	s.oversized = nil
 	s.sizings = map[change.Object]*rightsizing{}
 	s.oversizedOn = map[string][]*rightsizing{}
-	for i, d := range s.demands.all {
-		if d.idleNodes <= 0 || (s.usage.sizer.History == nil && i >= maxListed) {
-			break // the rest have no unused requests either, or would get neither a fix nor a row
-		}
-		sizing := s.rightsize(d)
+	idle := slices.DeleteFunc(slices.Clone(s.demands.all), func(d *demand) bool { return d.idleNodes <= 0 })
+	// The sizes share quotas and room, so those of a plan come from the same question as a review of all namespaces.
+	question := sizes.Question{Forecast: HarmForecast(s.cluster.Snap, func() *scaledown.Cluster { return s.cluster })}
+	hasSteps := s.lowersRequests && s.usage.sizer.History != nil
+	if !hasSteps { // only the reasons of the listed workloads are needed
+		idle = idle[:min(len(idle), maxListed)]
+		question = sizes.Question{Selects: func(w *sizes.Workload) bool {
+			return slices.ContainsFunc(idle, func(d *demand) bool { return d.isOf(w) })
+		}}
+	}
+	if len(idle) == 0 {
+		return
+	}
+	offer := s.usage.sizer.Offer(question)
+	s.dataAtRisk = offer.DataAtRisk
+	for _, d := range idle {
+		sizing := s.rightsize(d, offer.Of(d.object))
 		s.sizings[d.object] = sizing
-		if sizing.fix != nil {
+		if sizing.fix != nil && hasSteps {
 			s.oversized = append(s.oversized, sizing)
 		}
 	}
@@ -74,6 +89,20 @@ func (s *search) findOversized() {
 			s.oversizedOn[n.Name()] = append(s.oversizedOn[n.Name()], sizing)
 		}
 	}
+}
+
+// HarmForecast returns a forecast for callers that need no saving. It simulates nothing if the cluster has no pod that could be lost.
+func HarmForecast(s *snapshot.Snapshot, cluster func() *scaledown.Cluster) sizes.Forecast {
+	if !scaledown.CanLosePods(s) {
+		return nil
+	}
+	return func(edits []change.Edit) (*report.ReviewSaving, check.Remedy, []string) {
+		return SavingOf(cluster(), edits)
+	}
+}
+
+func (d *demand) isOf(w *sizes.Workload) bool {
+	return d.object.Kind == w.Kind && d.object.Namespace == w.Namespace && d.object.Name == w.Name
 }
 
 // searchedNodes returns the nodes of the NodePools and node groups that the search covers.
@@ -97,16 +126,18 @@ func (s *search) searchedNodes() []*disruption.Node {
 
 // rightsize returns the fix that gives a workload its sizes, or the reasons why none of its requests is lowered. The fix also raises what
 // is too low, because the pods are about to be packed more tightly.
-func (s *search) rightsize(d *demand) *rightsizing {
+func (s *search) rightsize(d *demand, sized *sizes.Workload) *rightsizing {
 	result := &rightsizing{demand: d, covered: math.MaxInt64}
-	if d.object.Kind != workload.Deployment.Kind && d.object.Kind != workload.StatefulSet.Kind {
+	if isRolledOut := d.object.Kind == workload.Deployment.Kind || d.object.Kind == workload.StatefulSet.Kind; !isRolledOut || sized == nil {
 		result.keptBecause = [...]report.Reason{sizes.UnsupportedKind, sizes.UnsupportedKind}
 		return result
 	}
-	sized := s.usage.sizer.Of(d.object)
 	if slices.ContainsFunc(sized.Pods, isProtected) {
 		result.keptBecause = [...]report.Reason{staysProtected, staysProtected}
 		return result
+	}
+	if all := sized.Sizes(); len(all) > 0 && all[0].Reason == sizes.Unconfirmed {
+		result.unconfirmed = all[0].Detail
 	}
 	var freed amounts
 	for i, name := range sizedResources {
@@ -120,16 +151,13 @@ func (s *search) rightsize(d *demand) *rightsizing {
 		result.freedCost += s.nodeCost(n) * largestShare(freed, amountsOf(n.Node.Status.Allocatable))
 	}
 	name := d.object.String()
-	remedy := check.Remedy{Cautions: s.hpaWarnings(sized)}
-	for _, resources := range sized.Changes() {
-		remedy.Steps = remedy.Steps.Then(change.SetResources(d.object, resources))
-	}
+	remedy := check.Remedy{Steps: sized.Resizing(), Cautions: s.hpaWarnings(sized)} // the rollout is checked with the whole step
 	risk := report.LowerRequests
 	if sized.Stored.RolloutCausesDowntime() {
 		risk = report.Downtime
 		remedy.Warn(report.CautionAvailability, name+" is down while it restarts.")
 	}
-	remedy = scaledown.RedirectToSource(s.cluster, remedy)
+	remedy.Cautions = remedy.Cautions.And(sized.Manager().Redirect(name))
 	result.fix = &candidateFix{key: editsKey(remedy.Steps.Edits()), target: name, action: "lower requests", sizing: result,
 		removes: scaledown.Cause{Object: name}, forNeed: true, risk: risk, cautions: remedy.Cautions, steps: func(*editedCluster) change.Steps { return remedy.Steps }}
 	return result
@@ -185,9 +213,6 @@ func (s *search) recordRequests(result *rightsizing, sized *sizes.Workload) {
 // hpaWarnings says how the new requests move the point at which the workload's HPA adds replicas.
 func (s *search) hpaWarnings(sized *sizes.Workload) report.Cautions {
 	hpa := sized.HPA
-	if hpa == nil && s.hpasErr != nil {
-		return report.Warn(report.CautionSideEffect, "HPAs were not read; one with a utilization target would add replicas.")
-	}
 	if hpa == nil {
 		return nil
 	}

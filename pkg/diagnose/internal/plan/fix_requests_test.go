@@ -65,7 +65,7 @@ func (c *cluster) history(days int, milliCPU, mebibytes int32, unread string) *c
 // lowersAsSized checks that a plan's only step has exactly the sizes of StatefulSet a.
 func lowersAsSized(t *testing.T, c *scaledown.Cluster, plan *report.Plan) {
 	t.Helper()
-	want := sizes.New(c.Snap, 0, time.Time{}).Of(change.Object{Kind: "StatefulSet", Namespace: "ns", Name: "a"}).Containers[0]
+	want := sizes.For(c.Snap, 0, time.Time{}).Offer(sizes.Question{}).Of(change.Object{Kind: "StatefulSet", Namespace: "ns", Name: "a"}).Containers[0]
 	if flag := fmt.Sprintf("--requests=cpu=%s,memory=%s", want.CPU.To, want.Memory.To); plan.Usage == "" || !strings.HasSuffix(plan.Steps[0].Command, flag) {
 		t.Errorf("usage %q, steps %+v, want %s", plan.Usage, plan.Steps, flag)
 	}

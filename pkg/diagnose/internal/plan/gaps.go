@@ -7,6 +7,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cgroup/kubeletstats"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/sizes"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	usagehistory "github.com/noderes/kubectl-noderes/pkg/prometheus/usage"
@@ -29,7 +30,7 @@ func (s *search) recordDataGaps(current placement.Size, last *forecast, plan *re
 	if len(s.baseline.cluster.Known.Groups) > 0 {
 		s.recordAutoscalerGaps(last, plan)
 	}
-	s.recordWorkloadGaps(plan)
+	s.recordWorkloadGaps()
 	s.recordDoubts(slices.Concat(s.baseline.Doubts, last.realDoubts(), s.doubts), current, pricesAdvice)
 }
 
@@ -136,7 +137,7 @@ func (s *search) recordAutoscalerGaps(last *forecast, plan *report.Plan) {
 
 // recordWorkloadGaps notes for the report which usage data and workload lists could not be read. It skips lists that were not requested,
 // because a plan without usage data already says that it assumes the current requests.
-func (s *search) recordWorkloadGaps(plan *report.Plan) {
+func (s *search) recordWorkloadGaps() {
 	if s.usage.sizer != nil {
 		s.recordHistoryGaps()
 	}
@@ -153,28 +154,45 @@ func (s *search) recordWorkloadGaps(plan *report.Plan) {
 	note("deployments", err, "Deployments keep their requests, and it is not known whether an operator owns them")
 	_, err = s.cluster.Snap.StatefulSets()
 	note("statefulsets", err, "StatefulSets keep their requests, and it is not known whether an operator owns them")
-	if plan.Usage != "" {
-		note("horizontalpodautoscalers", s.hpasErr, "a HorizontalPodAutoscaler may undo the saving of lower requests")
-		_, err = s.cluster.Snap.LimitRanges()
-		note("limitranges", err, "lower requests were not checked against LimitRanges")
+	s.recordKeptSizes()
+}
+
+// recordKeptSizes notes why the searched workloads lost sizes that their history may support. The first gap of each source counts.
+func (s *search) recordKeptSizes() {
+	for _, d := range s.demands.all {
+		sizing := s.sizings[d.object]
+		if sizing == nil {
+			continue
+		}
+		for _, reason := range sizing.keptBecause {
+			if list := sizes.UnreadResource(reason); list != "" {
+				s.cluster.Gaps.AddText("lower requests: "+list, "not read", sizes.Describe(reason)+", so requests stay", "list "+list)
+			}
+		}
+		if why := sizing.unconfirmed; why != "" {
+			s.cluster.Gaps.AddFailure(usagehistory.Folder, report.FailureUnreadable, why, "the history of "+d.object.String()+" is unconfirmed, so its requests stay: "+why, prometheusAdvice)
+		}
+	}
+	if len(s.dataAtRisk) > 0 {
+		s.cluster.Gaps.AddText("lower requests: local data", "not offered", "lower requests would free a node with local data. "+sizes.DataAdvice(s.dataAtRisk)+", and plan again", "")
 	}
 }
 
-// recordHistoryGaps notes a history that is incomplete, or that was asked for and not read.
+const prometheusAdvice = "a Prometheus that can be read: --prometheus URL"
+
+// recordHistoryGaps notes a history that is incomplete, that a server failed to give, or that was asked for and not read.
 func (s *search) recordHistoryGaps() {
-	const (
-		costs = "without a complete history, requests stay"
-		fix   = "a Prometheus that can be read: --prometheus URL"
-	)
-	history := s.usage.sizer.History
-	if history == nil && s.Since > 0 {
-		s.cluster.Gaps.AddError(usagehistory.File, s.usage.sizer.Err, costs, fix)
-		s.cluster.Gaps.AddFailure(usagehistory.File, report.FailureNotFound, "", costs, fix)
+	const costs = "without a complete history from Prometheus, requests stay"
+	sizer := s.usage.sizer
+	history := sizer.History
+	if history == nil && (s.Since > 0 || sizer.Failed()) {
+		s.cluster.Gaps.AddError(usagehistory.File, sizer.Err, costs, prometheusAdvice)
+		s.cluster.Gaps.AddFailure(usagehistory.File, report.FailureNotFound, "", costs, prometheusAdvice)
 	}
 	if history == nil {
 		return
 	}
 	if i := slices.IndexFunc(history.Workloads, func(w usagehistory.Workload) bool { return w.Unread != "" }); i >= 0 {
-		s.cluster.Gaps.AddFailure(usagehistory.Folder, report.FailureUnreadable, history.Workloads[i].Unread, costs, fix)
+		s.cluster.Gaps.AddFailure(usagehistory.Folder, report.FailureUnreadable, history.Workloads[i].Unread, costs, prometheusAdvice)
 	}
 }

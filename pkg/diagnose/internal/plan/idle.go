@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
@@ -200,21 +201,36 @@ func (s *search) workloadRow(workloadDemand *demand, steps []planStep) report.Pl
 	return out
 }
 
-// IdleFigures returns a line for the report that names the workload with the most unused requests in a NodePool. It returns nil if those
-// requests amount to less than half a node, or if usage is unknown.
-func IdleFigures(c *scaledown.Cluster, pool string) []report.Figure {
+// IdleFigures returns a line for the report that names up to two workloads with the most unused requests in a pool. It leaves out those
+// whose unused requests amount to less than half a node, and returns nil if none remains.
+func IdleFigures(c *scaledown.Cluster, pool *report.PoolSummary) []report.Figure {
+	const maxNamed = 2
 	u := readUsage(c, Options{})
 	if len(u.sample) == 0 && u.sizer.History == nil {
 		return nil
 	}
-	all := u.demands(slices.DeleteFunc(slices.Clone(c.Nodes), func(n *disruption.Node) bool {
-		name, _ := n.NodePool()
-		return name != pool || n.Node == nil
-	})).all
-	if len(all) == 0 || all[0].idleNodes < 0.5 {
+	var nodes []*disruption.Node
+	for _, verdict := range pool.Nodes {
+		if n := c.NodeNamed(verdict.Name); n != nil && n.State.Node != nil {
+			nodes = append(nodes, n.State)
+		}
+	}
+	var parts []string
+	for i, d := range u.demands(nodes).all {
+		// A further workload is named only if it is mostly idle too.
+		if i == maxNamed || d.idleNodes < 0.5 || (i > 0 && !d.looksIdle()) {
+			break
+		}
+		parts = append(parts, d.describe(c))
+	}
+	if len(parts) == 0 {
 		return nil
 	}
-	d := all[0]
+	return []report.Figure{{Name: "idle", Label: screen.Usage, Text: strings.Join(parts, "; ")}}
+}
+
+// describe compares a workload's requests with its usage, for the resource of which it leaves most unused.
+func (d *demand) describe(c *scaledown.Cluster) string {
 	basis := "in one sample"
 	if len(d.peaks) > 0 {
 		basis = "at its peak"
@@ -229,7 +245,7 @@ func IdleFigures(c *scaledown.Cluster, pool string) []report.Figure {
 	if hpas, _ := facts.ReadHPAs(c.Snap); hpas.Of(d.object) != nil {
 		text += "; HPA " + hpas.Of(d.object).Name + " scales it"
 	}
-	return []report.Figure{{Name: "idle", Label: screen.Usage, Text: text}}
+	return text
 }
 
 // IdleCPU returns the pods' total CPU usage in one sample, and whether they are idle: they use at most 5m per pod or 2% of their requests.

@@ -52,6 +52,7 @@ func Make(c *scaledown.Cluster, o Options) (*report.Plan, error) {
 	}
 	recordGroupGaps(c)
 	planner := newPlanPlanner(c, o)
+	planner.lowersRequests = true
 	present := scaledown.RecordedForecast(scaledown.OverlayOf(c), planner.effort)
 	s := planner.newPlanSearch(present, scaledown.ForecastAfterTimers(scaledown.OverlayOf(c), present, planner.effort))
 	found := s.solve()

@@ -36,7 +36,7 @@ func poolJSON(disruption, template string) string {
 }
 
 func newCluster(disruption string, nodes int) *cluster {
-	c := &cluster{lists: map[string][]string{"nodepools.karpenter.sh": {poolJSON(disruption, "")}, "poddisruptionbudgets": nil, "daemonsets": nil, "horizontalpodautoscalers": nil, "pods": nil}}
+	c := &cluster{lists: map[string][]string{"nodepools.karpenter.sh": {poolJSON(disruption, "")}, "poddisruptionbudgets": nil, "daemonsets": nil, "horizontalpodautoscalers": nil, "limitranges": nil, "resourcequotas": nil, "pods": nil}}
 	for i := range nodes {
 		labels := `"labels":{"karpenter.sh/nodepool":"p","karpenter.sh/registered":"true","karpenter.sh/initialized":"true","karpenter.sh/capacity-type":"on-demand","topology.kubernetes.io/zone":"a","node.kubernetes.io/instance-type":"t"}`
 		size := `{"cpu":"4","memory":"8Gi","pods":"110"}`

@@ -53,9 +53,10 @@ type Planner struct {
 	measure                      func(placement.Size) float64
 	minDifference, minStepSaving float64
 
-	usage   usage
-	hpas    facts.HPAs
-	hpasErr error
+	// lowersRequests is set for the plan command. No other reads the history of a live cluster, so none has such steps for a bundle.
+	lowersRequests bool
+	usage          usage
+	hpas           facts.HPAs
 
 	results map[question]*result
 	trials  map[string]*Trial // by editsKey

@@ -26,6 +26,8 @@ type search struct {
 	sizings     map[change.Object]*rightsizing
 	oversized   []*rightsizing
 	oversizedOn map[string][]*rightsizing
+	// dataAtRisk names the workloads for whose local data sizes were withdrawn.
+	dataAtRisk []string
 
 	collectors   map[*forecast]*fixSetCollector
 	followUpSets map[*fixSet][]*fixSet

@@ -148,7 +148,11 @@ func (s *search) appendNeededFixes(before []*candidateFix, steps []planStep) []*
 	total := len(kept)
 	// At most limits.trims fixes are tested, and the tests may exceed the search's limit on simulation work by half.
 	mayTest := func(i int) bool { return total-i <= s.limits.trims && s.err == nil && s.effort.Spent < s.limit*3/2 }
+	hasManySizes := len(slices.DeleteFunc(slices.Clone(kept), func(candidate *candidateFix) bool { return candidate.sizing == nil })) > maxTrimmedPath
 	for i := total - 1; i >= len(before) && len(kept) > 1 && mayTest(i); i-- {
+		if hasManySizes && kept[i].sizing != nil {
+			continue // shortestPrefix has left out those that free least
+		}
 		last := steps[len(steps)-1]
 		if len(last.fixes) == 1 && i == total-1 {
 			continue // the only fix of the last step is known to add a saving

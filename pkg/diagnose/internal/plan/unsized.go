@@ -15,11 +15,16 @@ func (d *demand) looksIdle() bool {
 	return d.idleNodes >= 0.5 && 2*d.used[d.mostIdle] <= d.requested[d.mostIdle]
 }
 
-// UnsizedAdvice returns the next step for the workloads in the pools that look idle but lack the history for a size.
+// UnsizedAdvice returns the next step for the workloads in the pools that look idle: the review that sizes them.
 func (p *Planner) UnsizedAdvice(pools []string) (_ check.Remedy, found bool) {
 	searched := p.results[question{pools: strings.Join(pools, "\n"), brief: p.limits.brief}]
 	if searched == nil {
 		return check.Remedy{}, false
+	}
+	for _, d := range searched.demands.all {
+		if sizing := searched.sizings[d.object]; sizing != nil && sizing.fix != nil && d.looksIdle() {
+			return check.Next(d.object.String()+" requests far more than it has used. The review has its sizes.", sizes.ReviewCommand([]string{d.object.Namespace})), true
+		}
 	}
 	return unsizedAdvice(searched.summarizeRequests(searched.steps), searched.cluster.Snap)
 }
@@ -29,7 +34,10 @@ func unsizedAdvice(requests *report.PlanRequests, s *snapshot.Snapshot) (_ check
 	if requests == nil {
 		return check.Remedy{}, false
 	}
-	unsized := slices.DeleteFunc(slices.Clone(requests.Workloads), func(row report.PlanWorkload) bool { return !row.LooksIdle || !sizes.LacksHistory(row.Reason) })
+	unsized := slices.DeleteFunc(slices.Clone(requests.Workloads), func(row report.PlanWorkload) bool {
+		// More history would not help an unconfirmed workload, which has a gap.
+		return !row.LooksIdle || !sizes.LacksHistory(row.Reason) || row.Reason == sizes.Unconfirmed
+	})
 	if len(unsized) == 0 {
 		return check.Remedy{}, false
 	}

@@ -26,7 +26,7 @@ func readUsage(c *scaledown.Cluster, o Options) usage {
 	now, _ := c.Snap.Now()
 	at := check.UTC(now)
 	sample := scaledown.UsageOf(c)
-	u := usage{source: "one sample of the Metrics API at " + at, sample: sample.Usage, sizer: sizes.Shared(c.Snap, o.Since, o.Until)}
+	u := usage{source: "one sample of the Metrics API at " + at, sample: sample.Usage, sizer: sizes.For(c.Snap, o.Since, o.Until)}
 	if sample.FromKubelets {
 		u.source = "one sample of the kubelets' stats at " + at
 	}
@@ -61,7 +61,7 @@ func (u *usage) peaks(pod *corev1.Pod) map[peakKey]float64 {
 
 // describeHistory returns a phrase with the source and time range of the usage history.
 func (u *usage) describeHistory() string {
-	return "peaks in Prometheus from " + check.UTC(u.sizer.History.From) + " to " + check.UTC(u.sizer.History.Until)
+	return "peaks in Prometheus from " + check.UTC(u.sizer.History.DataFrom()) + " to " + check.UTC(u.sizer.History.Until)
 }
 
 // longRunningContainers returns the names of a pod's containers and sidecars.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -23,6 +24,7 @@ func subjectOfRow(row *report.ReviewRow) workload.Subject {
 func (r *Review) AddCosts(table report.Top) {
 	r.Cost = table.Cost
 	r.GrowthSince = table.GrowthSince
+	r.lacksPrices = slices.ContainsFunc(table.Gaps, func(gap report.Gap) bool { return gap.Wanted == scaledown.MetricsFile })
 	firstRows := map[workload.Subject]int{}
 	for i := range slices.Backward(r.Rows) {
 		if r.Rows[i].IsBrief {

@@ -45,7 +45,7 @@ func sortWorkloads(all []*sizes.Workload, column string) {
 		}
 		byColumn["idle"] = largerShare(byColumn["cpu-req"]-byColumn["cpu"], byColumn["mem-req"]-byColumn["memory"])
 		byColumn["requests"] = largerShare(byColumn["cpu-req"], byColumn["mem-req"])
-		if len(w.Changes()) > 0 {
+		if w.IsChanged() {
 			byColumn["requests"] += 2 // more than any share
 		}
 		values[w] = byColumn[cmp.Or(column, Columns()[0])]

@@ -1,5 +1,5 @@
-// Package review compares the requests of some workloads with their history, for top workloads --since. Package sizes decides each size.
-// This package selects the workloads, checks their edits against quotas and rollouts, and chooses what the screen shows.
+// Package review compares the requests of some workloads with their history, for top workloads --since. Package sizes decides and checks each
+// size. This package selects the workloads, joins the fixes of each release, and chooses what the screen shows.
 package review
 
 import (
@@ -14,8 +14,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
-	"github.com/noderes/kubectl-noderes/pkg/change"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/sizes"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -34,6 +32,8 @@ type Options struct {
 	SortBy string
 	Since  time.Duration
 	Until  time.Time
+	// LowerLimits lets memory limits fall together with the requests that equal them.
+	LowerLimits bool
 	// HistoryFlags ask another command about the same period.
 	HistoryFlags []string
 }
@@ -46,25 +46,35 @@ type Review struct {
 	// Delivered are the fixes, for the caller to put into the report.
 	Delivered []Change
 
-	options   Options
-	snap      *snapshot.Snapshot
-	sizer     *sizes.Sizer
+	options Options
+	snap    *snapshot.Snapshot
+	sizer   *sizes.Sizer
+	offer   *sizes.Offer
+	// workloads are those that have rows, in their order.
 	workloads []*sizes.Workload
-	checks    *checks
-	// dataAtRisk names the workloads that would have lost data with the withdrawn edits.
-	dataAtRisk []string
+	// lacksPrices is set if Karpenter's prices could not be read.
+	lacksPrices bool
 }
 
-// New sizes the selected workloads. deliver gives the fixes of findings their final form, in place.
-func New(s *snapshot.Snapshot, o Options, deliver func([]check.Finding), forecast Forecast) *Review {
-	sizer := sizes.New(s, o.Since, o.Until)
-	r := &Review{Review: &report.Review{Rows: []report.ReviewRow{}, Fixes: []report.ReviewFix{}}, HistoryErr: sizer.Err, options: o, snap: s, sizer: sizer}
+// New sizes the selected workloads.
+func New(s *snapshot.Snapshot, o Options, deliver Deliver, forecast sizes.Forecast) *Review {
+	sizer := sizes.For(s, o.Since, o.Until)
+	question := sizes.Question{Selects: o.selects, LowerLimits: o.LowerLimits, Forecast: forecast}
+	r := &Review{Review: &report.Review{Rows: []report.ReviewRow{}, Fixes: []report.ReviewFix{}}, HistoryErr: sizer.Err, options: o, snap: s, sizer: sizer, offer: sizer.Offer(question)}
 	if sizer.History != nil {
 		r.From = metav1.NewTime(sizer.History.From)
 		r.Until = metav1.NewTime(sizer.History.Until)
 	}
-	r.selectWorkloads()
-	r.chooseFixes(deliver, forecast)
+	r.Delivered = r.deliveredFixes(deliver)
+	r.setSaving()
+	if len(r.Delivered) > 0 {
+		r.Requests = totalsOf(r.offer)
+	}
+	if r.offer.Has((*sizes.Size).AwaitsLowerLimit) {
+		question.LowerLimits = true
+		r.LowerLimits = gainOf(r.offer, sizer.Offer(question))
+	}
+	r.workloads = slices.DeleteFunc(slices.Clone(r.offer.Workloads), o.hides)
 	sortWorkloads(r.workloads, o.SortBy)
 	for _, w := range r.workloads {
 		r.Rows = append(r.Rows, r.rowsOf(w)...)
@@ -72,20 +82,10 @@ func New(s *snapshot.Snapshot, o Options, deliver func([]check.Finding), forecas
 	return r
 }
 
-// selectWorkloads sizes the workloads that the options select.
-func (r *Review) selectWorkloads() {
-	o := r.options
-	for _, object := range r.sizer.Objects() {
-		if !o.selects(object) {
-			continue
-		}
-		w := r.sizer.Of(object)
-		isIdle := len(w.Pods) == 0 && w.Kind != workload.CronJob.Kind && len(o.Names) == 0 && !wasMeasured(w)
-		if len(w.Containers) == 0 || isIdle || !o.matchesLabels(w) {
-			continue
-		}
-		r.workloads = append(r.workloads, w)
-	}
+// hides reports whether a selected workload gets no row, because it has nothing to show.
+func (o Options) hides(w *sizes.Workload) bool {
+	isIdle := len(w.Pods) == 0 && w.Kind != workload.CronJob.Kind && len(o.Names) == 0 && !wasMeasured(w)
+	return len(w.Containers) == 0 || isIdle
 }
 
 // MissingNames returns an error for each name that has no row. A workload that is gone gets its row from [Review.AddCosts].
@@ -102,10 +102,10 @@ func (r *Review) MissingNames() error {
 
 func typedName(kind, name string) string { return strings.ToLower(kind) + "/" + name }
 
-func (o Options) selects(object change.Object) bool {
-	isNamed := len(o.Names) == 0 || slices.Contains(o.Names, object.Name) || slices.Contains(o.Names, typedName(object.Kind, object.Name))
-	isOfKind := o.Kind == "" || o.Kind == object.Kind || (o.Kind == workload.Job.Kind && object.Kind == workload.CronJob.Kind)
-	return isNamed && isOfKind && cmp.Or(o.Namespace, object.Namespace) == object.Namespace
+func (o Options) selects(w *sizes.Workload) bool {
+	isNamed := len(o.Names) == 0 || slices.Contains(o.Names, w.Name) || slices.Contains(o.Names, typedName(w.Kind, w.Name))
+	isOfKind := o.Kind == "" || o.Kind == w.Kind || (o.Kind == workload.Job.Kind && w.Kind == workload.CronJob.Kind)
+	return isNamed && isOfKind && cmp.Or(o.Namespace, w.Namespace) == w.Namespace && o.matchesLabels(w)
 }
 
 func (o Options) matchesLabels(w *sizes.Workload) bool {

@@ -1,7 +1,6 @@
 package review
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -22,10 +21,12 @@ var remarks = map[report.Reason]string{
 	sizes.NotReady: "not Ready", sizes.HPAWouldScale: "HPA", sizes.LimitRange: "LimitRange", sizes.ResourceQuota: "quota", sizes.NoRoom: "no room",
 	sizes.UnsupportedKind: "no template", sizes.WorkloadNotRead: "not read", sizes.OwnedByOperator: "operator", sizes.ProviderAddon: "add-on",
 	sizes.NoRollout: "no rollout", sizes.PodLevelResources: "pod-level", sizes.SizedByVPA: "VPA", sizes.Placeholder: "placeholder", sizes.LocalData: "local data",
-	sizes.FreesLocalData: "node has data",
+	sizes.FreesLocalData: "node has data", sizes.Unconfirmed: "unconfirmed", sizes.RequestEqualsLimit: "=limit", sizes.RequestActsAsLimit: "acts as limit",
+	sizes.NearLimit: "at limit", sizes.RunsNotSampled: "runs?", sizes.NotWorthDowntime: "downtime", sizes.HPAsUnread: "HPA?", sizes.QuotasUnread: "quota?",
+	sizes.LimitRangesUnread: "LimitRange?",
 }
 
-// rowsOf returns a row for each container. The default table has those that change, hit a limit or lack memory, or else the first.
+// rowsOf returns a row for each container. The default table has those that change, could with a lower limit, hit a limit or lack memory, or else the first.
 func (r *Review) rowsOf(w *sizes.Workload) []report.ReviewRow {
 	rows := make([]report.ReviewRow, len(w.Containers))
 	hasBriefRow := false
@@ -39,7 +40,7 @@ func (r *Review) rowsOf(w *sizes.Workload) []report.ReviewRow {
 		if c.Memory.To != nil {
 			rows[i].Memory.Peaks = scaled(c.History.MemoryMiB, 1<<20)
 		}
-		rows[i].IsBrief = c.CPU.To != nil || c.Memory.To != nil || slices.ContainsFunc(c.Sizes(), needsExplaining) || staysTooLow(&c.Memory)
+		rows[i].IsBrief = rows[i].IsChanged() || c.Memory.AwaitsLowerLimit() || slices.ContainsFunc(c.Sizes(), needsExplaining) || staysTooLow(&c.Memory)
 		hasBriefRow = hasBriefRow || rows[i].IsBrief
 	}
 	if !hasBriefRow {
@@ -50,7 +51,7 @@ func (r *Review) rowsOf(w *sizes.Workload) []report.ReviewRow {
 
 // needsExplaining reports whether the limit hid the demand, or the usage still grows.
 func needsExplaining(size *sizes.Size) bool {
-	return size.LimitHit != "" || size.Reason == sizes.Growing
+	return size.LimitHit != "" || size.Grows
 }
 
 // staysTooLow reports whether a request should rise, and something prevents that.
@@ -78,30 +79,51 @@ func (r *Review) reported(size *sizes.Size) report.ReviewSize {
 	name := size.Resource
 	out := report.ReviewSize{
 		Request: amountOf(name, size.Request), Limit: amountOf(name, size.Limit), Used: amountOf(name, size.Used), Supported: amountOf(name, size.Supported), To: amountOf(name, size.To),
-		Reason: size.Reason, Summary: sizes.Describe(size.Reason), LimitHit: size.LimitHit, CoveredSeconds: int64(size.Covered / time.Second),
-		Remark: remarks[cmp.Or(size.LimitHit, size.Reason)],
+		Reason: size.Reason, Summary: size.Describe(), LimitTo: amountOf(name, size.NewLimit()), LimitHit: size.LimitHit, CoveredSeconds: int64(size.Covered / time.Second),
+		Remark: remarkOn(size),
 	}
-	switch size.Reason {
-	case sizes.ShortHistory:
+	if name == corev1.ResourceCPU {
+		out.Peak = amountOf(name, size.Peak)
+	}
+	switch {
+	case size.Reason == sizes.ShortHistory:
 		out.Summary += ", " + check.Duration(size.Covered) + " of " + check.Duration(r.sizer.Needed)
-		out.Remark = check.Duration(size.Covered.Truncate(wholeUnit(size.Covered))) + " of data"
-	case sizes.InUse:
-		if size.IsExceeded() {
-			out.Summary = "a raise would be too small"
-		}
-	case sizes.RequestEqualsLimit:
-		out.Remark = "=limit"
-		if out.Supported == nil {
-			break
-		}
-		supported := compose.MemoryBytes(*out.Supported)
-		if name == corev1.ResourceCPU {
-			supported = compose.MilliCPU(*out.Supported)
-		}
-		out.Summary += "; history supports " + supported
-		out.Remark += "; needs " + supported
+	case size.Reason == sizes.InUse && size.IsExceeded():
+		out.Summary = "a raise would be too small"
+	case size.AwaitsLowerLimit():
+		out.Summary += "; " + lowerLimitsFlag + " sets " + format(name, size.Supported)
+	case size.Reason == sizes.RequestEqualsLimit && size.Supported != nil:
+		out.Summary += "; history supports " + format(name, size.Supported)
 	}
 	return out
+}
+
+// remarkOn returns what the default table says beside a request, or "".
+func remarkOn(size *sizes.Size) string {
+	switch {
+	case size.Reason == sizes.Unconfirmed:
+		return remarks[size.Reason]
+	case size.Grows && size.LimitHit != sizes.OOMKilled:
+		return remarks[sizes.Growing]
+	case size.LimitHit == sizes.NearLimit && size.Limit != nil && !size.IsLimit:
+		return "at " + format(size.Resource, size.Limit) + " limit"
+	case size.LimitHit != "":
+		return remarks[size.LimitHit]
+	case size.Reason == sizes.ShortHistory:
+		return check.Duration(size.Covered.Truncate(wholeUnit(size.Covered))) + " of data"
+	case size.NewLimit() != nil:
+		return remarks[sizes.RequestEqualsLimit]
+	case remarks[size.Reason] == "" && size.HasBursts():
+		return "peak " + format(size.Resource, size.Peak)
+	}
+	return remarks[size.Reason]
+}
+
+func format(name corev1.ResourceName, q *resource.Quantity) string {
+	if name == corev1.ResourceCPU {
+		return compose.MilliCPU(*amountOf(name, q))
+	}
+	return compose.MemoryBytes(*amountOf(name, q))
 }
 
 // wholeUnit returns the largest unit of a duration.

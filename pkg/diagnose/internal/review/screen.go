@@ -3,6 +3,7 @@ package review
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"k8s.io/utils/ptr"
@@ -12,128 +13,181 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/sizes"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/report/screen"
+	"github.com/noderes/kubectl-noderes/pkg/report/screen/compose"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// tally counts containers. One can have a request that is too high, and another that is too low.
-type tally struct {
-	all, changed, tooHigh, tooLow int
-	// unsized have a resource for which the history gives no size, and firstUnsized names the first with its reason.
-	unsized      int
-	firstUnsized string
-	// short use more memory than they request and get no edit, and firstShort names the first with its reason.
-	short      int
-	firstShort string
-}
-
-func (r *Review) tally() (t tally) {
-	count := func(n *int, is bool) {
-		if is {
-			*n++
-		}
-	}
-	for _, w := range r.workloads {
-		for i := range w.Containers {
-			both := w.Containers[i].Sizes()
-			lowers := slices.ContainsFunc(both, (*sizes.Size).Lowers)
-			raises := slices.ContainsFunc(both, (*sizes.Size).Raises)
-			unsized := slices.IndexFunc(both, func(size *sizes.Size) bool { return sizes.LacksHistory(size.Reason) })
-			t.all++
-			count(&t.tooHigh, lowers)
-			count(&t.tooLow, raises)
-			count(&t.changed, lowers || raises)
-			count(&t.unsized, unsized >= 0)
-			if unsized >= 0 && t.firstUnsized == "" {
-				t.firstUnsized = fmt.Sprintf("%s of %s/%s: %s", both[unsized].Resource, w.Namespace, w.Name, r.reported(both[unsized]).Summary)
-			}
-			memory := &w.Containers[i].Memory
-			count(&t.short, staysTooLow(memory))
-			if t.short > 0 && t.firstShort == "" {
-				t.firstShort = fmt.Sprintf("%s/%s: %s", w.Namespace, w.Name, sizes.Describe(memory.Reason))
-			}
-		}
-	}
-	return t
-}
+const lowerLimitsFlag = "--lower-limits"
 
 // Compose chooses the action and the screen.
 func (r *Review) Compose() {
-	saving := ptr.Deref(r.Saving, report.ReviewSaving{}).Summary
 	t := r.tally()
-	s := &screen.Screen{Title: r.title(t), Evidence: r.evidence(saving != ""), More: "reasons in -o wide"}
+	s := &screen.Screen{Title: r.title(t), Headline: r.totals(), Evidence: r.evidence(), More: "reasons in -o wide"}
 	s.EvidenceInFull = s.Evidence
-	next, hasNext := r.nextRow()
-	switch {
-	case t.changed > 0:
-		r.Action = report.ActionFix
-		s.Action = []screen.Row{screen.Fix.Row(r.fixSummary(t, saving)), screen.Warning.Row(r.warning())}
-	case hasNext:
-		r.Action = report.ActionNext
-	case r.sizer.History == nil && sizes.Unavailable(r.snap) != "":
-		r.Action = report.ActionNext
-		s.Action = []screen.Row{screen.Next.Row("Ask again with --prometheus URL, for a Prometheus that scrapes the kubelets and that you can read. Without one, top workloads without --since shows the present usage.")}
-	case t.all > 0 && t.unsized == t.all:
-		r.Action = report.ActionNext
-		s.Action = []screen.Row{screen.Next.Row("Ask again with a history that covers 7 days, or the whole of a --since of at least 24h.")}
-	default:
-		r.Action = report.ActionOK
-		s.Action = []screen.Row{screen.OK.Row("No edit is offered.")}
+	if t.changed > 0 {
+		s.More = "fixes and reasons in -o wide"
+		r.Consequences = check.Sentences(limitsText(t.lowerLimits), blockerOf(r.Saving))
 	}
-	s.Action = slices.DeleteFunc(append(s.Action, next), screen.Row.IsEmpty)
-	if t.unsized > 0 {
-		s.Notes = append(s.Notes, screen.Missing.Row(fmt.Sprintf("No size for %s (%s).", check.Plural(t.unsized, "container"), t.firstUnsized)))
+	next := r.nextRow()
+	var action screen.Row
+	r.Action, action = r.action(t, next)
+	warning := screen.Warning.Row(r.warning())
+	instead := screen.Instead.Row(r.lowerLimitsOffer())
+	missing := screen.Missing.Row(r.missing(t))
+	asides := len(withoutEmpty(warning, instead, missing))
+	if asides > screen.MaxAsides {
+		r.Consequences = check.Sentences(r.Consequences, instead.Text)
+		action.Text = check.Sentences(action.Text, instead.Text)
+		instead = screen.Row{}
 	}
-	if t.short > 0 {
-		s.Notes = append(s.Notes, screen.Note.Row(fmt.Sprintf("Memory exceeds the request of %s without an edit (%s).", check.Plural(t.short, "container"), t.firstShort)))
+	if r.Action == report.ActionNext {
+		s.Action = withoutEmpty(action, instead)
+	} else {
+		s.Action = withoutEmpty(action, warning, instead, next)
+	}
+	s.Notes = withoutEmpty(missing)
+	if t.short.count > 0 && asides < screen.MaxAsides {
+		s.Notes = append(s.Notes, screen.Note.Row(fmt.Sprintf("Memory exceeds the request of %s without an edit (%s).", check.Plural(t.short.count, "container"), t.short.first)))
 	}
 	r.Screen = s
 }
 
-func (r *Review) title(t tally) string {
-	period := ""
-	if h := r.sizer.History; h != nil {
-		period = " (" + check.Duration(h.Until.Sub(h.From)) + " of history)"
-	}
-	share := func(n int) string {
-		verb := "request"
-		if n == 1 {
-			verb = "requests"
-		}
-		return fmt.Sprintf("%d of %s %s", n, check.Plural(t.all, "container"), verb)
-	}
-	switch {
-	case t.tooHigh > 0 && t.tooLow > 0:
-		return fmt.Sprintf("%s too much, and %d too little%s", share(t.tooHigh), t.tooLow, period)
-	case t.tooHigh > 0:
-		return share(t.tooHigh) + " too much" + period
-	case t.tooLow > 0:
-		return share(t.tooLow) + " too little" + period
-	case r.sizer.History == nil:
-		return "No history to size " + check.Plural(t.all, "container")
-	case t.all == 0:
-		return "No container to size" + period
-	case t.unsized == t.all:
-		return "The history gives no size for " + check.Plural(t.all, "container")
-	}
-	return "No change for " + check.Plural(t.all, "container") + period
+func withoutEmpty(rows ...screen.Row) []screen.Row {
+	return slices.DeleteFunc(rows, screen.Row.IsEmpty)
 }
 
-func (r *Review) fixSummary(t tally, saving string) string {
+// action returns the action with its row. It is OK only if nothing that was unconfirmed or unread could change that.
+func (r *Review) action(t tally, next screen.Row) (report.Action, screen.Row) {
+	switch {
+	case t.changed > 0:
+		return report.ActionFix, screen.Fix.Row(r.fixSummary(t))
+	case !next.IsEmpty():
+		return report.ActionNext, next
+	case r.sizer.History == nil && sizes.Unavailable(r.snap) != "":
+		return report.ActionNext, screen.Next.Row("Ask again with --prometheus URL, for a Prometheus that scrapes the kubelets and that you can read. Without one, top workloads without --since shows the present usage.")
+	case t.unconfirmed.count > 0:
+		return report.ActionNext, screen.Next.Row("Make sure that Prometheus scrapes every kubelet of this cluster, or name another server with --prometheus URL.")
+	case t.unchecked > 0:
+		return report.ActionNext, screen.Next.Row("Ask again with the permission to list " + sizes.UnreadResource(t.unreadReason) + ".")
+	case t.all > 0 && t.unsized.count == t.all:
+		return report.ActionNext, screen.Next.Row("Ask again with a history that covers 7 days, or the whole of a --since of at least 24h.")
+	case r.LowerLimits != nil:
+		return report.ActionOK, screen.OK.Row("No edit is offered while the limits stay.")
+	}
+	return report.ActionOK, screen.OK.Row("No edit is offered.")
+}
+
+// title leads with what the forecast frees. Without one, it counts the containers.
+func (r *Review) title(t tally) string {
+	period := ""
+	if h := r.sizer.History; h != nil && h.Covered() > 0 {
+		period = " (" + check.Duration(h.Covered()) + " of history)"
+	}
+	containers := check.Plural(t.all, "container")
+	share := func(n int, singular, plural string) string {
+		return fmt.Sprintf("%d of %s %s", n, containers, check.Verb(n, singular, plural))
+	}
+	switch {
+	case r.Saving != nil:
+		return check.Plural(t.changed, "change") + " " + effectOf(r.Saving, t.changed) + period
+	case t.tooHigh > 0 && t.tooLow > 0:
+		return fmt.Sprintf("%s too much, and %d too little%s", share(t.tooHigh, "requests", "request"), t.tooLow, period)
+	case t.tooHigh > 0:
+		return share(t.tooHigh, "requests", "request") + " too much" + period
+	case t.tooLow > 0:
+		return share(t.tooLow, "requests", "request") + " too little" + period
+	case r.sizer.History == nil:
+		return "No history to size " + containers
+	case t.all == 0:
+		return "No container to size" + period
+	case t.unsized.count == t.all:
+		return "The history gives no size for " + containers
+	case t.toExplain > 0:
+		return share(t.toExplain, "reaches a limit or grows", "reach a limit or grow") + period
+	case r.LowerLimits != nil:
+		return share(r.LowerLimits.Containers, "has", "have") + " idle memory up to the limit" + period
+	}
+	return "No change for " + containers + period
+}
+
+// totals returns the requests before and after the fixes, or "" without any.
+func (r *Review) totals() string {
+	if r.Requests == nil {
+		return ""
+	}
+	fromTo := func(total report.ReviewTotal, format func(int64) string) string {
+		if format(total.Before) == format(total.After) {
+			return format(total.Before)
+		}
+		return format(total.Before) + " → " + format(total.After)
+	}
+	return "requests: CPU " + fromTo(r.Requests.CPU, roughCPU) + ", memory " + fromTo(r.Requests.Memory, roughMemory)
+}
+
+// roughCPU formats a total with the precision that its size calls for.
+func roughCPU(milliCPU int64) string {
+	if milliCPU < 10_000 {
+		return compose.MilliCPU(milliCPU)
+	}
+	return check.TrimZeros(strconv.FormatFloat(float64(milliCPU)/1000, 'f', 1, 64))
+}
+
+func roughMemory(bytes int64) string {
+	switch {
+	case bytes == 0:
+		return "0"
+	case bytes < 1<<30:
+		return strconv.FormatFloat(float64(bytes)/(1<<20), 'f', 0, 64) + "Mi"
+	}
+	return check.TrimZeros(strconv.FormatFloat(float64(bytes)/(1<<30), 'f', 1, 64)) + "Gi"
+}
+
+func (r *Review) fixSummary(t tally) string {
 	changes := "the change"
 	if t.changed > 1 {
 		changes = fmt.Sprintf("the %d changes", t.changed)
 	}
-	inSource := ""
+	how := " with -o patch."
 	if slices.ContainsFunc(r.Delivered, func(fix Change) bool { return fix.Routed }) {
-		inSource = "For Helm or GitOps, -o wide has the place in the source."
+		how = " with -o patch, or in the source for Helm and GitOps."
 	}
-	return check.Sentences("Apply "+changes+" with -o patch.", saving, "No limit changes.", inSource)
+	return check.Sentences("Apply "+changes+how, r.Consequences)
 }
 
-// warning returns the most severe harm of the fixes, and counts the others. The summary already says what Helm or GitOps would revert.
+func limitsText(lowered int) string {
+	if lowered == 0 {
+		return "No limit changes."
+	}
+	return check.Plural(lowered, "memory limit") + check.Verb(lowered, " falls", " fall") + " too. " + sizes.LowerLimitRisk.Text
+}
+
+// lowerLimitsOffer says what --lower-limits would free, and at which risk. It is "" if that is nothing.
+func (r *Review) lowerLimitsOffer() string {
+	gain := r.LowerLimits
+	if gain == nil {
+		return ""
+	}
+	text := lowerLimitsFlag + " frees " + roughMemory(gain.MemoryBytes)
+	if len(r.Delivered) > 0 {
+		text += " more"
+	}
+	text += " in " + check.Plural(gain.Containers, "container")
+	switch saves := ptr.Deref(gain.Saves, report.PlanSize{}); {
+	case ptr.Deref(saves.HourlyCost, 0) > 0:
+		text += ", " + check.FormatMonthlyCost(*saves.HourlyCost)
+	case saves.Nodes > 0:
+		text += ", and " + check.Plural(saves.Nodes, "node")
+	case gain.Saves != nil:
+		text += ", but no node"
+	}
+	return text + ". Over twice " + check.Verb(gain.Containers, "its", "their") + " peak so far would then be an OOM kill."
+}
+
+// warning returns the most severe harm of the fixes, and counts the others. The action already names the risk of lower
+// limits, and what Helm or GitOps would revert.
 func (r *Review) warning() string {
 	var all report.Cautions
-	seen := map[report.Caution]bool{}
+	seen := map[report.Caution]bool{sizes.LowerLimitRisk: true}
 	for _, fix := range r.Delivered {
 		for _, caution := range fix.Cautions.Harmful() {
 			if caution.Kind != report.CautionReverted && !seen[caution] {
@@ -155,47 +209,65 @@ func (r *Review) warning() string {
 	if len(all) == 1 {
 		return worst.Text
 	}
-	return worst.Text + " -o wide has " + check.Plural(len(all)-1, "more warning") + "."
+	return worst.Text + " The fixes have " + check.Plural(len(all)-1, "more warning") + "."
 }
 
-// nextRow says how to save the local data for which edits were withdrawn. Otherwise it returns the command that explains the first workload
-// whose limit hid its demand, or whose memory still grows. Without one, it returns the command that plans for blocked nodes.
-func (r *Review) nextRow() (screen.Row, bool) {
-	if len(r.dataAtRisk) > 0 {
-		const advice = "Move the local data of %s to a PersistentVolume, or protect the pods from eviction, and ask again. The sizes that are left out would free a node with that data."
-		return screen.Next.Row(fmt.Sprintf(advice, check.JoinFirstFew(r.dataAtRisk))), true
+// nextRow says how to save or protect local data, if the edits depend on that. Otherwise it returns the command that explains the first
+// container that hit a limit or still grows, or else the one that plans for blocked nodes. It is empty if there is none of these.
+func (r *Review) nextRow() screen.Row {
+	if len(r.offer.DataAtRisk) > 0 {
+		return screen.Next.Row(sizes.DataAdvice(r.offer.DataAtRisk) + ", and ask again. The sizes that are left out would free a node with that data.")
 	}
 	if len(r.Delivered) > 0 && len(r.Delivered[0].Steps.Protection()) > 0 {
 		protection := r.Delivered[0]
-		return screen.Row{Label: screen.Next, Text: protection.Summary + " Until then, -o patch has no edit.", Command: protection.Steps.String()}, true
+		return screen.Row{Label: screen.Next, Text: protection.Summary + " Until then, -o patch has no edit.", Command: protection.Steps.String()}
 	}
 	for _, w := range r.workloads {
-		kind, isSelectable := workload.Selectable(strings.ToLower(w.Kind))
-		if isSelectable && slices.ContainsFunc(w.Sizes(), needsExplaining) {
-			command := change.Plugin("explain", workload.Ref{Kind: kind, Name: w.Name}.Argument(), "-n", w.Namespace)
-			return screen.Row{Label: screen.Next, Command: command.Flags(r.options.HistoryFlags...).String()}, true
+		i := slices.IndexFunc(w.Containers, func(c sizes.Container) bool { return slices.ContainsFunc(c.Sizes(), needsExplaining) })
+		if subject := explainArgument(w); i >= 0 && subject != "" {
+			r.pin(w, w.Containers[i].Name)
+			return screen.Row{Label: screen.Next, Command: change.Plugin("explain", subject, "-n", w.Namespace).Flags(r.options.HistoryFlags...).String()}
 		}
 	}
 	if r.Saving != nil && r.Saving.KeptBy != nil {
-		return screen.Row{Label: screen.Next, Command: change.Plugin("plan").String()}, true
+		return screen.Row{Label: screen.Next, Command: change.Plugin("plan").String()}
 	}
-	return screen.Row{}, false
+	return screen.Row{}
 }
 
-func (r *Review) evidence(isSimulated bool) string {
+// explainArgument returns the workload as explain takes it, or else one of its pods, or "".
+func explainArgument(w *sizes.Workload) string {
+	if kind, isSelectable := workload.Selectable(w.Kind); isSelectable {
+		return workload.Ref{Kind: kind, Name: w.Name}.Argument()
+	}
+	if len(w.Pods) == 0 {
+		return ""
+	}
+	return "pod/" + w.Pods[0].Name
+}
+
+func (r *Review) pin(w *sizes.Workload, container string) {
+	for i := range r.Rows {
+		row := &r.Rows[i]
+		row.IsPinned = row.Container == container && subjectOfRow(row) == workload.Subject{Kind: w.Kind, Namespace: w.Namespace, Name: w.Name}
+	}
+}
+
+func (r *Review) evidence() string {
 	if r.sizer.History == nil {
 		return "no history was read"
 	}
 	parts := []string{"likely from Prometheus"}
+	isUnchecked := func(w *sizes.Workload) bool { return w.IsChanged() && w.Fix.Check.Outcome != report.Admissible }
 	switch {
 	case len(r.Delivered) == 0:
 		return parts[0]
-	case r.checks.outcome.Outcome == report.Admissible:
-		parts = append(parts, "checked locally")
-	default:
+	case slices.ContainsFunc(r.workloads, isUnchecked):
 		parts = append(parts, "fix not checked")
+	default:
+		parts = append(parts, "checked locally")
 	}
-	if isSimulated {
+	if r.Saving != nil {
 		parts = append(parts, "saving simulated")
 	}
 	return strings.Join(parts, "; ")

@@ -57,6 +57,9 @@ func GuardOf(s *snapshot.Snapshot) Guard {
 	})
 }
 
+// CanLosePods reports whether removing some node of the cluster would lose a pod or its data.
+func CanLosePods(s *snapshot.Snapshot) bool { return len(lossesByNode(s)) > 0 }
+
 func newGuard(s *snapshot.Snapshot, before func() *Overlay) Guard {
 	return Guard{snap: s, state: &guardState{before: before, exposed: map[string]PodsAtRisk{}}}
 }

@@ -6,14 +6,15 @@ import (
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus/usage"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// LacksHistory reports whether a request stays for this reason because its history is too short or incomplete for a size.
+// LacksHistory reports whether a request stays for this reason because its history is too short, incomplete or unconfirmed.
 func LacksHistory(reason report.Reason) bool {
-	return slices.Contains([]report.Reason{NeedsHistory, ShortHistory, IncompleteHistory, NotMeasured, AmbiguousPods}, reason)
+	return slices.Contains([]report.Reason{NeedsHistory, ShortHistory, IncompleteHistory, Unconfirmed, NotMeasured, AmbiguousPods}, reason)
 }
 
 // WarnOfShortHistory returns the warning for requests that are lowered by a history of this length, or nil.
@@ -33,6 +34,11 @@ func Unavailable(s *snapshot.Snapshot) string {
 		return ""
 	}
 	return gap.Detail
+}
+
+// DataAdvice says how to get the sizes that were withdrawn for the local data of some workloads.
+func DataAdvice(atRisk []string) string {
+	return "Move the local data of " + check.JoinFirstFew(atRisk) + " to a PersistentVolume, or protect the pods from eviction"
 }
 
 // ReviewCommand returns the command that reviews the requests of workloads in these namespaces. There must be at least one.

@@ -11,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/policy"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus/usage"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -31,19 +32,33 @@ type sizing struct {
 	record    *usage.Workload
 	container facts.Container
 	history   *usage.Container
+	// lowersLimits allows a lower size for memory whose request is a limit.
+	lowersLimits bool
+	// profile is nil until a setting is needed.
+	profile *profile.Profile
 }
 
 // decide returns the size, before the checks of the whole workload.
 func (s *sizing) decide() Size {
 	s.Request = positive(s.container.Resources.Requests, s.Resource)
 	s.Limit = positive(s.container.Resources.Limits, s.Resource)
+	if s.record != nil && s.record.Unconfirmed != "" {
+		s.history = nil // it may be that of other pods
+	}
+	limitReason, limitDetail := s.whyRequestIsLimit()
+	s.IsLimit = limitReason != ""
 	s.LimitHit = s.limitHit()
 	s.Reason = s.measure()
-	if s.Reason == "" {
+	if s.Reason == "" && s.IsLimit {
+		s.Detail = limitDetail
+		s.To, s.Reason = s.newLimit(limitReason)
+	} else if s.Reason == "" {
 		s.To, s.Reason = s.newRequest()
 	}
-	if s.To == nil && s.LimitHit != "" && !LacksHistory(s.Reason) {
+	growsToLimit := s.Grows && s.LimitHit == NearLimit
+	if s.To == nil && s.LimitHit != "" && !LacksHistory(s.Reason) && !growsToLimit {
 		s.Reason = s.LimitHit
+		s.Detail = ""
 	}
 	return s.Size
 }
@@ -65,25 +80,34 @@ func (s *sizing) measure() report.Reason {
 	s.Covered = min(time.Duration(stepsCovered(steps, isScheduled))*s.History.Step(), s.period)
 	used, measured := usedBy(s.history, s.Resource)
 	if measured {
+		peak, _ := peakOf(s.history, s.Resource)
 		s.Used = quantityOf(s.Resource, used)
+		s.Peak = quantityOf(s.Resource, peak)
 	}
 	switch {
 	case s.record != nil && s.record.Unread != "":
 		return IncompleteHistory
+	case s.record != nil && s.record.Unconfirmed != "":
+		s.Detail = s.record.Unconfirmed
+		return Unconfirmed
 	case !measured:
 		return NotMeasured
 	case s.record.Ambiguous:
 		return AmbiguousPods
 	case s.Covered < s.Needed:
 		return ShortHistory
-	case s.Resource == corev1.ResourceMemory && isGrowing(steps, s.History.Step()):
+	}
+	if s.Resource == corev1.ResourceMemory {
+		_, s.Grows = s.History.Growth(s.history)
+	}
+	if s.Grows {
 		return Growing
 	}
 	s.Supported = quantityOf(s.Resource, roundUp(s.Resource, supportedBy(s.Resource, used)))
 	return ""
 }
 
-// limitHit returns OOMKilled or Throttled if that happened in the history, or to a present pod.
+// limitHit returns OOMKilled, Throttled or NearLimit if that happened in the history, or to a present pod.
 func (s *sizing) limitHit() report.Reason {
 	if s.Resource == corev1.ResourceCPU {
 		if s.history != nil && s.history.Throttled != nil && *s.history.Throttled >= cputime.ThrottledShare {
@@ -98,6 +122,9 @@ func (s *sizing) limitHit() report.Reason {
 	if (s.history != nil && s.history.OOMKilled) || slices.ContainsFunc(s.pods[subjectOf(s.workload.Object)], wasKilled) {
 		return OOMKilled
 	}
+	if limit := s.effectiveLimit(); limit != nil && s.history.NearLimit(limit.AsApproximateFloat64()) {
+		return NearLimit
+	}
 	return ""
 }
 
@@ -109,13 +136,6 @@ func isOOMKill(state corev1.ContainerState) bool {
 func (s *sizing) newRequest() (*resource.Quantity, report.Reason) {
 	request := amountOf(s.Resource, s.Request)
 	size := amountOf(s.Resource, s.Supported)
-	if s.Limit != nil && request >= amountOf(s.Resource, s.Limit) {
-		// The owner may copy this size into the limit too, so it needs the checks of an edit.
-		if lower, reason := s.lowerTo(size); reason != InUse {
-			s.Supported = lower
-		}
-		return nil, RequestEqualsLimit
-	}
 	if isTooLow := s.Request == nil || amountOf(s.Resource, s.Used) > request; !isTooLow {
 		return s.lowerTo(size)
 	}
@@ -159,23 +179,27 @@ func (s *sizing) hpaFloor() float64 {
 }
 
 func (s *sizing) limitRangeFloor() float64 {
-	least := policy.MinRequest(s.Resource, s.Limit, s.limitRanges[s.workload.Namespace])
+	limit := s.Limit
+	if s.equalsLimit() { // the ratio stays 1
+		limit = nil
+	}
+	least := policy.MinRequest(s.Resource, limit, s.limitRanges[s.workload.Namespace])
 	if s.Resource == corev1.ResourceCPU {
 		return 1000 * least
 	}
 	return least / (1 << 20)
 }
 
-// raiseTo returns a higher request, up to the limit.
+// raiseTo returns a higher request, up to one step below the limit. Reaching the limit could change the QoS class, and would keep later
+// reviews from lowering the request.
 func (s *sizing) raiseTo(size float64) (*resource.Quantity, report.Reason) {
-	to := quantityOf(s.Resource, size)
-	if s.Limit != nil && to.Cmp(*s.Limit) > 0 {
-		to = s.Limit
+	if s.Limit != nil {
+		size = min(size, stepBelow(s.Resource, amountOf(s.Resource, s.Limit)))
 	}
-	if s.Request != nil && !s.isWorthChanging(amountOf(s.Resource, to)) {
+	if size <= amountOf(s.Resource, s.Request) || (s.Request != nil && !s.isWorthChanging(size)) {
 		return nil, InUse
 	}
-	return to, ""
+	return quantityOf(s.Resource, size), ""
 }
 
 // whyNotLower returns why the history may understate the demand, or "". isSettingUnknown is that of settingFloor.
@@ -188,6 +212,8 @@ func (s *sizing) whyNotLower(isSettingUnknown bool) report.Reason {
 		return s.LimitHit
 	case s.Resource == corev1.ResourceCPU && s.history.Throttled == nil && cameNearLimit:
 		return ThrottlingUnknown
+	case s.Resource == corev1.ResourceCPU && s.workload.Kind == workload.CronJob.Kind && !s.history.WholeRuns:
+		return RunsNotSampled
 	case isSettingUnknown:
 		return SettingUnread
 	case s.workload.Kind != workload.CronJob.Kind && slices.ContainsFunc(s.workload.Pods, runsUnready):

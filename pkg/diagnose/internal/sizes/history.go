@@ -19,9 +19,15 @@ const (
 
 	// cpuHeadroom keeps a request from equalling a steady usage.
 	cpuHeadroom = 1.03
-	// memoryHeadroom is multiplied by the square root of the peak in MiB. Small containers exceed their earlier peak by a larger share, and
-	// headroom for them costs little. make bench-sizes judges both figures.
-	memoryHeadroom = 18
+	// Memory gets a share of its peak as headroom, and a multiple of the peak's square root, because small containers exceed their earlier
+	// peak by a larger share. A limit gets far more, because exceeding it is fatal. make bench-sizes judges these figures.
+	memoryFactor     = 1.1
+	memoryRootFactor = 4
+	limitFactor      = 2
+	limitHeadroom    = 128
+
+	// roundingTolerance keeps a floating-point error from adding a step.
+	roundingTolerance = 1e-6
 )
 
 // supportedBy returns the request for a usage, before it is rounded.
@@ -29,22 +35,33 @@ func supportedBy(name corev1.ResourceName, used float64) float64 {
 	if name == corev1.ResourceCPU {
 		return cpuHeadroom * used
 	}
-	return used + memoryHeadroom*math.Sqrt(used)
+	return memoryFactor*used + memoryRootFactor*math.Sqrt(used)
 }
 
-// roundUp rounds a request up to a figure that a person would write.
-func roundUp(name corev1.ResourceName, amount float64) float64 {
-	step := 10.0
+// limitFor returns the memory limit for a peak, before it is rounded.
+func limitFor(peak float64) float64 { return limitFactor*peak + limitHeadroom }
+
+// roundingStep returns the distance between the figures that a person would write near an amount.
+func roundingStep(name corev1.ResourceName, amount float64) float64 {
 	switch {
 	case name == corev1.ResourceMemory && amount > 512:
-		step = 64
+		return 64
 	case name == corev1.ResourceMemory:
-		step = 16
+		return 16
 	case amount > 2000:
-		step = 50
+		return 50
 	}
-	const tolerance = 1e-6 // keeps a floating-point error from adding a step
-	return step * max(1, math.Ceil(amount/step-tolerance))
+	return 10
+}
+
+func roundUp(name corev1.ResourceName, amount float64) float64 {
+	step := roundingStep(name, amount)
+	return step * max(1, math.Ceil(amount/step-roundingTolerance))
+}
+
+// stepBelow returns the highest round figure that is less than an amount. It can be 0.
+func stepBelow(name corev1.ResourceName, amount float64) float64 {
+	return roundUp(name, amount) - roundingStep(name, amount)
 }
 
 func quantityOf(name corev1.ResourceName, amount float64) *resource.Quantity {
@@ -95,13 +112,15 @@ func usedBy(c *usage.Container, name corev1.ResourceName) (float64, bool) {
 	return float64(max(*c.MilliCPUP99, 0)), true
 }
 
-// neededFor returns the time that a history must cover, given the period that was asked for. A few missing steps are allowed, because a
-// server rarely has every step of its own retention.
+// mostOf returns how much of a period must have data. A server rarely has every step of its own retention.
+func mostOf(period time.Duration) time.Duration { return period * 95 / 100 }
+
+// neededFor returns the time that a history must cover, given the period that was asked for.
 func neededFor(period time.Duration) time.Duration {
 	if period < day {
 		return day
 	}
-	return min(week, period*95/100)
+	return min(week, mostOf(period))
 }
 
 // stepsCovered counts the steps with data. Between the runs of a CronJob there is none, so each run counts for the usual interval. That is
@@ -127,45 +146,4 @@ func stepsCovered(steps usage.Steps, isScheduled bool) int {
 		covered += min(interval, usual) - 1
 	}
 	return min(covered, len(steps))
-}
-
-// isGrowing reports whether memory rose steadily until the end: through the whole history, or for two days since it last fell, as it does
-// at a restart.
-func isGrowing(steps usage.Steps, step time.Duration) bool {
-	const fallTo = 0.75
-	values := steps.Measured()
-	start := 0
-	for i := 1; i < len(values); i++ {
-		if float64(values[i]) < fallTo*float64(values[i-1]) {
-			start = i
-		}
-	}
-	sinceFall := values[start:]
-	return risesSteadily(values) || (time.Duration(len(sinceFall))*step >= 2*day && risesSteadily(sinceFall))
-}
-
-// risesSteadily reports whether the median of each sixth of the values is clearly above that of the sixth before. One jump or a warm-up
-// that levels off is no steady rise.
-func risesSteadily(values []int32) bool {
-	const (
-		parts       = 6
-		minShare    = 0.1
-		minMiB      = 32
-		minEvenness = 0.3 // of the average rise between two parts
-	)
-	if len(values) < parts {
-		return false
-	}
-	var medians [parts]float64
-	for i := range medians {
-		part := slices.Sorted(slices.Values(values[i*len(values)/parts : (i+1)*len(values)/parts]))
-		medians[i] = float64(part[len(part)/2])
-	}
-	rise := medians[parts-1] - medians[0]
-	for i := 1; i < parts; i++ {
-		if medians[i]-medians[i-1] < minEvenness*rise/(parts-1) {
-			return false
-		}
-	}
-	return rise >= max(minShare*medians[0], minMiB)
 }

@@ -7,6 +7,7 @@ const (
 	NeedsHistory      report.Reason = "NeedsHistory"
 	ShortHistory      report.Reason = "ShortHistory"
 	IncompleteHistory report.Reason = "IncompleteHistory"
+	Unconfirmed       report.Reason = "Unconfirmed"
 	NotMeasured       report.Reason = "NotMeasured"
 	AmbiguousPods     report.Reason = "AmbiguousPods"
 	Growing           report.Reason = "Growing"
@@ -16,9 +17,12 @@ const (
 const (
 	InUse              report.Reason = "InUse"
 	RequestEqualsLimit report.Reason = "RequestEqualsLimit"
+	RequestActsAsLimit report.Reason = "RequestActsAsLimit"
+	NearLimit          report.Reason = "NearLimit"
 	OOMKilled          report.Reason = "OOMKilled"
 	Throttled          report.Reason = "Throttled"
 	ThrottlingUnknown  report.Reason = "ThrottlingUnknown"
+	RunsNotSampled     report.Reason = "RunsNotSampled"
 	MemorySetting      report.Reason = "MemorySetting"
 	SettingUnread      report.Reason = "SettingUnread"
 	NotInTemplate      report.Reason = "NotInTemplate"
@@ -27,6 +31,14 @@ const (
 	LimitRange         report.Reason = "LimitRange"
 	ResourceQuota      report.Reason = "ResourceQuota"
 	NoRoom             report.Reason = "NoRoom"
+	NotWorthDowntime   report.Reason = "NotWorthDowntime"
+)
+
+// Which list could have forbidden a change, and was not read.
+const (
+	HPAsUnread        report.Reason = "HPAsUnread"
+	QuotasUnread      report.Reason = "QuotasUnread"
+	LimitRangesUnread report.Reason = "LimitRangesUnread"
 )
 
 // Why no request of a workload changes.
@@ -47,6 +59,14 @@ var descriptions = map[report.Reason]string{
 	NeedsHistory:       "needs history from Prometheus",
 	ShortHistory:       "too little history",
 	IncompleteHistory:  "its history is incomplete",
+	Unconfirmed:        "history not confirmed",
+	RequestActsAsLimit: "the request acts as a limit",
+	NearLimit:          "its peak is near the limit",
+	RunsNotSampled:     "the history has only parts of its runs",
+	NotWorthDowntime:   "it frees too little for a downtime",
+	HPAsUnread:         "HPAs were not read",
+	QuotasUnread:       "ResourceQuotas were not read",
+	LimitRangesUnread:  "LimitRanges were not read",
 	NotMeasured:        "Prometheus has no usage for it",
 	AmbiguousPods:      "another workload has the same pod names",
 	Growing:            "usage is still growing",

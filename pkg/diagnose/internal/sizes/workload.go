@@ -18,9 +18,10 @@ import (
 var resources = []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory}
 
 // size fills in the containers of a workload.
-func (sizer *Sizer) size(w *Workload) {
+func (sizer *Sizer) size(w *Workload, lowersLimits bool) {
 	record := sizer.records[subjectOf(w.Object)]
 	frozen := sizer.whyFrozen(w)
+	w.isSizedByRequests = sizer.isSizedByRequests(w)
 	all := facts.ContainersOf(sizer.NextPod(w))
 	sidecars := slices.DeleteFunc(slices.Clone(all), func(c facts.Container) bool { return !c.Sidecar })
 	for _, container := range append(slices.DeleteFunc(all, func(c facts.Container) bool { return c.Init }), sidecars...) {
@@ -30,16 +31,18 @@ func (sizer *Sizer) size(w *Workload) {
 		}
 		for _, name := range resources {
 			size := c.sizeOf(name)
-			*size = (&sizing{Sizer: sizer, Resource: name, workload: w, record: record, container: container, history: c.History}).decide()
-			if frozen != "" {
+			*size = (&sizing{Sizer: sizer, Resource: name, workload: w, record: record, container: container, history: c.History, lowersLimits: lowersLimits}).decide()
+			if frozen != "" && size.Reason != Unconfirmed {
 				size.To = nil
 				size.Reason = frozen
-			} else if differsFromTemplate(w, container, name) {
-				size.Keep(NotInTemplate)
+				size.Detail = ""
+			} else if size.To != nil && differsFromTemplate(w, container, name) {
+				size.keep(NotInTemplate)
 			}
 		}
 		w.Containers = append(w.Containers, c)
 	}
+	sizer.keepUnchecked(w)
 	for _, name := range resources {
 		if hpaWouldScale(w, name) {
 			keepAll(w.SizesOf(name), HPAWouldScale)
@@ -50,7 +53,7 @@ func (sizer *Sizer) size(w *Workload) {
 
 func keepAll(all []*Size, reason report.Reason) {
 	for _, size := range all {
-		size.Keep(reason)
+		size.keep(reason)
 	}
 }
 
@@ -83,9 +86,10 @@ func (sizer *Sizer) NextPod(w *Workload) *corev1.Pod {
 // ResizedPod returns [Sizer.NextPod] with the new requests.
 func (sizer *Sizer) ResizedPod(w *Workload) *corev1.Pod {
 	pod := sizer.NextPod(w)
-	for _, edit := range w.Changes() {
-		amounts := facts.ResourcesIn(&pod.Spec, edit.Container)
-		amounts.Requests = facts.MergeResourceLists(amounts.Requests, edit.Own.Requests)
+	for i := range w.Containers {
+		for _, size := range w.Containers[i].Sizes() {
+			size.applyTo(facts.ResourcesIn(&pod.Spec, w.Containers[i].Name))
+		}
 	}
 	return pod
 }
@@ -101,10 +105,7 @@ func (sizer *Sizer) FreedInPod(w *Workload, name corev1.ResourceName) int64 {
 
 // whyFrozen returns why no request of the workload may change, or "".
 func (sizer *Sizer) whyFrozen(w *Workload) report.Reason {
-	var pod *corev1.Pod
-	if len(w.Pods) > 0 {
-		pod = w.Pods[0]
-	}
+	pod := w.anyPod()
 	wasUpdatedByVPA := func(pod *corev1.Pod) bool { return pod.Annotations["vpaUpdates"] != "" }
 	switch {
 	case sizer.sizedByVPA[subjectOf(w.Object)] || slices.ContainsFunc(w.Pods, wasUpdatedByVPA):
@@ -116,7 +117,7 @@ func (sizer *Sizer) whyFrozen(w *Workload) report.Reason {
 	case w.Stored == nil || w.Stored.Spec == nil:
 		return WorkloadNotRead
 	}
-	switch manager := facts.ManagerOf(w.Stored.Meta, pod); {
+	switch manager := w.Manager(); {
 	case manager.IsAddon():
 		return ProviderAddon
 	case manager.Generates() || facts.CustomResourceOwner(w.Stored.Meta) != nil:
@@ -188,11 +189,11 @@ func (sizer *Sizer) keepRejected(w *Workload) {
 			if size.To == nil {
 				continue
 			}
-			before := amounts.Requests
-			amounts.Requests = facts.MergeResourceLists(before, corev1.ResourceList{size.Resource: *size.To})
+			before := *amounts
+			size.applyTo(amounts)
 			if policy.CheckLimitRanges(pod, ranges) != nil {
-				amounts.Requests = before
-				size.Keep(LimitRange)
+				*amounts = before
+				size.keep(LimitRange)
 			}
 		}
 	}

@@ -49,15 +49,23 @@ func WhyNoDiff(diff report.Diff) string {
 
 // DiffObjects returns the reason or the place of each object of a declined diff, starting with the reasons.
 func DiffObjects(diff report.Diff) []screen.Field {
-	var declined, placed []screen.Field
+	fields := LeftOut(diff)
 	for _, o := range diff.Objects {
-		if o.Declined != "" {
-			declined = append(declined, screen.Field{Name: o.Object.String(), Values: reasonWithPlaces(o.Declined, o.Places)})
-		} else {
-			placed = append(placed, screen.Field{Name: o.Object.String(), Values: strings.Join(o.Places, ", ")})
+		if o.Declined == "" {
+			fields = append(fields, screen.Field{Name: o.Object.String(), Values: strings.Join(o.Places, ", ")})
 		}
 	}
-	return append(declined, placed...)
+	return fields
+}
+
+// LeftOut returns the reason of each object whose edit has no place.
+func LeftOut(diff report.Diff) (fields []screen.Field) {
+	for _, o := range diff.Objects {
+		if o.Declined != "" {
+			fields = append(fields, screen.Field{Name: o.Object.String(), Values: reasonWithPlaces(o.Declined, o.Places)})
+		}
+	}
+	return fields
 }
 
 func reasonWithPlaces(reason string, places []string) string {

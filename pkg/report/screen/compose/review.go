@@ -77,7 +77,7 @@ var reviewColumns = []reviewColumn{
 	{screen.Column{Head: "CPU-LIM", Right: true}, onlyWide, func(row *report.ReviewRow) string { return amountOr(row.CPU.Limit, MilliCPU, "-") }},
 	{screen.Column{Head: "MEM-REQ"}, nil, func(row *report.ReviewRow) string { return requestCell(row.Memory, MemoryBytes) }},
 	{screen.Column{Head: "PEAK", Right: true}, nil, ofContainer(func(row *report.ReviewRow) string { return amountOr(row.Memory.Used, MemoryBytes, "?") })},
-	{screen.Column{Head: "MEM-LIM", Right: true}, onlyWide, func(row *report.ReviewRow) string { return amountOr(row.Memory.Limit, MemoryBytes, "-") }},
+	{screen.Column{Head: "MEM-LIM", Right: true}, onlyWide, memoryLimitCell},
 	{screen.Column{Head: "COST/MO", Right: true}, hasCost, ofWorkload(func(cost report.OwnerCost) string { return CostCell(cost, false) })},
 	{screen.Column{Head: "CHANGE", Right: true}, hasGrowth, ofWorkload(changeOrCPU)},
 	{screen.Column{Head: "STAYS BECAUSE"}, onlyWide, ReviewReasons},
@@ -85,7 +85,41 @@ var reviewColumns = []reviewColumn{
 
 // ReviewTable returns the table of a review. The wide table has every container, and the reason for each request that stays.
 func ReviewTable(review *report.Review, wide bool) *screen.Table {
-	rows := slices.DeleteFunc(slices.Clone(review.Rows), func(row report.ReviewRow) bool { return !wide && !row.IsBrief })
+	if wide {
+		return reviewTableOf(review.Rows, review.Cost, true)
+	}
+	return reviewTableOf(briefRows(review), review.Cost, false)
+}
+
+func briefRows(review *report.Review) []report.ReviewRow {
+	return slices.DeleteFunc(slices.Clone(review.Rows), func(row report.ReviewRow) bool { return !row.IsBrief })
+}
+
+// ShortReviewTable returns at most maxRows rows of the default table: the first ones, and the pinned one. rest counts the others, and is
+// "" if there are none.
+func ShortReviewTable(review *report.Review, maxRows int) (table *screen.Table, rest string) {
+	rows := briefRows(review)
+	if whole := reviewTableOf(rows, review.Cost, false); len(whole.Rows) <= maxRows {
+		return whole, ""
+	}
+	if pinned := slices.IndexFunc(rows, func(row report.ReviewRow) bool { return row.IsPinned }); pinned >= maxRows {
+		rows[maxRows-1], rows[pinned] = rows[pinned], rows[maxRows-1]
+	}
+	changes := 0
+	for i := range rows[maxRows:] {
+		if rows[maxRows+i].IsChanged() {
+			changes++
+		}
+	}
+	counted := screen.Table{Noun: "change", Omitted: changes}
+	if changes == 0 {
+		counted = screen.Table{Noun: "row", Omitted: max(len(rows)-maxRows, 1)}
+	}
+	return reviewTableOf(rows[:maxRows], nil, false), counted.Rest()
+}
+
+// reviewTableOf ends with the part of the nodes' cost that no row has, if that is not nil.
+func reviewTableOf(rows []report.ReviewRow, ofNodes *report.NodesCost, wide bool) *screen.Table {
 	columns := slices.DeleteFunc(slices.Clone(reviewColumns), func(column reviewColumn) bool { return column.isShown != nil && !column.isShown(rows, wide) })
 	table := &screen.Table{Noun: "container"}
 	for _, column := range columns {
@@ -98,10 +132,10 @@ func ReviewTable(review *report.Review, wide bool) *screen.Table {
 		}
 		table.Add(cells...)
 	}
-	if cost := slices.IndexFunc(columns, func(column reviewColumn) bool { return column.Head == "COST/MO" }); cost >= 0 && review.Cost != nil {
+	if cost := slices.IndexFunc(columns, func(column reviewColumn) bool { return column.Head == "COST/MO" }); cost >= 0 && ofNodes != nil {
 		cells := slices.Repeat([]string{"-"}, len(columns))
 		cells[0] = UnrequestedName
-		cells[cost] = UnrequestedCell(*review.Cost)
+		cells[cost] = UnrequestedCell(*ofNodes)
 		table.Add(cells...)
 	}
 	return table
@@ -134,6 +168,10 @@ func RequestChange(size report.ReviewSize, format func(int64) string) string {
 		text += " → " + format(*size.To)
 	}
 	return text
+}
+
+func memoryLimitCell(row *report.ReviewRow) string {
+	return RequestChange(report.ReviewSize{Request: row.Memory.Limit, To: row.Memory.LimitTo}, MemoryBytes)
 }
 
 func requestCell(size report.ReviewSize, format func(int64) string) string {
@@ -171,25 +209,4 @@ func recommendationsOfReview(review *report.Review) (all Recommendations) {
 		all = append(all, Recommendation{Remedy: fix.Remedy, subject: fix.Workloads[0], isListed: true, omission: omission})
 	}
 	return all
-}
-
-// ShowReviewDiff makes the diff of a review its action, or says why there is none.
-func ShowReviewDiff(review *report.Review, apply report.Step, hasFurtherSteps bool) {
-	s := review.Screen
-	diff := review.Diff
-	if diff.Patch == "" {
-		s.Action = append(s.Action, noDiffRow(*diff, true))
-		return
-	}
-	action := commitText + " It has all changes of the table."
-	if review.Saving != nil {
-		action += " " + review.Saving.Summary
-	}
-	if hasFurtherSteps {
-		action += " -o wide has the further steps."
-	}
-	rows := []screen.Row{screen.Fix.Row(action), screen.Warning.Row(sentences(diff.Warnings...)), screen.Changes.Row(strings.Join(diff.Files, ", ")), {Text: apply.Manual, Command: apply.Command}}
-	s.Action = withoutEmpty(slices.Concat(rows[:1], rowsLabelled(s.Action, screen.Warning), rows[1:], rowsLabelled(s.Action, screen.Next)))
-	s.Evidence = joinParts("; ", s.Evidence, diffCheckedText(diff))
-	s.EvidenceInFull = joinParts("; ", s.EvidenceInFull, diffCheckedText(diff))
 }

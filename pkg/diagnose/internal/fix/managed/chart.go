@@ -114,6 +114,9 @@ func (l *keyLocator) instructionSteps(step change.Step, first bool) change.Steps
 		sentence, command := l.findKeyInstruction(l.release)
 		sentences = slices.Insert(sentences, 0, sentence)
 		step.Aid = command
+		if len(sentences) == 1 {
+			step.Intent = valuesRequest{l.object.releaseID()}
+		}
 	case len(sentences) == 0 && len(step.Edits) == 0:
 		return nil
 	case len(sentences) == 0:

@@ -26,8 +26,10 @@ type Router struct {
 	Rerun change.Steps
 	// Question repeats a question whose findings explain does not report, such as a drain.
 	Question change.Steps
-	snap     *snapshot.Snapshot
-	sources  func() facts.Sources
+	// Questions replace Question for the fixes of their subjects.
+	Questions map[report.Subject]change.Steps
+	snap      *snapshot.Snapshot
+	sources   func() facts.Sources
 	// releases are those that the report's fixes concern.
 	releases func() map[report.ReleaseID]bool
 }
@@ -90,7 +92,7 @@ func (r *routing) routeAllSteps(original change.Steps, pod *facts.Pod) change.St
 	hasSettings := len(r.remedy.Settings) > 0
 	var steps change.Steps
 	for _, step := range original {
-		steps = steps.Then(r.routeStep(step, r.objectToRoute(step, pod)))
+		steps = appendRouted(steps, r.routeStep(step, r.objectToRoute(step, pod)))
 		for _, c := range r.releaseChanges {
 			if c.touched {
 				c.touched = false
@@ -106,6 +108,24 @@ func (r *routing) routeAllSteps(original change.Steps, pod *facts.Pod) change.St
 		c.endIndex += len(settingSteps)
 	}
 	return settingSteps.Then(steps)
+}
+
+// valuesRequest is the intent of a step that only says how to find the keys in the values of a release.
+type valuesRequest struct{ release report.ReleaseID }
+
+// appendRouted appends the steps that an edit has become. A release needs its values only once, so a further request for them adds its
+// edits to the first.
+func appendRouted(steps, routed change.Steps) change.Steps {
+	for _, step := range routed {
+		request, isRequest := step.Intent.(valuesRequest)
+		first := slices.IndexFunc(steps, func(earlier change.Step) bool { return isRequest && earlier.Intent == request })
+		if first < 0 {
+			steps = append(steps, step)
+		} else {
+			steps[first].Edits = slices.Concat(steps[first].Edits, step.Edits)
+		}
+	}
+	return steps
 }
 
 // withUpgradeSteps inserts the steps that upgrade each release after the last step that changes its values, and adds their warnings.
@@ -268,6 +288,8 @@ func (r *routing) rerunCommand() change.Steps {
 	fromVerify := err == nil // Only verify writes this file.
 	kind, isWorkload := workload.Selectable(r.subject.Kind)
 	switch {
+	case len(r.Questions[r.subject]) > 0:
+		return r.Questions[r.subject]
 	case len(r.Question) > 0:
 		return r.Question
 	case r.subject.Kind == "":

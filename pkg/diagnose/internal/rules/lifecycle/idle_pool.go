@@ -7,14 +7,17 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/capacity"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/plan"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/sizes"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
@@ -33,7 +36,7 @@ func withIdleRequests(pod *facts.Pod, w Wait, f check.Finding) check.Finding {
 		if !strings.Contains(w.message, "Insufficient "+string(name)) {
 			continue
 		}
-		pool := idlePool{pod: pod, resource: name, sizer: sizes.Shared(pod.Snap, 0, time.Time{})}
+		pool := idlePool{pod: pod, resource: name, sizer: sizes.For(pod.Snap, 0, time.Time{})}
 		if alternative, found := pool.alternative(capacity.Weigh(podsOfFullPool(pod), sample)); found {
 			f.Remedies = slices.Insert(slices.Clone(f.Remedies), 1, alternative)
 			break
@@ -119,13 +122,27 @@ func (p idlePool) measure(subject workload.Subject, sum *capacity.Sum) idleWorkl
 	if own.idle == 0 && p.sizer.History == nil {
 		return own
 	}
-	sized := p.sizer.Of(change.Object{Kind: subject.Kind, Namespace: subject.Namespace, Name: subject.Name})
+	sized := p.offerOfAll().Of(change.Object{Kind: subject.Kind, Namespace: subject.Namespace, Name: subject.Name})
+	if sized == nil {
+		return own
+	}
 	for _, size := range sized.SizesOf(p.resource) {
-		if size.Request != nil && size.Limit != nil && size.Request.Cmp(*size.Limit) >= 0 {
+		if size.IsLimit {
 			continue // no history would lower it
 		}
 		own.lacksHistory = own.lacksHistory || sizes.LacksHistory(size.Reason) || size.Reason == sizes.WorkloadNotRead
 	}
 	own.freed = min(p.sizer.FreedInPod(sized, p.resource), math.MaxInt64/int64(sum.Pods)) * int64(sum.Pods)
 	return own
+}
+
+// offerOfAll returns the sizes of a review of all namespaces, which the Pending pods of a snapshot share.
+func (p idlePool) offerOfAll() *sizes.Offer {
+	type key struct{}
+	s := p.pod.Snap
+	return s.Derived(key{}, func() *sizes.Offer {
+		now, _ := s.Now()
+		cluster := sync.OnceValue(func() *scaledown.Cluster { return scaledown.Read(s, now, &gap.Log{}, scaledown.Options{}) })
+		return p.sizer.Offer(sizes.Question{Forecast: plan.HarmForecast(s, cluster)})
+	})
 }

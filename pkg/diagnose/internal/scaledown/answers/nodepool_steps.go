@@ -233,7 +233,7 @@ func (s *poolSteps) describeNodes(findings []check.Finding, lead int, d *check.D
 		s.addRecentLosses(name, d)
 		addPastDepartures(summary, d)
 		s.addPoolWorkload(summary, findings[lead], d)
-		addIdlePoolFigures(s.Cluster, name, summary, d)
+		addIdlePoolFigures(s.Cluster, summary, d)
 		addPoolForecast(forecast, summary, d)
 	}
 	if kept := s.keptUnexplained(summary); len(kept) > 0 {
@@ -250,11 +250,11 @@ func (c *Cluster) addWaveAlternatives(pool string, d *check.Draft) {
 
 // addIdlePoolFigures adds rows about a pool's idle workloads to the answer d, if some of its nodes are needed. It adds none to an answer
 // that is full, or is about turnover.
-func addIdlePoolFigures(c *Cluster, name string, summary *report.PoolSummary, d *check.Draft) {
+func addIdlePoolFigures(c *Cluster, summary *report.PoolSummary, d *check.Draft) {
 	if scaledown.CountNeededNodes(summary) == 0 || len(d.Figures) >= report.MaxFigures || d.Code.Has(report.Churn) {
 		return
 	}
-	for _, idle := range plan.IdleFigures(c.Cluster, name) {
+	for _, idle := range plan.IdleFigures(c.Cluster, summary) {
 		idle.Wide = idle.Wide || !d.Code.Has(report.Need) // lower requests help only nodes that are needed
 		d.Figures = append(d.Figures, idle)
 	}

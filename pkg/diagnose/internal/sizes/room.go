@@ -1,4 +1,4 @@
-package review
+package sizes
 
 import (
 	"slices"
@@ -8,14 +8,13 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/rollout"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/supply"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/sizes"
 	"github.com/noderes/kubectl-noderes/pkg/scheduling/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
 // takeRoom reports whether the larger pods of a workload can start beside those of the raises before it, and then gives them their places.
 // oldPodsGoFirst is set if its fix has changed the strategy.
-func (c *checks) takeRoom(w *sizes.Workload, oldPodsGoFirst bool) bool {
+func (c *checks) takeRoom(w *Workload, oldPodsGoFirst bool) bool {
 	node, next := c.nextReplica(w)
 	question := rollout.Rollout{
 		Strategy: rollout.StrategyOf(w.Stored), Old: w.Pods, New: next, NewRevision: true,
@@ -39,7 +38,7 @@ func (c *checks) takeRoom(w *sizes.Workload, oldPodsGoFirst bool) bool {
 }
 
 // nextReplica returns a pod with the new requests, and the node of the pod that it replaces. The node is nil if the workload has no such pod.
-func (c *checks) nextReplica(w *sizes.Workload) (*corev1.Node, *corev1.Pod) {
+func (c *checks) nextReplica(w *Workload) (*corev1.Node, *corev1.Pod) {
 	resized := c.sizer.ResizedPod(w)
 	i := slices.IndexFunc(w.Pods, func(pod *corev1.Pod) bool { return pod.Spec.NodeName != "" })
 	if i < 0 {

@@ -1,12 +1,13 @@
-package review_test
+package sizes_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/review"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/sizes"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/test/cases"
@@ -33,17 +34,12 @@ func TestSizesThatLoseDataAreWithdrawn(t *testing.T) {
 			}
 			return nil, check.Remedy{}, nil
 		}
-		made := review.New(s, review.Options{Since: 14 * 24 * time.Hour}, func([]check.Finding) {}, forecast)
-		var lowers, raises bool
-		for _, row := range made.Rows {
-			for _, size := range []report.ReviewSize{row.CPU, row.Memory} {
-				isLower := size.To != nil && size.Request != nil && *size.To < *size.Request
-				lowers = lowers || isLower
-				raises = raises || (size.To != nil && !isLower)
-			}
-		}
-		if lowers != test.lowers || raises != test.raises || (len(made.Delivered) > 0) != test.raises {
-			t.Errorf("%s: lowers %t, raises %t, with %d fixes", name, lowers, raises, len(made.Delivered))
+		offer := sizes.For(s, 14*24*time.Hour, time.Time{}).Offer(sizes.Question{Forecast: forecast})
+		lowers := offer.Has((*sizes.Size).Lowers)
+		raises := offer.Has((*sizes.Size).Raises)
+		hasFix := slices.ContainsFunc(offer.Workloads, (*sizes.Workload).IsChanged)
+		if lowers != test.lowers || raises != test.raises || hasFix != test.raises {
+			t.Errorf("%s: lowers %t, raises %t, has a fix %t", name, lowers, raises, hasFix)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package review
+package sizes
 
 import (
 	"fmt"
@@ -9,19 +9,21 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/sizes"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/scheduling/podfit"
 )
 
+// LowerLimitRisk is the warning of a fix that lowers a memory limit.
+var LowerLimitRisk = report.Caution{Kind: report.CautionSideEffect, Text: "A peak above a new limit, or an unseen heap that follows the limit, then fails."}
+
 // warningsOf returns what the reader has to know about the new requests of a workload, beside the effects of its rollout.
-func (c *checks) warningsOf(w *sizes.Workload) (all report.Cautions) {
-	if c.hpasUnread {
-		all = all.Warn(report.CautionSideEffect, "HPAs were not read; one with a utilization target would change the replicas.")
+func (c *checks) warningsOf(w *Workload) (all report.Cautions) {
+	if w.Has((*Size).LowersLimit) {
+		all = append(all, LowerLimitRisk)
 	}
 	for _, size := range w.Sizes() {
 		if size.Lowers() {
-			all = all.And(sizes.WarnOfShortHistory(size.Covered))
+			all = all.And(WarnOfShortHistory(size.Covered))
 		}
 	}
 	for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
@@ -33,7 +35,7 @@ func (c *checks) warningsOf(w *sizes.Workload) (all report.Cautions) {
 }
 
 // largerInitContainer returns the init container whose request holds most of what the other containers give up of a resource, or "".
-func (c *checks) largerInitContainer(w *sizes.Workload, name corev1.ResourceName) string {
+func (c *checks) largerInitContainer(w *Workload, name corev1.ResourceName) string {
 	inits := slices.DeleteFunc(facts.ContainersOf(&corev1.Pod{Spec: *w.Stored.Spec}), func(container facts.Container) bool { return !container.RunsToCompletion() })
 	if len(inits) == 0 {
 		return ""
