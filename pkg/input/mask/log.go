@@ -27,7 +27,7 @@ func appendLine(out, line []byte) []byte {
 	if before, parameters, ok := strings.Cut(text, "ommand line: "); ok { // the kernel logs "Command line" and "Kernel command line"
 		text = before + "ommand line: " + KernelParameters(parameters)
 	}
-	text = Text(text)
+	text = maskLabelled(Text(text))
 	if start := strings.Index(text, " output="); start >= 0 { // the kubelet logs a probe's output
 		text = maskHex(text, start)
 	}

@@ -33,10 +33,10 @@ func Message(text string, maxBytes int) string {
 	return maskFreeText(strings.ToValidUTF8(head+omitted+tail, string(utf8.RuneError)))
 }
 
-// maskFreeText masks known credentials and words that look random. If a space follows a masked assignment, it also masks the further
+// maskFreeText masks known and labelled credentials, and words that look random. If a space follows a masked assignment, it also masks the further
 // words that may belong to that value.
 func maskFreeText(text string) string {
-	text = Text(text)
+	text = maskLabelled(Text(text))
 	if strings.Contains(text, "="+Masked+" ") {
 		text = maskNamed(text, true)
 	}
