@@ -64,7 +64,7 @@ func (c *collector) readComparedKind(ctx context.Context, kind string) {
 
 const priorityClasses = "priorityclasses"
 
-// readPriorityClasses lists the classes that the pods of plan -f may name. The check says so itself if it needs them and they are missing.
+// readPriorityClasses lists the classes that the new pods of plan -f or of a drain may name. The check says so itself if it needs them and they are missing.
 func (c *collector) readPriorityClasses(ctx context.Context) {
 	err := c.list(c.readingFor(ctx, unread.ForCheck), priorityClasses, "/apis/scheduling.k8s.io/v1/"+priorityClasses, url.Values{}, ofNode)
 	c.store.setComplete(priorityClasses, err == nil)

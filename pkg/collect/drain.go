@@ -33,6 +33,7 @@ func (c *collector) readDrainInputs(ctx context.Context) {
 	for _, list := range forDrain {
 		part.Go(func() { c.listWholeOnce(ctx, list.resource, list.path) })
 	}
+	part.Go(func() { c.readPriorityClasses(ctx) })
 	if err := c.readReplicaSetsInUse(ctx); err != nil {
 		c.recordGap("cluster/replicasets.json", err, rightToList("replicasets"))
 	}

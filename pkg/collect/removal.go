@@ -142,7 +142,7 @@ func (c *collector) removal(ctx context.Context, want Request) {
 	if comparesFiles && !slices.Contains(want.Compared, "ResourceQuota") {
 		part.Go(func() { c.readAllQuotas(ctx) })
 	}
-	if want.PriorityClasses {
+	if want.PriorityClasses && !want.Drain { // a drain reads them anyway
 		part.Go(func() { c.readPriorityClasses(ctx) })
 	}
 	for _, kind := range want.Compared {

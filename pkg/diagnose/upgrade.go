@@ -67,6 +67,9 @@ func Upgrade(s *snapshot.Snapshot, u UpgradeOptions, o Options) (report.Report, 
 	if err != nil {
 		return report.Report{}, err
 	}
+	for _, node := range nodes {
+		noteUnreadPriorityClasses(state, node.Name)
+	}
 	header := report.Report{Kind: report.UpgradeReport, Metadata: report.Metadata{Name: strings.Join(u.Pools, ",")}}
 	return drainReport(state, asked.Guard(), header, simulated, asked.Command().Flags("-o", "wide")), nil
 }

@@ -123,7 +123,7 @@ func (a *assessment) editedRollout(all *workloads, change edit[workloadSpec]) *R
 	rollout.setTemplates(a.editedTemplates(all, rollout, change))
 	// Admission sets the priority from the PriorityClass.
 	if rollout.After.Spec.Priority == nil || rollout.Before == nil || rollout.Before.Spec.PriorityClassName != rollout.After.Spec.PriorityClassName {
-		rollout.After.Spec.Priority = all.priorities.values[rollout.After.Spec.PriorityClassName]
+		rollout.After.Spec.Priority = all.priorities.Values[rollout.After.Spec.PriorityClassName]
 	}
 	return rollout
 }

@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/policy"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/plan"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
@@ -24,7 +25,7 @@ type workloads struct {
 	podsOf      map[objectref.Object][]*corev1.Pod
 	limitRanges map[string][]corev1.LimitRange
 	// priorities include the classes that only a pod shows.
-	priorities priorityClasses
+	priorities policy.PriorityClasses
 	usage      *plan.Usage
 
 	rollouts []*Rollout
@@ -55,7 +56,7 @@ func (a *assessment) readWorkloads() *workloads {
 			all.podsOf[keyOf(workload.Object)] = append(all.podsOf[keyOf(workload.Object)], pod)
 		}
 		class := pod.Spec.PriorityClassName
-		all.priorities.values[class] = cmp.Or(pod.Spec.Priority, all.priorities.values[class])
+		all.priorities.Values[class] = cmp.Or(pod.Spec.Priority, all.priorities.Values[class])
 	}
 	ranges, _ := a.Cluster.Snap.LimitRanges()
 	for _, limitRange := range ranges {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/operators"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/policy"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/rollout"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/drain"
@@ -42,6 +43,7 @@ type Cluster struct {
 	workloads facts.Workloads
 	quotas    map[string][]corev1.ResourceQuota
 	ranges    map[string][]corev1.LimitRange
+	classes   policy.PriorityClasses
 	kubelets  rollout.Kubelets
 
 	scheduling func() *scheduling
@@ -67,6 +69,7 @@ func read(s *snapshot.Snapshot) *Cluster {
 	c.lookup = lookupOf(s)
 	c.quotas = byNamespace(s.ResourceQuotas)
 	c.ranges = byNamespace(s.LimitRanges)
+	c.classes = policy.ReadPriorityClasses(s)
 	return c
 }
 

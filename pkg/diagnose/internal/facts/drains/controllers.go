@@ -177,6 +177,9 @@ func (t *trial) whyNotCreated(r *replica) string {
 	if earlier := t.awaitedOrdinal(r); earlier != nil {
 		return "the StatefulSet waits for pod " + earlier.now.Name + " to be Ready"
 	}
+	if class := t.unknownClassOf(pod); class != "" && t.classes.Unread == nil {
+		return "PriorityClass " + class + " does not exist"
+	}
 	violation := policy.CheckLimitRanges(pod, t.ranges[pod.Namespace])
 	if violation == nil {
 		violation = policy.CheckQuotas(policy.Replacement{Old: pod, New: pod, Created: 1}, t.quotasNow[pod.Namespace])
@@ -185,6 +188,30 @@ func (t *trial) whyNotCreated(r *replica) string {
 		return ""
 	}
 	return violation.String()
+}
+
+// unknownClassOf returns the PriorityClass that a pod's replacement names, if it is not known to exist. The template decides, because
+// admission may have given the pod a default class.
+func (c *Cluster) unknownClassOf(pod *corev1.Pod) string {
+	name := pod.Spec.PriorityClassName
+	if owner := c.controllerOf(pod); owner != nil && owner.Spec != nil {
+		name = owner.Spec.PriorityClassName
+	}
+	if !c.classes.Lacks(name) {
+		return ""
+	}
+	return name
+}
+
+// UnreadPriorityClasses returns why the PriorityClasses were not read, if a pod of these nodes names one.
+func (c *Cluster) UnreadPriorityClasses(nodes []string) error {
+	namesClass := func(pod *corev1.Pod) bool { return !podfit.IsDaemon(pod) && c.unknownClassOf(pod) != "" }
+	for _, node := range nodes {
+		if slices.ContainsFunc(c.podsByNode[node], namesClass) {
+			return c.classes.Unread
+		}
+	}
+	return nil
 }
 
 // awaitedOrdinal returns the lowest replica for which an OrderedReady StatefulSet waits before it creates this one, or nil.
