@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -147,6 +149,28 @@ func TestHintsNameACommandThatWorks(t *testing.T) {
 	} {
 		if _, errOut := run(t, ExitError, strings.Fields(line)...); !strings.Contains(errOut, want) {
 			t.Errorf("%s: %s", line, errOut)
+		}
+	}
+}
+
+// A live scan stores few healthy pods, and a workload may have none.
+func TestLiveGateFindsHealthyObjects(t *testing.T) {
+	config := clusterOf(t, map[string]string{
+		"deployments": controllerJSON("Deployment", "idle", "", 0, 0),
+		"pods": `{"apiVersion":"v1","kind":"Pod","metadata":{"name":"web","namespace":"shop","uid":"web","labels":{"team":"front"}},
+			"spec":{"nodeName":"n1","containers":[{"name":"app","image":"app"}]},"status":{"phase":"Running","conditions":[{"type":"Ready","status":"True"}],
+			"containerStatuses":[{"name":"app","ready":true,"state":{"running":{}}}]}}`,
+	})
+	for filter, want := range map[string]string{
+		"pod/web": "", "deploy/idle": "", "idle": "", "--owner=shop": "", "--owner-label=team --owner=front": "",
+		"deploy/web": "deployment/web", "wbe": "wbe", "--owner=shpo": "owner shpo", "--owner-label=team --owner=frnot": "team frnot",
+	} {
+		bundle := filepath.Join(t.TempDir(), "scan.tar.gz")
+		scan := strings.Fields("scan -n shop --max-nodes=0 -o jsonpath={.scan.notFound[*]} " + filter)
+		live, _ := run(t, ExitReport, slices.Concat(scan, []string{"--kubeconfig", config, "--save-bundle", bundle})...)
+		saved, _ := run(t, ExitReport, slices.Concat(scan, []string{"--from", bundle})...)
+		if live != want || saved != want {
+			t.Errorf("%s: the live scan misses %q and the saved one %q, want %q", filter, live, saved, want)
 		}
 	}
 }

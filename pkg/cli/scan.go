@@ -168,6 +168,7 @@ func (o *ScanOptions) Complete(_ *cobra.Command, args []string) error {
 	}
 	o.filter.Severity = report.Severity(o.severity)
 	o.scope.OwnerLabel = o.ownerLabel
+	o.scope.Sought = o.filter.Sought(o.ownerLabel)
 	return nil
 }
 
@@ -355,8 +356,9 @@ func (o *ScanOptions) Run(ctx context.Context) (err error) {
 	if err := o.document(o.Out, r, func(w io.Writer) error { return o.printScan(w, r) }); err != nil {
 		return err
 	}
-	if !o.forPrograms() && len(r.Scan.Rows)+len(r.Scan.Protected) == 0 {
-		o.printWhyNoRows(r, foundObjects)
+	// An incomplete scan may have objects that could not be read.
+	if isEmpty := !foundObjects && !r.Scan.Incomplete && len(r.Scan.Protected) == 0; isEmpty && !o.forPrograms() {
+		printMessage(o.ErrOut, noResourcesMessage(o.scope.Pods.Namespace))
 	}
 	failing := o.failingRows(r)
 	o.printHowToAccept(failing)
@@ -372,18 +374,6 @@ func (o *ScanOptions) scanOnce(s *snapshot.Snapshot) (report.Report, error) {
 		o.lastReport, o.lastErr = diagnose.Scan(s, o.scope, diagnose.Options{At: o.at, Shrink: o.karpenter.options()})
 	}
 	return o.lastReport, o.lastErr
-}
-
-// printWhyNoRows prints why a scan has no rows, if it found no objects or a filter may have removed the rows.
-func (o *ScanOptions) printWhyNoRows(r report.Report, foundObjects bool) {
-	switch {
-	case !foundObjects && r.Scan.Incomplete: // there may be objects that could not be read
-		return
-	case !foundObjects:
-		printMessage(o.ErrOut, noResourcesMessage(o.scope.Pods.Namespace))
-	case len(o.filter.Names) > 0 || o.filter.Owner != "":
-		printMessage(o.ErrOut, hinted+"no row matches: either no problem was found, or nothing has that name")
-	}
 }
 
 // printScan prints a scan report in the selected output format.
@@ -408,6 +398,7 @@ func (o *ScanOptions) printScan(w io.Writer, r report.Report) error {
 // censusRequest returns what the scan has to read from the cluster. With --resume, it includes the bundle of the earlier scan.
 func (o *ScanOptions) censusRequest() (want collect.Request, err error) {
 	want = collect.Request{Census: &collect.Census{Pods: o.scope.Pods, Nodes: o.scope.Nodes, NodePool: o.scope.NodePool, MostNodes: o.maxNodes}}
+	want.Census.Sought = o.scope.Sought
 	if o.scope.Nodes {
 		want.Removal = collect.WholeCluster
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -32,6 +33,8 @@ type Census struct {
 	MostDebugPods int
 	// LimitIsDefault records that the user did not choose MostNodes.
 	LimitIsDefault bool
+	// Sought are the names and owners to look for, because the snapshot lacks most healthy pods.
+	Sought []workload.Sought
 	// Earlier is the snapshot of a previous scan. Its nodes are copied, and other nodes are read.
 	Earlier *snapshot.Snapshot
 }
@@ -40,6 +43,8 @@ type Census struct {
 type censusState struct {
 	want   Census
 	census workload.Census
+	// unseen are the sought names and owners that no selected pod has had so far.
+	unseen []workload.Sought
 	// nodesWithPods has the nodes that run selected pods.
 	nodesWithPods map[string]bool
 	// unread has those of them on which such a pod has not ended, and that no previous scan read.
@@ -63,7 +68,7 @@ type censusState struct {
 }
 
 func newCensusState(want Census) *censusState {
-	return &censusState{want: want, nodesWithPods: map[string]bool{}, unread: map[string]bool{}, scannedBefore: map[string]bool{}, keepAllKnown: make(chan struct{}), counted: make(chan struct{})}
+	return &censusState{want: want, unseen: slices.Clone(want.Sought), nodesWithPods: map[string]bool{}, unread: map[string]bool{}, scannedBefore: map[string]bool{}, keepAllKnown: make(chan struct{}), counted: make(chan struct{})}
 }
 
 // setKeepAll sets whether a trimmed copy of every pod is stored, and unblocks keepsAll. Call it once. It does nothing on a nil receiver.
@@ -181,6 +186,7 @@ func (c *censusState) countListedPod(client *Client, l apiclient.ListItem, items
 	sampled := false
 	if c.selectsPod(pod) {
 		c.nodesWithPods[node] = true
+		c.unseen = slices.DeleteFunc(c.unseen, func(sought workload.Sought) bool { return sought.MatchesPod(&pod.ObjectMeta) })
 		sampled = c.trySampleNode(pod)
 		if keptByCensus := c.census.Count(pod); keptByCensus {
 			pod = pod.DeepCopy() // the census keeps the original, and podBeside trims its argument
@@ -322,6 +328,7 @@ func (c *collector) storeCensus(ctx context.Context, nodesToRead map[string]bool
 	if c.nodes.programs.inspect {
 		c.work.Go(func() { c.inspectCrashedPods(ctx, state.census.Kept()) })
 	}
+	state.census.NotFound = c.notFound(ctx, state.unseen, state.want.Pods.Namespace)
 	data, err := json.Marshal(&state.census)
 	if err == nil {
 		err = c.builder.Add(workload.CensusFile, data)

@@ -33,6 +33,8 @@ type Scope struct {
 	NodePool string
 	// OwnerLabel is the label that names the owner of a pod or node. By default the namespace is the owner.
 	OwnerLabel string
+	// Sought are the names and the owner by which the rows will be filtered.
+	Sought []workload.Sought
 	// JoinJobs puts the Jobs of a CronJob into one row.
 	JoinJobs bool
 	// Protected adds the workloads that keep nodes.
@@ -105,6 +107,7 @@ func Scan(s *snapshot.Snapshot, scope Scope, o Options) (report.Report, error) {
 	selection := cmp.Or(scope.Pods, &workload.Selection{})
 	findings := scan.Rank(scanner.results, scan.Context{At: o.At, OwnerOf: scanner.ownerOfObject, Allows: selection.FieldsAllow}, &scanner.out)
 	scanner.noteExcerpt()
+	scanner.noteNotFound()
 	r := report.Report{
 		APIVersion: report.APIVersion,
 		Kind:       report.ScanReport,

@@ -201,6 +201,8 @@ func emptyScanSummary(s report.Scan) string {
 	noPodsOrHiddenRows := s.Pods.Total+s.Filtered == 0
 	unmeasuredPods := s.Pods.Total - s.Pods.Measured
 	switch {
+	case len(s.NotFound) > 0:
+		return "Not checked: " + screen.FirstNames(s.NotFound)
 	case leadsWithNotChecked(s):
 		return "Not checked: " + s.NotChecked.What
 	case noPodsOrHiddenRows && s.Incomplete:

@@ -31,6 +31,8 @@ type Scan struct {
 	NotRead []UnreadFile `json:"notRead,omitempty"`
 	// Filtered counts the rows that a filter left out.
 	Filtered int `json:"filtered,omitempty"`
+	// NotFound lists the names, the owner or the namespace that the scan was asked about, and that no object has.
+	NotFound []string `json:"notFound,omitempty"`
 	// Incomplete is true if a read failed that could have added a row. The report lists those reads.
 	Incomplete bool `json:"incomplete,omitempty"`
 	// Missing names the smallest permission or the flag with which more pods would be measured.

@@ -57,6 +57,26 @@ func Keep(r *report.Report, f Filter) {
 	r.Scan.Nodes.Hurt = min(sum(nodes), r.Scan.Nodes.Hurt) // a node can have several blockers
 }
 
+// Sought returns the names and the owner of the filter, which some object should have.
+func (f *Filter) Sought(ownerLabel string) (all []workload.Sought) {
+	for _, name := range f.Names {
+		all = append(all, workload.Sought{Kind: name.Kind, Name: name.Name})
+	}
+	if f.Owner != "" {
+		all = append(all, workload.Sought{Owner: f.Owner, OwnerLabel: ownerLabel})
+	}
+	return all
+}
+
+// HasRowFor reports whether a filter by one name or owner would keep a row. The row's object may be gone.
+func HasRowFor(s *report.Scan, sought workload.Sought) bool {
+	f := Filter{Owner: sought.Owner}
+	if sought.Name != "" {
+		f.Names = []Name{{Kind: sought.Kind, Name: sought.Name}}
+	}
+	return slices.ContainsFunc(s.Rows, func(row report.ScanRow) bool { return f.keeps(&row) })
+}
+
 func sum(counts map[report.Subject]int) int {
 	total := 0
 	for _, n := range counts {
