@@ -28,8 +28,8 @@ const (
 type growth struct {
 	prometheus.Rise
 	metric string
-	// isCache is set if the working set rises, and anonymous memory does not.
-	isCache bool
+	// isAnon is set if anonymous memory rises, and isCache if it is known not to.
+	isAnon, isCache bool
 	// limit is 0 if there is none.
 	limit float64
 }
@@ -58,19 +58,24 @@ func (p *Pod) wasKilledByLeak(container string) bool {
 	return slices.ContainsFunc(p.terminations(container), isKill) && p.measureDemand(container).leakPerHour > 0
 }
 
-// growthOf returns the rise of anonymous memory in the run that lasts until the end of the history, or else that of its working set.
+// growthOf returns the rise of the working set in the run that lasts until the end of the history, which is what the review sees too. If
+// page cache shrinks to make room, only anonymous memory shows the rise.
 func (p *Pod) growthOf(container string) (g growth, grows bool) {
-	for _, metric := range []string{prometheus.Anon, prometheus.WorkingSet} {
+	riseOf := func(metric string) (rise prometheus.Rise, isMeasured, rises bool) {
 		lives := p.History.Lives(metric, p.name, container)
 		if len(lives) == 0 {
-			continue
+			return rise, false, false
 		}
-		g.metric = metric
-		g.Rise, grows = prometheus.RiseOf(lives[len(lives)-1].Points)
-		if grows {
-			break
-		}
-		g.isCache = true
+		rise, rises = prometheus.RiseOf(lives[len(lives)-1].Points)
+		return rise, true, rises
+	}
+	ofAnon, hasAnon, anonRises := riseOf(prometheus.Anon)
+	g = growth{metric: prometheus.WorkingSet, isAnon: anonRises, isCache: hasAnon && !anonRises}
+	g.Rise, _, grows = riseOf(g.metric)
+	if !grows && anonRises {
+		g.metric = prometheus.Anon
+		g.Rise = ofAnon
+		grows = true
 	}
 	var hasLimit bool
 	g.limit, hasLimit = p.History.Limit(string(corev1.ResourceMemory), p.name, container, p.History.Until)
@@ -89,10 +94,12 @@ func (p *Pod) growthFinding(container string, g growth) check.Finding {
 		rate = memsize.FormatSize(size(g.PerHour)) + " an hour"
 	}
 	kind := "anonymous RSS"
-	cause := "A leak, or a cache without a bound"
+	cause := "A leak or an unbounded cache"
 	confidence := report.Likely
 	if g.metric == prometheus.WorkingSet {
 		kind = "working set"
+	}
+	if !g.isAnon {
 		confidence = report.Possible
 	}
 	next := "Find what grows, with a heap profiler. A higher limit or a restart only delays an OOM kill."
@@ -115,7 +122,7 @@ func (p *Pod) growthFinding(container string, g growth) check.Finding {
 		usage.Text = memsize.FormatPartOf(size(g.Last), size(g.limit)) + " (" + kind + ")"
 		f.Harm = *usage.Share
 	}
-	f.Figures = []report.Figure{usage, {Name: "cause", Kind: report.FigureCause, Label: screen.Cause, Text: cause + ": usage has risen for at least " + check.Duration(length.Truncate(time.Hour))}}
+	f.Figures = []report.Figure{usage, {Name: "cause", Kind: report.FigureCause, Label: screen.Cause, Text: cause + ": usage has risen for about " + check.Duration(length.Round(time.Hour))}}
 	f.Remedies = []check.Remedy{{Action: report.ActionNext, Summary: next}}
 	if g.reachesLimitWithin(growthHorizon) {
 		f.Explains = []report.Code{report.MemoryNearLimit}
