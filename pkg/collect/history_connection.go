@@ -117,7 +117,7 @@ func (c *collector) connect(ctx context.Context, h *History, q historyQuestion, 
 	cluster.Pods, areInScope = c.witnessPods(ctx, q)
 	cluster.MayLackPods = !areInScope || !h.Until.IsZero() || len(h.Match) > 0
 	if len(q.subjects) == 0 && (!areInScope || len(cluster.Pods) == 0) { // then earlier pods must prove the period
-		cluster.Subjects = usage.Probes(usageTargets(c.store, nil, time.Time{}), nil)
+		cluster.Subjects = usage.Witnesses(usageTargets(c.store, nil, time.Time{}))
 	}
 	pods := history.PresentPods(cluster.Pods)
 	if h.Server != nil {
@@ -144,15 +144,12 @@ func (c *collector) chooseService(ctx context.Context, services []history.Servic
 		go func() { tried[i] <- c.tryService(ctx, service, cluster) }()
 	}
 	var best candidate
-	var failure error
+	var failures []string
 	for i := range tried {
 		next := <-tried[i]
-		switch {
-		case next.err != nil && failure == nil:
-			failure = withServerName(services[i].String(), next.err)
-		case next.err != nil:
-			failure = fmt.Errorf("%w; %s: %s", failure, services[i], describeNext(failure, next.err))
-		case best.Connection == nil || next.IsBetterThan(best.Connection):
+		if next.err != nil {
+			failures = append(failures, services[i].String()+": "+describeNext(failures, next.err))
+		} else if best.Connection == nil || next.IsBetterThan(best.Connection) {
 			best = next
 		}
 		if best.Connection != nil && best.HasWholePeriod() {
@@ -160,17 +157,18 @@ func (c *collector) chooseService(ctx context.Context, services []history.Servic
 		}
 	}
 	if best.Connection == nil {
-		best.err = failure
+		best.err = cmp.Or(ctx.Err(), errors.New(strings.Join(failures, "; ")))
 	}
 	return best
 }
 
 // describeNext returns the text of an error, unless earlier ones have said the same.
-func describeNext(earlier, next error) string {
-	if strings.Contains(earlier.Error(), next.Error()) {
+func describeNext(earlier []string, next error) string {
+	_, text := apiclient.ReasonOf(next, "")
+	if slices.ContainsFunc(earlier, func(failure string) bool { return strings.HasSuffix(failure, text) }) {
 		return "the same"
 	}
-	return next.Error()
+	return text
 }
 
 // tryService returns the best of the routes to a Service.

@@ -52,7 +52,7 @@ func (c *collector) collectUsage(ctx context.Context, h *History, now time.Time,
 		defer cancel()
 	}
 	ctx = apiclient.WithSlowQueryPolicy(ctx)
-	question := historyQuestion{Window: ask.Window, now: now, subjects: usage.Probes(ask.Targets, nil), isWide: true, namespace: onlyNamespaceOf(ask.Targets)}
+	question := historyQuestion{Window: ask.Window, now: now, subjects: usage.Witnesses(ask.Targets), isWide: true, namespace: onlyNamespaceOf(ask.Targets)}
 	record, server, err := readHistory(ctx, c, h, question, func(ctx context.Context, source confirmed) (*usage.History, error) {
 		ask.Match = source.match
 		ask.Pods = source.pods

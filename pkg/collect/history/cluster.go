@@ -97,15 +97,15 @@ func (c Cluster) oldestFirst() []*corev1.Pod {
 
 // witnesses returns the subjects, and the workloads of up to count of the oldest pods.
 func (c Cluster) witnesses(count int) (s scope) {
-	for _, subject := range c.Subjects[:min(len(c.Subjects), maxProvers)] {
+	for _, subject := range c.Subjects[:min(len(c.Subjects), maxWitnesses)] {
 		s.add(subject.Namespace, subject.Pods)
 	}
 	count += len(s.pods)
 	for _, pod := range c.oldestFirst() {
-		if len(s.pods) == count || len(s.namespaces) == maxNamespaces {
+		if len(s.pods) >= count || len(s.namespaces) == maxNamespaces {
 			break
 		}
-		s.add(pod.Namespace, cmp.Or(workload.PeerNames(&pod.ObjectMeta), prometheus.Named(pod.Name)))
+		s.add(pod.Namespace, replicasOf(pod))
 	}
 	return s
 }
@@ -198,15 +198,50 @@ func (c Cluster) errIfExpected(found probed) error {
 	return fmt.Errorf("it has none of this cluster's running pods, such as %s/%s: %s", pods[i].Namespace, pods[i].Name, whose)
 }
 
-// proofFor returns the proof by a metric that the server is known to have, preferably of the kubelet.
-func (c Cluster) proofFor(s seen) prometheus.Proof {
-	metric := cmp.Or(s.metric, prometheus.WorkingSet)
-	matchers := slices.Concat(c.witnesses(maxProvers).matchers(metric, cmp.Or(s.labels, prometheus.UsualLabels)), s.match)
-	if len(c.witnesses(maxProvers).pods) == 0 {
-		metric = prometheus.NodeInfo
-		matchers = append([]string{`node=~".+"`}, s.match...)
+// provers returns the pods that may prove the period. For a narrow question, only the history of its subjects matters. A wide one needs
+// a single old workload, because the server evaluates the proof with every query.
+func (c Cluster) provers() (all []scope) {
+	if !c.IsWide {
+		return []scope{c.witnesses(0)}
 	}
-	return prometheus.NewProof(metric+"{"+strings.Join(matchers, ",")+"}", c.Until, c.Period)
+	add := func(namespace, pods string) {
+		if !slices.ContainsFunc(all, func(s scope) bool { return s.namespaces[0] == namespace && s.pods[0] == pods }) {
+			all = append(all, scope{[]string{namespace}, []string{pods}})
+		}
+	}
+	for _, pod := range c.oldestFirst() {
+		if len(all) == maxProvers {
+			break
+		}
+		add(pod.Namespace, replicasOf(pod))
+	}
+	for _, subject := range c.Subjects {
+		add(subject.Namespace, subject.Pods)
+	}
+	return all
+}
+
+// replicasOf returns a regular expression for the pods of a pod's workload, but for only this pod of a DaemonSet.
+func replicasOf(pod *corev1.Pod) string {
+	if peers := workload.PeerNames(&pod.ObjectMeta); peers != "" && workload.SubjectOf(&pod.ObjectMeta).Kind != workload.DaemonSet.Kind {
+		return peers
+	}
+	return prometheus.Named(pod.Name)
+}
+
+// proofsFor returns a proof for each of the provers, by a metric that the server is known to have. Without any, the nodes must do.
+func (c Cluster) proofsFor(s seen) (proofs []prometheus.Proof) {
+	add := func(metric string, matchers []string) {
+		proofs = append(proofs, prometheus.NewProof(metric+"{"+strings.Join(slices.Concat(matchers, s.match), ",")+"}", c.Until, c.Period))
+	}
+	metric := cmp.Or(s.metric, prometheus.WorkingSet)
+	for _, prover := range c.provers() {
+		add(metric, prover.matchers(metric, cmp.Or(s.labels, prometheus.UsualLabels)))
+	}
+	if len(proofs) == 0 {
+		add(prometheus.NodeInfo, []string{`node=~".+"`})
+	}
+	return proofs
 }
 
 // Ping sends a query that costs nothing, to learn whether a route leads to a Prometheus.

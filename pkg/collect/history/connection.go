@@ -1,12 +1,15 @@
 package history
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"sync"
+	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 )
@@ -48,30 +51,41 @@ func Connect(ctx context.Context, server Server, cluster Cluster) (*Connection, 
 	if err != nil {
 		return nil, err
 	}
-	c := &Connection{Name: server.Name, Match: seen.match, HasOurs: seen.hasOurs, server: server, proof: cluster.proofFor(seen)}
-	steps := make([]int, firstProofs)
-	errs := make([]error, firstProofs)
+	c := &Connection{Name: server.Name, Match: seen.match, HasOurs: seen.hasOurs, server: server}
+	proofs := cluster.proofsFor(seen)
+	steps, err := evaluateProofs(ctx, server, proofs, cluster.Until)
+	if isUnsupported(err) && !isTooLarge(err) { // such a store is a managed one, whose replicas agree
+		return c, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	c.steps = slices.Max(steps)
+	c.proof = proofs[slices.Index(steps, c.steps)]
+	again, err := evaluateProofs(ctx, server, slices.Repeat([]prometheus.Proof{c.proof}, firstProofs-1), cluster.Until)
+	if err != nil {
+		return nil, err
+	}
+	for _, count := range again {
+		c.accepts(count)
+	}
+	return c, nil
+}
+
+// evaluateProofs returns the steps that each proof shows.
+func evaluateProofs(ctx context.Context, server Server, proofs []prometheus.Proof, until time.Time) ([]int, error) {
+	steps := make([]int, len(proofs))
+	errs := make([]error, len(proofs))
 	var asking sync.WaitGroup
-	for i := range firstProofs {
+	for i, proof := range proofs {
 		asking.Go(func() {
 			var data []byte
-			data, errs[i] = queryRange(ctx, server, atMoment(c.proof.Expression, cluster.Until))
+			data, errs[i] = queryRange(ctx, server, atMoment(proof.Expression, until))
 			_, steps[i], _ = prometheus.CutProof(data)
 		})
 	}
 	asking.Wait()
-	for i, err := range errs {
-		if isUnsupported(err) && !isTooLarge(err) { // such a store is a managed one, whose replicas agree
-			c.proof = prometheus.Proof{}
-			return c, nil
-		}
-		if err != nil {
-			return nil, err
-		}
-		c.isUneven = c.isUneven || max(steps[i]-steps[0], steps[0]-steps[i]) > stepTolerance
-		c.steps = max(c.steps, steps[i])
-	}
-	return c, nil
+	return steps, cmp.Or(errs...)
 }
 
 // HasWholePeriod reports whether no other server can have a longer history of this cluster.

@@ -31,7 +31,7 @@ func replicas(stepsAt func(request int) int) Server {
 // askThrice returns the values of three responses.
 func askThrice(t *testing.T, server Server) (string, error) {
 	t.Helper()
-	connection, err := Connect(t.Context(), server, Cluster{Until: noon, Now: noon, Period: 14 * 24 * time.Hour})
+	connection, err := Connect(t.Context(), server, Cluster{Until: noon, Now: noon, Period: 14 * 24 * time.Hour, IsWide: true})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -240,6 +240,21 @@ func Probes(targets []Target, match []string) (out []prometheus.Subject) {
 	return out
 }
 
+// Witnesses returns the pods of a few targets that run all the time in few replicas, or else of others. Their series show the period that
+// a server has.
+func Witnesses(targets []Target) (out []prometheus.Subject) {
+	const count = 4
+	for _, wantsLasting := range []bool{true, false} {
+		for _, target := range slices.Backward(targets) {
+			isLasting := target.Kind == workload.Deployment.Kind || target.Kind == workload.StatefulSet.Kind
+			if isLasting == wantsLasting && len(target.stems) > 0 && len(out) < count {
+				out = append(out, prometheus.Subject{Namespace: target.Namespace, Pods: regexp.QuoteMeta(prefixOf(target.stems[0])) + ".*"})
+			}
+		}
+	}
+	return out
+}
+
 // DensityQuery asks for the most samples that a series of the probed pods has in DensityRange.
 func (s Source) DensityQuery(probe prometheus.Subject, window prometheus.Window) prometheus.Query {
 	probe.Match = s.Match
