@@ -79,14 +79,22 @@ func (why *cause) weighRemainingCauses(exhausted exhaustedLimit) {
 }
 
 // staysFlat reports whether the current run excludes the steady growth that would explain the killed one. It has already lasted longer,
-// or the sample would have shown the rate that reaches the limit in the time that is left.
+// or the sample would have shown the rate that reaches the limit in the time that is left. A calm sample excludes nothing if the usage is
+// where a leak would have taken it.
 func (e exhaustedLimit) staysFlat() bool {
 	if !e.sampled || e.trend.Growing() || e.runDuration <= 0 {
 		return false
 	}
 	left := e.runDuration - e.trend.Age
+	if left <= 0 {
+		return true
+	}
 	room := e.limit - min(e.limit, e.trend.Now)
-	return left <= 0 || float64(room)/left.Minutes() >= float64(e.trend.SlowestPerMinute())
+	// The fluctuation that a sample ignores can also hide as much growth.
+	wouldShow := float64(room)/left.Minutes() >= 2*float64(e.trend.SlowestPerMinute())
+	ofLeak := float64(e.trend.Now) / float64(e.limit) / (e.trend.Age.Seconds() / e.runDuration.Seconds())
+	fitsLeak := ofLeak >= 0.75 && ofLeak <= 1.5
+	return wouldShow && !fitsLeak
 }
 
 // hasRoomNow reports whether the current run was sampled well below the limit.

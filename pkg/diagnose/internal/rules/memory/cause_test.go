@@ -245,7 +245,7 @@ func TestCauses(t *testing.T) {
 		"a large start":                                     {largeStart, nil, killed, "ContainerLimit critical proven/likely", "512Mi, 512Mi"},
 		"a leak":                                            {leakAfterKill, nil, killed, "UnboundedGrowth critical proven/likely", "768Mi, 192Mi"},
 		"a spike":                                           {leakAfterKill, steady, killed, "ContainerLimit critical proven/likely", "768Mi, 192Mi"},
-		"one slope that fits nothing else":                  {leakAfterKill, all(holdsMiB(20, 100), lived(2*time.Hour)), killed, "ContainerLimit critical proven/likely", "768Mi, 192Mi"},
+		"one slope that fits nothing else":                  {leakAfterKill, all(holdsMiB(20, 100), lived(2*time.Hour)), killed, "ContainerLimit critical proven/possible", "768Mi, 192Mi"},
 		"a Job that grows with its input":                   {leakAfterKill, func(b *bundletest.Bundle) { b.Pod().Spec.RestartPolicy = corev1.RestartPolicyOnFailure }, killed, "ContainerLimit critical proven/likely", "768Mi, 192Mi"},
 		"a leak before its first kill":                      {leakBeforeKill, nil, near, "UnboundedGrowth warning likely/likely", ""},
 		"a cache that may level off":                        {leakBeforeKill, runs(bundletest.Process{Name: "memcached", AnonMiB: 70}), near, "UnboundedGrowth info possible/possible", ""},

@@ -147,7 +147,7 @@ func exitsFamily() bundletest.Family {
 			b.KernelLog(b.OOMReport("pod-6.12", b.EndedID("app")))
 		}), Want: []string{limit}},
 		{Name: "kills before this exit, which the log has whole", On: sigkillPod, Edit: bundletest.InOrder(bundletest.WithProbe("liveness", 20*time.Second), withPodEvents(counted{"oom": 1, "oom_kill": 1}, counted{"oom": 1}), earlier("")),
-			Want: []string{limit, proven}, Reason: "ContainerLimit", CauseConfidence: report.Likely, Edits: []string{"limits.memory=512Mi", "requests.memory=64Mi"},
+			Want: []string{limit, proven}, Reason: "ContainerLimit", CauseConfidence: report.Possible, Edits: []string{"limits.memory=512Mi", "requests.memory=64Mi"},
 			Wording: bundletest.InEvidence},
 		{Name: "kills before this exit, no log", On: sigkillPod, Edit: bundletest.InOrder(withoutLog, bundletest.WithProbe("liveness", 20*time.Second), withPodEvents(counted{"oom": 1, "oom_kill": 1}, counted{"oom": 1})),
 			Want: []string{limit}},
@@ -168,10 +168,10 @@ func exitsFamily() bundletest.Family {
 			b.Pod().DeletionTimestamp = &at
 		}, Want: []string{proven}, Reason: "UnknownSender", Wording: bundletest.InSummary},
 		{Name: "a child's OOM kill an hour before a probe's kill", On: sigkillPod, Edit: bundletest.InOrder(bundletest.WithProbe("liveness", 20*time.Second), oldKill("app")),
-			Want: []string{limit, proven}, Reason: "ContainerLimit", CauseConfidence: report.Likely, Edits: []string{"limits.memory=512Mi", "requests.memory=64Mi"},
+			Want: []string{limit, proven}, Reason: "ContainerLimit", CauseConfidence: report.Possible, Edits: []string{"limits.memory=512Mi", "requests.memory=64Mi"},
 			Has: details{Values: []string{"SIGKILL 20s"}}, Wording: bundletest.InEvidence},
 		{Name: "a child's OOM kill an hour before the end, which is reported as OOMKilled", On: sigkillPod, Edit: bundletest.InOrder(noEvents, bundletest.WithEnd("app", "OOMKilled", 137), oldKill("app")),
-			Want: []string{limit, "oom-reason-stale@app likely", likely}, Reason: "ContainerLimit", CauseConfidence: report.Likely,
+			Want: []string{limit, "oom-reason-stale@app likely", likely}, Reason: "ContainerLimit", CauseConfidence: report.Possible,
 			Edits: []string{"limits.memory=512Mi", "requests.memory=64Mi"}, Wording: bundletest.InSummary},
 		{Name: "a start that the runtime could not finish", On: sigkillPod, Edit: bundletest.InOrder(bundletest.WithEnd("app", "StartError", 128), func(b *bundletest.Bundle) {
 			b.LastExit("app").Message = `failed to create containerd task: failed to create shim task: OCI runtime create failed: runc create failed: unable to start container process: exec: "serve": executable file not found in $PATH: unknown`
