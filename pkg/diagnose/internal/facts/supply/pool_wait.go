@@ -154,7 +154,8 @@ func (p pendingPod) startingClaim(nomination *corev1.Event, fits []Fit) (_ *karp
 	failure := p.lastCapacityError()
 	if p.claims == nil {
 		// Karpenter gives a NodeClaim up sooner, so a nomination that it has repeated for so long is of a node that exists.
-		isOverdue := facts.LastSeen(*nomination).Sub(facts.FirstSeen(*nomination)) > passing.NewNode
+		const repetition = 2 * time.Minute // a paste has a count, but may have no times
+		isOverdue := max(facts.LastSeen(*nomination).Sub(facts.FirstSeen(*nomination)), time.Duration(min(nomination.Count, 1000)-1)*repetition) > passing.NewNode
 		return nil, !isOverdue && (failure == nil || ClaimOfEvent(failure) != name)
 	}
 	nominated := p.claims[name]

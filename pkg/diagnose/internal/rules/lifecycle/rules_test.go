@@ -119,7 +119,7 @@ func startingFamily() bundletest.Family {
 			b.Event("FailedScheduling", "", "Failed for reason PodFitsResources and possibly others", b.Pod().CreationTimestamp.Add(time.Minute))
 		}, age(10*time.Minute)), Want: []string{"pod-unschedulable@ proven"}, Text: []string{"InsufficientResources"}},
 		{Name: "no room", Edit: pending(unscheduled("Unschedulable", full), age(10*time.Minute)), Want: []string{"pod-unschedulable@ proven"},
-			Text: []string{"InsufficientResources", "for 10 min", "whatif pod/oom -n shop -l kubernetes.io/os=linux --access=api"}},
+			Text: []string{"InsufficientResources", "for 10 min", "noderes top nodes"}},
 		{Name: "no room for a moment", Edit: pending(unscheduled("Unschedulable", full), age(time.Minute))},
 		{Name: "a node on its way", Edit: pending(unscheduled("Unschedulable", full), age(10*time.Minute), event("TriggeredScaleUp", "", "pod triggered scale-up: [{ng-1 3->4 (max: 9)}]"))},
 		{Name: "a node that did not come", Edit: pending(unscheduled("Unschedulable", full), age(20*time.Minute), event("TriggeredScaleUp", "", "pod triggered scale-up: [{ng-1 3->4 (max: 9)}]")),
