@@ -61,7 +61,7 @@ func Before(pod *facts.Pod, failure Failure) (Change, bool) {
 }
 
 // Last returns the change that preceded a pod's failure, whatever its age. There is none for a first revision, for a failure that the older
-// pods share, or for a restart.
+// pods share or that is known to have begun much later, or for a restart.
 //
 // The baseline is the newest older revision with well pods, or else with Ready ones, or else the previous one that is more than a restart
 // or a raise.
@@ -91,7 +91,7 @@ func Last(pod *facts.Pod, failure Failure) (Change, bool) {
 		RaiseFailed: !raisedAt.IsZero(), beforeRaise: h.Revisions[first]}
 	c.At, c.rollouts = h.rolloutsBetween(base, first)
 	c.Old = c.Older.Well == 0 && !h.isCurrent(c.Step, raisedAt, failure.Container, pod.At)
-	if h.returnsFromFailedRaise(c.Step, failure.Container, failure.Resource) {
+	if (c.Old && !c.RaiseFailed && h.hasLaterOnset(own, failure, pod.At)) || h.returnsFromFailedRaise(c.Step, failure.Container, failure.Resource) {
 		return Change{}, false
 	}
 	latest, _ := h.Latest()

@@ -64,15 +64,28 @@ func (h History) isCurrent(step Step, raisedAt time.Time, container string, now 
 // killsBeganWith reports whether the OOM kills date from a current change, whose baseline is at index base. They do not if the baseline was
 // too short to show one, if it was itself a recent raise, or if all pods first ran well for a long time.
 func (h History) killsBeganWith(c Change, base int, now time.Time) bool {
-	const warmUp = 30 * time.Minute
 	lasted := c.At.Sub(h.since(base))
 	wasRaise := lasted < Recent && base+1 < len(h.Revisions) && c.Failure.isRaise(h.Revisions[base+1], c.From)
 	if c.Failure.Resource != corev1.ResourceMemory || len(c.From.Jobs) > 0 || lasted <= c.Failure.Run || wasRaise {
 		return false
 	}
-	return slices.ContainsFunc(h.podsOf(c.To), func(pod *corev1.Pod) bool {
-		hasFailure, _ := c.Failure.In(pod)
-		r := restartsOf(pod, c.Failure.Container, now)
+	return h.failsFromStart(c.To, c.Failure, now)
+}
+
+// hasLaterOnset reports whether something other than its age speaks against an old change, which led to the revision at index own. A recent
+// restart followed it, or each failing pod first ran well for a long time.
+func (h History) hasLaterOnset(own int, failure Failure, now time.Time) bool {
+	wasRestarted := isRestart(h.Revisions[own+1], h.Revisions[own]) && now.Sub(h.since(own)) < Recent
+	ranWell := failure.InStatus && (failure.Run >= Recent || !h.failsFromStart(h.Revisions[own], failure, now))
+	return wasRestarted || ranWell
+}
+
+// failsFromStart reports whether a pod of a revision has had the failure for most of its life.
+func (h History) failsFromStart(revision facts.Revision, failure Failure, now time.Time) bool {
+	const warmUp = 30 * time.Minute
+	return slices.ContainsFunc(h.podsOf(revision), func(pod *corev1.Pod) bool {
+		hasFailure, _ := failure.In(pod)
+		r := restartsOf(pod, failure.Container, now)
 		return hasFailure == facts.Yes && r.age-r.span() <= max(warmUp, r.age/2)
 	})
 }
