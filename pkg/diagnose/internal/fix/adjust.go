@@ -84,6 +84,7 @@ func alternativeFixes(requested check.Remedy, original evaluation) []check.Remed
 		return out // Raising a policy would gain nothing.
 	}
 	raisePolicy, mayEdit, canRaise := raisePolicyFix(requested, original)
+	guessesPastQuota := requested.Guessed && original.rejection.Reason == policy.QuotaExceeded
 	switch {
 	case len(out) == 0:
 		return fixesWithoutAdjustment(e, raisePolicy, canRaise)
@@ -91,7 +92,7 @@ func alternativeFixes(requested check.Remedy, original evaluation) []check.Remed
 		return out
 	case check.Failed(raisePolicy):
 		return append(out, raisePolicy)
-	case mayEdit && !requested.Guessed && !e.stillDoubles(violation):
+	case mayEdit && !guessesPastQuota && !e.stillDoubles(violation):
 		// The adjusted size is far from the one that is needed, and the user can edit the policy, so raising it comes first. A guess is
 		// no reason to change what a namespace shares.
 		return append([]check.Remedy{raisePolicy}, out...)
