@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
@@ -18,7 +19,7 @@ import (
 type injector struct {
 	container        string // name or name prefix of its containers
 	annotationPrefix string // prefix of an annotation on the pods that it mutated
-	// initContainers are further containers that get the same resources.
+	// initContainers are further containers that can get the same resources. Older versions size them elsewhere.
 	initContainers []string
 	// requests and limits are the annotations of the pod's template for them.
 	requests, limits map[corev1.ResourceName]string
@@ -60,8 +61,9 @@ func injectorOf(pod *corev1.Pod, container string) (injector, bool) {
 		return false
 	}
 	for _, i := range injectors {
-		isOwn := strings.HasPrefix(container, i.container) || slices.Contains(i.initContainers, container)
-		if isOwn && hasAnnotation(i.annotationPrefix) {
+		followsProxy := slices.Contains(i.initContainers, container) &&
+			equality.Semantic.DeepEqual(facts.ResourcesIn(&pod.Spec, container), facts.ResourcesIn(&pod.Spec, i.container))
+		if (strings.HasPrefix(container, i.container) || followsProxy) && hasAnnotation(i.annotationPrefix) {
 			return i, true
 		}
 	}
