@@ -91,6 +91,9 @@ func manifestFindings(files []revision.Manifest, o Options) (mistakes []report.F
 	for _, pod := range pods {
 		r := judgeManifest(pod.snap, pod.Pod, o, false)
 		for _, row := range scan.Rank([]scan.Judged{{Report: r, Of: manifestSubject(pod.Pod)}}, everything, &report.Scan{}) {
+			if row.Code == report.HPALacksRequest { // the forecast of the replicas has it, and knows the cluster's LimitRanges
+				continue
+			}
 			row.ShortFix = cmp.Or(newValuesText(row), row.ShortFix)
 			mistakes = append(mistakes, row)
 		}
