@@ -161,7 +161,7 @@ func evictionsFamily() bundletest.Family {
 			b.SetKubeletConfig(map[string]any{"evictionSoft": map[string]string{"memory.available": "1Gi"}, "evictionSoftGracePeriod": map[string]string{"memory.available": "1m30s"}})
 		}), Want: []string{pressure}, Reason: "Evicted", Has: details{Values: []string{"1m30s"}}},
 		{Name: "evicted for disk, the threshold a percentage", On: bundletest.OOMPod, Edit: bundletest.WithStatus("The node was low on resource: ephemeral-storage. Threshold quantity: 25725992, available: 20Mi. Container app was using 1Gi, request is 0, has larger consumption of ephemeral-storage. "),
-			Want: []string{pressure}, Reason: "Evicted", Edits: []string{"requests.ephemeral-storage=1280Mi"},
+			Want: []string{pressure}, Reason: "Evicted", HasNot: details{Edits: []string{"requests.ephemeral-storage=1280Mi"}},
 			Has: details{Values: []string{"1Gi 0"}, Evidence: []string{"evictionHard[nodefs.available]=1%"}}},
 		{Name: "evicted for disk that others filled", On: bundletest.OOMPod, Edit: bundletest.WithStatus("The node was low on resource: ephemeral-storage. Threshold quantity: 2146223340, available: 1883424Ki. Container app was using 52676Ki, request is 10Mi, has larger consumption of ephemeral-storage. "),
 			Want: []string{pressure}, Reason: "Evicted", Has: details{Values: []string{"1883424Ki"}, Commands: []string{"du -xkd"}},
