@@ -35,3 +35,27 @@ func TestProviders(t *testing.T) {
 		}
 	}
 }
+
+func TestMayDeleteMachine(t *testing.T) {
+	for _, test := range []struct {
+		providerID, kubelet, label string
+		want                       bool
+	}{
+		{"", "v1.35.4", "", false},
+		{"exoscale://1f2e", "v1.35.4", "", true},
+		{"aws:///zone-a/i-0a1", "v1.35.4+k3s1", "", true},
+		{"k3s://pi", "v1.35.4+k3s1", "", false},
+		{"kind://docker/kind/worker", "v1.35.4", "", false},
+		{"", "v1.35.4", "worker.gardener.cloud/pool", true},
+	} {
+		node := &corev1.Node{}
+		node.Spec.ProviderID = test.providerID
+		node.Status.NodeInfo.KubeletVersion = test.kubelet
+		if test.label != "" {
+			node.Labels = map[string]string{test.label: "main"}
+		}
+		if got := MayDeleteMachine(node); got != test.want {
+			t.Errorf("%+v: got %t", test, got)
+		}
+	}
+}

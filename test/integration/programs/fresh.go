@@ -15,7 +15,7 @@ var fresh = []incident{
 	},
 	{
 		name: "lookup", memory: "24Mi", volume: onDisk, judge: cached,
-		program: "dd if=/dev/zero of=/data/index bs=1M count=48 oflag=direct status=none; exec tclsh lookup.tcl /data/index",
+		program: "dd if=/dev/zero of=/scratch/index bs=1M count=48 oflag=direct status=none; exec tclsh lookup.tcl /scratch/index",
 		cause:   pageCache, cheapest: "56Mi",
 		truth: "Tcl reads random records of a file of 48 MiB, without mapping it, and more than half come from the disk. Cure: about 56Mi.",
 	},
@@ -51,7 +51,7 @@ var fresh = []incident{
 	},
 	{
 		name: "models", memory: "96Mi", volume: inMemory,
-		program: "truncate -s 120M /tmp/weights; tar -b 2048 -C /tmp -c weights | tar -b 2048 -C /data -x && echo steady && exec sleep infinity",
+		program: "truncate -s 120M /tmp/weights; tar -b 2048 -C /tmp -c weights | tar -b 2048 -C /scratch -x && echo steady && exec sleep infinity",
 		cause:   tmpfs, cheapest: "96Mi",
 		truth: "tar unpacks 120 MiB into a memory emptyDir, once. Cure: the volume on disk, or about 130Mi.",
 	},

@@ -89,7 +89,7 @@ var known = []incident{
 	},
 	{
 		name: "thumbs", memory: "96Mi", volume: inMemory, unbounded: true,
-		program: `n=0; while dd if=/dev/zero of=/data/$(date +%s).raw bs=1M count=6 status=none; do
+		program: `n=0; while dd if=/dev/zero of=/scratch/$(date +%s).raw bs=1M count=6 status=none; do
 			n=$((n + 1)); [ $n != 24 ] || echo steady; sleep 3; done`,
 		cause: tmpfs, cheapest: "96Mi",
 		truth: "A script leaves 2 MiB a second in a memory emptyDir, so restarts fail too. Cure: put the volume on disk; no limit cures it.",
@@ -152,14 +152,14 @@ var healthy = []incident{
 	},
 	{
 		name: "archive", healthy: true, memory: "96Mi", volume: onDisk,
-		program: `dd if=/dev/zero of=/data/segments bs=1M count=160 oflag=direct
-			dd if=/data/segments of=/dev/null bs=1M; echo steady; while sleep 30; do dd if=/data/segments of=/dev/null bs=1M; done`,
+		program: `dd if=/dev/zero of=/scratch/segments bs=1M count=160 oflag=direct
+			dd if=/scratch/segments of=/dev/null bs=1M; echo steady; while sleep 30; do dd if=/scratch/segments of=/dev/null bs=1M; done`,
 		truth: "It reads a file of 160 MiB twice a minute; clean page cache fills the limit.",
 	},
 	{
 		name: "backup", healthy: true, memory: "96Mi", volume: onDisk, judge: steadyFor(30 * time.Second),
-		program: `truncate -s 1T /data/log; echo steady
-			while dd of=/dev/null bs=1M count=16 status=none; do sleep 2; done < /data/log`,
+		program: `truncate -s 1T /scratch/log; echo steady
+			while dd of=/dev/null bs=1M count=16 status=none; do sleep 2; done < /scratch/log`,
 		truth: "It streams a huge file once at 8 MiB a second; clean page cache fills the limit.",
 	},
 	{

@@ -86,7 +86,7 @@ var textbook = []incident{
 		truth:  "Each Job of a CronJob needs 150 MiB in 100Mi.",
 	},
 	{
-		name: "disk-full", volume: onDisk, program: "dd if=/dev/zero of=/data/file bs=1M count=150; " + idles.program,
+		name: "disk-full", volume: onDisk, program: "dd if=/dev/zero of=/scratch/file bs=1M count=150; " + idles.program,
 		shape: func(spec *corev1.PodSpec) {
 			appOf(spec).Resources.Limits[corev1.ResourceEphemeralStorage] = resource.MustParse("100Mi")
 		},
@@ -198,7 +198,7 @@ var textbook = []incident{
 	},
 	{
 		name: "cache-only", memory: "64Mi", volume: onDisk, lesson: &lesson{},
-		program: "dd if=/dev/zero of=/data/file bs=1M count=150 oflag=dsync; " + idles.program,
+		program: "dd if=/dev/zero of=/scratch/file bs=1M count=150 oflag=dsync; " + idles.program,
 		truth:   "A healthy pod has filled its limit with page cache.",
 	},
 	{ // last, because it can evict the lab's own pods

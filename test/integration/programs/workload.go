@@ -68,7 +68,7 @@ type incident struct {
 	podArgs     []string                     // the container's args; the entrypoint is then its command, and has them as "$@"
 	files       map[string]string            // a ConfigMap that is mounted at /etc/app
 	variables   map[string]string            // a ConfigMap that the container takes its environment from; not together with files
-	volume      *corev1.EmptyDirVolumeSource // mounted at /data
+	volume      *corev1.EmptyDirVolumeSource // mounted at /scratch, so that a fix may replace the pod
 	liveness    *corev1.Probe
 	readiness   *corev1.Probe
 	listens     bool // needs the pod network, as lessons do; the others use the node's, which starts faster
@@ -128,7 +128,7 @@ func (in incident) podSpec() corev1.PodSpec {
 	}
 	if in.volume != nil {
 		spec.Volumes = []corev1.Volume{{Name: "data", EmptyDir: in.volume}}
-		app.VolumeMounts = []corev1.VolumeMount{{Name: "data", MountPath: "/data"}}
+		app.VolumeMounts = []corev1.VolumeMount{{Name: "data", MountPath: "/scratch"}}
 	}
 	in.configure(&spec, &app)
 	spec.Containers = []corev1.Container{app}

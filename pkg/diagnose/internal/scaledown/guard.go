@@ -234,9 +234,7 @@ func (g Guard) SecureAll(subject report.Subject, remedies []check.Remedy) []chec
 			remedies[i] = g.Secure(subject, r, nil, nil)
 		}
 	}
-	resizes := func(r check.Remedy) bool {
-		return r.AnyHarm() == "" && slices.ContainsFunc(r.Steps.Edits(), func(e change.Edit) bool { return e.Subresource == "resize" })
-	}
+	resizes := func(r check.Remedy) bool { return r.AnyHarm() == "" && fix.Resizes(r) }
 	if i := slices.IndexFunc(remedies, resizes); i > 0 && remedies[0].AnyHarm() == report.HarmDeletesData {
 		remedies[i].Alternative = false
 	}

@@ -258,8 +258,10 @@ func (n nodeChange) risksOf(losses []drains.Loss) (risks PodsAtRisk) {
 	opened := sync.OnceValue(func() opening { return n.opening(losses) })
 	for _, loss := range losses {
 		lifted, lasting := n.liftedFrom(loss)
+		// Neither Cluster Autoscaler nor kubectl drain evicts such a pod by default, whatever its budget allows.
+		staysRespected := loss.Harm == report.HarmDeletesPod && lifted == barPDB && lasting != 0 && n.after.isInGroup
 		switch {
-		case lifted != 0 && n.isLostByEviction(loss):
+		case lifted != 0 && !staysRespected && n.isLostByEviction(loss):
 			risk := PodAtRisk{Loss: loss, Danger: Unprotected, IsLatent: lasting != 0}
 			if loss.Harm == "" && lifted&(barDoNotDisrupt|barNotSafeToEvict|barLocalStorage) != 0 {
 				risk.Harm = report.HarmDeletesData

@@ -120,8 +120,17 @@ func (risks PodsAtRisk) addTo(r check.Remedy) check.Remedy {
 	}
 	if len(risks.Harmful()) == 0 {
 		r.Cautions = r.Cautions.And(risks.Warnings())
+	} else if len(r.Settings) > 0 && !r.Alternative { // an alternative is shown without its changes
+		r.Summary = check.Sentences(r.Summary, "Set "+check.Join(argumentsOf(r.Settings))+".")
 	}
 	return r
+}
+
+func argumentsOf(settings []report.Setting) (arguments []string) {
+	for _, setting := range settings {
+		arguments = append(arguments, setting.Argument)
+	}
+	return arguments
 }
 
 // addHarm gives a fix the harm that the risks share. A deletion gets no decision of its own, so that an alternative may take its place.
@@ -130,7 +139,7 @@ func (risks PodsAtRisk) addHarm(r check.Remedy, isWorded bool, warning, decision
 	if !isWorded {
 		r.Cautions = r.Cautions.And(report.WarnOfHarm(risks[0].Harm, report.CautionDataLoss, warning))
 	}
-	if slices.ContainsFunc(risks, func(risk PodAtRisk) bool { return risk.Danger != Deleted }) {
+	if !r.Alternative && slices.ContainsFunc(risks, func(risk PodAtRisk) bool { return risk.Danger != Deleted }) {
 		r.Decision = cmp.Or(r.Decision, decision)
 	}
 	return r
@@ -171,7 +180,7 @@ func (risks PodsAtRisk) protect(r check.Remedy) check.Remedy {
 	}
 	r.Summary = check.Sentences("First protect "+check.JoinFirstFew(risks.Names())+" from eviction.", r.Summary)
 	r.Steps = risks.protectingSteps().Then(r.Steps)
-	r.Warn(report.CautionPrecondition, "Without the first step, "+risks.describeLoss()+" can be lost. "+strings.Join(limits, ", and ")+".")
+	r.Warn(report.CautionPrecondition, "Unprotected, "+risks.describeLoss()+" can be lost. "+strings.Join(limits, ", and ")+".")
 	return r
 }
 

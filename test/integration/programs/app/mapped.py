@@ -4,7 +4,7 @@ import resource
 import time
 
 ROWS = 2560
-db = _sqlite3.connect("/data/items.db", isolation_level=None)
+db = _sqlite3.connect("/scratch/items.db", isolation_level=None)
 db.executescript(f"""
     pragma page_size = 65536; pragma journal_mode = off; pragma synchronous = off; pragma mmap_size = {2**28};
     create table if not exists items as

@@ -14,7 +14,7 @@ sub leak {
 
 # Looks for that many files that do not exist, which leaves a dentry for each.
 sub lookup {
-    -e "/data/missing-$_-" . "m" x 200 for 1 .. $_[0];
+    -e "/scratch/missing-$_-" . "m" x 200 for 1 .. $_[0];
     print "steady\n";
     sleep 10**8;
 }

@@ -43,7 +43,7 @@ func ContentsOf(pod *corev1.Pod, volume *corev1.Volume) Contents {
 		return DataFiles
 	case volume.HostPath != nil:
 		return contentsOnNode(volume.HostPath.Path)
-	case len(mounts) == 0:
+	case !slices.ContainsFunc(mounts, func(m mount) bool { return m.MountPath != "" }):
 		return contentsByName(pod, volume)
 	}
 	return contentsByMounts(pod, volume, mounts)
@@ -112,12 +112,12 @@ func contentsOfSettings(mounts mounts) Contents {
 	return ScratchFiles
 }
 
-// contentsByName judges a volume of an input that lacks the mounts.
+// contentsByName judges a volume of an input that lacks the mounts, or their paths.
 func contentsByName(pod *corev1.Pod, volume *corev1.Volume) Contents {
 	switch {
 	case isScratch(volume.Name), hasWord(volume.Name, settingWords), runs(pod, isCache):
 		return ScratchFiles
-	case suggestsData(volume.Name) && (!isInMemory(volume) || runs(pod, program.Files.AreData)):
+	case isNamedAsStore(pod, volume):
 		return DataFiles
 	}
 	return UnknownFiles
@@ -162,7 +162,7 @@ func endsInData(name string) bool {
 }
 
 var (
-	temporaryWords = []string{"sock", "socket", "sockets", "run", "log", "logs", "cache", "caches", "tmp", "temp", "scratch", "shm", "dshm"}
+	temporaryWords = []string{"sock", "socket", "sockets", "lock", "run", "log", "logs", "cache", "caches", "tmp", "temp", "scratch", "shm", "dshm"}
 	// injectedWords name what a sidecar fetches again at each start.
 	injectedWords = []string{"certs", "secrets", "istio"}
 	settingWords  = []string{"conf", "config", "etc", "plugins", "metadata"}

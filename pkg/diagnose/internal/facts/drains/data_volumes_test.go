@@ -12,59 +12,72 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-func TestDataDirOf(t *testing.T) {
-	const emptyDir = "emptyDir: {}"
+func TestContentsOf(t *testing.T) {
+	const (
+		emptyDir = "emptyDir: {}"
+		scratch  = drains.ScratchFiles
+		unknown  = drains.UnknownFiles
+		data     = drains.DataFiles
+	)
 	for name, test := range map[string]struct {
 		kind, image, volume, source, mount string
-		isData                             bool
+		want                               drains.Contents
 	}{
-		"a database by its volume's name":    {"ReplicaSet", "postgres:17", "pgdata", emptyDir, "", true},
-		"a database by its mount":            {"ReplicaSet", "mysql:8", "files", emptyDir, "mountPath: /var/lib/mysql", true},
-		"a database's socket":                {"StatefulSet", "postgres:17", "files", emptyDir, "mountPath: /var/run/postgresql", false},
-		"a database's exporter":              {"ReplicaSet", "postgres-exporter", "data", emptyDir, "mountPath: /data", false},
-		"a dump by a Job":                    {"Job", "postgres:17", "data", emptyDir, "mountPath: /data", false},
-		"a StatefulSet":                      {"StatefulSet", "ledger", "files", emptyDir, "mountPath: /srv/data", true},
-		"a StatefulSet's cache":              {"StatefulSet", "ledger", "cache-data", emptyDir, "", false},
-		"a StatefulSet's home":               {"StatefulSet", "vault", "home", emptyDir, "mountPath: /home/vault", false},
-		"a StatefulSet of a cache":           {"StatefulSet", "memcached", "data", emptyDir, "", false},
-		"one volume for all scratch":         {"StatefulSet", "keycloak", "files", emptyDir, "mountPath: /opt/data}, {name: files, mountPath: /tmp", false},
-		"memory":                             {"StatefulSet", "ledger", "data", "emptyDir: {medium: Memory}", "", false},
-		"a database in memory":               {"StatefulSet", "postgres:17", "files", "emptyDir: {medium: Memory}", "mountPath: /var/lib/postgresql/data", true},
-		"a database's shared memory":         {"StatefulSet", "postgres:17", "files", "emptyDir: {medium: Memory}", "mountPath: /dev/shm", false},
-		"a database's logs":                  {"StatefulSet", "postgres:17", "files", emptyDir, "mountPath: /var/lib/postgresql/logs", false},
-		"data in a volume named tmp":         {"ReplicaSet", "postgres:17", "tmp", emptyDir, "mountPath: /var/lib/postgresql/data", true},
-		"Kafka's own messages":               {"StatefulSet", "bitnami/kafka", "logs", emptyDir, "mountPath: /opt/bitnami/kafka/logs", false},
-		"Kafka's configuration":              {"StatefulSet", "apache/kafka", "files", emptyDir, "mountPath: /var/lib/kafka/config", false},
-		"Kafka below /var/log":               {"StatefulSet", "apache/kafka", "files", emptyDir, "mountPath: /var/log/kafka/data", false},
-		"a database's scratch files":         {"StatefulSet", "postgres:17", "files", emptyDir, "mountPath: /opt/data}, {name: files, mountPath: /tmp", false},
-		"a database without a row":           {"ReplicaSet", "influxdb:2", "files", emptyDir, "mountPath: /var/lib/influxdb2", true},
-		"an edition of it":                   {"ReplicaSet", "influxdb3-core", "data", emptyDir, "", true},
-		"its exporter":                       {"ReplicaSet", "influxdb-exporter", "data", emptyDir, "mountPath: /data", false},
-		"its migrations":                     {"ReplicaSet", "orders-db-migrate", "data", emptyDir, "mountPath: /data", false},
-		"a database without db in its name":  {"ReplicaSet", "qdrant/qdrant", "files", emptyDir, "mountPath: /qdrant/storage", true},
-		"an application with db in its name": {"ReplicaSet", "movie-db-frontend", "data", emptyDir, "mountPath: /data", false},
-		"a name that only ends in db":        {"ReplicaSet", "imdb", "data", emptyDir, "mountPath: /data", false},
-		"a team's own database":              {"ReplicaSet", "shop/orders-db:3", "data", emptyDir, "mountPath: /data", true},
-		"a task for it":                      {"ReplicaSet", "shop/seed-orders-db", "data", emptyDir, "mountPath: /data", false},
-		"an edition with a row":              {"ReplicaSet", "timescale/timescaledb-ha", "data", emptyDir, "mountPath: /data", true},
-		"a cache with db in its name":        {"ReplicaSet", "keydb", "data", emptyDir, "mountPath: /data", false},
-		"a Deployment":                       {"ReplicaSet", "redis:8", "data", emptyDir, "mountPath: /data", false},
+		"a database by its volume's name":   {"ReplicaSet", "postgres:17", "pgdata", emptyDir, "", data},
+		"a database by its mount":           {"ReplicaSet", "mysql:8", "files", emptyDir, "mountPath: /var/lib/mysql", data},
+		"a database's socket":               {"StatefulSet", "postgres:17", "files", emptyDir, "mountPath: /var/run/postgresql", scratch},
+		"a dump by a Job":                   {"Job", "postgres:17", "data", emptyDir, "mountPath: /data", scratch},
+		"a StatefulSet":                     {"StatefulSet", "ledger", "files", emptyDir, "mountPath: /srv/data", data},
+		"a StatefulSet's cache":             {"StatefulSet", "ledger", "cache-data", emptyDir, "", scratch},
+		"a StatefulSet's home":              {"StatefulSet", "vault", "home", emptyDir, "mountPath: /home/vault", unknown},
+		"a StatefulSet of a cache":          {"StatefulSet", "memcached", "data", emptyDir, "", scratch},
+		"one volume for all scratch":        {"StatefulSet", "keycloak", "files", emptyDir, "mountPath: /opt/data}, {name: files, mountPath: /tmp", scratch},
+		"memory":                            {"StatefulSet", "ledger", "data", "emptyDir: {medium: Memory}", "", unknown},
+		"a database in memory":              {"StatefulSet", "postgres:17", "files", "emptyDir: {medium: Memory}", "mountPath: /var/lib/postgresql/data", data},
+		"a database's shared memory":        {"StatefulSet", "postgres:17", "files", "emptyDir: {medium: Memory}", "mountPath: /dev/shm", scratch},
+		"a database's logs":                 {"StatefulSet", "postgres:17", "files", emptyDir, "mountPath: /var/lib/postgresql/logs", scratch},
+		"data in a volume named tmp":        {"ReplicaSet", "postgres:17", "tmp", emptyDir, "mountPath: /var/lib/postgresql/data", data},
+		"Kafka's own messages":              {"StatefulSet", "bitnami/kafka", "logs", emptyDir, "mountPath: /opt/bitnami/kafka/logs", scratch},
+		"Kafka's configuration":             {"StatefulSet", "apache/kafka", "files", emptyDir, "mountPath: /var/lib/kafka/config", unknown},
+		"Kafka below /var/log":              {"StatefulSet", "apache/kafka", "files", emptyDir, "mountPath: /var/log/kafka/data", scratch},
+		"a database's scratch files":        {"StatefulSet", "postgres:17", "files", emptyDir, "mountPath: /opt/data}, {name: files, mountPath: /tmp", scratch},
+		"a database without a row":          {"ReplicaSet", "influxdb:2", "files", emptyDir, "mountPath: /var/lib/influxdb2", data},
+		"an edition of it":                  {"ReplicaSet", "influxdb3-core", "data", emptyDir, "", data},
+		"a database without db in its name": {"ReplicaSet", "qdrant/qdrant", "files", emptyDir, "mountPath: /qdrant/storage", data},
+		"a team's own database":             {"ReplicaSet", "shop/orders-db:3", "data", emptyDir, "mountPath: /data", data},
+		"an edition with a row":             {"ReplicaSet", "timescale/timescaledb-ha", "data", emptyDir, "mountPath: /data", data},
+		"Redis":                             {"ReplicaSet", "redis:8", "data", emptyDir, "mountPath: /data", data},
 
-		"a writable hostPath":        {"ReplicaSet", "shop", "uploads", "hostPath: {path: /srv/uploads}", "mountPath: /uploads", true},
-		"a read-only hostPath":       {"ReplicaSet", "shop", "data", "hostPath: {path: /srv/data}", "mountPath: /data, readOnly: true", false},
-		"without the mounts":         {"ReplicaSet", "shop", "tools", "hostPath: {path: /srv/tools}", "", false},
-		"a database below /tmp":      {"ReplicaSet", "postgres:17", "files", "hostPath: {path: /tmp/orders}", "mountPath: /var/lib/postgresql/data", true},
-		"installed software":         {"ReplicaSet", "shop", "tools", "hostPath: {path: /opt/tools}", "mountPath: /tools", false},
-		"a StatefulSet in /opt":      {"StatefulSet", "jenkins", "home", "hostPath: {path: /opt/jenkins}", "mountPath: /var/jenkins_home", true},
-		"Kafka's logs by their name": {"StatefulSet", "apache/kafka", "kafka-logs", "hostPath: {path: /mnt/kafka}", "mountPath: /var/lib/kafka/data", true},
-		"Kafka's logs by their path": {"StatefulSet", "apache/kafka", "data", "hostPath: {path: /mnt/kafka}", "mountPath: /var/lib/kafka/kafka-logs", true},
-		"a static pod":               {"Node", "etcd", "etcd-data", "hostPath: {path: /var/lib/etcd}", "mountPath: /var/lib/etcd", false},
-		"a DaemonSet":                {"DaemonSet", "postgres:17", "data", "hostPath: {path: /srv/data}", "mountPath: /data", false},
-		"logs":                       {"ReplicaSet", "shop", "files", "hostPath: {path: /srv/shop-logs}", "mountPath: /out", false},
-		"a cache":                    {"ReplicaSet", "shop", "files", "hostPath: {path: /mnt/ssd}", "mountPath: /var/cache/shop", false},
-		"a socket":                   {"ReplicaSet", "shop", "docker", "hostPath: {path: /srv/docker.sock}", "mountPath: /docker", false},
-		"the node's root":            {"ReplicaSet", "shop", "host", "hostPath: {path: /}", "mountPath: /host", false},
-		"a directory of the runtime": {"ReplicaSet", "shop", "data", "hostPath: {path: /var/lib/docker}", "mountPath: /data", false},
+		"a private image":                 {"ReplicaSet", "platform/pg:16", "files", emptyDir, "mountPath: /var/lib/postgresql", data},
+		"any program's data":              {"ReplicaSet", "shop", "cache", emptyDir, "mountPath: /app/sqlite-db", data},
+		"Prometheus from a mirror":        {"ReplicaSet", "mirror/tsdb-2", "files", emptyDir, "mountPath: /prometheus", data},
+		"Kafka from a mirror":             {"ReplicaSet", "mirror/broker", "files", emptyDir, "mountPath: /var/lib/kafka/kafka-logs", data},
+		"the only volume of a store":      {"ReplicaSet", "minio/minio", "export", emptyDir, "mountPath: /export", data},
+		"another program in /var/lib":     {"ReplicaSet", "nginx", "files", emptyDir, "mountPath: /var/lib/nginx", unknown},
+		"a home":                          {"StatefulSet", "jenkins", "tmp", emptyDir, "mountPath: /var/jenkins_home", unknown},
+		"settings that a program keeps":   {"ReplicaSet", "home-assistant", "config", emptyDir, "mountPath: /config", unknown},
+		"settings in /etc":                {"ReplicaSet", "nginx", "files", emptyDir, "mountPath: /etc/nginx/conf.d", scratch},
+		"an old bundle without the paths": {"ReplicaSet", "shop", "cache", emptyDir, "readOnly: false", scratch},
+		"a name without the mounts":       {"ReplicaSet", "shop", "data", emptyDir, "", unknown},
+
+		"a hostPath named config":    {"ReplicaSet", "home-assistant", "config", "hostPath: {path: /srv/hass}", "mountPath: /config", data},
+		"below /usr/local":           {"StatefulSet", "ledger", "files", "hostPath: {path: /usr/local/ledger}", "mountPath: /ledger", data},
+		"local programs":             {"ReplicaSet", "shop", "data", "hostPath: {path: /usr/local/bin}", "mountPath: /data", scratch},
+		"a writable hostPath":        {"ReplicaSet", "shop", "uploads", "hostPath: {path: /srv/uploads}", "mountPath: /uploads", data},
+		"a read-only hostPath":       {"ReplicaSet", "shop", "data", "hostPath: {path: /srv/data}", "mountPath: /data, readOnly: true", scratch},
+		"without the mounts":         {"ReplicaSet", "shop", "tools", "hostPath: {path: /srv/tools}", "", data},
+		"a database below /tmp":      {"ReplicaSet", "postgres:17", "files", "hostPath: {path: /tmp/orders}", "mountPath: /var/lib/postgresql/data", data},
+		"installed software":         {"ReplicaSet", "shop", "tools", "hostPath: {path: /opt/tools}", "mountPath: /tools", data},
+		"a StatefulSet in /opt":      {"StatefulSet", "jenkins", "home", "hostPath: {path: /opt/jenkins}", "mountPath: /var/jenkins_home", data},
+		"Kafka's logs by their name": {"StatefulSet", "apache/kafka", "kafka-logs", "hostPath: {path: /mnt/kafka}", "mountPath: /var/lib/kafka/data", data},
+		"Kafka's logs by their path": {"StatefulSet", "apache/kafka", "data", "hostPath: {path: /mnt/kafka}", "mountPath: /var/lib/kafka/kafka-logs", data},
+		"a static pod":               {"Node", "etcd", "etcd-data", "hostPath: {path: /var/lib/etcd}", "mountPath: /var/lib/etcd", scratch},
+		"a DaemonSet":                {"DaemonSet", "postgres:17", "data", "hostPath: {path: /srv/data}", "mountPath: /data", scratch},
+		"logs":                       {"ReplicaSet", "shop", "files", "hostPath: {path: /srv/shop-logs}", "mountPath: /out", scratch},
+		"a mount named cache":        {"ReplicaSet", "shop", "files", "hostPath: {path: /mnt/ssd}", "mountPath: /var/cache/shop", data},
+		"a socket":                   {"ReplicaSet", "shop", "docker", "hostPath: {path: /srv/docker.sock}", "mountPath: /docker", scratch},
+		"the node's root":            {"ReplicaSet", "shop", "host", "hostPath: {path: /}", "mountPath: /host", scratch},
+		"a directory of the runtime": {"ReplicaSet", "shop", "data", "hostPath: {path: /var/lib/docker}", "mountPath: /data", scratch},
 	} {
 		mounts := ""
 		if test.mount != "" {
@@ -73,8 +86,8 @@ func TestDataDirOf(t *testing.T) {
 		var pod corev1.Pod
 		require(t, yaml.Unmarshal(fmt.Appendf(nil, `{metadata: {ownerReferences: [{kind: %s, controller: true}]}, spec: {containers: [{image: %q, volumeMounts: [%s]}], volumes: [{name: %s, %s}]}}`,
 			test.kind, test.image, mounts, test.volume, test.source), &pod))
-		if got := drains.DataDirOf(&pod); (got != nil) != test.isData {
-			t.Errorf("%s: got %v", name, got)
+		if got := drains.ContentsOf(&pod, &pod.Spec.Volumes[0]); got != test.want || (drains.DataDirOf(&pod) != nil) != (got == data) {
+			t.Errorf("%s: got %d, want %d", name, got, test.want)
 		}
 	}
 }

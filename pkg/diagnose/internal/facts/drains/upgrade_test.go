@@ -25,7 +25,12 @@ const onEKS = "eks.amazonaws.com/nodegroup: main"
 // upgradeOf upgrades all nodes. With hasDeadline, their NodeClaims have a terminationGracePeriod.
 func upgradeOf(t *testing.T, s *snapshot.Snapshot, hasDeadline bool) drains.Effects {
 	t.Helper()
-	request := drains.UpgradeRequest{Karpenter: &disruption.Cluster{}}
+	return upgradeBy(t, s, "", hasDeadline)
+}
+
+func upgradeBy(t *testing.T, s *snapshot.Snapshot, strategy report.UpgradeStrategy, hasDeadline bool) drains.Effects {
+	t.Helper()
+	request := drains.UpgradeRequest{Karpenter: &disruption.Cluster{}, Strategy: strategy}
 	for _, host := range facts.SchedulerView(s).Hosts {
 		state := &disruption.Node{Node: host.Node, Pods: host.Pods}
 		if hasDeadline {
@@ -134,7 +139,8 @@ func TestRecordedUpgrades(t *testing.T) {
 		return isHarm(effect.Outcome) || effect.Cause.Reason == drains.RareHarm
 	}
 	for _, recorded := range readRecordings[recordedUpgrade](t, "upgrades", 10) {
-		effects := upgradeOf(t, snapshotOf(t, recorded.Cluster, recorded.CapturedAt), false)
+		s := snapshotOf(t, recorded.Cluster, recorded.CapturedAt)
+		effects := upgradeBy(t, s, drains.UpgradeRequest{}.StrategyOf(facts.SchedulerView(s).Hosts[0].Node), false)
 		if len(effects) != len(recorded.Outcomes) {
 			t.Errorf("%s: %d workloads, want %d", recorded.ID, len(effects), len(recorded.Outcomes))
 		}

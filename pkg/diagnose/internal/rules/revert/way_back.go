@@ -153,7 +153,7 @@ func (w WayBack) markGuesses(remedies []check.Remedy, well int) {
 		working = check.Verb(well, "one that works", strconv.Itoa(well)+" that work")
 	}
 	for i, r := range remedies {
-		if r.Guessed && changesValues(r) && fix.ReachesPods(w.Pod.Workload(), r.Steps.Edits()) {
+		if r.Guessed && changesValues(r) && !fix.Resizes(r) && fix.ReachesPods(w.Pod.Workload(), r.Steps.Edits()) {
 			remedies[i].Harm = cmp.Or(r.Harm, report.HarmReplacesWorkingPods)
 			remedies[i].Alternative = true
 			remedies[i].Warn(report.CautionAvailability, "If that is too little, its pods replace the "+working+".")
