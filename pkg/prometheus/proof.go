@@ -5,11 +5,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
 )
 
 const (
-	// proofLabel marks the series by which a response proves its period.
+	// proofLabel has the count, in the series by which a response proves its period.
 	proofLabel = "noderes_steps_with_data"
 	// proofSteps is into how many steps a proof divides the period, at most.
 	proofSteps = 168
@@ -29,7 +30,7 @@ func NewProof(selector string, until time.Time, length time.Duration) Proof {
 	w := WindowOf(until, length, proofSteps)
 	length = w.Until.Sub(w.From)
 	count := fmt.Sprintf("count_over_time(count(%s)[%ds:%ds] @ %d)", selector, length/time.Second, w.Step/time.Second, w.Until.Unix())
-	return Proof{Expression: fmt.Sprintf(`label_replace(%s, %q, "1", "", "")`, count, proofLabel), Steps: int(length / w.Step)}
+	return Proof{Expression: fmt.Sprintf("count_values(%q, %s)", proofLabel, count), Steps: int(length / w.Step)}
 }
 
 // AddTo returns a query whose result also has the proof.
@@ -53,14 +54,12 @@ func CutProof(data []byte) (rest []byte, steps int, isWhole bool) {
 	response.Data.Result = slices.DeleteFunc(response.Data.Result, func(series json.RawMessage) bool {
 		var proof struct {
 			Metric map[string]string `json:"metric"`
-			Values []Point           `json:"values"`
 		}
 		if !bytes.Contains(series, []byte(proofLabel)) || json.Unmarshal(series, &proof) != nil || proof.Metric[proofLabel] == "" {
 			return false
 		}
-		if len(proof.Values) > 0 && proof.Values[0].Value > 0 {
-			steps = int(min(slices.MinFunc(proof.Values, byValue).Value, proofSteps+1))
-		}
+		count, _ := strconv.Atoi(proof.Metric[proofLabel]) // anything else proves no step
+		steps = min(max(count, 0), proofSteps+1)
 		return true
 	})
 	rest, err := json.Marshal(response)

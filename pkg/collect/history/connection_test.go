@@ -20,7 +20,7 @@ func replicas(stepsAt func(request int) int) Server {
 	var requests atomic.Int32
 	return Server{Get: func(_ context.Context, _ string, form url.Values) ([]byte, error) {
 		steps := stepsAt(int(requests.Add(1)))
-		result := fmt.Sprintf(`{"metric":{"noderes_steps_with_data":"1"},"values":[[60,"%d"]]}`, steps)
+		result := fmt.Sprintf(`{"metric":{"noderes_steps_with_data":"%d"},"values":[[60,"1"]]}`, steps)
 		if strings.HasPrefix(form.Get("query"), "(asked) or ") {
 			result += fmt.Sprintf(`,{"metric":{},"values":[[60,"%d"]]}`, steps)
 		}
