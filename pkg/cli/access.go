@@ -36,6 +36,8 @@ type accessOptions struct {
 	noInspect  bool
 	// fromVariable says that accessVariable has replaced the default of access.
 	fromVariable bool
+	// forwardAccess is --access of a command that reads no node.
+	forwardAccess string
 
 	namespaceFlag       *pflag.Flag
 	labels, annotations []string

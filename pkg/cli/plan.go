@@ -89,6 +89,7 @@ func NewCmdPlan(streams genericiooptions.IOStreams) *cobra.Command {
 	o.change.addFlags(cmd)
 	o.drain.addFlags(cmd, &o.sourceOptions)
 	o.history.addFlags(cmd)
+	o.cluster.access.addForwardFlag(cmd)
 	cmd.Flags().StringArrayVar(&o.windows, "window", nil, "Schedule of the disruption budget to open if windows block a NodePool at all times, such as '0 20 * * *'. Default: the shortest. Can be repeated")
 	mustRegisterCompletion(cmd, "window", cobra.NoFileCompletions)
 	addNamespaceFlag(cmd, &o.namespaceFlag)
@@ -97,7 +98,7 @@ func NewCmdPlan(streams genericiooptions.IOStreams) *cobra.Command {
 }
 
 func (o *planOptions) completeAndValidate(args []string) (err error) {
-	if err := errors.Join(o.explainOptions.complete(), o.history.complete(o.cluster)); err != nil {
+	if err := errors.Join(o.explainOptions.complete(), o.history.complete(o.cluster), o.cluster.access.validateForwardFlag()); err != nil {
 		return err
 	}
 	if len(o.manifests.files) > 0 && (o.repo.dir != "" || o.output == formatDiff) {
