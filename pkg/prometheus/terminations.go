@@ -8,8 +8,6 @@ import (
 )
 
 const (
-	// NearLimitShare is the share of a memory limit from which usage is near that limit.
-	NearLimitShare = 0.9
 	// atLimitShare is the share of a limit that counts as reaching it, because the last allocation falls between two scrapes.
 	atLimitShare = 0.95
 	// ExitSIGKILL is 128 and the signal's number.

@@ -87,6 +87,8 @@ func (b *Builder) addPoints(c *Container, m measure, points []prometheus.Point) 
 		case throttling:
 			share := float64(value) / 1000
 			c.Throttled = new(max(share, *cmp.Or(c.Throttled, &share)))
+		case episodes:
+			c.Throttled = new(max(prometheus.EpisodeShare, *cmp.Or(c.Throttled, new(0.0))))
 		case oomEvents, oomTerminations:
 			c.OOMKilled = true
 		}
@@ -112,19 +114,22 @@ func (b *Builder) Fail(q Query, why string) {
 	}
 }
 
-// FollowUps returns the queries that depend on the results of [Queries]: whether page cache explains a peak near the limit.
-func (b *Builder) FollowUps() []Query {
-	var near []Target
-	for _, target := range b.targets {
-		isNear := func(c Container) bool { return c.NearLimit(target.memoryLimits[c.Name]) }
-		if slices.ContainsFunc(b.workloads[target.Subject].Containers, isNear) {
-			near = append(near, target)
+// FollowUps returns the queries that depend on the results of [Queries]: whether page cache explains a peak near the limit, and whether a
+// little throttling in a step was an episode.
+func (b *Builder) FollowUps() (queries []Query) {
+	add := func(m measure, needsIt func(Target, Container) bool) {
+		targets := slices.DeleteFunc(slices.Clone(b.targets), func(target Target) bool {
+			return !slices.ContainsFunc(b.workloads[target.Subject].Containers, func(c Container) bool { return needsIt(target, c) })
+		})
+		if len(targets) > 0 {
+			queries = append(queries, Query{measure: m, targets: targets, window: prometheus.Window{From: b.history.From, Until: b.history.Until, Step: b.history.Step()}})
 		}
 	}
-	if len(near) == 0 {
-		return nil
-	}
-	return []Query{{measure: anonPeak, targets: near, window: prometheus.Window{From: b.history.From, Until: b.history.Until, Step: b.history.Step()}}}
+	add(anonPeak, func(target Target, c Container) bool { return c.NearLimit(target.memoryLimits[c.Name]) })
+	add(episodes, func(_ Target, c Container) bool {
+		return c.Throttled != nil && *c.Throttled > 0 && *c.Throttled < prometheus.EpisodeShare
+	})
+	return queries
 }
 
 // History returns the result.

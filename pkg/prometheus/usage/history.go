@@ -64,7 +64,8 @@ type Container struct {
 	AnonPeakMiB *int32 `json:"anonPeakMiB,omitempty"`
 	// WholeRuns is set if the CPU usage of a CronJob was sampled throughout its runs.
 	WholeRuns bool `json:"wholeRuns,omitempty"`
-	// Throttled is the highest share of throttled CFS periods in a step. It is nil if that was not measured.
+	// Throttled is the highest share of throttled CFS periods in a step, and at least that of an episode if there was one. It is nil
+	// if that was not measured.
 	Throttled *float64 `json:"throttled,omitempty"`
 	OOMKilled bool     `json:"oomKilled,omitempty"`
 }

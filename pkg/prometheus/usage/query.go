@@ -53,11 +53,13 @@ const (
 	// recentSamples finds the containers that have a recent sample, pod by pod.
 	recentSamples
 	anonPeak
+	// episodes finds the throttling that is too short to show in the share of a whole step.
+	episodes
 )
 
 // isOfOneMoment reports whether a query has one value for the whole window, at its end.
 func (m measure) isOfOneMoment() bool {
-	return m == cpuPercentile || m == recentSamples || m == anonPeak
+	return slices.Contains([]measure{cpuPercentile, recentSamples, anonPeak, episodes}, m)
 }
 
 // Query asks for one measure of some workloads.
@@ -165,6 +167,12 @@ func (q Query) expression(s Source) string {
 	case recentSamples:
 		return fmt.Sprintf("count by (%s, %s, %s) (last_over_time(%s{%s}[%s]))",
 			labels.Namespace, labels.Pod, labels.Container, prometheus.WorkingSet, matchers, seconds(s.recently()))
+	case episodes:
+		rate := func(metric string) string {
+			return fmt.Sprintf("rate(%s{%s}[%s])", metric, matchers, seconds(Resolution))
+		}
+		return grouped("max", fmt.Sprintf("count_over_time((%s / %s >= %v)[%s:%s]) > %d", rate(prometheus.ThrottledPeriods), rate(prometheus.Periods),
+			prometheus.EpisodeShare, seconds(q.window.Until.Sub(q.window.From)), seconds(Resolution), prometheus.MinEpisode/Resolution))
 	case anonPeak:
 		step = seconds(q.window.Until.Sub(q.window.From))
 		return "ceil(" + grouped("max", inStep("max_over_time", prometheus.Anon)) + " / 1048576)"

@@ -11,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cgroup/kubeletstats"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -19,13 +20,13 @@ const (
 	// ThrottledShare is the share of throttled CFS periods from which a finding is reported.
 	ThrottledShare = 0.01
 	// FrequentShare of the periods is significant however short the stalls are.
-	FrequentShare = 0.05
+	FrequentShare = prometheus.EpisodeShare
 	// AtQuotaShare is the usage of the quota from which demand is steady, not bursty.
 	AtQuotaShare = 0.95
 	// ImpossibleQuotaShare is the multiple of the limit that usage cannot reach under a quota, even with imprecise readings.
 	ImpossibleQuotaShare = 1.5
 	// MaxStartupThrottling is the throttled time from which the start of a container cannot explain it.
-	MaxStartupThrottling = 10 * time.Minute
+	MaxStartupThrottling = prometheus.MinEpisode
 )
 
 // Window is the time that a measurement covers.

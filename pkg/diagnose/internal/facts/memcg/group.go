@@ -7,13 +7,14 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 // Thresholds for memory findings. They are conventions of this project.
 const (
 	// NearLimitShare is the share of the limit at which unreclaimable memory is close to an OOM kill.
-	NearLimitShare = 0.9
+	NearLimitShare = prometheus.NearLimitShare
 	// StalledShare is the share of time spent waiting for memory (PSI some) at which reclaim slows the workload.
 	StalledShare = 0.01
 	// AtHigh is the share of memory.high at which a cgroup counts as throttled. It is below 1 because pages are charged in batches.
