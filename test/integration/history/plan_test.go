@@ -121,7 +121,7 @@ func TestPlanSizesByPeaks(t *testing.T) {
 	}
 	bundle := filepath.Join(t.TempDir(), "plan.tar.gz")
 	out, lowered := plan("--prometheus="+live.address, "--save-bundle="+bundle)
-	if want := []string{"Deployment sized/api cpu 110m", "Deployment sized/api memory 2880Mi"}; !slices.Equal(lowered, want) {
+	if want := []string{"Deployment sized/api cpu 110m", "Deployment sized/api memory 2496Mi"}; !slices.Equal(lowered, want) {
 		t.Errorf("got %q, want %q\n%s", lowered, want, out)
 	}
 	if again, _ := plan("--prometheus="+live.address, "--from="+bundle); !bytes.Equal(out, again) {

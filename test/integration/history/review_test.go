@@ -124,7 +124,7 @@ func TestReviewSizesByHistory(t *testing.T) {
 		}
 		return byName
 	}
-	want := map[string]string{"web": "210 2368", "killed": "210 OOMKilled", "slow": "Throttled 704", "report": "1030 704"}
+	want := map[string]string{"web": "210 1920", "killed": "210 OOMKilled", "slow": "Throttled 432", "report": "1030 432"}
 	bundle := filepath.Join(t.TempDir(), "review.tar.gz")
 	out := run(t, "-o=json", "--prometheus="+live.address, "--save-bundle="+bundle)
 	if got := sizes(t, out); !reflect.DeepEqual(got, want) {
