@@ -96,10 +96,8 @@ type snapshotStore struct{ s *snapshot.Snapshot }
 // withoutReplacedPods removes from undo the patches of pods that the fix's rollout deletes. Restoring the template is enough for those.
 func (st snapshotStore) withoutReplacedPods(fix, undo change.Steps) change.Steps {
 	rolledOut := map[change.Object]bool{}
-	for _, e := range fix.Edits() {
-		if e.RollsOut() && restoresWorkload(undo, e.Object) {
-			rolledOut[e.Object] = true
-		}
+	for _, o := range restoredWorkloads(fix, undo) {
+		rolledOut[o] = true
 	}
 	return slices.DeleteFunc(undo, func(step change.Step) bool {
 		patchesPod := len(step.Edits) == 1 && step.Edits[0].Kind == "Pod" && step.Edits[0].Type == change.TypeMerge
@@ -115,12 +113,25 @@ func (st snapshotStore) withoutReplacedPods(fix, undo change.Steps) change.Steps
 	})
 }
 
-// restoresWorkload reports whether undo edits or rolls back workload o. It does not if the fix left the template unchanged.
-func restoresWorkload(undo change.Steps, o change.Object) bool {
-	return slices.ContainsFunc(undo, func(step change.Step) bool {
-		editsObject := len(step.Edits) > 0 && step.Edits[0].Object == o
-		return editsObject || change.Rollout("undo", o).Equal(change.Steps{step})
-	})
+// restoredWorkloads returns the workloads that a fix rolls out, and that its undo edits or rolls back. It does neither if the fix left the
+// template unchanged.
+func restoredWorkloads(fix, undo change.Steps) (restored []change.Object) {
+	isRestored := map[change.Object]bool{}
+	for _, step := range undo {
+		if len(step.Edits) > 0 {
+			isRestored[step.Edits[0].Object] = true
+		}
+	}
+	unedited := slices.DeleteFunc(slices.Clone(undo), func(step change.Step) bool { return len(step.Edits) > 0 })
+	isListed := map[change.Object]bool{}
+	for _, e := range fix.Edits() {
+		rollsBack := func(step change.Step) bool { return change.Rollout("undo", e.Object).Equal(change.Steps{step}) }
+		if !isListed[e.Object] && e.RollsOut() && (isRestored[e.Object] || slices.ContainsFunc(unedited, rollsBack)) {
+			isListed[e.Object] = true
+			restored = append(restored, e.Object)
+		}
+	}
+	return restored
 }
 
 func (st snapshotStore) ObjectJSON(o change.Object) ([]byte, error) {

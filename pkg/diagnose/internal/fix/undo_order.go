@@ -13,7 +13,6 @@ import (
 // inserts a wait for the rollback before them. condition explains that order to the user, and is "" if nothing was reordered.
 func (st snapshotStore) orderUndo(fix, undo change.Steps) (ordered change.Steps, condition string) {
 	var first, last change.Steps
-	var rolledBack []change.Object
 	for _, step := range undo {
 		if slices.ContainsFunc(step.Edits, mayBlockRollout) {
 			last = append(last, step)
@@ -21,12 +20,11 @@ func (st snapshotStore) orderUndo(fix, undo change.Steps) (ordered change.Steps,
 		}
 		first = append(first, step)
 	}
-	for _, e := range fix.Edits() {
-		if e.RollsOut() && restoresWorkload(first, e.Object) && !slices.Contains(rolledBack, e.Object) {
-			rolledBack = append(rolledBack, e.Object)
-		}
+	if len(last) == 0 {
+		return undo, ""
 	}
-	if len(last) == 0 || len(rolledBack) == 0 {
+	rolledBack := restoredWorkloads(fix, first)
+	if len(rolledBack) == 0 {
 		return undo, ""
 	}
 	// kubectl cannot wait for a change that is made in a source.

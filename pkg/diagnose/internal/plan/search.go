@@ -234,7 +234,8 @@ func (s *search) tryFixSet(from *forecast, set *fixSet) (*fixSet, *forecast) {
 		}
 		return nil, nil
 	}
-	if set.trimmable {
+	isOneReview := hasManySizes(trimmed.fixes) && len(set.parts) == 0
+	if set.trimmable && !isOneReview {
 		trimmed.fixes, f = s.shortestPrefix(from, trimmed.fixes, f)
 		trimmed.fixes, f = s.dropUnusedFixes(from, &trimmed, f)
 	}

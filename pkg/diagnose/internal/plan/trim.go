@@ -55,6 +55,12 @@ func (s *search) savesAboutAsMuch(from, candidate, reference *forecast) bool {
 // maxTrimmedPath is the largest number of fixes for which minimalStep checks whether each fix can be left out.
 const maxTrimmedPath = 8
 
+// hasManySizes reports whether the fixes lower the requests of too many workloads to test which of them are needed. Those stay together, as
+// the review offers them.
+func hasManySizes(fixes []*candidateFix) bool {
+	return len(slices.DeleteFunc(slices.Clone(fixes), func(candidate *candidateFix) bool { return candidate.sizing == nil })) > maxTrimmedPath
+}
+
 // minimalStep returns the fix set as a step, without the fixes that are not needed to free the searched node.
 func (s *search) minimalStep(set *fixSet, after *forecast) planStep {
 	smallest := planStep{fixes: set.fixes, forecast: after}
@@ -148,10 +154,10 @@ func (s *search) appendNeededFixes(before []*candidateFix, steps []planStep) []*
 	total := len(kept)
 	// At most limits.trims fixes are tested, and the tests may exceed the search's limit on simulation work by half.
 	mayTest := func(i int) bool { return total-i <= s.limits.trims && s.err == nil && s.effort.Spent < s.limit*3/2 }
-	hasManySizes := len(slices.DeleteFunc(slices.Clone(kept), func(candidate *candidateFix) bool { return candidate.sizing == nil })) > maxTrimmedPath
+	keepsSizes := hasManySizes(kept)
 	for i := total - 1; i >= len(before) && len(kept) > 1 && mayTest(i); i-- {
-		if hasManySizes && kept[i].sizing != nil {
-			continue // shortestPrefix has left out those that free least
+		if keepsSizes && kept[i].sizing != nil {
+			continue
 		}
 		last := steps[len(steps)-1]
 		if len(last.fixes) == 1 && i == total-1 {

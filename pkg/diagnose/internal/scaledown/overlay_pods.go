@@ -68,7 +68,9 @@ func withAmounts(containers []corev1.Container, all []containerAmounts) ([]corev
 		}
 		own := &containers[i].Resources
 		own.Requests = facts.MergeResourceLists(own.Requests, amounts.Resources.Requests)
-		own.Limits = facts.MergeResourceLists(own.Limits, amounts.Resources.Limits)
+		if len(amounts.Resources.Limits) > 0 {
+			own.Limits = facts.MergeResourceLists(own.Limits, amounts.Resources.Limits)
+		}
 	}
 	return containers, true
 }
