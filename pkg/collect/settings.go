@@ -44,8 +44,11 @@ func settingsOf(meta map[string]any) *settings {
 	})
 }
 
+// nameLabels can have the name of a controller, the most usual first.
+var nameLabels = []string{"app.kubernetes.io/name", "k8s-app", "app"}
+
 func settingsBy(label func(key string) string) *settings {
-	for _, key := range []string{"app.kubernetes.io/name", "k8s-app", "app"} {
+	for _, key := range nameLabels {
 		switch name := label(key); {
 		case name == "karpenter":
 			return karpenterSettings

@@ -81,12 +81,17 @@ func startPriceRead(ctx context.Context, c *collector) {
 	}
 	c.work.Go(func() {
 		var running []corev1.Pod
-		_ = eachPod(ctx, c.client, "/api/v1/pods", url.Values{"labelSelector": {controllerLabels}}, func(pod *corev1.Pod) error {
-			if pod.Status.Phase == corev1.PodRunning && pod.DeletionTimestamp == nil {
-				running = append(running, *pod)
+		for _, key := range nameLabels { // as in a list of all pods
+			err := eachPod(ctx, c.client, "/api/v1/pods", url.Values{"labelSelector": {key + "=karpenter"}}, func(pod *corev1.Pod) error {
+				if pod.Status.Phase == corev1.PodRunning && pod.DeletionTimestamp == nil {
+					running = append(running, *pod)
+				}
+				return nil
+			})
+			if err != nil || len(running) > 0 {
+				break
 			}
-			return nil
-		})
+		}
 		_ = c.metrics(ctx, running)
 	})
 }
