@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/sizes"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -37,6 +38,9 @@ func (r *Review) AddCosts(table report.Top) {
 		costs[subject] = owner.OwnerCost
 		if i, isReviewed := firstRows[subject]; isReviewed {
 			r.Rows[i].OwnerCost = owner.OwnerCost
+			if r.Rows[i].Memory.Reason == sizes.Unconfirmed { // the same server has the history of its requests
+				r.Rows[i].Growth = nil
+			}
 		} else if owner.HourlyCost != nil || owner.Growth != nil {
 			row := report.ReviewRow{Kind: owner.Kind, Namespace: owner.Namespace, Name: owner.Name, Pods: owner.Pods, IsBrief: true, OwnerCost: owner.OwnerCost}
 			if owner.Pods == 0 {

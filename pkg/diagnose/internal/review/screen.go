@@ -102,6 +102,8 @@ func (r *Review) title(t tally) string {
 		return "No container to size" + period
 	case t.unsized.count == t.all:
 		return "The history gives no size for " + containers
+	case t.unchecked > 0:
+		return "The sizes of " + check.Plural(t.unchecked, "container") + " could not be checked" + period
 	case t.toExplain > 0:
 		return share(t.toExplain, "reaches a limit or grows", "reach a limit or grow") + period
 	case r.LowerLimits != nil:

@@ -69,7 +69,7 @@ func (r *Review) count(t *tally, workloadName string, c *sizes.Container) {
 	if c.Memory.Reason == sizes.Unconfirmed {
 		t.unconfirmed.add(workloadName + " is unconfirmed: " + c.Memory.Detail)
 	}
-	if staysTooLow(&c.Memory) {
+	if staysTooLow(&c.Memory) && sizes.UnreadResource(c.Memory.Reason) == "" { // that has its own sentence
 		t.short.add(workloadName + ": " + sizes.Describe(c.Memory.Reason))
 	}
 }
