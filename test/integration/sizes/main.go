@@ -1,8 +1,8 @@
 //go:build unix
 
-// Command sizes compares the review of requests with KRR's default strategy, on a real Prometheus and a real API server. It sizes workloads
-// from 14 days of a trace and judges those sizes by the next 14. It then times the review beside KRR's queries. It fails if a figure misses
-// its bound.
+// Command sizes compares the review of requests with KRR's default strategy. It sizes workloads from the first half of a trace, and judges
+// those sizes by the second. It then times the review beside KRR's queries, on a real Prometheus and a real API server. It fails if a figure
+// misses its bound.
 package main
 
 import (
@@ -28,7 +28,11 @@ func main() {
 	scrape := flag.Duration("scrape", 30*time.Second, "scrape interval of that comparison")
 	maxSamples := flag.Int("max-samples", 50_000_000, "Prometheus's limit for one query; a low one makes the plugin split its queries")
 	flag.Parse()
-	programs, err := plane.Find("binaries", plane.Prometheus)
+	var programs plane.Programs
+	var err error
+	if *containers > 0 {
+		programs, err = plane.Find("binaries", plane.Prometheus)
+	}
 	if errors.Is(err, plane.ErrNotBuilt) {
 		prerequisite.Exit("%v", err)
 	}
@@ -49,7 +53,7 @@ func run(s setup, traces string, containers int, scrape time.Duration) error {
 	defer cancel()
 	var errs []error
 	if traces != "none" {
-		errs = append(errs, s.with(ctx, func(c *cluster) error { return judgeSizes(ctx, c, traces) }))
+		errs = append(errs, judgeSizes(ctx, traces))
 	}
 	if containers > 0 {
 		errs = append(errs, s.with(ctx, func(c *cluster) error { return compareSpeed(ctx, c, containers, scrape) }))

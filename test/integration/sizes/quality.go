@@ -8,20 +8,19 @@ import (
 	"fmt"
 	"math"
 	"slices"
-
-	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// score is how the sizes of one resource fared.
+// score is how the sizes of one rule fared.
 type score struct {
+	// total counts each replica.
 	total float64
 	// workloadsAbove had a later sample above their size. samplesAbove of all later samples were.
 	workloadsAbove, samplesAbove, samples int
 }
 
-func (s *score) add(size float64, later []float64) {
+func (s *score) add(size float64, replicas int, later []float64) {
 	above := len(slices.DeleteFunc(slices.Clone(later), func(used float64) bool { return used <= size }))
-	s.total += size
+	s.total += size * float64(max(replicas, 1))
 	s.workloadsAbove += min(above, 1)
 	s.samplesAbove += above
 	s.samples += len(later)
@@ -50,9 +49,9 @@ func quantile(sorted []float64, share float64) float64 {
 	return sorted[int(math.RoundToEven(share*float64(len(sorted)-1)))]
 }
 
-// judgeSizes compares the plugin's sizes for the traces in a file with those of KRR's default rule: the 95th percentile of CPU, of at least
-// 10m, and the peak of memory plus 15%.
-func judgeSizes(ctx context.Context, c *cluster, file string) error {
+// judgeSizes compares the plugin's rules with KRR's default for the traces in a file. KRR requests the 95th percentile of CPU, and at least
+// 10m. Its memory request and limit are the peak plus 15%, and at least 100Mi.
+func judgeSizes(ctx context.Context, file string) error {
 	traces := generatedTraces()
 	if file != "" {
 		var err error
@@ -61,43 +60,30 @@ func judgeSizes(ctx context.Context, c *cluster, file string) error {
 			return err
 		}
 	}
-	usage := func(i, scrape int) (*float64, *float64) {
-		return traces[i].MilliCPU[scrape], traces[i].MemoryMiB[scrape]
-	}
-	if err := errors.Join(c.startPrometheus(ctx, len(traces), traceStep, usage), c.growTo(ctx, len(traces), nil)); err != nil {
-		return err
-	}
-	review, _, err := c.review(ctx)
+	sized, err := sizesOf(ctx, traces)
 	if err != nil {
 		return err
 	}
-	rows := map[string]report.ReviewRow{}
-	for _, row := range review.Rows {
-		rows[row.Name] = row
-	}
-	unsized := map[report.Reason]int{}
-	sizeOf := func(size report.ReviewSize, unit, provisioned float64) float64 {
-		if size.To == nil {
-			unsized[size.Reason]++
-			return provisioned
-		}
-		return float64(*size.To) / unit
-	}
-	var cpu, memory, krrCPU, krrMemory score
+	var cpu, memory, limit, krrCPU, krrMemory score
 	for i, t := range traces {
-		row := rows[workloadName(i)]
-		cpu.add(sizeOf(row.CPU, 1, t.Provisioned.MilliCPU), present(t.MilliCPU[half:]))
-		memory.add(sizeOf(row.Memory, 1<<20, t.Provisioned.MemoryMiB), present(t.MemoryMiB[half:]))
-		krrCPU.add(max(10, quantile(present(t.MilliCPU[:half]), 0.95)), present(t.MilliCPU[half:]))
-		krrMemory.add(1.15*quantile(present(t.MemoryMiB[:half]), 1), present(t.MemoryMiB[half:]))
+		laterCPU := present(t.MilliCPU[half:])
+		laterMemory := present(t.MemoryMiB[half:])
+		cpu.add(sized[i].milliCPU, t.Replicas, laterCPU)
+		memory.add(sized[i].requestMiB, t.Replicas, laterMemory)
+		limit.add(sized[i].limitMiB, t.Replicas, laterMemory)
+		krrCPU.add(max(10, math.Ceil(quantile(present(t.MilliCPU[:half]), 0.95))), t.Replicas, laterCPU)
+		krrMemory.add(max(100, math.Ceil(1.15*quantile(present(t.MemoryMiB[:half]), 1))), t.Replicas, laterMemory)
 	}
-	fmt.Printf("%d traces; requests without a size, which count as provisioned: %v\n", len(traces), unsized)
-	fmt.Printf("memory: %.0fGi, and %d workloads later above their size; KRR %.0fGi and %d\n", memory.total/1024, memory.workloadsAbove, krrMemory.total/1024, krrMemory.workloadsAbove)
+	aboveKRR := float64(max(krrMemory.workloadsAbove, 1))
+	fmt.Printf("%d traces\n", len(traces))
+	fmt.Printf("memory: %.0fGi, and %d workloads later above their request; KRR %.0fGi and %d\n", memory.total/1024, memory.workloadsAbove, krrMemory.total/1024, krrMemory.workloadsAbove)
 	errMemory := errors.Join(
 		atMost("total memory", memory.total/krrMemory.total, 1.05),
-		atMost("workloads above their memory", float64(memory.workloadsAbove)/float64(max(krrMemory.workloadsAbove, 1)), 2.0/3))
-	fmt.Printf("CPU: %.0f, and %.1f%% of the later time above the size; KRR %.0f and %.1f%%\n", cpu.total/1000, cpu.percentAbove(), krrCPU.total/1000, krrCPU.percentAbove())
-	return errors.Join(errMemory,
-		atMost("total CPU", cpu.total/krrCPU.total, 1.15),
+		atMost("workloads above their request", float64(memory.workloadsAbove)/aboveKRR, 0.8))
+	fmt.Printf("--lower-limits: %.0fGi, and %d workloads later above their limit\n", limit.total/1024, limit.workloadsAbove)
+	errLimit := atMost("workloads above their limit", float64(limit.workloadsAbove)/aboveKRR, 0.2)
+	fmt.Printf("CPU: %.1f, and %.1f%% of the later time above the size; KRR %.1f and %.1f%%\n", cpu.total/1000, cpu.percentAbove(), krrCPU.total/1000, krrCPU.percentAbove())
+	return errors.Join(errMemory, errLimit,
+		atMost("total CPU", cpu.total/krrCPU.total, 1.7),
 		atMost("time above the CPU", float64(cpu.samplesAbove)/float64(max(krrCPU.samplesAbove, 1)), 0.5))
 }

@@ -24,10 +24,11 @@ const (
 
 // trace is one line of a file of traces. A nil sample is a missing one.
 type trace struct {
-	Name        string
-	Provisioned struct{ MilliCPU, MemoryMiB float64 }
-	MilliCPU    []*float64
-	MemoryMiB   []*float64
+	Name string
+	// Replicas is 1 if it is absent.
+	Replicas  int
+	MilliCPU  []*float64
+	MemoryMiB []*float64
 }
 
 func readTraces(path string) (traces []trace, err error) {
@@ -74,8 +75,6 @@ func generatedTraces() []trace {
 		cpu := 100 * math.Pow(40, random.Float64())
 		memory := 256 * math.Pow(160, random.Float64())
 		t := &traces[i]
-		t.Provisioned.MilliCPU = 4 * cpu
-		t.Provisioned.MemoryMiB = 4 * memory
 		for step := range 2 * half {
 			load := 1 + 0.3*math.Sin(2*math.Pi*float64(step)/float64(stepsPerDay))
 			burst := 0.0
