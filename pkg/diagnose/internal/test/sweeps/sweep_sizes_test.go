@@ -45,7 +45,9 @@ func TestSweepPlanOffersOnlyEditsOfTheReview(t *testing.T) {
 		}
 		for _, edit := range edits {
 			compared.Add(1)
-			isSame := func(other change.Edit) bool { return other.Object == edit.Object && slices.Equal(other.Patch, edit.Patch) }
+			isSame := func(other change.Edit) bool {
+				return other.Object == edit.Object && slices.Equal(other.Patch, edit.Patch)
+			}
 			if !slices.ContainsFunc(reviewed.Review.Fixes, func(fix report.ReviewFix) bool { return slices.ContainsFunc(fix.Remedy.Edits, isSame) }) {
 				t.Errorf("%s: the review does not offer %s for %s", names[i], edit.Patch, edit.Object)
 			}
