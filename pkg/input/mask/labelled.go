@@ -101,6 +101,9 @@ func labelledRange(text string, end int, kind label) (from, to int) {
 	closing := strings.NewReplacer("(", ")", "[", "]").Replace(opening)
 	value := text[from : from+valueLength(text[from:], closing)]
 	if opening == "" {
+		if isPrefix := len(value) == 1 && quoteAt(text[from+1:]) != ""; isPrefix { // as in SQL's E'VALUE'
+			return 0, 0
+		}
 		value = strings.TrimRight(value, ".,;:)]")
 	}
 	found := labelledValue{

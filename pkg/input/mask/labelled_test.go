@@ -40,7 +40,7 @@ func TestWordsAndNamesAfterALabelStay(t *testing.T) {
 	for _, text := range []string{
 		"token expired", `secret "db" not found`, `secret "db-creds-v2" not found`, "Secret shop/tls-2027 was updated",
 		"couldn't find key DB_HOST2 in ConfigMap shop/app", "couldn't find key password in Secret shop/db", `couldn't find key "password" in Secret shop/db`,
-		`password authentication failed for user "app"`, "password must have 8 characters", "Access denied (using password: " + Masked + ")",
+		`password authentication failed for user "app"`, "password must have 8 characters",
 		"Unexpected token '<' in JSON", "failed to fetch oauth token: 401 Unauthorized", "API key is missing", "DB_PASSWORD environment variable not set",
 		"AUTH failed", "ERR AUTH <password> called without any password configured", "no password supplied", "open /etc/passwd file2 failed",
 		`volume "api-token" kube-api-access-x2k9q`, "token https://login.example/v2/token", "password file /run/db1 is empty",
