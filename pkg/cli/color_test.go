@@ -7,7 +7,7 @@ import (
 
 const escapeCode = "\x1b"
 
-func TestOnlyRequestedColorsWriteEscapeCodes(t *testing.T) {
+func TestSweepOnlyRequestedColorsWriteEscapeCodes(t *testing.T) {
 	for _, command := range []string{
 		"explain deploy/checkout --from demo/shop",
 		"explain deploy/checkout --from demo/shop --repo ../../docs/examples/gitops",

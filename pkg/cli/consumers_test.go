@@ -72,7 +72,7 @@ func wantLimit(t *testing.T, manifest, limit string) {
 	}
 }
 
-func TestKubectlAndKustomizeApplyThePatch(t *testing.T) {
+func TestSweepKubectlAndKustomizeApplyThePatch(t *testing.T) {
 	t.Parallel()
 	for _, tool := range []string{"flux", "argo"} {
 		question := []string{"explain", "deploy/web", "-n", "shop", "--from", "testdata/consumers/" + tool + ".json"}

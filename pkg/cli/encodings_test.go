@@ -135,7 +135,7 @@ func inputsOfEveryKind(t *testing.T) map[string]encodedInput {
 	}
 }
 
-func TestEveryEncodingGivesTheSameAnswer(t *testing.T) {
+func TestSweepEveryEncodingGivesTheSameAnswer(t *testing.T) {
 	t.Parallel()
 	for kind, in := range inputsOfEveryKind(t) {
 		t.Run(kind, func(t *testing.T) {

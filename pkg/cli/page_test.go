@@ -21,8 +21,8 @@ func outputOf(t *testing.T, args ...string) string {
 	return out
 }
 
-// TestPageOpensAgain asks pages what they were made from: the same report, and the same page.
-func TestPageOpensAgain(t *testing.T) {
+// TestSweepPageOpensAgain asks pages what they were made from: the same report, and the same page.
+func TestSweepPageOpensAgain(t *testing.T) {
 	for _, question := range [][]string{
 		{"explain", "pod", "oom", "-n", "shop", "--from", "demo"},
 		{"explain", "pods", "-A", "--max-pods", "3", "--from", "demo/numa4"},

@@ -51,7 +51,7 @@ func explainPaste(t *testing.T, text string) (reports []report.Report, out, errO
 	return list.Items, out, errOut
 }
 
-func TestEveryWrapperGivesTheCleanAnswer(t *testing.T) {
+func TestSweepEveryWrapperGivesTheCleanAnswer(t *testing.T) {
 	pick := rand.New(rand.NewPCG(57, 1)).IntN
 	const pool = "apiVersion: karpenter.sh/v1\nkind: NodePool\nmetadata:\n  name: a\nspec:\n  disruption:\n    consolidateAfter: 0s\n    budgets:\n    - nodes: \"0\"\n"
 	inputs := map[string][]string{pool: {"budgets", "-f", "-", "--at", "2026-01-05T10:00:00Z", "-o", "json"}, pasted(t, "chart.yaml"): {"scan", "--from=-", "-o", "json"}}

@@ -28,7 +28,7 @@ func demoQuestions() (questions [][]string) {
 	return questions
 }
 
-func TestWideOutputOfTheDemosIsShort(t *testing.T) {
+func TestSweepWideOutputOfTheDemosIsShort(t *testing.T) {
 	t.Parallel()
 	const (
 		medianRows     = 80
