@@ -263,7 +263,8 @@ func (n nodeChange) risksOf(losses []drains.Loss) (risks PodsAtRisk) {
 		switch {
 		case lifted != 0 && !staysRespected && n.isLostByEviction(loss):
 			risk := PodAtRisk{Loss: loss, Danger: Unprotected, IsLatent: lasting != 0}
-			if loss.Harm == "" && lifted&(barDoNotDisrupt|barNotSafeToEvict|barLocalStorage) != 0 {
+			// Nobody keeps a pod on its node for files in memory, which Cluster Autoscaler disregards too.
+			if loss.Harm == "" && !drains.IsInMemory(loss.Volume) && lifted&(barDoNotDisrupt|barNotSafeToEvict|barLocalStorage) != 0 {
 				risk.Harm = report.HarmDeletesData
 				risk.IsDoubtful = true
 			}

@@ -129,7 +129,7 @@ func isNamedAsStore(pod *corev1.Pod, volume *corev1.Volume) bool {
 	endsAsStore := func(name string) bool {
 		return suggestsData(name) && !isScratch(name) && !hasWord(name, settingWords)
 	}
-	isStateful := controllerKind(pod) == workload.StatefulSet.Kind && !isInMemory(volume)
+	isStateful := controllerKind(pod) == workload.StatefulSet.Kind && !IsInMemory(volume)
 	isStorage := func(m mount) bool { return !m.ReadOnly && endsAsStore(path.Base(m.MountPath)) }
 	isNamed := endsAsStore(volume.Name) || slices.ContainsFunc(mountsOf(pod, volume.Name), isStorage)
 	return isNamed && (isStateful || runs(pod, program.Files.AreData))
@@ -138,10 +138,11 @@ func isNamedAsStore(pod *corev1.Pod, volume *corev1.Volume) bool {
 // isOnlyPlaceOfDatabase holds if a database writes to the volume, and has no claim for its data.
 func isOnlyPlaceOfDatabase(pod *corev1.Pod, volume *corev1.Volume, mounts mounts) bool {
 	writes := func(m mount) bool { return !m.ReadOnly && program.FilesOf(m.container.Image).AreData() }
-	return !isInMemory(volume) && len(claimsOf(pod)) == 0 && slices.ContainsFunc(mounts, writes)
+	return !IsInMemory(volume) && len(claimsOf(pod)) == 0 && slices.ContainsFunc(mounts, writes)
 }
 
-func isInMemory(volume *corev1.Volume) bool {
+// IsInMemory reports whether a volume is an emptyDir that is not on a disk.
+func IsInMemory(volume *corev1.Volume) bool {
 	return volume.EmptyDir != nil && volume.EmptyDir.Medium != corev1.StorageMediumDefault
 }
 
