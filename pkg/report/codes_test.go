@@ -15,7 +15,7 @@ import (
 )
 
 // spellings are the words of codes that Go names do not simply capitalize.
-var spellings = strings.Fields("BackOff CA CPU CPUSet CPUs NodeClaim NodePool NUMA OOM OOMD PDB PDBs PIDs SIGKILL SMT")
+var spellings = strings.Fields("BackOff CA CPU CPUSet CPUs HPA NodeClaim NodePool NUMA OOM OOMD PDB PDBs PIDs SIGKILL SMT")
 
 // releasedNames are constants that were released under a name that does not follow from their code.
 var releasedNames = map[report.Code]string{

@@ -49,7 +49,7 @@
   pattern: 'Insufficient ([a-z0-9.-]+/[A-Za-z0-9._-]*[A-Za-z0-9])'
   key: $1
   headline: has insufficient $1
-  fix: Check how much of each node is requested, then request less or add a node.
+  fix: Check what each node has left, then request less or add a node.
   shortFix: request less or add nodes
   step: TopNodes
   values:
@@ -61,7 +61,7 @@
   pattern: 'Node didn''t have enough resource: ([A-Za-z0-9./_-]+)'
   key: $1
   headline: has insufficient $1
-  fix: Check how much of each node is requested, then request less or add a node.
+  fix: Check what each node has left, then request less or add a node.
   shortFix: request less or add nodes
   step: TopNodes
   values:
@@ -73,7 +73,7 @@
   pattern: 'Insufficient ([A-Za-z0-9._-]*[A-Za-z0-9])'
   key: $1
   headline: has insufficient $1
-  fix: Check how much of each node is requested, then request less or add a node.
+  fix: Check what each node has left, then request less or add a node.
   shortFix: request less or add nodes
   step: TopNodes
   values:
@@ -86,7 +86,7 @@
 - reason: InsufficientResources
   pattern: 'resource fit failed|(?:^|\s)PodFitsResources'
   headline: has insufficient resources
-  fix: Check how much of each node is requested, then request less or add a node.
+  fix: Check what each node has left, then request less or add a node.
   shortFix: request less or add nodes
   step: TopNodes
   values:
