@@ -129,7 +129,8 @@ func setUps() map[string]setUp {
 		"bare-debugged":     {workload: bare(unresizable, podSpec(usual, "")), before: "kubectl debug web --image=app.invalid/debug --profile=general", limit: "1Gi"},
 		"bare-limitrange":   {policy: limitRange(`{type: Container, max: {memory: 600Mi}}`), workload: bare(unresizable, podSpec(usual, "")), limit: "600Mi", reason: "LimitRangeMax"},
 		"bare-quota":        {policy: quota(`hard: {limits.memory: 600Mi}`), workload: bare("", podSpec(usual, "")), limit: "600Mi", reason: "QuotaExceeded"},
-		"bare-quota-raised": {policy: quota(`hard: {limits.memory: 400Mi}`), workload: bare("", podSpec(usual, "")), limit: "1Gi"},
+		"bare-quota-guess":  {policy: quota(`hard: {limits.memory: 400Mi}`), workload: bare("", podSpec(usual, "")), limit: "400Mi", reason: "QuotaExceeded"},
+		"bare-quota-raised": {policy: quota(`hard: {limits.memory: 270Mi}`), workload: bare("", podSpec(usual, "")), limit: "1Gi"},
 		"bare-host-network": {workload: bare(unresizable, podSpec(usual, "hostNetwork: true,")), where: "host ports",
 			edit: `Pod/web {"spec":{"containers":[{"name":"app","resources":{"limits":{"memory":"1Gi"},"requests":{"memory":"256Mi"}}}]}}`},
 
@@ -141,7 +142,7 @@ func setUps() map[string]setUp {
 		"limitrange-unread":  {workload: deployment, role: "no-limitranges", limit: "1Gi", outcome: "notChecked", reason: "LimitRangeUnreadable"},
 		"quota-recreate":     {policy: quota(`hard: {limits.memory: 1200Mi}`), workload: apps("Deployment", "", "replicas: 2, "+recreate, usual), pods: 2, limit: "600Mi", reason: "QuotaExceeded"},
 		"quota-surge":        {policy: quota(`hard: {limits.memory: 1200Mi}`), workload: deployment, after: rollOutAgain, limit: "600Mi", reason: "QuotaExceeded"},
-		"quota-no-surge":     {policy: quota(`hard: {limits.memory: 400Mi}`), workload: deployment, after: rollOutAgain, limit: "1Gi"},
+		"quota-no-surge":     {policy: quota(`hard: {limits.memory: 270Mi}`), workload: deployment, after: rollOutAgain, limit: "1Gi"},
 		"quota-needs-cpu":    {workload: deployment, before: "kubectl create quota team --hard=limits.cpu=9", outcome: "fails", reason: "QuotaNeedsValue", where: "ResourceQuota team"},
 		"quota-other-scope":  {policy: quota(`hard: {limits.memory: 100Mi}, scopes: [Terminating]`), workload: deployment, limit: "1Gi"},
 		"node-daemonset": {nodeMemory: "500Mi", workload: apps("DaemonSet", "", "", guarantee), limit: "400Mi", neighbour: true,
