@@ -15,6 +15,8 @@ type Finding struct {
 	Starved bool
 	// Lasting is set for sustained throttling that more than one short sample shows.
 	Lasting bool
+	// Undetermined is set if the Cause row only lists the causes that the present data leave open.
+	Undetermined bool
 	// Decision is the replay that explains a rejection.
 	Decision *report.Decision
 }

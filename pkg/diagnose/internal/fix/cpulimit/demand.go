@@ -184,8 +184,7 @@ func (d demand) classifyCause() cause {
 	case n == 0 && d.Steady():
 		return cause{steadyDemand, "Demand is above the limit; by how much was not measured.", confidence}
 	case !d.Steady() && !countExplainsBursts && confidence == report.Possible:
-		return cause{bursts, check.Undetermined(check.OpenCause{Name: "bursts", Fact: "not every period is throttled"},
-			check.OpenCause{Name: "steady demand between idle phases"}, "A sample under load tells them apart."), confidence}
+		return cause{bursts, check.NotDetermined + ". Bursts spend the quota before the period ends, or demand is steady between idle phases. A sample under load decides.", confidence}
 	case !d.Steady() && !countExplainsBursts:
 		return cause{bursts, "Bursts spend the quota before the period ends.", confidence}
 	case tooMany:

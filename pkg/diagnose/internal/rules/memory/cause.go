@@ -156,6 +156,7 @@ func (why cause) addTo(f *check.Finding) {
 	f.Because = check.DedupeEvidence(append(f.Because, why.because...))
 	f.Arithmetic = strings.Trim(why.arithmetic+"; "+f.Arithmetic, "; ")
 	f.Remedies = why.fixes
+	f.Undetermined = why.undetermined
 	f.RunShows = why.recordingWouldShow
 	f.RunDecides = why.fixNeedsRecording
 }

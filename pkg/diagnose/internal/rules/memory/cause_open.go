@@ -110,7 +110,7 @@ func (e exhaustedLimit) fitsSpike() bool {
 // openCauses returns a leak and its alternative, for a server of which neither is excluded.
 func (e exhaustedLimit) openCauses() (leak, demand check.OpenCause) {
 	const day = 24 * time.Hour
-	leak = check.OpenCause{Name: "a leak", Fact: "growth was not measured"}
+	leak = check.OpenCause{Name: "a leak", Fact: "growth was not sampled"}
 	demand = check.OpenCause{Name: "a demand above " + memsize.FormatSize(e.limit)}
 	if e.hasRoomNow() || e.runDuration >= day {
 		demand.Name = "an occasional spike"

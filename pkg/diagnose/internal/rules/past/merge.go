@@ -95,7 +95,7 @@ func missingFigures(current, replacement check.Finding) []report.Figure {
 	hasCause := report.Figures(replacement.Figures).Has(report.FigureCause)
 	hasBar := slices.ContainsFunc(replacement.Figures, isBar)
 	return slices.DeleteFunc(slices.Clone(current.Figures), func(f report.Figure) bool {
-		missingCause := f.Kind == report.FigureCause && !hasCause
+		missingCause := f.Kind == report.FigureCause && !hasCause && !current.Undetermined // the history has measured more
 		missingBar := isBar(f) && !hasBar
 		return !missingCause && !missingBar
 	})
