@@ -60,9 +60,7 @@ func (c Comparison) Exposed() (risks PodsAtRisk) {
 			continue
 		}
 		n := nodeChange{Comparison: c, name: name, before: before.on(name), after: after.on(name), isFreed: freed[name], isInShrunkPool: shrunk[PoolOf(cluster, name)]}
-		if !n.before.node.MarkedForDeletion() {
-			risks = append(risks, n.risksOf(losses[name])...)
-		}
+		risks = append(risks, n.risksOf(losses[name])...)
 	}
 	return risks
 }
@@ -252,16 +250,15 @@ type nodeChange struct {
 type opening struct{ opens, isLatent, byDrift bool }
 
 func (n nodeChange) risksOf(losses []drains.Loss) (risks PodsAtRisk) {
-	if n.after.node.MarkedForDeletion() {
+	isLeaving := n.before.node.MarkedForDeletion() // then only a pod's own protection still keeps it
+	if n.after.node.MarkedForDeletion() && !isLeaving {
 		return AtRiskOf(Deleted, losses)
 	}
 	opened := sync.OnceValue(func() opening { return n.opening(losses) })
 	for _, loss := range losses {
 		lifted, lasting := n.liftedFrom(loss)
-		// Neither Cluster Autoscaler nor kubectl drain evicts such a pod by default, whatever its budget allows.
-		staysRespected := loss.Harm == report.HarmDeletesPod && lifted == barPDB && lasting != 0 && n.after.isInGroup
 		switch {
-		case lifted != 0 && !staysRespected && n.isLostByEviction(loss):
+		case lifted != 0 && n.isLostByEviction(loss):
 			risk := PodAtRisk{Loss: loss, Danger: Unprotected, IsLatent: lasting != 0}
 			// Nobody keeps a pod on its node for files in memory, which Cluster Autoscaler disregards too.
 			if loss.Harm == "" && !drains.IsInMemory(loss.Volume) && lifted&(barDoNotDisrupt|barNotSafeToEvict|barLocalStorage) != 0 {
@@ -269,7 +266,7 @@ func (n nodeChange) risksOf(losses []drains.Loss) (risks PodsAtRisk) {
 				risk.IsDoubtful = true
 			}
 			risks = append(risks, risk)
-		case loss.Harm != "" && !n.isGivenUp(loss) && opened().opens:
+		case loss.Harm != "" && !isLeaving && !n.isGivenUp(loss) && opened().opens:
 			if risk, isExposed := n.exposureOf(loss, opened(), lasting); isExposed {
 				risks = append(risks, risk)
 			}

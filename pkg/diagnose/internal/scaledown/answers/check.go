@@ -83,8 +83,12 @@ func (c *Cluster) triedFix(about report.Subject, f check.Finding, fix check.Reme
 	if check.Failed(fix) {
 		return fix
 	}
+	subject := about
+	if goal == forPool { // a node only stands for its pool, so a protection may keep it
+		subject = report.Subject{}
+	}
 	var whenProtected *report.Check
-	secured := scaledown.FixerOf(c.Cluster).Guard().Secure(about, fix, c.freedBy(edits, fix.Check), func(protected change.Steps) ([]string, bool) {
+	secured := scaledown.FixerOf(c.Cluster).Guard().Secure(subject, fix, c.freedBy(edits, fix.Check), func(protected change.Steps) ([]string, bool) {
 		whenProtected = c.tryFix(about, f, protected.Edits(), goal)
 		freesLess := len(whenProtected.Frees) == 0 && len(fix.Check.Frees) > 0 && whenProtected.Outcome == report.Clears
 		return c.freedBy(protected.Edits(), whenProtected), whenProtected.Outcome != report.Fails && !freesLess

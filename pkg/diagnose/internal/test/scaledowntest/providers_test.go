@@ -150,6 +150,7 @@ func TestFixLiftsRejectedEviction(t *testing.T) {
 	w := twoWorkers(0).pod("n", "p", annotated("cluster-autoscaler.kubernetes.io/safe-to-evict", "true"), ofDeployment).withTemplate(nil).budgetOf("shop", "web", 0).
 		event("Node", "n", "ScaleDownFailed", "failed to drain and delete node: failed to evict pod shop/p within allowed timeout (last error: it would violate the pod's disruption budget)", time.Hour)
 	w.Events[0].Source.Component = "cluster-autoscaler"
+	w.Pods[0].Labels = nil // the budget must not guard the pod without a controller
 	r := w.explainWith(t, "n")
 	if fix := r.Answer.Fix; len(codesOf(r.Findings, report.CARemovalFailed)) == 0 || fix == nil || fix.Check == nil || !slices.Contains(fix.Check.Frees, "n") {
 		t.Errorf("%q: no fix frees the node: %+v", spelled(r.Findings), fix)
