@@ -52,6 +52,9 @@ func openWithHistory(t *testing.T, bundle, deployment string, milliCPU, mebibyte
 		t.Fatal(err)
 	}
 	tree := fstest.MapFS{usage.File: {Data: history}}
+	for _, resource := range []string{"horizontalpodautoscalers", "limitranges", "resourcequotas"} { // a size needs these lists
+		tree["cluster/"+resource+".json"] = &fstest.MapFile{Data: []byte(`{"items": []}`)}
+	}
 	for name, data := range files {
 		tree[name] = &fstest.MapFile{Data: data}
 	}
@@ -73,7 +76,7 @@ func TestPlanWithAnHPA(t *testing.T) {
 	if idlest := r.Plan.Requests.Workloads[0]; len(r.Plan.Steps) > 0 || idlest.Reason != sizes.NeedsHistory {
 		t.Errorf("from one sample: steps %+v, workload %+v", r.Plan.Steps, idlest)
 	}
-	r, err = diagnose.Plan(openWithHistory(t, dir+"/bundle", "api", 200, 2457), diagnose.PlanOptions{}, diagnose.Options{})
+	r, err = diagnose.Plan(openWithHistory(t, dir+"/bundle", "api", 200, 3000), diagnose.PlanOptions{}, diagnose.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
