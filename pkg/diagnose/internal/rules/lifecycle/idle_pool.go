@@ -71,7 +71,7 @@ type idlePool struct {
 type idleWorkload struct {
 	workload.Subject
 	idle, freed int64
-	// lacksHistory is set if more history may give it a size.
+	// lacksHistory is set if a review, which reads more, may give it a size.
 	lacksHistory bool
 }
 
@@ -130,7 +130,8 @@ func (p idlePool) measure(subject workload.Subject, sum *capacity.Sum) idleWorkl
 		if size.IsLimit {
 			continue // no history would lower it
 		}
-		own.lacksHistory = own.lacksHistory || sizes.LacksHistory(size.Reason) || size.Reason == sizes.WorkloadNotRead
+		wasNotRead := size.Reason == sizes.WorkloadNotRead || sizes.UnreadResource(size.Reason) != ""
+		own.lacksHistory = own.lacksHistory || sizes.LacksHistory(size.Reason) || wasNotRead
 	}
 	own.freed = min(p.sizer.FreedInPod(sized, p.resource), math.MaxInt64/int64(sum.Pods)) * int64(sum.Pods)
 	return own
