@@ -83,7 +83,7 @@ func (j *Judged) rows(at time.Time) []*row {
 		// A manifest has no symptom by which a minor mistake could show later.
 		ofManifest := j.Report.Kind == report.PodReport && j.Pods == 0 && f.Code.Has(report.Minor) && f.Confidence != report.Possible
 		blocksDrain := j.Report.Kind == report.PodReport && j.Pods == 0 && f.Code.Has(report.BlocksEviction)
-		leftPodsBehind := i == lead && f.Past && f.Code.Group() == report.GroupAdmission
+		leftPodsBehind := i == lead && f.Past && (f.Code.Group() == report.GroupAdmission || f.Key == check.KeyCuredByLaterJob)
 		notable := f.Matters() || keepsNode || blocksDrain || leftPodsBehind || (i == lead && ofManifest) || (i == lead && wastesMuch(j.Report.Pool, checkFindings[i]))
 		setAside := isSetAside(f, findings[lead])
 		if !notable || len(f.Folded) > 0 || (i != lead && !setAside && redundant(findings, i, lead)) {

@@ -20,3 +20,6 @@ const ReasonHeldByInitContainer report.Reason = "HeldByInitContainer"
 
 // ReasonIgnoresFreeze marks the expiration of nodes whose NodePool has a disruption budget of 0, or gets one from a fix.
 const ReasonIgnoresFreeze report.Reason = "IgnoresFreeze"
+
+// KeyCuredByLaterJob marks the failure of a CronJob's pod after which a Job has succeeded with a changed template.
+const KeyCuredByLaterJob = "CuredByLaterJob"

@@ -28,6 +28,7 @@ var CuredCronJob = check.Combiner[*facts.Pod]{Combine: func(pod *facts.Pod, find
 		}
 		f.Severity = report.Info
 		f.Past = true
+		f.Key = check.KeyCuredByLaterJob
 		f.ShortFix = "none: a later Job succeeded"
 		f.RunShows = ""
 		f.Because = append(f.Because, report.Evidence{Source: "api:jobs/" + job.Namespace + "/" + job.Name, Field: "status.completionTime",
