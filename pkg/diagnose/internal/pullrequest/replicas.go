@@ -88,6 +88,8 @@ func (a *assessment) applyHPA(rollout *Rollout, oldHPA, hpa *facts.HPA, load fac
 	baseline := facts.Forecast{Replicas: current}
 	if oldHPA != nil && current > 0 {
 		baseline = oldHPA.Settle(rollout.Before, current, load)
+	} else if oldHPA != nil && rollout.Before != nil { // a request that was already missing is not the change's fault
+		baseline.NoRequest = oldHPA.Settle(rollout.Before, rollout.replicas, load).NoRequest
 	}
 	if forecast.Replicas == baseline.Replicas { // the HPA would reach this number without the change too
 		forecast.Replicas = current
