@@ -15,15 +15,18 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/render"
 )
 
-// addForwardFlag adds --access to a command that reads no node, where it only decides on port-forwards.
+// addForwardFlag adds --access to a command that reads no node, where it only decides on port-forwards. The help leaves it
+// out, and the notice of a port-forward names the variable.
 func (o *accessOptions) addForwardFlag(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&o.forwardAccess, "access", "", "With api, forward no port if the API server's proxy does not reach Prometheus or Karpenter. Default: $"+accessVariable)
+	cmd.Flags().Lookup("access").Hidden = true
+	o.forwardAccess = os.Getenv(accessVariable)
 	mustRegisterCompletion(cmd, "access", cobra.FixedCompletions(accessValues, cobra.ShellCompDirectiveNoFileComp))
 }
 
 // validateForwardFlag rejects a value of that flag that could be a mistyped api.
 func (o *accessOptions) validateForwardFlag() error {
-	if o.forwardAccess != "" && !slices.Contains(accessValues, o.forwardAccess) {
+	if o.forwardAccess != os.Getenv(accessVariable) && !slices.Contains(accessValues, o.forwardAccess) {
 		return fmt.Errorf("--access=%q must be one of: %s", o.forwardAccess, strings.Join(accessValues, ", "))
 	}
 	return nil
