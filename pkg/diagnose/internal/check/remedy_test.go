@@ -37,6 +37,7 @@ func TestOutputKeepsEveryField(t *testing.T) {
 	r.CutsCPU = false
 	r.Decision = ""
 	r.GoesBack = false
+	r.Guarded = false // it only keeps the delivery of one report from guarding a fix twice
 	r.Steps = change.ExplainNode("n1")
 	out := r.Output()
 	if back := RemedyFromReport(out); !reflect.DeepEqual(back, r) || out.Command != r.Steps.String() {

@@ -42,7 +42,7 @@ func TestContentsOf(t *testing.T) {
 		"Kafka below /var/log":              {"StatefulSet", "apache/kafka", "files", emptyDir, "mountPath: /var/log/kafka/data", scratch},
 		"a database's scratch files":        {"StatefulSet", "postgres:17", "files", emptyDir, "mountPath: /opt/data}, {name: files, mountPath: /tmp", scratch},
 		"a database without a row":          {"ReplicaSet", "influxdb:2", "files", emptyDir, "mountPath: /var/lib/influxdb2", data},
-		"an edition of it":                  {"ReplicaSet", "influxdb3-core", "data", emptyDir, "", data},
+		"an edition of it":                  {"ReplicaSet", "influxdb3-core", "data", emptyDir, "mountPath: /var/lib/influxdb3", data},
 		"a database without db in its name": {"ReplicaSet", "qdrant/qdrant", "files", emptyDir, "mountPath: /qdrant/storage", data},
 		"a team's own database":             {"ReplicaSet", "shop/orders-db:3", "data", emptyDir, "mountPath: /data", data},
 		"an edition with a row":             {"ReplicaSet", "timescale/timescaledb-ha", "data", emptyDir, "mountPath: /data", data},
