@@ -19,14 +19,15 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-func TestRevisionsAreReadForAKilledPodOfAChangedWorkload(t *testing.T) {
+func TestRevisionsAreReadForAFailingPodOfAChangedWorkload(t *testing.T) {
 	for name, test := range map[string]struct {
 		generation, exitCode int
 		want                 string
 	}{
 		"killed after a change":  {generation: 2, exitCode: 137, want: "web-1 web-2"},
 		"killed, never changed":  {generation: 1, exitCode: 137, want: "web-2"},
-		"crashed after a change": {generation: 2, exitCode: 1, want: "web-2"},
+		"crashed after a change": {generation: 2, exitCode: 1, want: "web-1 web-2"},
+		"exited after a change":  {generation: 2, exitCode: 0, want: "web-2"},
 	} {
 		s := workloadServer(t)
 		nestedMap(s.objects["deployments"][0], "metadata")["generation"] = test.generation
@@ -175,7 +176,7 @@ func TestOnlyAFailureCostsFurtherLists(t *testing.T) {
 		"a healthy pod":           {podRequest("web-2-a"), runningState, ""},
 		"a scan with a kill":      {scan, killedState, "pods replicasets"},
 		"a scan of healthy pods":  {scan, runningState, ""},
-		"a scan with a crash":     {scan, `"restartCount": 3, "state": {"terminated": {"exitCode": 1}}`, ""},
+		"a scan with a crash":     {scan, `"restartCount": 3, "state": {"terminated": {"exitCode": 1}}`, "pods replicasets"},
 		"a scan with a bad image": {scan, `"state": {"waiting": {"reason": "ImagePullBackOff"}}`, ""},
 		"a killed pod":            {podRequest("web-2-a"), killedState, "pods replicasets"},
 		"a healthy Deployment":    {Request{Select: selection("deploy/web")}, runningState, "pods replicasets"},

@@ -37,6 +37,7 @@ func TestRegisteredCodes(t *testing.T) {
 		report.NodeRemoved:        true, // of what is gone
 		report.JobEnded:           true,
 		report.PodNotCreated:      true, // of workloads without pods
+		report.HPALacksRequest:    true, // of manifests
 	}
 	for _, code := range bundletest.Codes(podRules, nodeRules) {
 		registered[code] = true

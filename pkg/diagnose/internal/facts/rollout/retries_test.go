@@ -125,7 +125,11 @@ func TestWholeCoresLeaveRoomWithoutNodeFiles(t *testing.T) {
 	rejected.Status = corev1.PodStatus{Phase: corev1.PodFailed, Reason: "SMTAlignmentError", Message: "Pod was rejected: SMT Alignment Error: requested 3 cpus not multiple cpus per core = 2"}
 	b := scene.bundle(t)
 	maps.DeleteFunc(b.Files, func(name, _ string) bool { return strings.HasPrefix(name, "nodes/") })
-	changes := explainPod(t, b, rejected.Name).Answer.Fix.Changes
+	r := explainPod(t, b, rejected.Name)
+	if !strings.Contains(r.Answer.Fix.Command, "--access=node") {
+		t.Errorf("want the run that reads the node's files first, got %q", r.Answer.Fix.Command)
+	}
+	changes := r.Findings[r.LeadIndex()].Remedies[1].Changes
 	if !slices.ContainsFunc(changes, func(c change.FieldChange) bool { return c.Field == "requests.cpu" && c.New == "2" }) {
 		t.Errorf("got %v", changes)
 	}

@@ -117,7 +117,7 @@ func TestDetails(t *testing.T) {
 			[]string{"Karpenter: incompatible with nodepool \\\"default\\\", incompatible requirements", "Add the label team to the NodePool"}},
 		{"an affinity that no new node meets", labels, karpenter("FailedScheduling", `incompatible with nodepool "default", key kubernetes.io/hostname, kubernetes.io/hostname DoesNotExist not in kubernetes.io/hostname In [hostname-placeholder-7]`),
 			[]string{"affinity to other pods over kubernetes.io/hostname"}},
-		{"a node that Karpenter counts on", labels, karpenter("Nominated", "Pod should schedule on: nodeclaim/default-x, node/n1"), []string{"nominated n1, which does not match the node selector", "describe node n1"}},
+		{"a node that Karpenter counts on", labels, karpenter("Nominated", "Pod should schedule on: nodeclaim/default-x, node/n1"), []string{"nominated n1, and why the scheduler rejects it is not determined", "describe node n1"}},
 		{"the node that it selects has a taint", labels, bundletest.InOrder(selects("zone=a"), func(b *bundletest.Bundle) {
 			b.Object().Spec.Taints = []corev1.Taint{{Key: "team", Value: "x", Effect: corev1.TaintEffectNoSchedule}}
 		}), []string{"n1, which it selects, has a taint that it does not tolerate", "team=x:NoSchedule", "toleration for team"}},
