@@ -35,7 +35,7 @@ func (c *collector) withPatience(ctx context.Context) (context.Context, *patienc
 		return ctx, wait
 	}
 	wait.endAt(ctx, slices.MaxFunc([]time.Time{wait.usualEnd, end.Add(-reserve)}, time.Time.Compare))
-	return context.WithValue(apiclient.WithoutIdleTimeout(ctx), patientKey{}, true), wait
+	return context.WithValue(apiclient.WithPatientPolicy(ctx), patientKey{}, true), wait
 }
 
 // endAt lets the requests time out at a time.

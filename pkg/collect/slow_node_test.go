@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -44,6 +45,35 @@ func TestOnlyAReadyNodeGetsTheWholeTimeLimit(t *testing.T) {
 				t.Errorf("Ready=%s: took %s, configz: %v", ready, took, err)
 			}
 		})
+	}
+}
+
+func TestOneHangingRequestToAKubeletLosesNothing(t *testing.T) {
+	for name, begin := range map[string]func(http.ResponseWriter){
+		"before the response": func(http.ResponseWriter) {},
+		"within the response": func(w http.ResponseWriter) { _ = http.NewResponseController(w).Flush() },
+	} {
+		server := newPodServer(t)
+		var requests atomic.Int32
+		server.answer = func(w http.ResponseWriter, r *http.Request) bool {
+			if strings.HasSuffix(r.URL.Path, "/proxy/stats/summary") && requests.Add(1) == 1 {
+				begin(w)
+				<-r.Context().Done()
+				panic(http.ErrAbortHandler) // a return would end the response as if it were complete
+			}
+			return server.podAnswer(w, r)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 12*time.Second)
+		request := web
+		request.Access = AccessAPI
+		snap, _, err := Collect(ctx, server.client, request)
+		cancel()
+		if err == nil {
+			_, err = snap.File("nodes/n1/stats-summary.json")
+		}
+		if err != nil || requests.Load() != 2 {
+			t.Errorf("%s: %d requests, %v", name, requests.Load(), err)
+		}
 	}
 }
 

@@ -208,7 +208,11 @@ func (c *Client) roundTrip(ctx context.Context, method, path string, query url.V
 		}
 		return c.unreached(err, sent)
 	}
-	resp, err := c.do(req, repeatable && !readPolicyFrom(ctx).costly)
+	var hedge time.Duration
+	if repeatable {
+		hedge = c.duplicateAfter(readPolicyFrom(ctx))
+	}
+	resp, err := c.do(req, hedge)
 	if err != nil {
 		return nil, nil, failure(err, sent.Load())
 	}

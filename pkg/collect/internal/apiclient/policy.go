@@ -44,6 +44,9 @@ type readPolicy struct {
 	// costly reads are slow by nature, and are not sent a second time while the first is under way. Instead, they are retried once after
 	// their idle timeout.
 	costly bool
+	// patient reads wait for a response to begin until their context ends. If one is also costly, it is sent a second time after its idle
+	// timeout, while the first request stays open.
+	patient bool
 }
 
 type readPolicyKey struct{}
@@ -76,6 +79,11 @@ func WithIdleTimeout(ctx context.Context, divisor int, subjectRead <-chan struct
 // WithoutIdleTimeout returns a context whose reads have no idle timeout. Use it for reads that the report cannot do without.
 func WithoutIdleTimeout(ctx context.Context) context.Context {
 	return withReadPolicy(ctx, func(p *readPolicy) { p.idleTimeout = 0 })
+}
+
+// WithPatientPolicy returns a context for reads from a server that may be slow to begin its response. The caller bounds the context.
+func WithPatientPolicy(ctx context.Context) context.Context {
+	return withReadPolicy(ctx, func(p *readPolicy) { p.patient = true })
 }
 
 // WithCostlyPolicy returns a context for reads that are expensive for the API server or a kubelet.
@@ -220,6 +228,22 @@ func (c *Client) hedgeDelay() time.Duration {
 	return max(MinHedge, 2*c.slowest)
 }
 
+// duplicateAfter returns how long a repeatable read waits for a response before it is sent a second time, or 0 if it never is.
+func (c *Client) duplicateAfter(policy readPolicy) time.Duration {
+	switch {
+	case !policy.costly:
+		return c.hedgeDelay()
+	case policy.patient && policy.idleTimeout > 0:
+		return c.idleLimit(policy)
+	}
+	return 0
+}
+
+// idleLimit returns the policy's idle timeout, extended for a slow server.
+func (c *Client) idleLimit(policy readPolicy) time.Duration {
+	return max(policy.idleTimeout, 2*c.hedgeDelay())
+}
+
 // startIdleTimer returns a context that is canceled when the idle timeout of ctx's read policy expires, if it has one.
 // The caller calls reset whenever data arrives, and stop when the read is done.
 func (c *Client) startIdleTimer(ctx context.Context) (limited context.Context, reset, stop func()) {
@@ -240,8 +264,8 @@ func (c *Client) startIdleTimer(ctx context.Context) (limited context.Context, r
 	return limited, reset, stop
 }
 
-// cancelWhenIdle calls cancel if nothing arrives on progress for the policy's idle timeout, which is extended for a slow server. It starts
-// counting once the subject has been read, and returns when ctx ends.
+// cancelWhenIdle calls cancel if nothing arrives on progress for the policy's idle limit. It starts counting once the subject has been read
+// and, for a patient read, its response has begun. It returns when ctx ends.
 func (c *Client) cancelWhenIdle(ctx context.Context, cancel context.CancelCauseFunc, policy readPolicy, progress <-chan struct{}) {
 	if policy.subjectRead != nil {
 		select {
@@ -249,11 +273,17 @@ func (c *Client) cancelWhenIdle(ctx context.Context, cancel context.CancelCauseF
 		case <-ctx.Done():
 		}
 	}
+	if policy.patient {
+		select {
+		case <-progress:
+		case <-ctx.Done():
+		}
+	}
 	for ctx.Err() == nil {
 		select {
 		case <-progress:
 		case <-ctx.Done():
-		case <-time.After(max(policy.idleTimeout, 2*c.hedgeDelay())):
+		case <-time.After(c.idleLimit(policy)):
 			cancel(context.DeadlineExceeded)
 		}
 	}
@@ -270,10 +300,10 @@ func (r notifyingReader) Read(p []byte) (int, error) {
 	return r.Reader.Read(p)
 }
 
-// do sends a request. With hedge, it sends a second copy if no response begins in time, and returns the first response. It returns
+// do sends a request. If no response begins within a positive hedge, it sends a second copy, and returns the first response. It returns
 // when the request's context ends, even though a credential plugin ignores that context. The caller cancels the context after
 // reading the body.
-func (c *Client) do(req *http.Request, hedge bool) (*http.Response, error) {
+func (c *Client) do(req *http.Request, hedge time.Duration) (*http.Response, error) {
 	type result struct {
 		resp *http.Response
 		err  error
@@ -304,8 +334,8 @@ func (c *Client) do(req *http.Request, hedge bool) (*http.Response, error) {
 	}
 	start()
 	var hedgeTimer <-chan time.Time
-	if hedge {
-		hedgeTimer = time.After(c.hedgeDelay())
+	if hedge > 0 {
+		hedgeTimer = time.After(hedge)
 	}
 	for {
 		select {
