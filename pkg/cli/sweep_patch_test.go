@@ -24,8 +24,9 @@ import (
 	"github.com/noderes/kubectl-noderes/test/cases"
 )
 
-// TestSweepPatchHasTheChangesOfItsScreen applies the output of -o patch to the input of each case. A fix that is partly manual may be
-// absent, but only whole and with a note. With -v, it lists the screens whose fix has no edit although a patch is printed, for a person to read.
+// TestSweepPatchHasTheChangesOfItsScreen applies the output of -o patch to the input of each case. A fix that is partly manual, or
+// that protects pods first, may be absent, but only whole and with a note.
+// With -v, it lists the screens whose fix has no edit although a patch is printed, for a person to read.
 func TestSweepPatchHasTheChangesOfItsScreen(t *testing.T) {
 	checked := 0
 	eachRun(t, cases.All(), func(t *testing.T, run cases.Run) {
@@ -46,7 +47,8 @@ func TestSweepPatchHasTheChangesOfItsScreen(t *testing.T) {
 					t.Error("the patch replaces a setting of the program with another fix")
 				}
 			}
-			if isPartlyManual(answer.Fix) && notesManualPart(patch.Stderr, answer.Code) {
+			isLeftOut := isPartlyManual(answer.Fix) && notesManualPart(patch.Stderr, answer.Code)
+			if isLeftOut || notesProtection(patch.Stderr, answer.Fix) {
 				if strings.Contains(patch.Stdout, "("+string(answer.Code)+")") {
 					t.Errorf("the patch has a part of a fix that it says it leaves out:\n%s", patch.Stdout)
 				}
@@ -82,6 +84,12 @@ func notesManualPart(stderr string, code report.Code) bool {
 	return slices.ContainsFunc(strings.Split(stderr, "\n"), func(note string) bool {
 		return strings.Contains(note, "("+string(code)+")") && strings.HasSuffix(note, "a part of the fix is a manual change")
 	})
+}
+
+// notesProtection reports whether a fix begins with an annotation, which standard error asks to run before the rest is printed.
+func notesProtection(stderr string, fix *report.Fix) bool {
+	first, _, hasMore := strings.Cut(fix.Command, " &&")
+	return hasMore && strings.Contains(first, " annotate ") && strings.Contains(stderr, first)
 }
 
 // answersWithEdits returns the answers of a command that advise a fix, if any finding has edits.
