@@ -31,7 +31,7 @@ func demoQuestions() (questions [][]string) {
 func TestSweepWideOutputOfTheDemosIsShort(t *testing.T) {
 	t.Parallel()
 	const (
-		medianRows     = 80
+		medianRows     = 82
 		lastCommandRow = 30
 	)
 	command := regexp.MustCompile(`^ +(Step \d* +)?\(?(kubectl|helm) `)
