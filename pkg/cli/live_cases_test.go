@@ -94,10 +94,11 @@ func TestLiveRunsFindWhatBundlesTell(t *testing.T) {
 				}
 				return
 			}
-			if strings.HasPrefix(live, "topology-affinity-refused ") && strings.Contains(live, "--access=node") {
+			isRefused := strings.HasPrefix(live, "topology-affinity-refused ") || strings.HasPrefix(live, "smt-alignment-refused ")
+			if isRefused && strings.Contains(live, "--access=node") {
 				// The next step gets the node's files, so it depends on why they are absent.
-				from, _, _ = strings.Cut(from, `{"command":`)
-				live, _, _ = strings.Cut(live, `{"command":`)
+				from, _, _ = strings.Cut(from, `; {"`)
+				live, _, _ = strings.Cut(live, `; {"`)
 			}
 			// Why a node file is absent differs: a bundle lacks it, and --access=api does not read it. Nor does it read the replicas on other nodes.
 			if dependsOnScope.ReplaceAllString(from, "") != dependsOnScope.ReplaceAllString(live, "") {
