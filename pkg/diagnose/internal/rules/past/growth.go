@@ -116,10 +116,14 @@ func (p *Pod) growthFinding(container string, g growth) check.Finding {
 		fmt.Sprintf("The memory of container %s has grown steadily by %s since %s or earlier; %s.", container, rate, p.formatTime(g.From), outlook),
 		report.Evidence{Source: metricSource(g.metric), Field: "memory", Value: check.BytesWithExact(size(g.Last)), Means: "its last usage", At: metav1.NewTime(g.Until)})
 	f.Headline = "memory grows by " + rate + "; " + outlook
-	usage := report.Figure{Name: "memory", Label: screen.Memory, Text: memsize.FormatSize(size(g.Last)) + " (" + kind + ")"}
+	measured := " now (" + kind + ")"
+	if p.IsRangeOver() {
+		measured = " at " + p.formatTime(g.Until) + " (" + kind + ")"
+	}
+	usage := report.Figure{Name: "memory", Label: screen.Memory, Text: memsize.FormatSize(size(g.Last)) + measured}
 	if g.limit > 0 {
 		usage.Share = new(min(g.Last/g.limit, 1))
-		usage.Text = memsize.FormatPartOf(size(g.Last), size(g.limit)) + " (" + kind + ")"
+		usage.Text = memsize.FormatPartOf(size(g.Last), size(g.limit)) + measured
 		f.Harm = *usage.Share
 	}
 	f.Figures = []report.Figure{usage, {Name: "cause", Kind: report.FigureCause, Label: screen.Cause, Text: cause + ": usage has risen for about " + check.Duration(length.Round(time.Hour))}}
