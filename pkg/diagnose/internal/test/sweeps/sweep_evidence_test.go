@@ -210,7 +210,7 @@ func inputWasRead(s *snapshot.Snapshot, name report.CheckName) bool {
 		_, err = s.LimitRanges()
 	case report.CheckResourceQuotas:
 		_, err = s.ResourceQuotas()
-	case report.CheckAPIServer:
+	case report.CheckAPIServer, report.CheckAdmissionPolicies:
 		_, err := s.File(dryrun.File)
 		return err == nil
 	case report.CheckScheduler:

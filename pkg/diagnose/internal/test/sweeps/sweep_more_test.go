@@ -53,7 +53,11 @@ var moreExemptions = map[string]string{
 	"scale-down/threshold-does-not-free-the-node/bundle":                 "the pool's search then finds that another node is freed by fewer edits",
 	"scale-down/csi-controller-has-nowhere-else-to-run/bundle":           notSystem,
 	"scale-down/csi-controller-has-nowhere-else-to-run/bundle-one-group": notSystem,
+	"fixes/fix-against-limitrange-and-quota/bundle-quota":                sharesQuota,
+	"fixes/guess-leaves-the-quota-alone/bundle":                          sharesQuota,
 }
+
+const sharesQuota = "the size is the most that a ResourceQuota allows, which another replica shares"
 
 const notSystem = "the copy is outside kube-system, and so gets no toleration for the control plane"
 

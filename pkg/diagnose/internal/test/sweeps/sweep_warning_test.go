@@ -54,7 +54,8 @@ func TestSweepWarningIsInEveryFormat(t *testing.T) {
 		lead := r.Findings[r.LeadIndex()]
 		setsByHand := func(step change.Step) bool { return step.Sets != nil && len(step.Edits) == 0 }
 		isPartlyManual := len(report.ManualSettings(remedy.Settings)) > 0 || slices.ContainsFunc(remedy.Steps, setsByHand)
-		omitsFix := map[string]bool{"patch": len(remedy.Edits) == 0 || isPartlyManual || lead.Plays() == report.RoleHealthy, "junit": lead.Severity == report.Info}
+		fitsNoPatch := len(remedy.Edits) == 0 || isPartlyManual || len(remedy.Steps.Protection()) > 0
+		omitsFix := map[string]bool{"patch": fitsNoPatch || lead.Plays() == report.RoleHealthy, "junit": lead.Severity == report.Info}
 		for _, caution := range warnings {
 			if !slices.Contains(r.Answer.Fix.Cautions, caution) {
 				t.Errorf("%s: %s: the answer lacks the warning %+v", at, r.Answer.Code, caution)
