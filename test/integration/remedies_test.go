@@ -298,9 +298,11 @@ func (s *still) loadWhole(t *testing.T, recorded *snapshot.Snapshot) {
 	if _, err := standin.LoadObjects(ctx, s.dynamic, recorded); err != nil {
 		t.Fatal(err)
 	}
-	for i := range pods {
-		if ref, ok := workload.Of(&pods[i].ObjectMeta); ok {
-			s.workload(ctx, t, ref, &pods[i])
+	// A workload gets the spec of its first pod, which must have the init containers that a rollout has added.
+	mostInitContainers := func(left, right corev1.Pod) int { return len(right.Spec.InitContainers) - len(left.Spec.InitContainers) }
+	for _, pod := range slices.SortedStableFunc(slices.Values(pods), mostInitContainers) {
+		if ref, ok := workload.Of(&pod.ObjectMeta); ok {
+			s.workload(ctx, t, ref, &pod)
 		}
 	}
 	nodes, _ := recorded.Nodes()
