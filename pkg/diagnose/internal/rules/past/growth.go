@@ -80,7 +80,7 @@ func (p *Pod) growthOf(container string) (g growth, grows bool) {
 	var hasLimit bool
 	g.limit, hasLimit = p.History.Limit(string(corev1.ResourceMemory), p.name, container, p.History.Until)
 	if !hasLimit {
-		g.limit, _ = p.specLimit(container, corev1.ResourceMemory)
+		g.limit = p.specLimit(container, corev1.ResourceMemory)
 	}
 	hasEnded := p.History.Until.Sub(g.Until) > p.History.Silence() || (p.Ended() && !p.IsRangeOver())
 	return g, grows && !hasEnded

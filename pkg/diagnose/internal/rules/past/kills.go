@@ -20,21 +20,21 @@ func init() {
 // terminations returns a container's terminations, with the OOM kills among them marked.
 func (p *Pod) terminations(container string) []prometheus.Termination {
 	var limits prometheus.SpecLimits
-	limits.Container, _ = p.specLimit(container, corev1.ResourceMemory)
+	limits.Container = p.specLimit(container, corev1.ResourceMemory)
 	if ofPod := p.Object.Spec.Resources; ofPod != nil {
 		limits.Pod = ofPod.Limits.Memory().AsApproximateFloat64()
 	}
 	return p.History.Terminations(p.name, container, limits)
 }
 
-// specLimit returns the container's limit for resource r from the pod's current spec, and whether it has one.
-func (p *Pod) specLimit(container string, r corev1.ResourceName) (float64, bool) {
+// specLimit returns the container's limit for resource r from the pod's current spec, or 0.
+func (p *Pod) specLimit(container string, r corev1.ResourceName) float64 {
 	for _, containerFacts := range p.Containers() {
 		if q := containerFacts.Resources.Limits[r]; containerFacts.Name == container && !q.IsZero() {
-			return q.AsApproximateFloat64(), true
+			return q.AsApproximateFloat64()
 		}
 	}
-	return 0, false
+	return 0
 }
 
 // oomKills reports containers that were OOM-killed.

@@ -162,7 +162,7 @@ func (p *Pod) shareOfWindow(d time.Duration) float64 {
 func (p *Pod) measureStep(group, subject string, step prometheus.Share) cputime.Measurement {
 	limit, known := p.History.Limit(string(corev1.ResourceCPU), p.name, group, step.Until)
 	if !known {
-		limit, _ = p.specLimit(group, corev1.ResourceCPU)
+		limit = p.specLimit(group, corev1.ResourceCPU)
 	}
 	because := []report.Evidence{
 		{Source: metricSource(prometheus.ThrottledPeriods), Field: "throttled", Value: fmt.Sprintf("+%.0f", step.Part), Means: "throttled periods at the peak, " + p.betweenText(step.From, step.Until)},
