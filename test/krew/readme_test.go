@@ -16,7 +16,7 @@ var readmeCommand = regexp.MustCompile("(?ms)^```console\n\\$ ([^\n]*).*?^```$|^
 func goEnvironment(t *testing.T) []string {
 	t.Helper()
 	var env []string
-	for _, name := range strings.Fields("GOCACHE GOMODCACHE GOPROXY GOSUMDB GOFLAGS GOTOOLCHAIN") {
+	for name := range strings.FieldsSeq("GOCACHE GOMODCACHE GOPROXY GOSUMDB GOFLAGS GOTOOLCHAIN") {
 		env = append(env, name+"="+strings.TrimSpace(runIn(t, ".", nil, "go", "env", name)))
 	}
 	return env
