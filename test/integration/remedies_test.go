@@ -299,7 +299,9 @@ func (s *still) loadWhole(t *testing.T, recorded *snapshot.Snapshot) {
 		t.Fatal(err)
 	}
 	// A workload gets the spec of its first pod, which must have the init containers that a rollout has added.
-	mostInitContainers := func(left, right corev1.Pod) int { return len(right.Spec.InitContainers) - len(left.Spec.InitContainers) }
+	mostInitContainers := func(left, right corev1.Pod) int {
+		return len(right.Spec.InitContainers) - len(left.Spec.InitContainers)
+	}
 	for _, pod := range slices.SortedStableFunc(slices.Values(pods), mostInitContainers) {
 		if ref, ok := workload.Of(&pod.ObjectMeta); ok {
 			s.workload(ctx, t, ref, &pod)
