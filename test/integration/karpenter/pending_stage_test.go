@@ -38,11 +38,18 @@ func isIn(key string, values ...string) mapping {
 // pendingCatalogue returns instance types with the names and sizes of EC2's, in the JSON of kwok's provider.
 func pendingCatalogue(t *testing.T) []byte {
 	t.Helper()
+	return catalogueOf(t, map[string]int{"xlarge": 4, "2xlarge": 8, "4xlarge": 16, "8xlarge": 32})
+}
+
+// catalogueOf returns [pendingCatalogue] with other sizes.
+func catalogueOf(t *testing.T, cpusBySize map[string]int) []byte {
+	t.Helper()
+	sizes := slices.SortedFunc(maps.Keys(cpusBySize), func(a, b string) int { return cpusBySize[a] - cpusBySize[b] })
 	gibPerCPU := map[string]int{"c7i": 2, "m6i": 4, "m7g": 4, "m7i": 4, "r7i": 8, "g5": 4, "g6": 4}
 	var all []mapping
 	for _, family := range slices.Sorted(maps.Keys(gibPerCPU)) {
-		for i, size := range []string{"xlarge", "2xlarge", "4xlarge", "8xlarge"} {
-			cpus := 4 << i
+		for _, size := range sizes {
+			cpus := cpusBySize[size]
 			resources := mapping{"cpu": cpus, "memory": fmt.Sprint(cpus*gibPerCPU[family], "Gi"), "ephemeral-storage": "100Gi"}
 			price := float64(cpus) * (0.03 + 0.005*float64(gibPerCPU[family]))
 			if !slices.Contains(familiesWithoutGPU, family) {
