@@ -42,40 +42,57 @@ func RequestAndLimit(o alloc.Offender) string {
 	return "request " + orNone(o.Request) + ", limit " + orNone(o.Limit)
 }
 
-// OffenderFigures has one row for each container that keeps the pod from being Guaranteed, and counts those that do not fit.
-func OffenderFigures(offenders []alloc.Offender) (figures []report.Figure) {
-	for _, lack := range qosLacks(offenders) {
+// sharedLack is what some containers lack alike. It has no containers for pod-level resources.
+type sharedLack struct {
+	containers []string
+	text       string
+}
+
+func groupLacks(lacks []qosLack) (groups []sharedLack) {
+	for _, lack := range lacks {
 		if lack.container == "" {
-			figures = append(figures, report.Figure{Name: "pod", Label: screen.Pods, Text: lack.text})
+			groups = append(groups, sharedLack{text: lack.text})
+		} else if i := slices.IndexFunc(groups, func(group sharedLack) bool { return group.containers != nil && group.text == lack.text }); i >= 0 {
+			groups[i].containers = append(groups[i].containers, lack.container)
 		} else {
-			figures = append(figures, report.Figure{Name: "container", Label: screen.Detail, Prefix: "container ", Text: lack.container + ": " + lack.text})
+			groups = append(groups, sharedLack{[]string{lack.container}, lack.text})
 		}
 	}
-	if shown := report.MaxFigures - 1; len(figures) > report.MaxFigures {
-		return append(figures[:shown], report.FigureOthers.Row(fmt.Sprintf("and %d more containers", len(figures)-shown)))
+	return groups
+}
+
+// OffenderFigures has one row for the containers that keep the pod from being Guaranteed in the same way, and counts those that do not fit.
+func OffenderFigures(offenders []alloc.Offender) (figures []report.Figure) {
+	lacks := qosLacks(offenders)
+	named := lacks
+	if len(lacks) > report.MaxFigures {
+		named = lacks[:report.MaxFigures-1]
+	}
+	for _, group := range groupLacks(named) {
+		if group.containers == nil {
+			figures = append(figures, report.Figure{Name: "pod", Label: screen.Pods, Text: group.text})
+		} else {
+			figures = append(figures, report.Figure{Name: "container", Label: screen.Detail, Prefix: check.Noun(len(group.containers), "container") + " ",
+				Text: check.Join(group.containers) + ": " + group.text})
+		}
+	}
+	if more := len(lacks) - len(named); more > 0 {
+		figures = append(figures, report.FigureOthers.Row(fmt.Sprintf("and %d more containers", more)))
 	}
 	return figures
 }
 
-// offendersText is [OffenderFigures] as one phrase, in which containers that lack the same are named together.
+// offendersText is [OffenderFigures] as one phrase.
 func offendersText(offenders []alloc.Offender) string {
 	const maxNamed = 6
 	lacks := qosLacks(offenders)
 	named := lacks[:min(len(lacks), maxNamed)]
-	var texts []string
-	containers := map[string][]string{}
-	for _, lack := range named {
-		if lack.container == "" {
-			return "spec.resources (" + lack.text + ")"
-		}
-		if !slices.Contains(texts, lack.text) {
-			texts = append(texts, lack.text)
-		}
-		containers[lack.text] = append(containers[lack.text], lack.container)
-	}
 	var parts []string
-	for _, text := range texts {
-		parts = append(parts, check.Join(containers[text])+" ("+text+")")
+	for _, group := range groupLacks(named) {
+		if group.containers == nil {
+			return "spec.resources (" + group.text + ")"
+		}
+		parts = append(parts, check.Join(group.containers)+" ("+group.text+")")
 	}
 	if more := len(lacks) - len(named); more > 0 {
 		parts = append(parts, fmt.Sprintf("and %d more", more))

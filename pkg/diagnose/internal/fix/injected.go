@@ -145,7 +145,7 @@ func (in intent) planInjectedContainer(webhook injector, owner *facts.Workload) 
 		}
 	}
 	edit := change.StrategicPatch(owner.Object, change.InTemplate(owner.Object, change.Field(values, "metadata", "annotations")))
-	in.summary += " The container is injected: its resources are annotations of the pod's template."
+	in.summary += " Annotations size the injected container."
 	var plain []change.Resources
 	for _, other := range in.want.Others {
 		if _, injected := injectorOf(in.pod.Object, other.Container); !injected {

@@ -57,6 +57,16 @@ func (l *Log) observeEvictions(s *snapshot.Snapshot, pods []corev1.Pod) {
 	}
 }
 
+// isEarlierEviction reports whether a finding is about the eviction of a pod's predecessor before the watch. [Verdict.JudgePressure] decides
+// about that.
+func (l *Log) isEarlierEviction(f check.Finding) bool {
+	if f.Code != report.EvictedNodePressure || l.Eviction == nil || len(f.Because) == 0 {
+		return false
+	}
+	at := f.Because[0].At // of the predecessor's event; the status of an evicted pod has none
+	return !at.IsZero() && at.Time.Before(l.Started)
+}
+
 // pressure is what the nodes of the watched pods went through.
 type pressure struct {
 	// node met its threshold last at metAt. It is "" if none did.

@@ -75,7 +75,7 @@ func (l *Log) counts(f check.Finding) bool {
 	if l.onlyTarget() || (l.Target != "" && f.Code.Group() == report.GroupPlacement) {
 		return IsProblem(f) && l.Target.isContradictedBy(f)
 	}
-	return IsProblem(f)
+	return IsProblem(f) && !l.isEarlierEviction(f)
 }
 
 // judgeTarget ends the watch once all pods are Ready. Their nodes are read after that, for [Verdict.ApplyFindings].

@@ -45,10 +45,14 @@ func changeRows(fix report.Fix, form fixForm) []screen.Row {
 }
 
 // withoutChangesShownInSteps removes the changes that have no old value, and whose new value a step or command of the fix already shows.
+// A new annotation is left out only beside the change that it makes to a container.
 func withoutChangesShownInSteps(changes []change.FieldChange, fix report.Fix) []change.FieldChange {
+	changesContainer := slices.ContainsFunc(changes, func(c change.FieldChange) bool { return c.Container != "" })
 	return slices.DeleteFunc(slices.Clone(changes), func(c change.FieldChange) bool {
 		isShownInStep := c.Object.Kind == "" && c.Old == "" && len(fix.Steps) > 0 // a setting whose old value was not read
-		return isShownInStep || createsObject(c, fix.Edits)
+		key, isAnnotation := strings.CutPrefix(c.Field, "template annotation ")
+		isNewAnnotation := isAnnotation && c.Old == change.None && strings.Contains(fix.Command, key)
+		return isShownInStep || (isNewAnnotation && changesContainer) || createsObject(c, fix.Edits)
 	})
 }
 

@@ -8,22 +8,29 @@ import (
 )
 
 // Evidence returns the text that gives an answer's confidence and its first maxSources sources. It prefers the confidence of the cause if
-// that is lower, because the action depends on it. An answer that only reports missing data shows no confidence.
+// that is lower, because the action depends on it. A cause that is only possible has no evidence of its own, so the sources are then those
+// of the problem. An answer that only reports missing data shows no confidence.
 func Evidence(answer report.Answer, maxSources int) string {
 	list, remark, _ := strings.Cut(strings.TrimSpace(answer.Proof), "; ") // as in "source, source; remark"
 	names := strings.Split(list, ", ")
 	sources := strings.Join(names[:min(len(names), maxSources)], ", ")
-	confidence := answer.Confidence
-	if answer.CauseConfidence != "" && answer.CauseConfidence.Rank() > confidence.Rank() { // a higher rank is less certain
-		confidence = answer.CauseConfidence
-	}
+	causeIsWeaker := answer.CauseConfidence != "" && answer.CauseConfidence.Rank() > answer.Confidence.Rank() // a higher rank is less certain
 	switch {
 	case onlyReportsGap(answer):
 		return joinParts("; ", cmp.Or(sources, "none"), remark)
-	case confidence == report.Proven:
-		return joinParts("; ", joinParts(" by ", string(confidence), sources), remark)
+	case causeIsWeaker && answer.CauseConfidence == report.Possible:
+		return joinParts("; ", "problem "+withSources(answer.Confidence, sources), "cause open", remark)
+	case causeIsWeaker:
+		return joinParts("; ", withSources(answer.CauseConfidence, sources), remark)
 	}
-	return joinParts("; ", joinParts(" from ", string(confidence), sources), remark)
+	return joinParts("; ", withSources(answer.Confidence, sources), remark)
+}
+
+func withSources(confidence report.Confidence, sources string) string {
+	if confidence == report.Proven {
+		return joinParts(" by ", string(confidence), sources)
+	}
+	return joinParts(" from ", string(confidence), sources)
 }
 
 // onlyReportsGap reports whether an answer only says that data is missing. Either it reached no conclusion for lack of evidence, or its

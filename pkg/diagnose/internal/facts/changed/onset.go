@@ -54,11 +54,16 @@ func (h History) failuresFill(step Step, since time.Time, container string, now 
 	})
 }
 
-// isCurrent reports whether a step is recent, or failures fill the time since. A raise has replaced the pods that would show that, so it
-// must itself have followed the step soon. raisedAt is zero without a raise.
+// isCurrent reports whether a step is recent, or failures fill the time since. A raise has replaced the pods that would show that. So it
+// must have followed the step soon, or the failures after it must fill at least as long as it hides. raisedAt is zero without a raise.
 func (h History) isCurrent(step Step, raisedAt time.Time, container string, now time.Time) bool {
 	last := cmp.Or(raisedAt, step.At)
-	return last.Sub(step.At) < Recent && (now.Sub(last) < Recent || h.failuresFill(step, last, container, now))
+	hidden := last.Sub(step.At)
+	seen := now.Sub(last)
+	if hidden < Recent && seen < Recent {
+		return true
+	}
+	return hidden <= seen && h.failuresFill(step, last, container, now)
 }
 
 // killsBeganWith reports whether the OOM kills date from a current change, whose baseline is at index base. They do not if the baseline was

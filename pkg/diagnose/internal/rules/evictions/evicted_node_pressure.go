@@ -43,35 +43,6 @@ func evictedNodePressure(pod *facts.Pod) []check.Finding {
 	return nil
 }
 
-// predecessorEvicted reports the eviction of an earlier pod with the same name, as in a StatefulSet. Only its events are left.
-func predecessorEvicted(pod *facts.Pod) []check.Finding {
-	events := evictionEventsByPodName(pod)
-	for _, e := range slices.Backward(events) {
-		eviction := nodepressure.Eviction{Message: eviction.ParseMessage(e.Message), At: facts.LastSeen(e)}
-
-		f := check.NewFinding(report.EvictedNodePressure, report.Likely, pod.Subject(""), fmt.Sprintf("The previous pod with this name was evicted at %s: %s.", check.UTC(eviction.At), eviction.CauseText()),
-			facts.EventEvidence(e, "event for a pod with the same name and a different UID"))
-		f.Severity = report.Info
-		f.State = "made anew"
-		f.Headline = "the previous pod was evicted: " + eviction.Headline()
-		f.Figures = evictionFigures(pod, eviction)
-		if n := evictionCount(pod); n > 1 {
-			f.Severity = report.Warning
-			f.Harm = float64(n)
-			f.Headline = check.Headline(fmt.Sprintf("evicted %d times: %s", n, eviction.Headline()))
-			f.Remedies = evictionFixes(pod.Node, eviction)
-		}
-		if requestFixes, ok := requestAboveUsageFixes(pod, eviction); ok {
-			f.Remedies = requestFixes
-		} else if filledDisk(pod, eviction) {
-			f.Remedies = ownFilesFixes(pod, eviction)
-		}
-		nameCulprit(pod, eviction, &f)
-		return []check.Finding{f}
-	}
-	return nil
-}
-
 // evictedFinding returns the finding for a pod that the kubelet evicted or rejected under node pressure, with the fixes that suit the
 // resource and the node's current state.
 func evictedFinding(pod *facts.Pod, evicted nodepressure.Eviction) check.Finding {

@@ -30,6 +30,7 @@ const (
 	hostPortConflict      report.Reason = "HostPortConflict"
 	unboundPVC            report.Reason = "UnboundPVC"
 	pvcNotFound           report.Reason = "PVCNotFound"
+	volumeUnreachable     report.Reason = "VolumeNodeAffinityConflict"
 )
 
 // filterFailure is one reason why the scheduler's filters rejected nodes, or the pod itself.
@@ -348,6 +349,7 @@ func (fs filterFailures) withObjectDetails(pod *facts.Pod, e explanation) (expla
 			e = e.withIdentity(details.reason, details.key, details.shortFix)
 		}
 		e.headline = cmp.Or(details.headline, e.headline)
+		e.shortFix = cmp.Or(details.shortFix, e.shortFix)
 		e.confidence = details.confidence
 		return e, details.fixes()
 	}

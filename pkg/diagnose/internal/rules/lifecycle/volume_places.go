@@ -99,8 +99,8 @@ func conflictingVolumes(left, right zonalClaim) explanation {
 			Decision: "Decide which volume's data you can copy or discard.", Cautions: report.WarnOfHarm(report.HarmDeletesData, report.CautionDataLoss, "A new PVC starts without the old one's data.")}}
 }
 
-// explainNodesNearVolume explains why the pod cannot run on the nodes that can reach its volume. conclusive is false if only a lack of
-// resources can be the cause.
+// explainNodesNearVolume explains why the pod cannot run on the nodes that can reach its volume. conclusive is false if the location
+// alone does not exclude the pod.
 func explainNodesNearVolume(pod *facts.Pod, claim zonalClaim, nodes []corev1.Node) (e explanation, conclusive bool) {
 	reachable := slices.DeleteFunc(slices.Clone(nodes), func(n corev1.Node) bool { return !podfit.Reaches(&n, claim.volume) })
 	e = explanation{because: claim.evidence(), figures: []report.Figure{{Name: "volume", Label: screen.Detail, Prefix: "volume: ", Text: check.Truncate(fmt.Sprintf("of claim %s is %s", claim.claim.Name, claim.locationPhrase()), maxReasonLength/2)}}}
@@ -140,7 +140,7 @@ func explainNodesNearVolume(pod *facts.Pod, claim zonalClaim, nodes []corev1.Nod
 }
 
 // describeEligibleNodesNearVolume adds to e which of the nodes that can reach the volume have an untolerated taint, and the fix. It returns
-// true if all of them have one. Otherwise, the fix is to free capacity there.
+// true if all of them have one.
 func describeEligibleNodesNearVolume(pod *facts.Pod, claim zonalClaim, reachable []corev1.Node, e explanation) (explanation, bool) {
 	var states []string
 	var lastTaint corev1.Taint
@@ -153,12 +153,8 @@ func describeEligibleNodesNearVolume(pod *facts.Pod, claim zonalClaim, reachable
 	if len(states) > 0 && len(reachable) > 1 {
 		e.figures = append(e.figures, report.Figure{Name: "nodes", Label: screen.Nodes, Text: check.Truncate(strings.Join(states, ", "), maxReasonLength/2)})
 	}
-	e.remedy = check.Remedy{Summary: fmt.Sprintf("Free capacity on the nodes %s, or add one there. The volume is available only there.", claim.locationPhrase())}
-	if claim.key == corev1.LabelHostname {
-		e.remedy.Summary = fmt.Sprintf("Free capacity %s. The volume is available only there.", claim.locationPhrase())
-	}
 	if len(states) < len(reachable) {
-		return e, false
+		return withObstacleNearVolume(pod, claim, reachable, e), false
 	}
 
 	if len(reachable) > 1 {

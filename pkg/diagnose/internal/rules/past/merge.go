@@ -45,6 +45,9 @@ func Merge(pod *facts.Pod, current []check.Finding, h *prometheus.History) []che
 			current[i].Figures = withTimelines(f.Figures, current[i].Figures)
 		}
 	}
+	for i := range current {
+		p.decideOpenCause(&current[i])
+	}
 	if len(historical) == 0 && !h.Unasked {
 		current = append(current, p.NoProblemFindings()...)
 	}

@@ -91,11 +91,7 @@ func (p *Pod) addMemoryFix(f *check.Finding, container string, last prometheus.T
 	demand := p.measureDemand(container)
 	if demand.leakPerHour > 0 {
 		f.CapCause(report.Likely)
-		f.Remedies = []check.Remedy{{
-			Action:  report.ActionNext,
-			Summary: fmt.Sprintf("Find the memory leak: usage grew steadily by %s an hour, and will reach any limit.", check.Bytes(uint64(demand.leakPerHour))),
-			Effect:  "A higher limit only lengthens the time between kills. " + p.describeBasis(demand, count),
-		}}
+		f.Remedies = []check.Remedy{p.findLeak("Find the memory leak: "+demand.describeLeak()+", and will reach any limit.", demand, count)}
 		return
 	}
 	replicas := memsize.Replicas{Count: demand.healthyReplicas, Peak: uint64(min(demand.healthyPeak, 1<<60))}

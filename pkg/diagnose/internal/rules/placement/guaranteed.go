@@ -91,8 +91,8 @@ func (p *podView) requestLimitsFixes(containers []facts.Container, offenders []a
 	if !takesExclusiveCPUs {
 		return []check.Remedy{raise}
 	}
-	lower := equalize(fmt.Sprintf("Make the requests and limits of %s equal, with the CPU that it requests now.", injected[0]), true)
-	lower.Warn(report.CautionSideEffect, fmt.Sprintf("Container %s is then throttled above its present CPU request.", injected[0]))
+	lower := equalize(fmt.Sprintf("Make the requests and limits of %s equal, at its present CPU request.", injected[0]), true)
+	lower.Warn(report.CautionSideEffect, fmt.Sprintf("Container %s is then throttled above that CPU request.", injected[0]))
 	if p.outcomeForReplicas(raise) > kubelet.Rejected {
 		lower.Alternative = true
 		return []check.Remedy{raise, lower}
