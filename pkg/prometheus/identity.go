@@ -27,6 +27,8 @@ type PresentPod struct {
 type Identity struct {
 	// HasOurs is set if a series is of a present pod.
 	HasOurs bool
+	// IsDecisive is set if both exporters have such a series, so that any label that stands for a cluster shows.
+	IsDecisive bool
 	// Match separates the series of this cluster from those of others. It is empty if there are no others.
 	Match []string
 }
@@ -91,7 +93,7 @@ func Identify(series []map[string]string, pods []PresentPod, areConcurrent bool)
 			foreign = append(foreign, stranger{s.labels, labels})
 		}
 	}
-	return Identity{HasOurs: true, Match: home.matchersAgainst(foreign)}
+	return Identity{HasOurs: true, IsDecisive: len(home) > 1, Match: home.matchersAgainst(foreign)}
 }
 
 func sightingsOf(series []map[string]string, present map[types.NamespacedName]PresentPod) (out []sighting) {

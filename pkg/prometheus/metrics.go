@@ -56,6 +56,11 @@ func MetricsOf(names ...string) []Metric {
 // ReasonMetrics returns the metrics whose label reason shows an OOM kill. A container that is never restarted has no last termination.
 func ReasonMetrics() []Metric { return MetricsOf(LastReason, EndedReason) }
 
+// KillMetrics returns the metrics on which [History.Terminations] decides.
+func KillMetrics() []Metric {
+	return MetricsOf(Restarts, LastReason, LastExitCode, LastFinished, EndedReason, ResourceLimits, Created, OOMEvents, MemoryLimit, Anon, Cache, WorkingSet, Peak)
+}
+
 // PeerMetrics returns the metrics that show the memory usage, OOM kills and removals of the other pods of a workload.
 func PeerMetrics() []Metric { return append(ReasonMetrics(), MetricsOf(Restarts, Anon, PodInfo)...) }
 

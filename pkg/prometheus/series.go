@@ -65,8 +65,8 @@ func ParseSeries(data []byte) ([]map[string]string, error) {
 // clusterLabel matches a label that says by its name that it tells clusters apart. It never selects a cluster.
 var clusterLabel = lazyregexp.New(`^(?:\w+_)?cluster(?:_?id|_?name)?$`)
 
-// CheckOneCluster returns an error if the series say that they are of several clusters. It is the last resort where no present pod has
-// shown which is ours.
+// CheckOneCluster returns an error if the series say that they are of several clusters. It is the last resort where no present pod can
+// show which is ours: for pods that are gone, and for the metrics of an autoscaler, which name no pod.
 func CheckOneCluster(series []map[string]string) error {
 	values := map[string][]string{}
 	for _, s := range series {

@@ -61,8 +61,9 @@ func findSeries(ctx context.Context, server Server, ask Ask, subject prometheus.
 	}
 	out.pods = len(pods)
 	// A cluster that no longer runs has no recent series, so the connection has not seen it.
-	out.match = prometheus.Identify(series, ask.Pods, false).Match
-	if len(out.match) > 0 {
+	identity := prometheus.Identify(series, ask.Pods, false)
+	out.match = identity.Match
+	if identity.IsDecisive || len(out.match) > 0 {
 		return out, nil
 	}
 	return out, prometheus.CheckOneCluster(series)

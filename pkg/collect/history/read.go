@@ -228,22 +228,12 @@ func Sum(ctx context.Context, server Server, ask Ask, totals prometheus.Totals) 
 	var partial *prometheus.PartialError
 	for _, day := range ask.Days() {
 		ask.Window = day
-		answers, err := Read(ctx, server, ask)
-		// Skip a day without data. If its response was partial, partial keeps the warning until all days are read.
-		if errors.Is(err, ErrNothing) || errors.As(err, &partial) {
+		h, err := readPods(ctx, server, ask)
+		if err != nil && !errors.Is(err, ErrNothing) && !isOnlyPartialError(err, &partial) {
+			return err // the totals would be wrong if any query is missing
+		}
+		if h == nil { // a day without data; if its response was partial, partial keeps the warning until all days are read
 			continue
-		}
-		for _, failed := range answers.Failed {
-			err = failed // the totals would be wrong if any query is missing
-		}
-		if err != nil {
-			return err
-		}
-		h, err := prometheus.Read(func(path string) ([]byte, error) {
-			return answers.Files[strings.TrimPrefix(path, prometheus.Folder+"/")], nil
-		}, 0, time.Time{})
-		if err != nil && !isOnlyPartialError(err, &partial) {
-			return err
 		}
 		totals.Add(h)
 		hasData = true

@@ -38,6 +38,7 @@ func ReadUsage(ctx context.Context, server Server, ask UsageAsk) (*usage.History
 	r.running.Wait()
 	r.start(ctx, r.builder.FollowUps())
 	r.running.Wait()
+	addInferredKills(ctx, server, ask, source, r.builder)
 	h := r.builder.History()
 	switch {
 	case r.failure != nil && !h.HasData():

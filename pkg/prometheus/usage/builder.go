@@ -22,12 +22,15 @@ type Builder struct {
 	targets []Target
 	// isRecent has the containers with a recent sample.
 	isRecent map[replica]bool
+	// hasRestarted has those with an unexplained restart.
+	hasRestarted map[replica]bool
 }
 
 // NewBuilder returns a builder whose history has the targets, without data.
 func NewBuilder(server string, window prometheus.Window, targets []Target) *Builder {
 	h := &History{Server: server, From: window.From, Until: window.Until, StepSeconds: int(window.Step / time.Second), Workloads: make([]Workload, len(targets))}
-	b := &Builder{history: h, workloads: map[workload.Subject]*Workload{}, owners: map[group][]*Workload{}, targets: targets, isRecent: map[replica]bool{}}
+	b := &Builder{history: h, workloads: map[workload.Subject]*Workload{}, owners: map[group][]*Workload{}, targets: targets,
+		isRecent: map[replica]bool{}, hasRestarted: map[replica]bool{}}
 	for i, target := range targets {
 		w := &h.Workloads[i]
 		*w = Workload{Kind: target.Kind, Namespace: target.Namespace, Name: target.Name}
@@ -55,9 +58,10 @@ func (b *Builder) Add(q Query, source Source, result []prometheus.Series) {
 		asked[b.workloads[target.Subject]] = true
 	}
 	labels := q.labels(source)
+	byPod := map[measure]map[replica]bool{recentSamples: b.isRecent, unexplainedRestarts: b.hasRestarted}
 	for _, series := range result {
-		if q.measure == recentSamples {
-			b.isRecent[replica{series.Labels[labels.Namespace], series.Labels[labels.Pod], series.Labels[labels.Container]}] = true
+		if found := byPod[q.measure]; found != nil {
+			found[replica{series.Labels[labels.Namespace], series.Labels[labels.Pod], series.Labels[labels.Container]}] = true
 			continue
 		}
 		key := group{series.Labels[labels.Namespace], series.Labels[stemLabel], series.Labels[labels.Container]}
@@ -87,8 +91,11 @@ func (b *Builder) addPoints(c *Container, m measure, points []prometheus.Point) 
 		case throttling:
 			share := float64(value) / 1000
 			c.Throttled = new(max(share, *cmp.Or(c.Throttled, &share)))
+			if share > 0 && c.ThrottlingEpisode == nil { // until the follow-up finds one
+				c.ThrottlingEpisode = new(false)
+			}
 		case episodes:
-			c.Throttled = new(max(prometheus.EpisodeShare, *cmp.Or(c.Throttled, new(0.0))))
+			c.ThrottlingEpisode = new(true)
 		case oomEvents, oomTerminations:
 			c.OOMKilled = true
 		}
@@ -105,17 +112,18 @@ func (b *Builder) raise(steps *Steps, at time.Time, value int32) {
 	(*steps)[i] = max((*steps)[i], value)
 }
 
-// Fail records that the history of a query's workloads is incomplete. Of several reasons, the first in alphabetical order remains, so that
-// the record does not depend on the order of responses.
+// Fail records that the history of a query's workloads is incomplete.
 func (b *Builder) Fail(q Query, why string) {
 	for _, target := range q.targets {
-		w := b.workloads[target.Subject]
-		w.Unread = min(cmp.Or(w.Unread, why), why)
+		b.workloads[target.Subject].fail(why)
 	}
 }
 
-// FollowUps returns the queries that depend on the results of [Queries]: whether page cache explains a peak near the limit, and whether a
-// little throttling in a step was an episode.
+// fail keeps the first reason in alphabetical order, so that the record does not depend on the order of responses.
+func (w *Workload) fail(why string) { w.Unread = min(cmp.Or(w.Unread, why), why) }
+
+// FollowUps returns the queries that depend on the results of [Queries]: whether page cache explains a peak near the limit, and whether
+// throttling was an episode.
 func (b *Builder) FollowUps() (queries []Query) {
 	add := func(m measure, needsIt func(Target, Container) bool) {
 		targets := slices.DeleteFunc(slices.Clone(b.targets), func(target Target) bool {
@@ -126,9 +134,7 @@ func (b *Builder) FollowUps() (queries []Query) {
 		}
 	}
 	add(anonPeak, func(target Target, c Container) bool { return c.NearLimit(target.memoryLimits[c.Name]) })
-	add(episodes, func(_ Target, c Container) bool {
-		return c.Throttled != nil && *c.Throttled > 0 && *c.Throttled < prometheus.EpisodeShare
-	})
+	add(episodes, func(_ Target, c Container) bool { return c.ThrottlingEpisode != nil })
 	return queries
 }
 

@@ -64,10 +64,11 @@ type Container struct {
 	AnonPeakMiB *int32 `json:"anonPeakMiB,omitempty"`
 	// WholeRuns is set if the CPU usage of a CronJob was sampled throughout its runs.
 	WholeRuns bool `json:"wholeRuns,omitempty"`
-	// Throttled is the highest share of throttled CFS periods in a step, and at least that of an episode if there was one. It is nil
-	// if that was not measured.
+	// Throttled is the highest share of throttled CFS periods in a step. It is nil if that was not measured.
 	Throttled *float64 `json:"throttled,omitempty"`
-	OOMKilled bool     `json:"oomKilled,omitempty"`
+	// ThrottlingEpisode says whether that was an episode. It is nil without throttling, and in older records.
+	ThrottlingEpisode *bool `json:"throttlingEpisode,omitempty"`
+	OOMKilled         bool  `json:"oomKilled,omitempty"`
 }
 
 // Steps has the peak of each step of a history, or NoData.

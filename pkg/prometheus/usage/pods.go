@@ -2,7 +2,6 @@ package usage
 
 import (
 	"math"
-	"slices"
 
 	"k8s.io/apimachinery/pkg/types"
 
@@ -47,7 +46,10 @@ func (b *Builder) addReplicas(c *Container, pods *prometheus.History, replicas [
 	var shares []prometheus.Share
 	for _, pod := range replicas {
 		shares = append(shares, pods.Throttled(pod, c.Name)...)
-		c.OOMKilled = c.OOMKilled || slices.ContainsFunc(pods.Terminations(pod, c.Name, prometheus.SpecLimits{}), func(t prometheus.Termination) bool { return t.IsOOMKill })
+		c.OOMKilled = c.OOMKilled || wasOOMKilled(pods, pod, c.Name)
+		if _, _, isEpisode := pods.Episode(pod, c.Name); isEpisode {
+			c.ThrottlingEpisode = new(true)
+		}
 	}
 	for _, share := range pods.Join(shares, min(maxSteps, b.history.stepCount())) {
 		if share.Whole > 0 {

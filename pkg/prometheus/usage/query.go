@@ -52,14 +52,16 @@ const (
 	oomTerminations
 	// recentSamples finds the containers that have a recent sample, pod by pod.
 	recentSamples
+	// unexplainedRestarts finds the containers that may have been OOMKilled without that reason, pod by pod.
+	unexplainedRestarts
 	anonPeak
-	// episodes finds the throttling that is too short to show in the share of a whole step.
+	// episodes asks at a finer resolution whether the throttling of a step was an episode.
 	episodes
 )
 
 // isOfOneMoment reports whether a query has one value for the whole window, at its end.
 func (m measure) isOfOneMoment() bool {
-	return slices.Contains([]measure{cpuPercentile, recentSamples, anonPeak, episodes}, m)
+	return slices.Contains([]measure{cpuPercentile, recentSamples, unexplainedRestarts, anonPeak, episodes}, m)
 }
 
 // Query asks for one measure of some workloads.
@@ -101,6 +103,7 @@ func Queries(targets []Target, window prometheus.Window) []Query {
 	add(cpuPeak, scheduled)
 	add(oomEvents, targets)
 	add(oomTerminations, targets)
+	add(unexplainedRestarts, targets)
 	add(recentSamples, slices.DeleteFunc(slices.Clone(targets), func(target Target) bool { return len(target.scraped) == 0 }))
 	return append(whole, tails...)
 }
@@ -134,7 +137,7 @@ func (q Query) Request(s Source) prometheus.Query {
 }
 
 func (q Query) labels(s Source) prometheus.Labels {
-	if q.measure == oomTerminations {
+	if q.measure == oomTerminations || q.measure == unexplainedRestarts {
 		return s.State
 	}
 	return s.Kubelet
@@ -161,16 +164,16 @@ func (q Query) expression(s Source) string {
 	case memoryPeak:
 		return "ceil(" + grouped("max", inStep("max_over_time", prometheus.WorkingSet)) + " / 1048576)"
 	case throttling:
-		return "round(1000 * " + grouped("sum", inStep("increase", prometheus.ThrottledPeriods)) + " / " + grouped("sum", inStep("increase", prometheus.Periods)) + ")"
+		return "round(1000 * " + grouped("max", inStep("increase", prometheus.ThrottledPeriods)+" / "+inStep("increase", prometheus.Periods)) + ")"
 	case oomEvents:
 		return grouped("max", inStep("max_over_time", prometheus.OOMEvents)+" > 0")
 	case recentSamples:
 		return fmt.Sprintf("count by (%s, %s, %s) (last_over_time(%s{%s}[%s]))",
 			labels.Namespace, labels.Pod, labels.Container, prometheus.WorkingSet, matchers, seconds(s.recently()))
+	case unexplainedRestarts:
+		return q.unexplainedRestartsExpression(labels, matchers)
 	case episodes:
-		rate := func(metric string) string {
-			return fmt.Sprintf("rate(%s{%s}[%s])", metric, matchers, seconds(Resolution))
-		}
+		rate := func(metric string) string { return s.rate("rate", metric, matchers) }
 		return grouped("max", fmt.Sprintf("count_over_time((%s / %s >= %v)[%s:%s]) > %d", rate(prometheus.ThrottledPeriods), rate(prometheus.Periods),
 			prometheus.EpisodeShare, seconds(q.window.Until.Sub(q.window.From)), seconds(Resolution), prometheus.MinEpisode/Resolution))
 	case anonPeak:
@@ -205,21 +208,27 @@ func (q Query) sampleInterval(s Source) time.Duration {
 	return time.Minute
 }
 
-// cpuRate returns the expression for the CPU usage of each container. It takes the last two samples instead of an average if scrapes are
-// rare, or for CronJobs, because the average of a run that is shorter than the resolution is too low.
+// cpuRate returns the expression for the CPU usage of each container. For CronJobs it takes the last two samples, because the average of a
+// run that is shorter than the resolution is too low.
 func (q Query) cpuRate(s Source, matchers string) string {
-	const denseSamples = 7
-	function := "irate"
-	length := Resolution
-	switch {
-	case s.Density == 1:
-		length = rareScrapeRange
-	case s.Density < denseSamples:
-		length = DensityRange
-	case q.targets[0].Kind != workload.CronJob.Kind:
-		function = "rate"
+	if q.targets[0].Kind == workload.CronJob.Kind {
+		return s.rate("irate", prometheus.CPUSeconds, matchers)
 	}
-	return fmt.Sprintf("%s(%s{%s}[%s])", function, prometheus.CPUSeconds, matchers, seconds(length))
+	return s.rate("rate", prometheus.CPUSeconds, matchers)
+}
+
+// rate applies a function to a counter at the resolution. If scrapes are too rare for that, it takes the last two samples.
+func (s Source) rate(function, metric, matchers string) string {
+	const denseSamples = 7
+	length := Resolution
+	if s.Density < denseSamples {
+		function = "irate"
+		length = DensityRange
+	}
+	if s.Density == 1 {
+		length = rareScrapeRange
+	}
+	return fmt.Sprintf("%s(%s{%s}[%s])", function, metric, matchers, seconds(length))
 }
 
 // Probes returns the pods of a few targets in each of a few namespaces. Their series show how a server stores the metrics.

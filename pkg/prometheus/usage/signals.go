@@ -61,6 +61,21 @@ func (h *History) Growth(c *Container) (prometheus.Rise, bool) {
 	return prometheus.RiseOf(points)
 }
 
+// HadEpisode reports whether a container had an episode of throttling, and whether that is known. c may be nil.
+func (c *Container) HadEpisode() (had, isKnown bool) {
+	// An older record has only the share of a whole step, in which a short episode of one replica is diluted.
+	const negligibleShare = 0.01
+	switch {
+	case c == nil || c.Throttled == nil:
+		return false, false
+	case c.ThrottlingEpisode != nil:
+		return *c.ThrottlingEpisode, true
+	case *c.Throttled >= prometheus.EpisodeShare:
+		return true, true
+	}
+	return false, *c.Throttled < negligibleShare
+}
+
 // NearLimit reports whether a container's memory came near a limit in bytes, and page cache is not known to explain that. c may be nil,
 // and a limit of 0 is none.
 func (c *Container) NearLimit(limit float64) bool {

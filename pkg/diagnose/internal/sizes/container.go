@@ -9,7 +9,6 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/policy"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus/usage"
@@ -110,7 +109,7 @@ func (s *sizing) measure() report.Reason {
 // limitHit returns OOMKilled, Throttled or NearLimit if that happened in the history, or to a present pod.
 func (s *sizing) limitHit() report.Reason {
 	if s.Resource == corev1.ResourceCPU {
-		if s.history != nil && s.history.Throttled != nil && *s.history.Throttled >= cputime.ThrottledShare {
+		if hadEpisode, _ := s.history.HadEpisode(); hadEpisode {
 			return Throttled
 		}
 		return ""
@@ -207,10 +206,12 @@ func (s *sizing) whyNotLower(isSettingUnknown bool) report.Reason {
 	const nearLimit = 0.5
 	peak, _ := peakOf(s.history, s.Resource)
 	cameNearLimit := s.Limit != nil && peak > nearLimit*amountOf(s.Resource, s.Limit)
+	_, isThrottlingKnown := s.history.HadEpisode()
+	mayBeThrottled := !isThrottlingKnown && (cameNearLimit || s.history.Throttled != nil)
 	switch {
 	case s.LimitHit != "":
 		return s.LimitHit
-	case s.Resource == corev1.ResourceCPU && s.history.Throttled == nil && cameNearLimit:
+	case s.Resource == corev1.ResourceCPU && mayBeThrottled:
 		return ThrottlingUnknown
 	case s.Resource == corev1.ResourceCPU && s.workload.Kind == workload.CronJob.Kind && !s.history.WholeRuns:
 		return RunsNotSampled

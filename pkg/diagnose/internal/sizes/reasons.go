@@ -74,7 +74,7 @@ var descriptions = map[report.Reason]string{
 	RequestEqualsLimit: "request equals limit",
 	OOMKilled:          "a replica was OOMKilled",
 	Throttled:          "throttled at its CPU limit",
-	ThrottlingUnknown:  "throttling was not measured",
+	ThrottlingUnknown:  "throttling cannot be ruled out",
 	MemorySetting:      "its heap or cache may grow",
 	SettingUnread:      "its heap setting was not read",
 	NotInTemplate:      "pods differ from template",

@@ -14,8 +14,8 @@ import (
 )
 
 // MemoryFromHistory returns a container's peak and last memory usage in Prometheus, each with the limit that applied then. last is the
-// zero value if the container was gone before the end of the history.
-func MemoryFromHistory(podFacts *facts.Pod, container facts.Container, h *prometheus.History) (peak, last Memory) {
+// zero value if the container was gone before the end of the history. staysAtPeak is set if a run has leveled off at the peak.
+func MemoryFromHistory(podFacts *facts.Pod, container facts.Container, h *prometheus.History) (peak, last Memory, staysAtPeak bool) {
 	pod := types.NamespacedName{Namespace: podFacts.Object.Namespace, Name: podFacts.Object.Name}
 	metric := prometheus.Anon
 	highest, ok := h.Highest(metric, pod, container.Name, h.From, h.Until)
@@ -24,7 +24,7 @@ func MemoryFromHistory(podFacts *facts.Pod, container facts.Container, h *promet
 		metric = prometheus.WorkingSet
 		highest, ok = h.Highest(metric, pod, container.Name, h.From, h.Until)
 		if !ok {
-			return peak, last
+			return peak, last, false
 		}
 	}
 	memoryAt := func(p prometheus.Point, from time.Time) Memory {
@@ -45,13 +45,13 @@ func MemoryFromHistory(podFacts *facts.Pod, container facts.Container, h *promet
 	}
 	peak = memoryAt(highest, h.From)
 	for _, life := range h.Lives(metric, pod, container.Name) {
-		peak.Flat = peak.Flat || endsInPlateau(life, peak.UnreclaimableBytes, peak.Limit)
+		staysAtPeak = staysAtPeak || endsInPlateau(life, peak.UnreclaimableBytes, peak.Limit)
 		end := life.Points[len(life.Points)-1]
 		if lastsToEndOfHistory := h.Until.Sub(end.At()) <= h.Silence(); lastsToEndOfHistory {
 			last = memoryAt(end, end.At())
 		}
 	}
-	return peak, last
+	return peak, last, staysAtPeak
 }
 
 // clampBytes converts a Prometheus sample to a bounded byte count, 0 if it is negative or NaN.

@@ -30,6 +30,9 @@ func Merge(pod *facts.Pod, current []check.Finding, h *prometheus.History) []che
 		current = nil
 	}
 	for _, f := range historical {
+		if slices.ContainsFunc(current, func(finding check.Finding) bool { return isNearLimitNow(finding, f) }) {
+			continue
+		}
 		i := slices.IndexFunc(current, func(finding check.Finding) bool { return sameCause(finding, f) })
 		switch {
 		case i < 0:
@@ -52,6 +55,12 @@ func Merge(pod *facts.Pod, current []check.Finding, h *prometheus.History) []che
 		current = append(current, p.NoProblemFindings()...)
 	}
 	return current
+}
+
+// isNearLimitNow reports whether a current finding makes that of a past peak needless, because the container or its pod is at that limit now.
+func isNearLimitNow(current, history check.Finding) bool {
+	isOfContainer := current.Subject.Container == "" || current.Subject.Container == history.Subject.Container
+	return history.Code == report.MemoryNearLimit && current.Code == report.MemoryNearLimit && isOfContainer
 }
 
 // supersedes reports whether a finding from the history replaces a current one. The current finding must be unproven, and must have the

@@ -14,26 +14,27 @@ import (
 
 func init() { podRule(nearMemoryLimit, report.MemoryNearLimit) }
 
-// nearMemoryLimit reports containers that came close to their memory limit in the history. It skips containers that are near it now
-// or had an OOM kill, because those findings are more informative.
+// nearMemoryLimit reports containers that came close to their memory limit in the history, even if they stayed there. It skips those that
+// had an OOM kill, because that finding is more informative.
 func nearMemoryLimit(pod *Pod) []check.Finding {
 	var out []check.Finding
 	for _, container := range pod.Containers() {
 		now, measuredNow := inuse.MemoryOf(pod.Pod, container)
-		mayBeNearNow := measuredNow && (now.NearLimit() != facts.No || now.Flat)
-		oomKilled := container.End() != nil && container.End().Reason == facts.ReasonOOMKilled
-		if !pod.IsRangeOver() && (mayBeNearNow || oomKilled) {
+		measuredNow = measuredNow && !pod.IsRangeOver()
+		mayBeNearNow := measuredNow && now.NearLimit() != facts.No
+		oomKilled := !pod.IsRangeOver() && container.End() != nil && container.End().Reason == facts.ReasonOOMKilled
+		if oomKilled || (mayBeNearNow && pod.History.Unasked) {
 			continue
 		}
-		peak, last := inuse.MemoryFromHistory(pod.Pod, container, pod.History)
+		peak, last, staysAtPeak := inuse.MemoryFromHistory(pod.Pod, container, pod.History)
 		f, near := diagnosis.NearLimitFinding(peak, pod.Subject(container.Name), "container "+container.Name)
 		if !near || slices.ContainsFunc(pod.terminations(container.Name), func(t prometheus.Termination) bool { return t.IsOOMKill }) {
 			continue
 		}
 		f.Headline += " " + pod.timeRangeText()
-		if hasFallen := measuredNow && !pod.IsRangeOver(); hasFallen || last.NearLimit() != facts.Yes {
+		f.Past = !mayBeNearNow && (measuredNow || last.NearLimit() != facts.Yes)
+		if f.Past || staysAtPeak || measuredNow { // a measurement of the present gives its own warning
 			f.Severity = report.Info
-			f.Past = true
 		}
 		if r, ok := pod.raiseLimitFix(container.Name, false, float64(peak.Limit), memsize.HeadroomNeed(peak.Limit)); ok {
 			f.Remedies = []check.Remedy{r}

@@ -19,69 +19,6 @@ import (
 
 func init() { podRule(throttled, report.CPUQuotaThrottled, report.CPUQuotaBurstThrottled) }
 
-// stepSummary sums up the steps in which throttling or waiting reached a threshold.
-type stepSummary struct {
-	duration time.Duration
-	// worst is the step with the most throttled periods, or seconds of waiting, per second.
-	worst prometheus.Share
-	// total is the sum of the steps that reached the threshold.
-	total prometheus.Share
-}
-
-// summarizeSteps sums up the steps whose ratio is at least minRatio. Gaps in the history do not count.
-func (p *Pod) summarizeSteps(shares []prometheus.Share, minRatio float64) stepSummary {
-	var s stepSummary
-	qualifies := func(i int) bool {
-		if i < 0 || i >= len(shares) {
-			return false
-		}
-		scraped := shares[i].Whole > 0 && shares[i].Until.Sub(shares[i].From) <= p.History.Silence()
-		return scraped && shares[i].Ratio() >= minRatio
-	}
-	for i, share := range shares {
-		if !qualifies(i) {
-			continue
-		}
-		// Throttling or waiting may cover only part of its first or last step. The neighboring step gives an estimate.
-		fraction := 1.0
-		switch {
-		case qualifies(i-1) && !qualifies(i+1):
-			fraction = min(1, share.Ratio()/shares[i-1].Ratio())
-		case qualifies(i+1) && !qualifies(i-1):
-			fraction = min(1, share.Ratio()/shares[i+1].Ratio())
-		}
-		s.duration += time.Duration(fraction * float64(share.Until.Sub(share.From)))
-		s.total.Part += share.Part
-		s.total.Whole += share.Whole
-		if s.worst.From.IsZero() || perSecond(share) > perSecond(s.worst) {
-			s.worst = share
-		}
-		if s.total.From.IsZero() {
-			s.total.From = share.From
-		}
-		s.total.Until = share.Until
-	}
-	return s
-}
-
-func perSecond(s prometheus.Share) float64 { return s.Part / max(s.Until.Sub(s.From).Seconds(), 1) }
-
-// withoutStartup drops the steps of container startup, unless the throttling continues after it.
-func withoutStartup(shares []prometheus.Share) []prometheus.Share {
-	var out []prometheus.Share
-	continues := false // whether the first step after this startup is throttled; walking backward finds that step first
-	for _, s := range slices.Backward(shares) {
-		if !s.Starting || continues {
-			out = append(out, s)
-		}
-		if !s.Starting {
-			continues = s.Ratio() >= cputime.FrequentShare
-		}
-	}
-	slices.Reverse(out)
-	return out
-}
-
 // throttled reports containers that their own or their pod's CPU limit throttled.
 func throttled(pod *Pod) []check.Finding {
 	var out []check.Finding
@@ -98,22 +35,14 @@ func throttled(pod *Pod) []check.Finding {
 	return out
 }
 
-// throttledSteps returns a cgroup's throttling per history step, its summary, and whether it lasted longer than a startup explains. The
-// history has no throttled time, so only frequent throttling counts.
-func (p *Pod) throttledSteps(cgroup string) ([]prometheus.Share, stepSummary, bool) {
-	shares := withoutStartup(p.History.Throttled(p.name, cgroup))
-	s := p.summarizeSteps(shares, cputime.FrequentShare)
-	return shares, s, s.duration >= cputime.MaxStartupThrottling
-}
-
 // throttlingFinding returns the finding for a throttled cgroup, based on its worst step and with a timeline. cgroup is a container's name
 // or "" for the pod, and subject is the container that the finding names.
 func (p *Pod) throttlingFinding(cgroup, subject string) (check.Finding, bool) {
-	shares, summary, sustained := p.throttledSteps(cgroup)
+	shares, summary, sustained := p.History.Episode(p.name, cgroup)
 	if !sustained {
 		return check.Finding{}, false
 	}
-	m := p.measureStep(cgroup, subject, summary.worst)
+	m := p.measureStep(cgroup, subject, summary.Worst)
 	f := cpulimit.Finding(p.Pod, m)
 	limit := "its own limit"
 	if cgroup == "" {
@@ -123,17 +52,17 @@ func (p *Pod) throttlingFinding(cgroup, subject string) (check.Finding, bool) {
 		limit += " of " + check.Cores(m.LimitCPUs())
 	}
 	f.State = "was throttled"
-	f.Headline = fmt.Sprintf("throttled for %s %s by %s", check.Duration(summary.duration), p.timeRangeText(), limit)
-	f.Summary += fmt.Sprintf(" The peak was at %s. Throttling lasted %s %s, in %s of the periods.", p.formatTime(summary.worst.Until), check.Duration(summary.duration), p.timeRangeText(), check.Percent(roundToPercent(summary.total.Ratio())))
-	f.Harm = summary.total.Ratio() * p.shareOfWindow(summary.duration)
+	f.Headline = fmt.Sprintf("throttled for %s %s by %s", check.Duration(summary.Duration), p.timeRangeText(), limit)
+	f.Summary += fmt.Sprintf(" The peak was at %s. Throttling lasted %s %s, in %s of the periods.", p.formatTime(summary.Worst.Until), check.Duration(summary.Duration), p.timeRangeText(), check.Percent(roundToPercent(summary.Total.Ratio())))
+	f.Harm = summary.Total.Ratio() * p.shareOfWindow(summary.Duration)
 
 	cells := p.History.Join(shares, timelineCells)
 	var figures []report.Figure
 	row := report.Figure{Name: "throttled", Label: screen.CPU, Prefix: "throttled "}
 	figures, f.Course = p.timeline(row, func(cell int) rune { return shareMark(cells[cell], cputime.FrequentShare) })
-	if waits := p.summarizeSteps(p.History.Waited(prometheus.CPUWaiting, p.name, cgroup), cputime.FrequentShare); waits.worst.Whole > 0 {
-		share := waits.worst.Ratio()
-		figures = append(figures, report.Figure{Name: "waiting", Label: screen.CPU, Share: &share, Text: "waited " + check.Percent(share) + " of the time at the peak, " + p.formatTime(waits.worst.Until)})
+	if waits := p.History.Summarize(p.History.Waited(prometheus.CPUWaiting, p.name, cgroup), cputime.FrequentShare); waits.Worst.Whole > 0 {
+		share := waits.Worst.Ratio()
+		figures = append(figures, report.Figure{Name: "waiting", Label: screen.CPU, Share: &share, Text: "waited " + check.Percent(share) + " of the time at the peak, " + p.formatTime(waits.Worst.Until)})
 	}
 	f.Figures = report.Figures(append(figures, f.Figures...)).Top(report.MaxFigures)
 	p.narrowThrottlingFixes(&f, cgroup, subject, m)

@@ -82,7 +82,7 @@ func TestNearLimitInHistory(t *testing.T) {
 		anon func(age time.Duration) float64
 		want report.Severity
 	}{
-		"full but flat":     {truth.Held(120 * mebi), ""},
+		"full but flat":     {truth.Held(120 * mebi), report.Info},
 		"still growing":     {func(age time.Duration) float64 { return (60 + 10*age.Hours()) * mebi }, report.Warning},
 		"flat at the limit": {truth.Held(127 * mebi), report.Warning},
 		"a peak that is over": {func(age time.Duration) float64 {
