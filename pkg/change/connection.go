@@ -27,7 +27,7 @@ var helmFlags = map[string]string{
 
 // pluginFlags are the plugin's own flags that a rerun repeats, each with the commands that have it.
 var pluginFlags = map[string][]string{
-	"access": {"explain", "verify", "placement", "whatif", "scan", "top", "collect"},
+	"access": {"explain", "verify", "placement", "whatif", "scan", "top", "plan", "collect"},
 	"check":  {"explain", "verify", "collect"},
 }
 

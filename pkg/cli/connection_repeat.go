@@ -94,6 +94,9 @@ func mayHoldCredential(flag change.Flag) bool {
 // restrictedAccessLevel returns the access level if the user explicitly chose one that creates no debug pod, and otherwise "". Suggested
 // commands repeat it, so that they create no debug pod either.
 func (o *accessOptions) restrictedAccessLevel() string {
+	if o.forwardAccess == string(collect.AccessAPI) {
+		return o.forwardAccess
+	}
 	chosen := o.fromVariable || (o.accessFlag != nil && o.accessFlag.Changed)
 	if !chosen || o.access == string(collect.AccessNode) {
 		return ""

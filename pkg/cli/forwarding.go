@@ -15,11 +15,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/render"
 )
 
-// addForwardFlag adds --access to a command that reads no node, where it only decides on port-forwards. The help leaves it
-// out, and the notice of a port-forward names the variable.
+// addForwardFlag adds --access to a command that reads no node, where it only decides on port-forwards.
 func (o *accessOptions) addForwardFlag(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&o.forwardAccess, "access", "", "With api, forward no port if the API server's proxy does not reach Prometheus or Karpenter. Default: $"+accessVariable)
-	cmd.Flags().Lookup("access").Hidden = true
+	cmd.Flags().StringVar(&o.forwardAccess, "access", "", "For plan: api forbids a port-forward if the API server's proxy does not reach Prometheus or Karpenter. Default: $"+accessVariable)
+	setFlagGroup(cmd.Flags(), historyFlags, "access")
 	o.forwardAccess = os.Getenv(accessVariable)
 	mustRegisterCompletion(cmd, "access", cobra.FixedCompletions(accessValues, cobra.ShellCompDirectiveNoFileComp))
 }
