@@ -85,6 +85,9 @@ func followUpsOf(r *report.Report) (commands []*string) {
 		for i := range r.Review.Screen.Action {
 			commands = append(commands, &r.Review.Screen.Action[i].Command)
 		}
+		for i := range r.Review.Screen.Notes {
+			commands = append(commands, &r.Review.Screen.Notes[i].Command)
+		}
 	}
 	if r.Plan != nil && r.Plan.Screen != nil {
 		for i := range r.Plan.Screen.Action {

@@ -161,7 +161,9 @@ func (o *reviewOptions) print(w io.Writer, s *snapshot.Snapshot, r report.Report
 	reports := []report.Report{r}
 	if o.forPrograms() || o.noHeaders { // these forms have no place for what is missing
 		for _, row := range r.Review.Screen.Notes {
-			printMessage(o.ErrOut, hinted+row.Text)
+			if row.Label.IsAside() {
+				printMessage(o.ErrOut, hinted+row.Text)
+			}
 		}
 		for _, line := range render.Incomplete(r.Incomplete, false) {
 			printMessage(o.ErrOut, line)

@@ -93,6 +93,9 @@ func (r *Report) eachCommand(visit func(command *string)) {
 		for i := range r.Review.Screen.Action {
 			visit(&r.Review.Screen.Action[i].Command)
 		}
+		for i := range r.Review.Screen.Notes {
+			visit(&r.Review.Screen.Notes[i].Command)
+		}
 	}
 	if r.Scan != nil {
 		visit(&r.Scan.Next)

@@ -63,8 +63,9 @@ func (c *Cluster) AddDiff(r *report.Report, rerun Rerun) error {
 		compose.ShowPlanDiff(r.Plan, apply, stepsBeyondDiff(r.Plan))
 	case r.Review != nil:
 		r.Review.Diff = shown
-		_, hasFurtherSteps := Caveats(*r)
-		compose.ShowReviewDiff(r.Review, apply, hasFurtherSteps)
+		if _, hasFurtherSteps := Caveats(*r); !AwaitsProtection(*r) { // until then, the protection is the action
+			compose.ShowReviewDiff(r.Review, apply, hasFurtherSteps)
+		}
 	case err == nil && compose.AdvisesFix(*r.Answer):
 		showDiff(r, shown, apply, diff.Warnings)
 	default:

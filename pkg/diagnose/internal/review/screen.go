@@ -28,9 +28,9 @@ func (r *Review) Compose() {
 		s.More = "fixes and reasons in -o wide"
 		r.Consequences = check.Sentences(limitsText(t.lowerLimits), blockerOf(r.Saving))
 	}
-	next := r.nextRow()
+	further := r.furtherProblem()
 	var action screen.Row
-	r.Action, action = r.action(t, next)
+	r.Action, action = r.action(t, further)
 	warning := screen.Warning.Row(r.warning())
 	instead := screen.Instead.Row(r.lowerLimitsOffer())
 	missing := screen.Missing.Row(r.missing(t))
@@ -40,14 +40,14 @@ func (r *Review) Compose() {
 		action.Text = check.Sentences(action.Text, instead.Text)
 		instead = screen.Row{}
 	}
-	if r.Action == report.ActionNext {
-		s.Action = withoutEmpty(action, instead)
-	} else {
-		s.Action = withoutEmpty(action, warning, instead, next)
-	}
+	s.Action = withoutEmpty(action, warning, screen.Row{Command: r.protection().String()}, instead)
 	s.Notes = withoutEmpty(missing)
 	if t.short.count > 0 && asides < screen.MaxAsides {
 		s.Notes = append(s.Notes, screen.Note.Row(fmt.Sprintf("Memory exceeds the request of %s without an edit (%s).", check.Plural(t.short.count, "container"), t.short.first)))
+	}
+	if r.Action == report.ActionFix && !further.IsEmpty() {
+		further.Label = screen.Also
+		s.Notes = append(s.Notes, further)
 	}
 	r.Screen = s
 }
@@ -57,12 +57,14 @@ func withoutEmpty(rows ...screen.Row) []screen.Row {
 }
 
 // action returns the action with its row. It is OK only if nothing that was unconfirmed or unread could change that.
-func (r *Review) action(t tally, next screen.Row) (report.Action, screen.Row) {
+func (r *Review) action(t tally, further screen.Row) (report.Action, screen.Row) {
 	switch {
 	case t.changed > 0:
 		return report.ActionFix, screen.Fix.Row(r.fixSummary(t))
-	case !next.IsEmpty():
-		return report.ActionNext, next
+	case further.Command != "": // the title has the problem
+		return report.ActionNext, screen.Row{Label: screen.Next, Command: further.Command}
+	case !further.IsEmpty():
+		return report.ActionNext, screen.Next.Row(further.Text)
 	case r.sizer.History == nil && sizes.Unavailable(r.snap) != "":
 		return report.ActionNext, screen.Next.Row("Ask again with --prometheus URL, for a Prometheus that scrapes the kubelets and that you can read. Without one, top workloads without --since shows the present usage.")
 	case t.unconfirmed.count > 0:
@@ -144,7 +146,18 @@ func roughMemory(bytes int64) string {
 	return check.TrimZeros(strconv.FormatFloat(float64(bytes)/(1<<30), 'f', 1, 64)) + "Gi"
 }
 
+// protection returns the steps that protect local data before any request may change.
+func (r *Review) protection() change.Steps {
+	if len(r.Delivered) == 0 || len(r.Delivered[0].Steps.Protection()) == 0 {
+		return nil
+	}
+	return r.Delivered[0].Steps
+}
+
 func (r *Review) fixSummary(t tally) string {
+	if len(r.protection()) > 0 {
+		return check.Sentences(r.Delivered[0].Summary, "Until then, -o patch has no edit.", r.Consequences)
+	}
 	changes := "the change"
 	if t.changed > 1 {
 		changes = fmt.Sprintf("the %d changes", t.changed)
@@ -214,27 +227,34 @@ func (r *Review) warning() string {
 	return worst.Text + " The fixes have " + check.Plural(len(all)-1, "more warning") + "."
 }
 
-// nextRow says how to save or protect local data, if the edits depend on that. Otherwise it returns the command that explains the first
-// container that hit a limit or still grows, or else the one that plans for blocked nodes. It is empty if there is none of these.
-func (r *Review) nextRow() screen.Row {
+// furtherProblem returns a row without a label, for what no edit solves: local data that keep some sizes out, or else the first container
+// that hit a limit or still grows. It is empty if there is neither.
+func (r *Review) furtherProblem() screen.Row {
 	if len(r.offer.DataAtRisk) > 0 {
-		return screen.Next.Row(sizes.DataAdvice(r.offer.DataAtRisk) + ", and ask again. The sizes that are left out would free a node with that data.")
-	}
-	if len(r.Delivered) > 0 && len(r.Delivered[0].Steps.Protection()) > 0 {
-		protection := r.Delivered[0]
-		return screen.Row{Label: screen.Next, Text: protection.Summary + " Until then, -o patch has no edit.", Command: protection.Steps.String()}
+		return screen.Row{Text: sizes.DataAdvice(r.offer.DataAtRisk) + ", and ask again. The sizes that are left out would free a node with that data."}
 	}
 	for _, w := range r.workloads {
 		i := slices.IndexFunc(w.Containers, func(c sizes.Container) bool { return slices.ContainsFunc(c.Sizes(), needsExplaining) })
 		if subject := explainArgument(w); i >= 0 && subject != "" {
 			r.pin(w, w.Containers[i].Name)
-			return screen.Row{Label: screen.Next, Command: change.Plugin("explain", subject, "-n", w.Namespace).Flags(r.options.HistoryFlags...).String()}
+			return screen.Row{Text: w.Name + " " + troubleOf(&w.Containers[i]) + ". To see why:",
+				Command: change.Plugin("explain", subject, "-n", w.Namespace).Flags(r.options.HistoryFlags...).String()}
 		}
 	}
-	if r.Saving != nil && r.Saving.KeptBy != nil {
-		return screen.Row{Label: screen.Next, Command: change.Plugin("plan").String()}
-	}
 	return screen.Row{}
+}
+
+// troubleOf says why a container needs explaining.
+func troubleOf(c *sizes.Container) string {
+	switch {
+	case c.Memory.LimitHit == sizes.OOMKilled:
+		return "was OOMKilled"
+	case c.Memory.Grows:
+		return "uses ever more memory"
+	case c.Memory.LimitHit == sizes.NearLimit:
+		return "came near its memory limit"
+	}
+	return "was throttled"
 }
 
 // explainArgument returns the workload as explain takes it, or else one of its pods, or "".

@@ -33,7 +33,7 @@ func ShowReviewDiff(review *report.Review, apply report.Step, hasFurtherSteps bo
 		warning.Text = sentences(row.Text, warning.Text)
 	}
 	rows := []screen.Row{screen.Fix.Row(action), warning, screen.Changes.Row(screen.JoinFirst(diff.Files, maxNamedFiles)), {Text: apply.Manual, Command: apply.Command}}
-	s.Action = withoutEmpty(slices.Concat(rows, rowsLabelled(s.Action, screen.Instead), rowsLabelled(s.Action, screen.Next)))
+	s.Action = withoutEmpty(slices.Concat(rows, rowsLabelled(s.Action, screen.Instead)))
 	s.Evidence = joinParts("; ", s.Evidence, diffCheckedText(diff))
 	s.EvidenceInFull = joinParts("; ", s.EvidenceInFull, diffCheckedText(diff))
 }
