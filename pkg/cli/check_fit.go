@@ -24,6 +24,7 @@ type laterRead struct {
 var laterReads = []laterRead{
 	{"checking whether the fix fits another node", func(c *report.Check) bool { return c.NeedsAllNodes }, collect.WithAllNodes},
 	{"checking PodDisruptionBudgets", func(c *report.Check) bool { return c.NeedsAllPDBs }, collect.WithAllPDBs},
+	{"looking for local volumes", func(c *report.Check) bool { return c.NeedsAllVolumes }, collect.WithAllVolumes},
 }
 
 // checkFixes returns the snapshot with what the first fix of each report needs for its check: further lists, and dry runs.

@@ -23,6 +23,11 @@ func WithAllPDBs(ctx context.Context, client *Client, s *snapshot.Snapshot) (*sn
 	return withLists(ctx, client, s, []struct{ resource, path string }{{pdbs, policyAPIPath(pdbs) + pdbs}})
 }
 
+// WithAllVolumes is like [WithAllNodes], but adds all PersistentVolumes and claims, which show the data on each node's disks.
+func WithAllVolumes(ctx context.Context, client *Client, s *snapshot.Snapshot) (*snapshot.Snapshot, error) {
+	return withLists(ctx, client, s, volumesAndClaims)
+}
+
 func withLists(ctx context.Context, client *Client, s *snapshot.Snapshot, lists []struct{ resource, path string }) (*snapshot.Snapshot, error) {
 	ctx = apiclient.WithIdleTimeout(ctx, apiclient.IdleTimeoutDivisor, nil)
 	c := newCollector(ctx, client, Request{})

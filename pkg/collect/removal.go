@@ -67,6 +67,9 @@ var cluster = []struct{ resource, path string }{
 // nodesAndPods are the lists that show where a pod fits.
 var nodesAndPods = cluster[:2]
 
+// volumesAndClaims are the lists that show local PersistentVolumes.
+var volumesAndClaims = cluster[2:4]
+
 // forPlan are the lists that Request.Plan adds.
 var forPlan = []struct{ resource, path string }{
 	statefulSetList,

@@ -383,6 +383,8 @@ type Check struct {
 	NeedsAllNodes bool `json:"-"`
 	// NeedsAllPDBs is set if the fix deletes the pod of another workload, whose PodDisruptionBudgets were not read.
 	NeedsAllPDBs bool `json:"-"`
+	// NeedsAllVolumes is set if the fix deletes machines, whose local PersistentVolumes were not read.
+	NeedsAllVolumes bool `json:"-"`
 	// KubeletUnchecked is set if the kubelet's resource managers may reject the pod, and were not replayed.
 	KubeletUnchecked bool `json:"-"`
 	// OtherNodesUnread is set if the new pod may get a node whose kubelet was not replayed.

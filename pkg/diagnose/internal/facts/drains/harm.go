@@ -129,6 +129,14 @@ func isTiedToNode(pod *corev1.Pod) bool {
 	return len(terms) == 1 && slices.ContainsFunc(slices.Concat(terms[0].MatchExpressions, terms[0].MatchFields), namesOneNode)
 }
 
+// LossesOfDraining returns what evicting the pods of a node loses, if its disks stay.
+func (c *Cluster) LossesOfDraining(node string) (losses []Loss) {
+	for _, pod := range c.podsByNode[node] {
+		losses = append(losses, LossesOfRemoving(pod)...)
+	}
+	return losses
+}
+
 // LossesOn returns what deleting a node with its disks loses.
 func (c *Cluster) LossesOn(node string) (losses []Loss) {
 	for _, pod := range c.podsByNode[node] {

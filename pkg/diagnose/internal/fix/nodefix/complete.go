@@ -27,6 +27,7 @@ func Complete(s *snapshot.Snapshot, r check.Remedy) check.Remedy {
 		if intent.Does == check.Drains && intent.Node != "" {
 			r = withDrainWarnings(s, intent.Node, r)
 		}
+		r = withPlatformLosses(s, step, r)
 		r.Cautions = r.Cautions.And(removalWarnings(s, intent.Pods))
 	}
 	return r

@@ -37,13 +37,17 @@ func withDrainWarnings(s *snapshot.Snapshot, node string, r check.Remedy) check.
 	if r.Steps.Runnable() && !r.Cautions.Risky() {
 		r.Warn(report.CautionRestart, "A drain evicts the pods of the node.")
 	}
-	// A live run reads the other nodes and all PDBs only if the check asks for them. The fix has a check either way, so that a larger
-	// bundle gives the same report.
-	outcome := *cmp.Or(r.Check, NotChecked(report.NotSimulated, "This kind of change is not simulated."))
+	outcome := checkOf(r)
 	outcome.NeedsAllNodes = outcome.NeedsAllNodes || result.NeedsCluster
 	outcome.NeedsAllPDBs = outcome.NeedsAllPDBs || result.NeedsCluster
 	r.Check = &outcome
 	return r
+}
+
+// checkOf returns a copy of a fix's check. A live run reads the other nodes and all PDBs only if that asks for them. The fix gets a check
+// either way, so that a larger bundle gives the same report.
+func checkOf(r check.Remedy) report.Check {
+	return *cmp.Or(r.Check, NotChecked(report.NotSimulated, "This kind of change is not simulated."))
 }
 
 // poolWarnings adds to a warning about a pool what the drain of one node would hang on or lose. The platform may add a node first, so a
