@@ -91,11 +91,11 @@ func trimSpec(s *corev1.PodSpec) corev1.PodSpec {
 	}
 }
 
-// localMounts keeps where and how a container mounts the volumes that are on its node's disk. That tells data from scratch files.
+// localMounts keeps where and how a container mounts the volumes that do not outlive its pod or node. That tells data from scratch files.
 func localMounts(spec *corev1.PodSpec, mounts []corev1.VolumeMount) (kept []corev1.VolumeMount) {
 	for _, mount := range mounts {
 		isLocal := func(volume corev1.Volume) bool {
-			return volume.Name == mount.Name && (volume.EmptyDir != nil || volume.HostPath != nil)
+			return volume.Name == mount.Name && (volume.EmptyDir != nil || volume.HostPath != nil || volume.Ephemeral != nil)
 		}
 		if slices.ContainsFunc(spec.Volumes, isLocal) {
 			kept = append(kept, corev1.VolumeMount{Name: mount.Name, MountPath: mount.MountPath, ReadOnly: mount.ReadOnly})

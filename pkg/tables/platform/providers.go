@@ -34,9 +34,9 @@ func MayDeleteMachine(node *corev1.Node) bool {
 	if provider := UpgraderOf(node); provider.Name != "" {
 		return !provider.DeletesMachine
 	}
-	// Where no cloud has set the ID, a distribution or a simulator sets one with its own name.
+	// Where no cloud has set the ID, a distribution sets one with its own name. A node in a container is no machine.
 	scheme, _, _ := strings.Cut(node.Spec.ProviderID, ":")
-	return scheme != "" && scheme != "kind" && scheme != "kwok" && !strings.Contains(node.Status.NodeInfo.KubeletVersion, scheme)
+	return scheme != "" && !Of(node).SharedKernel && !strings.Contains(node.Status.NodeInfo.KubeletVersion, scheme)
 }
 
 const eksNodeGroup = "eks.amazonaws.com/nodegroup"

@@ -36,10 +36,12 @@ func ContentsOf(pod *corev1.Pod, volume *corev1.Volume) Contents {
 	// In a dump without annotations, only its owner shows a static pod.
 	isExempt := slices.Contains([]string{"Node", workload.Job.Kind}, controllerKind(pod)) || facts.IsStatic(pod) || supply.BelongsToNode(pod)
 	mounts := mountsOf(pod, volume.Name)
+	// Older bundles lack the mounts of an ephemeral volume, and so does one that is used as a block device.
+	isUnused := len(mounts) == 0 && showsMounts(pod) && !isEphemeral(*volume)
 	switch {
-	case isExempt, mounts.areReadOnly(), len(mounts) == 0 && showsMounts(pod):
+	case isExempt, mounts.areReadOnly(), isUnused:
 		return ScratchFiles
-	case slices.ContainsFunc(mounts, mount.isHomeOfDatabase) && !mounts.includeTmp(): // wherever it is on the node
+	case holdsDatabase(pod, mounts): // wherever it is on the node
 		return DataFiles
 	case volume.HostPath != nil:
 		return contentsOnNode(volume.HostPath.Path)
@@ -89,6 +91,15 @@ func whyEvictionLosesData(pod *corev1.Pod) (why string, isLost bool) {
 	return describeVolume(dir) + " is deleted", true
 }
 
+// holdsDatabase reports whether a database keeps its data in a volume. Some charts put all scratch directories into the volume of /tmp,
+// so that one counts only if it has a database's own directory, and the pod has no claim.
+func holdsDatabase(pod *corev1.Pod, mounts mounts) bool {
+	return slices.ContainsFunc(mounts, func(m mount) bool {
+		isOnlyHome := filesOfDirectory(m.MountPath).AreData() && len(claimsOf(pod)) == 0
+		return m.isHomeOfDatabase() && (isOnlyHome || !mounts.includeTmp())
+	})
+}
+
 func contentsByMounts(pod *corev1.Pod, volume *corev1.Volume, mounts mounts) Contents {
 	switch {
 	case mounts.areScratch():
@@ -99,6 +110,8 @@ func contentsByMounts(pod *corev1.Pod, volume *corev1.Volume, mounts mounts) Con
 		return contentsOfSettings(mounts)
 	case isNamedAsStore(pod, volume), isOnlyPlaceOfDatabase(pod, volume, mounts):
 		return DataFiles
+	case IsInMemory(volume) && slices.ContainsFunc(pod.Spec.InitContainers, mounts.includeOneOf): // it is filled at each start
+		return ScratchFiles
 	}
 	return UnknownFiles
 }
@@ -114,8 +127,9 @@ func contentsOfSettings(mounts mounts) Contents {
 
 // contentsByName judges a volume of an input that lacks the mounts, or their paths.
 func contentsByName(pod *corev1.Pod, volume *corev1.Volume) Contents {
+	isLockFile := strings.HasSuffix(volume.Name, "-lock")
 	switch {
-	case isScratch(volume.Name), hasWord(volume.Name, settingWords), runs(pod, isCache):
+	case isScratch(volume.Name), hasWord(volume.Name, settingWords), isLockFile, runs(pod, isCache):
 		return ScratchFiles
 	case isNamedAsStore(pod, volume):
 		return DataFiles
@@ -163,10 +177,10 @@ func endsInData(name string) bool {
 }
 
 var (
-	temporaryWords = []string{"sock", "socket", "sockets", "lock", "run", "log", "logs", "cache", "caches", "tmp", "temp", "scratch", "shm", "dshm"}
+	temporaryWords = []string{"sock", "socket", "sockets", "run", "log", "logs", "cache", "caches", "tmp", "temp", "scratch", "shm", "dshm"}
 	// injectedWords name what a sidecar fetches again at each start.
-	injectedWords = []string{"certs", "secrets", "istio"}
-	settingWords  = []string{"conf", "config", "etc", "plugins", "metadata"}
+	injectedWords = []string{"certs", "istio"}
+	settingWords  = []string{"conf", "config", "plugins", "metadata"}
 )
 
 // isScratch reports whether a word of a name or path says that its files are temporary, or can be made again.
@@ -187,7 +201,7 @@ func hasWord(text string, words []string) bool {
 var nodeDirectories = []string{
 	"/bin", "/boot", "/dev", "/etc", "/home/kubernetes", "/lib", "/lib64", "/opt/cni", "/proc", "/run", "/sbin", "/sys", "/tmp", "/usr",
 	"/var/lib/calico", "/var/lib/cni", "/var/lib/containerd", "/var/lib/containers", "/var/lib/csi", "/var/lib/docker", "/var/lib/kubelet",
-	"/var/log", "/var/run",
+	"/var/lock", "/var/log", "/var/run",
 }
 
 // contentsOnNode judges a writable hostPath by its directory on the node. The names of its volume and mount excuse nothing.
@@ -277,6 +291,10 @@ func (m mounts) all(holds func(mount) bool) bool {
 }
 
 func (m mounts) areReadOnly() bool { return m.all(func(one mount) bool { return one.ReadOnly }) }
+
+func (m mounts) includeOneOf(container corev1.Container) bool {
+	return slices.ContainsFunc(m, func(one mount) bool { return one.container.Name == container.Name })
+}
 
 // includeTmp finds the one volume into which some charts put all their scratch directories.
 func (m mounts) includeTmp() bool {

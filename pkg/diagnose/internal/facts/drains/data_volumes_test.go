@@ -60,24 +60,29 @@ func TestContentsOf(t *testing.T) {
 		"an old bundle without the paths": {"ReplicaSet", "shop", "cache", emptyDir, "readOnly: false", scratch},
 		"a name without the mounts":       {"ReplicaSet", "shop", "data", emptyDir, "", unknown},
 
-		"a hostPath named config":    {"ReplicaSet", "home-assistant", "config", "hostPath: {path: /srv/hass}", "mountPath: /config", data},
-		"below /usr/local":           {"StatefulSet", "ledger", "files", "hostPath: {path: /usr/local/ledger}", "mountPath: /ledger", data},
-		"local programs":             {"ReplicaSet", "shop", "data", "hostPath: {path: /usr/local/bin}", "mountPath: /data", scratch},
-		"a writable hostPath":        {"ReplicaSet", "shop", "uploads", "hostPath: {path: /srv/uploads}", "mountPath: /uploads", data},
-		"a read-only hostPath":       {"ReplicaSet", "shop", "data", "hostPath: {path: /srv/data}", "mountPath: /data, readOnly: true", scratch},
-		"without the mounts":         {"ReplicaSet", "shop", "tools", "hostPath: {path: /srv/tools}", "", data},
-		"a database below /tmp":      {"ReplicaSet", "postgres:17", "files", "hostPath: {path: /tmp/orders}", "mountPath: /var/lib/postgresql/data", data},
-		"installed software":         {"ReplicaSet", "shop", "tools", "hostPath: {path: /opt/tools}", "mountPath: /tools", data},
-		"a StatefulSet in /opt":      {"StatefulSet", "jenkins", "home", "hostPath: {path: /opt/jenkins}", "mountPath: /var/jenkins_home", data},
-		"Kafka's logs by their name": {"StatefulSet", "apache/kafka", "kafka-logs", "hostPath: {path: /mnt/kafka}", "mountPath: /var/lib/kafka/data", data},
-		"Kafka's logs by their path": {"StatefulSet", "apache/kafka", "data", "hostPath: {path: /mnt/kafka}", "mountPath: /var/lib/kafka/kafka-logs", data},
-		"a static pod":               {"Node", "etcd", "etcd-data", "hostPath: {path: /var/lib/etcd}", "mountPath: /var/lib/etcd", scratch},
-		"a DaemonSet":                {"DaemonSet", "postgres:17", "data", "hostPath: {path: /srv/data}", "mountPath: /data", scratch},
-		"logs":                       {"ReplicaSet", "shop", "files", "hostPath: {path: /srv/shop-logs}", "mountPath: /out", scratch},
-		"a mount named cache":        {"ReplicaSet", "shop", "files", "hostPath: {path: /mnt/ssd}", "mountPath: /var/cache/shop", data},
-		"a socket":                   {"ReplicaSet", "shop", "docker", "hostPath: {path: /srv/docker.sock}", "mountPath: /docker", scratch},
-		"the node's root":            {"ReplicaSet", "shop", "host", "hostPath: {path: /}", "mountPath: /host", scratch},
-		"a directory of the runtime": {"ReplicaSet", "shop", "data", "hostPath: {path: /var/lib/docker}", "mountPath: /data", scratch},
+		"a database beside /tmp":    {"ReplicaSet", "postgres:17", "files", emptyDir, "mountPath: /var/lib/postgresql/data}, {name: files, mountPath: /tmp", data},
+		"a store of secrets":        {"StatefulSet", "keystore", "files", emptyDir, "mountPath: /opt/secrets/data", data},
+		"a lock without the mounts": {"ReplicaSet", "shop", "xtables-lock", emptyDir, "", scratch},
+
+		"a hostPath with the word lock": {"ReplicaSet", "doors", "files", "hostPath: {path: /srv/smart-lock}", "mountPath: /files", data},
+		"a hostPath named config":       {"ReplicaSet", "home-assistant", "config", "hostPath: {path: /srv/hass}", "mountPath: /config", data},
+		"below /usr/local":              {"StatefulSet", "ledger", "files", "hostPath: {path: /usr/local/ledger}", "mountPath: /ledger", data},
+		"local programs":                {"ReplicaSet", "shop", "data", "hostPath: {path: /usr/local/bin}", "mountPath: /data", scratch},
+		"a writable hostPath":           {"ReplicaSet", "shop", "uploads", "hostPath: {path: /srv/uploads}", "mountPath: /uploads", data},
+		"a read-only hostPath":          {"ReplicaSet", "shop", "data", "hostPath: {path: /srv/data}", "mountPath: /data, readOnly: true", scratch},
+		"without the mounts":            {"ReplicaSet", "shop", "tools", "hostPath: {path: /srv/tools}", "", data},
+		"a database below /tmp":         {"ReplicaSet", "postgres:17", "files", "hostPath: {path: /tmp/orders}", "mountPath: /var/lib/postgresql/data", data},
+		"installed software":            {"ReplicaSet", "shop", "tools", "hostPath: {path: /opt/tools}", "mountPath: /tools", data},
+		"a StatefulSet in /opt":         {"StatefulSet", "jenkins", "home", "hostPath: {path: /opt/jenkins}", "mountPath: /var/jenkins_home", data},
+		"Kafka's logs by their name":    {"StatefulSet", "apache/kafka", "kafka-logs", "hostPath: {path: /mnt/kafka}", "mountPath: /var/lib/kafka/data", data},
+		"Kafka's logs by their path":    {"StatefulSet", "apache/kafka", "data", "hostPath: {path: /mnt/kafka}", "mountPath: /var/lib/kafka/kafka-logs", data},
+		"a static pod":                  {"Node", "etcd", "etcd-data", "hostPath: {path: /var/lib/etcd}", "mountPath: /var/lib/etcd", scratch},
+		"a DaemonSet":                   {"DaemonSet", "postgres:17", "data", "hostPath: {path: /srv/data}", "mountPath: /data", scratch},
+		"logs":                          {"ReplicaSet", "shop", "files", "hostPath: {path: /srv/shop-logs}", "mountPath: /out", scratch},
+		"a mount named cache":           {"ReplicaSet", "shop", "files", "hostPath: {path: /mnt/ssd}", "mountPath: /var/cache/shop", data},
+		"a socket":                      {"ReplicaSet", "shop", "docker", "hostPath: {path: /srv/docker.sock}", "mountPath: /docker", scratch},
+		"the node's root":               {"ReplicaSet", "shop", "host", "hostPath: {path: /}", "mountPath: /host", scratch},
+		"a directory of the runtime":    {"ReplicaSet", "shop", "data", "hostPath: {path: /var/lib/docker}", "mountPath: /data", scratch},
 	} {
 		mounts := ""
 		if test.mount != "" {
@@ -88,6 +93,22 @@ func TestContentsOf(t *testing.T) {
 			test.kind, test.image, mounts, test.volume, test.source), &pod))
 		if got := drains.ContentsOf(&pod, &pod.Spec.Volumes[0]); got != test.want || (drains.DataDirOf(&pod) != nil) != (got == data) {
 			t.Errorf("%s: got %d, want %d", name, got, test.want)
+		}
+	}
+}
+
+func TestContentsAmongOtherMounts(t *testing.T) {
+	for spec, want := range map[string]drains.Contents{
+		`initContainers: [{name: agent, volumeMounts: [{name: files, mountPath: /vault/secrets}]}], containers: [{name: app}],
+		 volumes: [{name: files, emptyDir: {medium: Memory}}]`: drains.ScratchFiles,
+		`initContainers: [{name: setup, volumeMounts: [{name: files, mountPath: /var/jenkins_home}]}], containers: [{name: app}],
+		 volumes: [{name: files, emptyDir: {}}]`: drains.UnknownFiles,
+		`containers: [{image: postgres, volumeMounts: [{name: tmp, mountPath: /tmp}]}], volumes: [{name: pgdata, ephemeral: {}}]`: drains.DataFiles,
+	} {
+		var pod corev1.Pod
+		require(t, yaml.Unmarshal([]byte("{spec: {"+spec+"}}"), &pod))
+		if got := drains.ContentsOf(&pod, &pod.Spec.Volumes[0]); got != want {
+			t.Errorf("%s: got %d, want %d", spec, got, want)
 		}
 	}
 }
