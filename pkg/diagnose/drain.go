@@ -13,8 +13,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/drains"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/policy"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/drain"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -50,16 +48,9 @@ func Drain(s *snapshot.Snapshot, d DrainOptions, o Options) (report.Report, erro
 	if err != nil {
 		return report.Report{}, err
 	}
-	noteUnreadPriorityClasses(state, nodes...)
+	simulated.Nodes = nodes
 	header := report.Report{Kind: report.DrainReport, Metadata: report.Metadata{Name: strings.Join(d.Nodes, ",") + asked.Selector}}
 	return drainReport(state, asked.Guard(), header, simulated, asked.Command()), nil
-}
-
-// noteUnreadPriorityClasses adds a gap if a pod of the nodes names a PriorityClass that may be gone.
-func noteUnreadPriorityClasses(state *Removal, nodes ...string) {
-	if err := drains.Of(state.Snap).UnreadPriorityClasses(nodes); err != nil {
-		state.Gaps.AddError(policy.PriorityClassesFile, err, "whether the PriorityClass of each replacement still exists is not known", "list priorityclasses")
-	}
 }
 
 // drainReport completes the report of a drain or an upgrade. question is the command that asks for it.

@@ -68,7 +68,7 @@ func Upgrade(s *snapshot.Snapshot, u UpgradeOptions, o Options) (report.Report, 
 		return report.Report{}, err
 	}
 	for _, node := range nodes {
-		noteUnreadPriorityClasses(state, node.Name)
+		simulated.Nodes = append(simulated.Nodes, node.Name)
 	}
 	header := report.Report{Kind: report.UpgradeReport, Metadata: report.Metadata{Name: strings.Join(u.Pools, ",")}}
 	return drainReport(state, asked.Guard(), header, simulated, asked.Command().Flags("-o", "wide")), nil

@@ -26,6 +26,8 @@ type Simulation struct {
 
 // Simulated is the result of a [Simulation] or an [Upgrade].
 type Simulated struct {
+	// Nodes are those that are drained or upgraded.
+	Nodes    []string
 	Findings []check.Finding
 	// One of Drain and Upgrade is set.
 	Drain   *report.Drain

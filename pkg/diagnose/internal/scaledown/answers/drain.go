@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/drains"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/policy"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/drain"
 	"github.com/noderes/kubectl-noderes/pkg/report/screen"
 )
@@ -13,7 +15,7 @@ const drainHint = "plan --drain NODE and plan --upgrade need no autoscaler"
 
 // DrainQuestion returns the pipeline steps that turn a simulated drain or upgrade into an answer.
 func (c *Cluster) DrainQuestion(simulated drain.Simulated) check.Question {
-	unread := c.noteDrainGaps()
+	unread := c.noteDrainGaps(simulated.Nodes)
 	return check.Question{
 		Run: func() []check.Finding { return c.redirectManagedFixes(simulated.Findings) },
 		Describe: func(findings []check.Finding, lead int, d *check.Draft) {
@@ -40,7 +42,7 @@ func (c *Cluster) drainRemarks(accepted []string) (remarks string) {
 }
 
 // noteDrainGaps records the lists whose absence no pod's outcome shows, and returns their kinds.
-func (c *Cluster) noteDrainGaps() (unread []string) {
+func (c *Cluster) noteDrainGaps(nodes []string) (unread []string) {
 	note := func(kind string, err error, costs string) {
 		if err == nil {
 			return
@@ -55,5 +57,9 @@ func (c *Cluster) noteDrainGaps() (unread []string) {
 	note("LimitRanges", err, "a LimitRange may refuse a replacement")
 	_, err = c.Snap.StatefulSets()
 	note("StatefulSets", err, "a replacement may come from a changed template, or wait for another pod")
+	if err := drains.Of(c.Snap).UnreadPriorityClasses(nodes); err != nil {
+		c.Gaps.AddError(policy.PriorityClassesFile, err, "whether the PriorityClass of each replacement still exists is not known", "list priorityclasses")
+		unread = append(unread, "PriorityClasses")
+	}
 	return unread
 }
