@@ -161,6 +161,8 @@ func TestLiveGateFindsHealthyObjects(t *testing.T) {
 			"spec":{"nodeName":"n1","containers":[{"name":"app","image":"app"}]},"status":{"phase":"Running","conditions":[{"type":"Ready","status":"True"}],
 			"containerStatuses":[{"name":"app","ready":true,"state":{"running":{}}}]}}`,
 	})
+	unfiltered := filepath.Join(t.TempDir(), "all.tar.gz")
+	run(t, ExitReport, "scan", "-n", "shop", "--max-nodes=0", "--kubeconfig", config, "--save-bundle", unfiltered)
 	for filter, want := range map[string]string{
 		"pod/web": "", "deploy/idle": "", "idle": "", "--owner=shop": "", "--owner-label=team --owner=front": "",
 		"deploy/web": "deployment/web", "wbe": "wbe", "--owner=shpo": "owner shpo", "--owner-label=team --owner=frnot": "team frnot",
@@ -171,6 +173,12 @@ func TestLiveGateFindsHealthyObjects(t *testing.T) {
 		saved, _ := run(t, ExitReport, slices.Concat(scan, []string{"--from", bundle})...)
 		if live != want || saved != want {
 			t.Errorf("%s: the live scan misses %q and the saved one %q, want %q", filter, live, saved, want)
+		}
+		if strings.Contains(filter, "idle") { // only a scan that is asked about it looks for a workload without pods
+			continue
+		}
+		if later, _ := run(t, ExitReport, slices.Concat(scan, []string{"--from", unfiltered})...); later != want {
+			t.Errorf("%s: a scan that was saved without it misses %q, want %q", filter, later, want)
 		}
 	}
 }

@@ -45,6 +45,7 @@ type censusState struct {
 	census workload.Census
 	// unseen are the sought names and owners that no selected pod has had so far.
 	unseen []workload.Sought
+	names  workload.NameSet
 	// nodesWithPods has the nodes that run selected pods.
 	nodesWithPods map[string]bool
 	// unread has those of them on which such a pod has not ended, and that no previous scan read.
@@ -68,7 +69,8 @@ type censusState struct {
 }
 
 func newCensusState(want Census) *censusState {
-	return &censusState{want: want, unseen: slices.Clone(want.Sought), nodesWithPods: map[string]bool{}, unread: map[string]bool{}, scannedBefore: map[string]bool{}, keepAllKnown: make(chan struct{}), counted: make(chan struct{})}
+	return &censusState{want: want, unseen: slices.Clone(want.Sought), names: workload.NewNameSet(),
+		nodesWithPods: map[string]bool{}, unread: map[string]bool{}, scannedBefore: map[string]bool{}, keepAllKnown: make(chan struct{}), counted: make(chan struct{})}
 }
 
 // setKeepAll sets whether a trimmed copy of every pod is stored, and unblocks keepsAll. Call it once. It does nothing on a nil receiver.
@@ -187,6 +189,7 @@ func (c *censusState) countListedPod(client *Client, l apiclient.ListItem, items
 	if c.selectsPod(pod) {
 		c.nodesWithPods[node] = true
 		c.unseen = slices.DeleteFunc(c.unseen, func(sought workload.Sought) bool { return sought.MatchesPod(&pod.ObjectMeta) })
+		c.names.AddPod(&pod.ObjectMeta)
 		sampled = c.trySampleNode(pod)
 		if keptByCensus := c.census.Count(pod); keptByCensus {
 			pod = pod.DeepCopy() // the census keeps the original, and podBeside trims its argument
@@ -328,7 +331,7 @@ func (c *collector) storeCensus(ctx context.Context, nodesToRead map[string]bool
 	if c.nodes.programs.inspect {
 		c.work.Go(func() { c.inspectCrashedPods(ctx, state.census.Kept()) })
 	}
-	state.census.NotFound = c.notFound(ctx, state.unseen, state.want.Pods.Namespace)
+	state.census.Names = c.seenNames(ctx, state)
 	data, err := json.Marshal(&state.census)
 	if err == nil {
 		err = c.builder.Add(workload.CensusFile, data)

@@ -13,23 +13,28 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// notFound returns those of the names and owners without a pod that no other object has either. A workload may be scaled to zero.
-func (c *collector) notFound(ctx context.Context, unseen []workload.Sought, namespace string) (names []string) {
-	budgets := workload.Kind{Kind: "PodDisruptionBudget", Group: "policy", Resource: "poddisruptionbudgets"}
-	for _, sought := range unseen {
-		var exists atomic.Bool
-		var requests sync.WaitGroup
-		for _, kind := range slices.Concat(workload.Kinds(), []workload.Kind{workload.CronJob, budgets}) {
-			if sought.MayBe(kind.Kind) {
-				requests.Go(func() { exists.CompareAndSwap(false, c.client.hasObject(ctx, kind, namespace, sought.Name)) })
-			}
-		}
-		requests.Wait()
-		if !exists.Load() {
-			names = append(names, sought.String())
+// seenNames returns the names and owners of the counted pods, and those of the sought ones that exist.
+func (c *collector) seenNames(ctx context.Context, state *censusState) workload.Names {
+	for _, sought := range state.want.Sought {
+		if hasPod := !slices.Contains(state.unseen, sought); hasPod || c.existsWithoutPod(ctx, sought, state.want.Pods.Namespace) {
+			state.names.Add("", sought)
 		}
 	}
-	return names
+	return state.names.Sorted()
+}
+
+// existsWithoutPod reports whether another object has a name. A workload may be scaled to zero.
+func (c *collector) existsWithoutPod(ctx context.Context, sought workload.Sought, namespace string) bool {
+	budgets := workload.Kind{Kind: "PodDisruptionBudget", Group: "policy", Resource: "poddisruptionbudgets"}
+	var exists atomic.Bool
+	var requests sync.WaitGroup
+	for _, kind := range slices.Concat(workload.Kinds(), []workload.Kind{workload.CronJob, budgets}) {
+		if sought.MayBe(kind.Kind) {
+			requests.Go(func() { exists.CompareAndSwap(false, c.client.hasObject(ctx, kind, namespace, sought.Name)) })
+		}
+	}
+	requests.Wait()
+	return exists.Load()
 }
 
 // hasObject reports whether an object is known to exist in a namespace, or in any if that is "". A failed request leaves no gap, because

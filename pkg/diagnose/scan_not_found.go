@@ -54,7 +54,13 @@ func (s *scanner) mayExistUnstored(sought workload.Sought, census *workload.Cens
 	if isNamespace := sought.Owner != "" && sought.OwnerLabel == ""; isNamespace && census.Namespaces != nil {
 		return census.Namespaces[sought.Owner] > 0
 	}
-	return !slices.Contains(census.NotFound, sought.String())
+	for namespace := range census.Namespaces {
+		isSelected := s.scope.Pods == nil || s.scope.Pods.HasNamespace(namespace)
+		if isSelected && (namespace == sought.Owner || census.Names.Has(namespace, sought)) {
+			return true
+		}
+	}
+	return census.Names == nil || census.Names.Has("", sought)
 }
 
 // hasObject reports whether a row, or an object of the snapshot in the selected namespaces, has a name or owner.

@@ -37,8 +37,8 @@ type Census struct {
 	// NodesBeyondDefault counts the nodes that were not read because of the default of --max-nodes. Older bundles lack it.
 	NodesBeyondDefault *int `json:"nodesBeyondDefault,omitempty"`
 
-	// NotFound has the names and owners that the scan was asked about, and that no counted pod and no workload has. See [Sought].
-	NotFound []string `json:"notFound,omitempty"`
+	// Names tells a healthy workload or team from a typing error. Older bundles lack it.
+	Names Names `json:"names,omitzero"`
 
 	// Namespaces counts the pods of each namespace.
 	Namespaces map[string]int `json:"namespaces,omitempty"`

@@ -34,13 +34,20 @@ func (s Sought) Matches(kind string, object *metav1.ObjectMeta) bool {
 
 // MatchesPod is like [Sought.Matches], and also matches the pod's controllers.
 func (s Sought) MatchesPod(pod *metav1.ObjectMeta) bool {
+	return s.Matches("Pod", pod) || slices.ContainsFunc(subjectsOf(pod), func(subject Subject) bool { return s.names(subject.Kind, subject.Name) })
+}
+
+// subjectsOf returns a pod's workload, its owners and its CronJob.
+func subjectsOf(pod *metav1.ObjectMeta) []Subject {
 	subject := SubjectOf(pod)
-	cronJob, isScheduled := CronJobOf(subject.Name)
-	if isScheduled && subject.Kind == Job.Kind && s.names(CronJob.Kind, cronJob) {
-		return true
+	all := []Subject{subject}
+	if cronJob, isScheduled := CronJobOf(subject.Name); isScheduled && subject.Kind == Job.Kind {
+		all = append(all, Subject{CronJob.Kind, pod.Namespace, cronJob})
 	}
-	isNamed := func(owner metav1.OwnerReference) bool { return s.names(owner.Kind, owner.Name) }
-	return s.Matches("Pod", pod) || s.names(subject.Kind, subject.Name) || slices.ContainsFunc(pod.OwnerReferences, isNamed)
+	for _, owner := range pod.OwnerReferences {
+		all = append(all, Subject{owner.Kind, pod.Namespace, owner.Name})
+	}
+	return all
 }
 
 // MayBe reports whether the name can be that of an object of a kind.
