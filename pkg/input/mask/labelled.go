@@ -142,14 +142,12 @@ func (v labelledValue) isCredential(kind label) bool {
 	return isGenerated || v.isQuoted || v.isAnnounced || (v.followsDirectly && !continuesSentence(v.text))
 }
 
-// afterPassword are the words, besides predicates and participles, with which a sentence about a password goes on.
+// afterPassword are the words, besides predicates and stems, with which a sentence about a password goes on.
 var afterPassword = strings.Fields(`is was are were be has have had must should can cannot can't could may will does doesn't did and or but if as to of
 	from with by via when because contains needs requires fails failure error errors mismatch match matches check file hash policy length format
 	reset change field key value secret prompt login auth command given provided supplied used received got again here sent`)
 
 // continuesSentence reports whether the word after "password" is ordinary English. Any other word may be the password.
 func continuesSentence(word string) bool {
-	lower := strings.ToLower(word)
-	isAbstractNoun := strings.Trim(lower, smallLetters) == "" && hasAnySuffixFold(lower, []string{"tion", "ment", "ity"})
-	return isOrdinaryWord(word, false) || isAbstractNoun || slices.Contains(afterPassword, lower)
+	return isOrdinaryWord(word, false) || slices.Contains(afterPassword, strings.ToLower(word))
 }

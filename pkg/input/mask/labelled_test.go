@@ -16,7 +16,7 @@ func TestLabelledValuesAreMasked(t *testing.T) {
 		"bad client secret (VALUE)":                                     {"ab12cd"},
 		`Failed to bind properties under 'db.password': Value: "VALUE"`: {"plumtree77", "plum"},
 		"Property: db.password\n    Value: VALUE\n    Origin: file":     {"plumtree"},
-		"login with password VALUE failed":                              {"plumtree", "x1", "p@ss!"},
+		"login with password VALUE failed":                              {"plumtree", "x1", "p@ss!", "viking", "alfred", "trinity", "basement"},
 		`password \"VALUE\" is too short`:                               {"wrong"},
 		"redis: AUTH VALUE: WRONGPASS":                                  {"plumtree", "hunter2"},
 		"AUTH VALUE VALUE failed":                                       {"hunter2"},
@@ -42,6 +42,7 @@ func TestWordsAndNamesAfterALabelStay(t *testing.T) {
 		"couldn't find key DB_HOST2 in ConfigMap shop/app", "couldn't find key password in Secret shop/db", `couldn't find key "password" in Secret shop/db`,
 		`password authentication failed for user "app"`, "password must have 8 characters",
 		"Unexpected token '<' in JSON", "failed to fetch oauth token: 401 Unauthorized", "API key is missing", "DB_PASSWORD environment variable not set",
+		"password expired", "password is missing", "password verification failed", "password hashing took 2s",
 		"AUTH failed", "ERR AUTH <password> called without any password configured", "no password supplied", "open /etc/passwd file2 failed",
 		`volume "api-token" kube-api-access-x2k9q`, "token https://login.example/v2/token", "password file /run/db1 is empty",
 	} {

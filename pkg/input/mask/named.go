@@ -152,9 +152,22 @@ func statedValueOffset(name, rest string) int {
 	return 0
 }
 
-// predicates are what messages say about a password. Any other word may be the password, unless it is a participle.
+// predicates are what messages say about a password. Any other word may be the password, unless it has one of the [stems].
 var predicates = strings.Fields(`a an the not no too wrong incorrect invalid valid correct empty blank null nil none unset set weak
 	short long mandatory optional unknown unavailable in on at for being now still already also only either about stale bad ok`)
+
+// stems begin the participles and nouns of a message about a password. An ending alone shows nothing, as in "spring" and "trinity".
+var stems = strings.Fields(`accept allow argu assign authenticat block chang check complex compromis configur confirm contain creat decod decrypt defin
+	delet deni deprecat detect disabl enabl encod encrypt enter environ exceed expect expir fail fetch generat hash ignor includ initializ load lock
+	malform manag mask match migrat mismatch miss need obtain pars pass prompt protect provid read receiv redact refus reject remov requir require
+	retriev revok rotat sav specifi stor suppli support truncat unchang undefin unspecifi updat us valid validat verif verifi`)
+
+func hasKnownStem(word string) bool {
+	return slices.ContainsFunc([]string{"ed", "ing", "ion", "ation", "ication", "ment", "ity"}, func(ending string) bool {
+		stem, hasEnding := strings.CutSuffix(word, ending)
+		return hasEnding && slices.Contains(stems, stem)
+	})
+}
 
 // isOrdinaryWord reports whether the word after a phrase such as "password is" is ordinary English, and not the credential itself.
 // afterProse is true if the name may itself be an ordinary word, such as "token". Then only a word that looks generated is a credential.
@@ -163,9 +176,7 @@ func isOrdinaryWord(word string, afterProse bool) bool {
 		return !looksGenerated(word)
 	}
 	word = strings.ToLower(word)
-	onlyLetters := strings.Trim(word, smallLetters) == ""
-	participle := onlyLetters && (strings.HasSuffix(word, "ed") || strings.HasSuffix(word, "ing"))
-	return word == "" || slices.Contains(predicates, word) || participle
+	return word == "" || slices.Contains(predicates, word) || hasKnownStem(word)
 }
 
 // beginsLine reports whether the text that follows before starts a line, ignoring indentation and a leading "export".
