@@ -57,6 +57,8 @@ type Step struct {
 	Enables bool
 	// Protects marks a step that keeps an autoscaler from the running pods that the later steps would expose to it.
 	Protects bool
+	// SparesRollout marks the resize of a controller's pod that stands in for a rollout. No manifest describes that pod.
+	SparesRollout bool
 	// Restarts is the workload whose pods the command replaces, even if it has no edit.
 	Restarts Object
 	// Optional marks a step that the user's own pipeline can replace, such as helm upgrade. The default screen leaves it to -o wide.

@@ -24,8 +24,8 @@ import (
 	"github.com/noderes/kubectl-noderes/test/cases"
 )
 
-// TestSweepPatchHasTheChangesOfItsScreen applies the output of -o patch to the input of each case. A fix that is partly manual, or
-// that protects pods first, may be absent, but only whole and with a note.
+// TestSweepPatchHasTheChangesOfItsScreen applies the output of -o patch to the input of each case. A fix that is partly manual,
+// protects pods first or resizes one to keep its data may be absent, but only whole and with a note.
 // With -v, it lists the screens whose fix has no edit although a patch is printed, for a person to read.
 func TestSweepPatchHasTheChangesOfItsScreen(t *testing.T) {
 	checked := 0
@@ -48,7 +48,7 @@ func TestSweepPatchHasTheChangesOfItsScreen(t *testing.T) {
 				}
 			}
 			isLeftOut := isPartlyManual(answer.Fix) && notesManualPart(patch.Stderr, answer.Code)
-			if isLeftOut || notesProtection(patch.Stderr, answer.Fix) {
+			if isLeftOut || notesProtection(patch.Stderr, answer.Fix) || notesResize(patch.Stderr, answer) {
 				if strings.Contains(patch.Stdout, "("+string(answer.Code)+")") {
 					t.Errorf("the patch has a part of a fix that it says it leaves out:\n%s", patch.Stdout)
 				}
@@ -90,6 +90,14 @@ func notesManualPart(stderr string, code report.Code) bool {
 func notesProtection(stderr string, fix *report.Fix) bool {
 	first, _, hasMore := strings.Cut(fix.Command, " &&")
 	return hasMore && strings.Contains(first, " annotate ") && strings.Contains(stderr, first)
+}
+
+// notesResize reports whether a fix only resizes pods, and standard error says that it is left out for that.
+func notesResize(stderr string, answer report.Answer) bool {
+	editsManifest := slices.ContainsFunc(answer.Fix.Edits, func(edit change.Edit) bool { return edit.Subresource != "resize" })
+	return !editsManifest && slices.ContainsFunc(strings.Split(stderr, "\n"), func(note string) bool {
+		return strings.Contains(note, "("+string(answer.Code)+")") && strings.HasSuffix(note, "resizes the running pod")
+	})
 }
 
 // answersWithEdits returns the answers of a command that advise a fix, if any finding has edits.

@@ -68,6 +68,9 @@ func (in intent) suitsResize() bool {
 // planResizeReplicas plans the resize, with the warning that it does not last.
 func (in intent) planResizeReplicas() plan {
 	p := in.planResizeWithPeers()
+	for i := range p.steps {
+		p.steps[i].SparesRollout = true
+	}
 	if !in.alreadyInTemplate {
 		p.cautions = report.Warn(report.CautionPrecondition, "The template still has the old size, so any other or later pod gets that.")
 	}

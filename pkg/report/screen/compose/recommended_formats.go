@@ -24,6 +24,7 @@ const (
 	curedByOther   Omission = "another fix removes the cause"
 	afterRejection Omission = "the rejected replicas come first"
 	unprotected    Omission = "running pods have to be protected first"
+	onlyInPlace    Omission = "a rollout would delete its data, so the fix resizes the running pod"
 	contradictsOne Omission = "another fix sets the same field to another value"
 	// nothingToHold needs no note: the finding has no edit, or an earlier fix stands for it.
 	nothingToHold Omission = "there is nothing to hold"
@@ -122,6 +123,8 @@ func (r Recommendation) ownOmission(inFormat func(Recommendation) Omission) Omis
 		return notAChange
 	case len(r.Edits) > 0 && len(r.Steps.Protection()) > 0:
 		return unprotected
+	case slices.ContainsFunc(r.Steps, func(step change.Step) bool { return step.SparesRollout }):
+		return onlyInPlace
 	case len(r.Edits) > 0, r.isShown() && r.Action == report.ActionFix:
 		return inFormat(r)
 	case r.isShown() && slices.ContainsFunc(r.alternatives, couldEdit):

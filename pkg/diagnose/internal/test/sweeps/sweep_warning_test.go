@@ -54,7 +54,8 @@ func TestSweepWarningIsInEveryFormat(t *testing.T) {
 		lead := r.Findings[r.LeadIndex()]
 		setsByHand := func(step change.Step) bool { return step.Sets != nil && len(step.Edits) == 0 }
 		isPartlyManual := len(report.ManualSettings(remedy.Settings)) > 0 || slices.ContainsFunc(remedy.Steps, setsByHand)
-		fitsNoPatch := len(remedy.Edits) == 0 || isPartlyManual || len(remedy.Steps.Protection()) > 0
+		actsOnRunningPods := slices.ContainsFunc(remedy.Steps, func(step change.Step) bool { return step.Protects || step.SparesRollout })
+		fitsNoPatch := len(remedy.Edits) == 0 || isPartlyManual || actsOnRunningPods
 		omitsFix := map[string]bool{"patch": fitsNoPatch || lead.Plays() == report.RoleHealthy, "junit": lead.Severity == report.Info}
 		for _, caution := range warnings {
 			if !slices.Contains(r.Answer.Fix.Cautions, caution) {
