@@ -4,9 +4,11 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -60,6 +62,8 @@ type censusState struct {
 	// chosen are the nodes to read. The first unhealthyNodes of them have unhealthy pods.
 	chosen         []string
 	unhealthyNodes int
+	// shared is set once the scan knows that it reads many workloads.
+	shared atomic.Pointer[sharedScope]
 
 	// keepAll says whether the scale-down rules need all pods. It may be read once keepAllKnown is closed.
 	keepAll      bool
@@ -352,7 +356,8 @@ func (c *collector) storeCensus(ctx context.Context, nodesToRead map[string]bool
 func (c *collector) storeExamplePods(ctx context.Context) (listsNodes bool, err error) {
 	state := c.counting
 	listsNodes = state.want.Nodes || state.keepsAll()
-	owners := map[workload.Subject]bool{}
+	owners := podsToReadOwnersOf(state.census.Kept())
+	state.shared.Store(sharedScopeOf(slices.Collect(maps.Values(owners)), state.census.Pods))
 	for _, pod := range state.census.Kept() {
 		pod.TypeMeta = kinds["pods"]
 		raw, err := json.Marshal(pod)
@@ -362,15 +367,14 @@ func (c *collector) storeExamplePods(ctx context.Context) (listsNodes bool, err 
 		if err != nil {
 			return false, err
 		}
-		if owner := workload.SubjectOf(&pod.ObjectMeta); !owners[owner] && (len(owners) < maxOwnerChains || hasKilledContainer(&pod.Status)) {
-			owners[owner] = true
+		first, readsOwner := owners[workload.SubjectOf(&pod.ObjectMeta)]
+		if first == pod {
 			c.readOwnerChain(ctx, &pod.ObjectMeta)
 			c.readNamespaceConstraints(ctx, pod.Namespace)
 		}
-		// The rollout before a kill decides the fix, however many workloads there are.
-		if hasFailingContainer(&pod.Status) && (hasKilledContainer(&pod.Status) || owners[workload.SubjectOf(&pod.ObjectMeta)]) {
+		if readsOwner && hasFailingContainer(&pod.Status) {
 			c.readRevisionsOfFailedPod(ctx, &pod.ObjectMeta, &pod.Status, true)
-		} else if isUnschedulable(&pod.Status) && owners[workload.SubjectOf(&pod.ObjectMeta)] {
+		} else if readsOwner && isUnschedulable(&pod.Status) {
 			c.readSuccessors(ctx, &pod.ObjectMeta, true)
 		}
 		if pod.Spec.NodeName == "" && !listsNodes {
@@ -379,6 +383,18 @@ func (c *collector) storeExamplePods(ctx context.Context) (listsNodes bool, err 
 		}
 	}
 	return listsNodes, nil
+}
+
+// podsToReadOwnersOf returns an example pod of each workload whose owner chain a scan reads. The rollout before a kill decides the fix,
+// however many workloads there are.
+func podsToReadOwnersOf(examples []*corev1.Pod) map[workload.Subject]*corev1.Pod {
+	pods := map[workload.Subject]*corev1.Pod{}
+	for _, pod := range examples {
+		if owner := workload.SubjectOf(&pod.ObjectMeta); pods[owner] == nil && (len(pods) < maxOwnerChains || hasKilledContainer(&pod.Status)) {
+			pods[owner] = pod
+		}
+	}
+	return pods
 }
 
 // listScannedNodes lists the nodes of the scan's NodePool, or all nodes, unless the scale-down rules need all of them anyway.

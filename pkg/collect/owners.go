@@ -47,6 +47,9 @@ func (c *collector) listVPAs(ctx context.Context, namespace, name string, podWas
 	}
 	ctx = c.readingFor(ctx, unread.ForFix)
 	c.work.Go(func() {
+		if c.storeSharedVPAs(ctx, namespace) {
+			return
+		}
 		err := c.list(ctx, vpas, path, nil, own)
 		if err != nil && name != "" && apiclient.ValidatePathSegments(name) == nil {
 			apiclient.Account(err) // the next request takes its place
@@ -60,6 +63,22 @@ func (c *collector) listVPAs(ctx context.Context, namespace, name string, podWas
 			c.recordGap("cluster/"+vpas+".json", err, "list "+vpas+".autoscaling.k8s.io in namespace "+namespace)
 		}
 	})
+}
+
+// storeSharedVPAs stores the VerticalPodAutoscalers of a namespace from a scan's shared list, and reports whether that list has the answer.
+func (c *collector) storeSharedVPAs(ctx context.Context, namespace string) bool {
+	kind := workload.Kind{Group: "autoscaling.k8s.io", Resource: vpas}
+	list := c.sharedListOf(ctx, kind, types.NamespacedName{Namespace: namespace})
+	if list.err != nil {
+		return apiclient.HasStatus(list.err, http.StatusNotFound) || c.isDeniedAndNotServed(ctx, kind.Group, list.err)
+	}
+	c.store.markRead(vpas)
+	for _, data := range list.byNamespace[namespace] {
+		if c.store.redactAndPut(vpas, data) != nil {
+			return false
+		}
+	}
+	return true
 }
 
 // readController reads, in the background, an object's built-in controller and the custom resources that manage the object.
@@ -114,7 +133,7 @@ func (c *collector) storedOrFetchedOwner(ctx context.Context, ref workload.Ref) 
 	if stored := c.store.fullObject(ref.Kind.Resource, name); stored != nil {
 		return stored
 	}
-	data, err := c.client.api.Get(ctx, workloadPath(ref), nil)
+	data, err := c.getWorkload(ctx, ref)
 	if err == nil {
 		err = c.store.putRequested(ref.Kind.Resource, name, data)
 	}

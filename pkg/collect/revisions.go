@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"net/url"
 	"path"
 	"slices"
 	"strconv"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
@@ -24,16 +24,13 @@ import (
 // revisedWorkload is what selects the revisions and the pods of a workload. Its kind is custom for an Argo Rollout.
 type revisedWorkload struct {
 	workload.Ref
-	uid   types.UID
-	query url.Values
+	uid types.UID
+	// selector is nil for a CronJob.
+	selector labels.Selector
 }
 
 func newRevisedWorkload(ref workload.Ref, object *workload.Object) revisedWorkload {
-	w := revisedWorkload{Ref: ref, uid: object.UID, query: url.Values{}}
-	if selector := object.Selects(); selector != nil {
-		w.query.Set("labelSelector", selector.String())
-	}
-	return w
+	return revisedWorkload{Ref: ref, uid: object.UID, selector: object.Selects()}
 }
 
 // revisionKind returns the kind of the workload's revisions: ReplicaSets, Jobs or ControllerRevisions.
@@ -66,7 +63,7 @@ func (c *collector) listRevisions(ctx context.Context, w revisedWorkload) error 
 	kind := w.revisionKind()
 	list := revisionList{store: c.store, resource: kind.Resource}
 	defer list.finish()
-	return c.client.api.Each(ctx, resourcePath(kind, w.Namespace), w.query, apiclient.WholeObjects, func(l apiclient.ListItem) error {
+	return c.eachSelected(ctx, kind, w, func(l apiclient.ListItem) error {
 		var revision metav1.PartialObjectMetadata
 		if err := l.Decode(&revision); err != nil || !metav1.IsControlledBy(&revision, &metav1.ObjectMeta{UID: w.uid}) {
 			return err
@@ -77,11 +74,11 @@ func (c *collector) listRevisions(ctx context.Context, w revisedWorkload) error 
 
 // listReplicas reads the pods of a workload, but not their nodes. A CronJob has no selector, and so no list.
 func (c *collector) listReplicas(ctx context.Context, w revisedWorkload) error {
-	if len(w.query) == 0 {
+	if w.selector == nil {
 		return nil
 	}
 	total := 0
-	err := c.client.api.Each(ctx, apiclient.PodsPath(w.Namespace), w.query, apiclient.WholeObjects, func(l apiclient.ListItem) error {
+	err := c.eachSelected(ctx, podKind, w, func(l apiclient.ListItem) error {
 		var pod metav1.PartialObjectMetadata
 		if err := l.Decode(&pod); err != nil {
 			return err
@@ -162,7 +159,7 @@ func (c *collector) startRevisionReads(ctx context.Context, w revisedWorkload, w
 		start(w.revisionKind(), c.listRevisions)
 	}
 	if withReplicas && c.firstTime(replicasKey(w.Ref)) {
-		start(workload.Kind{Resource: "pods"}, c.listReplicas)
+		start(podKind, c.listReplicas)
 	}
 }
 
