@@ -37,7 +37,7 @@ func liveCluster(t *testing.T, extra map[string]string) string {
 		"/api/v1/namespaces/default/events":       `{"metadata":{},"items":[]}`,
 		"/api/v1/nodes/n1/proxy/configz":          `{"kubeletconfig":{"cpuManagerPolicy":"none","memoryManagerPolicy":"None"}}`,
 		"/api/v1/nodes/n1/proxy/stats/summary":    `{"node":{"nodeName":"n1"},"pods":[]}`,
-		"/api/v1/nodes/n1/proxy/metrics/cadvisor": "\n",
+		"/api/v1/nodes/n1/proxy/metrics/cadvisor": `container_cpu_usage_seconds_total{id="/"} 1` + "\n",
 	}
 	for path, answer := range extra {
 		answers[path] = answer

@@ -2,12 +2,18 @@ package collect
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
+	"net/http"
 	"net/url"
 	"sync"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+	"github.com/noderes/kubectl-noderes/pkg/tables/platform"
 )
 
 const (
@@ -65,20 +71,37 @@ func newKubeletReader(client *Client, builder *snapshot.Builder) *kubeletReader 
 }
 
 // read fetches a kubelet endpoint, stores the reduced response as a file of the node, and returns it. A failure is also recorded as a gap.
-func (k *kubeletReader) read(ctx context.Context, node, file, endpoint string) ([]byte, error) {
+// A kubelet that has no statistics fails the read too, if expectsStatistics says so.
+func (k *kubeletReader) read(ctx context.Context, node, file, endpoint string, expectsStatistics func() bool) ([]byte, error) {
 	path := "nodes/" + node + "/" + file
 	data, err := k.fetch(ctx, node, endpoint)
 	if err == nil {
 		err = k.builder.Add(path, data)
 	}
 	if err != nil {
-		k.builder.FailedRead(newFailedRead(path, err, apiclient.ProxyRight))
+		failed := newFailedRead(path, err, apiclient.ProxyRight)
+		lacksStatistics := endpoint != "configz" && (failed.Reason == snapshot.ReasonNotFound || errors.Is(err, errNoSeries))
+		if lacksStatistics && expectsStatistics() {
+			failed.Reason = snapshot.ReasonNotFound
+			failed.Request = "read the kubelet's /" + endpoint
+		}
+		k.builder.FailedRead(failed)
 		return nil, err
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.answered[node] = true
 	return data, nil
+}
+
+// shouldHaveStatistics reports whether a node's kubelet should serve its summary and cAdvisor's metrics. It should unless the node is gone,
+// or is known to be of a kind that serves none.
+func (o nodeObject) shouldHaveStatistics() bool {
+	var node corev1.Node
+	if json.Unmarshal(o.data, &node) != nil {
+		return !apiclient.HasStatus(o.err, http.StatusNotFound)
+	}
+	return platform.RunsCAdvisor(&node)
 }
 
 // fetch returns the reduced response of a kubelet's endpoint. It reuses the metrics that fetchMetricsEarly has read.

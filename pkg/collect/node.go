@@ -108,10 +108,16 @@ func (c *collector) node(ctx context.Context, name string, object nodeObject) {
 	var configz []byte
 	var silent, unansweredErr error
 	var part sync.WaitGroup
+	objectRead := make(chan struct{})
+	expectsStatistics := func() bool {
+		<-objectRead
+		return object.shouldHaveStatistics()
+	}
 	part.Go(func() {
 		if !object.asked {
 			object.data, object.err = c.getNode(ctx, name)
 		}
+		close(objectRead)
 		if object.err != nil {
 			c.recordNodeGap(name, "cluster/nodes.json", object.err, "get nodes")
 		} else {
@@ -150,7 +156,7 @@ func (c *collector) node(ctx context.Context, name string, object nodeObject) {
 	groups := map[string]*sync.WaitGroup{"configz": &configuration, metricsEndpoint: &statistics, "stats/summary": &statistics}
 	for file, endpoint := range asked {
 		groups[endpoint].Go(func() {
-			data, err := c.kubelets.read(ofKubelet, name, file, endpoint)
+			data, err := c.kubelets.read(ofKubelet, name, file, endpoint, expectsStatistics)
 			mu.Lock()
 			defer mu.Unlock()
 			switch {
@@ -198,9 +204,9 @@ func (c *collector) node(ctx context.Context, name string, object nodeObject) {
 	case silent != nil:
 		c.recordGap("nodes/"+name+"/"+metricsFile, silent, apiclient.ProxyRight)
 	case object.asked:
-		_, _ = c.kubelets.read(ctx, name, metricsFile, metricsEndpoint)
+		_, _ = c.kubelets.read(ctx, name, metricsFile, metricsEndpoint, expectsStatistics)
 	default: // the Metrics API need not wait for it
-		c.work.Go(func() { _, _ = c.kubelets.read(ctx, name, metricsFile, metricsEndpoint) })
+		c.work.Go(func() { _, _ = c.kubelets.read(ctx, name, metricsFile, metricsEndpoint, expectsStatistics) })
 	}
 	if object.err != nil && object.asked && !c.kubelets.hasAnswered(name) {
 		c.failed.record(name, apiclient.WrapError(object.err, "", "get nodes"))

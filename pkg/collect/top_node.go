@@ -119,7 +119,7 @@ func (c *collector) keepAnswer(node string, f kubeletFile, data []byte, err erro
 	}
 }
 
-// errNoSeries is no failed read: some kubelets export none, and another run would not help.
+// errNoSeries counts like a 404, because some kinds of node export none.
 var errNoSeries = errors.New("the kubelet's response has no cAdvisor series")
 
 // trimMetrics keeps the series that are read.

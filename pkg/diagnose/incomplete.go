@@ -94,7 +94,7 @@ func FailedReadsOfEmptySelection(s *snapshot.Snapshot) []report.FailedRead {
 // FailedReads returns the failed reads that could make any report from a snapshot incomplete.
 func FailedReads(s *snapshot.Snapshot) []report.FailedRead {
 	all := readDependencies{anyNode: true, logsFolder: program.LogsFolder, revisionsFolder: podscope.RevisionGaps, needsFixData: true, needsBudgets: true, needsScaleDown: true,
-		hasProblem: true, hasPendingPod: true}
+		hasProblem: true, hasPendingPod: true, needsStatistics: true}
 	return all.appendRelevantReads(nil, s.FailedReads())
 }
 
@@ -110,6 +110,8 @@ type readDependencies struct {
 	revisionsFolder string
 	// usageMeasured is true if usage was checked, so a missing permission for another source on the node changes nothing.
 	usageMeasured bool
+	// needsStatistics is true if the report looks for throttling and for memory near its limit.
+	needsStatistics bool
 	// watchComplete is true if the samples of a watch confirm a fix without its last reading.
 	watchComplete bool
 	// workarounds confirm a fix without the reads that failed.
@@ -140,6 +142,7 @@ func readDependenciesOf(r report.Report) readDependencies {
 	d.hasProblem = d.needsFixData || (r.Answer != nil && r.Answer.Fix != nil) || slices.ContainsFunc(r.Findings, func(f report.Finding) bool { return f.Severity != report.Info })
 	d.pricesOptional = r.Plan != nil && r.Plan.Applied != nil
 	d.settingsOptional = r.Plan != nil && r.Plan.Applied == nil
+	d.needsStatistics = slices.Contains([]report.Kind{report.PodReport, report.NodeReport, report.ScanReport}, r.Kind)
 	switch r.Kind {
 	case report.PodReport:
 		d.nodes = []string{r.Metadata.Node}
@@ -245,6 +248,8 @@ func (d readDependencies) requires(read snapshot.FailedRead) bool {
 		return false // the report does not depend on that node
 	case d.watchComplete && purpose == forUsage:
 		return false // the samples have everything that this read would add
+	case read.Node != "" && read.Reason == snapshot.ReasonNotFound: // the kubelet has no statistics
+		return d.needsStatistics && !d.usageMeasured
 	case read.Node != "" || purpose == forUsage:
 		// If usage was measured, a missing permission for another source changes nothing.
 		return !d.usageMeasured || !toReportedRead(read).LacksPermission()
