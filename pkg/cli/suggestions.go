@@ -34,7 +34,7 @@ func withSuggestion(err error, cmd *cobra.Command, args []string) error {
 	if errors.Is(err, errNoCluster) {
 		return errors.Join(err, suggest("to try a recording", strings.Fields(demoQuestion(topCommandOf(cmd)))...))
 	}
-	return withCommandHint(err, args)
+	return withCommandHint(err, cmd.Root(), args)
 }
 
 // suggest returns a line of an error that ends with a command of the plugin.
@@ -109,58 +109,6 @@ func demoQuestion(command string) string {
 		return "top pods --from demo/" + demo.Shop
 	}
 	return "scan --from demo/" + demo.Shop
-}
-
-// suggestForTopic suggests the commands for a command line that starts with a topic, such as cost. It returns nil for any other.
-func suggestForTopic(args []string) error {
-	if len(args) == 0 {
-		return nil
-	}
-	var allFlags, flags []string
-	if i := slices.IndexFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "-") }); i >= 0 {
-		allFlags = args[i:]
-		flags = slices.DeleteFunc(slices.Clone(allFlags), func(arg string) bool { return arg == "-A" || arg == "--all-namespaces" })
-	}
-	pools := append([]string{"top", "nodepools"}, flags...)
-	switch args[0] {
-	case "cost", "costs", "price", "prices", "savings":
-		return errors.Join(suggest("to see what each pool costs", pools...), suggest("to see what each namespace costs", append([]string{"top", "namespaces"}, flags...)...),
-			suggest("to find savings", append([]string{"plan"}, flags...)...))
-	case "recommend", "recommendation", "recommendations", "rightsize", "optimize":
-		return errors.Join(suggest("to see which workloads request more than they use", append([]string{"top", "workloads", "--sort-by", "idle"}, allFlags...)...),
-			suggest("to find the requests and settings that would free nodes", append([]string{"plan"}, flags...)...))
-	case "oom", "ooms", "throttled", "throttling":
-		return errors.Join(suggest("to find the affected workloads", append([]string{"scan"}, allFlags...)...),
-			suggest("to list the possible causes", "explain", "finding", args[0]))
-	case "auth", "can-i", "rbac", "permissions":
-		return errors.Join(errors.New("a report names each permission that it lacks; to list yours, run: kubectl auth can-i --list"),
-			suggest("to see what the debug pod needs", "explain", "POD", "--dry-run"))
-	case "status", "health", "events", "logs", "describe", "diagnose", "problems", "check":
-		if hasSubject := len(args) > len(allFlags)+1 || slices.Contains(args, "-f"); !hasSubject {
-			return suggest("to list the problems", append([]string{"scan"}, allFlags...)...)
-		}
-	case "drain", "upgrade":
-		return suggestSimulation(args)
-	case "capacity", "usage", "utilization", "requests", "overview", "summary":
-		return suggest("to see where the capacity goes", pools...)
-	}
-	return nil
-}
-
-// suggestExplain suggests explain for a command line that starts with a file, an object, or a verb that the plugin does not have.
-func suggestExplain(args []string) error {
-	words := args
-	if i := slices.IndexFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "-") }); i >= 0 {
-		words = args[:i]
-	}
-	if len(words) == 1 && findingHint(words[0]) != nil {
-		return findingHint(words[0])
-	}
-	hasOtherSubject := len(words) > 1 || (len(words) == 1 && slices.Contains(args, "-f"))
-	if hasOtherSubject && !isResourceType(words[0]) && !strings.Contains(words[0], "/") && !isFile(words[0]) {
-		args = args[1:]
-	}
-	return suggest("to explain it", append([]string{"explain"}, withFileFlags(args, words)...)...)
 }
 
 // rejectRecordingName is the argument check of demo, which takes none.

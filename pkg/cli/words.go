@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -117,24 +116,6 @@ func withFlagHint(cmd *cobra.Command, err error) error {
 		lines = append(lines, didYouMean("--"+near[0]))
 	}
 	return errors.Join(append(lines, seeHelp(cmd.CommandPath()))...)
-}
-
-// withCommandHint rewrites cobra's error for an unknown command, with its suggestions on a separate line. If there are none, it suggests
-// passing the arguments to explain.
-func withCommandHint(err error, args []string) error {
-	text, suggestions, _ := strings.Cut(err.Error(), "\n")
-	if !strings.HasPrefix(text, "unknown command ") {
-		return err
-	}
-	lines := []error{errors.New(text)}
-	if hint := suggestForTopic(args); hint != nil {
-		lines = append(lines, hint)
-	} else if _, names, ok := strings.Cut(suggestions, "this?"); ok {
-		lines = append(lines, didYouMean(strings.Join(strings.Fields(names), " or ")))
-	} else if strings.HasSuffix(text, strconv.Quote(commandName)) {
-		lines = append(lines, suggestExplain(args))
-	}
-	return errors.Join(append(lines, seeHelp(commandName))...)
 }
 
 // maskToken returns a copy of args with the value of --token replaced by a placeholder, so that it is never printed.
