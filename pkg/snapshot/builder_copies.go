@@ -87,7 +87,15 @@ func chooseCopy(kind string, earlier, later objectCopy) copyChoice {
 
 // keptJSON returns the list without the items that a later copy has replaced.
 func (l *builtList) keptJSON() []byte {
-	return slices.Concat([]byte(listHead), bytes.Join(withoutIndexes(l.items, l.replaced), []byte(",")), []byte(listEnd))
+	parts := [][]byte{[]byte(listHead)}
+	comma := []byte(",")
+	for i, item := range withoutIndexes(l.items, l.replaced) {
+		if i > 0 {
+			parts = append(parts, comma)
+		}
+		parts = append(parts, item)
+	}
+	return bytes.Join(append(parts, []byte(listEnd)), nil)
 }
 
 // withoutIndexes removes items in place.

@@ -256,7 +256,7 @@ func decodeItem[T any, P object[T]](raw []byte, item *T, want schema.GroupVersio
 		if err != nil {
 			return nil, err
 		}
-		if err = apijson.Unmarshal(raw, item); err == nil {
+		if err = apijson.Decode(raw, item); err == nil {
 			break
 		}
 		raw = repairQuotes(raw, err)

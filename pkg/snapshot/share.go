@@ -2,8 +2,11 @@ package snapshot
 
 import (
 	"bytes"
+	"maps"
 	"reflect"
-	"sync"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
 )
 
 // shareMemory makes each part of v that equals the same part of like point to like's data. That saves memory, because the pods of a
@@ -31,7 +34,7 @@ func shareMemory(v, like reflect.Value) (size int64, equal bool) {
 		if v.IsNil() {
 			return 0, equal && like.IsNil()
 		}
-		equal = equal && v.Len() == like.Len() && reflect.DeepEqual(v.Interface(), like.Interface())
+		equal = equal && !like.IsNil() && v.Len() == like.Len() && isDeeplyEqual(v, like)
 		if !equal {
 			size = estimateMapBytes(v)
 		}
@@ -77,34 +80,36 @@ func shareSlice(v, like reflect.Value) (size int64, equal bool) {
 // equal.
 func shareStruct(v, like reflect.Value) (size int64, equal bool) {
 	equal = like.IsValid()
-	if hasUnexportedFields(v.Type()) {
-		return 0, equal && reflect.DeepEqual(v.Addr().Interface(), like.Addr().Interface())
-	}
 	for i := range v.NumField() {
+		field := v.Field(i)
+		if !field.CanSet() { // as in times and quantities
+			return 0, equal && isDeeplyEqual(v, like)
+		}
 		var other reflect.Value
 		if like.IsValid() {
 			other = like.Field(i)
 		}
-		n, same := shareMemory(v.Field(i), other)
+		n, same := shareMemory(field, other)
 		size += n
 		equal = equal && same
 	}
 	return size, equal
 }
 
-var unexportedFieldsCache sync.Map // by reflect.Type
-
-// hasUnexportedFields reports whether a struct has unexported fields, as times and quantities do.
-func hasUnexportedFields(t reflect.Type) bool {
-	if found, known := unexportedFieldsCache.Load(t); known {
-		return found.(bool)
+// isDeeplyEqual compares two addressable values of one type. It needs no reflection for the types of which a pod has many.
+func isDeeplyEqual(v, like reflect.Value) bool {
+	other := like.Addr().Interface()
+	switch value := v.Addr().Interface().(type) {
+	case *time.Time:
+		otherTime := other.(*time.Time)
+		return value.Equal(*otherTime) && value.Location() == otherTime.Location()
+	case *map[string]string:
+		return maps.Equal(*value, *other.(*map[string]string))
+	case *corev1.ResourceList:
+		return maps.Equal(*value, *other.(*corev1.ResourceList))
+	default:
+		return reflect.DeepEqual(value, other)
 	}
-	found := false
-	for field := range t.Fields() {
-		found = found || !field.IsExported()
-	}
-	unexportedFieldsCache.Store(t, found)
-	return found
 }
 
 // estimateMapBytes returns roughly how much memory a map uses, including its string keys and, for a map of strings, its values.

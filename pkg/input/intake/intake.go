@@ -228,18 +228,16 @@ func rewriteStrings(data []byte, rewrite func(at field, value []byte) (string, b
 // stringAt decodes the JSON string whose opening quote is at start, and returns the index of its closing quote. An invalid string yields
 // nil.
 func stringAt(data []byte, start int) (value []byte, end int) {
-	escaped := false
+	if n := bytes.IndexByte(data[start+1:], '"'); n >= 0 && bytes.IndexByte(data[start+1:start+1+n], '\\') < 0 {
+		return data[start+1 : start+1+n], start + 1 + n
+	}
 	for end = start + 1; end < len(data) && data[end] != '"'; end++ {
 		if data[end] == '\\' {
-			escaped = true
 			end++
 		}
 	}
-	switch {
-	case end >= len(data):
+	if end >= len(data) {
 		return nil, len(data) - 1
-	case !escaped:
-		return data[start+1 : end], end
 	}
 	var text string
 	if json.Unmarshal(data[start:end+1], &text) != nil {
@@ -251,7 +249,7 @@ func stringAt(data []byte, start int) (value []byte, end int) {
 // isKey reports whether the JSON string that ends before the index after is an object key, which a colon follows.
 func isKey(data []byte, after int) bool {
 	for _, c := range data[after:] {
-		if strings.IndexByte(" \t\r\n", c) < 0 {
+		if c > ' ' || strings.IndexByte(" \t\r\n", c) < 0 {
 			return c == ':'
 		}
 	}

@@ -100,8 +100,10 @@ func IsCertainlySafe(text []byte) bool {
 	nameStart := 0 // the start of the current sequence of name characters
 	for i, c := range text {
 		switch {
+		case isPlainNameByte[c]:
+			continue
 		case isNameByte(c):
-			if isCredentialPrefixStart[c] && beginsWord(text, i) && hasCredentialPrefix(text[i:]) {
+			if beginsWord(text, i) && hasCredentialPrefix(text[i:]) {
 				return false
 			}
 			continue
@@ -117,19 +119,22 @@ func IsCertainlySafe(text []byte) bool {
 	return true
 }
 
-// credentialPrefixes begin the credentials that need no other text around them, and isCredentialPrefixStart has their first bytes.
+// credentialPrefixes begin the credentials that need no other text around them. isPlainNameByte marks the bytes of names that begin none.
 var (
-	credentialPrefixes      = slices.Concat(tokenPrefixes, []string{slackHook, "eyJ", "AKIA", "ASIA"})
-	isCredentialPrefixStart = func() (begins [256]bool) {
-		for _, form := range credentialPrefixes {
-			begins[form[0]] = true
+	credentialPrefixes = slices.Concat(tokenPrefixes, []string{slackHook, "eyJ", "AKIA", "ASIA"})
+	isPlainNameByte    = func() (plain [256]bool) {
+		for c := range plain {
+			plain[c] = isNameByte(byte(c))
 		}
-		return begins
+		for _, form := range credentialPrefixes {
+			plain[form[0]] = false
+		}
+		return plain
 	}()
 )
 
 func hasCredentialPrefix(text []byte) bool {
-	return slices.ContainsFunc(credentialPrefixes, func(form string) bool { return hasPrefix(text, form) })
+	return slices.ContainsFunc(credentialPrefixes, func(form string) bool { return text[0] == form[0] && hasPrefix(text, form) })
 }
 
 // beginsWord reports whether the letter at index i starts a word, like \b in a regular expression.

@@ -183,8 +183,12 @@ func (v *valueScanner) scan(dst, chunk []byte) (_ []byte, n int, done bool) {
 			v.escaped = false
 			continue
 		case v.inString:
-			v.escaped = c == '\\'
-			if c != '"' && c != '\n' { // a line break also ends a string, so a missing quote affects only one line
+			i += plainLength(chunk[i:])
+			if i == len(chunk) {
+				continue
+			}
+			v.escaped = chunk[i] == '\\'
+			if v.escaped {
 				continue
 			}
 			v.inString = false
@@ -203,9 +207,7 @@ func (v *valueScanner) scan(dst, chunk []byte) (_ []byte, n int, done bool) {
 			if len(dst) > 0 && inWord(dst[len(dst)-1]) { // "1 2" must not become 12
 				dst = append(dst, ' ')
 			}
-			for i+1 < len(chunk) && isSpace(chunk[i+1]) {
-				i++
-			}
+			i += spaceLength(chunk[i+1:])
 			from = i + 1
 			continue
 		default:
@@ -219,9 +221,42 @@ func (v *valueScanner) scan(dst, chunk []byte) (_ []byte, n int, done bool) {
 	return append(dst, chunk[from:]...), len(chunk), false
 }
 
+// interruptsString marks the bytes that end a string or begin an escape. A line break ends one too, so that a missing quote affects only
+// one line.
+var interruptsString = [256]bool{'"': true, '\\': true, '\n': true}
+
+// plainLength returns the number of bytes before the first one that interrupts a string.
+func plainLength(data []byte) int {
+	for i, c := range data {
+		if interruptsString[c] {
+			return i
+		}
+	}
+	return len(data)
+}
+
+// spaceLength returns the length of the white space that data starts with. Most of kubectl's output is indentation.
+func spaceLength(data []byte) int {
+	const indent = "    "
+	n := 0
+	for len(data)-n >= len(indent) && string(data[n:n+len(indent)]) == indent {
+		n += len(indent)
+	}
+	for n < len(data) && isSpace(data[n]) {
+		n++
+	}
+	return n
+}
+
 func endsValue(c byte) bool { return c == ',' || c == '}' || c == ']' }
 
-func inWord(c byte) bool { return strings.IndexByte(`{}[],:" `, c) < 0 }
+func inWord(c byte) bool {
+	switch c {
+	case '{', '}', '[', ']', ',', ':', '"', ' ':
+		return false
+	}
+	return true
+}
 
 // fields yields the keys and raw values of a JSON object that has no white space, and stops at the first syntax error.
 func fields(object []byte) iter.Seq2[[]byte, []byte] {
@@ -250,10 +285,9 @@ func valueLength(data []byte) int {
 	for i := 0; i < len(data); i++ {
 		switch data[i] {
 		case '"':
-			for i++; i < len(data) && data[i] != '"' && data[i] != '\n'; i++ {
-				if data[i] == '\\' {
-					i++
-				}
+			i += 1 + plainLength(data[i+1:])
+			for i+1 < len(data) && data[i] == '\\' {
+				i += 2 + plainLength(data[i+2:])
 			}
 		case '{', '[':
 			depth++
