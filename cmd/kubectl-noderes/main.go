@@ -11,12 +11,14 @@ import (
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
 	_ "github.com/noderes/kubectl-noderes/cmd/kubectl-noderes/internal/lategc"       // for a faster start
+	"github.com/noderes/kubectl-noderes/cmd/kubectl-noderes/internal/notmux"
 	_ "github.com/noderes/kubectl-noderes/cmd/kubectl-noderes/internal/untranslated" // for a faster start
 	"github.com/noderes/kubectl-noderes/pkg/cli"
 )
 
 func main() {
 	defer exitOnPanic()
+	notmux.Restore()
 	// A signal ends the process at once: there is nothing to put in order.
 	os.Exit(cli.Main(context.Background(), cli.Words(os.Args), genericiooptions.IOStreams{In: os.Stdin, Out: os.Stdout, ErrOut: os.Stderr}))
 }

@@ -4,7 +4,9 @@ import (
 	"maps"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strconv"
 	"testing"
@@ -40,5 +42,24 @@ func TestPackageInitializationIsSmall(t *testing.T) {
 	largestFirst := slices.SortedFunc(maps.Keys(bytesByPackage), func(a, b string) int { return bytesByPackage[b] - bytesByPackage[a] })
 	for _, name := range largestFirst[:5] {
 		t.Logf("%8d %s", bytesByPackage[name], name)
+	}
+}
+
+func TestStartInsideTmuxRunsNoProgram(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("Windows has no tmux")
+	}
+	dir := t.TempDir()
+	marker := filepath.Join(dir, "ran")
+	if err := os.WriteFile(filepath.Join(dir, "tmux"), []byte("#!/bin/sh\n: >'"+marker+"'\n"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^$")
+	cmd.Env = []string{"PATH=" + dir, "TMPDIR=" + dir, "TMUX=session", "TERM=screen", "TTY_FORCE=1"}
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	if _, err := os.Stat(marker); err == nil {
+		t.Error("tmux was run")
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"runtime"
 	"runtime/debug"
+	"sync"
 
 	"github.com/spf13/cobra"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
@@ -85,7 +86,9 @@ func (o *VersionOptions) Run(context.Context) error {
 	return err
 }
 
-func versionInfo() VersionInfo {
+var versionInfo = sync.OnceValue(readVersionInfo)
+
+func readVersionInfo() VersionInfo {
 	info := VersionInfo{
 		Version:   version,
 		Commit:    commit,

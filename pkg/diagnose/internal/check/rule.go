@@ -54,8 +54,8 @@ func Registry[S any](lists ...*[]Rule[S]) func(find func(S) []Finding, codes ...
 func RegistryOf[S, V any](convert func(S) V, lists ...*[]Rule[S]) func(find func(V) []Finding, codes ...report.Code) {
 	return func(find func(V) []Finding, codes ...report.Code) {
 		for _, list := range lists {
-			*list = append(*list, Rule[S]{Codes: codes, Find: func(s S) []Finding { return find(convert(s)) }})
-			slices.SortStableFunc(*list, func(left, right Rule[S]) int { return left.Codes[0].Position() - right.Codes[0].Position() })
+			after, _ := slices.BinarySearchFunc(*list, codes[0].Position()+1, func(rule Rule[S], position int) int { return rule.Codes[0].Position() - position })
+			*list = slices.Insert(*list, after, Rule[S]{Codes: codes, Find: func(s S) []Finding { return find(convert(s)) }})
 		}
 	}
 }

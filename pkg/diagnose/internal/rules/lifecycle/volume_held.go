@@ -36,7 +36,7 @@ var stillMounted = lazyregexp.New(`still mounted on`)
 const doubleMountWarning = "Only if the machine is surely off: two that write to one volume destroy its files."
 
 // outOfServiceTaintSince is the first version that detaches the volumes of a node with the out-of-service taint by default.
-var outOfServiceTaintSince = version.MustParseGeneric("1.26")
+var outOfServiceTaintSince = version.MajorMinor(1, 26)
 
 // explainMultiAttach names the pod that holds a ReadWriteOnce volume on another node, and how to release it.
 func explainMultiAttach(pod *facts.Pod, message string) (headline string, figures []report.Figure, r check.Remedy, ok bool) {
