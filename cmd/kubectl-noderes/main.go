@@ -10,7 +10,7 @@ import (
 
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
-	_ "github.com/noderes/kubectl-noderes/cmd/kubectl-noderes/internal/lategc"       // for a faster start
+	_ "github.com/noderes/kubectl-noderes/cmd/kubectl-noderes/internal/lategc" // for a faster start
 	"github.com/noderes/kubectl-noderes/cmd/kubectl-noderes/internal/notmux"
 	_ "github.com/noderes/kubectl-noderes/cmd/kubectl-noderes/internal/untranslated" // for a faster start
 	"github.com/noderes/kubectl-noderes/pkg/cli"
