@@ -36,7 +36,7 @@ type historyOptions struct {
 }
 
 // sinceHint is the hint for --since on a command that has no history.
-const sinceHint = "--since applies only to pods, workloads, NodePools and nodes that are gone: use explain deploy/NAME --since=12h, or top pods --since=12h"
+const sinceHint = "--since applies only to pods, workloads, NodePools and nodes that are gone: use scan -A --since=12h, or explain deploy/NAME --since=12h"
 
 func (o *historyOptions) addFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()

@@ -48,6 +48,7 @@ type ScanOptions struct {
 	accept        []string
 	sortBy        string
 	karpenter     karpenterOptions
+	history       historyOptions
 
 	scope diagnose.Scope
 	// namespaceInferred is true if the namespace comes from NAMESPACE/NAME, which could also be an unknown TYPE/NAME.
@@ -81,6 +82,9 @@ func NewCmdScan(streams genericiooptions.IOStreams) *cobra.Command {
 			kubectl noderes scan
 			kubectl noderes scan -A
 
+			# Add what went wrong over the weekend, and what is about to
+			kubectl noderes scan -A --since=3d
+
 			# Leave out a namespace
 			kubectl noderes scan -A --field-selector metadata.namespace!=staging
 
@@ -110,6 +114,9 @@ func NewCmdScan(streams genericiooptions.IOStreams) *cobra.Command {
 	o.addFormatFlags(cmd, "text, wide (each row in full), markdown, html, csv, jsonl, prometheus, junit, name, patch, kustomize, json, yaml",
 		formatText, formatWide, formatMarkdown, formatHTML, formatCSV, formatJSONL, formatMetrics, formatJUnit, formatName, formatPatch, formatKustomize, formatJSON, formatYAML, formatJSONPath)
 	o.karpenter.addFlags(cmd)
+	o.history.addFlags(cmd)
+	cmd.Flags().Lookup("since").Usage = "Add the OOM kills, throttling, evictions, node turnover and memory growth of a period from Prometheus, such as 3d"
+	cmd.Flags().Lookup("prometheus").Usage = "With --since, a Prometheus-compatible URL. Default: $" + prometheusVariable + ", then auto-discovery"
 	addNamespaceFlag(cmd, &o.namespaceFlag)
 	flags := cmd.Flags()
 	flags.BoolVarP(&o.allNamespaces, "all-namespaces", "A", false, "Scan all namespaces and the nodes, as --from does")
@@ -138,9 +145,11 @@ func NewCmdScan(streams genericiooptions.IOStreams) *cobra.Command {
 
 // Complete derives the scope and filter from the arguments and flags.
 func (o *ScanOptions) Complete(_ *cobra.Command, args []string) error {
-	if err := o.sourceOptions.complete(); err != nil {
+	if err := errors.Join(o.sourceOptions.complete(), o.history.complete(o.cluster)); err != nil {
 		return err
 	}
+	o.scope.Since = o.history.since
+	o.scope.Until = o.history.until
 	owners, args, err := o.cutCustomControllers(o.normalizeArgs(args), o.namespaceFlag)
 	if err != nil {
 		return err
@@ -291,7 +300,7 @@ func (o *ScanOptions) argsToReproduce() []string {
 	}
 	return append(words, nonEmptyFlags("-n", namespace, "-l", o.selector, "--field-selector", o.fieldSelector,
 		"--owner-label", o.ownerLabel, "--owner", o.filter.Owner, "--severity", o.severity,
-		"--code", strings.Join(o.codes, ","), "--accept", strings.Join(o.accept, ","), "--at", o.atFlag)...)
+		"--code", strings.Join(o.codes, ","), "--accept", strings.Join(o.accept, ","), "--at", o.atFlag, "--since", o.history.sinceFlag, "--until", o.history.untilFlag)...)
 }
 
 // printText prints the table, or each row in full with -o wide or if rows are named.
@@ -409,6 +418,12 @@ func (o *ScanOptions) censusRequest() (want collect.Request, err error) {
 	if o.scope.AllNodes { // the default then limits only the debug pods
 		want.Census.MostDebugPods = want.Census.MostNodes
 		want.Census.MostNodes = math.MaxInt
+	}
+	if o.from == "" && o.history.since > 0 {
+		want.History, err = o.history.request()
+		if err != nil {
+			return want, err
+		}
 	}
 	want.Census.Earlier, err = o.openResumeBundle()
 	if err != nil {

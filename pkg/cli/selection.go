@@ -164,7 +164,7 @@ func (o *ExplainPodOptions) runSelection(ctx context.Context) (err error) {
 	manifests = manifestsBeside(reports, manifests, len(sel.Workloads) > 0)
 	reports = append(reports, manifests[:min(len(manifests), sel.Most)]...)
 	beyondLimit := manifests[min(len(manifests), sel.Most):]
-	gone := diagnose.GonePods(s, options)
+	gone := diagnose.GonePods(s, sel, options)
 	reports = append(reports, gone[:min(len(gone), sel.Most)]...)
 	errs = []error{diagnose.WithoutExplained(errors.Join(errs...), gone)}
 	if len(reports) == 0 {

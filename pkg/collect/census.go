@@ -65,6 +65,10 @@ type censusState struct {
 	// shared is set once the scan knows that it reads many workloads.
 	shared atomic.Pointer[sharedScope]
 
+	// outlines has the result of [outlineOf] for each selected pod, if keepsOutlines is set.
+	outlines      []*corev1.Pod
+	keepsOutlines bool
+
 	// keepAll says whether the scale-down rules need all pods. It may be read once keepAllKnown is closed.
 	keepAll      bool
 	keepAllKnown chan struct{}
@@ -195,6 +199,9 @@ func (c *censusState) countListedPod(client *Client, l apiclient.ListItem, items
 		c.unseen = slices.DeleteFunc(c.unseen, func(sought workload.Sought) bool { return sought.MatchesPod(&pod.ObjectMeta) })
 		c.names.AddPod(&pod.ObjectMeta)
 		sampled = c.trySampleNode(pod)
+		if c.keepsOutlines {
+			c.outlines = append(c.outlines, outlineOf(pod))
+		}
 		if keptByCensus := c.census.Count(pod); keptByCensus {
 			pod = pod.DeepCopy() // the census keeps the original, and podBeside trims its argument
 		}
@@ -238,7 +245,7 @@ func (c *censusState) listScope() (namespace string, query url.Values) {
 
 // decodeListedPod decodes a pod of a list response. Unless keepAll is set, it may skip the spec of a pod that is only counted.
 func (c *censusState) decodeListedPod(l apiclient.ListItem, keepAll bool) (*corev1.Pod, error) {
-	if !keepAll {
+	if !keepAll && !c.keepsOutlines {
 		pod, whole, err := decodePartialPod(l)
 		if err != nil || whole {
 			return pod, err

@@ -207,6 +207,7 @@ func newCollector(ctx context.Context, client *Client, want Request) *collector 
 	}
 	if want.Census != nil {
 		c.counting = newCensusState(*want.Census)
+		c.counting.keepsOutlines = want.History != nil && want.History.Since > 0
 	}
 	return c
 }

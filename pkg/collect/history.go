@@ -95,9 +95,7 @@ func (c *collector) queryAndStoreHistory(ctx context.Context, h *History, query 
 		return // the cluster may have no Prometheus, and the report lists what is missing
 	}
 	if err != nil {
-		reason, detail := apiclient.ReasonOf(err, "")
-		c.builder.FailedRead(snapshot.FailedRead{Path: prometheus.Folder, Reason: reason, Detail: detail, Request: h.requestName()})
-		h.notifyLost("History is unavailable: " + cmp.Or(detail, string(reason)))
+		c.recordLostHistory(h, err)
 		return
 	}
 	c.storeHistoryAnswers(h, answers)
@@ -108,6 +106,12 @@ func (c *collector) queryAndStoreHistory(ctx context.Context, h *History, query 
 		first := slices.Min(slices.Collect(maps.Keys(answers.Failed)))
 		h.notifyLost(fmt.Sprintf("%d of %d history queries failed, so the report may be incomplete: %v", failed, failed+len(answers.Files)-1, answers.Failed[first]))
 	}
+}
+
+func (c *collector) recordLostHistory(h *History, err error) {
+	reason, detail := apiclient.ReasonOf(err, "")
+	c.builder.FailedRead(snapshot.FailedRead{Path: prometheus.Folder, Reason: reason, Detail: detail, Request: h.requestName()})
+	h.notifyLost("History is unavailable: " + cmp.Or(detail, string(reason)))
 }
 
 // storeHistoryAnswers adds the results of history queries to the snapshot, and records each failed query as a failed read.

@@ -44,6 +44,8 @@ type historyQuestion struct {
 	isWide   bool
 	// namespace is the one whose pods the server should have, or "" for any.
 	namespace string
+	// pods are the present pods that are asked about, if the store has only some of them.
+	pods []*corev1.Pod
 }
 
 // historyLink is the one connection of a collection to Prometheus.
@@ -192,7 +194,8 @@ func (c *collector) tryService(ctx context.Context, service history.Service, clu
 func (c *collector) witnessPods(ctx context.Context, q historyQuestion) (pods []*corev1.Pod, areInScope bool) {
 	isInScope := func(pod *corev1.Pod) bool { return q.namespace == "" || pod.Namespace == q.namespace }
 	isRunning := func(pod *corev1.Pod) bool { return pod.Status.Phase == corev1.PodRunning }
-	if c.shapes == nil { // a table stores its pods without their identities
+	pods = q.pods
+	if c.shapes == nil && pods == nil { // a table stores its pods without their identities
 		pods = slices.DeleteFunc(storedPodOutlines(c.store), func(pod *corev1.Pod) bool { return !isInScope(pod) })
 	}
 	if !q.isWide || len(pods) == 0 {

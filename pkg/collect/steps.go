@@ -148,6 +148,10 @@ func (c *collector) startHistoryReads(ctx context.Context, want Request, pods []
 	if want.History == nil {
 		return
 	}
+	if want.Census != nil && want.History.Since > 0 {
+		c.work.Go(func() { c.collectIncidents(ctx, want) })
+		return
+	}
 	c.work.Go(func() { c.collectHistory(ctx, want, pods) })
 	if want.History.Usage {
 		c.work.Go(func() {

@@ -95,8 +95,9 @@ func (c *collector) readControllerHistory(ctx context.Context, want Request, met
 	for name, data := range files {
 		err = errors.Join(err, c.builder.Add(name, data))
 	}
+	isNotScraped := errors.Is(err, prometheus.ErrNoKarpenter) || errors.Is(err, prometheus.ErrNoAutoscaler)
 	switch {
-	case errors.Is(err, prometheus.ErrNoRequests): // kube-state-metrics is optional
+	case errors.Is(err, prometheus.ErrNoRequests), isNotScraped && want.Census != nil: // these exporters are optional
 		c.builder.Gap(snapshot.Gap{Path: metrics.indexFile, Reason: snapshot.ReasonNotFound, Detail: err.Error()})
 	case err != nil:
 		reason, detail := apiclient.ReasonOf(err, "")

@@ -96,7 +96,7 @@ var clusters = []Recording{
 	},
 	{
 		Name:  Priced,
-		About: "a constructed Karpenter cluster, not a recording; 40 nodes and 60 workloads, with example prices and 14 days of usage; for plan and top",
+		About: "a constructed Karpenter cluster, not a recording; 40 nodes and 60 workloads, with example prices, 14 days of usage and a weekend of incidents; for plan, top and scan --since",
 		Node:  "general-01",
 		NodePools: []NodePool{
 			{"general", "budget windows without a gap; oversized requests"},

@@ -134,10 +134,7 @@ func deletedObjectReport(n *facts.Node, kind report.Kind, f check.Finding, node 
 
 // removalHistory returns the pod and node removals that the Prometheus history shows, or nil if the user requested no history.
 func (o Options) removalHistory(n *facts.Node) *removals.History {
-	h := o.History
-	if h == nil {
-		h = wholeHistory(n.Snap)
-	}
+	h := o.historyIn(n.Snap)
 	pods := h.data
 	if pods != nil && pods.Unasked { // the user did not set --since, and this history was read only to explain a kill
 		pods = nil

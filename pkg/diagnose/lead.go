@@ -14,7 +14,7 @@ import (
 // becomes the answer. If the pod is healthy, the finding that its memory is fine has priority.
 func podTiers(r check.Ranking, healthy bool) []check.Tier {
 	crashing := slices.ContainsFunc(r.Findings, func(f check.Finding) bool {
-		current := f.Severity != report.Info && !f.Past
+		current := f.Severity != report.Info && !f.Past && f.Phase.Rank() == 0
 		return current && (f.Code.Has(report.OutranksCPU) || termination.KilledByProbe(f))
 	})
 	backsOff := check.Has(r.Findings, report.CrashLoopBackOff)
@@ -28,7 +28,7 @@ func podTiers(r check.Ranking, healthy bool) []check.Tier {
 		case problem && crashing && group == report.GroupCPU:
 			return check.TierOver // restarts outrank CPU problems; SlowedStart decides which fix applies
 		case problem:
-			return tier
+			return laterByPhase(tier, f)
 		case f.OfWorkload && role == report.RoleCause && backsOff:
 			return check.TierPassing // a routine removal is over, and the crash loop is not
 		case f.OfWorkload && role == report.RoleCause && !healthy:

@@ -2,11 +2,15 @@ package diagnose
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
+	"strings"
+	"sync"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/brief"
@@ -18,8 +22,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/removed"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/termination"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
+	"github.com/noderes/kubectl-noderes/pkg/prometheus/incidents"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
 // History is the Prometheus data of a snapshot, read once for several reports.
@@ -29,6 +35,17 @@ type History struct {
 	// nodes is the history of the nodes that pods were removed from. nodesUnreadReason says why it is nil.
 	nodes             *prometheus.Nodes
 	nodesUnreadReason string
+	// scanned is set if a scan chose the pods of data. scanErr says why it is nil.
+	scanned *incidents.Record
+	scanErr error
+	// byWorkload divides data. It is built on first use.
+	byWorkload func() workloadHistories
+}
+
+// workloadHistories has the history of each workload.
+type workloadHistories struct {
+	*workload.Lineage
+	parts map[workload.Subject]*prometheus.History
 }
 
 // ReadHistory parses the snapshot's Prometheus data for the period of length since that ends at until. With zero values it parses all of
@@ -36,6 +53,8 @@ type History struct {
 func ReadHistory(s *snapshot.Snapshot, since time.Duration, until time.Time) *History {
 	h := &History{}
 	h.data = past.Read(s, &h.gaps, since, until)
+	h.scanned, h.scanErr = incidents.Read(s.File, since, until)
+	h.byWorkload = sync.OnceValue(func() workloadHistories { return splitByWorkload(s, h.data) })
 	var err error
 	h.nodes, err = prometheus.ReadNodes(s.File, since, until)
 	if err != nil {
@@ -47,6 +66,19 @@ func ReadHistory(s *snapshot.Snapshot, since time.Duration, until time.Time) *Hi
 	return h
 }
 
+func splitByWorkload(s *snapshot.Snapshot, data *prometheus.History) workloadHistories {
+	pods, _ := s.Pods()
+	present := make([]*corev1.Pod, len(pods))
+	for i := range pods {
+		present[i] = &pods[i]
+	}
+	lineage := workload.NewLineage(slices.Values(present))
+	if data == nil {
+		return workloadHistories{Lineage: lineage}
+	}
+	return workloadHistories{lineage, data.Split(lineage.Of)}
+}
+
 // wholeHistory returns all of the snapshot's Prometheus history. The result is cached in the snapshot.
 func wholeHistory(s *snapshot.Snapshot) *History {
 	type key struct{}
@@ -56,16 +88,31 @@ func wholeHistory(s *snapshot.Snapshot) *History {
 // podHistory returns the pods' Prometheus data from o.History, or else from the snapshot, or nil if there is none.
 // It records in gaps which parts could not be read.
 func (o Options) podHistory(s *snapshot.Snapshot, gaps *gap.Log) *prometheus.History {
-	h := o.History
-	if h == nil {
-		h = wholeHistory(s)
-	}
+	h := o.historyIn(s)
 	gaps.Join(&h.gaps)
 	return h.data
 }
 
-// GonePods returns a report for each deleted pod that had a problem according to the Prometheus history, most severe first.
-func GonePods(s *snapshot.Snapshot, o Options) []report.Report {
+func (o Options) historyIn(s *snapshot.Snapshot) *History {
+	if o.History == nil {
+		return wholeHistory(s)
+	}
+	return o.History
+}
+
+// historyOf is podHistory for a question about one pod. A saved scan has the series of only some workloads, so it can have none for the pod.
+func (o Options) historyOf(s *snapshot.Snapshot, pod *corev1.Pod, gaps *gap.Log) *prometheus.History {
+	data := o.podHistory(s, gaps)
+	h := o.historyIn(s)
+	if h.scanned == nil || data == nil {
+		return data
+	}
+	all := h.byWorkload()
+	return all.parts[all.Of(nameOf(pod))]
+}
+
+// GonePods returns a report for each deleted pod of a selection that had a problem according to the Prometheus history, most severe first.
+func GonePods(s *snapshot.Snapshot, sel workload.Selection, o Options) []report.Report {
 	h := o.podHistory(s, &gap.Log{})
 	if h == nil {
 		return nil
@@ -76,7 +123,10 @@ func GonePods(s *snapshot.Snapshot, o Options) []report.Report {
 	}
 	var out []report.Report
 	for _, pod := range past.DeletedPods(h, pods) {
-		if r := explainByHistory(s, o, h, &pod); hadProblem(r) {
+		if !mayHaveSelected(sel, &pod) {
+			continue
+		}
+		if r := explainByHistory(s, o, &pod); hadProblem(r) {
 			out = append(out, r)
 		}
 	}
@@ -84,6 +134,18 @@ func GonePods(s *snapshot.Snapshot, o Options) []report.Report {
 		return left.Findings[0].Severity.Rank() - right.Findings[0].Severity.Rank()
 	})
 	return out
+}
+
+// mayHaveSelected reports whether a deleted pod can belong to a selection. It has the labels of a present replica, or none.
+func mayHaveSelected(sel workload.Selection, pod *corev1.Pod) bool {
+	if len(sel.Workloads) == 0 {
+		return sel.HasNamespace(pod.Namespace) && (sel.Labels == nil || pod.Labels == nil || sel.Labels.Matches(labels.Set(pod.Labels)))
+	}
+	return slices.ContainsFunc(sel.Workloads, func(ref workload.Ref) bool {
+		hasName, _ := regexp.MatchString("^(?:"+workload.PodNames(ref)+")$", pod.Name)
+		inNamespace := ref.Namespace == "" || ref.Namespace == pod.Namespace
+		return inNamespace && (hasName || ref.Name == pod.Name || (ref.Kind.IsCustom() && strings.HasPrefix(pod.Name, ref.Name)))
+	})
 }
 
 // hadProblem reports whether a deleted pod's report has a warning or critical finding. A finding about the pod's removal counts only if
@@ -100,7 +162,7 @@ func explainDeletedPod(s *snapshot.Snapshot, existing []corev1.Pod, namespace, n
 	if h := o.podHistory(s, &gap.Log{}); h != nil {
 		for _, pod := range past.DeletedPods(h, existing) {
 			if pod.Name == name && (namespace == "" || pod.Namespace == namespace) {
-				return explainByHistory(s, o, h, &pod), true
+				return explainByHistory(s, o, &pod), true
 			}
 		}
 	}
@@ -186,16 +248,15 @@ func mergeRemovalFinding(problems []check.Finding, removal check.Finding) []chec
 }
 
 // explainByHistory builds the report for a deleted pod from its Prometheus history and the record of its removal.
-func explainByHistory(s *snapshot.Snapshot, o Options, h *prometheus.History, pod *corev1.Pod) report.Report {
+func explainByHistory(s *snapshot.Snapshot, o Options, pod *corev1.Pod) report.Report {
 	n := facts.NewNode(s, pod.Spec.NodeName, o.At)
 	removal, wasRemoved := o.findPodRemoval(n, pod.Namespace, pod.Name)
 	if len(pod.OwnerReferences) == 0 {
 		past.SetControllerFromRecord(pod, removal)
 	}
 	existing, _ := s.Pods()
-	gonePod := past.NewDeletedPod(facts.NewPodWithoutCgroups(n, pod), h, existing)
 	gaps := &gap.Log{}
-	o.podHistory(s, gaps) // called only to record which parts of the history could not be read
+	gonePod := past.NewDeletedPod(facts.NewPodWithoutCgroups(n, pod), o.historyOf(s, pod, gaps), existing)
 	found := gonePod.FindingsOfDeleted(o.Container)
 	if wasRemoved {
 		found = mergeRemovalFinding(found, removed.PodFinding(n, removal))

@@ -109,7 +109,7 @@ func podQuestion(c *facts.Pod, o Options) check.Question {
 	c.OfWorkload = o.OfWorkload
 	var history *prometheus.History
 	withHistory := check.Combiner[*facts.Pod]{Combine: func(c *facts.Pod, findings []check.Finding) []check.Finding {
-		if history = o.podHistory(c.Snap, c.Gaps); history != nil {
+		if history = o.historyOf(c.Snap, c.Object, c.Gaps); history != nil {
 			findings = removed.WithHistory(c, past.Merge(c, findings, history), o.removalHistory(c.Node))
 		}
 		check.Order(findings)

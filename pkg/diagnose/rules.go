@@ -36,7 +36,7 @@ var (
 var (
 	// presentCombiners complete what is known of a pod now, and podCombiners see its history too.
 	presentCombiners = []check.Combiner[*facts.Pod]{coverage.WeighCgroupV1, lifecycle.StillWaiting, coverage.EvidenceMissing, {Combine: onlyContainer}, cpu.UnmeasuredQuota}
-	podCombiners     = []check.Combiner[*facts.Pod]{cpu.RecheckAllClear, coverage.PodUsage, coverage.NodePressure, memory.ShowPossibleOOMKill, termination.SlowedStart, evictions.SizeAfterEvictions, evictions.FullNode, revert.CuredCronJob, {Combine: setStatusTitles}, admission.InWorkload}
+	podCombiners     = []check.Combiner[*facts.Pod]{{Combine: markFinished}, cpu.RecheckAllClear, coverage.PodUsage, coverage.NodePressure, memory.ShowPossibleOOMKill, termination.SlowedStart, evictions.SizeAfterEvictions, evictions.FullNode, revert.CuredCronJob, {Combine: setStatusTitles}, admission.InWorkload}
 	nodeCombiners    = []check.Combiner[*facts.Node]{nodes.Healthy, nodes.UnreachableAfterOOM, coverage.NodeUsage}
 )
 

@@ -41,6 +41,9 @@ type Scope struct {
 	Protected bool
 	// Gate makes the rules judge a pod of every workload. AllNodes makes a scan incomplete if a default has left nodes unread.
 	Gate, AllNodes bool
+	// Since adds the problems of a period that ends at Until, or else now. A saved scan has its own period.
+	Since time.Duration
+	Until time.Time
 }
 
 // scanner is one scan.
@@ -79,8 +82,11 @@ func Scan(s *snapshot.Snapshot, scope Scope, o Options) (report.Report, error) {
 		scanner.gaps.Add(facts.NoCaptureTimeGap())
 	}
 	if o.History == nil {
-		scanner.options.History = ReadHistory(s, 0, time.Time{})
+		scanner.options.History = ReadHistory(s, scope.Since, scope.Until)
 	}
+	scanner.options.Shrink.Since = scope.Since
+	scanner.options.Shrink.Until = scope.Until
+	scanner.findPeriod()
 	scanner.out.Context = s.Manifest().Context
 	scanner.outages = outage.NewObserver(s, nil)
 	scanner.findNotReadyNodes()
@@ -104,8 +110,9 @@ func Scan(s *snapshot.Snapshot, scope Scope, o Options) (report.Report, error) {
 		}
 	}
 	scanner.recordUnreadableObjects()
+	incidents := scanner.scanPeriod()
 	selection := cmp.Or(scope.Pods, &workload.Selection{})
-	findings := scan.Rank(scanner.results, scan.Context{At: o.At, OwnerOf: scanner.ownerOfObject, Allows: selection.FieldsAllow}, &scanner.out)
+	findings := scan.Rank(scanner.results, scan.Context{At: o.At, OwnerOf: scanner.ownerOfObject, Allows: selection.FieldsAllow, Incidents: incidents}, &scanner.out)
 	scanner.noteExcerpt()
 	scanner.noteNotFound()
 	r := report.Report{

@@ -87,7 +87,7 @@ func weigh(r report.Report) []int {
 	if backsOff || lifecycle.Waiting(check.Finding{Finding: first}) { // it does not run: worse than all that is only noted
 		first.Severity = report.Warning
 	}
-	return []int{first.Severity.Rank(), -count[report.Critical], -count[report.Warning], first.Confidence.Rank(), first.Code.Position(), -len(unexplainedOf(r))}
+	return weighByPhase([]int{first.Severity.Rank(), -count[report.Critical], -count[report.Warning], first.Confidence.Rank(), first.Code.Position(), -len(unexplainedOf(r))}, first)
 }
 
 func verdictKey(r report.Report) string {

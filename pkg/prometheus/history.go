@@ -28,6 +28,8 @@ type Index struct {
 	Window        // that was asked about
 	// Unasked is true if the history was read without --since, only to explain a kill.
 	Unasked bool `json:"unasked,omitempty"`
+	// NeedsSince hides the history from a question without --since, so that a demo can show its cluster both ways.
+	NeedsSince bool `json:"needsSince,omitempty"`
 	// Warning is why the server's list of series was incomplete.
 	Warning string  `json:"warning,omitempty"`
 	Queries []Query `json:"queries"`
@@ -78,6 +80,9 @@ func ReadOf(file func(string) ([]byte, error), since time.Duration, until time.T
 	h := &History{tracks: map[string]map[key][]Track{}, infos: map[types.NamespacedName][]podInfo{}}
 	if err := json.Unmarshal(data, &h.Index); err != nil {
 		return nil, fmt.Errorf("%s: %w", IndexFile, err)
+	}
+	if h.NeedsSince && since == 0 {
+		return nil, fs.ErrNotExist
 	}
 	if err := h.narrowWindow(since, until); err != nil {
 		return nil, err
@@ -279,6 +284,21 @@ func (h *History) Seen(pod types.NamespacedName, cells int) []bool {
 		}
 	}
 	return out
+}
+
+// First returns the time of a pod's first sample, or the end of the window if it has none.
+func (h *History) First(pod types.NamespacedName) time.Time {
+	first := h.Until
+	for _, byKey := range h.tracks {
+		for at, tracks := range byKey {
+			for _, t := range tracks {
+				if begin := t.Points[0].At(); at.pod == pod && begin.Before(first) {
+					first = begin
+				}
+			}
+		}
+	}
+	return first
 }
 
 // Last returns the time of a pod's last sample, or the start of the window if it has none.

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"iter"
 	"maps"
 	"math"
@@ -60,6 +61,8 @@ type NodePoolCounts struct {
 	// Disrupted counts NodeClaims by the metric's reason, and Drifted by that of their condition.
 	Disrupted, Drifted map[string]int
 	Created            int
+	// DisruptedAt has, by reason, the samples at which that count had risen.
+	DisruptedAt map[string][]time.Time
 	// PeakNodes and MeanNodes are 0 if the size is not stored.
 	PeakNodes, MeanNodes float64
 }
@@ -92,6 +95,9 @@ func readController(file func(string) ([]byte, error), indexFile, controller str
 	var index Index
 	if err := json.Unmarshal(data, &index); err != nil {
 		return Window{}, nil, fmt.Errorf("%s: %w", indexFile, err)
+	}
+	if index.NeedsSince && since == 0 {
+		return Window{}, nil, fs.ErrNotExist
 	}
 	w := Window{From: index.From, Until: index.Until}
 	if !until.IsZero() && until.Before(w.Until) {
@@ -175,7 +181,7 @@ func seriesID(labels map[string]string, without ...string) string {
 func (k *Karpenter) pool(labels map[string]string) *NodePoolCounts {
 	name := cmp.Or(labels["nodepool"], labels["karpenter_sh_nodepool"])
 	if k.Pools[name] == nil {
-		k.Pools[name] = &NodePoolCounts{Disrupted: map[string]int{}, Drifted: map[string]int{}}
+		k.Pools[name] = &NodePoolCounts{Disrupted: map[string]int{}, Drifted: map[string]int{}, DisruptedAt: map[string][]time.Time{}}
 	}
 	return k.Pools[name]
 }
@@ -192,13 +198,24 @@ func (k *Karpenter) addCounters(all []Series) {
 		counted[id] += more
 		switch s.Labels["__name__"] {
 		case claimsDisrupted:
-			k.pool(s.Labels).Disrupted[s.Labels["reason"]] += more
+			k.addDisruptions(s, more)
 		case claimTransitions:
 			k.pool(s.Labels).Drifted[s.Labels["reason"]] += more
 		case claimsCreated:
 			k.pool(s.Labels).Created += more
 		case podsDrained, OldPodsDrained:
 			k.Drained += more
+		}
+	}
+}
+
+func (k *Karpenter) addDisruptions(s Series, count int) {
+	pool := k.pool(s.Labels)
+	reason := s.Labels["reason"]
+	pool.Disrupted[reason] += count
+	for at, by := range (Window{From: k.From, Until: k.Until}).increments(s.Points) {
+		if by > 0 {
+			pool.DisruptedAt[reason] = append(pool.DisruptedAt[reason], at)
 		}
 	}
 }

@@ -84,6 +84,8 @@ var (
 // Subject are the pods that are asked about.
 type Subject struct {
 	Namespace string
+	// OtherNamespaces have further pods with such names.
+	OtherNamespaces []string
 	// Pods is a regular expression that whole names match.
 	Pods string
 	// Match are further matchers as PromQL has them, such as cluster="prod".
@@ -111,7 +113,11 @@ func (s Subject) Selector(l Labels) string {
 
 // Matchers returns the label matchers for the subject's pods, with the label names in l.
 func (s Subject) Matchers(l Labels) []string {
-	return append([]string{l.Namespace + "=" + strconv.Quote(s.Namespace), l.Pod + "=~" + strconv.Quote(s.Pods)}, s.Match...)
+	inNamespace := l.Namespace + "=" + strconv.Quote(s.Namespace)
+	if len(s.OtherNamespaces) > 0 {
+		inNamespace = l.Namespace + "=~" + strconv.Quote(Named(s.Namespace)+"|"+Named(s.OtherNamespaces...))
+	}
+	return append([]string{inNamespace, l.Pod + "=~" + strconv.Quote(s.Pods)}, s.Match...)
 }
 
 // Query is one request, as it was made.

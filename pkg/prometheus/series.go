@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/types"
+
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
@@ -38,7 +40,20 @@ func (s Subject) Matcher() func(labels map[string]string, l Labels) bool {
 		if err != nil || l.namesScrapeTarget(labels) {
 			return false
 		}
-		return labels[l.Namespace] == s.Namespace && pods.MatchString(labels[l.Pod])
+		inNamespace := labels[l.Namespace] == s.Namespace || slices.Contains(s.OtherNamespaces, labels[l.Namespace])
+		return inNamespace && pods.MatchString(labels[l.Pod])
+	}
+}
+
+// AnyOf returns a function that reports whether one of the subjects has a pod.
+func AnyOf(subjects []Subject) func(types.NamespacedName) bool {
+	var matchers []func(map[string]string, Labels) bool
+	for _, subject := range subjects {
+		matchers = append(matchers, subject.Matcher())
+	}
+	return func(pod types.NamespacedName) bool {
+		labels := map[string]string{UsualLabels.Namespace: pod.Namespace, UsualLabels.Pod: pod.Name}
+		return slices.ContainsFunc(matchers, func(matches func(map[string]string, Labels) bool) bool { return matches(labels, UsualLabels) })
 	}
 }
 

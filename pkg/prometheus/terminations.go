@@ -54,6 +54,9 @@ type SpecLimits struct{ Container, Pod float64 }
 // startErrors are the reasons of runtimes for a container whose program never ran.
 var startErrors = []string{"StartError", "ContainerCannotRun"}
 
+// MemoryReasons returns the reasons of the terminations that can count as OOM kills, whatever their exit code.
+func MemoryReasons() []string { return append([]string{OOMKilled}, startErrors...) }
+
 // Terminations returns a container's terminations and marks the OOM kills among them. Runtimes miss some OOM kills, so a SIGKILL at the
 // memory limit can count as one too.
 func (h *History) Terminations(pod types.NamespacedName, container string, spec SpecLimits) []Termination {

@@ -145,10 +145,16 @@ func Unmeasured(s report.Scan) string {
 // Scanned returns the summary line: how many problems affect how many of the scanned pods and nodes.
 func Scanned(s report.Scan) string {
 	var summary string
-	if len(s.Rows) > 0 {
+	switch {
+	case len(s.Rows) > 0 && s.Period != nil:
+		summary = phaseSummary(s)
+	case len(s.Rows) > 0:
 		summary = problemCountSummary(s)
-	} else {
+	default:
 		summary = emptyScanSummary(s)
+		if s.Period != nil {
+			summary += ", with " + periodText(*s.Period)
+		}
 		if len(s.Interrupted) > 0 && s.Filtered == 0 {
 			summary = countOf(len(s.Interrupted), "workload") + " lost pods recently. " + summary
 		}
@@ -236,7 +242,7 @@ func emptyScanSummary(s report.Scan) string {
 	if len(s.Interrupted) > 0 {
 		summary = "No other problem found"
 	}
-	if s.Pods.SampledOnce > 0 {
+	if s.Pods.SampledOnce > 0 && s.Period == nil {
 		summary += "; memory growth was not measured"
 	}
 	return summary
@@ -302,8 +308,13 @@ func affectedText(row report.ScanRow, now time.Time) string {
 	} else if row.Down > 0 {
 		text += ", unavailable"
 	}
-	if since := age(now, row.Since.Time); since != none {
+	if last := age(now, row.Last.Time); row.Phase == report.PhaseOver && last != none {
+		text += ", last " + last + " ago"
+	} else if since := age(now, row.Since.Time); since != none {
 		text += ", for " + since
+	}
+	if row.Episode != nil && row.Episode.Count > 1 && row.Pods > 1 {
+		text += fmt.Sprintf(", %d times in all", row.Episode.Count)
 	}
 	if len(row.Workloads) > 1 {
 		var names []string
@@ -315,21 +326,43 @@ func affectedText(row report.ScanRow, now time.Time) string {
 	return text
 }
 
-// ScanLine is a row of a scan as text. Hurts is the count of affected objects, and Whom the long form of it.
-type ScanLine struct{ Hurts, Since, State, Who, Fix, Whom string }
+// ScanLine is a row of a scan as text. Hurts is the count of affected objects, and Whom the long form of it. Since is the age of the
+// problem or, with a period, its time. Owner is "" unless a label names it.
+type ScanLine struct{ Hurts, Since, State, Who, Fix, Whom, Owner string }
 
 // Scan are the rows of a scan.
 func (v View) Scan() []ScanLine {
 	if v.r.Scan == nil {
 		return nil
 	}
-	var out []ScanLine
-	reasons := scanReasons(v.r)
-	for i, row := range v.r.Scan.Rows {
-		now := v.r.ObservedAt.Time
-		out = append(out, ScanLine{affectedCount(row), age(now, row.Since.Time), reasons[i], rowSubject(row), row.Fix, affectedText(row, now)})
+	return scanLines(v.r)
+}
+
+func scanLines(r report.Report) (lines []ScanLine) {
+	reasons := scanReasons(r)
+	if r.Scan.Period != nil {
+		reasons = countedReasons(r)
 	}
-	return out
+	for i, row := range r.Scan.Rows {
+		now := r.ObservedAt.Time
+		line := ScanLine{Hurts: affectedCount(row), Since: age(now, row.Since.Time), State: reasons[i], Who: rowSubject(row), Fix: scanFix(r, row), Whom: affectedText(row, now)}
+		if r.Scan.Period != nil {
+			line.Since = scanWhen(r, row)
+		}
+		if hasOwnOwner(row) {
+			line.Owner = withOthers(row.Owner, len(row.Owners))
+		}
+		lines = append(lines, line)
+	}
+	return lines
+}
+
+// TimeHeading returns the heading of the column for [ScanLine.Since].
+func TimeHeading(s report.Scan) string {
+	if s.Period != nil {
+		return "When"
+	}
+	return "Age"
 }
 
 // ScanNames writes each row's subject and affected workloads once, as kubectl does with -o name.

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"cmp"
 	"encoding/csv"
 	"io"
 	"strconv"
@@ -13,7 +14,11 @@ import (
 // ScanCSV writes a line for each row of a scan, below the names of the columns.
 func ScanCSV(w io.Writer, r report.Report) error {
 	out := csv.NewWriter(w)
-	_ = out.Write([]string{"severity", "code", "kind", "namespace", "name", "owner", "pods", "down", "nodes", "since", "last", "what", "headline", "fix", "command", "downWorkloads"})
+	heads := []string{"severity", "code", "kind", "namespace", "name", "owner", "pods", "down", "nodes", "since", "last", "what", "headline", "fix", "command", "downWorkloads"}
+	if r.Scan.Period != nil {
+		heads = append(heads, "phase", "count", "throttledSeconds", "fullAt")
+	}
+	_ = out.Write(heads)
 	for _, row := range r.Scan.Rows {
 		var command []string // as it is pasted, on several lines
 		fix := row.Fix
@@ -30,10 +35,21 @@ func ScanCSV(w io.Writer, r report.Report) error {
 			cells[i] = escapeFormula(Escape(cell))
 		}
 		cells = append(cells, escapeFormula(strings.Join(command, "\n")), escapeFormula(downNames(row.DownWorkloads)))
+		if r.Scan.Period != nil {
+			episode := cmp.Or(row.Episode, &report.Episode{})
+			cells = append(cells, string(row.Phase), countOrEmpty(episode.Count), countOrEmpty(episode.ThrottledSeconds), formatRFC3339(episode.FullAt.Time))
+		}
 		_ = out.Write(cells)
 	}
 	out.Flush()
 	return out.Error()
+}
+
+func countOrEmpty(count int) string {
+	if count == 0 {
+		return ""
+	}
+	return strconv.Itoa(count)
 }
 
 func formatRFC3339(at time.Time) string {

@@ -4,11 +4,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/report/screen"
 )
 
-// optionalScanColumns are the columns that a narrow terminal may drop, the most important first.
-var optionalScanColumns = []string{"OWNER", "LAST", "RESTARTS", "PODS", "AGE"}
+// optionalScanColumns are the columns that a narrow terminal may drop, the most important first. OWNER is there only if it was asked for.
+var optionalScanColumns = []string{"LAST", "RESTARTS", "PODS", "AGE"}
 
 // fitProblems fits the table of a scan's problems into a width. It moves the names that would displace the fix to the lines above their
 // rows, and drops the columns for which there is still no room. The cells must be printable.
@@ -92,4 +93,29 @@ func moveLongNames(t *screen.Table, columns, room int) map[int]string {
 		}
 	}
 	return above
+}
+
+// keepEachCause cuts a table to a number of lines, so that it has every cause before it repeats one. rows are those of the table, and it
+// returns the remaining ones.
+func keepEachCause(t *screen.Table, rows []report.ScanRow, lines int) []report.ScanRow {
+	room := len(t.First(lines).Rows)
+	var firsts, repeats []int
+	seen := map[report.Code]bool{}
+	for i, row := range rows {
+		if seen[row.Code] {
+			repeats = append(repeats, i)
+		} else {
+			seen[row.Code] = true
+			firsts = append(firsts, i)
+		}
+	}
+	var kept []report.ScanRow
+	var cells [][]string
+	for _, i := range slices.Sorted(slices.Values(append(firsts, repeats...)[:room])) {
+		kept = append(kept, rows[i])
+		cells = append(cells, t.Rows[i])
+	}
+	t.Omitted += len(t.Rows) - room
+	t.Rows = cells
+	return kept
 }

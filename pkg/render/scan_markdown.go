@@ -48,8 +48,15 @@ func ScanMarkdown(w io.Writer, r report.Report) error {
 		}
 	}
 	var cut strings.Builder
-	for _, t := range tables {
-		if !writeFirstRows(&b, t, maxPostedLines-lineCount(&b)-lineCount(&notes)) {
+	problems := slices.DeleteFunc(slices.Clone(r.Scan.Rows), func(row report.ScanRow) bool { return len(row.KeptBy) > 0 })
+	for i, t := range tables {
+		lines := maxPostedLines - lineCount(&b) - lineCount(&notes)
+		first := t.First(max(lines-tableFrame, 1))
+		if i == 0 {
+			first = new(t)
+			keepEachCause(first, problems, max(lines-tableFrame, 1))
+		}
+		if !writeFirstRows(&b, t, *first, lines) {
 			writeMarkdownTable(&cut, tableOf(t))
 		}
 	}
@@ -102,17 +109,16 @@ func downSummary(r report.Report) screen.Row {
 	return screen.Down.Row(strings.Join(entries, ", "))
 }
 
-// writeFirstRows writes as much of a table as fits a number of lines, and reports whether that was all of it.
-func writeFirstRows(b *strings.Builder, t screen.Table, lines int) (isWhole bool) {
+// writeFirstRows writes a table if it fits a number of lines, and reports whether it did. Otherwise it writes the shortened one, first.
+func writeFirstRows(b *strings.Builder, t, first screen.Table, lines int) (isWhole bool) {
 	rows := lines - tableFrame
 	if len(t.Rows) == 0 || len(t.Rows) <= rows {
 		writeMarkdownTable(b, tableOf(t))
 		return true
 	}
 	if rows > 1 {
-		first := t.First(rows)
 		first.Rows = append(slices.Clone(first.Rows), []string{first.Rest()})
-		writeMarkdownTable(b, tableOf(*first))
+		writeMarkdownTable(b, tableOf(first))
 	}
 	return false
 }
@@ -136,13 +142,12 @@ func scanDetails(r report.Report) string {
 
 // markdownProblems returns the table of a scan's problems, except the scale-down blockers, which have their own table.
 func markdownProblems(r report.Report) screen.Table {
-	t := screen.Table{Noun: "row", Columns: screen.Columns("Name", "Affects", "Reason", "Age", "Owner", "Fix")}
+	t := screen.Table{Noun: "row", Columns: screen.Columns("Name", "Affects", "Reason", TimeHeading(*r.Scan), "Owner", "Fix")}
 	hasOwners := false
-	reasons := scanReasons(r)
-	for i, row := range r.Scan.Rows {
-		if len(row.KeptBy) == 0 {
-			t.Add(rowSubject(row), affectedCount(row), reasons[i], age(r.ObservedAt.Time, row.Since.Time), withOthers(orNone(row.Owner), len(row.Owners)), row.Fix)
-			hasOwners = hasOwners || (row.Owner != "" && row.Owner != row.Subject.Namespace)
+	for i, line := range scanLines(r) {
+		if row := r.Scan.Rows[i]; len(row.KeptBy) == 0 {
+			t.Add(line.Who, line.Hurts, line.State, line.Since, withOthers(orNone(row.Owner), len(row.Owners)), line.Fix)
+			hasOwners = hasOwners || line.Owner != ""
 		}
 	}
 	if !hasOwners {

@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -48,19 +49,22 @@ func ScanTable(w io.Writer, r report.Report, o ScanOptions, s Style) error {
 	p.scanDown(down)
 	hasBlockerTable := len(r.Scan.KeptBy) > 0
 	folded := resolvedRestarts(r.Scan.Rows)
-	if o.Unfolded || len(folded) < 2 {
+	if o.Unfolded || len(folded) < 2 || r.Scan.Period != nil {
 		folded = nil
 	}
 	shownElsewhere := func(row report.ScanRow) bool {
 		return (hasBlockerTable && len(row.KeptBy) > 0) || (folded != nil && isResolvedRestart(row))
 	}
 	problems := problemsTable(r, o.Namespaces, countedReasons(r), shownElsewhere)
+	if r.Scan.Period != nil {
+		problems = periodTable(r, shownElsewhere)
+	}
 	hasMore := folded != nil || down.Omitted > 0 // whether rows or columns were omitted
-	if len(problems.Rows) > 0 {
+	if rows := slices.DeleteFunc(slices.Clone(r.Scan.Rows), shownElsewhere); len(rows) > 0 {
 		if s.Width > 0 {
-			problems = *problems.First(maxScanLines - len(down.Rows))
+			rows = keepEachCause(&problems, rows, maxScanLines-len(down.Rows))
 		}
-		hasMore = writeProblemRows(&p, problems, slices.DeleteFunc(slices.Clone(r.Scan.Rows), shownElsewhere), cmp.Or(s.Width, o.Columns)) || hasMore
+		hasMore = writeProblemRows(&p, problems, rows, cmp.Or(s.Width, o.Columns)) || hasMore
 	}
 	if folded != nil {
 		p.prose(0, p.palette.faint, resolvedRestartsText(folded, r.ObservedAt.Time))
@@ -135,7 +139,9 @@ func resolvedRestartsText(rows []report.ScanRow, now time.Time) string {
 func countedReasons(r report.Report) []string {
 	reasons := distinctReasons(r)
 	for i := range reasons {
-		if kills := killsOfRow(r, i); kills > 0 {
+		if episode := r.Scan.Rows[i].Episode; episode != nil {
+			reasons[i] = strings.TrimSpace(reasons[i] + " " + episodeAmount(*episode))
+		} else if kills := killsOfRow(r, i); kills > 0 {
 			reasons[i] += fmt.Sprintf(" x%d", kills)
 		}
 	}
@@ -164,6 +170,9 @@ func writeScanWithoutHeaders(w io.Writer, r report.Report, o ScanOptions, s Styl
 	problems.Drop("LAST")
 	problems.Drop("RESTARTS")
 	problems.Drop("FILE")
+	if r.Scan.Period != nil {
+		problems = periodTable(r, func(report.ScanRow) bool { return false })
+	}
 	t := tableOf(problems)
 	for i := range t.columns {
 		t.columns[i].head = ""
@@ -193,7 +202,7 @@ func problemsTable(r report.Report, namespaces bool, reasons []string, shownElse
 			seen[namespace] = true
 			namespaces = namespaces || row.ExplainedBy != "" // the next command names only its node
 		}
-		hasOwners = hasOwners || (row.Owner != "" && row.Owner != namespace)
+		hasOwners = hasOwners || hasOwnOwner(row)
 		pods := none
 		if row.Pods > 0 {
 			pods = strconv.Itoa(row.Pods)
@@ -226,7 +235,7 @@ func problemsTable(r report.Report, namespaces bool, reasons []string, shownElse
 // dropEmptyColumns drops those of the named columns in which no row has a value.
 func dropEmptyColumns(t *screen.Table, heads ...string) {
 	for _, head := range heads {
-		if i := t.Index(head); !slices.ContainsFunc(t.Rows, func(cells []string) bool { return cells[i] != none }) {
+		if i := t.Index(head); i >= 0 && !slices.ContainsFunc(t.Rows, func(cells []string) bool { return cells[i] != none }) {
 			t.Drop(head)
 		}
 	}
@@ -272,12 +281,13 @@ func distinctReasons(r report.Report) []string {
 		title   string
 	}
 	rows := map[key]int{}
-	for _, row := range r.Scan.Rows {
-		rows[key{row.Subject, scanReason(row)}]++
-	}
 	reasons := make([]string, len(r.Scan.Rows))
 	for i, row := range r.Scan.Rows {
+		row.Over = row.Over && r.Scan.Period == nil // see scanFix
 		reasons[i] = scanReason(row)
+		rows[key{row.Subject, reasons[i]}]++
+	}
+	for i, row := range r.Scan.Rows {
 		hasContainer := i < len(r.Findings) && r.Findings[i].Subject.Container != ""
 		if hasContainer && rows[key{row.Subject, reasons[i]}] > 1 {
 			reasons[i] += " (" + r.Findings[i].Subject.Container + ")"

@@ -32,6 +32,7 @@ const (
 	SpanRemoved SpanKind = "removed"
 	SpanPartly  SpanKind = "in part"
 	SpanMostly  SpanKind = "mostly"
+	SpanGrowing SpanKind = "growing"
 	SpanUnknown SpanKind = "not known"
 )
 

@@ -225,6 +225,11 @@ type Finding struct {
 	Figures  []Figure `json:"figures,omitempty"`
 	// Occurred is set for an OOM kill. Every summary takes the count and the times from here.
 	Occurred *Occurrences `json:"-"`
+	// Episode is set for a problem that a history shows. FromHistory marks a finding that nothing else shows.
+	Episode     *Episode `json:"episode,omitempty"`
+	FromHistory bool     `json:"-"`
+	// Phase puts a problem that is coming or over behind those that hurt now, whatever their severity.
+	Phase Phase `json:"-"`
 	// Course is when it happened, where more than one moment is known.
 	Course *Course `json:"course,omitempty"`
 	// Removals are the records of the pods, node or Job that the finding is about, the oldest first.

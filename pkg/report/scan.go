@@ -13,6 +13,8 @@ type Scan struct {
 	Pods  ScanCount `json:"pods"`
 	Nodes ScanCount `json:"nodes,omitzero"`
 	Rows  []ScanRow `json:"rows"`
+	// Period is set if the rows include the problems that a history shows.
+	Period *ScanPeriod `json:"period,omitempty"`
 	// KeptBy joins the entries of the rows to one for each object to edit, with the largest saving first.
 	KeptBy []ScanBlocker `json:"keptBy,omitempty"`
 	// Protected lists the selected workloads that keep nodes. They are no rows.
@@ -45,6 +47,16 @@ type Scan struct {
 	Down []DownWorkload `json:"down,omitempty"`
 	// Context is that of the kubeconfig with which the cluster was read, if the input has it.
 	Context string `json:"context,omitempty"`
+}
+
+// ScanPeriod is the part of the requested time range for which the history has data.
+type ScanPeriod struct {
+	From  metav1.Time `json:"from"`
+	Until metav1.Time `json:"until"`
+	// IsOver is set if it ended so long ago that the scan leaves out the present.
+	IsOver bool `json:"isOver,omitempty"`
+	// Flags ask another command about the same period.
+	Flags []string `json:"-"`
 }
 
 // DownWorkload is a workload that wants pods, was read in full, and has none Ready.
@@ -104,9 +116,13 @@ type ScanRow struct {
 	// Since and Last are the first and the last time at which the data show the problem.
 	Since metav1.Time `json:"since,omitzero"`
 	Last  metav1.Time `json:"last,omitzero"`
+	// Phase is the first key of the rows' order.
+	Phase Phase `json:"phase,omitempty"`
+	// Episode is what the history of a Period shows of the problem, in all pods of the subject.
+	Episode *Episode `json:"episode,omitempty"`
 	// Restarts is the highest restart count among the containers that were examined, for a cause that ends a container.
 	Restarts int `json:"restarts,omitempty"`
-	// Over marks a problem that has ended and keeps no pod from serving. Such a row is an info, and ranks last.
+	// Over marks a problem that is resolved, and keeps no pod from serving. Such a row is an info, and ranks last.
 	Over bool `json:"over,omitempty"`
 	// Accepted marks a row whose code or objects --accept names, and that therefore passes --fail-on.
 	Accepted bool `json:"accepted,omitempty"`

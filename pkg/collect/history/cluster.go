@@ -80,6 +80,11 @@ func (s scope) matchers(metric string, labels prometheus.Labels) []string {
 	return out
 }
 
+// subject returns the pods of a scope that is not empty.
+func (s scope) subject(match []string) prometheus.Subject {
+	return prometheus.Subject{Namespace: s.namespaces[0], OtherNamespaces: s.namespaces[1:], Pods: strings.Join(s.pods, "|"), Match: match}
+}
+
 // oldestFirst returns the running pods. Those of DaemonSets come last, because they have many replicas.
 func (c Cluster) oldestFirst() []*corev1.Pod {
 	pods := slices.DeleteFunc(slices.Clone(c.Pods), func(pod *corev1.Pod) bool { return pod.Status.Phase != corev1.PodRunning })

@@ -25,6 +25,8 @@ type seriesInfo struct {
 	pods int
 	// warning is the server's warning of a partial response.
 	warning string
+	// isProbed is set if labels has metrics that the server is only assumed to have.
+	isProbed bool
 }
 
 // findSeries discovers which metrics the server has for the subject's pods, which label names they use, and which labels select the
@@ -41,7 +43,7 @@ func findSeries(ctx context.Context, server Server, ask Ask, subject prometheus.
 	if err != nil {
 		return seriesInfo{}, err
 	}
-	out := seriesInfo{labels: map[string]prometheus.Labels{}, warning: warning}
+	out := seriesInfo{labels: map[string]prometheus.Labels{}, warning: warning, isProbed: isProbed}
 	matchesSubject := subject.Matcher()
 	pods := map[string]bool{}
 	for _, s := range series {

@@ -30,7 +30,8 @@ func AcceptObjects(s *report.Scan, values []string) {
 		open := slices.DeleteFunc(slices.Clone(row.AcceptedBy), isGiven)
 		hasAllObjects := len(row.AcceptedBy) > 0 && len(open) == 0
 		hasPool := row.Code.Has(report.Need) && len(row.KeptBy) > 0 && given[acceptValue(row.Code, "", row.KeptBy[0].Pool)]
-		row.Accepted = given[string(row.Code)] || hasAllObjects || hasPool
+		hasSubject := row.Subject.Kind == "NodePool" && row.Code == report.WorkloadEvicted && given[acceptValue(row.Code, "", row.Subject.Name)]
+		row.Accepted = given[string(row.Code)] || hasAllObjects || hasPool || hasSubject
 		row.AcceptedBy = open
 	}
 	summarize(s)

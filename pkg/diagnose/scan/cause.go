@@ -64,18 +64,41 @@ type row struct {
 	reportedBy string
 	// idle is how long ago ready pods last failed. It is 0 for a problem that lasts.
 	idle time.Duration
+	// cause is that of the incident to which the row would belong. isRecalled is set if only a history shows the problem.
+	cause      Cause
+	isRecalled bool
+}
+
+// resolve makes a row informational, because its problem needs no action any more.
+func (r *row) resolve() {
+	r.Over = true
+	r.Phase = report.PhaseOver
+	if r.Pods > 0 {
+		r.Severity = report.Info
+		r.finding.Severity = report.Info
+	}
 }
 
 // rows returns the table rows for one report: one for each distinct problem. Without any, it returns one row if the pod has long been
 // unready.
-func (j *Judged) rows(at time.Time) []*row {
+func (j *Judged) rows(at time.Time, period *report.ScanPeriod) []*row {
 	var out []*row
 	findings := j.Report.Findings
 	lead := j.Report.LeadIndex()
 	checkFindings := check.FromReport(findings)
+	isOver := period != nil && period.IsOver
 	for i, f := range findings {
-		if len(f.Parts) > 0 && f.Severity != report.Info {
+		if len(f.Parts) > 0 && f.Severity != report.Info && !isOver {
 			out = append(out, j.rowsOfParts(f)...)
+			continue
+		}
+		if period != nil && f.Episode != nil && f.Subject.Kind == "NodePool" {
+			r := j.rowOf(checkFindings, i)
+			r.addEpisode(*f.Episode)
+			out = append(out, r)
+			continue
+		}
+		if period != nil && (f.FromHistory || isOver) { // an incident has its own row
 			continue
 		}
 		// Without the report of its pool, nothing else says why a node stays.
@@ -94,22 +117,22 @@ func (j *Judged) rows(at time.Time) []*row {
 			r.Severity = report.Info
 			r.finding.Severity = report.Info
 		}
-		if j.Pods > 0 && j.Down == 0 && isEvent(f) && !r.Last.IsZero() && r.Restarts > 0 {
+		endedPods := r.Restarts > 0 || f.Category() == report.CategoryEvicted || f.Category() == report.CategoryOOMKill
+		if j.Pods > 0 && j.Down == 0 && isEvent(f) && !r.Last.IsZero() && endedPods {
 			r.idle = max(at.Sub(r.Last.Time), 0)
 		}
+		if r.idle > report.CurrentFor {
+			r.Phase = report.PhaseOver
+		}
 		if f.Past || j.recovered(f, j.lastSeen(f.Because), at) {
-			r.Over = true
-			if j.Pods > 0 {
-				r.Severity = report.Info
-				r.finding.Severity = report.Info
-			}
+			r.resolve()
 		}
 		out = append(out, r)
 	}
 	addFoldedNodes(out, findings)
 	unready := j.Down > 0 && !j.Begins
 	answered := j.Report.Answer != nil && len(findings) > 0
-	if len(out) > 0 || !unready || !answered {
+	if len(out) > 0 || !unready || !answered || isOver {
 		return out
 	}
 	return j.unreadyPodRows(checkFindings, lead, at)
@@ -308,6 +331,8 @@ func (j *Judged) newRow(f report.Finding, answer *report.Answer) *row {
 	}
 	r.Subject.Container = ""
 	r.finding.Lead = false
+	r.Phase = cmp.Or(f.Phase, report.PhaseNow)
+	r.cause, _ = CauseOf(j.Of, f)
 	r.Since.Time, r.Last.Time = j.timesOf(f)
 	r.onset = cmp.Or(r.Since.Time, j.Onset, r.Last.Time)
 	if !isEvent(f) { // the last time of a state is only that of its reading
@@ -347,7 +372,14 @@ func (j *Judged) newRow(f report.Finding, answer *report.Answer) *row {
 // timesOf returns the first and last time of a finding's problem. An event has its own times. A state lasts until its newest evidence.
 func (j *Judged) timesOf(f report.Finding) (since, last time.Time) {
 	occurred := f.Occurred
-	if occurred == nil {
+	switch {
+	case f.OfWorkload && len(f.Removals) > 0:
+		return f.Removals[0].At.Time, f.Removals[len(f.Removals)-1].At.Time
+	case occurred == nil && f.Episode != nil && f.FromHistory:
+		return f.Episode.First.Time, f.Episode.Last.Time
+	case occurred == nil && !j.hasTimesOf(f):
+		return time.Time{}, time.Time{}
+	case occurred == nil:
 		ended := f.Category() != report.CategoryOther
 		return j.Since, j.lastSeen(slices.DeleteFunc(slices.Clone(f.Because), func(e report.Evidence) bool { return ended && isReading(e) }))
 	}
@@ -359,6 +391,16 @@ func (j *Judged) timesOf(f report.Finding) (since, last time.Time) {
 		return since, j.Last
 	}
 	return since, occurred.Last
+}
+
+// hasTimesOf reports whether the times in the pods' status and events can be those of a finding. A measured state leaves none there, unless
+// it is the only reason why the pods fail.
+func (j *Judged) hasTimesOf(f report.Finding) bool {
+	endsPods := func(other report.Finding) bool {
+		hasEnded := other.Category() == report.CategoryOOMKill || other.Category() == report.CategoryTerminated
+		return hasEnded && !slices.Contains(f.Explains, other.Code)
+	}
+	return isEvent(f) || !slices.ContainsFunc(j.Report.Findings, endsPods)
 }
 
 // isReading reports whether evidence has the time at which it was read, and not that of what it shows.

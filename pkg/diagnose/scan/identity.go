@@ -80,12 +80,13 @@ func namespacedObjects(key string) (objects []report.Subject) {
 	return objects
 }
 
-// Lasting returns the CronJob of a scheduled Job, because each of its Jobs has another name. It returns any other object unchanged.
+// Lasting is [workload.Subject.Lasting] for the subject of a report.
 func Lasting(object report.Subject) report.Subject {
-	if name, scheduled := workload.CronJobOf(object.Name); scheduled && object.Kind == workload.Job.Kind {
-		return report.Subject{Kind: workload.CronJob.Kind, Namespace: object.Namespace, Name: name}
+	lasting := SubjectOf(workload.Subject{Kind: object.Kind, Namespace: object.Namespace, Name: object.Name}.Lasting())
+	if lasting.Kind == object.Kind {
+		return object
 	}
-	return object
+	return lasting
 }
 
 // keepSelected removes the objects of a row that are in an excluded namespace, and reports whether anything is left of the row.

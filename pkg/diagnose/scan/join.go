@@ -102,7 +102,7 @@ func mergeByKey(rows []*row, key func(*row) (string, report.Subject, bool)) []*r
 		k, common, ok := key(r)
 		into := first[k]
 		switch {
-		case !ok, r.KeptBy != nil: // the row of a pool's cause is complete
+		case !ok, r.KeptBy != nil, r.isRecalled: // the row of a pool's cause or of a past incident is complete
 			out = append(out, r)
 		case into == nil:
 			first[k] = r
@@ -146,6 +146,12 @@ func (r *row) merge(other *row) {
 	r.Down += other.Down
 	r.Restarts = max(r.Restarts, other.Restarts)
 	r.idle = min(r.idle, other.idle)
+	if other.Phase.Rank() < r.Phase.Rank() {
+		r.Phase = other.Phase
+	}
+	if other.Episode != nil {
+		r.Episode = new(other.Episode.With(*cmp.Or(r.Episode, &report.Episode{})))
+	}
 	r.objects = append(r.objects, other.objects...)
 	r.DownWorkloads = append(r.DownWorkloads, other.DownWorkloads...)
 	if r.onset.IsZero() || (!other.onset.IsZero() && other.onset.Before(r.onset)) {

@@ -14,9 +14,6 @@ import (
 // resolvedAfter is the time without a new failure after which the problem of ready pods counts as resolved.
 const resolvedAfter = 24 * time.Hour
 
-// currentFor is the time after a restart of ready pods in which it counts as happening now.
-const currentFor = time.Hour
-
 // Context is what the rows need to know beyond their reports.
 type Context struct {
 	At time.Time
@@ -24,6 +21,8 @@ type Context struct {
 	OwnerOf func(report.Subject) string
 	// Allows reports whether the objects of a namespace get rows.
 	Allows func(namespace string) bool
+	// Incidents are those of the scan's period.
+	Incidents []Incident
 }
 
 // Rank fills the scan with its rows, the worst first, and with the counts of affected pods and nodes. It returns the finding of each row.
@@ -32,7 +31,7 @@ func Rank(judged []Judged, context Context, into *report.Scan) []report.Finding 
 	ofPods := problemsOfPods(judged)
 	rowsOf := make([][]*row, len(judged))
 	for i := range judged {
-		rowsOf[i] = judged[i].rows(context.At)
+		rowsOf[i] = judged[i].rows(context.At, into.Period)
 	}
 	dropRepeatedEvictions(judged, rowsOf)
 	for i, causes := range rowsOf {
@@ -56,7 +55,7 @@ func Rank(judged []Judged, context Context, into *report.Scan) []report.Finding 
 		ofFindings = append(ofFindings, slices.DeleteFunc(causes, isExcluded)...)
 	}
 	into.Nodes.Hurt = countAffectedNodes(ofFindings)
-	rows = mergeManyBarePods(mergeRows(rows), context.OwnerOf)
+	rows = mergeManyBarePods(mergeRows(mergeFinishedEvictions(withIncidents(rows, context))), context.OwnerOf)
 	for _, r := range rows {
 		r.Nodes = max(r.Nodes, len(r.nodes))
 		r.nameObjects(context.OwnerOf)
@@ -102,30 +101,37 @@ func problemsOfPods(judged []Judged) map[problem]bool {
 	return found
 }
 
-// urgency returns the sort rank of a row, where lower is more urgent. Problems that leave a workload down come first, then the others by
-// severity, then restarts that are not current, then scale-down blockers. Resolved problems come last.
+// urgency returns the sort rank of a row, where lower is more urgent. Problems that leave a workload down come first, then the other
+// current ones by severity, then those that are coming and those that are over, and then scale-down blockers. Resolved problems come last.
 func (r *row) urgency() int {
 	if len(r.DownWorkloads) > 0 {
 		return report.Critical.Rank() - 1
 	}
+	afterPhases := len(report.Severities()) + report.PhaseOver.Rank()
 	if r.Over {
-		return len(report.Severities()) + 2
+		return afterPhases + 2
 	}
 	if len(r.KeptBy) > 0 {
-		return len(report.Severities()) + 1
+		return afterPhases + 1
 	}
-	if r.idle > currentFor {
-		return len(report.Severities())
+	if r.Phase != report.PhaseNow {
+		return len(report.Severities()) + r.Phase.Rank()
 	}
 	return r.Severity.Rank()
 }
 
 // compareHarm orders rows by severity, then by whether pods fail now, then by the order of magnitude of the affected pods. Of two rows that
-// are equal in these, the newer is first, because it more likely belongs to the incident at hand.
+// are equal in these, the newer is first, because it more likely belongs to the incident at hand. Of problems that are coming or over,
+// the one nearer to the present is first.
 func compareHarm(left, right *row) int {
+	if left.Phase != report.PhaseNow && right.Phase != report.PhaseNow {
+		return cmp.Or(compareSeverities(left.Severity, right.Severity), left.fullAt().Compare(right.fullAt()), right.Last.Compare(left.Last.Time))
+	}
 	return cmp.Or(cmp.Compare(left.Severity.Rank(), right.Severity.Rank()), cmp.Compare(right.failingMagnitude(), left.failingMagnitude()),
-		cmp.Compare(left.idle/currentFor, right.idle/currentFor), right.onset.Compare(left.onset))
+		cmp.Compare(left.idle/report.CurrentFor, right.idle/report.CurrentFor), right.onset.Compare(left.onset))
 }
+
+func (r *row) fullAt() time.Time { return cmp.Or(r.Episode, &report.Episode{}).FullAt.Time }
 
 // failingMagnitude returns the number of digits in the count of a row's pods, or 0 if they are Ready and have not restarted. A pod that
 // restarts fails, even if it is Ready between two restarts.
@@ -141,7 +147,7 @@ func (r *row) failingMagnitude() int {
 func compareRows(left, right *row) int {
 	return cmp.Or(
 		cmp.Compare(right.Down, left.Down), cmp.Compare(left.Severity.Rank(), right.Severity.Rank()), cmp.Compare(right.Pods, left.Pods), cmp.Compare(right.Nodes, left.Nodes),
-		cmp.Compare(left.idle/currentFor, right.idle/currentFor), cmp.Compare(right.Restarts, left.Restarts),
+		cmp.Compare(left.idle/report.CurrentFor, right.idle/report.CurrentFor), cmp.Compare(right.Restarts, left.Restarts),
 		cmp.Compare(left.finding.Confidence.Rank(), right.finding.Confidence.Rank()), cmp.Compare(left.Code.Position(), right.Code.Position()),
 		cmp.Compare(right.finding.Harm, left.finding.Harm), compareSubjects(left.Subject, right.Subject), strings.Compare(left.finding.Subject.Name, right.finding.Subject.Name))
 }

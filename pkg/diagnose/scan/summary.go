@@ -77,6 +77,8 @@ func nextCommand(s *report.Scan) change.Steps {
 	switch i := slices.IndexFunc(s.Rows, isOpenProblem); {
 	case onlyManifests: // explain would need a cluster
 		return nil
+	case i >= 0 && s.Rows[i].Episode != nil:
+		return explainRow(s.Rows[i]).Flags(s.Period.Flags...)
 	case i >= 0:
 		return explainRow(s.Rows[i])
 	case len(s.Rows)+s.Filtered == 0 && len(s.Interrupted) > 0:

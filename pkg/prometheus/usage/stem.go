@@ -91,14 +91,7 @@ func (t Targets) ExpectSamples(pod *corev1.Pod, now time.Time) {
 }
 
 // SubjectOf returns the workload under which the history has a pod. For a scheduled Job, that is its CronJob.
-func SubjectOf(pod *metav1.ObjectMeta) workload.Subject {
-	subject := workload.SubjectOf(pod)
-	if name, scheduled := workload.CronJobOf(subject.Name); scheduled && subject.Kind == workload.Job.Kind {
-		subject.Kind = workload.CronJob.Kind
-		subject.Name = name
-	}
-	return subject
-}
+func SubjectOf(pod *metav1.ObjectMeta) workload.Subject { return workload.SubjectOf(pod).Lasting() }
 
 // Sorted returns the targets by namespace and name.
 func (t Targets) Sorted() []Target {

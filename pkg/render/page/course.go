@@ -23,6 +23,7 @@ var spanWords = []struct {
 	{report.SpanRemoved, "ended", "removed"},
 	{report.SpanMostly, "mostly", "throttled or stalled at least half of the time"},
 	{report.SpanPartly, "partly", "throttled or stalled less than half of the time"},
+	{report.SpanGrowing, "partly", "growing"},
 	{report.SpanUnknown, "unknown", "not known"},
 }
 
@@ -54,18 +55,18 @@ func (w *writer) writeHistory(c report.Course, name string) {
 	w.Put(markup.Strong, name)
 	w.Put(markup.Span, " from "+utc(c.From)+" to "+utc(c.To)+" UTC", markup.Class.Is("remark"))
 	w.Shut()
-	w.writeHistoryStrip(c, r)
+	w.writeStripOfSpans(c.Spans, r, "timeline; the times are listed below")
 	w.writeTimeAxis(r, 0)
 	w.writeHistoryTimes(c)
 	w.Shut()
 }
 
-// writeHistoryStrip draws a band for each period of a history, and a line for each kill, exit or removal.
-func (w *writer) writeHistoryStrip(c report.Course, r timeRange) {
-	w.Open(markup.SVG, markup.Class.Is("strip"), markup.Role.Is("img"), markup.Label.Is("timeline; the times are listed below"))
+// writeStripOfSpans draws a band for each period of a history, and a line for each kill, exit or removal.
+func (w *writer) writeStripOfSpans(spans []report.Span, r timeRange, label string) {
+	w.Open(markup.SVG, markup.Class.Is("strip"), markup.Role.Is("img"), markup.Label.Is(label))
 	w.Put(markup.Rect, "", markup.Class.Is("whole"), markup.Width.Part(1), markup.Height.Part(1))
 	var moments []moment
-	for _, s := range c.Spans {
+	for _, s := range spans {
 		class := spanClass(s.What)
 		from := r.position(s.From.Time)
 		to := r.position(s.To.Time)

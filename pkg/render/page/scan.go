@@ -1,6 +1,7 @@
 package page
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -28,6 +29,7 @@ func (w *writer) writeScan(r report.Report, v render.View) {
 	w.writeScreenTable(new(render.ScanDown(r)), "Workloads without a Ready pod")
 	if slices.ContainsFunc(r.Scan.Rows, func(row report.ScanRow) bool { return len(row.KeptBy) == 0 }) {
 		w.writeProblemsTable(r, rows)
+		w.writePeriod(r, rows)
 	}
 	w.writeScreenTable(new(compose.ScanKept(r.Scan.KeptBy)), "What keeps nodes, and what its fix saves")
 	w.writeRows("fix", screen.Row{Label: screen.Next, Command: r.Scan.Next})
@@ -55,7 +57,12 @@ func (w *writer) writeProblemDetails(r report.Report, v render.View, rows []rend
 
 // writeProblemsTable writes the table of a scan's problems, except the scale-down blockers, which have their own table.
 func (w *writer) writeProblemsTable(r report.Report, rows []render.ScanLine) {
-	w.openProblemsTable("Name", "Affects", "Reason", "Age", "Fix")
+	heads := []string{"Name", "Affects", "Reason", render.TimeHeading(*r.Scan)}
+	hasOwners := slices.ContainsFunc(rows, func(row render.ScanLine) bool { return row.Owner != "" })
+	if hasOwners {
+		heads = append(heads, "Owner")
+	}
+	w.openProblemsTable(append(heads, "Fix")...)
 	for i, row := range rows {
 		if len(r.Scan.Rows[i].KeptBy) > 0 {
 			continue
@@ -67,6 +74,9 @@ func (w *writer) writeProblemsTable(r report.Report, rows []render.ScanLine) {
 		w.Put(markup.Span, row.State, markup.Class.Is("state "+severityClass(r.Scan.Rows[i].Severity)))
 		w.Shut()
 		w.Put(markup.TD, row.Since, markup.Class.Is("figure"))
+		if hasOwners {
+			w.Put(markup.TD, cmp.Or(row.Owner, r.Scan.Rows[i].Owner))
+		}
 		w.Put(markup.TD, row.Fix)
 		w.Shut()
 	}

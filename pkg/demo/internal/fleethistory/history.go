@@ -77,7 +77,7 @@ func addHistory(files fstest.MapFS, fleet *snapshot.Snapshot) error {
 			map[string]any{"status": "success", "data": map[string]any{"resultType": "matrix", "result": result}})
 	}
 	write(prometheus.RequestsIndexFile, index)
-	return err
+	return errors.Join(err, addWeekend(files, pods, now))
 }
 
 func usageOf(pods []corev1.Pod, w prometheus.Window) usage.History {
@@ -95,6 +95,7 @@ func usageOf(pods []corev1.Pod, w prometheus.Window) usage.History {
 			cpu := daily(w, storyOf(subject).cpuPeak*float64(requests.Cpu().MilliValue()), 0.6)
 			record.Containers = append(record.Containers, usage.Container{Name: container.Name, MilliCPU: cpu, MilliCPUP99: new(slices.Max(cpu)),
 				MemoryMiB: daily(w, storyOf(subject).memoryPeak*float64(requests.Memory().Value()>>20), 0.3)})
+			addIncident(&record.Containers[len(record.Containers)-1], &pods[i], w)
 		}
 		history.Workloads = append(history.Workloads, record)
 	}

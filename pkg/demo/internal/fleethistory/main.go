@@ -1,5 +1,5 @@
-// Command fleethistory gives demo/fleet its constructed history: 14 days of usage, and the requests at both ends of them. It replaces
-// the history in the packed bundle that it is given, and derives all figures from the bundle's pods.
+// Command fleethistory gives demo/fleet its constructed history: 14 days of usage, the requests at both ends of them, and a weekend.
+// It replaces the history in the packed bundle that it is given, and derives all figures from the bundle's pods.
 package main
 
 import (

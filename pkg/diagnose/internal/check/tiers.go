@@ -21,6 +21,7 @@ const (
 
 	TierUrgent     // what the other problems have to wait for
 	TierProblem    // a current warning or critical finding
+	TierComing     // such a problem that has not done harm yet
 	TierOver       // such a problem that is over
 	TierDecisive   // settles the question, whatever else is noted
 	TierCause      // any other cause

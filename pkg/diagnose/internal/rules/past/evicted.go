@@ -40,9 +40,10 @@ func evicted(pod *Pod) []check.Finding {
 		}
 		return 0
 	})
-	f.Remedies = []check.Remedy{{Summary: "Check whether the node is under pressure now.", Steps: change.ExplainNode(nodeName)}}
+	f.Episode = new(report.EpisodeAt(report.SpanRemoved, e.At))
+	f.Remedies = []check.Remedy{{Summary: "Check whether the node is under pressure now.", Short: "explain the node", Steps: change.ExplainNode(nodeName)}}
 	if nodeName == "" {
-		f.Remedies[0] = check.Remedy{Summary: "Set requests close to the usage. The kubelet first evicts pods that exceed their requests."}
+		f.Remedies[0] = check.Remedy{Short: "raise the requests", Summary: "Set requests close to the usage. The kubelet first evicts pods that exceed their requests."}
 	}
 	return []check.Finding{f}
 }

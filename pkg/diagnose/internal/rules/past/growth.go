@@ -17,13 +17,6 @@ import (
 
 func init() { podRule(growingMemory, report.MemoryGrows) }
 
-const (
-	// growthHorizon is how soon growth must reach the limit to be a warning.
-	growthHorizon = 7 * 24 * time.Hour
-	// mostOfADay is how long the load of a day can rise. A shorter rise counts only if it would reach the limit soon.
-	mostOfADay = 20 * time.Hour
-)
-
 // growth is the steady rise of a running container's memory.
 type growth struct {
 	prometheus.Rise
@@ -34,9 +27,12 @@ type growth struct {
 	limit float64
 }
 
-// reachesLimitWithin reports whether the growth would cause an OOM kill in that time.
-func (g growth) reachesLimitWithin(d time.Duration) bool {
-	return g.limit > 0 && !g.isCache && g.TimeTo(g.limit) <= d
+// fatalLimit returns the limit at which the growth would cause an OOM kill, or 0.
+func (g growth) fatalLimit() float64 {
+	if g.isCache {
+		return 0
+	}
+	return g.limit
 }
 
 // growingMemory reports containers whose memory still rises at the end of the history. The finding of an OOM kill names a leak itself.
@@ -44,9 +40,7 @@ func growingMemory(pod *Pod) []check.Finding {
 	var out []check.Finding
 	for _, container := range pod.Containers() {
 		g, grows := pod.growthOf(container.Name)
-		length := g.Until.Sub(g.From)
-		mayBeDailyLoad := length < mostOfADay && !g.reachesLimitWithin(2*length)
-		if grows && !mayBeDailyLoad && !pod.wasKilledByLeak(container.Name) {
+		if grows && !g.MayBeDailyLoad(g.fatalLimit()) && !pod.wasKilledByLeak(container.Name) {
 			out = append(out, pod.growthFinding(container.Name, g))
 		}
 	}
@@ -127,8 +121,10 @@ func (p *Pod) growthFinding(container string, g growth) check.Finding {
 		f.Harm = *usage.Share
 	}
 	f.Figures = []report.Figure{usage, {Name: "cause", Kind: report.FigureCause, Label: screen.Cause, Text: cause + ": usage has risen for about " + check.Duration(length.Round(time.Hour))}}
-	f.Remedies = []check.Remedy{{Action: report.ActionNext, Summary: next}}
-	if g.reachesLimitWithin(growthHorizon) {
+	f.Remedies = []check.Remedy{{Action: report.ActionNext, Summary: next, Short: findTheLeak}}
+	if limit := g.fatalLimit(); limit > 0 && g.TimeTo(limit) <= prometheus.GrowthHorizon {
+		f.Episode = episodeBetween(g.From, g.Until, report.SpanGrowing)
+		f.Episode.FullAt = metav1.NewTime(g.Until.Add(g.TimeTo(limit)).Truncate(time.Second))
 		f.Explains = []report.Code{report.MemoryNearLimit}
 	} else {
 		f.Severity = report.Info

@@ -50,7 +50,9 @@ func oomKills(pod *Pod) []check.Finding {
 			}
 		}
 		if len(kills) > 0 {
-			out = append(out, pod.killFinding(container, kills, count))
+			f := pod.killFinding(container, kills, count)
+			f.Episode = episodeOfKills(kills, count)
+			out = append(out, f)
 		}
 	}
 	return out

@@ -41,10 +41,12 @@ func (p *Pod) decideOpenCause(f *check.Finding) {
 	}
 }
 
+const findTheLeak = "find the leak"
+
 func (demand memoryDemand) describeLeak() string {
 	return "usage grew steadily by " + check.Bytes(uint64(demand.leakPerHour)) + " an hour"
 }
 
 func (p *Pod) findLeak(summary string, demand memoryDemand, kills int) check.Remedy {
-	return check.Remedy{Action: report.ActionNext, Summary: summary, Effect: "A higher limit only lengthens the time between kills. " + p.describeBasis(demand, kills)}
+	return check.Remedy{Action: report.ActionNext, Short: findTheLeak, Summary: summary, Effect: "A higher limit only lengthens the time between kills. " + p.describeBasis(demand, kills)}
 }

@@ -25,7 +25,7 @@ var (
 // timeline; otherwise the history replaces it. For a time range that ended long ago, current findings are dropped.
 func Merge(pod *facts.Pod, current []check.Finding, h *prometheus.History) []check.Finding {
 	p := NewPod(pod, h)
-	historical := check.Apply(PodRules, p)
+	historical := p.Findings()
 	if p.IsRangeOver() {
 		current = nil
 	}
@@ -36,6 +36,7 @@ func Merge(pod *facts.Pod, current []check.Finding, h *prometheus.History) []che
 		i := slices.IndexFunc(current, func(finding check.Finding) bool { return sameCause(finding, f) })
 		switch {
 		case i < 0:
+			f.FromHistory = true
 			current = append(current, f)
 		case supersedes(f, current[i]):
 			// The history has every occurrence, while the current state shows at most the last one.
@@ -46,6 +47,7 @@ func Merge(pod *facts.Pod, current []check.Finding, h *prometheus.History) []che
 		default:
 			current[i].Because = append(current[i].Because, f.Because...)
 			current[i].Figures = withTimelines(f.Figures, current[i].Figures)
+			current[i].Episode = f.Episode
 		}
 	}
 	for i := range current {
@@ -124,7 +126,7 @@ func withTimelines(history, others []report.Figure) []report.Figure {
 
 // FindingsOfDeleted returns the findings of a deleted pod from its history, for one container or with "" for all.
 func (p *Pod) FindingsOfDeleted(container string) []check.Finding {
-	findings := check.FilterByContainer(check.Apply(PodRules, p), container)
+	findings := check.FilterByContainer(p.Findings(), container)
 	if len(findings) == 0 {
 		findings = p.NoProblemFindings()
 	}

@@ -77,8 +77,13 @@ func (p *Pod) isReplica(pod types.NamespacedName) bool {
 // addMemoryFix sets the fix of an OOM finding: raise the limit to what healthy replicas need, or else by the same step as for a current
 // kill. For a memory leak, it proposes no higher limit.
 func (p *Pod) addMemoryFix(f *check.Finding, container string, last prometheus.Termination, count int) {
+	if r, ok := p.noChangeIfRolledBack(); ok {
+		f.Remedies = []check.Remedy{r}
+		return
+	}
 	if last.Reached == prometheus.NoLimitReached || last.LimitBytes <= 0 {
 		f.Remedies = []check.Remedy{{
+			Short:   "read the node",
 			Summary: "After the next kill, read the kernel log and the pod's cgroup, which show which limit was hit.",
 			Steps:   change.ExplainPod(p.Object.Namespace, p.Object.Name).Flags("--access=node"),
 		}}

@@ -65,6 +65,9 @@ func (p *Pod) throttlingFinding(cgroup, subject string) (check.Finding, bool) {
 		figures = append(figures, report.Figure{Name: "waiting", Label: screen.CPU, Share: &share, Text: "waited " + check.Percent(share) + " of the time at the peak, " + p.formatTime(waits.Worst.Until)})
 	}
 	f.Figures = report.Figures(append(figures, f.Figures...)).Top(report.MaxFigures)
+	f.Episode = episodeBetween(summary.Total.From, summary.Total.Until, report.SpanPartly)
+	f.Episode.ThrottledSeconds = int(summary.Duration.Seconds())
+	f.Episode.Spans = slices.DeleteFunc(slices.Clone(f.Course.Spans), func(s report.Span) bool { return s.What == report.SpanUnknown })
 	p.narrowThrottlingFixes(&f, cgroup, subject, m)
 	return f, true
 }
@@ -78,6 +81,9 @@ func (p *Pod) narrowThrottlingFixes(f *check.Finding, cgroup, subject string, m 
 	}
 	// The alternatives depend on the current threads and limit, so only a current finding offers them.
 	f.Remedies = slices.Clip(f.Remedies[:min(1, len(f.Remedies))])
+	if r, ok := p.noChangeIfRolledBack(); ok {
+		f.Remedies = []check.Remedy{r}
+	}
 	if r, ok := p.noChangeIfSuccessorRaised(subject, corev1.ResourceCPU, m.LimitCPUs()); ok && m.Limited() {
 		f.Remedies = []check.Remedy{r}
 	}

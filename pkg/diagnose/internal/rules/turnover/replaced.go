@@ -1,6 +1,7 @@
 package turnover
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -23,8 +24,13 @@ func (c Cluster) ExplainReplacements(pool string) func([]check.Finding) []check.
 		if i := slices.IndexFunc(findings, isUnhinderedDrift); i >= 0 {
 			findings[i].Remedies = c.poolOfWave(pool, wave).waitingDriftRemedies(findings[i].Key)
 		}
-		if found && wave.IsOver() {
-			findings = append(findings, c.poolOfWave(pool, wave).replacedFinding(wave))
+		switch past := scaledown.TurnoverOf(c.Cluster, pool); {
+		case past != nil && past.Replacements.Count > len(wave.Departures) && scaledown.IsLargePart(past.Replacements.Count, past.Size):
+			findings = append(findings, c.poolOf(pool, past).recordedFinding())
+		case found && wave.IsOver():
+			f := c.poolOfWave(pool, wave).replacedFinding(wave)
+			c.poolOf(pool, cmp.Or(past, &turnover.Pool{})).addEpisode(&f)
+			findings = append(findings, f)
 		}
 		return findings
 	}
@@ -117,6 +123,13 @@ func (p replacedPool) replacedFinding(wave scaledown.Wave) check.Finding {
 		f.Because = append(f.Because, departure.Evidence)
 	}
 	f.Headline = headline
+	p.addCause(&f, example)
+	return f
+}
+
+// addCause sets the cause of a finding about replaced nodes, and the settings that control it.
+func (p replacedPool) addCause(f *check.Finding, example scaledown.Departure) {
+	f.ShortFix = settingsByReason[example.Reason]
 	f.Reason = example.Reason
 	f.Key = example.Drift
 	f.Figures = []report.Figure{report.FigureCause.Row(example.CauseText())}
@@ -130,5 +143,31 @@ func (p replacedPool) replacedFinding(wave scaledown.Wave) check.Finding {
 			f.Remedies = append(f.Remedies, check.Instead("If they expired, raise expireAfter from "+age+". That change replaces the nodes once more."))
 		}
 	}
+}
+
+// settingsByReason name what controls the removals, for a table.
+var settingsByReason = map[report.Reason]string{turnover.Underutilized: "consolidateAfter", turnover.Drifted: "budget for Drifted", turnover.Expired: "expireAfter"}
+
+// recordedFinding reports the replacements that Karpenter's metrics count, if they are too few for high turnover.
+func (p replacedPool) recordedFinding() check.Finding {
+	recorded := p.Replacements
+	headline := fmt.Sprintf("%s replaced in %s, last at %s", check.Plural(recorded.Count, "node"), check.Duration(p.Window()), p.cluster.Clock(recorded.Last.Time))
+	f := check.NewFinding(report.NodesReplaced, report.Likely, report.Subject{Kind: "NodePool", Name: p.NodePool},
+		fmt.Sprintf("In NodePool %s, %s: %s.", p.NodePool, headline, scaledown.DisruptionsText(p.Nodes)), p.disruptionEvidence()...)
+	f.Headline = headline
+	p.addEpisode(&f)
+	p.addCause(&f, scaledown.Departure{Reason: p.MainReason, At: recorded.Last})
 	return f
+}
+
+// addEpisode gives a finding the times of the replacements, if a history has them.
+func (p replacedPool) addEpisode(f *check.Finding) {
+	if p.Replacements.Count == 0 {
+		return
+	}
+	f.Episode = new(p.Replacements)
+	hasStopped := !p.ByExpiry && p.cluster.At.Sub(p.Replacements.Last.Time) > report.CurrentFor
+	if hasStopped || f.Code == report.NodesReplaced {
+		f.Phase = report.PhaseOver
+	}
 }

@@ -83,6 +83,7 @@ func (p replacedPool) finding() check.Finding {
 	f.Headline = check.Headline(headline)
 	f.Arithmetic = arithmetic
 	f.Harm = p.PerDay
+	p.addEpisode(&f)
 	var cause string
 	if p.hasRelaunchLoop() {
 		cause = p.explainRelaunches(&f)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/removals"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
@@ -32,10 +33,13 @@ func (p *Pool) countHistory(karpenter *prometheus.Karpenter) {
 	}
 	slices.Sort(fromMetrics.Drift)
 	fromMetrics.Drift = slices.Compact(fromMetrics.Drift)
+	if reasons := ReasonsByFrequency(fromMetrics.Nodes); evicting > 0 {
+		fromMetrics.Replacements.Count = evicting
+		fromMetrics.MainReason = reasons[slices.IndexFunc(reasons, p.countsAsTurnover)]
+	}
 	// Require two replacements per node, because in a short time range a single rollout would reach the daily rate.
 	if replaced := min(evicting, fromMetrics.Launched); replaced >= max(MinLoops, 2*fromMetrics.Size) {
-		reasons := ReasonsByFrequency(fromMetrics.Nodes)
-		fromMetrics.markHighIfAtLeast(reasons[slices.IndexFunc(reasons, p.countsAsTurnover)], replaced, dailyThreshold)
+		fromMetrics.markHighIfAtLeast(fromMetrics.MainReason, replaced, dailyThreshold)
 	}
 	if fromMetrics.Reason != p.Reason { // the loops that the events show are for another reason
 		fromMetrics.Loops = 0
@@ -50,6 +54,7 @@ func (p *Pool) countHistory(karpenter *prometheus.Karpenter) {
 // addDisruptedCounts adds the disrupted nodes in Karpenter's metrics to p by reason, and subtracts failed launches from p.Launched. It
 // returns how many of the removals count as turnover.
 func (p *Pool) addDisruptedCounts(counts *prometheus.NodePoolCounts) (evicting int) {
+	var times []time.Time
 	for label, nodes := range counts.Disrupted {
 		if slices.Contains(failedLaunches, strings.ToLower(label)) {
 			p.Launched = max(0, p.Launched-nodes)
@@ -66,8 +71,11 @@ func (p *Pool) addDisruptedCounts(counts *prometheus.NodePoolCounts) (evicting i
 		p.Nodes[reason] += nodes
 		if p.countsAsTurnover(reason) {
 			evicting += nodes
+			times = append(times, counts.DisruptedAt[label]...)
 		}
 	}
+	slices.SortFunc(times, time.Time.Compare)
+	p.Replacements = report.EpisodeAt(report.SpanRemoved, slices.CompactFunc(times, time.Time.Equal)...)
 	slices.Sort(p.OtherLabels)
 	slices.Sort(p.Interruptions)
 	return evicting

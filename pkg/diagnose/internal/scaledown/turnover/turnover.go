@@ -94,6 +94,9 @@ type Pool struct {
 	LaunchReasons map[string]report.Reason
 	// OtherLabels are the reasons in Karpenter's metrics that are not known, and count as Deleted.
 	OtherLabels []string
+	// Replacements is what Karpenter's metrics show of the removals that count as turnover, and MainReason is their most frequent one.
+	Replacements report.Episode
+	MainReason   report.Reason
 	// Stockouts counts the launches that failed for lack of capacity.
 	Stockouts int
 	// MeanNodesSaved is the mean number of nodes that consolidation saved between a removal and the next launch.

@@ -9,6 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
 // Of a pod that is gone its memory alone can be stored: that tells of no trouble, and of no peace either.
@@ -32,7 +33,7 @@ func TestGonePodOfWhichLittleIsStored(t *testing.T) {
 	if r, err := diagnose.Pod(s, "shop", "web-1", diagnose.Options{}); err != nil || len(r.Findings) != 1 || r.Answer.State != "gone" || r.Answer.Role != report.RoleUnknown {
 		t.Errorf("%v: %+v", err, r.Findings)
 	}
-	if gone := diagnose.GonePods(s, diagnose.Options{}); len(gone) > 0 {
+	if gone := diagnose.GonePods(s, workload.Selection{}, diagnose.Options{}); len(gone) > 0 {
 		t.Errorf("trouble of which nothing is stored: %+v", gone)
 	}
 }
