@@ -73,6 +73,8 @@ type cluster struct {
 	// A pod is evicted at eviction. If full, its replacement stays Pending.
 	eviction time.Duration
 	full     bool
+	// events are listed from their time on.
+	events map[time.Duration]object
 	// log is that of every running container.
 	log func(now time.Duration) string
 

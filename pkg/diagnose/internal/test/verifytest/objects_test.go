@@ -3,6 +3,8 @@ package verifytest
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
+	"slices"
 	"testing"
 	"time"
 
@@ -207,6 +209,11 @@ func (c *cluster) snapshot(t *testing.T) *snapshot.Snapshot {
 		lists["events"] = append(lists["events"], object{"metadata": meta(fmt.Sprint("started-", p.id), p.firstStart, workload.Kind{}, ""),
 			"reason": "Started", "count": p.restarts + 1, "firstTimestamp": stamp(p.firstStart), "lastTimestamp": stamp(p.started),
 			"involvedObject": object{"kind": "Pod", "namespace": "shop", "name": p.name, "uid": fmt.Sprint("pod-", p.id), "fieldPath": "spec.containers{app}"}})
+	}
+	for _, at := range slices.Sorted(maps.Keys(c.events)) {
+		if at <= c.now {
+			lists["events"] = append(lists["events"], c.events[at])
+		}
 	}
 	for resource, items := range lists {
 		data, err := json.Marshal(object{"kind": "List", "items": items})
