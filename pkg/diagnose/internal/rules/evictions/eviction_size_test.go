@@ -15,20 +15,27 @@ import (
 
 // A StatefulSet recreates an evicted pod under the same name, so only events with other UIDs show the earlier evictions.
 func TestRepeatedEvictionsOfAStatefulSetPod(t *testing.T) {
+	const message = "The node was low on resource: memory. Threshold quantity: 100Mi, available: 80Mi. " +
+		"Container app was using 100Mi, request is 1Mi, has larger consumption of memory. "
 	for _, c := range []struct {
 		name     string
 		uids     []types.UID
 		count    int
+		age      time.Duration
+		request  string
 		severity report.Severity
 	}{
-		{"one eviction", []types.UID{"a"}, 1, report.Info},
-		{"several events of one eviction", []types.UID{"a", "a", "a"}, 1, report.Info},
-		{"three evictions", []types.UID{"a", "b", "c"}, 3, report.Warning},
+		{"one eviction", []types.UID{"a"}, 1, 30 * time.Minute, "1Mi", report.Warning},
+		{"one old eviction", []types.UID{"a"}, 1, 90 * time.Minute, "1Mi", report.Info},
+		{"one eviction before a raise", []types.UID{"a"}, 1, 30 * time.Minute, "2Mi", report.Info},
+		{"several events of one old eviction", []types.UID{"a", "a", "a"}, 1, 90 * time.Minute, "1Mi", report.Info},
+		{"three evictions", []types.UID{"a", "b", "c"}, 3, 30 * time.Minute, "1Mi", report.Warning},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			b := bundletest.OOMPod(t)
+			b.Container("app").Resources.Requests = bundletest.Amounts("memory", c.request)
 			for i, uid := range c.uids {
-				bundletest.WithEvictionEvent(bundletest.LowOnMemory, time.Duration(30-i)*time.Minute)(b)
+				bundletest.WithEvictionEvent(message, c.age-time.Duration(i)*time.Minute)(b)
 				b.Events[len(b.Events)-1].InvolvedObject.UID = uid
 			}
 			found := findings(b, false)

@@ -225,7 +225,7 @@ func evictionsFamily() bundletest.Family {
 		}), Want: []string{unfinished}, HasNot: details{Values: []string{"ExceededGracePeriod"}}},
 		{Name: "an attempt on an earlier pod of the name", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithEvictionEvent(bundletest.LowOnMemory, 5*time.Minute), func(b *bundletest.Bundle) {
 			b.Events[len(b.Events)-1].InvolvedObject.UID = "other"
-		}), Want: []string{"evicted-node-pressure@ likely"}, Has: details{Severities: []report.Severity{report.Info}, Evidence: []string{"Evicted"}}, Wording: bundletest.InEvidence},
+		}), Want: []string{"evicted-node-pressure@ likely"}, Has: details{Severities: []report.Severity{report.Warning}, Evidence: []string{"Evicted"}}, Wording: bundletest.InEvidence},
 		{Name: "somebody else's event Evicted", On: bundletest.OOMPod, Edit: bundletest.WithEvictionEvent("Evicted pod: Underutilized", 5*time.Minute), Want: none},
 		{Name: "an attempt on a pod that has ended otherwise", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithEvictionEvent(bundletest.LowOnMemory, 5*time.Minute), func(b *bundletest.Bundle) { b.Pod().Status.Phase = corev1.PodSucceeded }), Want: none},
 		{Name: "an attempt, and then a shutdown of the node", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithEvictionEvent(bundletest.LowOnMemory, 30*time.Minute), func(b *bundletest.Bundle) {
