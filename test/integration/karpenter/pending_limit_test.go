@@ -13,7 +13,7 @@ import (
 )
 
 // TestPendingPodsNeedOneRaise has five pods of 400m and 4Gi behind a pool's limit of 30 CPUs. Their CPU requests fit on the smallest node,
-// but no node of 2 CPUs has the memory for more than three. One raise has to place them all.
+// but no node of 2 CPUs has the memory for more than three. One raise has to place them all, and be no larger than that needs.
 func TestPendingPodsNeedOneRaise(t *testing.T) {
 	ctx := t.Context()
 	catalogue := catalogueOf(t, map[string]int{"large": 2, "xlarge": 4, "2xlarge": 8, "4xlarge": 16})
@@ -42,8 +42,11 @@ func TestPendingPodsNeedOneRaise(t *testing.T) {
 		t.Fatalf("got %s with the action %s, want a fix for the pool's limit", answer.Reason, answer.Action)
 	}
 	c.paste(ctx, t, answer.Fix.Command)
-	if c.isServed(ctx, t, scene) {
-		used := stringAt(c.list(ctx, t, nodePools)[0], "status", "resources", "cpu")
-		t.Logf("One raise, %v, placed all %d pods. The pool has %s CPUs.", answer.Fix.Changes, scene.replicas, used)
+	if !c.isServed(ctx, t, scene) {
+		return
 	}
+	t.Logf("One raise, to %s CPUs, placed all %d pods.", answer.Fix.Changes[0].New, scene.replicas)
+	c.until(ctx, t, "the pool uses all of the raise", pendingPatience, func() bool {
+		return stringAt(c.list(ctx, t, nodePools)[0], "status", "resources", "cpu") == answer.Fix.Changes[0].New
+	})
 }

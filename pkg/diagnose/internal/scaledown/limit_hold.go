@@ -15,7 +15,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/report"
-	"github.com/noderes/kubectl-noderes/pkg/scheduling/podfit"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
@@ -41,8 +40,6 @@ func LimitHoldOf(s *snapshot.Snapshot, pool *karpenter.NodePool, at time.Time) *
 		return nil
 	}
 	hold := &LimitHold{Pool: pool}
-	var added []*corev1.Node
-	var newest podfit.Host
 	lacksClaims := areClaimsUnread(s)
 	for _, pod := range supply.PodsWaitingFor(s, pool.Name, at) {
 		wait := supply.WaitOf(s, pod, at)
@@ -52,24 +49,41 @@ func LimitHoldOf(s *snapshot.Snapshot, pool *karpenter.NodePool, at time.Time) *
 		if mayGetNode || fit.OK() || fit.Obstacles[0].Kind != supply.PoolLimit {
 			continue
 		}
-		model, found := supply.SmallestModelFor(s, pool.Name, pod)
-		if !found {
+		if len(supply.SmallestModelsFor(s, pool.Name, pod)) == 0 {
 			continue
 		}
-		if len(added) == 0 || len(newest.CheckAlone(pod).Misfits) > 0 {
-			newest = model
-			added = append(added, newest.Node)
-		}
-		newest.Add(pod)
 		hold.Pods = append(hold.Pods, pod)
 		hold.doubt = cmp.Or(hold.doubt, fit.Doubt)
 	}
+	added := nodesFor(s, pool.Name, hold.Pods)
 	hold.Nodes = len(added)
 	hold.Limits = exceededLimits(pool, totalCapacity(added...))
 	if len(hold.Pods) == 0 || len(hold.Limits) == 0 {
 		return nil
 	}
 	return hold
+}
+
+// nodesFor returns new nodes of a pool that hold the pods, each of which fits one. Karpenter adds pods to a node while any type can hold
+// them, so of the types with as many CPUs, each node has the one that takes the most pods.
+func nodesFor(s *snapshot.Snapshot, pool string, pods []*corev1.Pod) (nodes []*corev1.Node) {
+	for len(pods) > 0 {
+		var best *corev1.Node
+		most := 0
+		for _, model := range supply.SmallestModelsFor(s, pool, pods[0]) {
+			held := 0
+			for ; held < len(pods) && len(model.CheckAlone(pods[held]).Misfits) == 0; held++ {
+				model.Add(pods[held])
+			}
+			if held > most {
+				best = model.Node
+				most = held
+			}
+		}
+		nodes = append(nodes, best)
+		pods = pods[most:]
+	}
+	return nodes
 }
 
 // areClaimsUnread reads the list of NodeClaims once, and not for each NodePool.

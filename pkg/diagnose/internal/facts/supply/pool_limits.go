@@ -1,6 +1,7 @@
 package supply
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -55,15 +56,19 @@ func CapacityOf(node *corev1.Node) corev1.ResourceList {
 	return capacity
 }
 
-// SmallestModelFor returns the smallest new node of a pool that would hold a pod beside the DaemonSet pods that are known.
-func SmallestModelFor(s *snapshot.Snapshot, pool string, pod *corev1.Pod) (_ podfit.Host, found bool) {
+// SmallestModelsFor returns the new nodes of a pool with the fewest CPUs that would hold a pod beside the DaemonSet pods that are known.
+// The one with the least memory is first.
+func SmallestModelsFor(s *snapshot.Snapshot, pool string, pod *corev1.Pod) (models []podfit.Host) {
 	for _, model := range emptyNodesOf(s, pool) {
+		if len(models) > 0 && !model.Node.Status.Capacity.Cpu().Equal(*models[0].Node.Status.Capacity.Cpu()) {
+			break
+		}
 		model.Unread = false // otherwise any number of pods would fit, whatever the node's size
 		if len(model.CheckAlone(pod).Misfits) == 0 {
-			return model, true
+			models = append(models, model)
 		}
 	}
-	return podfit.Host{}, false
+	return models
 }
 
 type emptyNodesKey struct{ pool string }
@@ -85,7 +90,8 @@ func emptyNodesOf(s *snapshot.Snapshot, pool string) []podfit.Host {
 			}
 		}
 		slices.SortStableFunc(models, func(left, right podfit.Host) int {
-			return left.Node.Status.Capacity.Cpu().Cmp(*right.Node.Status.Capacity.Cpu())
+			return cmp.Or(left.Node.Status.Capacity.Cpu().Cmp(*right.Node.Status.Capacity.Cpu()),
+				left.Node.Status.Capacity.Memory().Cmp(*right.Node.Status.Capacity.Memory()))
 		})
 		return models
 	})

@@ -64,14 +64,15 @@ func (p pendingPod) reportedObstacles(fit Fit, event *corev1.Event) []PoolObstac
 	}
 	// No limit causes the lack of a disk or of a device plugin's resource.
 	lacking, shortage := p.shortageIn(obstacle.Message, fit.Pool)
-	model, hasModel := SmallestModelFor(p.snap, fit.Pool.Name, p.pod)
+	models := SmallestModelsFor(p.snap, fit.Pool.Name, p.pod)
+	hasModel := len(models) > 0
 	if shortage != nil && (shortage.Kind != OfInstanceType || !hasModel) {
 		obstacle.Resources = lacking
 		obstacle.Shortage = shortage
 		return []PoolObstacle{obstacle}
 	}
 	if hasModel {
-		obstacle.Resources = limitsExceededBy(fit.Pool, CapacityOf(model.Node))
+		obstacle.Resources = limitsExceededBy(fit.Pool, CapacityOf(models[0].Node))
 	}
 	switch {
 	case len(obstacle.Resources) > 0 && fit.Has(PoolLimit), namesLimit && hasModel && len(obstacle.Resources) == 0:
