@@ -41,7 +41,14 @@ func Replaced(s *snapshot.Snapshot, subject report.Subject, r check.Remedy) (los
 		}
 		losses = append(losses, LossesOfRollout(s, owner, pods)...)
 	}
-	return losses
+	if slices.ContainsFunc(r.Steps.Edits(), setsStorage) { // the size of the files is then the problem, and an eviction deletes them too
+		return losses
+	}
+	return drains.WithMeasuredFiles(s, losses)
+}
+
+func setsStorage(e change.Edit) bool {
+	return e.Reaches(string(corev1.ResourceEphemeralStorage)) || e.Reaches("sizeLimit")
 }
 
 // LossesOfRollout returns the files that the successors of a workload's pods lack.
