@@ -22,6 +22,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/yaml"
 
+	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 	"github.com/noderes/kubectl-noderes/test/integration/plane"
 	"github.com/noderes/kubectl-noderes/test/past"
 	"github.com/noderes/kubectl-noderes/test/prerequisite"
@@ -52,7 +53,7 @@ func TestReview(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*limit)
 	defer cancel()
 	c := start(ctx, t)
-	address := c.storeUsage(ctx, t)
+	address := c.storeUsage(ctx, t, earlierPods())
 	var feeding sync.WaitGroup
 	defer feeding.Wait()
 	defer cancel()
@@ -82,7 +83,11 @@ func TestReview(t *testing.T) {
 		t.Fatalf("the patch changes %d of %d Deployments", patched, len(reviewedApps))
 	}
 
-	freed := before - c.watchUntilRest(ctx, t)
+	freed := before - c.watchUntilRest(ctx, t, func() {
+		if desired, _, _ := unstructured.NestedInt64(c.list(ctx, t, podAutoscalers)[0].Object, "status", "desiredReplicas"); int(desired) != scaledApp.replicas {
+			t.Fatalf("the HPA wants %d replicas instead of %d", desired, scaledApp.replicas)
+		}
+	})
 	want := promised.Review.Saving.Saves.Nodes
 	t.Logf("Karpenter freed %d of %d nodes, and the review promised %d", freed, before, want)
 	if want < before/2 || max(freed-want, want-freed) > 1 {
@@ -91,8 +96,31 @@ func TestReview(t *testing.T) {
 	c.until(ctx, t, "every pod is Ready", time.Minute, func() bool { return c.reviewedAppsServe(ctx, t) })
 }
 
-// storeUsage starts a Prometheus with nine days of earlier pods of the Deployments, and returns its URL.
-func (c *cluster) storeUsage(ctx context.Context, t *testing.T) string {
+// storedPeriod is the length of the history that storeUsage gives its Prometheus.
+const storedPeriod = 9 * 24 * time.Hour
+
+// steadyPod gives a pod the same usage throughout the stored period.
+func steadyPod(pod past.Pod, milliCPU, mib int) past.Pod {
+	pod.Namespace = namespace
+	pod.Began = time.Now().Add(-storedPeriod - time.Hour)
+	run := past.Life{Start: pod.Began, Use: past.Always(float64(milliCPU) / 1000), Anon: past.Held(float64(mib << 20))}
+	pod.Containers = []past.Container{{Name: "app", Lives: []past.Life{run}}}
+	return pod
+}
+
+// earlierPods returns pods of the reviewed Deployments that are gone.
+func earlierPods() (out []past.Pod) {
+	for _, app := range reviewedApps {
+		for i := range app.replicas {
+			name := app.deployment() + "-7c9f8b5d4-" + strings.Repeat("bcdf"[i:i+1], 5)
+			out = append(out, steadyPod(past.Pod{Name: name, UID: name}, app.milliCPU, app.mib))
+		}
+	}
+	return out
+}
+
+// storeUsage starts a Prometheus with the history of the pods, and returns its URL.
+func (c *cluster) storeUsage(ctx context.Context, t *testing.T, stored []past.Pod) string {
 	t.Helper()
 	programs, err := plane.Find(filepath.Join("..", "binaries"), plane.Prometheus)
 	if errors.Is(err, plane.ErrNotBuilt) {
@@ -102,16 +130,11 @@ func (c *cluster) storeUsage(ctx context.Context, t *testing.T) string {
 		t.Fatal(err)
 	}
 	now := time.Now().UTC().Truncate(time.Minute)
-	began := now.Add(-9 * 24 * time.Hour)
-	world := past.World{Every: 2 * time.Minute}
-	for _, app := range reviewedApps {
-		for i := range app.replicas {
-			name := app.deployment() + "-7c9f8b5d4-" + strings.Repeat("bcdf"[i:i+1], 5)
-			run := past.Life{Start: began, Use: past.Always(float64(app.milliCPU) / 1000), Anon: past.Held(float64(app.mib << 20))}
-			world.Pods = append(world.Pods, past.Pod{Namespace: namespace, Name: name, UID: name, Began: began, Containers: []past.Container{{Name: "app", Lives: []past.Life{run}}}})
-		}
-	}
-	address, err := c.StartPrometheus(ctx, programs, func(w io.Writer) error { return past.OpenMetrics(w, world.Scrape(began, now)) })
+	needed := []string{prometheus.CPUSeconds, prometheus.WorkingSet, prometheus.PodInfo}
+	series := slices.DeleteFunc(past.World{Every: 2 * time.Minute, Pods: stored}.Scrape(now.Add(-storedPeriod), now), func(s past.Series) bool {
+		return !slices.Contains(needed, s.Labels["__name__"])
+	})
+	address, err := c.StartPrometheus(ctx, programs, func(w io.Writer) error { return past.OpenMetrics(w, series) })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -175,14 +198,12 @@ func (c *cluster) applyPatches(ctx context.Context, t *testing.T, printed []byte
 	return applied
 }
 
-// watchUntilRest returns the number of nodes once Karpenter leaves it alone. It fails if the HPA wants other replicas meanwhile.
-func (c *cluster) watchUntilRest(ctx context.Context, t *testing.T) (left int) {
+// watchUntilRest returns the number of nodes once Karpenter leaves it alone. It calls check at each look.
+func (c *cluster) watchUntilRest(ctx context.Context, t *testing.T, check func()) (left int) {
 	t.Helper()
 	changed := time.Now()
 	c.until(ctx, t, "Karpenter rests", limit, func() bool {
-		if desired, _, _ := unstructured.NestedInt64(c.list(ctx, t, podAutoscalers)[0].Object, "status", "desiredReplicas"); int(desired) != scaledApp.replicas {
-			t.Fatalf("the HPA wants %d replicas instead of %d", desired, scaledApp.replicas)
-		}
+		check()
 		if now := len(c.claims(ctx, t)); now != left {
 			left = now
 			changed = time.Now()

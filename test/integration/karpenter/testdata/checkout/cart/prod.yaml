@@ -1,0 +1,6 @@
+api:
+  resources:
+    requests:
+      memory: 3Gi
+    limits:
+      memory: 3Gi

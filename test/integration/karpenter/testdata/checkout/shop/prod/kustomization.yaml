@@ -1,0 +1,5 @@
+namespace: default
+resources:
+  - ../base
+patches:
+  - path: size.yaml
