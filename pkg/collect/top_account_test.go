@@ -12,6 +12,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
 	"github.com/noderes/kubectl-noderes/pkg/demo"
@@ -96,7 +97,7 @@ func liveTable(t *testing.T, s *server, want TopRequest, table func(*snapshot.Sn
 	if err != nil {
 		t.Fatal(err)
 	}
-	result, err := table(reading.Snapshot, top.Options{Namespace: want.Namespace})
+	result, err := table(reading.Snapshot, top.Options{Namespace: want.Namespace, Labels: want.Labels})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -119,6 +120,33 @@ func TestLiveAccountEqualsTheRecording(t *testing.T) {
 	limited := liveTable(t, s, TopRequest{OfPools: true, MostNodes: 1}, top.NodePools).Account
 	if limited.Resources["cpu"].Requested != 137550 || limited.MeasuredPods >= pools.Account.MeasuredPods {
 		t.Errorf("--max-nodes must limit usage, and only that: %+v", limited)
+	}
+}
+
+// The controller is outside the selection, whichever label has its name.
+func TestCostStaysInASelection(t *testing.T) {
+	costOfSearch := func(s *server, want TopRequest) float64 {
+		want.OfOwners = true
+		for _, row := range liveTable(t, s, want, top.Workloads).Workloads {
+			if row.Name == "search" && row.HourlyCost != nil {
+				return *row.HourlyCost
+			}
+		}
+		return 0
+	}
+	for _, key := range []string{"app.kubernetes.io/name", "k8s-app", "app"} {
+		s := serverOf(t, openFleet(t))
+		for _, pod := range s.objects["pods"] {
+			if metadata := pod["metadata"].(map[string]any); strings.HasPrefix(metadata["name"].(string), "karpenter") {
+				metadata["labels"] = map[string]string{key: "karpenter"}
+			}
+		}
+		inAll := costOfSearch(s, TopRequest{})
+		for flag, want := range map[string]TopRequest{"-n": {Namespace: "shop"}, "-l": {Labels: labels.SelectorFromSet(labels.Set{"app": "search"})}} {
+			if got := costOfSearch(s, want); got == 0 || got != inAll {
+				t.Errorf("label %s: search costs %v with %s, and %v with -A", key, got, flag, inAll)
+			}
+		}
 	}
 }
 
