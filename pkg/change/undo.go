@@ -49,7 +49,7 @@ func (l *Ledger) Undo(fix Steps) Undo {
 		case step.Effect == Reads, step.Transient:
 			continue
 		case len(step.Undo) > 0:
-			u.Steps = step.Undo.Then(u.Steps)
+			u.addReversed(step.Undo)
 			if step.Effect == Deletes {
 				u.Lost = appendUnique(u.Lost, cmp.Or(step.Final, deletionIsFinal))
 			}
@@ -61,14 +61,23 @@ func (l *Ledger) Undo(fix Steps) Undo {
 			u.Unknown = appendUnique(u.Unknown, "No undo is known for this command.")
 		default:
 			for _, e := range step.Edits {
-				noOps = noOps.Then(l.undoEdit(&u, e, len(step.Pipeline) > 0))
+				noOps = append(noOps, l.undoEdit(&u, e, len(step.Pipeline) > 0)...)
 			}
 		}
 	}
+	slices.Reverse(u.Steps)
 	if len(u.Steps)+len(u.Lost)+len(u.Unknown) == 0 {
 		u.Steps = noOps // shown only if there is nothing else to say
 	}
 	return u
+}
+
+// addReversed adds steps that have to run before those so far. [Ledger.Undo] reverses them all once, because prepending would copy the
+// steps of a large plan for each edit.
+func (u *Undo) addReversed(steps Steps) {
+	for _, step := range slices.Backward(steps) {
+		u.Steps = append(u.Steps, step)
+	}
 }
 
 const deletionIsFinal = "What this deletes cannot be restored."
@@ -95,7 +104,7 @@ func (l *Ledger) undoEdit(u *Undo, e Edit, hasCommand bool) (noOps Steps) {
 	if !changes {
 		return steps
 	}
-	u.Steps = steps.Then(u.Steps)
+	u.addReversed(steps)
 	return nil
 }
 

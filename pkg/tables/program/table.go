@@ -237,10 +237,17 @@ func SettingNamed(name string) (Setting, bool) {
 
 // OptionsNamed returns the environment variable of that name if it holds flags.
 func OptionsNamed(name string) (Options, bool) {
-	for _, r := range Runtimes() {
-		if i := slices.IndexFunc(r.Options, func(o Options) bool { return o.Name == name }); i >= 0 {
-			return r.Options[i], true
+	options, ok := optionsByName()[name]
+	return options, ok
+}
+
+// optionsByName has the first runtime's entry for a variable that several read.
+var optionsByName = sync.OnceValue(func() map[string]Options {
+	byName := map[string]Options{}
+	for _, r := range slices.Backward(Runtimes()) {
+		for _, options := range r.Options {
+			byName[options.Name] = options
 		}
 	}
-	return Options{}, false
-}
+	return byName
+})

@@ -14,6 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/cli/internal/yamledit"
 	"github.com/noderes/kubectl-noderes/pkg/input/revision"
+	"github.com/noderes/kubectl-noderes/pkg/internal/apijson"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot/records/values"
 )
@@ -208,5 +209,7 @@ func changedSettings(key revision.Key, variable string) (changed []settingChange
 // storedMetadata is empty for an object that was not read.
 func (c *Cluster) storedMetadata(id change.Object) *metav1.ObjectMeta {
 	stored, _ := c.snap.ObjectJSON(id)
-	return metadataOf(revision.Decode(stored))
+	var object metav1.PartialObjectMetadata
+	_ = apijson.Decode(stored, &object) // the snapshot has validated it
+	return &object.ObjectMeta
 }

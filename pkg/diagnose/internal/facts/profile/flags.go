@@ -254,7 +254,10 @@ func (p *Profile) specFlags() []Flag {
 	env := p.environment().expandedContainer().Env
 	// addEnv adds the flags that parse finds in a variable.
 	addEnv := func(name string, precedence flagPrecedence, parse func(name, value string) []program.Flag) {
-		e, _ := lookupEnv(env, name)
+		e, isDefined := lookupEnv(env, name)
+		if !isDefined && len(p.Container.EnvFrom) == 0 {
+			return
+		}
 		for _, f := range parse(name, e.Value) {
 			add(f, Env, fmt.Sprintf("%s.env[%s]", p.Container.Field("spec"), name), name, precedence)
 		}
