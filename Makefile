@@ -414,6 +414,11 @@ bench-plan: build
 bench-sizes: integration-history-build
 	cd test/integration && $(GO) run ./sizes -traces '$(abspath $(TRACES))' -containers $(CONTAINERS)
 
+## bench-since: judge the rule for growth on the files in TRACES, and time scan --since of CONTAINERS against their review
+.PHONY: bench-since
+bench-since: integration-history-build
+	cd test/integration && $(GO) run ./sizes -scan -scrape 2m -traces '$(abspath $(TRACES))' -containers $(CONTAINERS)
+
 ## bench-manifests: measure scan -f for many overlays, and for 5,000 manifests against commit RELEASED or the binary EARLIER
 .PHONY: bench-manifests released-build
 bench-manifests: build $(if $(EARLIER),,released-build)

@@ -39,6 +39,8 @@ type stage struct {
 	client                kubernetes.Interface
 	namespace, kubeconfig string
 	now                   time.Time
+	// cpuLimit is that of the next Deployments, or 0.
+	cpuLimit int64
 }
 
 // lastAddress numbers the addresses of the stages' nodes and pods.
@@ -95,6 +97,9 @@ func (s *stage) run(pod *corev1.Pod, address string) *corev1.Pod {
 func (s *stage) deploy(name string, life past.Life, sidecars ...string) past.Pod {
 	labels := map[string]string{"app": name, "pod-template-hash": "5d4f8b7c9"}
 	template := corev1.PodTemplateSpec{Labels: labels, Spec: corev1.PodSpec{Containers: []corev1.Container{stagedContainer("app")}}}
+	if s.cpuLimit > 0 {
+		template.Spec.Containers[0].Resources.Limits["cpu"] = *resource.NewQuantity(s.cpuLimit, resource.DecimalSI)
+	}
 	for _, sidecar := range sidecars {
 		container := stagedContainer(sidecar)
 		container.RestartPolicy = new(corev1.ContainerRestartPolicyAlways)
@@ -114,7 +119,7 @@ func (s *stage) deploy(name string, life past.Life, sidecars ...string) past.Pod
 	life.Start = s.ago(stagedHours)
 	out := past.Pod{Namespace: s.namespace, Name: pod.Name, UID: string(pod.UID), Node: pod.Spec.NodeName, Began: life.Start}
 	for _, container := range append([]string{"app"}, sidecars...) {
-		out.Containers = append(out.Containers, past.Container{Name: container, MemoryLimit: 3072 * mebi, Lives: []past.Life{life}})
+		out.Containers = append(out.Containers, past.Container{Name: container, MemoryLimit: 3072 * mebi, CPULimit: float64(s.cpuLimit), Lives: []past.Life{life}})
 	}
 	return out
 }

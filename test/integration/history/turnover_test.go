@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/util/wait"
 
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -69,7 +70,7 @@ func createNodePools(t *testing.T, names ...string) {
 		var last error
 		if err := wait.PollUntilContextTimeout(t.Context(), 200*time.Millisecond, time.Minute, true, func(ctx context.Context) (bool, error) {
 			last = client.Post().AbsPath(path).SetHeader("Content-Type", "application/json").Body([]byte(object)).Do(ctx).Error()
-			return last == nil, nil
+			return last == nil || apierrors.IsAlreadyExists(last), nil
 		}); err != nil {
 			t.Fatal(last)
 		}

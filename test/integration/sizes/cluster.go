@@ -13,6 +13,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -37,6 +38,9 @@ const (
 type setup struct {
 	programs   plane.Programs
 	maxSamples int
+	// length is that of the stored history, and metrics are those of each container.
+	length  time.Duration
+	metrics []string
 }
 
 // cluster is an API server, and a Prometheus with a history that ends at now.
@@ -134,8 +138,8 @@ type usageFunc func(workload, scrape int) (milliCPU, memoryMiB *float64)
 
 // startPrometheus stores a kubelet's metrics of the period before now, one block at a time, and starts the server.
 func (c *cluster) startPrometheus(ctx context.Context, workloads int, every time.Duration, usage usageFunc) (err error) {
-	s := &sampleWriter{start: c.now.Add(-period), every: every, usage: usage, cpuSeconds: make([]float64, workloads)}
-	scrapes := int(period / every)
+	s := &sampleWriter{start: c.now.Add(-c.length), metrics: c.metrics, every: every, usage: usage, cpuSeconds: make([]float64, workloads)}
+	scrapes := int(c.length / every)
 	for first := 0; first < scrapes; {
 		end := first + 1
 		for end < scrapes && s.block(end) == s.block(first) {
@@ -152,9 +156,10 @@ func (c *cluster) startPrometheus(ctx context.Context, workloads int, every time
 
 // sampleWriter writes the samples of workloads.
 type sampleWriter struct {
-	start time.Time
-	every time.Duration
-	usage usageFunc
+	start   time.Time
+	every   time.Duration
+	metrics []string
+	usage   usageFunc
 	// cpuSeconds has the counter of each workload.
 	cpuSeconds []float64
 }
@@ -171,10 +176,13 @@ func (s *sampleWriter) block(scrape int) int64 {
 func (s *sampleWriter) write(to io.Writer, first, end int) error {
 	w := bufio.NewWriter(to)
 	var line []byte
-	for _, metric := range []string{prometheus.CPUSeconds, prometheus.WorkingSet} {
+	for _, metric := range s.metrics {
 		fmt.Fprintf(w, "# TYPE %s unknown\n", metric)
 		for i := range s.cpuSeconds {
 			series := fmt.Sprintf(`%s{container="app",namespace=%q,pod=%q} `, metric, namespace, podName(i))
+			if metric == prometheus.PodReason {
+				series = strings.Replace(series, `container="app"`, `reason="Evicted"`, 1)
+			}
 			for scrape := first; scrape < end; scrape++ {
 				value, isPresent := s.value(metric, i, scrape)
 				if isPresent {
@@ -192,31 +200,47 @@ func (s *sampleWriter) write(to io.Writer, first, end int) error {
 func (s *sampleWriter) value(metric string, workload, scrape int) (value float64, isPresent bool) {
 	milliCPU, memoryMiB := s.usage(workload, scrape)
 	switch {
-	case metric == prometheus.WorkingSet && memoryMiB != nil:
+	case (metric == prometheus.WorkingSet || metric == prometheus.Anon) && memoryMiB != nil:
 		return *memoryMiB * (1 << 20), true
 	case metric == prometheus.CPUSeconds && milliCPU != nil:
 		s.cpuSeconds[workload] += *milliCPU / 1000 * s.every.Seconds()
 		return s.cpuSeconds[workload], true
+	case metric == prometheus.Periods:
+		return 10 * s.every.Seconds() * float64(scrape), true
+	case metric == prometheus.ThrottledPeriods && workload < throttledWorkloads:
+		return 5 * s.every.Seconds() * float64(scrape), true
+	case metric == prometheus.ThrottledPeriods:
+		return float64(scrape / 3), true
 	}
-	return 0, false
+	return 0, metric == prometheus.Restarts || metric == prometheus.OOMEvents || metric == prometheus.PodReason
 }
 
-// review runs the plugin, and returns its review and the state of its process.
-func (c *cluster) review(ctx context.Context) (*report.Review, *os.ProcessState, error) {
-	cmd := exec.CommandContext(ctx, c.plugin, "top", "workloads", "-A", "--since=14d", "--until="+c.now.Format(time.RFC3339), "--prometheus="+c.prometheus, "-o=json")
+// ask runs the plugin for all namespaces, and returns its report and the state of its process.
+func (c *cluster) ask(ctx context.Context, args ...string) (r report.Report, process *os.ProcessState, err error) {
+	cmd := exec.CommandContext(ctx, c.plugin, append(args, "-A", "-o=json")...)
 	cmd.Env = []string{"HOME=" + c.Dir(), "KUBECONFIG=" + c.kubeconfig}
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()
-	var r report.Report
 	if err == nil {
 		err = json.Unmarshal(out, &r)
 	}
-	switch {
-	case err != nil:
-		return nil, nil, fmt.Errorf("the review: %w\n%s", err, &stderr)
-	case len(r.Incomplete) > 0 || r.Review == nil || len(r.Review.Rows) != c.workloads:
-		return nil, nil, fmt.Errorf("the review lacks some of %d workloads: %+v", c.workloads, r.Incomplete)
+	if err != nil {
+		return r, nil, fmt.Errorf("%s: %w\n%s", args[0], err, &stderr)
 	}
-	return r.Review, cmd.ProcessState, nil
+	return r, cmd.ProcessState, nil
+}
+
+// withHistory returns the arguments with the flags for the whole stored history.
+func (c *cluster) withHistory(args ...string) []string {
+	return append(args, "--since="+c.length.String(), "--until="+c.now.Format(time.RFC3339), "--prometheus="+c.prometheus)
+}
+
+// review returns the review of all workloads, and the state of its process.
+func (c *cluster) review(ctx context.Context) (*report.Review, *os.ProcessState, error) {
+	r, process, err := c.ask(ctx, c.withHistory("top", "workloads")...)
+	if err == nil && (len(r.Incomplete) > 0 || r.Review == nil || len(r.Review.Rows) != c.workloads) {
+		err = fmt.Errorf("the review lacks some of %d workloads: %+v", c.workloads, r.Incomplete)
+	}
+	return r.Review, process, err
 }

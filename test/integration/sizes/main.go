@@ -2,7 +2,7 @@
 
 // Command sizes compares the review of requests with KRR's default strategy. It sizes workloads from the first half of a trace, and judges
 // those sizes by the second. It then times the review beside KRR's queries, on a real Prometheus and a real API server. It fails if a figure
-// misses its bound.
+// misses its bound. With -scan, it judges the rule for growth, and times scan --since beside the review.
 package main
 
 import (
@@ -13,6 +13,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 	"github.com/noderes/kubectl-noderes/test/integration/plane"
 	"github.com/noderes/kubectl-noderes/test/prerequisite"
 )
@@ -27,6 +28,7 @@ func main() {
 	containers := flag.Int("containers", 1000, "containers of the comparison of speed; 0 leaves it out")
 	scrape := flag.Duration("scrape", 30*time.Second, "scrape interval of that comparison")
 	maxSamples := flag.Int("max-samples", 50_000_000, "Prometheus's limit for one query; a low one makes the plugin split its queries")
+	scans := flag.Bool("scan", false, "judge and time scan --since instead of the review")
 	flag.Parse()
 	var programs plane.Programs
 	var err error
@@ -39,8 +41,12 @@ func main() {
 	if flag.NArg() > 0 || *containers < 0 || *scrape < time.Second {
 		err = errors.New("-containers is at least 0, -scrape is at least 1s, and there are no arguments")
 	}
-	if err == nil {
-		err = run(setup{programs: programs, maxSamples: *maxSamples}, *traces, *containers, *scrape)
+	s := setup{programs: programs, maxSamples: *maxSamples, length: period, metrics: []string{prometheus.CPUSeconds, prometheus.WorkingSet}}
+	switch {
+	case err == nil && *scans:
+		err = runScans(s, *traces, *containers, *scrape)
+	case err == nil:
+		err = run(s, *traces, *containers, *scrape)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)

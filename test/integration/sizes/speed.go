@@ -44,16 +44,18 @@ type cost struct {
 	memory int64
 	// serverCPU is in seconds.
 	serverCPU float64
+	queries   float64
 }
 
 // costOf measures one run, which returns the process of the plugin, if it had one.
 func (c *cluster) costOf(ctx context.Context, run func(context.Context) (*os.ProcessState, error)) (cost, error) {
-	before, errBefore := c.serverCPU()
+	before, errBefore := c.serverCost()
 	start := time.Now()
 	process, errRun := run(ctx)
 	taken := cost{wall: time.Since(start)}
-	after, errAfter := c.serverCPU()
-	taken.serverCPU = after - before
+	after, errAfter := c.serverCost()
+	taken.serverCPU = after.serverCPU - before.serverCPU
+	taken.queries = after.queries - before.queries
 	if process != nil {
 		taken.cpu = process.UserTime() + process.SystemTime()
 		taken.memory = process.SysUsage().(*syscall.Rusage).Maxrss
@@ -79,6 +81,7 @@ func (c *cluster) medianCosts(ctx context.Context, runs ...func(context.Context)
 			cpu:       median(all, func(c cost) time.Duration { return c.cpu }),
 			memory:    median(all, func(c cost) int64 { return c.memory }),
 			serverCPU: median(all, func(c cost) float64 { return c.serverCPU }),
+			queries:   median(all, func(c cost) float64 { return c.queries }),
 		})
 	}
 	return medians, nil
@@ -127,20 +130,22 @@ func compareSpeed(ctx context.Context, c *cluster, containers int, scrape time.D
 		atMost("memory, against a tenth of the containers", float64(all.memory)/float64(tenth.memory), 12))
 }
 
-// serverCPU returns the seconds of CPU that Prometheus has used. Unlike the elapsed time, they hardly depend on other load.
-func (c *cluster) serverCPU() (seconds float64, err error) {
+// serverCost returns the queries that Prometheus has answered, and its seconds of CPU. Unlike the elapsed time, they hardly depend on other
+// load.
+func (c *cluster) serverCost() (total cost, err error) {
 	resp, err := http.Get(c.prometheus + "/metrics")
 	if err != nil {
-		return 0, err
+		return total, err
 	}
 	defer resp.Body.Close()
 	metrics, err := io.ReadAll(resp.Body)
-	if err != nil {
-		return 0, err
+	scan := func(series string, into *float64) error {
+		_, value, _ := strings.Cut(string(metrics), "\n"+series+" ")
+		_, err := fmt.Sscan(value, into)
+		return err
 	}
-	_, value, _ := strings.Cut(string(metrics), "\nprocess_cpu_seconds_total ")
-	_, err = fmt.Sscan(value, &seconds)
-	return seconds, err
+	err = errors.Join(err, scan("process_cpu_seconds_total", &total.serverCPU), scan(`prometheus_engine_query_duration_seconds_count{slice="inner_eval"}`, &total.queries))
+	return total, err
 }
 
 // krrQueries ask what KRR's default strategy does for one container: the 95th percentile of its CPU rate, the peak of its memory, and the
