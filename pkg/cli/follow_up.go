@@ -137,6 +137,8 @@ func parseFollowUp(script string) (followUp, bool) {
 			question.flags["--upgrade"] = platformStrategy // each strategy needs the same data
 		case word == "--drain-each":
 			question.flags[word] = ""
+		case strings.HasPrefix(word, "--since="), strings.HasPrefix(word, "--until="):
+			question.flags["--since"] = word
 		case word == "--access=api":
 			question.flags["--access"] = "api"
 		case strings.HasPrefix(word, "-"):
@@ -150,6 +152,9 @@ func parseFollowUp(script string) (followUp, bool) {
 
 // isAnsweredBy reports whether a snapshot has the subject of the command. r is the report that suggests it.
 func (f followUp) isAnsweredBy(s *snapshot.Snapshot, r *report.Report) bool {
+	if hasPeriod := r.Scan != nil && r.Scan.Period != nil; f.flags["--since"] != "" && !hasPeriod {
+		return false
+	}
 	switch f.verb {
 	case "plan", "budgets":
 		return hasPools(s, r)

@@ -8,18 +8,19 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report/screen"
 )
 
-// optionalScanColumns are the columns that a narrow terminal may drop, the most important first. OWNER is there only if it was asked for.
-var optionalScanColumns = []string{"LAST", "RESTARTS", "PODS", "AGE"}
+// optionalScanColumns are the columns that a narrow terminal may drop, the most important first.
+var optionalScanColumns = []string{"OWNER", "LAST", "RESTARTS", "PODS", "AGE"}
 
 // fitProblems fits the table of a scan's problems into a width. It moves the names that would displace the fix to the lines above their
 // rows, and drops the columns for which there is still no room. The cells must be printable.
-func fitProblems(t *screen.Table, width int) (above map[int]string, dropped bool) {
+func fitProblems(t *screen.Table, width int, keepsOwner bool) (above map[int]string, dropped bool) {
 	const minNameWidth = 8
+	optional := slices.DeleteFunc(slices.Clone(optionalScanColumns), func(head string) bool { return keepsOwner && head == "OWNER" })
 	names := t.Index("NAME") + 1 // the namespace, if it is shown, and the name
 	roomForNames := func() int {
 		room := width
 		for i := names; i < len(t.Columns); i++ {
-			if !slices.Contains(optionalScanColumns, t.Columns[i].Head) {
+			if !slices.Contains(optional, t.Columns[i].Head) {
 				room -= gap + columnWidth(t, i)
 			}
 		}
@@ -34,7 +35,7 @@ func fitProblems(t *screen.Table, width int) (above map[int]string, dropped bool
 	for i := range names {
 		room -= columnWidth(t, i) + min(i, 1)*gap
 	}
-	for _, head := range optionalScanColumns {
+	for _, head := range optional {
 		i := t.Index(head)
 		if i < 0 {
 			continue

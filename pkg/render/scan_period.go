@@ -3,6 +3,7 @@ package render
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"k8s.io/apimachinery/pkg/util/duration"
@@ -35,9 +36,10 @@ func periodTable(r report.Report, shownElsewhere func(report.ScanRow) bool) scre
 	return t
 }
 
-// hasOwnOwner reports whether a label names the row's owner.
+// hasOwnOwner reports whether a label names the row's owner, which is otherwise a namespace.
 func hasOwnOwner(row report.ScanRow) bool {
-	return row.Owner != "" && row.Owner != row.Subject.Namespace
+	isNamespace := func(s report.Subject) bool { return s.Namespace == row.Owner }
+	return row.Owner != "" && !isNamespace(row.Subject) && !slices.ContainsFunc(row.Workloads, isNamespace)
 }
 
 // scanFix returns the short fix of a row. With a period, that is also where a row says that it is resolved.

@@ -104,7 +104,7 @@ func writeProblemRows(p *page, problems screen.Table, rows []report.ScanRow, wid
 	var above map[int]string
 	dropped := false
 	if width > 0 {
-		above, dropped = fitProblems(&problems, width)
+		above, dropped = fitProblems(&problems, width, slices.ContainsFunc(rows, hasOwnOwner))
 	}
 	t := table{gap: gap, rows: problems.Rows, above: above}
 	for _, c := range problems.Columns {
@@ -202,7 +202,8 @@ func problemsTable(r report.Report, namespaces bool, reasons []string, shownElse
 			seen[namespace] = true
 			namespaces = namespaces || row.ExplainedBy != "" // the next command names only its node
 		}
-		hasOwners = hasOwners || hasOwnOwner(row)
+		isOnNode := row.Subject.Kind == "Node" && row.Owner != "" // the owner is then the only sign of the namespace
+		hasOwners = hasOwners || isOnNode || hasOwnOwner(row)
 		pods := none
 		if row.Pods > 0 {
 			pods = strconv.Itoa(row.Pods)

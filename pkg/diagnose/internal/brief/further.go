@@ -32,7 +32,8 @@ func chooseFurtherProblems(brief *screen.Brief, r report.Report) {
 				texts = append(texts, removalsText(finding, r))
 			}
 		}
-		if i != r.LeadIndex() && isPendingRejection(finding, r) {
+		isInPeriod := finding.Code == report.NodesReplaced && finding.Episode != nil
+		if i != r.LeadIndex() && (isInPeriod || isPendingRejection(finding, r)) {
 			texts = append(texts, headlineWithSubject(finding, r))
 		}
 	}

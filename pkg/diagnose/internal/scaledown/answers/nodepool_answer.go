@@ -79,7 +79,7 @@ func hideFindingsInPoolSummary(pool *report.PoolSummary, findings []check.Findin
 		listed := slices.ContainsFunc(pool.Causes, func(c report.PoolCause) bool { return c.Code == f.Code })
 		irrelevant := f.Code.Has(report.Liftable) && f.Role == report.RoleContext
 		distantExpiry := f.Code == report.ExpiryIgnoresBudget && f.Severity == report.Info && len(f.Remedies) == 0
-		summarized := listed || irrelevant || distantExpiry || f.Code.Has(report.Need|report.InPoolSummary)
+		summarized := listed || irrelevant || distantExpiry || (f.Code.Has(report.Need|report.InPoolSummary) && f.Episode == nil)
 		if i != lead && (summarized || scaledown.RepeatsLead(leadFinding, f)) {
 			findings[i].Repeats = true
 		}
