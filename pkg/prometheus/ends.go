@@ -21,7 +21,7 @@ type End struct {
 	ExitCode int
 	// OOM is true if container_oom_events_total rose at that time.
 	OOM bool
-	// Restarted is false for a container that ended for good.
+	// Restarted is false for a container that has not started again.
 	Restarted bool
 }
 
@@ -44,6 +44,8 @@ func (h *History) Ends(pod types.NamespacedName, container string) []End {
 		}
 	}
 	if e, ok := h.finalTermination(id); ok && e.At.After(lastStart) { // an earlier one is already counted as a restart
+		out = append(out, e)
+	} else if e, ok := h.terminationInBackOff(id); ok && e.At.After(lastStart) {
 		out = append(out, e)
 	}
 	for _, g := range h.Growths(OOMEvents, pod, container) {
@@ -174,6 +176,26 @@ func (h *History) finalTermination(id key) (End, bool) {
 		}
 	}
 	return last, last.Count > 0
+}
+
+// terminationInBackOff returns the last termination in a container's status, if that is in the window. Until the container starts again,
+// its restart counter does not show it.
+func (h *History) terminationInBackOff(id key) (End, bool) {
+	var seen time.Time
+	for _, t := range h.tracks[LastFinished][id] {
+		if last := t.Points[len(t.Points)-1].At(); last.After(seen) {
+			seen = last
+		}
+	}
+	finished, isKnown := h.timestampAt(LastFinished, id, seen)
+	if !isKnown || !finished.After(h.From) || finished.After(seen) || len(h.tracks[Restarts][id]) == 0 {
+		return End{}, false
+	}
+	e := h.terminationsOf(id, Growth{From: seen.Add(-h.Step), Until: seen, By: 1})[0]
+	e.After = finished
+	e.At = finished
+	e.Restarted = false
+	return e, true
 }
 
 // ranInWindow reports whether a container is known to have run after the start of the window, so that it did not end before it.

@@ -24,6 +24,9 @@ type Total struct {
 	Memory, Limit float64
 	// Partial says that there may have been more restarts and kills.
 	Partial bool
+
+	// lastKill is the time of the last OOM kill that no restart had followed.
+	lastKill time.Time
 }
 
 // Totals sum up days that are read one after the other, so that what is kept does not grow with them.
@@ -96,6 +99,12 @@ func (t *Total) addRestarts(h *History, id key) {
 		}
 		if end.IsOOMKill {
 			*t.Kills += uint64(end.Count)
+		}
+		if end.IsOOMKill && end.At.Equal(t.lastKill) { // the day before has counted it, during the back-off
+			*t.Kills--
+		}
+		if end.IsOOMKill && !end.Restarted {
+			t.lastKill = end.At
 		}
 	}
 }
