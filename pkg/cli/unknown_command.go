@@ -76,7 +76,7 @@ func (line unknownLine) suggestForTopic() error {
 
 // asksAboutHealth reports whether a verb of another tool asks what scan and explain answer.
 func asksAboutHealth(verb string) bool {
-	return slices.Contains([]string{"status", "health", "events", "logs", "describe", "diagnose", "problems", "check"}, verb)
+	return slices.Contains([]string{"status", "health", "events", "logs", "describe", "diagnose", "problems", "check", "fix"}, verb)
 }
 
 // suggestForSubject suggests explain for a line that lacks only that word, because it names an object, a finding or a file.
@@ -118,9 +118,9 @@ func (line unknownLine) suggest(purpose string, command ...string) error {
 	shared := pflag.NewFlagSet(commandName, pflag.ContinueOnError)
 	shared.SetOutput(io.Discard)
 	shared.ParseErrorsAllowlist.UnknownFlags = true
-	shared.AddFlagSet(target.InheritedFlags())
-	target.LocalFlags().VisitAll(func(flag *pflag.Flag) {
-		if slices.Contains([]string{"from", "filename", "all-namespaces", "selector", "since"}, flag.Name) {
+	target.Flags().VisitAll(func(flag *pflag.Flag) {
+		isOfKubectl := line.root.Flags().Lookup(flag.Name) != nil
+		if isOfKubectl || slices.Contains([]string{"from", "filename", "all-namespaces", "selector", "since"}, flag.Name) {
 			shared.AddFlag(flag)
 		}
 	})

@@ -55,8 +55,8 @@ func (s *server) scanCounting(t *testing.T, want Request, status int, fails func
 	var requests atomic.Int32
 	s.answer = func(w http.ResponseWriter, r *http.Request) bool {
 		requests.Add(1)
-		if r.URL.Path == "/apis/autoscaling.k8s.io" && len(s.objects[vpas]) > 0 {
-			fmt.Fprint(w, "{}")
+		if r.URL.Path == "/apis/autoscaling.k8s.io" && len(s.objects[vpas]) == 0 {
+			refuse(w, http.StatusNotFound)
 			return true
 		}
 		if fails == nil || !fails(r) {
