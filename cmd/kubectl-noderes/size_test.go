@@ -24,6 +24,11 @@ func TestSize(t *testing.T) {
 		t.Skip("the bound is for linux/amd64, for which the whole program would be compiled again")
 	}
 	runtime.KeepAlive(program)
+	// The test's own binary contains the program. If that is small enough, the program need not be linked again.
+	if own, err := os.Stat(os.Args[0]); err == nil && own.Size() < maxBytes {
+		t.Logf("at most %d bytes", own.Size())
+		return
+	}
 	// Unlike go build, go run keeps the binary in the build cache. wc runs in its place.
 	cmd := exec.CommandContext(t.Context(), "go", "run", "-trimpath", "-ldflags", "-s -w", "-exec", "wc -c", ".")
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS=linux", "GOARCH=amd64", "GOAMD64=v1")

@@ -1,4 +1,4 @@
-package report
+package report_test
 
 import (
 	"reflect"
@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 // commandFields fills a value so that every field that holds commands exists, and returns these fields by their path.
@@ -35,7 +36,7 @@ func commandFields(v reflect.Value, path string, fields map[string]*string) {
 }
 
 func TestConnectReachesEveryCommand(t *testing.T) {
-	var r Report
+	var r report.Report
 	fields := map[string]*string{}
 	commandFields(reflect.ValueOf(&r).Elem(), "", fields)
 	r.Connect(change.Connection{Flags: []change.Flag{{Name: "context", Value: "prod"}}, Secrets: []string{"token"}})

@@ -37,6 +37,10 @@ func NewServer(t testing.TB, handler http.Handler) *httptest.Server {
 		CurvePreferences: []tls.CurveID{tls.X25519},
 	}
 	server.StartTLS()
+	// The default client closes all but two connections after each burst of requests, and offers keys that the server does not use.
+	transport := server.Client().Transport.(*http.Transport)
+	transport.MaxIdleConnsPerHost = 64
+	transport.TLSClientConfig.CurvePreferences = server.TLS.CurvePreferences
 	t.Cleanup(server.Close)
 	return server
 }

@@ -1,4 +1,4 @@
-package fragment
+package fragment_test
 
 import (
 	"regexp"
@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/noderes/kubectl-noderes/pkg/input/fragment"
 )
 
 const statusYAML = `status:
@@ -50,7 +52,7 @@ func TestEveryCutOfAStatusKeepsItsKill(t *testing.T) {
 		kill := slices.IndexFunc(lines, func(line string) bool { return strings.Contains(line, "OOMKilled") })
 		for from := range kill + 1 {
 			for to := kill + 1; to <= len(lines); to++ {
-				var s Set
+				var s fragment.Set
 				cut := strings.Join(lines[from:to], "")
 				if err := s.AddYAML(cut, anyQuantity); err != nil || len(s.Pods) != 1 || len(s.Pods[0].Status.ContainerStatuses) != 1 {
 					t.Errorf("%v, %d pods in\n%s", err, len(s.Pods), cut)
@@ -61,7 +63,7 @@ func TestEveryCutOfAStatusKeepsItsKill(t *testing.T) {
 				if end := status.LastTerminationState.Terminated; end == nil || end.Reason != "OOMKilled" {
 					t.Errorf("no kill in\n%s", cut)
 				}
-				if !Unseen(&pod.ObjectMeta, Limits(status.Name)) || Unseen(&pod.ObjectMeta, ExitCode(status.Name)) == strings.Contains(cut, "137") {
+				if !fragment.Unseen(&pod.ObjectMeta, fragment.Limits(status.Name)) || fragment.Unseen(&pod.ObjectMeta, fragment.ExitCode(status.Name)) == strings.Contains(cut, "137") {
 					t.Errorf("unseen %v in\n%s", pod.Annotations, cut)
 				}
 			}
@@ -73,7 +75,7 @@ func FuzzAddYAML(f *testing.F) {
 	f.Add(statusYAML)
 	f.Add(statusJSON)
 	f.Fuzz(func(t *testing.T, text string) {
-		var s Set
+		var s fragment.Set
 		_ = s.AddYAML(text, func(json []byte) error { // the real check is that of snapshots
 			if longExponent.Match(json) {
 				return strconv.ErrRange

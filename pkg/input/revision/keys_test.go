@@ -1,4 +1,4 @@
-package revision
+package revision_test
 
 import (
 	"math/rand/v2"
@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/noderes/kubectl-noderes/pkg/input/mask"
+	"github.com/noderes/kubectl-noderes/pkg/input/revision"
 	"github.com/noderes/kubectl-noderes/pkg/input/safeyaml"
 )
 
@@ -33,7 +34,7 @@ func TestCompare(t *testing.T) {
 		"a credential in a key":          {"{}", "'amqp://app:plumtiger@mq': 1", mask.Text("amqp://app:plumtiger@mq")},
 	} {
 		var paths []string
-		for _, key := range Compare(fieldsOf(t, test.old), fieldsOf(t, test.next)) {
+		for _, key := range revision.Compare(fieldsOf(t, test.old), fieldsOf(t, test.next)) {
 			paths = append(paths, key.Path.String())
 		}
 		if got := strings.Join(paths, " "); got != test.want || strings.Contains(got, "plumtiger") {
@@ -44,9 +45,9 @@ func TestCompare(t *testing.T) {
 
 func TestADeepValueIsComparedWhole(t *testing.T) {
 	nested := func(leaf string) map[string]any {
-		return Decode([]byte(strings.Repeat(`{"a":`, 9000) + leaf + strings.Repeat("}", 9000)))
+		return revision.Decode([]byte(strings.Repeat(`{"a":`, 9000) + leaf + strings.Repeat("}", 9000)))
 	}
-	if keys := Compare(nested("1"), nested("2")); len(keys) != 1 || len(keys[0].Path) > 100 {
+	if keys := revision.Compare(nested("1"), nested("2")); len(keys) != 1 || len(keys[0].Path) > 100 {
 		t.Errorf("got %d keys, want one with a path of at most 100 steps", len(keys))
 	}
 }
@@ -73,13 +74,13 @@ func TestMergeAppliesExactlyWhatCompareFinds(t *testing.T) {
 	for range 2000 {
 		base := randomFields(random, 2)
 		head := randomFields(random, 2)
-		if keys := Compare(base, head); (len(keys) == 0) != reflect.DeepEqual(base, head) {
+		if keys := revision.Compare(base, head); (len(keys) == 0) != reflect.DeepEqual(base, head) {
 			t.Fatalf("%v and %v differ in %v", base, head, keys)
 		}
-		if got := Merge(base, head, base); !reflect.DeepEqual(got, head) {
+		if got := revision.Merge(base, head, base); !reflect.DeepEqual(got, head) {
 			t.Fatalf("the change of %v gives %v, want %v", base, got, head)
 		}
-		if got := Merge(base, base, head); !reflect.DeepEqual(got, head) {
+		if got := revision.Merge(base, base, head); !reflect.DeepEqual(got, head) {
 			t.Fatalf("no change of %v gives %v, want the stored %v", base, got, head)
 		}
 	}

@@ -1,15 +1,17 @@
-package revision
+package revision_test
 
 import (
 	"strings"
 	"testing"
+
+	"github.com/noderes/kubectl-noderes/pkg/input/revision"
 )
 
 func TestAForgottenObjectIsNotDeleted(t *testing.T) {
-	head := Tree{Moves: Moves{{Name: "k.a"}: Forgotten, {Name: "module.m"}: Forgotten}}
+	head := revision.Tree{Moves: revision.Moves{{Name: "k.a"}: revision.Forgotten, {Name: "module.m"}: revision.Forgotten}}
 	for name, deletions := range map[string]int{"k.a": 0, `k.a["x"]`: 0, "module.m.k.b": 0, "k.ab": 1, "": 1} {
-		base := Tree{Manifests: []Manifest{{Resource: Resource{Address: Address{Name: name}}}}}
-		if pairs := Pairs(base, head); len(pairs) != deletions {
+		base := revision.Tree{Manifests: []revision.Manifest{{Resource: revision.Resource{Address: revision.Address{Name: name}}}}}
+		if pairs := revision.Pairs(base, head); len(pairs) != deletions {
 			t.Errorf("%s: got %d deletions, want %d", name, len(pairs), deletions)
 		}
 	}
@@ -37,12 +39,12 @@ func TestMovesKeepAnInstance(t *testing.T) {
 		{"module.m.k.a", "module.m[0].k.a", "module.m>module.m[0]", true},
 		{"module.m[2].k.a", "module.n[2].k.b", "module.m>module.n module.n[2].k.a>module.n[2].k.b", true},
 	} {
-		moves := Moves{}
+		moves := revision.Moves{}
 		for move := range strings.FieldsSeq(test.moves) {
 			from, to, _ := strings.Cut(move, ">")
-			moves[Address{Name: from}] = to
+			moves[revision.Address{Name: from}] = to
 		}
-		if got := moves.Keeps(Address{Name: test.base}, Address{Name: test.head}); got != test.want {
+		if got := moves.Keeps(revision.Address{Name: test.base}, revision.Address{Name: test.head}); got != test.want {
 			t.Errorf("%s to %s with %q: got %v, want %v", test.base, test.head, test.moves, got, test.want)
 		}
 	}

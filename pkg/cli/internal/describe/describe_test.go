@@ -1,4 +1,4 @@
-package describe
+package describe_test
 
 import (
 	"strings"
@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/utils/ptr"
 
+	"github.com/noderes/kubectl-noderes/pkg/cli/internal/describe"
 	"github.com/noderes/kubectl-noderes/pkg/input/fragment"
 )
 
@@ -113,7 +114,9 @@ System Info:
 Events:     <none>
 `
 
-func parse(text string, now time.Time) Result { return Parse(&fragment.Set{}, now, text) }
+func parse(text string, now time.Time) describe.Result {
+	return describe.Parse(&fragment.Set{}, now, text)
+}
 
 func at(minute, second int) metav1.Time {
 	return metav1.NewTime(time.Date(2026, 11, 10, 12, minute, second, 0, time.UTC))
@@ -172,7 +175,7 @@ func TestPod(t *testing.T) {
 		"plain": podText, "CRLF": strings.ReplaceAll(podText, "\n", "\r\n"), "after a prompt": "$ kubectl describe pod\n" + podText,
 		"indented": "    " + strings.ReplaceAll(podText, "\n", "\n    "),
 	} {
-		if !Recognizes([]byte(text)) {
+		if !describe.Recognizes([]byte(text)) {
 			t.Errorf("%s: not recognized", name)
 		}
 		if diff := cmp.Diff([]corev1.Pod{want}, parse(text, time.Time{}).Pods); diff != "" {

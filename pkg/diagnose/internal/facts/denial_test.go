@@ -1,9 +1,13 @@
-package facts
+package facts_test
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+)
 
 func TestDenialOf(t *testing.T) {
-	for message, want := range map[string]Denial{
+	for message, want := range map[string]facts.Denial{
 		`create Pod db-0 in StatefulSet db failed error: pods "db-0" is forbidden: ValidatingAdmissionPolicy 'max' with binding 'max' denied request: at most 1Gi`: {
 			DeniedBy: "ValidatingAdmissionPolicy max", Message: "at most 1Gi", Permanent: true, MayDependOnUser: true, Reason: "AdmissionPolicyDenied"},
 		"admission webhook \"policy.example.com\" denied the request: \n\nmax-memory:\n  maximum memory usage per Container is 1Gi, but limit is 2Gi": {
@@ -14,7 +18,7 @@ func TestDenialOf(t *testing.T) {
 		`Internal error occurred: failed calling webhook "a.example.com": EOF`: {
 			DeniedBy: "the API server", Message: `Internal error occurred: failed calling webhook "a.example.com": EOF`, Reason: "WebhookUnavailable"},
 	} {
-		got := ParseDenial(message)
+		got := facts.ParseDenial(message)
 		want.Fix = got.Fix
 		if got != want || got.Fix == "" {
 			t.Errorf("%s\ngot  %+v\nwant %+v", message, got, want)

@@ -1,4 +1,4 @@
-package facts
+package facts_test
 
 import (
 	"testing"
@@ -6,6 +6,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 )
 
 func TestLastSeen(t *testing.T) {
@@ -29,7 +31,7 @@ func TestLastSeen(t *testing.T) {
 		{"its first time alone", corev1.Event{ObjectMeta: created, FirstTimestamp: at(2)}, 2},
 		{"created", corev1.Event{ObjectMeta: created}, 1},
 	} {
-		if got := LastSeen(c.event); !got.Equal(minute(c.want)) {
+		if got := facts.LastSeen(c.event); !got.Equal(minute(c.want)) {
 			t.Errorf("%s: %s, want minute %d", c.name, got, c.want)
 		}
 	}

@@ -1,8 +1,10 @@
-package facts
+package facts_test
 
 import (
 	"slices"
 	"testing"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 )
 
 func TestLogTailIsChronological(t *testing.T) {
@@ -11,7 +13,7 @@ func TestLogTailIsChronological(t *testing.T) {
 		older := line(dates[0])
 		newer := line(dates[1])
 		for _, log := range []string{older + "\n" + newer, newer + "\n" + older} {
-			if got := slices.Collect(LogTail([]byte(log), len(log))); !slices.Equal(got, []string{older, newer}) {
+			if got := slices.Collect(facts.LogTail([]byte(log), len(log))); !slices.Equal(got, []string{older, newer}) {
 				t.Errorf("%q is read as %q", log, got)
 			}
 		}

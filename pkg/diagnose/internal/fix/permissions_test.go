@@ -1,4 +1,4 @@
-package fix
+package fix_test
 
 import (
 	"slices"
@@ -8,6 +8,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 )
 
 func TestForbiddenNamesWhatIsKnownToBeDenied(t *testing.T) {
@@ -32,12 +33,12 @@ func TestForbiddenNamesWhatIsKnownToBeDenied(t *testing.T) {
 		{change.Cordon("n1").Manual(), nil},
 		{change.Delete(change.Pod("unreviewed", "p")), nil},
 	} {
-		if got := MissingPermissions((facts.Access{review}), c.steps); !slices.Equal(got, c.want) {
+		if got := fix.MissingPermissions((facts.Access{review}), c.steps); !slices.Equal(got, c.want) {
 			t.Errorf("%s: %q, want %q", c.steps, got, c.want)
 		}
 	}
 	review.Status.Incomplete = true
-	if got := MissingPermissions((facts.Access{review}), resize); got != nil {
+	if got := fix.MissingPermissions((facts.Access{review}), resize); got != nil {
 		t.Errorf("an incomplete review forbids %q", got)
 	}
 }

@@ -1,4 +1,4 @@
-package managed
+package managed_test
 
 import (
 	"cmp"
@@ -13,6 +13,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/managed"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot/records/values"
@@ -248,7 +249,7 @@ func TestRoute(t *testing.T) {
 			if len(c.remedy.Steps)+len(c.remedy.Settings) == 0 {
 				c.remedy = editing(change.Resources{Own: memory("2Gi")})
 			}
-			r, _ := NewRouter(c.snapshot(t), c.remedy.Steps).Route(subject, c.remedy)
+			r, _ := managed.NewRouter(c.snapshot(t), c.remedy.Steps).Route(subject, c.remedy)
 			out := r.Output()
 			v := *cmp.Or(r.Values, &report.Values{})
 			var manual, aid, preview, undoCommand string
@@ -291,7 +292,7 @@ func TestUnnamedValuesNeedOneRelease(t *testing.T) {
 	db := web
 	db.Name = "db"
 	remedy := editing(change.Resources{Own: memory("2Gi")})
-	r, _ := NewRouter(c.snapshot(t), remedy.Steps.Then(change.Scale(db, 2).InSource())).Route(subject, remedy)
+	r, _ := managed.NewRouter(c.snapshot(t), remedy.Steps.Then(change.Scale(db, 2).InSource())).Route(subject, remedy)
 	if pipeline := r.Steps[0].Aid.String(); r.Values != nil || !strings.HasSuffix(pipeline, "--values shop=-") {
 		t.Errorf("values %+v, pipeline %s", r.Values, pipeline)
 	}
@@ -318,7 +319,7 @@ func TestReleasesOfOneNameStayApart(t *testing.T) {
 		for name := range strings.SplitSeq(names, ",") {
 			given = append(given, values.Source{Release: name, Parts: []values.Part{{Outline: outline}}})
 		}
-		r, _ := NewRouter(c.snapshot(t).WithValues(values.Encode(given)), remedy.Steps).Route(report.Subject{}, remedy)
+		r, _ := managed.NewRouter(c.snapshot(t).WithValues(values.Encode(given)), remedy.Steps).Route(report.Subject{}, remedy)
 		var commands []string
 		for _, step := range r.Output().Procedure {
 			if step.Command != "" && !isPreview(step) {
@@ -341,7 +342,7 @@ func TestValuesAfterVerifyRepeatVerify(t *testing.T) {
 		t.Fatal(err)
 	}
 	remedy := editing(change.Resources{Own: memory("2Gi")})
-	r, _ := NewRouter(s, remedy.Steps).Route(report.Subject{Kind: web.Kind, Namespace: web.Namespace, Name: web.Name}, remedy)
+	r, _ := managed.NewRouter(s, remedy.Steps).Route(report.Subject{Kind: web.Kind, Namespace: web.Namespace, Name: web.Name}, remedy)
 	if pipeline := r.Steps[0].Aid.String(); !strings.HasSuffix(pipeline, "verify sts/shop-web -n ns --values -") {
 		t.Error(pipeline)
 	}

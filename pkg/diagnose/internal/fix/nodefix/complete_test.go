@@ -1,4 +1,4 @@
-package nodefix
+package nodefix_test
 
 import (
 	"slices"
@@ -10,6 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/test/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -25,13 +26,13 @@ func mentions(steps change.Steps, text string) bool {
 }
 
 func setting(fields ...string) func(string) change.Steps {
-	return func(node string) change.Steps { return SetKubelet(node, fields...) }
+	return func(node string) change.Steps { return nodefix.SetKubelet(node, fields...) }
 }
 
 func TestAdviceWithoutAValueGetsItsSteps(t *testing.T) {
 	type result struct{ drains, restarts, deletesCPUState, deletesMemoryState bool }
-	lowerThreshold := func(node string) change.Steps { return RelaxKubelet(node, MemoryThreshold) }
-	upgrade := func(node string) change.Steps { return UpgradeKubelet(node) }
+	lowerThreshold := func(node string) change.Steps { return nodefix.RelaxKubelet(node, nodefix.MemoryThreshold) }
+	upgrade := func(node string) change.Steps { return nodefix.UpgradeKubelet(node) }
 	staticMemory := map[string]any{"memoryManagerPolicy": "Static"}
 	for name, c := range map[string]struct {
 		advice func(node string) change.Steps
@@ -41,16 +42,16 @@ func TestAdviceWithoutAValueGetsItsSteps(t *testing.T) {
 		"admission ignores the setting":  {setting("podPidsLimit"), nil, result{restarts: true}},
 		"any restart rejects a pod":      {setting("podPidsLimit"), map[string]any{"topologyManagerPolicy": "single-numa-node"}, result{drains: true, restarts: true}},
 		"the setting is not named":       {setting(), nil, result{drains: true, restarts: true}},
-		"a higher reservation":           {setting(SystemReservedMemory), nil, result{drains: true, restarts: true}},
+		"a higher reservation":           {setting(nodefix.SystemReservedMemory), nil, result{drains: true, restarts: true}},
 		"a lower threshold":              {lowerThreshold, nil, result{restarts: true}},
 		"reservedMemory has to follow":   {lowerThreshold, staticMemory, result{drains: true, restarts: true, deletesMemoryState: true}},
 		"a checkpoint holds the setting": {setting("reservedSystemCPUs"), nil, result{drains: true, restarts: true, deletesCPUState: true}},
 		"an upgrade":                     {upgrade, nil, result{drains: true, restarts: true}},
-		"a reboot":                       {Reboot, nil, result{drains: true}},
-		"a drain":                        {Drain, nil, result{drains: true}},
+		"a reboot":                       {nodefix.Reboot, nil, result{drains: true}},
+		"a drain":                        {nodefix.Drain, nil, result{drains: true}},
 	} {
 		b := pinnedNode(t, c.config)
-		r := Complete(b.Open(), check.Remedy{Steps: c.advice(b.Node)})
+		r := nodefix.Complete(b.Open(), check.Remedy{Steps: c.advice(b.Node)})
 		got := result{
 			drains:             check.NodeStepOf(r.Steps[0]).Does == check.Drains,
 			restarts:           check.HasNodeStep(r.Steps, check.RestartsKubelet),
@@ -63,7 +64,7 @@ func TestAdviceWithoutAValueGetsItsSteps(t *testing.T) {
 		if !check.IsAdvice(r) {
 			t.Errorf("%s: the steps would put the advice ahead of other fixes", name)
 		}
-		if again := Complete(b.Open(), r); !again.Steps.Equal(r.Steps) || !slices.Equal(again.Cautions, r.Cautions) {
+		if again := nodefix.Complete(b.Open(), r); !again.Steps.Equal(r.Steps) || !slices.Equal(again.Cautions, r.Cautions) {
 			t.Errorf("%s: a second pass changes the fix", name)
 		}
 	}
@@ -85,8 +86,8 @@ func TestAPoolsSettingIsOneStepWithAWarning(t *testing.T) {
 			b.Object().Labels = map[string]string{c.label: "default"}
 		}
 		edit := change.KubeletConfig(b.Node, change.Field("0,3", "reservedSystemCPUs"))
-		for _, steps := range []change.Steps{edit, SetKubelet(b.Node, "reservedSystemCPUs"), SetKubelet(b.Node, "podPidsLimit")} {
-			r := Complete(b.Open(), check.Remedy{Steps: steps})
+		for _, steps := range []change.Steps{edit, nodefix.SetKubelet(b.Node, "reservedSystemCPUs"), nodefix.SetKubelet(b.Node, "podPidsLimit")} {
+			r := nodefix.Complete(b.Open(), check.Remedy{Steps: steps})
 			if len(r.Steps) != 1 || !strings.Contains(r.Cautions.Harmful().String(), c.warning) {
 				t.Errorf("%s: got the steps %+v and the warning %q, want one step and %q", name, r.Steps, r.Cautions, c.warning)
 			}
@@ -97,7 +98,7 @@ func TestAPoolsSettingIsOneStepWithAWarning(t *testing.T) {
 func TestTalosDeletesACheckpointWhileTheOldKubeletRuns(t *testing.T) {
 	b := pinnedNode(t, nil)
 	b.Object().Status.NodeInfo.OSImage = "Talos (v1.11.0)"
-	steps := Complete(b.Open(), check.Remedy{Steps: change.KubeletConfig(b.Node, change.Field("0,3", "reservedSystemCPUs"))}).Steps
+	steps := nodefix.Complete(b.Open(), check.Remedy{Steps: change.KubeletConfig(b.Node, change.Field("0,3", "reservedSystemCPUs"))}).Steps
 	edit := slices.IndexFunc(steps, func(step change.Step) bool { return len(step.Edits) > 0 })
 	if edit < 0 || !mentions(steps[:edit], facts.CPUStatePath) || mentions(steps[edit:], facts.CPUStatePath) {
 		t.Errorf("got the steps %+v", steps)

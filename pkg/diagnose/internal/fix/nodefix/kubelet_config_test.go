@@ -1,4 +1,4 @@
-package nodefix
+package nodefix_test
 
 import (
 	"strings"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/kubelet"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/test/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -17,8 +18,8 @@ func TestConfigErrorPatches(t *testing.T) {
 	bundletest.OnlyAPI(b)
 	n := kubelet.Of(facts.NewNode(b.Open(), b.Node, time.Time{}))
 	for _, s := range kubelet.ConfigErrors.Signatures() {
-		remedies, known := ConfigFixes(n, s.Examples[0])
-		edit, edits := ConfigEdit(remedies[0].Steps)
+		remedies, known := nodefix.ConfigFixes(n, s.Examples[0])
+		edit, edits := nodefix.ConfigEdit(remedies[0].Steps)
 		if !known || edits != (s.Values["patch"] != "") || strings.Contains(string(edit.Patch), "$") {
 			t.Errorf("%s: known %v, patch %s", s.Reason, known, edit.Patch)
 		}

@@ -1,4 +1,4 @@
-package nodefix
+package nodefix_test
 
 import (
 	"slices"
@@ -11,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/test/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -40,7 +41,7 @@ func TestStepsFollowTheSimulatedRestart(t *testing.T) {
 		if c.edit != nil {
 			c.edit(b)
 		}
-		r := Complete(b.Open(), check.Remedy{Steps: change.KubeletConfig(b.Node, change.Field(c.value, c.field))})
+		r := nodefix.Complete(b.Open(), check.Remedy{Steps: change.KubeletConfig(b.Node, change.Field(c.value, c.field))})
 		got := result{
 			drains:            len(r.Steps) > 0 && len(r.Steps[0].Edits) == 0,
 			deletesCheckpoint: slices.ContainsFunc(r.Steps, func(step change.Step) bool { return strings.Contains(step.Instruction, facts.CPUStatePath) }),
@@ -49,7 +50,7 @@ func TestStepsFollowTheSimulatedRestart(t *testing.T) {
 		if got != c.want || r.Cautions.Has(report.CautionDataLoss) != c.want.drains {
 			t.Errorf("%s: got %+v with the warning %q, want %+v", name, got, r.Cautions, c.want)
 		}
-		if again := Complete(b.Open(), r); !again.Steps.Equal(r.Steps) {
+		if again := nodefix.Complete(b.Open(), r); !again.Steps.Equal(r.Steps) {
 			t.Errorf("%s: a second pass changes the steps", name)
 		}
 	}
@@ -61,8 +62,8 @@ func TestRestartDrainsOnlyIfItRejectsAPod(t *testing.T) {
 		config := map[string]any{"topologyManagerPolicy": policy}
 		b := bundletest.OnMachine(bundletest.AdjacentThreads(8, 1, 4, 4), config, "0-2,5-7", bundletest.CPUAssignments("a app 3-4"), bundletest.GuaranteedPod("a", 1, "2"))(t)
 		node := facts.NewNode(b.Open(), b.Node, time.Time{})
-		r := Complete(node.Snap, check.Remedy{Steps: RestartKubelet(node)})
-		onlyRestarts := r.Steps.Equal(RestartKubelet(node))
+		r := nodefix.Complete(node.Snap, check.Remedy{Steps: nodefix.RestartKubelet(node)})
+		onlyRestarts := r.Steps.Equal(nodefix.RestartKubelet(node))
 		if onlyRestarts == wantDrain || r.Cautions.Has(report.CautionDataLoss) != wantDrain {
 			t.Errorf("%s: got the steps %v and the warning %q, want a drain: %t", policy, r.Steps, r.Cautions, wantDrain)
 		}

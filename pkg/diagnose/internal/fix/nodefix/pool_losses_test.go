@@ -1,4 +1,4 @@
-package nodefix
+package nodefix_test
 
 import (
 	"slices"
@@ -8,6 +8,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/test/bundletest"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -75,12 +76,12 @@ func TestAKubeletFixIsJudgedOnEveryNodeThatItReaches(t *testing.T) {
 		for _, apply := range test.edits {
 			apply(b, store)
 		}
-		for _, steps := range []change.Steps{change.KubeletConfig(b.Node, change.Field("0,3", "reservedSystemCPUs")), SetKubelet(b.Node, "podPidsLimit")} {
-			r := Complete(b.Open(), check.Remedy{Steps: steps})
+		for _, steps := range []change.Steps{change.KubeletConfig(b.Node, change.Field("0,3", "reservedSystemCPUs")), nodefix.SetKubelet(b.Node, "podPidsLimit")} {
+			r := nodefix.Complete(b.Open(), check.Remedy{Steps: steps})
 			if r.AnyHarm() != test.want {
 				t.Errorf("%s: got the harm %q with the warning %q, want %q", name, r.AnyHarm(), r.Cautions, test.want)
 			}
-			if again := Complete(b.Open(), r); !slices.Equal(again.Cautions, r.Cautions) {
+			if again := nodefix.Complete(b.Open(), r); !slices.Equal(again.Cautions, r.Cautions) {
 				t.Errorf("%s: a second pass changes the warning to %q", name, again.Cautions)
 			}
 		}
@@ -90,7 +91,7 @@ func TestAKubeletFixIsJudgedOnEveryNodeThatItReaches(t *testing.T) {
 func TestAPoolsFixAsksForWhatWasNotRead(t *testing.T) {
 	b, _ := managedPool(t)
 	b.Files["gaps.json"] = `[{"path":"cluster/pods.json","reason":"Refused","detail":"only the objects related to the selected pods and nodes"}]`
-	r := Complete(b.Open(), check.Remedy{Steps: UpgradeKubelet(b.Node)})
+	r := nodefix.Complete(b.Open(), check.Remedy{Steps: nodefix.UpgradeKubelet(b.Node)})
 	if r.Check == nil || !r.Check.NeedsAllNodes || !r.Check.NeedsAllVolumes || !r.Cautions.Has(report.CautionPrecondition) {
 		t.Errorf("got the check %+v and the warning %q", r.Check, r.Cautions)
 	}

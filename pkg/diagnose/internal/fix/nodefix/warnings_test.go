@@ -1,4 +1,4 @@
-package nodefix
+package nodefix_test
 
 import (
 	"strings"
@@ -8,6 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/nodefix"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/test/bundletest"
 )
 
@@ -51,7 +52,7 @@ func TestADrainStepAsksTheModel(t *testing.T) {
 		if c.edit != nil {
 			c.edit(b)
 		}
-		r := Complete(b.Open(), check.Remedy{Steps: Drain(b.Node)})
+		r := nodefix.Complete(b.Open(), check.Remedy{Steps: nodefix.Drain(b.Node)})
 		warning := r.Cautions.Harmful().String()
 		got := result{
 			hangs:          strings.Contains(warning, "hang on"),

@@ -1,4 +1,4 @@
-package nodes
+package nodes_test
 
 import (
 	"testing"
@@ -8,11 +8,12 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown/answers"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/verify/nodes"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 func TestOnlyAChangeIsSimulated(t *testing.T) {
-	w, err := New(report.Subject{Kind: "NodePool", Name: "np-ceil"}, "nodes=2", 0)
+	w, err := nodes.New(report.Subject{Kind: "NodePool", Name: "np-ceil"}, "nodes=2", 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -30,7 +31,7 @@ func TestOnlyAChangeIsSimulated(t *testing.T) {
 			t.Fatal(err)
 		}
 		v := w.Judge()
-		if effort := scaledown.EffortOf(c).Spent; (effort > 0) != simulates || (v.Reason == InProgress) != (poll >= 3) {
+		if effort := scaledown.EffortOf(c).Spent; (effort > 0) != simulates || (v.Reason == nodes.InProgress) != (poll >= 3) {
 			t.Errorf("poll %d: %s, with an effort of %d", poll, v.Reason, effort)
 		}
 	}
