@@ -46,9 +46,8 @@ func TestFixKeepsData(t *testing.T) {
 	lab.defaultFlags = true
 	deployReady(t, deploymentOf(t, []byte(storeManifest)))
 	defer saveBundleOnFailure(t, subject)
-	lab.sh(t, inStore+"touch"+data+"orders"+data+"query")
-	awaitPod(t, "store", func(pod corev1.Pod) bool { return isServing(pod) && pod.Status.ContainerStatuses[0].RestartCount == 1 })
-	killed := podsOfApp(t, "store")[0]
+	lab.sh(t, inStore+"touch"+data+"orders")
+	killed := stageKill(t, "store", func() { lab.sh(t, inStore+"touch"+data+"query") })
 
 	early := askByDefault(t, "explain", subject)[0].Answer
 	if early.Action == noderesreport.ActionFix && slices.ContainsFunc(early.Fix.Edits, change.Edit.RollsOut) {
@@ -73,8 +72,27 @@ func TestFixKeepsData(t *testing.T) {
 	lab.sh(t, inStore+"touch"+data+"query")
 	lab.sh(t, inStore+"timeout 120 sh -c 'until test -e"+data+"answered; do sleep 1; done'")
 	lab.sh(t, inStore+"test -e"+data+"orders")
-	if now := podsOfApp(t, "store"); len(now) != 1 || now[0].UID != killed.UID || now[0].Status.ContainerStatuses[0].RestartCount != 1 {
+	if now := podsOfApp(t, "store"); len(now) != 1 || now[0].UID != killed.UID || now[0].Status.ContainerStatuses[0].RestartCount != status.RestartCount {
 		t.Errorf("the pod was replaced, or killed again: %+v", now)
 	}
 	t.Log("verify says " + wantVerified(t, fix))
+}
+
+// stageKill returns the pod of an app once it runs again, and its status shows the OOM kill. A starved kubelet can count a restart without
+// the last state, so the kill is repeated in that case.
+func stageKill(t *testing.T, app string, kill func()) corev1.Pod {
+	t.Helper()
+	for range 3 {
+		before := podsOfApp(t, app)[0].Status.ContainerStatuses[0].RestartCount
+		kill()
+		awaitPod(t, app, func(pod corev1.Pod) bool { return isServing(pod) && pod.Status.ContainerStatuses[0].RestartCount > before })
+		pod := podsOfApp(t, app)[0]
+		status := pod.Status.ContainerStatuses[0]
+		t.Logf("from %d restarts to %d, after %v", before, status.RestartCount, status.LastTerminationState.Terminated)
+		if end := status.LastTerminationState.Terminated; end != nil && end.Reason == "OOMKilled" && status.State.Running != nil {
+			return pod
+		}
+	}
+	t.Fatal("the status shows no OOM kill")
+	return corev1.Pod{}
 }
