@@ -258,10 +258,11 @@ func (n nodeChange) risksOf(losses []drains.Loss) (risks PodsAtRisk) {
 	for _, loss := range losses {
 		lifted, lasting := n.liftedFrom(loss)
 		switch {
+		case loss.Harm == "" && drains.IsInMemory(loss.Volume): // nobody keeps a pod for such files, which Cluster Autoscaler disregards too
+			continue
 		case lifted != 0 && n.isLostByEviction(loss):
 			risk := PodAtRisk{Loss: loss, Danger: Unprotected, IsLatent: lasting != 0}
-			// Nobody keeps a pod on its node for files in memory, which Cluster Autoscaler disregards too.
-			if loss.Harm == "" && !drains.IsInMemory(loss.Volume) && lifted&(barDoNotDisrupt|barNotSafeToEvict|barLocalStorage) != 0 {
+			if loss.Harm == "" && lifted&(barDoNotDisrupt|barNotSafeToEvict|barLocalStorage) != 0 {
 				risk.Harm = report.HarmDeletesData
 				risk.IsDoubtful = true
 			}
