@@ -85,7 +85,9 @@ func stageKill(t *testing.T, app string, kill func()) corev1.Pod {
 	for range 3 {
 		before := podsOfApp(t, app)[0].Status.ContainerStatuses[0].RestartCount
 		kill()
-		awaitPod(t, app, func(pod corev1.Pod) bool { return isServing(pod) && pod.Status.ContainerStatuses[0].RestartCount > before })
+		awaitPod(t, app, func(pod corev1.Pod) bool {
+			return isServing(pod) && pod.Status.ContainerStatuses[0].RestartCount > before
+		})
 		pod := podsOfApp(t, app)[0]
 		status := pod.Status.ContainerStatuses[0]
 		t.Logf("from %d restarts to %d, after %v", before, status.RestartCount, status.LastTerminationState.Terminated)
