@@ -138,7 +138,7 @@ func hasLivePods(s *snapshot.Snapshot) bool {
 // It reports whether the input has any manifests, selected or not.
 func (s *scanner) scanManifests() bool {
 	templates, errs := manifestPods(s.snap)
-	s.invalid = invalidTemplates(errs)
+	s.invalid = append(s.invalid, invalidTemplates(errs)...)
 	s.out.NotRead = UnreadFiles(s.snap)
 	for _, err := range errs {
 		s.gaps.AddText("manifests", err.Error(), "the checks of that workload", "")

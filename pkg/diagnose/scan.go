@@ -62,7 +62,7 @@ type scanner struct {
 	notReadySince map[string]time.Time
 	// podsOnNotReady has, by node, the pods on NotReady nodes that show no other problem.
 	podsOnNotReady map[string]*notReadyNodePods
-	// invalid has the pod templates and the nodes that could not be checked.
+	// invalid has what could not be checked, such as pod templates, nodes or the history.
 	invalid []report.FailedRead
 	// usesMetricsAPI is set if the usage of a pod is not from its node.
 	usesMetricsAPI bool
