@@ -83,7 +83,7 @@ func withIncidents(rows []*row, context Context) []*row {
 		if r.finding.Occurred != nil { // the kernel log can show more kills than the history
 			r.Episode.Count = max(r.Episode.Count, int(r.finding.Occurred.Count))
 		}
-		if r.Fix == r.Code.Fix() {
+		if !r.Over && hasFixOfItsCode(r.finding) {
 			r.Fix = cmp.Or(limitFixes[r.Code], r.Fix)
 		}
 		rows = append(rows, r)
@@ -93,6 +93,11 @@ func withIncidents(rows []*row, context Context) []*row {
 
 // limitFixes leave room for the time of a row, whose reason names the resource.
 var limitFixes = map[report.Code]string{report.ContainerMemoryLimitOOM: "raise the limit", report.CPUQuotaThrottled: "raise the limit"}
+
+// hasFixOfItsCode reports whether a finding leads with its first remedy, and has no words of its own for that.
+func hasFixOfItsCode(f report.Finding) bool {
+	return f.ShortFix == "" && len(f.Remedies) > 0 && f.Remedies[0].Leads && f.Remedies[0].Short == ""
+}
 
 // row returns the row of an incident that only the history shows. It keeps its severity unless it is resolved.
 func (incident *Incident) row(at time.Time) *row {
