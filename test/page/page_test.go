@@ -76,6 +76,7 @@ func TestPages(t *testing.T) {
 		{"scan", []string{"scan", "--from", "demo"}},
 		{"cgroups", []string{"top", "cgroups", "pod/sidecar", "--from", "demo"}},
 		{"scan-fleet", []string{"scan", "-A", "--from", "demo/fleet"}},
+		{"scan-weekend", []string{"scan", "-A", "--since=4d", "--owner-label=app", "--from", "demo/fleet"}},
 		{"budgets-fleet", []string{"budgets", "--from", "demo/fleet"}},
 		{"plan", []string{"plan", "--from", "demo/fleet"}},
 		{"workload", []string{"explain", "deploy/checkout", "-n", "shop", "--from", "demo/shop"}},
