@@ -40,7 +40,7 @@ const (
 func TestLowerLimits(t *testing.T) {
 	prerequisite.Program(t, "helm")
 	prerequisite.Program(t, "git")
-	ctx, cancel := context.WithTimeout(t.Context(), 2*limit)
+	ctx, cancel := context.WithTimeout(t.Context(), 3*limit)
 	defer cancel()
 	c := start(ctx, t)
 	run := c.shellInCheckout(ctx, t)
@@ -87,10 +87,17 @@ func TestLowerLimits(t *testing.T) {
 		return checkoutServes(all) && !slices.ContainsFunc(all, func(pod corev1.Pod) bool { return sizeOf(pod) != sizes[pod.Labels["app"]] })
 	}
 	c.until(ctx, t, fmt.Sprintf("every pod is Ready with its size of %v", sizes), 3*time.Minute, isRolledOut)
+	// If Karpenter looks at the nodes while consolidateAfter still runs for most of them, it pauses for five minutes.
+	const recheck = 5 * time.Minute
+	for end := time.Now().Add(recheck + acts); time.Now().Before(end) && before-len(c.claims(ctx, t)) < promised; {
+		time.Sleep(time.Second)
+	}
 	freed := before - c.watchUntilRest(ctx, t, func() {})
 	t.Logf("%d workloads have their new sizes; Karpenter freed %d of %d nodes, and the review promised %d", len(sizes), freed, before, promised)
 	if promised < before/2 || max(freed-promised, promised-freed) > 1 {
-		t.Error("the review must promise at least half of the nodes, and be right within one")
+		why, _ := run("kubectl noderes explain nodepool " + reviewedPool.name + " --access=api -o wide; kubectl get pods -o wide")
+		log, _ := c.karpenter.Log() // the failure stands without it
+		t.Errorf("the review must promise at least half of the nodes, and be right within one\n%s\nKarpenter's log:\n%s", why, log)
 	}
 	c.until(ctx, t, "every pod is still Ready", time.Minute, isRolledOut)
 }

@@ -176,6 +176,19 @@ func TestNamesakes(t *testing.T) {
 	}
 }
 
+// A label that only sounds like that of a cluster refuses nothing if the present pods show that it varies among them.
+func TestLabelOfDatabaseClusters(t *testing.T) {
+	series := relabelled(kills.Series(morning), func(l map[string]string) { l["db_cluster"] = l["pod"] })
+	server := history.Server{Get: past.Server(series).Get}
+	question := ask(8 * time.Hour)
+	for _, name := range []string{"before", "steady"} {
+		question.Pods = append(question.Pods, prometheus.PresentPod{Namespace: "kills", Name: name, UID: types.UID("uid-" + name)})
+	}
+	if h, err := read(t, server, question); err != nil || restarts(h, "steady") != 3 {
+		t.Errorf("the restarts are not counted: %v", err)
+	}
+}
+
 func TestLabelsThatChange(t *testing.T) {
 	someClustered := relabelled(kills.Series(morning), func(l map[string]string) {
 		if l["uid"] != "" {
