@@ -9,8 +9,11 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/internal/apiclient"
+	"github.com/noderes/kubectl-noderes/pkg/tables/trace"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
 const evictedReason = "Evicted"
@@ -70,4 +73,28 @@ func nodesWithEvictions(store *objectStore) []string {
 		}
 	}
 	return slices.Sorted(maps.Keys(nodes))
+}
+
+// evictedMembers returns the pods of a StatefulSet that the kubelet evicted under node pressure, the latest first. Any other workload keeps
+// such a pod, whose status shows the eviction.
+func evictedMembers(owner workload.Subject, events []traceEvent) (pods []types.NamespacedName) {
+	if owner.Kind != workload.StatefulSet.Kind {
+		return nil
+	}
+	for _, t := range latestFirst(events) {
+		if t.Cause == trace.NodePressure && !slices.Contains(pods, t.podKey()) {
+			pods = append(pods, t.podKey())
+		}
+	}
+	return pods
+}
+
+// readSuccessorsOfEvicted reads the pods that have the names of the last [evictedMembers], and reports whether it found one.
+func (c *collector) readSuccessorsOfEvicted(ctx context.Context, owner workload.Subject, events []traceEvent) (found bool) {
+	const maxPods = 3
+	pods := evictedMembers(owner, events)
+	for _, pod := range pods[:min(len(pods), maxPods)] {
+		found = c.fetchObject(ctx, "pods", apiclient.PodsPath(pod.Namespace), pod) != nil || found
+	}
+	return found
 }

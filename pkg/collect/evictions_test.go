@@ -35,3 +35,18 @@ func TestEvictionsOfNeighborsAreRead(t *testing.T) {
 		}
 	}
 }
+
+// The new pod looks healthy, and is on no node that the scan reads.
+func TestAScanReadsTheSuccessorOfAnEvictedStatefulSetPod(t *testing.T) {
+	s := troubled(t)
+	for _, name := range []string{"tsdb-0", "tsdb-1"} {
+		s.owned("pods", name, "StatefulSet", "tsdb", nil, onNode("n00", 0))
+	}
+	s.add("events", "shop", "tsdb-0.1", map[string]any{"involvedObject": map[string]any{"kind": "Pod", "namespace": "shop", "name": "tsdb-0"}, "reason": evictedReason,
+		"source": map[string]any{"component": "kubelet", "host": "n00"}, "message": "The node was low on resource: memory. "})
+	snap := s.collect(t, all(1))
+	pods := podNames(t, snap)
+	if !slices.Contains(pods, "tsdb-0") || slices.Contains(pods, "tsdb-1") || len(snap.EventsFor(evictedReason)) != 1 {
+		t.Errorf("got the pods %q and %d evictions, want tsdb-0 with its eviction, and not tsdb-1", pods, len(snap.EventsFor(evictedReason)))
+	}
+}

@@ -374,7 +374,8 @@ func (c *collector) readRepeatedRemovals(ctx context.Context, namespace string) 
 	worstFirst := workloadsWithRepeatedRemovals(traces)
 	for _, owner := range worstFirst[:min(len(worstFirst), maxWorkloads)] {
 		c.work.Go(func() {
-			if c.readNewestPod(ctx, traces.byWorkload[owner]) != nil {
+			hasSuccessor := c.readSuccessorsOfEvicted(ctx, owner, traces.byWorkload[owner])
+			if hasSuccessor || c.readNewestPod(ctx, traces.byWorkload[owner]) != nil {
 				c.readNamespaceConstraints(ctx, owner.Namespace)
 				c.readRemovals(ctx, traces, owner, c.removedPods(traces, owner, false))
 			}
@@ -386,7 +387,7 @@ func (c *collector) readRepeatedRemovals(ctx context.Context, namespace string) 
 const minRemovals = 3
 
 // workloadsWithRepeatedRemovals returns the workloads from which one actor has removed at least three pods, most removals first. They are
-// followed by those with a forced removal, or with a scale-in that an HPA may have undone.
+// followed by those with a forced removal, an eviction that left no pod, or a scale-in that an HPA may have undone.
 func workloadsWithRepeatedRemovals(traces workloadTraces) []workload.Subject {
 	isForced := func(t traceEvent) bool {
 		return t.Role == trace.Removes && trace.CauseOf(t.Cause, t.Actor, t.Detail).Forced
@@ -395,7 +396,8 @@ func workloadsWithRepeatedRemovals(traces workloadTraces) []workload.Subject {
 	counts := map[workload.Subject]int{}
 	for owner, ownerEvents := range traces.byWorkload {
 		count := mostRemovalsByOneActor(ownerEvents)
-		notable := count >= minRemovals || slices.ContainsFunc(ownerEvents, isForced) || followsScaleOut(ownerEvents, scaleOuts[owner.Namespace])
+		isSevere := slices.ContainsFunc(ownerEvents, isForced) || len(evictedMembers(owner, ownerEvents)) > 0
+		notable := count >= minRemovals || isSevere || followsScaleOut(ownerEvents, scaleOuts[owner.Namespace])
 		if notable && owner.Kind != "Pod" {
 			counts[owner] = count
 		}
