@@ -118,12 +118,14 @@ func (line unknownLine) suggest(purpose string, command ...string) error {
 	shared := pflag.NewFlagSet(commandName, pflag.ContinueOnError)
 	shared.SetOutput(io.Discard)
 	shared.ParseErrorsAllowlist.UnknownFlags = true
-	target.Flags().VisitAll(func(flag *pflag.Flag) {
+	share := func(flag *pflag.Flag) {
 		isOfKubectl := line.root.Flags().Lookup(flag.Name) != nil
 		if isOfKubectl || slices.Contains([]string{"from", "filename", "all-namespaces", "selector", "since"}, flag.Name) {
 			shared.AddFlag(flag)
 		}
-	})
+	}
+	target.LocalFlags().VisitAll(share)
+	target.InheritedFlags().VisitAll(share)
 	_ = shared.ParseAll(line.args, func(flag *pflag.Flag, value string) error { // the flags before an error are kept
 		if _, err := os.Stat(value); flag.Name != "filename" || err == nil { // the -f of kubectl logs takes no file
 			command = append(command, flagArgs(flag, value)...)

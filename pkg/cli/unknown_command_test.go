@@ -25,6 +25,8 @@ func TestHintsForUnknownCommandsRunWhenPasted(t *testing.T) {
 		"logs -f checkout" + shop:               {"scan" + shop},
 		"throttling -o yaml" + shop:             {"scan" + shop, "explain finding throttled"},
 		"usage --containers" + fleet:            {"top nodepools" + fleet},
+		"health --context prod -n shop" + shop:  {"scan --context prod -n shop" + shop},
+		"cost -A" + fleet:                       {"top nodepools" + fleet, "top namespaces" + fleet, "plan" + fleet},
 		"rollout status deploy/checkout" + shop: nil,
 		"exec -it web -- sh":                    nil,
 		"restart deploy/checkout":               nil,
