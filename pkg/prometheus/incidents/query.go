@@ -98,8 +98,8 @@ func (q Query) expression(s Source) string {
 	}
 	e = e.where(e.labels.Container+`!=""`, e.labels.Container+`!="POD"`)
 	switch {
-	case q.measure == memory: // each cgroup is one run
-		return fmt.Sprintf("ceil(max by (%s, id) (%s) / %d)", e.container(), e.over("max_over_time", s.Memory, seconds(q.memoryWindow().Step)), mebibyte)
+	case q.measure == memory:
+		return e.memoryLows(s.Memory, q.window.Step, q.memoryWindow().Step)
 	case q.measure == throttling:
 		return e.throttling(q.window.Step)
 	case q.measure == oomEvents:
@@ -175,6 +175,13 @@ func (e expressions) possibleKills() string {
 // evictions selects the pods that the kubelet or a preemption removed. Those that an autoscaler evicts count for their pool.
 func (e expressions) evictions() string {
 	return e.withReason("Evicted|Preempt.*|TerminationByKubelet").highest(prometheus.MetricsOf(prometheus.PodReason), "> 0")
+}
+
+// memoryLows returns, in MiB, the lowest of the peaks that explain would read in each longer step, because growth shows in the lows. Each
+// cgroup is one run of a container.
+func (e expressions) memoryLows(metric string, step, longStep time.Duration) string {
+	lows := fmt.Sprintf("min_over_time(%s[%s:%s])", e.over("max_over_time", metric, seconds(step)), seconds(longStep), seconds(step))
+	return fmt.Sprintf("ceil(max by (%s, id) (%s) / %d)", e.container(), lows, mebibyte)
 }
 
 // throttling counts the steps that may belong to an episode, apart from the start of a container. A rate needs a range that is longer than

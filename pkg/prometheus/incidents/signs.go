@@ -81,7 +81,7 @@ func (s *Signs) add(pod types.NamespacedName, found sign) {
 	}
 }
 
-// addMemory adds the peaks of one run of a container, in MiB.
+// addMemory adds the lows of one run of a container, in MiB.
 func (s *Signs) addMemory(at container, points []prometheus.Point, w prometheus.Window) {
 	s.seen[at.pod] = true
 	if from := points[0].At().Add(-w.Step); from.Before(s.dataFrom) {

@@ -39,27 +39,31 @@ func judgeLeaks(paths string) error {
 	}
 	var errs []error
 	for _, since := range []time.Duration{weekend, week} {
-		found := 0
-		alarms := 0
+		var leaks, unchanged alarms
 		for _, samples := range all {
 			peak := max(slices.Max(samples), 1)
 			leaking := slices.Clone(samples)
 			for i := range leaking {
 				leaking[i] += peak * float64(i) / float64(len(leaking))
 			}
-			found += alarmsFor(leaking, 1.1*slices.Max(leaking), since)
-			alarms += alarmsFor(samples, 1.25*peak, since)
+			leaks.add(leaking, 1.1*slices.Max(leaking), since)
+			unchanged.add(samples, 1.25*peak, since)
 		}
-		fmt.Printf("--since %s finds %d of %d added leaks, and raises %d alarms without one\n", since, found, len(all), alarms)
-		errs = append(errs, atMost("missed leaks, against 15%", float64(len(all)-found)/(0.15*float64(len(all))), 1),
-			atMost("alarms, against 1%", float64(alarms)/(0.01*float64(len(all))), 1))
+		fmt.Printf("With --since %s, scan finds %d of %d added leaks and explain %d; without one, they raise %d and %d alarms\n",
+			since, leaks.ofScan, len(all), leaks.ofExplain, unchanged.ofScan, unchanged.ofExplain)
+		errs = append(errs, atMost("alarms, against 1%", float64(unchanged.ofScan)/(0.01*float64(len(all))), 1))
+		if since == week { // a shorter period has only a part of the leak
+			errs = append(errs, atMost("missed leaks, against 15%", float64(len(all)-leaks.ofScan)/(0.15*float64(len(all))), 1))
+		}
 	}
 	return errors.Join(errs...)
 }
 
-// alarmsFor returns 1 if a scan would list the growth of a container with these samples and this limit, in MiB. It takes both steps of a
-// scan, each with its own resolution.
-func alarmsFor(samples []float64, limitMiB float64, since time.Duration) int {
+// alarms counts the containers whose growth is a warning.
+type alarms struct{ ofScan, ofExplain int }
+
+// add judges a container with these samples and this limit, in MiB. A scan first needs a sign, for which it reads longer steps.
+func (a *alarms) add(samples []float64, limitMiB float64, since time.Duration) {
 	const mebibyte = 1 << 20
 	now := time.Unix(0, 0).Add(100 * week)
 	window := prometheus.NewWindow(now, since)
@@ -71,14 +75,14 @@ func alarmsFor(samples []float64, limitMiB float64, since time.Duration) int {
 	for _, q := range incidents.Queries(source, window, nil, true) {
 		if steps := q.Request(source).Window; steps.From.Equal(window.From) {
 			labels := map[string]string{"namespace": pod.Namespace, "pod": pod.Name, "container": "app"}
-			signs.Add(q, []prometheus.Series{{Labels: labels, Points: peaksOf(samples, steps, 1)}})
+			signs.Add(q, []prometheus.Series{{Labels: labels, Points: lowsOf(peaksOf(samples, window, 1), steps)}})
 		}
 	}
 	rise, rises := prometheus.RiseOf(peaksOf(samples, window, mebibyte))
-	if len(signs.Suspects()) > 0 && rises && !rise.MayBeDailyLoad(limit) && rise.TimeTo(limit) <= prometheus.GrowthHorizon {
-		return 1
+	if rises && !rise.MayBeDailyLoad(limit) && rise.TimeTo(limit) <= prometheus.GrowthHorizon {
+		a.ofExplain++
+		a.ofScan += len(signs.Suspects())
 	}
-	return 0
 }
 
 // peaksOf returns the highest sample of each step of a window at whose end the samples end.
@@ -90,4 +94,17 @@ func peaksOf(samples []float64, w prometheus.Window, unit float64) (points []pro
 		}
 	}
 	return points
+}
+
+// lowsOf returns the lowest of the points in each step of a window.
+func lowsOf(points []prometheus.Point, w prometheus.Window) (lows []prometheus.Point) {
+	for _, p := range points {
+		p.Millis = w.Until.Add(-w.Until.Sub(p.At()).Truncate(w.Step)).UnixMilli()
+		if last := len(lows) - 1; last >= 0 && lows[last].Millis == p.Millis {
+			lows[last].Value = min(lows[last].Value, p.Value)
+		} else {
+			lows = append(lows, p)
+		}
+	}
+	return lows
 }
