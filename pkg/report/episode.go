@@ -7,7 +7,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// Phase says whether a problem hurts now, will do so, or has stopped.
+// Phase says whether a problem is current, is coming, or has stopped.
 type Phase string
 
 // Phases, the most urgent first.

@@ -228,7 +228,7 @@ type Finding struct {
 	// Episode is set for a problem that a history shows. FromHistory marks a finding that nothing else shows.
 	Episode     *Episode `json:"episode,omitempty"`
 	FromHistory bool     `json:"-"`
-	// Phase puts a problem that is coming or over behind those that hurt now, whatever their severity.
+	// Phase puts a problem that is coming or over behind the current ones, whatever their severity.
 	Phase Phase `json:"-"`
 	// Course is when it happened, where more than one moment is known.
 	Course *Course `json:"course,omitempty"`
