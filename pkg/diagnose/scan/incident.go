@@ -1,7 +1,6 @@
 package scan
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -83,16 +82,13 @@ func withIncidents(rows []*row, context Context) []*row {
 		if r.finding.Occurred != nil { // the kernel log can show more kills than the history
 			r.Episode.Count = max(r.Episode.Count, int(r.finding.Occurred.Count))
 		}
-		if !r.Over && hasFixOfItsCode(r.finding) {
-			r.Fix = cmp.Or(limitFixes[r.Code], r.Fix)
+		if r.Code == report.ContainerMemoryLimitOOM && !r.Over && hasFixOfItsCode(r.finding) {
+			r.Fix = "raise the limit" // the table needs room for the time
 		}
 		rows = append(rows, r)
 	}
 	return rows
 }
-
-// limitFixes leave room for the time of a row, whose reason names the resource.
-var limitFixes = map[report.Code]string{report.ContainerMemoryLimitOOM: "raise the limit", report.CPUQuotaThrottled: "raise the limit"}
 
 // hasFixOfItsCode reports whether a finding leads with its first remedy, and has no words of its own for that.
 func hasFixOfItsCode(f report.Finding) bool {

@@ -41,7 +41,12 @@ type Revision struct {
 
 func newRevision(number int64, object *metav1.ObjectMeta, template *corev1.PodTemplateSpec) Revision {
 	return Revision{Number: number, Name: object.Name, Created: object.CreationTimestamp.Time, Template: template, Spec: &template.Spec,
-		Reused: object.Annotations["deployment.kubernetes.io/revision-history"] != "", Hidden: hidden.Decode(object.Annotations)}
+		Reused: IsReusedSet(object), Hidden: hidden.Decode(object.Annotations)}
+}
+
+// IsReusedSet reports whether the Deployment of a ReplicaSet has returned to its template.
+func IsReusedSet(set *metav1.ObjectMeta) bool {
+	return set.Annotations["deployment.kubernetes.io/revision-history"] != ""
 }
 
 // HasPod reports whether a pod of the workload was created from this revision.

@@ -84,7 +84,7 @@ func revisionOf(set facts.Workload) int64 {
 
 // isReused reports whether a rollback made an old ReplicaSet the current one again. Its creation time then does not show when it took over.
 func isReused(siblings []facts.Workload, set facts.Workload) bool {
-	return set.Meta.Annotations["deployment.kubernetes.io/revision-history"] != "" || slices.ContainsFunc(siblings, func(other facts.Workload) bool {
+	return facts.IsReusedSet(set.Meta) || slices.ContainsFunc(siblings, func(other facts.Workload) bool {
 		return other.Meta.CreationTimestamp.After(set.Meta.CreationTimestamp.Time) && revisionOf(other) < revisionOf(set)
 	})
 }

@@ -71,9 +71,6 @@ func episodeOfKills(kills []prometheus.Termination, count int) *report.Episode {
 	return &episode
 }
 
-// reusedSetAnnotation is set on a ReplicaSet to whose template its Deployment has returned.
-const reusedSetAnnotation = "deployment.kubernetes.io/revision-history"
-
 // noChangeIfRolledBack returns a "no change is needed" fix if the pod's Deployment has returned to a template that is older than the pod.
 func (p *Pod) noChangeIfRolledBack() (check.Remedy, bool) {
 	if p.successor == nil || strings.HasPrefix(p.name.Name, p.successor.GenerateName) {
@@ -83,7 +80,7 @@ func (p *Pod) noChangeIfRolledBack() (check.Remedy, bool) {
 	if controller := metav1.GetControllerOfNoCopy(p.successor); controller != nil {
 		set = facts.FindNamed(p.Snap.ReplicaSets, p.name.Namespace, controller.Name)
 	}
-	if set == nil || set.Annotations[reusedSetAnnotation] == "" || !set.CreationTimestamp.Time.Before(p.History.First(p.name)) {
+	if set == nil || !facts.IsReusedSet(&set.ObjectMeta) || !set.CreationTimestamp.Time.Before(p.History.First(p.name)) {
 		return check.Remedy{}, false
 	}
 	return check.NoChange("No change is needed: the revision of this pod has been rolled back."), true
