@@ -133,6 +133,8 @@ func contentsByName(pod *corev1.Pod, volume *corev1.Volume) Contents {
 		return ScratchFiles
 	case isNamedAsStore(pod, volume):
 		return DataFiles
+	case IsInMemory(volume) && !suggestsData(volume.Name) && !runs(pod, program.Files.AreData): // secrets or shared buffers
+		return ScratchFiles
 	}
 	return UnknownFiles
 }

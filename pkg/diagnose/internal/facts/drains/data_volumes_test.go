@@ -62,6 +62,7 @@ func TestContentsOf(t *testing.T) {
 
 		"a database beside /tmp":    {"ReplicaSet", "postgres:17", "files", emptyDir, "mountPath: /var/lib/postgresql/data}, {name: files, mountPath: /tmp", data},
 		"a store of secrets":        {"StatefulSet", "keystore", "files", emptyDir, "mountPath: /opt/secrets/data", data},
+		"memory without the mounts": {"ReplicaSet", "shop", "identity", "emptyDir: {medium: Memory}", "", scratch},
 		"a lock without the mounts": {"ReplicaSet", "shop", "xtables-lock", emptyDir, "", scratch},
 
 		"a hostPath with the word lock": {"ReplicaSet", "doors", "files", "hostPath: {path: /srv/smart-lock}", "mountPath: /files", data},
