@@ -62,7 +62,8 @@ func (s setup) with(ctx context.Context, measure func(*cluster) error) error {
 	}
 	defer p.Stop()
 	defer p.StopWhenCut()()
-	c := &cluster{setup: s, Plane: p, now: time.Now().UTC().Truncate(time.Hour).Add(-traceStep)} // the same between two steps, which decides the queries
+	// The number of queries depends on where in a step the period ends, so that is always the same.
+	c := &cluster{setup: s, Plane: p, now: time.Now().UTC().Truncate(time.Hour).Add(-traceStep)}
 	c.plugin, err = p.Plugin(ctx, filepath.Join("..", ".."))
 	if err != nil {
 		return err
