@@ -28,7 +28,7 @@ type fixScene struct {
 type cure func(*noderesreport.Answer) error
 
 // TestFirstFixes asks once about each scene, with default flags and running controllers. The first fix has to cure it, and the printed
-// verify has to say Fixed. The test may follow a printed --timeout once, which its score shows.
+// verify has to say Fixed. Each question may be repeated once with more time, which the score shows.
 func TestFirstFixes(t *testing.T) {
 	lab := bootNUMALab(t, machine.TwoSocketsOfEight)
 	lab.defaultFlags = true
@@ -59,26 +59,31 @@ func TestFirstFixes(t *testing.T) {
 				outcome = "cured"
 				cured++
 			}
-			outcome += fmt.Sprintf(" by %v", answer.Fix.Changes)
-			t.Log(outcome)
+			t.Logf("%s by %v", outcome, answer.Fix.Changes)
 			outcome += "; verify says " + wantVerified(t, *answer.Fix)
 		})
 	}
 	t.Logf("The first fix cured %d of %d:\n%s", cured, len(results), strings.Join(results, "\n"))
 }
 
-// wantVerified runs the Verify command of a fix, and returns the heading of its answer.
+// wantVerified runs the Verify command of a fix, and returns the heading of its answer. If the node was not read in time, it asks once
+// more with a longer limit, because an emulated node is slowest after a rollout.
 func wantVerified(t *testing.T, fix noderesreport.Fix) string {
 	t.Helper()
 	verify, found := strings.CutPrefix(fix.Verify, "kubectl noderes ")
 	if !found {
 		t.Fatal("the fix has no Verify")
 	}
-	answer := askByDefault(t, strings.Fields(verify)...)[0].Answer
-	if answer.State != noderesreport.StateFixed {
-		t.Errorf("verify says %s", answer.Heading())
+	verified := askByDefault(t, strings.Fields(verify)...)[0]
+	said := verified.Answer.Heading()
+	if verified.Answer.State == noderesreport.StateTooEarly && len(verified.Incomplete) > 0 {
+		verified = askByDefault(t, append(strings.Fields(verify), "--timeout=5m")...)[0]
+		said += ", and with more time " + verified.Answer.Heading()
 	}
-	return answer.Heading()
+	if verified.Answer.State != noderesreport.StateFixed {
+		t.Errorf("verify says %s", said)
+	}
+	return said
 }
 
 // stageInjectedProxy has a Guaranteed template, and pods that two injected containers make Burstable.
