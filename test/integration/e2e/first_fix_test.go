@@ -119,7 +119,7 @@ func stageAddedInit(t *testing.T, lab *numaLab, name string) cure {
 }
 
 // slowStartScript listens once it has used 8 CPU-seconds, however slow the emulator is.
-const slowStartScript = `while read -r _ _ _ _ _ _ _ _ _ _ _ _ _ user system _ </proc/$$/stat; [ $((user + system)) -lt 800 ]; do :; done
+const slowStartScript = `while read -r _ _ _ _ _ _ _ _ _ _ _ _ _ user system _ </proc/self/stat; [ $((user + system)) -lt 800 ]; do :; done
 exec httpd -f -p 8080`
 
 // stageCPUCut cuts limits.cpu, so that the liveness probe kills the new pod during its start. A startupProbe would end the restarts too,
