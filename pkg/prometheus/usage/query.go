@@ -147,9 +147,9 @@ func (q Query) expression(s Source) string {
 	labels := q.labels(s)
 	matchers := strings.Join(append(q.matchers(labels), s.Match...), ",")
 	step := seconds(q.window.Step)
-	grouped := func(operator, values string) string {
-		return fmt.Sprintf("%s by (%s, %s, %s) (label_replace(%s, %q, %q, %q, %q))",
-			operator, labels.Namespace, stemLabel, labels.Container, values, stemLabel, stemTemplate, labels.Pod, stemPattern)
+	highest := func(values string) string {
+		return fmt.Sprintf("max by (%s, %s, %s) (label_replace(%s, %q, %q, %q, %q))",
+			labels.Namespace, stemLabel, labels.Container, values, stemLabel, stemTemplate, labels.Pod, stemPattern)
 	}
 	inStep := func(function, metric string) string {
 		return fmt.Sprintf("%s(%s{%s}[%s])", function, metric, matchers, step)
@@ -157,16 +157,16 @@ func (q Query) expression(s Source) string {
 	switch q.measure {
 	case cpuPercentile:
 		return fmt.Sprintf("round(1000 * quantile_over_time(%v, (%s)[%s:%s]))",
-			Percentile, grouped("max", q.cpuRate(s, matchers)), seconds(q.window.Until.Sub(q.window.From)), seconds(q.sampleInterval(s)))
+			Percentile, highest(q.cpuRate(s, matchers)), seconds(q.window.Until.Sub(q.window.From)), seconds(q.sampleInterval(s)))
 	case cpuPeak:
 		peak := fmt.Sprintf("max_over_time(%s[%s:%s])", q.cpuRate(s, matchers), step, seconds(min(q.sampleInterval(s), q.window.Step)))
-		return "round(1000 * " + grouped("max", peak) + ")"
+		return "round(1000 * " + highest(peak) + ")"
 	case memoryPeak:
-		return "ceil(" + grouped("max", inStep("max_over_time", prometheus.WorkingSet)) + " / 1048576)"
+		return "ceil(" + highest(inStep("max_over_time", prometheus.WorkingSet)) + " / 1048576)"
 	case throttling:
-		return "round(1000 * " + grouped("max", inStep("increase", prometheus.ThrottledPeriods)+" / "+inStep("increase", prometheus.Periods)) + ")"
+		return "round(1000 * " + highest(inStep("increase", prometheus.ThrottledPeriods)+" / "+inStep("increase", prometheus.Periods)) + ")"
 	case oomEvents:
-		return grouped("max", inStep("max_over_time", prometheus.OOMEvents)+" > 0")
+		return highest(inStep("max_over_time", prometheus.OOMEvents) + " > 0")
 	case recentSamples:
 		return fmt.Sprintf("count by (%s, %s, %s) (last_over_time(%s{%s}[%s]))",
 			labels.Namespace, labels.Pod, labels.Container, prometheus.WorkingSet, matchers, seconds(s.recently()))
@@ -174,18 +174,18 @@ func (q Query) expression(s Source) string {
 		return q.unexplainedRestartsExpression(labels, matchers)
 	case episodes:
 		rate := func(metric string) string { return s.rate("rate", metric, matchers) }
-		return grouped("max", fmt.Sprintf("count_over_time((%s / %s >= %v)[%s:%s]) > %d", rate(prometheus.ThrottledPeriods), rate(prometheus.Periods),
+		return highest(fmt.Sprintf("count_over_time((%s / %s >= %v)[%s:%s]) > %d", rate(prometheus.ThrottledPeriods), rate(prometheus.Periods),
 			prometheus.EpisodeShare, seconds(q.window.Until.Sub(q.window.From)), seconds(Resolution), prometheus.MinEpisode/Resolution))
 	case anonPeak:
 		step = seconds(q.window.Until.Sub(q.window.From))
-		return "ceil(" + grouped("max", inStep("max_over_time", prometheus.Anon)) + " / 1048576)"
+		return "ceil(" + highest(inStep("max_over_time", prometheus.Anon)) + " / 1048576)"
 	}
 	matchers += `,reason=~"(?i)` + prometheus.OOMKilled + `"` // Azure's store does not keep the case of labels
 	var kills []string
 	for _, metric := range prometheus.ReasonMetrics() {
 		kills = append(kills, inStep("max_over_time", metric.Name)+" > 0")
 	}
-	return grouped("max", strings.Join(kills, " or "))
+	return highest(strings.Join(kills, " or "))
 }
 
 // recently returns how old the last sample of a running container may be.
