@@ -13,9 +13,15 @@ func markFinished(pod *facts.Pod, findings []check.Finding) []check.Finding {
 	if !facts.IsServing(pod.Object) {
 		return findings
 	}
+	wasKilledEarlier := func(container report.Subject) bool {
+		return slices.ContainsFunc(findings, func(f check.Finding) bool {
+			return f.Subject == container && f.Occurred != nil && !f.Occurred.Last.IsZero() && pod.At.Sub(f.Occurred.Last) > report.CurrentFor
+		})
+	}
 	for i, f := range findings {
-		wasKilledEarlier := f.Occurred != nil && !f.Occurred.Last.IsZero() && pod.At.Sub(f.Occurred.Last) > report.CurrentFor
-		if f.OfWorkload || wasKilledEarlier {
+		// The finding about the lost processes has no time of its own, and must not outlast the kills that it tells of.
+		isAboutKills := f.Occurred != nil || f.Code == report.OOMVictimChild
+		if f.OfWorkload || isAboutKills && wasKilledEarlier(f.Subject) {
 			findings[i].Phase = report.PhaseOver
 		}
 	}
