@@ -21,7 +21,7 @@ func markFinished(pod *facts.Pod, findings []check.Finding) []check.Finding {
 	for i, f := range findings {
 		// The finding about the lost processes has no time of its own, and must not outlast the kills that it tells of.
 		isAboutKills := f.Occurred != nil || f.Code == report.OOMVictimChild
-		if f.OfWorkload || isAboutKills && wasKilledEarlier(f.Subject) {
+		if f.OfWorkload || (isAboutKills && wasKilledEarlier(f.Subject)) {
 			findings[i].Phase = report.PhaseOver
 		}
 	}
