@@ -30,7 +30,9 @@ var Containers = facts.MemoizePerPod(func(pod *facts.Pod) []Container {
 	for _, container := range pod.Containers() {
 		if g, ok := pod.QuotaGroup(container.Name); ok {
 			own := ReadLevel(pod.Node, cgroup.Container, container.Name, g, func() []cgroup.FileValues { return pod.ContainerWants(container.Name) })
-			out = append(out, Container{Container: container, Levels: append([]*Level{own}, PodAndAncestorLevels(pod)...)})
+			read := Container{Container: container, Levels: append([]*Level{own}, PodAndAncestorLevels(pod)...)}
+			discardThrottlingByExec(pod, read)
+			out = append(out, read)
 		}
 	}
 	return out

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/test/bundletest"
@@ -45,6 +47,16 @@ func idleWithAverage(avg60 string) func(*bundletest.Bundle) {
 		both(bundletest.Counts(220, 190, 18_000_000, 1_000_000), bundletest.CPUCounts{})(b)
 		b.Put("app", "cpu.pressure", "some avg10=0.00 avg60="+avg60+" avg300=4.00 total=18000000")
 		b.Status("app").State.Running.StartedAt.Time = facts.NewNode(b.Open(), b.Node, time.Time{}).Last.Time.Add(-3 * time.Minute)
+	}
+}
+
+// withStartingExec is a busy sample in which the program ran for the given time, and runc for the rest.
+func withStartingExec(program time.Duration) func(*bundletest.Bundle) {
+	return func(b *bundletest.Bundle) {
+		both(young, busy)(b)
+		b.Processes("app",
+			bundletest.Process{Name: "proxy", AnonMiB: 1, Threads: [][2]time.Duration{{program, 0}}},
+			bundletest.Process{Name: "runc:[2:INIT]", AnonMiB: 4, Threads: [][2]time.Duration{{1500*time.Millisecond - program, 28 * time.Second}}})
 	}
 }
 
@@ -96,6 +108,12 @@ func throttlingFamily() bundletest.Family {
 			b.CPU(bundletest.PodGroup, young, busy)
 			b.SetLocalThrottling("app", 28_000_000)
 		}, Want: []string{quota}, Reason: check.ReasonSustainedThrottling, Edits: []string{"limits.cpu=1"}},
+
+		{Name: "the start of an exec uses the quota", On: bundletest.ThrottledPod, Edit: withStartingExec(time.Millisecond), Want: nil},
+		{Name: "the program uses the quota, and an exec waits for it", On: bundletest.ThrottledPod, Edit: withStartingExec(time.Second), Want: []string{quota}},
+		{Name: "the start of an exec probe uses the quota", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(withStartingExec(time.Millisecond), func(b *bundletest.Bundle) {
+			b.Pod().Spec.Containers[0].ReadinessProbe = &corev1.Probe{Exec: &corev1.ExecAction{Command: []string{"true"}}}
+		}), Want: []string{quota}},
 
 		{Name: "one reading", On: bundletest.ThrottledPod, Edit: (*bundletest.Bundle).OneReading, Want: []string{"cpu-quota-throttled@app likely"}, Reason: check.ReasonSustainedThrottling, CauseConfidence: report.Likely},
 		{Name: "one reading of a quiet life", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {

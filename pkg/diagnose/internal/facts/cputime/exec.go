@@ -1,0 +1,63 @@
+package cputime
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/cgroup"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
+)
+
+var errExecStarting = errors.New("runc was starting a command from outside, such as kubectl exec, and used the container's quota")
+
+// discardThrottlingByExec removes the counters of a container whose quota is used by the start of a command from outside. The runtime
+// goes on with such a start after its client has left, so it may be that of the plugin's previous run.
+func discardThrottlingByExec(pod *facts.Pod, container Container) {
+	if !measureCgroups(pod, container).IsThrottled() || !isQuotaUsedByExec(pod, container) {
+		return
+	}
+	for _, level := range LevelsEnforcingLimit(pod, container) {
+		level.Rate, level.Lifetime, level.RateErr = cgroup.Throttle{}, cgroup.Throttle{}, errExecStarting
+	}
+	recordRateGap(pod.Node, container.OwnLevel())
+}
+
+// isQuotaUsedByExec reports whether runc is starting a command that the pod does not ask for, while the container's own threads are not
+// known to account for most of its CPU time.
+func isQuotaUsedByExec(pod *facts.Pod, container Container) bool {
+	if runsOwnCommands(container.Container) {
+		return false
+	}
+	observed := profile.Of(pod, container.Container)
+	starting := map[int]bool{}
+	for _, process := range observed.Processes {
+		if strings.HasPrefix(process.Name, "runc:[") {
+			starting[process.PID] = true
+		}
+	}
+	// With no other process, runc is starting the container itself.
+	if len(starting) == 0 || len(starting) == len(observed.Processes) {
+		return false
+	}
+	activity, _ := observed.ThreadActivity()
+	var ownTime time.Duration
+	for _, thread := range activity.Threads {
+		if !starting[thread.PID] {
+			ownTime += thread.Ran
+		}
+	}
+	return ownTime == 0 || uint64(ownTime.Microseconds()) < container.OwnLevel().Rate.UsageUsec/2
+}
+
+// runsOwnCommands reports whether the kubelet runs commands in a container. Their cost is a part of its load.
+func runsOwnCommands(container facts.Container) bool {
+	probes := []*corev1.Probe{container.LivenessProbe, container.ReadinessProbe, container.StartupProbe}
+	hasExecProbe := slices.ContainsFunc(probes, func(probe *corev1.Probe) bool { return probe != nil && probe.Exec != nil })
+	hasExecHook := container.Lifecycle != nil && container.Lifecycle.PostStart != nil && container.Lifecycle.PostStart.Exec != nil
+	return hasExecProbe || hasExecHook
+}
