@@ -66,7 +66,7 @@ func TestClusterRole(t *testing.T) {
 	s, k, elsewhere := workloadServer(t), karpenterServer(t), newServer(t) // the last has no autoscaler's status in kube-system
 	s.collect(t, Request{Pods: web.Pods, Nodes: []string{"n1"}, Select: selection("deploy/web", "sts/db", "ds/agent", "job/import", "rs/web-1", "rc/legacy")})
 	s.collect(t, Request{Watched: &selection("sts/db").Workloads[0]})
-	k.collect(t, Request{Nodes: []string{"n1"}, Removal: WholeCluster, Plan: true})
+	k.collect(t, Request{Nodes: []string{"n1"}, Removal: WholeCluster, Plan: true, PriorityClasses: true})
 	elsewhere.collect(t, Request{Nodes: []string{"n1"}, Removal: WholeCluster})
 	old := oldKarpenterServer(t, "v1alpha5")
 	old.collect(t, Request{Nodes: []string{"n1"}, Removal: WholeCluster})
