@@ -326,9 +326,16 @@ func affectedText(row report.ScanRow, now time.Time) string {
 	return text
 }
 
-// ScanLine is a row of a scan as text. Hurts is the count of affected objects, and Whom the long form of it. Since is the age of the
-// problem or, with a period, its time. Owner is "" unless a label names it.
-type ScanLine struct{ Hurts, Since, State, Who, Fix, Whom, Owner string }
+// ScanLine is a row of a scan as text.
+type ScanLine struct {
+	Subject, State, Fix string
+	// Affected is the count of affected objects, and AffectedInFull its long form.
+	Affected, AffectedInFull string
+	// Since is the age of the problem or, with a period, its time.
+	Since string
+	// Owner is "" unless a label names it.
+	Owner string
+}
 
 // Scan are the rows of a scan.
 func (v View) Scan() []ScanLine {
@@ -345,7 +352,7 @@ func scanLines(r report.Report) (lines []ScanLine) {
 	}
 	for i, row := range r.Scan.Rows {
 		now := r.ObservedAt.Time
-		line := ScanLine{Hurts: affectedCount(row), Since: age(now, row.Since.Time), State: reasons[i], Who: rowSubject(row), Fix: scanFix(r, row), Whom: affectedText(row, now)}
+		line := ScanLine{Affected: affectedCount(row), Since: age(now, row.Since.Time), State: reasons[i], Subject: rowSubject(row), Fix: scanFix(r, row), AffectedInFull: affectedText(row, now)}
 		if r.Scan.Period != nil {
 			line.Since = scanWhen(r, row)
 		}

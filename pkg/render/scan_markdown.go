@@ -146,7 +146,7 @@ func markdownProblems(r report.Report) screen.Table {
 	hasOwners := false
 	for i, line := range scanLines(r) {
 		if row := r.Scan.Rows[i]; len(row.KeptBy) == 0 {
-			t.Add(line.Who, line.Hurts, line.State, line.Since, withOthers(orNone(row.Owner), len(row.Owners)), line.Fix)
+			t.Add(line.Subject, line.Affected, line.State, line.Since, withOthers(orNone(row.Owner), len(row.Owners)), line.Fix)
 			hasOwners = hasOwners || line.Owner != ""
 		}
 	}

@@ -68,8 +68,8 @@ func (w *writer) writeProblemsTable(r report.Report, rows []render.ScanLine) {
 			continue
 		}
 		w.Open(markup.TR)
-		w.writeProblemName(row.Who, i, i < maxDetailedRows)
-		w.Put(markup.TD, row.Hurts)
+		w.writeProblemName(row.Subject, i, i < maxDetailedRows)
+		w.Put(markup.TD, row.Affected)
 		w.Open(markup.TD)
 		w.Put(markup.Span, row.State, markup.Class.Is("state "+severityClass(r.Scan.Rows[i].Severity)))
 		w.Shut()
@@ -122,7 +122,7 @@ func (w *writer) writeScanRow(r report.Report, v render.View, line render.ScanLi
 	shown := compose.ScanRow(row)
 	w.openProblem(shown.Title, severityClass(row.Severity), joinWithColon(shown.Subject, shown.Headline))
 	w.Open(markup.Div, markup.Class.Is("cause"), markup.ID.Is(w.problemID(i)))
-	w.writeRows("", append(shown.Facts, screen.Detail.Row("affects "+line.Whom))...)
+	w.writeRows("", append(shown.Facts, screen.Detail.Row("affects "+line.AffectedInFull))...)
 	w.writeRows("fix", shown.Action...)
 	w.writeFinding(r.Findings[i], v)
 	w.Shut()

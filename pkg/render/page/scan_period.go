@@ -25,7 +25,7 @@ func (w *writer) writePeriod(r report.Report, lines []render.ScanLine) {
 			continue
 		}
 		w.Open(markup.Div, markup.Class.Is("row"))
-		w.Put(markup.Span, lines[i].Who+": "+lines[i].State)
+		w.Put(markup.Span, lines[i].Subject+": "+lines[i].State)
 		w.writeStripOfSpans(spansOf(row, *period), axis, lines[i].Since)
 		w.Shut()
 	}
