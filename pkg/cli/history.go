@@ -42,7 +42,7 @@ func (o *historyOptions) addFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.StringVar(&o.sinceFlag, "since", "", "Add history from Prometheus, such as 12h or 7d")
 	flags.StringVar(&o.untilFlag, "until", "", "With --since, the end of the time range (RFC 3339) instead of now")
-	flags.StringVar(&o.url, "prometheus", "", "Prometheus-compatible URL. Default: $"+prometheusVariable+", then auto-discovery; \"none\" disables it. Without --since, it is queried only to size requests, and for a kill that the node no longer records")
+	flags.StringVar(&o.url, "prometheus", "", "Prometheus-compatible URL. Default: $"+prometheusVariable+", then auto-discovery; \"none\" disables it. Without --since, it is queried only to size requests, and for an OOM kill that the node no longer records")
 	flags.StringArrayVar(&o.headers, "prometheus-header", nil, "HTTP header for --prometheus, as NAME=VALUE, such as X-Scope-OrgID=prod. Can be repeated")
 	flags.StringVar(&o.credentials.TokenFile, "prometheus-token-file", "", "File with a bearer token for --prometheus")
 	flags.StringVar(&o.credentials.BasicFile, "prometheus-basic-auth-file", "", "File with USER:PASSWORD for --prometheus")

@@ -66,7 +66,7 @@ func (r *Review) action(t tally, further screen.Row) (report.Action, screen.Row)
 	case !further.IsEmpty():
 		return report.ActionNext, screen.Next.Row(further.Text)
 	case r.sizer.History == nil && sizes.Unavailable(r.snap) != "":
-		return report.ActionNext, screen.Next.Row("Ask again with --prometheus URL, for a Prometheus that scrapes the kubelets and that you can read. Without one, top workloads without --since shows the present usage.")
+		return report.ActionNext, screen.Next.Row("Ask again when you can read a Prometheus that scrapes the kubelets; --prometheus URL names another one. Until then, top workloads without --since shows the present usage.")
 	case t.unconfirmed.count > 0:
 		return report.ActionNext, screen.Next.Row("Make sure that Prometheus scrapes every kubelet of this cluster, or name another server with --prometheus URL.")
 	case t.unchecked > 0:
