@@ -17,8 +17,7 @@ import (
 
 // addForwardFlag adds --access to a command that reads no node, where it only decides on port-forwards.
 func (o *accessOptions) addForwardFlag(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&o.forwardAccess, "access", "", "For plan: api forbids a port-forward if the API server's proxy does not reach Prometheus or Karpenter. Default: $"+accessVariable)
-	setFlagGroup(cmd.Flags(), historyFlags, "access")
+	cmd.Flags().StringVar(&o.forwardAccess, "access", "", "api forbids a port-forward to Prometheus or Karpenter. Default: $"+accessVariable)
 	o.forwardAccess = os.Getenv(accessVariable)
 	mustRegisterCompletion(cmd, "access", cobra.FixedCompletions(accessValues, cobra.ShellCompDirectiveNoFileComp))
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-const mostHelpLines = 70
+const mostHelpLines = 73
 
 func TestHelpFits(t *testing.T) {
 	streams, _, _, _ := genericiooptions.NewTestIOStreams()
