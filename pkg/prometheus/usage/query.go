@@ -17,6 +17,8 @@ const (
 	stemLabel = "noderes_stem"
 	// Resolution is the time over which CPU usage is averaged.
 	Resolution = 5 * time.Minute
+	// episodeStep is how often throttling is looked at. With a whole Resolution, the time of day would decide on short episodes.
+	episodeStep = Resolution / 2
 	// maxSteps is enough to see gaps, growth and the days of a week, and keeps the response for a whole cluster small.
 	maxSteps = 168
 	// DensityRange is the time in which [Source.DensityQuery] counts samples.
@@ -175,7 +177,7 @@ func (q Query) expression(s Source) string {
 	case episodes:
 		rate := func(metric string) string { return s.rate("rate", metric, matchers) }
 		return highest(fmt.Sprintf("count_over_time((%s / %s >= %v)[%s:%s]) > %d", rate(prometheus.ThrottledPeriods), rate(prometheus.Periods),
-			prometheus.EpisodeShare, seconds(q.window.Until.Sub(q.window.From)), seconds(Resolution), prometheus.MinEpisode/Resolution))
+			prometheus.EpisodeShare, seconds(q.window.Until.Sub(q.window.From)), seconds(episodeStep), prometheus.MinEpisode/episodeStep))
 	case anonPeak:
 		step = seconds(q.window.Until.Sub(q.window.From))
 		return "ceil(" + highest(inStep("max_over_time", prometheus.Anon)) + " / 1048576)"
