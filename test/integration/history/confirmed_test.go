@@ -234,7 +234,7 @@ func (s *stage) signalsSeries() []past.Series {
 	}}
 	leak := past.Life{Use: idle.Use, Anon: func(age time.Duration) float64 { return (900 + 25*age.Hours()) * mebi }}
 	stalled := idle
-	stall := s.ago(20).Truncate(5 * time.Minute).Add(time.Minute) // it then fills only two of the server's steps of 5 minutes
+	stall := s.ago(20).Truncate(5 * time.Minute).Add(2 * time.Minute) // it then fills only two of the server's steps of 5 minutes
 	stalled.Throttled = func(at time.Time) float64 {
 		return map[bool]float64{true: 0.06}[at.After(stall) && at.Before(stall.Add(18*time.Minute))]
 	}
