@@ -22,7 +22,9 @@ func discardThrottlingByExec(pod *facts.Pod, container Container) {
 		return
 	}
 	for _, level := range LevelsEnforcingLimit(pod, container) {
-		level.Rate, level.Lifetime, level.RateErr = cgroup.Throttle{}, cgroup.Throttle{}, errExecStarting
+		level.Rate = cgroup.Throttle{}
+		level.Lifetime = cgroup.Throttle{}
+		level.RateErr = errExecStarting
 	}
 	recordRateGap(pod.Node, container.OwnLevel())
 }
