@@ -2,11 +2,8 @@ package cputime
 
 import (
 	"errors"
-	"slices"
 	"strings"
 	"time"
-
-	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
@@ -32,10 +29,11 @@ func discardThrottlingByExec(pod *facts.Pod, container Container) {
 // isQuotaUsedByExec reports whether runc is starting a command that the pod does not ask for, while the container's own threads are not
 // known to account for most of its CPU time.
 func isQuotaUsedByExec(pod *facts.Pod, container Container) bool {
-	if runsOwnCommands(container.Container) {
+	// The cost of probes and hooks is a part of the container's load.
+	if container.ExecCommands().AnyBeforeStop() {
 		return false
 	}
-	observed := profile.Of(pod, container.Container)
+	observed := profile.OfProcesses(pod, container.Container)
 	starting := map[int]bool{}
 	for _, process := range observed.Processes {
 		if strings.HasPrefix(process.Name, "runc:[") {
@@ -54,12 +52,4 @@ func isQuotaUsedByExec(pod *facts.Pod, container Container) bool {
 		}
 	}
 	return ownTime == 0 || uint64(ownTime.Microseconds()) < container.OwnLevel().Rate.UsageUsec/2
-}
-
-// runsOwnCommands reports whether the kubelet runs commands in a container. Their cost is a part of its load.
-func runsOwnCommands(container facts.Container) bool {
-	probes := []*corev1.Probe{container.LivenessProbe, container.ReadinessProbe, container.StartupProbe}
-	hasExecProbe := slices.ContainsFunc(probes, func(probe *corev1.Probe) bool { return probe != nil && probe.Exec != nil })
-	hasExecHook := container.Lifecycle != nil && container.Lifecycle.PostStart != nil && container.Lifecycle.PostStart.Exec != nil
-	return hasExecProbe || hasExecHook
 }

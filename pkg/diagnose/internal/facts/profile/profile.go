@@ -67,7 +67,8 @@ var profiles = facts.MemoizePerPod(func(*facts.Pod) map[string]*Profile { return
 func Of(pod *facts.Pod, container facts.Container) *Profile {
 	cache := profiles(pod)
 	if cache[container.Name] == nil {
-		p := &Profile{Pod: pod, Container: container, Processes: processesOf(pod, container), Replica: recordedProfile(pod, container)}
+		p := OfProcesses(pod, container)
+		p.Replica = recordedProfile(pod, container)
 		if len(p.Processes) == 0 && p.Replica == nil {
 			// The processes of a newer run, or else those of another pod, stand in for the container's own.
 			p.Replica = restartedProfile(pod, container)
@@ -82,6 +83,12 @@ func Of(pod *facts.Pod, container facts.Container) *Profile {
 		cache[container.Name] = p
 	}
 	return cache[container.Name]
+}
+
+// OfProcesses returns a profile that has only the processes of the container's current run. It does not identify the program, so it
+// asks for no log, and records no gap for one.
+func OfProcesses(pod *facts.Pod, container facts.Container) *Profile {
+	return &Profile{Pod: pod, Container: container, Processes: processesOf(pod, container)}
 }
 
 // ForContainerName returns the profile of the named container, or an empty profile if the pod has no such container.

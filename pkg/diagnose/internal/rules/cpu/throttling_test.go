@@ -114,6 +114,9 @@ func throttlingFamily() bundletest.Family {
 		{Name: "the start of an exec probe uses the quota", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(withStartingExec(time.Millisecond), func(b *bundletest.Bundle) {
 			b.Pod().Spec.Containers[0].ReadinessProbe = &corev1.Probe{Exec: &corev1.ExecAction{Command: []string{"true"}}}
 		}), Want: []string{quota}},
+		{Name: "a preStop hook does not explain the start of an exec", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(withStartingExec(time.Millisecond), func(b *bundletest.Bundle) {
+			b.Pod().Spec.Containers[0].Lifecycle = &corev1.Lifecycle{PreStop: &corev1.LifecycleHandler{Exec: &corev1.ExecAction{Command: []string{"true"}}}}
+		}), Want: nil},
 
 		{Name: "one reading", On: bundletest.ThrottledPod, Edit: (*bundletest.Bundle).OneReading, Want: []string{"cpu-quota-throttled@app likely"}, Reason: check.ReasonSustainedThrottling, CauseConfidence: report.Likely},
 		{Name: "one reading of a quiet life", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {

@@ -19,22 +19,22 @@ import (
 
 // execProbesAndHooks names the probes and hooks that run a command in the container, and so in its cgroup. atOnce is how many can overlap.
 func execProbesAndHooks(container facts.Container) (fields []string, atOnce uint64) {
-	for _, p := range []struct {
-		field string
-		probe *corev1.Probe
-	}{{"livenessProbe", container.LivenessProbe}, {"readinessProbe", container.ReadinessProbe}} {
-		if p.probe != nil && p.probe.Exec != nil {
-			fields = append(fields, p.field)
-			atOnce++
-		}
+	commands := container.ExecCommands()
+	if commands.Liveness {
+		fields = append(fields, "livenessProbe")
+		atOnce++
 	}
-	if container.StartupProbe != nil && container.StartupProbe.Exec != nil {
+	if commands.Readiness {
+		fields = append(fields, "readinessProbe")
+		atOnce++
+	}
+	if commands.Startup {
 		fields = append(fields, "startupProbe")
 	}
-	if l := container.Lifecycle; l != nil && l.PostStart != nil && l.PostStart.Exec != nil {
+	if commands.PostStart {
 		fields = append(fields, "postStart hook")
 	}
-	if l := container.Lifecycle; l != nil && l.PreStop != nil && l.PreStop.Exec != nil {
+	if commands.PreStop {
 		fields = append(fields, "preStop hook")
 	}
 	return fields, max(atOnce, 1)
