@@ -344,6 +344,15 @@ func TestKarpenterRightsAreNeeded(t *testing.T) {
 				}
 				return
 			}
+			if without.resource == "priorityclasses" {
+				if _, errs, err := s.noderes(t, user, "plan", "--drain", node, "--save-bundle", bundle); err != nil {
+					t.Fatalf("%v\n%s", err, errs)
+				}
+				if gap := gapsOf(t, bundle)[paths[0]]; gap.Reason != snapshot.ReasonForbidden {
+					t.Errorf("%s: %+v", paths[0], gap)
+				}
+				return
+			}
 			if without.resource == "nodepools" {
 				for _, command := range [][]string{{"budgets"}, {"explain", "nodepool", "np-limits"}, {"collect", "nodepool/np-limits", "-o", bundle}} {
 					if out, errs, err := s.noderes(t, user, command...); err == nil || len(out) > 0 || !oneError(errs, without) {
