@@ -348,7 +348,8 @@ func TestKarpenterRightsAreNeeded(t *testing.T) {
 				if _, errs, err := s.noderes(t, user, "plan", "--drain", node, "--save-bundle", bundle); err != nil {
 					t.Fatalf("%v\n%s", err, errs)
 				}
-				if gap := gapsOf(t, bundle)[paths[0]]; gap.Reason != snapshot.ReasonForbidden {
+				// The list is optional, so it is marked as not read. Only a pod that names a class makes the answer incomplete.
+				if gap := gapsOf(t, bundle)[paths[0]]; gap.Reason != snapshot.ReasonRefused || !strings.Contains(gap.Detail, "list priorityclasses") {
 					t.Errorf("%s: %+v", paths[0], gap)
 				}
 				return
