@@ -8,25 +8,52 @@ import (
 
 // This file takes the steps that the search has found through the guard. The search itself knows no protection, which few steps need.
 
-// secureSteps gives each step its protection or its harm. A protected pod keeps its node, so the later steps are simulated again, and left
-// out if they no longer save anything.
+// searchedStep is a step with the forecast from which the search took it.
+type searchedStep struct {
+	planStep
+	from *forecast
+}
+
+// secureSteps gives each step its protection or its harm. A harmful step has no edits, so it goes last, with the steps that save nothing
+// without it. The steps before it then save what they promise.
 func (s *search) secureSteps(steps []planStep) (secured []planStep) {
+	var postponed []searchedStep
 	current := s.goal.before
-	isOutdated := false
+	searchedFrom := s.goal.before
 	for _, st := range steps {
-		if isOutdated {
-			st.forecast = s.forecastWith(current, st.steps)
-			if !s.helps(current, st.forecast) {
-				continue
-			}
+		searched := searchedStep{st, searchedFrom}
+		searchedFrom = st.forecast
+		next, helps := s.secureStep(current, searched)
+		switch {
+		case helps && next.verdict.AnyHarm() == "":
+			secured = append(secured, next)
+			current = next.forecast
+		case helps || len(postponed) > 0:
+			postponed = append(postponed, searched)
 		}
-		searched := st.forecast
-		st.verdict, st.forecast = s.secure(current, searched, check.Remedy{Steps: st.steps, Risk: highestRisk(st.fixes), Cautions: mergedWarnings(st.fixes), Harm: harmOf(st.fixes)})
-		isOutdated = isOutdated || st.forecast != searched
-		secured = append(secured, st)
-		current = st.forecast
+	}
+	for _, searched := range postponed {
+		if next, helps := s.secureStep(current, searched); helps {
+			secured = append(secured, next)
+			current = next.forecast
+		}
 	}
 	return secured
+}
+
+// secureStep takes a step from the current forecast. If a protection or another order has changed that forecast since the search, the step
+// is simulated again, and may no longer help.
+func (s *search) secureStep(current *forecast, searched searchedStep) (st planStep, helps bool) {
+	st = searched.planStep
+	if current != searched.from {
+		st.forecast = s.simulateFixes(current, st.fixes)
+		if !s.helps(current, st.forecast) {
+			return planStep{}, false
+		}
+	}
+	unguarded := check.Remedy{Steps: st.steps, Risk: highestRisk(st.fixes), Cautions: mergedWarnings(st.fixes), Harm: harmOf(st.fixes)}
+	st.verdict, st.forecast = s.secure(current, st.forecast, unguarded)
+	return st, true
 }
 
 // secure returns a fix as the guard leaves it, and the forecast with it. after is the one without a protection.
