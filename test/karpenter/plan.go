@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -28,18 +29,30 @@ const (
 type planned struct {
 	Baseline struct{ HourlyCost float64 }
 	Forecast []forecastStep
-	Steps    []struct {
-		Summary string
-		After   struct{ HourlyCost float64 }
-		Edits   []edit
+	Steps    []plannedStep
+}
+
+type plannedStep struct {
+	Summary string
+	Harm    string
+	After   struct{ HourlyCost float64 }
+	Edits   []edit
+}
+
+// stopBeforeHarm ends the plan before its first harmful step, which has no edits, and reports whether it had one.
+func (p *planned) stopBeforeHarm() bool {
+	first := slices.IndexFunc(p.Steps, func(step plannedStep) bool { return step.Harm != "" })
+	if first >= 0 {
+		p.Steps = p.Steps[:first]
 	}
+	return first >= 0
 }
 
 // comparePlans applies the edits of the plugin's plans, and lets the real code settle each cluster with and without them.
 func comparePlans(plugin string, seed int64, n int, out io.Writer) (failed bool, err error) {
 	r := newRandom(seed)
 	m := newMarket()
-	var plans, kept, more int
+	var plans, kept, more, harmful int
 	var found, findable float64
 	for i := range n {
 		f := r.fleet(m, 6+r.Intn(10), 0.5)
@@ -58,6 +71,9 @@ func comparePlans(plugin string, seed int64, n int, out io.Writer) (failed bool,
 		p, err := f.ask(plugin, usage)
 		if err != nil {
 			return true, err
+		}
+		if p.stopBeforeHarm() {
+			harmful++
 		}
 		saved, err := f.savedBy(p)
 		if err != nil {
@@ -88,6 +104,7 @@ func comparePlans(plugin string, seed int64, n int, out io.Writer) (failed bool,
 		}
 	}
 	fmt.Fprintf(out, "%d clusters: %d of %d plans save within 10%% of their promise, %d more and %d less\n", n, kept, plans, more, plans-kept-more)
+	fmt.Fprintf(out, "%d plans were followed only until a harmful step\n", harmful)
 	fmt.Fprintf(out, "%d clusters: the plans save $%.2f an hour, %.0f%% of the $%.2f of a greedy search with the real code\n", min(n, searched), found, 100*found/findable, findable)
 	// Chance does not fail a sample: it may miss the bound by three standard deviations.
 	least := leastKept*float64(plans) - 3*math.Sqrt(float64(plans)*leastKept*(1-leastKept))
@@ -145,6 +162,10 @@ func (f *fleet) run(plugin string, usage []any, args ...string) ([]byte, error) 
 	}
 	files := map[string][]byte{"cluster/karpenter-metrics.txt": []byte(f.metrics)}
 	if usage != nil {
+		// No request is lowered unless these were read.
+		for _, name := range []string{"horizontalpodautoscalers", "limitranges", "resourcequotas"} {
+			lists[name] = nil
+		}
 		const week = 7 * 24 * time.Hour
 		files["cluster/history/usage.json"], err = json.Marshal(map[string]any{"from": f.now.Add(-week), "until": f.now, "stepSeconds": int(week.Seconds()), "workloads": usage})
 		if err != nil {
@@ -244,12 +265,17 @@ func (f *fleet) pods() (pods []corev1.Pod) {
 	return pods
 }
 
-// settledCost lets the real code settle a copy while the timers run, and again once they have elapsed.
-func (f *fleet) settledCost() (cost float64, err error) {
+// settledAfterTimers lets the real code settle a copy while the timers run, and again once they have elapsed.
+func (f *fleet) settledAfterTimers() (*fleet, error) {
 	copied, err := f.settled()
 	if err == nil && copied.endTimers() {
-		copied, err = copied.settled()
+		return copied.settled()
 	}
+	return copied, err
+}
+
+func (f *fleet) settledCost() (cost float64, err error) {
+	copied, err := f.settledAfterTimers()
 	for _, size := range copied.sizes() {
 		cost += size.Price
 	}

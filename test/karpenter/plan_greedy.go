@@ -7,6 +7,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	v1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 
@@ -55,7 +56,10 @@ func (f *fleet) candidates() (out []edit) {
 // greedy makes the change with which the real code settles cheapest, again and again. Where none saves alone, it tries all that are left
 // together. The saving is that of a further run, so that the luckiest of many does not count.
 func (f *fleet) greedy() (saving float64, changes []string, err error) {
-	at := f
+	at, err := f.withBarePodsProtected()
+	if err != nil {
+		return 0, nil, err
+	}
 	left := f.candidates()
 	least, err := f.settledCost()
 	if err != nil {
@@ -92,10 +96,28 @@ func (f *fleet) greedy() (saving float64, changes []string, err error) {
 		}
 		at = best
 	}
-	if at != f {
+	if len(changes) > 0 {
 		saving, err = f.savedAs(at)
 	}
 	return max(saving, 0), changes, err
+}
+
+// withBarePodsProtected returns a copy in which no change can lose a pod without a controller, as no edit of a plan may. A pod that is
+// lost without any change stays unprotected.
+func (f *fleet) withBarePodsProtected() (*fleet, error) {
+	unchanged, err := f.settledAfterTimers()
+	if err != nil {
+		return nil, err
+	}
+	remaining := unchanged.pods()
+	protected := f.clone()
+	for _, pod := range all[*corev1.Pod](protected.store) {
+		remains := slices.ContainsFunc(remaining, func(other corev1.Pod) bool { return other.Name == pod.Name })
+		if remains && len(pod.OwnerReferences) == 0 {
+			metav1.SetMetaDataAnnotation(&pod.ObjectMeta, v1.DoNotDisruptAnnotationKey, "true")
+		}
+	}
+	return protected, nil
 }
 
 func (f *fleet) tried(edits []edit) (edited *fleet, cost float64, err error) {
