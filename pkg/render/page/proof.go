@@ -80,7 +80,7 @@ func (w *writer) writeEvidence(exhibits []render.Exhibit, code string) {
 	w.Open(markup.TBody)
 	for _, exhibit := range exhibits {
 		w.Open(markup.TR)
-		w.Put(markup.TH, exhibit.Field, markup.Scope.Is("row"))
+		w.writeRowHead(exhibit.Field)
 		w.Open(markup.TD)
 		w.Put(markup.Code, exhibit.Value)
 		if exhibit.Means != "" {
@@ -155,8 +155,8 @@ func (w *writer) writeTables(tables []render.Table, name string) {
 		for _, row := range t.Rows {
 			w.Open(markup.TR)
 			for c, cell := range row {
-				if c == 0 && cell != "" {
-					w.Put(markup.TH, cell, markup.Scope.Is("row"))
+				if c == 0 {
+					w.writeRowHead(cell)
 					continue
 				}
 				w.Put(markup.TD, cell, figureClass(t, c))
@@ -167,6 +167,15 @@ func (w *writer) writeTables(tables []render.Table, name string) {
 		w.Shut()
 		w.Shut()
 	}
+}
+
+// writeRowHead writes the first cell of a row. An empty one is no header, because a screen reader would announce it for each cell.
+func (w *writer) writeRowHead(text string) {
+	if text == "" {
+		w.Put(markup.TD, "")
+		return
+	}
+	w.Put(markup.TH, text, markup.Scope.Is("row"))
 }
 
 func figureClass(t render.Table, column int) markup.Attribute {
