@@ -20,7 +20,7 @@ func evicted(pod *Pod) []check.Finding {
 	if !ok || pod.Object.Status.Reason != "" { // the status has the cause
 		return nil
 	}
-	fate := "gone"
+	fate := "deleted"
 	if pod.Object.UID != "" { // a pod that is known only from the history has no UID
 		fate = "recreated"
 	}
