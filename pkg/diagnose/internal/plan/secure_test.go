@@ -18,7 +18,8 @@ func TestHarmfulStepGoesLast(t *testing.T) {
 
 	plan := mustMake(t, c.read(t), Options{})
 
-	if got, want := spell(plan), "3; Protection [annotated-1 annotated] 2; Downtime [] 1"; got != want {
+	const want = "3; Protection [annotated-1 annotated] 2; Downtime [] 1"
+	if got := spell(plan); got != want {
 		t.Fatalf("got  %s\nwant %s", got, want)
 	}
 	if plan.Steps[0].Harm != "" || plan.Steps[1].Harm != report.HarmDeletesPod {
