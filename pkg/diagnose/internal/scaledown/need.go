@@ -242,12 +242,20 @@ func LiftedConstraintNote(lifted *placement.Need) report.Figure {
 	return report.FigureNote.Row(fmt.Sprintf("The node would be needed even without the %s of %s.", ConstraintName(lifted.Constraint), WorkloadName(lifted.Pod)))
 }
 
-// AddNeedBehind adds to the finding of a constraint that another need remains without it. Advice to lift it is then no fix by itself.
+// AddNeedBehind adds to the finding of a constraint that another need remains without it.
 func AddNeedBehind(f *check.Finding, behind *placement.Need) {
 	f.Figures = append(f.Figures, report.FigureNote.Row("Even without that, "+UnmovablePodClause(behind)+"."))
-	for i, remedy := range f.Remedies {
+	f.Remedies = AsPartialAdvice(f.Remedies)
+}
+
+// AsPartialAdvice turns the fixes that have no edits into next steps, for a node that something else still keeps. A fix with edits is
+// simulated, and says itself what it frees.
+func AsPartialAdvice(remedies []check.Remedy) []check.Remedy {
+	remedies = slices.Clone(remedies) // findings can share them
+	for i, remedy := range remedies {
 		if len(remedy.Steps.Edits()) == 0 && remedy.Does() == report.ActionFix {
-			f.Remedies[i].Action = report.ActionNext
+			remedies[i].Action = report.ActionNext
 		}
 	}
+	return remedies
 }

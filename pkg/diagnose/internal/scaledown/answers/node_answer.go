@@ -36,6 +36,7 @@ func hideCoveredBlockers(blockers []scaledown.Cause, findings []check.Finding, l
 		note := report.FigureNote.Row("The node would be needed even without " + check.Verb(len(blockers), "this blocker: ", "these blockers: ") + blockerNames(blockers) + ".")
 		note.Wide = mayFreeNodes(d.Remedies) // such a fix already says what it does about the blockers
 		d.Figures = append(slices.Clip(d.Figures), note)
+		d.Remedies = scaledown.AsPartialAdvice(d.Remedies)
 	}
 }
 
