@@ -25,4 +25,8 @@ func TestHarmfulStepGoesLast(t *testing.T) {
 	if plan.Steps[0].Harm != "" || plan.Steps[1].Harm != report.HarmDeletesPod {
 		t.Errorf("the steps have the harms %q and %q", plan.Steps[0].Harm, plan.Steps[1].Harm)
 	}
+	action, rows := summary{plan: plan}.action()
+	if action != report.ActionFix || rows[0].Text != harmlessStepsText(1) {
+		t.Errorf("the action is %s, %q; want only the first step", action, rows[0].Text)
+	}
 }

@@ -21,14 +21,17 @@ func (s summary) action() (report.Action, []screen.Row) {
 		return report.ActionNext, []screen.Row{{Label: screen.Next, Text: text, Command: command.String()}}
 	}
 	activity, hasFix := s.mainActivity()
+	firstHarmful := slices.IndexFunc(plan.Steps, func(step report.PlanStep) bool { return step.Harm != "" })
 	switch {
 	case plan.Settled == nil:
 		if advice := scaledown.SaveAdvice(s.cluster, len(s.cluster.Karpenter.Pools) > 0); advice != nil {
 			return next(advice[0].Summary, advice[0].Steps)
 		}
 		return next("The simulation needs these permissions, or a bundle with their data: "+check.Join(neededReads(s.gaps))+".", nil)
-	case len(plan.Steps) > 0 && plan.Steps[0].Harm != "":
+	case firstHarmful == 0:
 		return next("Ask the owner whether the pod and its local data can be lost. -o wide says how to continue.", nil)
+	case firstHarmful > 0:
+		return report.ActionFix, []screen.Row{screen.Fix.Row(harmlessStepsText(firstHarmful))}
 	case len(plan.Steps) == 1:
 		return report.ActionFix, []screen.Row{screen.Fix.Row("Apply the step. -o wide has its command and all warnings.")}
 	case len(plan.Steps) > 1:
@@ -46,6 +49,15 @@ func (s summary) action() (report.Action, []screen.Row) {
 		return s.neededAction()
 	}
 	return next("See what keeps the nodes, and the fixes that a plan leaves out:", change.Plugin(slices.Concat([]string{"explain", "nodepool"}, s.poolsToExplain())...))
+}
+
+// harmlessStepsText asks for the steps that come before the first harmful one.
+func harmlessStepsText(count int) string {
+	steps := "step 1. -o wide has its command."
+	if count > 1 {
+		steps = fmt.Sprintf("steps 1-%d in order. -o wide has their commands.", count)
+	}
+	return fmt.Sprintf("Apply %s Ask the owner before step %d.", steps, count+1)
 }
 
 // needsAllNodes reports whether the action of the plan is about nodes that all stay for their pods, or for a minimum size.
