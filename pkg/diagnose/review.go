@@ -11,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/managed"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/plan"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/review"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/sizes"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/top"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
@@ -35,7 +36,7 @@ func Review(s *snapshot.Snapshot, of ReviewOptions, o Options) (report.Report, e
 		deliverFixes(s, scaledown.GuardOf(s), router, findings)
 	}
 	cluster := sync.OnceValue(func() *scaledown.Cluster { return o.scaleDownState(s, &gap.Log{}).Cluster })
-	made := review.New(s, of, deliver, func(edits []change.Edit) (*report.ReviewSaving, check.Remedy, []string) {
+	made := review.New(s, of, deliver, func(edits []change.Edit) (*report.ReviewSaving, check.Remedy, sizes.Loss) {
 		return plan.SavingOf(cluster(), edits)
 	})
 	for _, fix := range made.Delivered {

@@ -75,7 +75,7 @@ func (s *search) findOversized() {
 		return
 	}
 	offer := s.usage.sizer.Offer(question)
-	s.dataAtRisk = offer.DataAtRisk
+	s.averted = offer.Averted
 	for _, d := range idle {
 		sizing := s.rightsize(d, offer.Of(d.object))
 		s.sizings[d.object] = sizing
@@ -96,7 +96,7 @@ func HarmForecast(s *snapshot.Snapshot, cluster func() *scaledown.Cluster) sizes
 	if !scaledown.CanLosePods(s) {
 		return nil
 	}
-	return func(edits []change.Edit) (*report.ReviewSaving, check.Remedy, []string) {
+	return func(edits []change.Edit) (*report.ReviewSaving, check.Remedy, sizes.Loss) {
 		return SavingOf(cluster(), edits)
 	}
 }

@@ -173,8 +173,8 @@ func (s *search) recordKeptSizes() {
 			s.cluster.Gaps.AddFailure(usagehistory.Folder, report.FailureUnreadable, why, "the history of "+d.object.String()+" is unconfirmed, so its requests stay: "+why, prometheusAdvice)
 		}
 	}
-	if len(s.dataAtRisk) > 0 {
-		s.cluster.Gaps.AddText("lower requests: local data", "not offered", "lower requests would free a node with local data. "+sizes.DataAdvice(s.dataAtRisk)+", and plan again", "")
+	if loss := s.averted; !loss.IsEmpty() {
+		s.cluster.Gaps.AddText("lower requests: "+loss.What(), "not offered", "lower requests would free a node with "+loss.What()+". "+loss.Advice()+", and plan again", "")
 	}
 }
 

@@ -186,7 +186,9 @@ func (r *result) safeSteps(from *forecast, st planStep, harm report.FixHarm) cha
 	}
 	if isHarmful && slices.ContainsFunc(st.fixes, func(candidate *candidateFix) bool { return candidate.sizing != nil }) {
 		// explain offers no lower requests, so it has no command for this step.
-		return change.ByHand("Move the local data to a PersistentVolume, or protect the pods from eviction, and plan again.")
+		if loss := r.lossOf(from, st.forecast, st.steps); !loss.IsEmpty() {
+			return change.ByHand(loss.Advice() + ", and plan again.")
+		}
 	}
 	text := "Ask the owner whether the pod and its local data can be lost."
 	if freed := r.effect(from, st.forecast).Frees; len(freed) > 0 {

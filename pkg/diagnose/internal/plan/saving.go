@@ -6,6 +6,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/sizes"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -14,29 +15,29 @@ import (
 
 // SavingOf forecasts the cluster with and without edits of requests, once the running timers have elapsed. The saving is nil if there is no
 // autoscaler, or if the simulation cannot say whether a node goes. protection has the steps that have to come first.
-// If none keeps the saving, losesData names the workloads that the autoscaler could then lose.
-func SavingOf(c *scaledown.Cluster, edits []change.Edit) (saving *report.ReviewSaving, protection check.Remedy, losesData []string) {
+// If none keeps the saving, loss is what the autoscaler could then lose.
+func SavingOf(c *scaledown.Cluster, edits []change.Edit) (saving *report.ReviewSaving, protection check.Remedy, loss sizes.Loss) {
 	if len(edits) == 0 || len(c.NodePools())+len(c.NodeGroups()) == 0 {
-		return nil, protection, nil
+		return nil, protection, loss
 	}
 	planner := newPlanPlanner(c, Options{})
 	present := scaledown.RecordedForecast(scaledown.OverlayOf(c), planner.effort)
 	s := planner.newPlanSearch(present, scaledown.ForecastAfterTimers(scaledown.OverlayOf(c), present, planner.effort))
 	edited, err := s.baseline.cluster.withEdits(edits)
 	if err != nil || !s.baseline.complete() {
-		return nil, protection, nil
+		return nil, protection, loss
 	}
 	lowering := check.Remedy{Steps: change.Steps{{Edits: edits}}}
 	secured, after := s.secure(s.baseline, s.forecastAfter(s.baseline, edited), lowering)
 	if secured.AnyHarm() != "" {
-		losesData = s.baseline.cluster.Guard().AtRisk(report.Subject{}, lowering, s.effect(s.baseline, after).Frees).Harmful().Names()
+		loss = s.lossOf(s.baseline, after, lowering.Steps)
 	} else if steps := secured.Steps.Protection(); len(steps) > 0 {
 		isOfRollout := func(caution report.Caution) bool { return caution.Kind == report.CautionRollout } // each workload's fix has it
 		protection = check.Remedy{Summary: secured.Summary, Steps: steps, Cautions: slices.DeleteFunc(secured.Cautions, isOfRollout)}
 	}
 	effect := s.effect(s.baseline, after)
 	if !effect.Known {
-		return nil, protection, losesData
+		return nil, protection, loss
 	}
 	saving = &report.ReviewSaving{Now: scaledown.ToPlanSize(s.baseline.initialSize()), AddsPending: effect.AddsPending}
 	if max(effect.Saving, -effect.Saving) >= s.minDifference { // less is an accident of packing
@@ -46,9 +47,15 @@ func SavingOf(c *scaledown.Cluster, edits []change.Edit) (saving *report.ReviewS
 	saving.KeptBy = mainBlocker(causes)
 	changesNothing := saving.Saves == report.PlanSize{} && !saving.AddsPending
 	if changesNothing && saving.KeptBy == nil && hasUnsimulatedPods(after, causes) {
-		return nil, protection, losesData
+		return nil, protection, loss
 	}
-	return saving, protection, losesData
+	return saving, protection, loss
+}
+
+// lossOf returns what the autoscaler could delete after the steps.
+func (s *search) lossOf(from, after *forecast, steps change.Steps) sizes.Loss {
+	risks := from.cluster.Guard().AtRisk(report.Subject{}, check.Remedy{Steps: steps}, s.effect(from, after).Frees)
+	return sizes.Loss{Stores: risks.With(report.HarmDeletesData).Names(), BarePods: risks.With(report.HarmDeletesPod).Names()}
 }
 
 // mainBlocker returns the first cause that is a blocker, or nil. A node that is needed, or that was not simulated, is not blocked.

@@ -8,6 +8,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/sizes"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 )
@@ -26,8 +27,8 @@ type search struct {
 	sizings     map[change.Object]*rightsizing
 	oversized   []*rightsizing
 	oversizedOn map[string][]*rightsizing
-	// dataAtRisk names the workloads for whose local data sizes were withdrawn.
-	dataAtRisk []string
+	// averted is the loss for which sizes were withdrawn.
+	averted sizes.Loss
 
 	collectors   map[*forecast]*fixSetCollector
 	followUpSets map[*fixSet][]*fixSet

@@ -21,9 +21,9 @@ var remarks = map[report.Reason]string{
 	sizes.NotReady: "not Ready", sizes.HPAWouldScale: "HPA", sizes.LimitRange: "LimitRange", sizes.ResourceQuota: "quota", sizes.NoRoom: "no room",
 	sizes.UnsupportedKind: "no template", sizes.WorkloadNotRead: "not read", sizes.OwnedByOperator: "operator", sizes.ProviderAddon: "add-on",
 	sizes.NoRollout: "no rollout", sizes.PodLevelResources: "pod-level", sizes.SizedByVPA: "VPA", sizes.Placeholder: "placeholder", sizes.LocalData: "local data",
-	sizes.FreesLocalData: "node has data", sizes.Unconfirmed: "unconfirmed", sizes.RequestEqualsLimit: "=limit", sizes.RequestActsAsLimit: "acts as limit",
-	sizes.NearLimit: "at limit", sizes.RunsNotSampled: "runs?", sizes.NotWorthDowntime: "downtime", sizes.HPAsUnread: "HPA?", sizes.QuotasUnread: "quota?",
-	sizes.LimitRangesUnread: "LimitRange?",
+	sizes.FreesLocalData: "node has data", sizes.FreesBarePod: "risks a pod", sizes.Unconfirmed: "unconfirmed", sizes.RequestEqualsLimit: "=limit",
+	sizes.RequestActsAsLimit: "acts as limit", sizes.NearLimit: "at limit", sizes.RunsNotSampled: "runs?", sizes.NotWorthDowntime: "downtime",
+	sizes.HPAsUnread: "HPA?", sizes.QuotasUnread: "quota?", sizes.LimitRangesUnread: "LimitRange?",
 }
 
 // rowsOf returns a row for each container. The default table has those that change, could with a lower limit, hit a limit or lack memory, or else the first.

@@ -227,11 +227,11 @@ func (r *Review) warning() string {
 	return worst.Text + " The fixes have " + check.Plural(len(all)-1, "more warning") + "."
 }
 
-// furtherProblem returns a row without a label, for what no edit solves: local data that keep some sizes out, or else the first container
+// furtherProblem returns a row without a label, for what no edit solves: a loss that keeps some sizes out, or else the first container
 // that hit a limit or still grows. It is empty if there is neither.
 func (r *Review) furtherProblem() screen.Row {
-	if len(r.offer.DataAtRisk) > 0 {
-		return screen.Row{Text: sizes.DataAdvice(r.offer.DataAtRisk) + ", and ask again. The sizes that are left out would free a node with that data."}
+	if loss := r.offer.Averted; !loss.IsEmpty() {
+		return screen.Row{Text: loss.Advice() + ", and ask again. The sizes that are left out would free a node with " + loss.What() + "."}
 	}
 	for _, w := range r.workloads {
 		i := slices.IndexFunc(w.Containers, func(c sizes.Container) bool { return slices.ContainsFunc(c.Sizes(), needsExplaining) })

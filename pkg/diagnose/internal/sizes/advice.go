@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus/usage"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -34,11 +33,6 @@ func Unavailable(s *snapshot.Snapshot) string {
 		return ""
 	}
 	return gap.Detail
-}
-
-// DataAdvice says how to get the sizes that were withdrawn for the local data of some workloads.
-func DataAdvice(atRisk []string) string {
-	return "Move the local data of " + check.JoinFirstFew(atRisk) + " to a PersistentVolume, or protect the pods from eviction"
 }
 
 // ReviewCommand returns the command that reviews the requests of workloads in these namespaces. There must be at least one.

@@ -15,13 +15,13 @@ type Question struct {
 	Selects func(*Workload) bool
 	// LowerLimits lets memory limits fall together with the requests that equal them.
 	LowerLimits bool
-	// Forecast is nil if no edit could free a node with local data.
+	// Forecast is nil if no edit could cause a [Loss].
 	Forecast Forecast
 }
 
-// Forecast returns what edits of requests save, or nil. protection has the steps that have to come first, and losesData the workloads
-// that no protection saves.
-type Forecast func([]change.Edit) (saving *report.ReviewSaving, protection check.Remedy, losesData []string)
+// Forecast returns what edits of requests save, or nil. protection has the steps that have to come first, and loss is what no
+// protection saves.
+type Forecast func([]change.Edit) (saving *report.ReviewSaving, protection check.Remedy, loss Loss)
 
 // Offer has sizes that have passed every check, and that can be applied together.
 type Offer struct {
@@ -30,13 +30,13 @@ type Offer struct {
 	// Saving and Protection are those of the forecast with all fixes.
 	Saving     *report.ReviewSaving
 	Protection check.Remedy
-	// DataAtRisk names the workloads that would have lost data with sizes that were withdrawn.
-	DataAtRisk []string
+	// Averted is what the withdrawn sizes could have lost.
+	Averted Loss
 
 	bySubject map[workload.Subject]*Workload
 }
 
-// Offer returns the checked sizes of the selected workloads. While their edits would free a node with local data, it withdraws sizes:
+// Offer returns the checked sizes of the selected workloads. While their edits could cause a [Loss], it withdraws sizes:
 // first the lower ones, and then the rest, because a node that a raise adds can take the pods of others too.
 func (sizer *Sizer) Offer(q Question) *Offer {
 	offer := &Offer{bySubject: map[workload.Subject]*Workload{}}
@@ -52,18 +52,18 @@ func (sizer *Sizer) Offer(q Question) *Offer {
 		if len(edits) == 0 || q.Forecast == nil {
 			return offer
 		}
-		saving, protection, losesData := q.Forecast(edits)
-		if len(losesData) == 0 {
+		saving, protection, loss := q.Forecast(edits)
+		if loss.IsEmpty() {
 			offer.Saving = saving
 			offer.Protection = protection
 			return offer
 		}
-		offer.DataAtRisk = losesData
+		offer.Averted = loss
 		keepsRaises := offer.Has((*Size).Lowers)
 		for _, w := range offer.Workloads {
 			for _, size := range w.Sizes() {
 				if size.Lowers() || !keepsRaises {
-					size.keep(FreesLocalData)
+					size.keep(loss.Reason())
 				}
 			}
 		}

@@ -27,12 +27,12 @@ func TestSizesThatLoseDataAreWithdrawn(t *testing.T) {
 		"the raises do it too":  {2, false, false},
 	} {
 		forecasts := 0
-		forecast := func([]change.Edit) (*report.ReviewSaving, check.Remedy, []string) {
+		forecast := func([]change.Edit) (*report.ReviewSaving, check.Remedy, sizes.Loss) {
 			forecasts++
 			if forecasts <= test.harmfulForecasts {
-				return nil, check.Remedy{}, []string{"StatefulSet shop/db"}
+				return nil, check.Remedy{}, sizes.Loss{Stores: []string{"StatefulSet shop/db"}}
 			}
-			return nil, check.Remedy{}, nil
+			return nil, check.Remedy{}, sizes.Loss{}
 		}
 		offer := sizes.For(s, 14*24*time.Hour, time.Time{}).Offer(sizes.Question{Forecast: forecast})
 		lowers := offer.Has((*sizes.Size).Lowers)

@@ -53,6 +53,7 @@ const (
 	Placeholder       report.Reason = "Placeholder"
 	LocalData         report.Reason = "LocalData"
 	FreesLocalData    report.Reason = "FreesLocalData"
+	FreesBarePod      report.Reason = "FreesBarePod"
 )
 
 var descriptions = map[report.Reason]string{
@@ -93,6 +94,7 @@ var descriptions = map[report.Reason]string{
 	Placeholder:        "it reserves headroom",
 	LocalData:          "a restart could lose its data",
 	FreesLocalData:     "the changes would free a node with local data",
+	FreesBarePod:       "the changes would free a node with a pod that nothing recreates",
 }
 
 // Describe returns the words for the reason of a [Size], or "" for any other reason.

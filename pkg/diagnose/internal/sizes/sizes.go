@@ -8,7 +8,7 @@
 //     limit, or acts as one, has another rule (limit.go).
 //  3. The workload's owner, HPA and LimitRanges may keep the request, and so does a list of those that was not read (workload.go).
 //  4. The edits of all workloads share quotas and the room on nodes, and each rollout has to finish (checks.go).
-//  5. Together, they must not free a node with local data (offer.go).
+//  5. Together, they must not free a node with local data, or with a pod that nothing recreates (offer.go).
 package sizes
 
 import (
