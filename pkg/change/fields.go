@@ -242,13 +242,19 @@ func pathToItem(path []segment, item string) []segment {
 	return append(slices.Clone(path[:len(path)-1]), segment{path[len(path)-1].name, item})
 }
 
-// walkItemsByKey compares each item of the patch with the old item that has the same key. Old items that the patch lacks are recorded as
+// walkItemsByKey compares each item of the patch with an old item that has the same key. Old items that the patch lacks are recorded as
 // removed, unless the patch is a strategic one, which keeps them.
 func (w *fieldWalker) walkItemsByKey(path []segment, oldItems, patch []any) {
 	replacesList := w.edit.Type != TypeStrategic && w.edit.CopyOf == ""
-	for _, item := range patch {
+	// Items can share a key, as the two bounds of a requirement do. So each is matched once, and those that stay the same are left out.
+	unmatched := itemsNotIn(patch, oldItems)
+	for _, item := range itemsNotIn(oldItems, patch) {
 		wasInNewItem := w.inNewItem
-		old := itemWithKey(oldItems, itemKey(item))
+		var old any
+		if i := slices.IndexFunc(unmatched, func(other any) bool { return itemKey(other) == itemKey(item) }); i >= 0 {
+			old = unmatched[i]
+			unmatched = slices.Delete(unmatched, i, i+1)
+		}
 		if old == nil && !wasInNewItem {
 			// The item is certainly new only if the stored list is known to lack no names.
 			w.inNewItem = w.objectRead && w.isExact(append(namesOf(path), "name"), nil)
@@ -256,19 +262,16 @@ func (w *fieldWalker) walkItemsByKey(path []segment, oldItems, patch []any) {
 		w.walk(pathToItem(path, itemKey(item)), old, item, replacesList)
 		w.inNewItem = wasInNewItem
 	}
-	for _, item := range oldItems {
-		if replacesList && itemWithKey(patch, itemKey(item)) == nil {
+	if replacesList {
+		for _, item := range unmatched {
 			w.recordChange(pathToItem(path, itemKey(item)), item, nil)
 		}
 	}
 }
 
-// itemWithKey returns the first item that has the key, or nil if there is none.
-func itemWithKey(items []any, key string) any {
-	if i := slices.IndexFunc(items, func(item any) bool { return itemKey(item) == key }); i >= 0 {
-		return items[i]
-	}
-	return nil
+// itemsNotIn returns the items that a list lacks.
+func itemsNotIn(list, items []any) []any {
+	return slices.DeleteFunc(slices.Clone(items), func(item any) bool { return hasItem(list, item) })
 }
 
 // looksEditedInPlace reports whether a list has kept its length, or has grown while one of its old items has changed.

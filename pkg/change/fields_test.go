@@ -27,7 +27,8 @@ func TestChanges(t *testing.T) {
 	const (
 		deployment = `{"spec":{"template":{"spec":{"containers":[{"name":"proxy"},{"name":"app","env":[{"name":"A","value":"masked"}],
 			"resources":{"limits":{"memory":"1Gi","cpu":"1"},"requests":{"memory":"1024Mi"}}}]}}}}`
-		pool = `{"spec":{"disruption":{"budgets":[{"nodes":"10%"},{"nodes":"0","reasons":["Drifted"]}]}}}`
+		pool    = `{"spec":{"disruption":{"budgets":[{"nodes":"10%"},{"nodes":"0","reasons":["Drifted"]}]}}}`
+		bounded = `{"spec":{"requirements":[{"key":"cpu","operator":"Gt","values":["2"]},{"key":"cpu","operator":"Lt","values":["9"]}]}}`
 	)
 	web := Object{APIVersion: "apps/v1", Kind: "Deployment", Namespace: "shop", Name: "web"}
 	memory := func(q string) corev1.ResourceList { return corev1.ResourceList{"memory": resource.MustParse(q)} }
@@ -44,6 +45,12 @@ func TestChanges(t *testing.T) {
 			[]string{"app env A >1", "app env B <none>>2"}},
 		"item by index": {pool, JSONPatch(NodePool("p"), Op{"replace", "/spec/disruption/budgets/1/nodes", "1"}), []string{"disruption.budgets[1].nodes 0>1"}},
 		"removed item":  {pool, JSONPatch(NodePool("p"), Op{Op: "remove", Path: "/spec/disruption/budgets/0"}), []string{"disruption.budgets[0] {nodes: 10%}><none>"}},
+		"first of two items with one key": {bounded, JSONPatch(NodePool("p"), Op{"replace", "/spec/requirements/0/values", []string{"1"}}),
+			[]string{"requirements[cpu].values [2]>[1]"}},
+		"second of two items with one key": {bounded, JSONPatch(NodePool("p"), Op{"replace", "/spec/requirements/1/values", []string{"17"}}),
+			[]string{"requirements[cpu].values [9]>[17]"}},
+		"removed item whose key stays": {bounded, JSONPatch(NodePool("p"), Op{Op: "remove", Path: "/spec/requirements/0"}),
+			[]string{"requirements[cpu] {key: cpu, operator: Gt, values: [2]}><none>"}},
 		"JSON patch of an unread object": {"", JSONPatch(NodePool("p"), Op{"test", "/a", 1}, Op{"replace", "/spec/disruption/budgets/1/nodes", "1"}),
 			[]string{"disruption.budgets[1].nodes >1"}},
 		"a second toleration of one key": {`{"spec":{"tolerations":[{"key":"team","value":"a"}]}}`,
