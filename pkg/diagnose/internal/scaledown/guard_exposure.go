@@ -197,6 +197,10 @@ func (n nodeSide) neverAllows(reason karpenter.Reason) bool {
 	return isClosed
 }
 
+func (n nodeSide) isBalanced() bool {
+	return n.pool != nil && n.pool.Disruption().ConsolidationPolicy == karpenter.Balanced
+}
+
 func (n nodeSide) allowsDrift() bool { return n.pool != nil && !n.neverAllows(karpenter.Drifted) }
 
 func (n nodeSide) hasDrifted() bool {
@@ -351,6 +355,8 @@ func (n nodeChange) opening(losses []drains.Loss) opening {
 		return opening{opens: true, byDrift: true}
 	case isInReach && (isUnblocked || before.isAnnotated()):
 		return opening{opens: true, isLatent: isStillBlocked, byDrift: isReplaced}
+	case isStillBlocked && before.isBalanced() && !after.isBalanced(): // the score would have kept it once that neighbor leaves
+		return opening{opens: closed == 0 && after.mayBePicked() && !before.mayBePicked(), isLatent: true}
 	case closed != 0 || isStillBlocked || !n.Reschedules:
 		return opening{}
 	}
