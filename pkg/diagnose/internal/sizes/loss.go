@@ -23,7 +23,7 @@ func (l Loss) Reason() report.Reason {
 	return FreesLocalData
 }
 
-// What returns the object of "a node with".
+// What names the kind of loss, such as "local data".
 func (l Loss) What() string {
 	if len(l.Stores) == 0 {
 		return "a pod that nothing recreates"
