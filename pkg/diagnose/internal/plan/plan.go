@@ -186,7 +186,7 @@ func (r *result) safeSteps(from *forecast, st planStep, harm report.FixHarm) cha
 	}
 	if isHarmful && slices.ContainsFunc(st.fixes, func(candidate *candidateFix) bool { return candidate.sizing != nil }) {
 		// explain offers no lower requests, so it has no command for this step.
-		if loss := r.lossOf(from, st.forecast, st.steps); !loss.IsEmpty() {
+		if loss := r.lossOf(from, st.forecast, check.Remedy{Steps: st.steps}); !loss.IsEmpty() {
 			return change.ByHand(loss.Advice() + ", and plan again.")
 		}
 	}

@@ -27,10 +27,10 @@ func SavingOf(c *scaledown.Cluster, edits []change.Edit) (saving *report.ReviewS
 	if err != nil || !s.baseline.complete() {
 		return nil, protection, loss
 	}
-	lowering := check.Remedy{Steps: change.Steps{{Edits: edits}}}
+	lowering := check.Remedy{Steps: change.Steps{{Edits: edits}}, Risk: report.LowerRequests}
 	secured, after := s.secure(s.baseline, s.forecastAfter(s.baseline, edited), lowering)
 	if secured.AnyHarm() != "" {
-		loss = s.lossOf(s.baseline, after, lowering.Steps)
+		loss = s.lossOf(s.baseline, after, lowering)
 	} else if steps := secured.Steps.Protection(); len(steps) > 0 {
 		isOfRollout := func(caution report.Caution) bool { return caution.Kind == report.CautionRollout } // each workload's fix has it
 		protection = check.Remedy{Summary: secured.Summary, Steps: steps, Cautions: slices.DeleteFunc(secured.Cautions, isOfRollout)}
@@ -52,9 +52,9 @@ func SavingOf(c *scaledown.Cluster, edits []change.Edit) (saving *report.ReviewS
 	return saving, protection, loss
 }
 
-// lossOf returns what the autoscaler could delete after the steps.
-func (s *search) lossOf(from, after *forecast, steps change.Steps) sizes.Loss {
-	risks := from.cluster.Guard().AtRisk(report.Subject{}, check.Remedy{Steps: steps}, s.effect(from, after).Frees)
+// lossOf returns what the autoscaler could delete after a fix.
+func (s *search) lossOf(from, after *forecast, r check.Remedy) sizes.Loss {
+	risks := from.cluster.Guard().AtRisk(report.Subject{}, r, s.effect(from, after).Frees)
 	return sizes.Loss{Stores: risks.With(report.HarmDeletesData).Names(), BarePods: risks.With(report.HarmDeletesPod).Names()}
 }
 

@@ -65,7 +65,8 @@ func (s *search) secure(from, after *forecast, r check.Remedy) (check.Remedy, *f
 	var protected *forecast
 	r = from.cluster.Guard().Secure(subject, r, s.effect(from, after).Frees, func(steps change.Steps) ([]string, bool) {
 		protected = s.forecastWith(from, steps)
-		return s.effect(from, protected).Frees, s.helps(from, protected)
+		// A review also lowers requests that free no node, and then a protection costs no saving.
+		return s.effect(from, protected).Frees, s.helps(from, protected) || !s.helps(from, after)
 	})
 	if len(r.Steps.Protection()) > 0 {
 		return r, protected

@@ -69,10 +69,15 @@ func newGuard(s *snapshot.Snapshot, before func() *Overlay) Guard {
 func (g Guard) AtRisk(subject report.Subject, r check.Remedy, freed []string) PodsAtRisk {
 	edits := r.Steps.Edits()
 	risks := slices.Concat(AtRiskOf(Replaced, fix.Replaced(g.snap, subject, r)), AtRiskOf(Deleted, fix.Deleted(g.snap, edits)))
-	if len(freed) > 0 || slices.ContainsFunc(edits, concernsEvictions) {
-		risks = append(risks, g.exposedBy(edits, freed, r.Risk != "")...)
+	if makesRoom(freed, r.Risk) || slices.ContainsFunc(edits, concernsEvictions) {
+		risks = append(risks, g.exposedBy(edits, freed, r.Risk)...)
 	}
 	return slices.DeleteFunc(risks, func(risk PodAtRisk) bool { return g.Accepts != nil && g.Accepts(risk.Workload) })
+}
+
+// makesRoom reports whether a fix can make a node unneeded. Lower requests can, even if a blocker keeps that node for now.
+func makesRoom(freed []string, risk report.Risk) bool {
+	return len(freed) > 0 || risk == report.LowerRequests
 }
 
 // concernsEvictions reports whether an edit can change what an autoscaler or a drain may evict.
@@ -83,8 +88,8 @@ func concernsEvictions(e change.Edit) bool {
 	return e.Type != change.TypeCreate && slices.ContainsFunc([]string{"annotations", "labels"}, e.Reaches)
 }
 
-// exposedBy compares the cluster without and with the edits. Only a fix for scale-down is worth a simulation of single nodes.
-func (g Guard) exposedBy(edits []change.Edit, freed []string, isForScaleDown bool) PodsAtRisk {
+// exposedBy compares the cluster without and with the edits. Only a fix for scale-down, which has a risk, is worth a simulation of single nodes.
+func (g Guard) exposedBy(edits []change.Edit, freed []string, risk report.Risk) PodsAtRisk {
 	if len(lossesByNode(g.snap)) == 0 {
 		return nil
 	}
@@ -92,13 +97,13 @@ func (g Guard) exposedBy(edits []change.Edit, freed []string, isForScaleDown boo
 	for _, edit := range edits {
 		fmt.Fprintln(&key, edit.Object, edit.Type, string(edit.Patch))
 	}
-	fmt.Fprintln(&key, freed, isForScaleDown, g.DeletesMachine != nil)
+	fmt.Fprintln(&key, freed, risk, g.DeletesMachine != nil)
 
 	g.state.lock.Lock()
 	defer g.state.lock.Unlock()
 	risks, isKnown := g.state.exposed[key.String()]
 	if !isKnown {
-		comparison := compareEdits(g.state.before(), edits, freed, isForScaleDown)
+		comparison := compareEdits(g.state.before(), edits, freed, risk)
 		comparison.DeletesMachine = g.DeletesMachine
 		risks = comparison.Exposed()
 		g.state.exposed[key.String()] = risks
@@ -107,7 +112,7 @@ func (g Guard) exposedBy(edits []change.Edit, freed []string, isForScaleDown boo
 }
 
 // compareEdits returns the comparison of a cluster with a copy that has the edits.
-func compareEdits(before *Overlay, edits []change.Edit, freed []string, isForScaleDown bool) Comparison {
+func compareEdits(before *Overlay, edits []change.Edit, freed []string, risk report.Risk) Comparison {
 	c := Comparison{Before: before, Freed: freed, driftedPools: map[string]bool{}}
 	edits = slices.DeleteFunc(slices.Clone(edits), func(e change.Edit) bool {
 		isInPlace := e.Type == change.TypeDelete || e.Type == change.TypeCreate || e.Subresource == "resize"
@@ -115,13 +120,13 @@ func compareEdits(before *Overlay, edits []change.Edit, freed []string, isForSca
 	})
 	for _, edit := range edits {
 		changesAutoscaler := edit.Kind == "NodePool" || before.origin.isAutoscaler(edit.Object)
-		changesPlacement := len(freed) > 0 && edit.RollsOut() && edit.Type != change.TypeMerge
-		c.Reschedules = c.Reschedules || (isForScaleDown && changesAutoscaler) || changesPlacement
+		changesPlacement := makesRoom(freed, risk) && edit.RollsOut() && edit.Type != change.TypeMerge
+		c.Reschedules = c.Reschedules || (risk != "" && changesAutoscaler) || changesPlacement
 		if edit.Kind == "NodePool" && edit.Reaches("template") && !edit.Reaches("requirements") {
 			c.driftedPools[edit.Name] = true
 		}
 	}
-	if nodes, isNarrow := nodesOfEdits(before, edits); isNarrow && len(freed) == 0 {
+	if nodes, isNarrow := nodesOfEdits(before, edits); isNarrow && !makesRoom(freed, risk) {
 		c.Before = new(*before)
 		c.Before.Cluster.Nodes = nodes
 		c.Before.podsByNamespace = nil

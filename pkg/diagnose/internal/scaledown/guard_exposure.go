@@ -197,10 +197,6 @@ func (n nodeSide) neverAllows(reason karpenter.Reason) bool {
 	return isClosed
 }
 
-func (n nodeSide) isBalanced() bool {
-	return n.pool != nil && n.pool.Disruption().ConsolidationPolicy == karpenter.Balanced
-}
-
 func (n nodeSide) allowsDrift() bool { return n.pool != nil && !n.neverAllows(karpenter.Drifted) }
 
 func (n nodeSide) hasDrifted() bool {
@@ -231,15 +227,41 @@ func (n nodeSide) podNamedAs(pod *corev1.Pod) *corev1.Pod {
 	return nil
 }
 
-// mayBePicked reports whether the autoscaler could remove the node first. A doubt of the simulation counts as yes.
-func (n nodeSide) mayBePicked() bool {
+// fate is what the simulation says of a node that the autoscaler takes first, and that none of its pods blocks.
+type fate int
+
+// The fates are ordered by their danger.
+const (
+	stays fate = iota
+	mayGo
+	goes
+)
+
+func (n nodeSide) fate() fate {
 	if n.isOfKarpenter {
 		verdict := n.planner().Consolidate(n.node)
-		return verdict != nil && verdict.Decision != placement.Needed
+		if verdict == nil {
+			return stays
+		}
+		return fateOf(verdict.Decision == placement.Needed, verdict.Doubts)
 	}
 	groups := n.inputs().Groups
 	i := slices.IndexFunc(groups, func(group placement.NodeGroup) bool { return slices.Contains(group.Nodes, n.node.Name()) })
-	return i >= 0 && !n.autoscaler().Verdict(n.node, &groups[i]).Kept()
+	if i < 0 {
+		return stays
+	}
+	verdict := n.autoscaler().Verdict(n.node, &groups[i])
+	return fateOf(len(verdict.Bars) > 0 || verdict.Need != nil, verdict.Doubts)
+}
+
+func fateOf(isNeeded bool, doubts []placement.Doubt) fate {
+	switch {
+	case isNeeded:
+		return stays
+	case len(doubts) > 0:
+		return mayGo
+	}
+	return goes
 }
 
 // nodeChange is what a change does to one node.
@@ -355,17 +377,17 @@ func (n nodeChange) opening(losses []drains.Loss) opening {
 		return opening{opens: true, byDrift: true}
 	case isInReach && (isUnblocked || before.isAnnotated()):
 		return opening{opens: true, isLatent: isStillBlocked, byDrift: isReplaced}
-	case isStillBlocked && before.isBalanced() && !after.isBalanced(): // the score would have kept it once that neighbor leaves
-		return opening{opens: closed == 0 && after.mayBePicked() && !before.mayBePicked(), isLatent: true}
-	case closed != 0 || isStillBlocked || !n.Reschedules:
+	case closed != 0 || !n.Reschedules:
 		return opening{}
 	}
 	// No local volume keeps a node from Karpenter, whatever the simulation says.
 	hasLocalVolume := after.isOfKarpenter && slices.ContainsFunc(losses, func(loss drains.Loss) bool { return loss.OfClaim })
-	if n.isInShrunkPool {
-		return opening{opens: hasLocalVolume || after.mayBePicked()}
+	if n.isInShrunkPool && !isStillBlocked {
+		return opening{opens: hasLocalVolume || after.fate() != stays}
 	}
-	return opening{opens: after.mayBePicked() && !before.mayBePicked()}
+	// A protected neighbor only delays the loss until that pod leaves.
+	outcome := after.fate()
+	return opening{opens: outcome != stays && outcome > before.fate(), isLatent: isStillBlocked}
 }
 
 // neighborsChange reports whether the change takes a bar from one of the node's pods, and whether one of them keeps a lasting bar.
